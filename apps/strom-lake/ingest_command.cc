@@ -11,6 +11,7 @@
 #include "cli/session.h"
 #include "cli/stop_signals.h"
 #include "ingest/jobs.h"
+#include "ingest_lake.h"
 #include "model/store_settings.h"
 #include "process/envelope.h"
 #include "rpc/login_properties.h"
@@ -27,6 +28,7 @@ using IngestJobFunction = async::Task<Result<model::IngestJobResult>> (*)(ingest
 
 struct IngestChild {
   std::unique_ptr<Session> session;
+  std::unique_ptr<ingest::LakeAccess> lake;
   std::unique_ptr<ingest::Worker> worker;
 };
 
@@ -40,8 +42,9 @@ Result<IngestChild> open_ingest_child() {
   IngestChild child;
   child.session = STROM_TRY(open_session(server));
   set_log_level(model::setting_or(job.options, "strom.logging.level"));
-  child.worker =
-      std::make_unique<ingest::Worker>(child.session->connection(), std::move(job), std::move(options));
+  child.lake = make_ingest_lake(child.session->connection().runtime(), std::exchange(job.lake, {}));
+  child.worker = std::make_unique<ingest::Worker>(child.session->connection(), std::move(job),
+                                                  std::move(options), *child.lake);
   return child;
 }
 

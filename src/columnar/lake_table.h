@@ -169,6 +169,12 @@ class Catalog {
   // table.
   virtual Status create_table(const model::TablePath& path, const model::TableDescriptor& descriptor,
                               bool allow_data) = 0;
+  // Returns the error of create_table() without `allow_data`, as far as reading the catalog can tell.
+  virtual Status check_new_table(const model::TablePath& path, const model::TableDescriptor& descriptor) = 0;
+  // Deletes the table and its files if it exists, and if `is_own` accepts its owner, which may be empty. A
+  // repeated call completes an interrupted one.
+  virtual Status purge_table(const model::TablePath& path,
+                             const std::function<bool(const std::string&)>& is_own) = 0;
   // Applies added columns and changed properties. Idempotent.
   virtual Status alter_table(const model::TablePath& path, const model::TableDescriptor& previous,
                              const model::TableDescriptor& descriptor) = 0;

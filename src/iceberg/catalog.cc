@@ -27,6 +27,15 @@ Result<Updates> adoption(const Metadata& metadata, const model::TableDescriptor&
   return updates;
 }
 
+Error adoption_failure(const model::TablePath& path, const Error& error) {
+  if (error.code != ErrorCode::kInvalidTable) return error;
+  return make_error(ErrorCode::kLakeTableAlreadyExist,
+                    "Iceberg table {0} already exists and cannot be reused ({1}). Use another table name, "
+                    "or rename it in the Iceberg catalog. To keep the rows of a dropped table, create the "
+                    "table without a lake and run `strom lake repair {0} --take-over`",
+                    path, error.message);
+}
+
 class IcebergCatalog final : public columnar::Catalog {
  public:
   IcebergCatalog(std::unique_ptr<Metastore> metastore, lake::Store& store)
@@ -38,14 +47,25 @@ class IcebergCatalog final : public columnar::Catalog {
     TableHandle table(*metastore_, store_of(path), path);
     const auto adopted = table.update(
         [&](const MetadataPtr& metadata) { return adoption(*metadata, descriptor, allow_data); });
-    if (adopted.ok()) return {};
-    if (adopted.code() != ErrorCode::kInvalidTable) return adopted.error();
-    return make_error(ErrorCode::kLakeTableAlreadyExist,
-                      "Iceberg table {0} already exists and cannot be reused ({1}). Use another table name, "
-                      "or rename it in the "
-                      "Iceberg catalog. To keep the rows of a dropped table, create the table without a lake "
-                      "and run `strom lake repair {0} --take-over`",
-                      path, adopted.error().message);
+    return adopted.ok() ? Status() : adoption_failure(path, adopted.error());
+  }
+
+  Status check_new_table(const model::TablePath& path, const model::TableDescriptor& descriptor) override {
+    STROM_TRY(new_table(descriptor));
+    const Result<MetadataPtr> existing = metastore_->load(path, nullptr);
+    if (!existing.ok()) return existing.code() == ErrorCode::kTableNotExist ? Status() : existing.error();
+    const Result<Updates> adopted = adoption(**existing, descriptor, false);
+    return adopted.ok() ? Status() : adoption_failure(path, adopted.error());
+  }
+
+  Status purge_table(const model::TablePath& path,
+                     const std::function<bool(const std::string&)>& is_own) override {
+    const Result<MetadataPtr> existing = metastore_->load(path, nullptr);
+    if (!existing.ok()) return existing.code() == ErrorCode::kTableNotExist ? Status() : existing.error();
+    const StringMap& properties = (*existing)->properties;
+    const auto owner = properties.find(lake::kOwnerProperty);
+    if (!is_own(owner == properties.end() ? "" : owner->second)) return {};
+    return metastore_->purge(path, **existing);
   }
 
   Status alter_table(const model::TablePath& path, const model::TableDescriptor& previous,

@@ -223,6 +223,11 @@ class HadoopMetastore final : public Metastore {
     return true;
   }
 
+  Status purge(const model::TablePath& path, const Metadata& current) override {
+    return lake::remove_all(store_, location(path),
+                            VersionFiles(store_, location(path)).path(current.version));
+  }
+
   Result<MetadataPtr> commit(const model::TablePath& path, const Metadata& base,
                              const Updates& updates) override {
     const VersionFiles files(store_, location(path));

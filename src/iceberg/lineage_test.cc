@@ -164,6 +164,9 @@ class RebasingMetastore final : public Metastore {
   Result<bool> create(const model::TablePath& path, const NewTable& table) override {
     return files_.create(path, table);
   }
+  Status purge(const model::TablePath& path, const Metadata& current) override {
+    return files_.purge(path, current);
+  }
   Result<MetadataPtr> commit(const model::TablePath& path, const Metadata& /*base*/,
                              const Updates& updates) override {
     ++commits;

@@ -26,6 +26,8 @@ class Metastore {
   }
   // Creates the namespace too. False if the table exists, which may be the result of this very call.
   virtual Result<bool> create(const model::TablePath& path, const NewTable& table) = 0;
+  // Deletes the table that was loaded as `current`, and its files if the catalog allows that.
+  virtual Status purge(const model::TablePath& path, const Metadata& current) = 0;
   // The new metadata, or null if another commit came first. After an error, the updates may have been applied
   // or may still be (LAKE-4).
   virtual Result<MetadataPtr> commit(const model::TablePath& path, const Metadata& base,

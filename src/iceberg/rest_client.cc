@@ -107,7 +107,8 @@ Result<RestResponse> RestClient::send(const RestRequest& request) {
     if (key.starts_with(kHeaderPrefix) || key.starts_with(kTokenTypePrefix)) own.set(key, value);
   }
   const model::Properties options = overlay(catalog->options, own);
-  Call call{resource_root(options) + request.resource, request.body};
+  Call call{
+      .url = resource_root(options) + request.resource, .body = request.body, .deletes = request.deletes};
   call.bearer = STROM_TRY(table_token(request.options, options));
   return call.bearer.empty() ? send_authenticated(std::move(call), options)
                              : send_with_retries(call, options);
@@ -201,8 +202,10 @@ Result<webclient::HttpRequest> RestClient::prepare(const Call& call, const model
   }
   if (!call.bearer.empty()) own.set("header.Authorization", "Bearer " + call.bearer);
   const bool signs = call.to_catalog && uses_sigv4(options);
-  webclient::HttpRequest request{
-      .url = call.url, .body = call.body, .ca_path = setting_or(options, "ssl.cabundle")};
+  webclient::HttpRequest request{.url = call.url,
+                                 .body = call.body,
+                                 .ca_path = setting_or(options, "ssl.cabundle"),
+                                 .deletes = call.deletes};
   for (const auto& [key, value] : call.to_catalog ? overlay(options, own) : own) {
     if (!key.starts_with(kHeaderPrefix) || value.empty()) continue;
     // The signature takes the place of a token, which then travels where Iceberg's Java client puts it.

@@ -16,6 +16,7 @@ struct RestRequest {
   std::string resource;                            // what follows "/v1/PREFIX/"
   std::optional<std::string> body = std::nullopt;  // with a body, the method is POST
   model::Properties options = {};                  // a table's own headers and token
+  bool deletes = false;                            // The method is DELETE.
 };
 
 struct RestResponse {
@@ -55,6 +56,7 @@ class RestClient {
     std::string bearer = {};
     bool asks_for_token = false;
     bool to_catalog = true;  // Another host gets neither the catalog's headers nor a signature.
+    bool deletes = false;
   };
 
   Result<RestResponse> send_authenticated(Call call, const model::Properties& options);

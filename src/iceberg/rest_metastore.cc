@@ -122,6 +122,16 @@ class RestMetastore final : public Metastore {
     return unless_it_exists(path, std::move(error));
   }
 
+  // Some catalogs insist on deleting the files, and others refuse to.
+  Status purge(const model::TablePath& path, const Metadata& /*current*/) override {
+    RestResponse response =
+        STROM_TRY(client_.send({.resource = table_resource(path) + "?purgeRequested=true", .deletes = true}));
+    if (response.status == 400 || response.status == 403)
+      response = STROM_TRY(client_.send({.resource = table_resource(path), .deletes = true}));
+    if (response.succeeded() || response.status == 404) return {};
+    return client_.failure(fmt::format("drop table {}", path), response);
+  }
+
   Result<MetadataPtr> commit(const model::TablePath& path, const Metadata& base,
                              const Updates& updates) override {
     const RestSettingsPtr catalog = STROM_TRY(client_.settings());

@@ -2,6 +2,7 @@
 
 #include "base/logging.h"
 #include "client/admin.h"
+#include "format/key/key_encoder.h"
 #include "model/schema_mapping.h"
 
 namespace strom::ingest {
@@ -60,13 +61,34 @@ async::Task<Result<model::TableInfo>> await_target(Worker& worker, std::string t
 
 }  // namespace
 
-async::Task<Result<model::TableInfo>> create_target(Worker& worker, std::string table, model::Schema schema) {
+model::LakeFormat target_lake_format(const Worker& worker) {
+  const auto options = model::TableOptions::parse(worker.pipeline().table_properties);
+  return options.ok() && options->lake_format ? *options->lake_format : worker.lake().default_format();
+}
+
+bool is_bucket_key_type(const model::DataType& type, model::LakeFormat format) {
+  const auto row = model::DataType::row({{"key", type}});
+  return format::KeyEncoder::make(format::bucket_key_encoding(format), row, {"key"}).ok();
+}
+
+model::TableDescriptor target_descriptor(const Worker& worker, model::Schema schema) {
   const model::Pipeline& pipeline = worker.pipeline();
   model::Distribution distribution{.bucket_count = pipeline.buckets};
-  if (schema.has_primary_key()) distribution.bucket_keys = {schema.primary_key().front()};
+  if (const std::vector<std::string>& key = schema.primary_key(); !key.empty()) {
+    const auto usable = std::ranges::find_if(key, [&](const std::string& name) {
+      return is_bucket_key_type(schema.find(name)->type, target_lake_format(worker));
+    });
+    distribution.bucket_keys = {usable == key.end() ? key.front() : *usable};
+  }
   model::TableDescriptor descriptor{.schema = std::move(schema), .distribution = std::move(distribution)};
   for (const auto& [key, value] : pipeline.table_properties)
     (model::is_table_property(key) ? descriptor.properties : descriptor.custom_properties).set(key, value);
+  return descriptor;
+}
+
+async::Task<Result<model::TableInfo>> create_target(Worker& worker, std::string table,
+                                                    model::TableDescriptor descriptor) {
+  const model::Pipeline& pipeline = worker.pipeline();
   client::Admin admin(worker.connection());
   STROM_CO_TRY(
       co_await admin.create_database(pipeline.database, {}, client::IfExists::kIgnore, worker.deadline()));

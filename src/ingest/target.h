@@ -16,9 +16,19 @@ std::string resync_command(const model::Pipeline& pipeline, std::string_view tab
 
 // Returns nothing if the table or the pipeline's database does not exist.
 async::Task<Result<std::optional<model::TableInfo>>> find_target(Worker& worker, std::string table);
-// Creates the database and the table unless they exist, with the pipeline's properties and bucket count. A
-// primary-key table is bucketed by its first key column.
-async::Task<Result<model::TableInfo>> create_target(Worker& worker, std::string table, model::Schema schema);
+// Returns the lake format of new targets. Without a lake, it is the one that enabling the lake would choose.
+model::LakeFormat target_lake_format(const Worker& worker);
+bool is_bucket_key_type(const model::DataType& type, model::LakeFormat format);
+// Returns a table with the pipeline's properties and bucket count. A primary-key table is bucketed by the
+// first key column that its lake format can bucket by.
+model::TableDescriptor target_descriptor(const Worker& worker, model::Schema schema);
+// Creates the database and the table unless they exist.
+async::Task<Result<model::TableInfo>> create_target(Worker& worker, std::string table,
+                                                    model::TableDescriptor descriptor);
+inline async::Task<Result<model::TableInfo>> create_target(Worker& worker, std::string table,
+                                                           model::Schema schema) {
+  return create_target(worker, std::move(table), target_descriptor(worker, std::move(schema)));
+}
 // Applies the changes, after allowing layout changes if they need that. The table's writer then needs
 // refresh_schema().
 async::Task<Result<model::TableInfo>> alter_target(Worker& worker, model::TableInfo table,

@@ -16,8 +16,9 @@ constexpr Millis kLagResolution{250};
 
 }  // namespace
 
-Worker::Worker(client::Connection& connection, model::IngestJob job, Options options)
+Worker::Worker(client::Connection& connection, model::IngestJob job, Options options, LakeAccess& lake)
     : connection_(connection),
+      lake_(lake),
       job_(std::move(job)),
       rules_(model::PipelineRules::of(job_.pipeline)),
       verify_(job_.pipeline.verify),

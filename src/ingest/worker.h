@@ -11,6 +11,7 @@
 #include "base/options.h"
 #include "client/connection.h"
 #include "client/source_writer.h"
+#include "ingest/lake_access.h"
 #include "model/pipeline_rules.h"
 
 namespace strom::ingest {
@@ -24,7 +25,7 @@ class Worker {
   // The owning pipeline, by target table.
   using ForeignTables = std::map<std::string, std::string>;
 
-  Worker(client::Connection& connection, model::IngestJob job, Options options);
+  Worker(client::Connection& connection, model::IngestJob job, Options options, LakeAccess& lake);
 
   // Returns after request_stop(), or when the coordinator has replaced this worker.
   async::Task<void> run(Driver driver);
@@ -35,6 +36,7 @@ class Worker {
   const model::PipelineRules& rules() const { return rules_; }
   const Options& options() const { return options_; }  // strom.ingest.* and strom.registry.*
   client::Connection& connection() const { return connection_; }
+  LakeAccess& lake() const { return lake_; }
   async::EventLoop& loop() const { return connection_.loop(); }
   int64_t wall_ms() const { return connection_.runtime().clock().wall_ms(); }
   // For the SourceWriters of all tables.
@@ -82,6 +84,7 @@ class Worker {
   async::Task<Result<model::IngestOrders>> heartbeat(std::optional<model::PipelineCheckpoint> checkpoint);
 
   client::Connection& connection_;
+  LakeAccess& lake_;
   model::IngestJob job_;
   const model::PipelineRules rules_;
   model::VerifyRequests verify_;

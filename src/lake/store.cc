@@ -10,6 +10,23 @@ std::string Store::uuid() {
   return make_uuid(high, random());
 }
 
+Status remove_all(Store& store, const std::string& directory, const std::string& last) {
+  for (std::vector<std::string> pending{directory}; !pending.empty();) {
+    const std::string parent = std::move(pending.back());
+    pending.pop_back();
+    const std::vector<fs::FileEntry> entries = STROM_TRY(store.list(parent));
+    for (const fs::FileEntry& entry : entries) {
+      std::string path = parent + "/" + entry.name;
+      if (entry.is_directory) {
+        pending.push_back(std::move(path));
+      } else if (path != last) {
+        STROM_TRY(store.remove(path));
+      }
+    }
+  }
+  return store.remove(last);
+}
+
 std::string normalize_path(std::string_view path) {
   const std::string_view scheme = fs::scheme_of(path);
   std::string normal;

@@ -42,6 +42,9 @@ class Store {
   std::string uuid();
 };
 
+// Removes all files below a directory. `last` is the path of one of them, which goes after the others.
+Status remove_all(Store& store, const std::string& directory, const std::string& last);
+
 // One spelling per file, for comparing paths: `s3://bucket/key` or `/path`, without repeated or trailing
 // slashes.
 std::string normalize_path(std::string_view path);

@@ -204,6 +204,7 @@ struct IngestJob {
   // The login for rpc::take_login(), and those of the server's strom.ingest.*, strom.registry.* and
   // strom.logging.level that are set.
   Properties options = {};
+  Properties lake = {};  // the options of the lake catalogs, secrets included; only for a database
 
   std::string to_json() const;
   static Result<IngestJob> parse_json(std::string_view text);
@@ -236,6 +237,7 @@ struct PlannedTable {
   std::vector<PlannedColumn> retyped_columns = {};  // by --column-type, or widened for the lake
   std::optional<int64_t> estimated_rows = {};
   std::vector<std::string> notes = {};  // Only --dry-run prints them, so add a warning for what matters.
+  std::string descriptor = {};  // the JSON of a target that does not exist yet; only for the coordinator
   friend bool operator==(const PlannedTable&, const PlannedTable&) = default;
 };
 

@@ -24,51 +24,31 @@ class FileCatalog final : public columnar::Catalog {
 
   Status create_table(const model::TablePath& path, const model::TableDescriptor& descriptor,
                       bool allow_data) override {
-    TableSchema wanted = STROM_TRY(schema_for(descriptor));
-    for (const auto& [key, value] : table_defaults_) {
-      if (!is_secret_default(key, value)) wanted.options.emplace(key, value);
-    }
-    STROM_TRY(parse_options(wanted));
+    const TableSchema wanted = STROM_TRY(new_schema(descriptor));
     TableDirectory directory(store_, root_of(path));
     const Result<TableSchemaPtr> existing = directory.latest_schema();
     if (!existing && existing.code() != ErrorCode::kTableNotExist) return existing.error();
     if (!existing && STROM_TRY(store_.create(directory.schema_path(0), wanted.serialize(store_.now_ms()))))
       return {};
+    return update_schema(directory,
+                         [&](TableSchema& schema) { return adopt(path, schema, descriptor, allow_data); });
+  }
 
-    const bool has_data =
-        !STROM_TRY(directory.snapshot_ids()).empty() || !STROM_TRY(tag_and_branch_paths(directory)).empty();
-    const auto exists = [&](std::string_view reason) {
-      return make_error(
-          ErrorCode::kLakeTableAlreadyExist,
-          "Paimon table {} already exists and cannot be reused: {}. Use another table name, or move it away. "
-          "To keep the rows of a dropped table, create the table without a lake and run `strom lake repair "
-          "{} --take-over`",
-          directory.root(), reason, path);
-    };
-    if (has_data && !allow_data) return exists("it has snapshots");
-    return update_schema(directory, [&](TableSchema& schema) -> Status {
-      remove_secrets(schema, descriptor);
-      if (allow_data) add_missing_columns(schema, descriptor);
-      if (const Status fits =
-              check_layout(schema, descriptor, allow_data ? ExtraColumns::kNullable : ExtraColumns::kRefuse);
-          !fits)
-        return exists(fits.error().message);
-      if (const auto option = changed_immutable_option(schema, wanted)) {
-        if (!allow_data) return exists(fmt::format("its option {} differs", *option));
-        const std::string value = schema.option(*option);
-        return make_error(ErrorCode::kLakeTableAlreadyExist,
-                          "Paimon table {} already exists, and its option {} cannot be changed; {}",
-                          directory.root(), *option,
-                          value.empty() ? fmt::format("reset paimon.{}", *option)
-                                        : fmt::format("set paimon.{}={}", *option, value));
-      }
-      add_missing_columns(schema, descriptor);  // only reorders them by now
-      for (const auto& [key, value] : wanted.options) schema.options[key] = value;
-      if (allow_data) return {};
-      schema.options.erase(lake::kOwnerProperty);
-      schema.options.erase(lake::kColumnMapProperty);
-      return {};
-    });
+  Status check_new_table(const model::TablePath& path, const model::TableDescriptor& descriptor) override {
+    STROM_TRY(new_schema(descriptor));
+    const Result<TableSchemaPtr> existing = TableDirectory(store_, root_of(path)).latest_schema();
+    if (!existing) return existing.code() == ErrorCode::kTableNotExist ? Status() : existing.error();
+    TableSchema schema = **existing;
+    return adopt(path, schema, descriptor, false);
+  }
+
+  Status purge_table(const model::TablePath& path,
+                     const std::function<bool(const std::string&)>& is_own) override {
+    TableDirectory directory(store_, root_of(path));
+    const Result<TableSchemaPtr> schema = directory.latest_schema();
+    if (!schema) return schema.code() == ErrorCode::kTableNotExist ? Status() : schema.error();
+    if (!is_own((*schema)->option(lake::kOwnerProperty))) return {};
+    return lake::remove_all(store_, directory.root(), directory.schema_path((*schema)->id));
   }
 
   Status alter_table(const model::TablePath& path, const model::TableDescriptor& previous,
@@ -123,6 +103,54 @@ class FileCatalog final : public columnar::Catalog {
  private:
   std::string root_of(const model::TablePath& path) const {
     return fmt::format("{}/{}.db/{}", warehouse_, path.database, path.table);
+  }
+
+  Result<TableSchema> new_schema(const model::TableDescriptor& descriptor) const {
+    TableSchema wanted = STROM_TRY(schema_for(descriptor));
+    for (const auto& [key, value] : table_defaults_) {
+      if (!is_secret_default(key, value)) wanted.options.emplace(key, value);
+    }
+    STROM_TRY(parse_options(wanted));
+    return wanted;
+  }
+
+  // Makes the schema of an existing lake table fit a new table, or says why nothing does.
+  Status adopt(const model::TablePath& path, TableSchema& schema, const model::TableDescriptor& descriptor,
+               bool allow_data) {
+    const TableSchema wanted = STROM_TRY(new_schema(descriptor));
+    TableDirectory directory(store_, root_of(path));
+    const bool has_data =
+        !STROM_TRY(directory.snapshot_ids()).empty() || !STROM_TRY(tag_and_branch_paths(directory)).empty();
+    const auto exists = [&](std::string_view reason) {
+      return make_error(
+          ErrorCode::kLakeTableAlreadyExist,
+          "Paimon table {} already exists and cannot be reused: {}. Use another table name, or move it away. "
+          "To keep the rows of a dropped table, create the table without a lake and run `strom lake repair "
+          "{} --take-over`",
+          directory.root(), reason, path);
+    };
+    if (has_data && !allow_data) return exists("it has snapshots");
+    remove_secrets(schema, descriptor);
+    if (allow_data) add_missing_columns(schema, descriptor);
+    if (const Status fits =
+            check_layout(schema, descriptor, allow_data ? ExtraColumns::kNullable : ExtraColumns::kRefuse);
+        !fits)
+      return exists(fits.error().message);
+    if (const auto option = changed_immutable_option(schema, wanted)) {
+      if (!allow_data) return exists(fmt::format("its option {} differs", *option));
+      const std::string value = schema.option(*option);
+      return make_error(ErrorCode::kLakeTableAlreadyExist,
+                        "Paimon table {} already exists, and its option {} cannot be changed; {}",
+                        directory.root(), *option,
+                        value.empty() ? fmt::format("reset paimon.{}", *option)
+                                      : fmt::format("set paimon.{}={}", *option, value));
+    }
+    add_missing_columns(schema, descriptor);  // only reorders them by now
+    for (const auto& [key, value] : wanted.options) schema.options[key] = value;
+    if (allow_data) return {};
+    schema.options.erase(lake::kOwnerProperty);
+    schema.options.erase(lake::kColumnMapProperty);
+    return {};
   }
 
   void remove_secrets(TableSchema& schema, const model::TableDescriptor& descriptor) const {

@@ -20,7 +20,7 @@ s3::Request request_to_sign(const webclient::HttpRequest& request) {
   const size_t start = request.url.find("://") + 3;
   const size_t path = std::min(request.url.find('/', start), request.url.size());
   const std::string authority = request.url.substr(start, path - start);
-  s3::Request result{.method = request.body ? "POST" : "GET",
+  s3::Request result{.method = request.method(),
                      .target = request.url.substr(path),
                      .headers = {{"host", authority.substr(authority.rfind('@') + 1)}},
                      .body = Slice::own(request.body.value_or(""))};

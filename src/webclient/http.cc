@@ -54,6 +54,7 @@ Result<HttpResponse> perform(CURL* curl, const HttpRequest& request) {
   }
   curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, append_to_body);
   curl_easy_setopt(curl, CURLOPT_WRITEDATA, &response.body);
+  if (request.deletes) curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request.method());
   if (request.body) {
     curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request.body->size()));
     curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request.body->c_str());

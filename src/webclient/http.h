@@ -18,6 +18,9 @@ struct HttpRequest {
   std::optional<std::string> body;   // with a body, the method is POST; else GET
   std::string ca_path = {};          // a PEM file that replaces SSL_CERT_FILE and the system's CAs
   std::chrono::seconds timeout{60};
+  bool deletes = false;  // The method is DELETE instead.
+
+  const char* method() const { return deletes ? "DELETE" : body ? "POST" : "GET"; }
 };
 
 struct HttpResponse {

@@ -13,6 +13,9 @@ using async::Task;
 
 namespace {
 
+// The result of a check has the columns of every table.
+constexpr size_t kMaxIngestResultBytes = 64 << 20;
+
 process::Message catalog_request(const coordinator::LakeOperation& operation) {
   constexpr std::string_view kKinds[] = {"create", "alter", "check", "evolve"};  // in the order of Kind
   const coordinator::LakeDdl& ddl = operation.ddl;
@@ -146,8 +149,11 @@ Task<model::IngestJobResult> LakeChildren::run_ingest_job(std::string subcommand
                                                           async::Deadline deadline) {
   rpc::put_login(login_, job.options);
   const auto timeout = std::chrono::ceil<std::chrono::seconds>(deadline.at - runtime_.loop(0).now());
-  const auto outcome = co_await run(
-      {.command = {subcommand}, .input = job.to_json() + "\n", .timeout = timeout}, deadline.stop);
+  const auto outcome = co_await run({.command = {subcommand},
+                                     .input = job.to_json() + "\n",
+                                     .timeout = timeout,
+                                     .max_output = kMaxIngestResultBytes},
+                                    deadline.stop);
   if (!outcome.ok()) co_return model::IngestJobResult{outcome.error().message};
   auto result = model::IngestJobResult::parse_json(outcome->output.substr(0, outcome->output.find('\n')));
   if (result.ok()) co_return *std::move(result);

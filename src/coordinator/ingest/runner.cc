@@ -1,6 +1,7 @@
 #include "coordinator/ingest/runner.h"
 
 #include "base/quantity.h"
+#include "coordinator/lake/rules.h"
 
 namespace strom::coordinator {
 
@@ -17,9 +18,11 @@ model::IngestJob IngestContext::job(StoredPipeline stored) const {
   model::IngestJob made{std::move(stored.pipeline), std::move(stored.checkpoint), server};
   for (const auto& [key, setting] : options().settings()) {
     if (key.starts_with("strom.ingest.") || key.starts_with("strom.registry.") ||
-        key == "strom.logging.level" || key == "kafka.database")
+        key == "strom.logging.level" || key == "kafka.database" || key == "default.bucket.number")
       made.options.set(key, setting.value);
   }
+  if (!made.pipeline.reads_topics())
+    made.lake = lake_config(coordinator.state(), coordinator.settings()).child_options();
   return made;
 }
 

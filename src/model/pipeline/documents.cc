@@ -86,6 +86,7 @@ void members(Is<IngestJob> auto& value, auto visit) {
   visit("server", value.server);
   visit("worker", value.worker);
   visit("options", value.options);
+  visit("lake", value.lake);
 }
 
 void members(Is<IngestJobResult> auto& value, auto visit) {
