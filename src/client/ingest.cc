@@ -10,6 +10,7 @@ namespace {
 async::Task<Result<std::vector<model::PipelineStatus>>> ask_for_pipelines(Connection& connection,
                                                                           proto::ListPipelinesRequest request,
                                                                           async::Deadline deadline) {
+  request.set_knows_rules(true);
   const auto response = STROM_CO_TRY(co_await ask_coordinator<rpc::ApiKey::kListPipelines>(
       connection, std::move(request), Repeat::kAlways, deadline));
   std::vector<model::PipelineStatus> pipelines;
@@ -32,11 +33,17 @@ async::Task<Result<model::IngestJobResult>> alter_pipeline(Connection& connectio
   for (const std::string& table : change.tables) request.add_tables(table);
   request.set_force(change.force);
   request.set_dry_run(change.dry_run);
-  const Repeat repeat =
-      change.action == kPause || change.action == kResume ? Repeat::kAlways : Repeat::kUnlessSent;
+  request.set_knows_rules(true);
+  request.set_full_speed(change.full_speed);
+  request.set_check_timeout_ms(change.check_timeout.count());
+  const Repeat repeat = change.action == kPause || change.action == kResume || change.action == kVerify
+                            ? Repeat::kAlways
+                            : Repeat::kUnlessSent;
   const auto response = STROM_CO_TRY(co_await ask_coordinator<rpc::ApiKey::kAlterPipeline>(
       connection, std::move(request), repeat, deadline));
-  co_return model::IngestJobResult::parse_json(response.result_json());
+  model::IngestJobResult result = STROM_CO_TRY(model::IngestJobResult::parse_json(response.result_json()));
+  if (!result.error.empty()) co_return Error{ErrorCode::kInvalidConfig, std::move(result.error)};
+  co_return result;
 }
 
 async::Task<Result<std::vector<model::PipelineStatus>>> list_pipelines(Connection& connection,
@@ -67,6 +74,26 @@ async::Task<Result<model::PipelineSync>> sync_pipeline(Connection& connection, s
                                 response.number(), response.reached()};
 }
 
+async::Task<Result<std::optional<std::string>>> ingest_warning(Connection& connection, model::TablePath table,
+                                                               async::Deadline deadline) {
+  constexpr rpc::ApiKey kKey = rpc::ApiKey::kIngestWarning;
+  proto::IngestWarningRequest request;
+  set_path(request.mutable_table_path(), table);
+  const auto channel = co_await connection.metadata().coordinator(deadline);
+  if (!channel.ok()) {
+    connection.metadata().forget_coordinator();
+    co_return channel.error();
+  }
+  const auto version = STROM_CO_TRY((*channel)->highest_version(kKey));
+  const auto body = co_await (*channel)->call(kKey, version, rpc::encode_body(request), deadline);
+  if (!body.ok()) {
+    connection.metadata().forget_coordinator();
+    co_return body.error();
+  }
+  const auto response = STROM_CO_TRY(rpc::decode_body<proto::IngestWarningResponse>(*body));
+  co_return response.has_warning() ? std::optional(response.warning()) : std::nullopt;
+}
+
 async::Task<Result<model::IngestOrders>> ingest_heartbeat(Connection& connection,
                                                           model::IngestHeartbeat heartbeat,
                                                           async::Deadline deadline) {
@@ -76,11 +103,14 @@ async::Task<Result<model::IngestOrders>> ingest_heartbeat(Connection& connection
   if (heartbeat.report) request.set_report_json(heartbeat.report->to_json());
   if (heartbeat.checkpoint) request.set_checkpoint_json(heartbeat.checkpoint->to_json());
   request.set_sync_reached(heartbeat.sync_reached);
+  request.set_verify_seen(heartbeat.verify_seen);
   const auto response = STROM_CO_TRY(co_await ask_coordinator<rpc::ApiKey::kIngestHeartbeat>(
       connection, std::move(request), Repeat::kAlways, deadline));
   model::IngestOrders orders{.replaced = response.replaced(), .sync_requested = response.sync_requested()};
   for (const proto::PbForeignTable& foreign : response.foreign_tables())
     orders.foreign_tables[foreign.table()] = foreign.pipeline();
+  if (response.has_verify_json())
+    orders.verify = STROM_CO_TRY(model::VerifyRequests::parse_json(response.verify_json()));
   co_return orders;
 }
 

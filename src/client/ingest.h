@@ -9,7 +9,8 @@
 namespace strom::client {
 
 // Creates, changes or drops a pipeline. Returns the tables and warnings that the source check found, or a
-// warning about what a drop left in the source. A failed check is an error.
+// warning about what a drop left in the source. A failed check is an error. A verify returns at once, with
+// its tables and the number that their IngestTableReport::last_verify will reach.
 async::Task<Result<model::IngestJobResult>> alter_pipeline(Connection& connection,
                                                            model::PipelineChange change,
                                                            async::Deadline deadline);
@@ -24,6 +25,11 @@ async::Task<Result<model::PipelineStatus>> pipeline_status(Connection& connectio
 // second, even if it is not reached. Fails with the reason if the pipeline is paused or stopped.
 async::Task<Result<model::PipelineSync>> sync_pipeline(Connection& connection, std::string name,
                                                        model::PipelineSync sync, async::Deadline deadline);
+
+// Returns why a query should not trust a table: an empty string if it can, and nothing if no pipeline has the
+// table. It needs only READ on the table, and is not retried.
+async::Task<Result<std::optional<std::string>>> ingest_warning(Connection& connection, model::TablePath table,
+                                                               async::Deadline deadline);
 
 // For workers. Retries until the deadline, and may be repeated after an error. Unless the orders say
 // otherwise, the checkpoint is durable on return. kRecordTooLarge: it exceeds a limit of model/pipeline.h.

@@ -299,7 +299,8 @@ void check_pipelines(const Evidence& evidence, Findings& findings) {
   for (const model::PipelineStatus& pipeline : evidence.pipelines) {
     for (const model::PipelineIssue& issue : pipeline.issues()) {
       const bool fails = issue.code == "ingest_failing" || issue.code == "ingest_table_stopped";
-      findings.push_back({fails ? Level::kError : Level::kWarning, "ingest", issue.message, issue.remedy});
+      const Level otherwise = issue.code == "ingest_verifying" ? Level::kNote : Level::kWarning;
+      findings.push_back({fails ? Level::kError : otherwise, "ingest", issue.message, issue.remedy});
     }
     if (const int64_t bad = pipeline.total(&model::IngestTableReport::dead_letters); bad > 0) {
       findings.push_back(

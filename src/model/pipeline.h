@@ -59,7 +59,7 @@ struct SourceUrl {
   };
   PipelineSource kind = PipelineSource::kOwnTopics;
   std::string user = {};
-  std::vector<Host> hosts = {};  // exactly one for a database
+  std::vector<Host> hosts = {};  // exactly one for MySQL
   std::string database = {};
   Properties parameters = {};  // the source's check must refuse those that it does not know
 
@@ -167,6 +167,9 @@ struct IngestTableReport {
   int64_t repaired_rows = 0;                     // written or deleted by all passes
   bool source_gone = false;  // The source table was dropped or renamed. The state stays kStreaming.
   std::vector<std::string> notes = {};  // lasting facts, such as children that are left out
+
+  // Returns whether the last pass left differences in a table that still follows its source.
+  bool differs() const;
   friend bool operator==(const IngestTableReport&, const IngestTableReport&) = default;
 };
 
@@ -250,6 +253,7 @@ struct IngestJobResult {
   std::vector<PlannedTable> plan = {};          // of the check of a database
   std::vector<IngestTableReport> reports = {};  // what `ingest-paused` read in the checkpoint
   int64_t verify_request = 0;                   // The coordinator sets it for PipelineAction::kVerify.
+  std::vector<SourceWarning> notices = {};      // the coordinator's, on the effects of the change
 
   std::string to_json() const;
   static Result<IngestJobResult> parse_json(std::string_view text);

@@ -39,7 +39,10 @@ namespace pass_step {
 inline constexpr std::string_view kQueued = "queued";
 inline constexpr std::string_view kCounting = "counting";  // the target's keys that the source lacks
 inline constexpr std::string_view kComparing = "comparing";
-inline constexpr std::string_view kDeleting = "deleting";
+inline constexpr std::string_view kDeleting =
+    "deleting";  // Returns text such as "2 rows missing, 0 different, 1 extra".
+std::string to_string(const PassFindings& findings);
+
 }  // namespace pass_step
 
 struct PassProgress {

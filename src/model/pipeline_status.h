@@ -9,15 +9,21 @@ namespace strom::model {
 // The numbers are sent in requests.
 enum class PipelineAction : uint8_t { kCreate, kAlter, kPause, kResume, kResync, kDrop, kVerify };
 
+inline constexpr Millis kMaxSourceCheckTimeout = std::chrono::hours(1);
+
 struct PipelineChange {
   PipelineAction action = PipelineAction::kCreate;
   // kCreate reads what the user gives. kAlter also reads the ID and the revision, which must be the current
   // ones. The other actions read only the name.
   Pipeline pipeline;
   std::vector<std::string> tables = {};  // kResync and kVerify: source or target names; empty for all
-  bool force = false;                    // kDrop: even if the source cannot be cleaned up
+  bool force = false;                    // kDrop: even without a clean-up; kAlter: exclusions may end
   bool dry_run = false;                  // kCreate and kAlter: only check
   bool full_speed = false;               // kVerify
+  // kCreate and kAlter: the source check ends after this time, which the connection's request timeout must
+  // exceed.
+  Millis check_timeout = std::chrono::seconds(20);
+  bool knows_rules = true;  // The server clears it for a client that predates model/pipeline_rules.h.
 };
 
 enum class PipelineState : uint8_t {
@@ -51,6 +57,8 @@ struct PipelineStatus {
   // Returns the pipeline's error, else that of its first stopped table, else an empty string.
   std::string first_error() const;
   std::vector<PipelineIssue> issues() const;
+  // Returns why a query should not trust this table, or an empty string. Requires a valid `from`.
+  std::string reader_warning(const IngestTableReport& table) const;
   // Returns the sum of one count over all tables.
   int64_t total(int64_t IngestTableReport::* count) const;
   int64_t tables_in(IngestTableState state) const;

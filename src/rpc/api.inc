@@ -157,6 +157,8 @@ STROM_API(kIngestHeartbeat, 20103, "STROM_INGEST_HEARTBEAT", 0, 0, kCoordinator,
           IngestHeartbeat)
 STROM_API(kSourcePositions, 20104, "STROM_SOURCE_POSITIONS", 0, 0, kTablet, kAdmin, kAll, kCluster,
           SourcePositions)
+STROM_API(kIngestWarning, 20105, "STROM_INGEST_WARNING", 0, 0, kCoordinator, kAdmin, kRead, kTable,
+          IngestWarning)
 STROM_API(kReadRegistry, 20110, "STROM_READ_REGISTRY", 0, 0, kBoth, kAdmin, kDescribe, kTable, ReadRegistry)
 STROM_API(kAlterRegistry, 20111, "STROM_ALTER_REGISTRY", 0, 0, kCoordinator, kAdmin, kWrite, kTable,
           AlterRegistry)

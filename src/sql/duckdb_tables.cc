@@ -100,6 +100,7 @@ Result<columnar::SchemaPtr> declared_schema(const TableReference& reference, Tab
 Status bind_table(TableAccess& access, duckdb_v2_function_bind_info_handle info,
                   duckdb_v2_table_function_bind_info_handle result, duckdb_v2_context_handle context) {
   BoundTable bound{STROM_TRY(reference_of_call(info, access.catalog)), std::make_shared<PushedFilters>()};
+  access.catalog.ingest_warnings().check(bound.reference.table().path);
   bound.only_count = STROM_TRY(integer_argument(info, 4)) == 1 && bound.reference.is_plain();
   if (!bound.only_count) access.direct.note_scan(bound.reference, bound.filters);
   const columnar::SchemaPtr schema =

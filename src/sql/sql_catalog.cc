@@ -27,6 +27,7 @@ Result<std::vector<std::string>> table_names(const query::Source& source, const 
 }  // namespace
 
 void SqlCatalog::begin_statement() {
+  ingest_warnings_.begin_statement();
   const std::lock_guard lock(mutex_);
   tables_.clear();
   estimates_.clear();

@@ -11,6 +11,7 @@
 
 #include "model/table_info.h"
 #include "query/source.h"
+#include "sql/ingest_warnings.h"
 #include "sql/sql_tokens.h"
 #include "sql/table_reference.h"
 
@@ -26,6 +27,7 @@ class SqlCatalog {
   // Whether the last USE chose a catalog or schema of DuckDB. Unqualified names still reach database().
   bool uses_duckdb() const { return uses_duckdb_; }
   std::atomic<bool>& cancelled() { return cancelled_; }
+  IngestWarnings& ingest_warnings() { return ingest_warnings_; }
 
   // Forgets the tables and the failure of the previous statement.
   void begin_statement();
@@ -73,6 +75,7 @@ class SqlCatalog {
   std::map<model::TablePath, std::optional<int64_t>> estimates_;
   std::optional<model::TablePath> missing_;
   std::optional<Error> failure_;
+  IngestWarnings ingest_warnings_{source_};
 };
 
 }  // namespace strom::sql

@@ -159,7 +159,8 @@ Task<model::IngestJobResult> LakeChildren::run_ingest_job(std::string subcommand
   if (result.ok()) co_return *std::move(result);
   if (!outcome->timed_out) co_return model::IngestJobResult{describe_exit(subcommand, *outcome)};
   co_return model::IngestJobResult{fmt::format(
-      "the source timed out after {} s; check that the Strom server can reach it", timeout.count())};
+      "the queries of the source timed out after {} s; it may be busy or hold a lock{}", timeout.count(),
+      subcommand == "ingest-check" ? ". Retry with a higher --check-timeout" : "")};
 }
 
 Task<std::string> LakeChildren::run_ingest_worker(model::IngestJob job, async::StopSource& stop) {

@@ -1,5 +1,6 @@
 #include "coordinator/ingest/metrics.h"
 
+#include <algorithm>
 #include <limits>
 
 namespace strom::coordinator {
@@ -23,9 +24,14 @@ PipelineMetrics::PipelineMetrics(const MetricScope& scope)
       nulled_(
           scope.gauge("nulledValues",
                       "Number of values that --on-bad-value replaced by null. A new worker may reset it.")),
-      failures_(
-          scope.gauge("workerFailures",
-                      "Number of the pipeline's workers that crashed or hung under this coordinator.")) {}
+      failures_(scope.gauge("workerFailures",
+                            "Number of the pipeline's workers that crashed or hung under this coordinator.")),
+      unverified_tables_(scope.gauge(
+          "unverifiedTables", "Number of the pipeline's tables that are in doubt until a comparison ends.")),
+      differing_tables_(scope.gauge(
+          "differingTables", "Number of the pipeline's tables with differences that were not repaired.")),
+      repaired_(scope.gauge("repairedRows",
+                            "Number of rows that the pipeline's repairs have written or deleted.")) {}
 
 void PipelineMetrics::take(const model::PipelineStatus& status) const {
   using Table = model::IngestTableReport;
@@ -45,6 +51,10 @@ void PipelineMetrics::take(const model::PipelineStatus& status) const {
   set(dead_letters_, status.total(&Table::dead_letters));
   set(nulled_, status.total(&Table::nulled_values));
   set(failures_, status.worker_failures);
+  set(unverified_tables_,
+      std::ranges::count_if(report.tables, [](const Table& table) { return !table.unverified.empty(); }));
+  set(differing_tables_, std::ranges::count_if(report.tables, &Table::differs));
+  set(repaired_, status.total(&Table::repaired_rows));
 }
 
 }  // namespace strom::coordinator

@@ -15,6 +15,7 @@ class PipelineMetrics {
  private:
   Gauge lag_, lag_records_, lagging_, retained_, failing_, paused_, stopped_tables_, copying_tables_;
   Gauge copied_, changes_, dead_letters_, nulled_, failures_;
+  Gauge unverified_tables_, differing_tables_, repaired_;
 };
 
 }  // namespace strom::coordinator

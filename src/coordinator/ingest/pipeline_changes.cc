@@ -1,8 +1,10 @@
 // The changes that users make to pipelines. One runs at a time per pipeline. Children run without a turn of
 // writes_, so that an unreachable source delays no other pipeline's checkpoint.
+#include "base/contains.h"
 #include "base/logging.h"
 #include "coordinator/feature_gate.h"
 #include "coordinator/ingest/pipelines.h"
+#include "coordinator/ingest/repair_rules.h"
 #include "coordinator/ingest/rules.h"
 
 namespace strom::coordinator {
@@ -14,7 +16,7 @@ using model::Pipeline;
 namespace {
 
 // Together with the exit of a worker, this stays below the request timeout of clients.
-constexpr async::Duration kIngestJobTimeout = std::chrono::seconds(20);
+constexpr Millis kIngestDropTimeout = std::chrono::seconds(20);
 
 // A table that was stopped before its first checkpoint is only in the report.
 std::vector<model::PipelineTable> known_tables(const PipelineRunner& runner) {
@@ -22,7 +24,9 @@ std::vector<model::PipelineTable> known_tables(const PipelineRunner& runner) {
   const model::PipelineReport report = runner.status().report;
   tables.reserve(report.tables.size());
   for (const model::IngestTableReport& table : report.tables) tables.push_back({table.source, table.table});
-  std::ranges::copy(runner.checkpoint().tables, std::back_inserter(tables));
+  for (const model::PipelineTable& table : runner.checkpoint().tables) {
+    if (!contains(tables, table)) tables.push_back(table);
+  }
   return tables;
 }
 
@@ -45,6 +49,7 @@ Task<Result<IngestJobResult>> Pipelines::apply(model::PipelineChange change) {
   const Runner runner = STROM_CO_TRY(find(change.pipeline.name));
   if (change.action == kAlter) co_return co_await alter(*runner, std::move(change));
   if (change.action == kDrop) co_return co_await drop(*runner, change.force);
+  if (change.action == kVerify) co_return co_await verify(*runner, std::move(change));
   Pipeline next = runner->pipeline();
   IngestJobResult result;
   if (change.action == kPause) {
@@ -60,12 +65,51 @@ Task<Result<IngestJobResult>> Pipelines::apply(model::PipelineChange change) {
     next.pause_reason.clear();
   } else {
     next = STROM_CO_TRY(with_resync(std::move(next), known_tables(*runner), change.tables));
+    if (!next.reads_topics()) {
+      const Status repairs = co_await require_feature(context_.coordinator, model::feature::kIngestRepair);
+      if (repairs.code() == ErrorCode::kUnsupportedVersion)
+        result.warnings.push_back(
+            {"resync_empties", "this resync empties its tables first, because " + repairs.error().message});
+      else
+        STROM_CO_TRY(repairs);
+    }
     if (next.paused) {
       result.warnings.push_back({"paused", "the pipeline is paused, so the resync has not begun",
                                  fmt::format("Run `strom ingest resume {}`.", next.name)});
     }
   }
   STROM_CO_TRY(co_await revise(*runner, std::move(next)));
+  co_return result;
+}
+
+// The revision stays, so that a comparison interrupts neither the stream nor a copy.
+Task<Result<IngestJobResult>> Pipelines::verify(PipelineRunner& runner, model::PipelineChange change) {
+  Pipeline next = runner.pipeline();
+  if (next.reads_topics())
+    co_return make_error(ErrorCode::kInvalidConfig,
+                         "pipeline {} reads topics; only a database can be verified", next.name);
+  if (next.paused)
+    co_return make_error(ErrorCode::kInvalidConfig,
+                         "pipeline {0} is paused; run `strom ingest resume {0}` first", next.name);
+  // An older coordinator drops the requests when it stores a pipeline. The time keeps the numbers growing.
+  next.verify.last = std::max(next.verify.last + 1, context_.now().value);
+  const model::VerifyRequest request{next.verify.last, change.full_speed};
+  const std::vector<model::PipelineTable> known = known_tables(runner);
+  std::erase_if(next.verify.tables, [&](const auto& entry) {
+    return change.tables.empty() || std::ranges::count(known, entry.first, &model::PipelineTable::table) == 0;
+  });
+  IngestJobResult result{.verify_request = request.number};
+  if (change.tables.empty()) {
+    next.verify.all = request;
+    result.tables = known;
+  }
+  for (const std::string& name : change.tables) {
+    result.tables.push_back(STROM_CO_TRY(named_table(next, known, name)));
+    next.verify.tables[result.tables.back().table] = request;
+  }
+  const auto turn = co_await writes_.next();
+  STROM_CO_TRY(co_await store_.put(next));
+  runner.set_verify_requests(std::move(next.verify));
   co_return result;
 }
 
@@ -83,10 +127,11 @@ Task<Status> Pipelines::revise(PipelineRunner& runner, Pipeline next) {
   co_return Status();
 }
 
-Task<Result<IngestJobResult>> Pipelines::run_job(std::string subcommand, StoredPipeline stored) {
+Task<Result<IngestJobResult>> Pipelines::run_job(std::string subcommand, StoredPipeline stored,
+                                                 Millis timeout) {
   STROM_CO_TRY(check_running());
   IngestJobResult result = co_await context_.port->run_ingest_job(
-      std::move(subcommand), context_.job(std::move(stored)), scope_.deadline_after(kIngestJobTimeout));
+      std::move(subcommand), context_.job(std::move(stored)), scope_.deadline_after(timeout));
   STROM_CO_TRY(check_running());
   co_return result;
 }
@@ -101,12 +146,35 @@ Status Pipelines::check_tables_are_free(const Pipeline& pipeline,
                     pipeline.database, owners.begin()->first, owners.begin()->second);
 }
 
-Task<Result<IngestJobResult>> Pipelines::check_source(StoredPipeline stored) {
-  IngestJobResult found = STROM_CO_TRY(co_await run_job("ingest-check", stored));
+Task<Result<IngestJobResult>> Pipelines::check_source(StoredPipeline stored, Millis timeout) {
+  IngestJobResult found = STROM_CO_TRY(co_await run_job("ingest-check", stored, timeout));
   STROM_CO_TRY(check_tables_are_free(stored.pipeline, found.tables));
   if (!found.error.empty()) co_return Error{ErrorCode::kInvalidConfig, std::move(found.error)};
   STROM_CO_TRY(check_checkpoint_fits(stored.pipeline, found.tables.size(),
                                      context_.coordinator.settings().default_bucket_number));
+  co_return found;
+}
+
+// Gives a new pipeline its defaults, checks its source, and enables the features that it needs.
+Task<Result<IngestJobResult>> Pipelines::prepare(Pipeline& pipeline, const model::PipelineChange& change) {
+  const Pipeline given = std::exchange(pipeline, with_repair_defaults(pipeline));
+  IngestJobResult found = STROM_CO_TRY(co_await check_source({pipeline, {}}, change.check_timeout));
+  found.notices = creation_notices(pipeline);
+  if (change.dry_run) co_return found;
+  STROM_CO_TRY(co_await require_feature(context_.coordinator, model::feature::kIngest));
+  if (!needs_repair_feature(pipeline)) co_return found;
+  const Status repairs = co_await require_feature(context_.coordinator, model::feature::kIngestRepair);
+  if (repairs.ok()) co_return found;
+  if (repairs.code() != ErrorCode::kUnsupportedVersion || needs_repair_feature(given))
+    co_return repairs.error();
+  // During an upgrade an older coordinator may take over, so the pipeline gets only what that one knows.
+  pipeline = given;
+  found = STROM_CO_TRY(co_await check_source({pipeline, {}}, change.check_timeout));
+  found.warnings.push_back(
+      {"manual_repair",
+       "the pipeline stops tables instead of repairing them, because " + repairs.error().message,
+       fmt::format("Afterwards, run `strom ingest alter {} --repair auto --on-truncate delete`.",
+                   pipeline.name)});
   co_return found;
 }
 
@@ -123,9 +191,8 @@ Task<Result<IngestJobResult>> Pipelines::create(model::PipelineChange change) {
   pipeline.first_source_id = store_.next_source_ids();
   pipeline.created = context_.now();
   pipeline.revision = 1;
-  IngestJobResult found = STROM_CO_TRY(co_await check_source(stored));
+  IngestJobResult found = STROM_CO_TRY(co_await prepare(pipeline, change));
   if (change.dry_run) co_return found;
-  STROM_CO_TRY(co_await require_feature(context_.coordinator, model::feature::kIngest));
   const auto turn = co_await writes_.next();
   if (runners_.size() >= model::kMaxPipelines) {
     co_return make_error(ErrorCode::kInvalidConfig,
@@ -145,11 +212,16 @@ Task<Result<IngestJobResult>> Pipelines::alter(PipelineRunner& runner, model::Pi
   const Pipeline current = runner.pipeline();
   STROM_CO_TRY(check_alteration(current, change.pipeline));
   Pipeline next = with_definition(current, change.pipeline);
+  next.settings = STROM_CO_TRY(altered_settings(current, change));
   STROM_CO_TRY(check_definition(context_.coordinator, next));
   IngestJobResult found;
   if (change.dry_run || changes_source(current, next))
-    found = STROM_CO_TRY(co_await check_source({next, runner.checkpoint()}));
+    found = STROM_CO_TRY(co_await check_source({next, runner.checkpoint()}, change.check_timeout));
+  if (next.include != current.include || next.exclude != current.exclude)
+    found.notices = departure_notices(next, runner.checkpoint().tables, found);
   if (change.dry_run) co_return found;
+  if (needs_repair_feature(next))
+    STROM_CO_TRY(co_await require_feature(context_.coordinator, model::feature::kIngestRepair));
   if (current.source() == model::PipelineSource::kPostgres && current.from != next.from) {
     found.warnings.push_back(source_remains(current));
     found.warnings.back().message.insert(0, "if the new URL names another server or database, ");
@@ -171,7 +243,8 @@ Task<Result<IngestJobResult>> Pipelines::drop(PipelineRunner& runner, bool force
       remains.message += "; they were kept because this cluster was restored, and the original may use them";
       result.warnings.push_back(remains);
     } else {
-      result = STROM_CO_TRY(co_await run_job("ingest-drop", {pipeline, runner.checkpoint()}));
+      result =
+          STROM_CO_TRY(co_await run_job("ingest-drop", {pipeline, runner.checkpoint()}, kIngestDropTimeout));
     }
     if (!result.error.empty() && !force) {
       co_return make_error(

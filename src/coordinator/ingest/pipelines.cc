@@ -94,6 +94,20 @@ Task<Result<model::PipelineSync>> Pipelines::sync(std::string name, model::Pipel
   co_return co_await runner->sync(std::move(wait));
 }
 
+std::optional<std::string> Pipelines::reader_warning(const TablePath& table) const {
+  for (const auto& [name, runner] : runners_) {
+    const std::vector<model::PipelineTable>& owned = runner->checkpoint().tables;
+    if (runner->pipeline().database != table.database ||
+        std::ranges::count(owned, table.table, &model::PipelineTable::table) == 0)
+      continue;
+    const model::PipelineStatus status = runner->status();
+    const auto found = std::ranges::find(status.report.tables, table.table, &model::IngestTableReport::table);
+    return status.reader_warning(
+        found != status.report.tables.end() ? *found : model::IngestTableReport{.table = table.table});
+  }
+  return std::nullopt;
+}
+
 Status Pipelines::check_can_add_partitions(const TablePath& topic) const {
   const TableState* table = context_.coordinator.state().find_table(topic);
   if (table == nullptr) return {};
@@ -154,6 +168,7 @@ Task<Result<model::IngestOrders>> Pipelines::heartbeat(model::IngestHeartbeat he
   if (runner.has_worker(heartbeat.worker))
     runner.take_heartbeat(std::move(heartbeat.report), heartbeat.sync_reached);
   orders.sync_requested = runner.sync_requested();
+  if (heartbeat.verify_seen != runner.pipeline().verify.last) orders.verify = runner.pipeline().verify;
   co_return orders;
 }
 

@@ -26,6 +26,8 @@ class Pipelines {
   Result<std::vector<model::PipelineStatus>> list(const std::optional<std::string>& name) const;
   async::Task<Result<model::PipelineSync>> sync(std::string name, model::PipelineSync wait);
   async::Task<Result<model::IngestOrders>> heartbeat(model::IngestHeartbeat heartbeat);
+  // See client::ingest_warning().
+  std::optional<std::string> reader_warning(const TablePath& table) const;
   // Fails if the topic feeds a primary-key table, whose updates more partitions could reorder.
   Status check_can_add_partitions(const TablePath& topic) const;
 
@@ -44,9 +46,13 @@ class Pipelines {
   async::Task<Result<model::IngestJobResult>> create(model::PipelineChange change);
   async::Task<Result<model::IngestJobResult>> alter(PipelineRunner& runner, model::PipelineChange change);
   async::Task<Result<model::IngestJobResult>> drop(PipelineRunner& runner, bool force);
+  async::Task<Result<model::IngestJobResult>> verify(PipelineRunner& runner, model::PipelineChange change);
+  async::Task<Result<model::IngestJobResult>> prepare(model::Pipeline& pipeline,
+                                                      const model::PipelineChange& change);
   async::Task<Status> revise(PipelineRunner& runner, model::Pipeline next);
-  async::Task<Result<model::IngestJobResult>> run_job(std::string subcommand, StoredPipeline stored);
-  async::Task<Result<model::IngestJobResult>> check_source(StoredPipeline stored);
+  async::Task<Result<model::IngestJobResult>> run_job(std::string subcommand, StoredPipeline stored,
+                                                      Millis timeout);
+  async::Task<Result<model::IngestJobResult>> check_source(StoredPipeline stored, Millis timeout);
   Status check_tables_are_free(const model::Pipeline& pipeline,
                                const std::vector<model::PipelineTable>& tables) const;
   Status check_running() const;

@@ -12,7 +12,7 @@ namespace strom::coordinator {
 class IngestPort {
  public:
   virtual ~IngestPort() = default;
-  // Runs `ingest-check` or `ingest-drop`. A timeout or a crash is an error in the result.
+  // Runs `ingest-check`, `ingest-drop` or `ingest-paused`. A timeout or a crash is an error in the result.
   virtual async::Task<model::IngestJobResult> run_ingest_job(std::string subcommand, model::IngestJob job,
                                                              async::Deadline deadline) = 0;
   // Runs a worker until it exits or `stop` ends it. Returns why it ended.

@@ -6,6 +6,7 @@
 
 #include "auth/loopback.h"
 #include "base/display_text.h"
+#include "model/pipeline_rules.h"
 #include "model/table_options.h"
 
 namespace strom::coordinator {
@@ -130,10 +131,26 @@ Status check_alteration(const Pipeline& current, const Pipeline& wanted) {
 
 bool changes_source(Pipeline current, Pipeline wanted) {
   for (Pipeline* pipeline : {&current, &wanted}) {
-    pipeline->settings.erase(setting::kOnBadValue);
-    pipeline->settings.erase(setting::kOnBadRecord);
+    for (const std::string_view key : {setting::kOnBadValue, setting::kOnBadRecord, setting::kRepair,
+                                       setting::kOnTruncate, setting::kRepairLoad, setting::kVerifyEvery})
+      pipeline->settings.erase(key);
   }
   return current != wanted;
+}
+
+Result<model::PipelineTable> named_table(const Pipeline& pipeline,
+                                         const std::vector<model::PipelineTable>& known,
+                                         const std::string& name) {
+  auto found = std::ranges::find_if(known, [&](const model::PipelineTable& table) {
+    return name == table.table || name == pipeline.database + "." + table.table;
+  });
+  if (found == known.end()) found = std::ranges::find(known, name, &model::PipelineTable::source);
+  if (found == known.end()) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "pipeline {0} has no table '{1}'; see `strom ingest status {0}`", pipeline.name,
+                      excerpt(name));
+  }
+  return *found;
 }
 
 Result<Pipeline> with_resync(Pipeline pipeline, const std::vector<model::PipelineTable>& known,
@@ -144,16 +161,8 @@ Result<Pipeline> with_resync(Pipeline pipeline, const std::vector<model::Pipelin
   });
   if (names.empty()) pipeline.resync_all = pipeline.revision + 1;
   for (const std::string& name : names) {
-    auto found = std::ranges::find_if(known, [&](const model::PipelineTable& table) {
-      return name == table.table || name == pipeline.database + "." + table.table;
-    });
-    if (found == known.end()) found = std::ranges::find(known, name, &model::PipelineTable::source);
-    if (found == known.end()) {
-      return make_error(ErrorCode::kInvalidConfig,
-                        "pipeline {0} has no table '{1}'; see `strom ingest status {0}`", pipeline.name,
-                        excerpt(name));
-    }
-    pipeline.resync_tables[found->table] = pipeline.revision + 1;
+    const model::PipelineTable found = STROM_TRY(named_table(pipeline, known, name));
+    pipeline.resync_tables[found.table] = pipeline.revision + 1;
   }
   return pipeline;
 }

@@ -18,6 +18,10 @@ Status check_definition(const Coordinator& coordinator, const model::Pipeline& p
 Status check_alteration(const model::Pipeline& current, const model::Pipeline& wanted);
 // Returns whether the two differ in something that the source check examines.
 bool changes_source(model::Pipeline current, model::Pipeline wanted);
+// Returns the one among `known` that has this source or target name.
+Result<model::PipelineTable> named_table(const model::Pipeline& pipeline,
+                                         const std::vector<model::PipelineTable>& known,
+                                         const std::string& name);
 // Returns the pipeline with a resync at its next revision: of the named ones among `known`, or of everything.
 Result<model::Pipeline> with_resync(model::Pipeline pipeline, const std::vector<model::PipelineTable>& known,
                                     const std::vector<std::string>& names);

@@ -11,6 +11,8 @@ namespace {
 
 constexpr async::Duration kRunnerTick = std::chrono::milliseconds(500);
 constexpr async::Duration kSyncPoll = std::chrono::seconds(1);
+constexpr async::Duration kPausedJobInterval = std::chrono::seconds(5);
+constexpr async::Duration kPausedJobTimeout = std::chrono::minutes(1);
 
 }  // namespace
 
@@ -46,6 +48,7 @@ PipelineRunner::PipelineRunner(const IngestContext& context, async::Turns& write
       fmt::format("{}-{:.8}-{}", pipeline().name, pipeline().id, context.coordinator.state().epoch));
   supervise();
   scope_.spawn(watch());
+  if (context.port != nullptr && !pipeline().reads_topics()) scope_.spawn(watch_paused());
 }
 
 void PipelineRunner::request_stop() {
@@ -70,10 +73,12 @@ void PipelineRunner::set_pipeline(model::Pipeline pipeline) {
   stored_.pipeline = std::move(pipeline);
   reported_ = false;
   sync_reached_ = 0;
+  paused_warnings_.clear();
   // The next worker retries whatever has failed.
   report_.error.clear();
   report_.needs_user = false;
   for (model::IngestTableReport& table : report_.tables) {
+    table.pass.reset();
     if (table.state == model::IngestTableState::kStopped && stored_.pipeline.paused) continue;
     table.state = model::IngestTableState::kWaiting;
     table.error.clear();
@@ -113,6 +118,37 @@ Task<void> PipelineRunner::watch() {
   }
 }
 
+// A paused pipeline has no worker. Short jobs read its checkpoint, and keep its publication from blocking
+// writes.
+Task<void> PipelineRunner::watch_paused() {
+  for (int64_t revision = pipeline().revision; !scope_.stopping();) {
+    // A short pause needs no job.
+    const bool lasts = std::exchange(revision, pipeline().revision) == pipeline().revision;
+    const bool publishes = pipeline().source() == model::PipelineSource::kPostgres && !pipeline().restored;
+    if (pipeline().paused && lasts && worker_.empty() && (publishes || shown_revision_ != revision)) {
+      model::IngestJobResult result = co_await context_.port->run_ingest_job(
+          "ingest-paused", context_.job(stored_), scope_.deadline_after(kPausedJobTimeout));
+      if (result.error.empty() && revision == pipeline().revision) take_paused_result(std::move(result));
+    }
+    co_await async::sleep_for(context_.loop, kPausedJobInterval, &scope_.stop_source());
+  }
+}
+
+// The last worker's errors stay, because a checkpoint lacks those that a resume retries.
+void PipelineRunner::take_paused_result(model::IngestJobResult result) {
+  paused_warnings_ = std::move(result.warnings);
+  if (std::exchange(shown_revision_, pipeline().revision) == pipeline().revision) return;
+  for (model::IngestTableReport& stored : result.reports) {
+    const auto shown = std::ranges::find(report_.tables, stored.table, &model::IngestTableReport::table);
+    if (shown == report_.tables.end() || shown->state == model::IngestTableState::kStopped) continue;
+    if (stored.state != model::IngestTableState::kStopped) stored.state = model::IngestTableState::kWaiting;
+    stored.pass.reset();
+    stored.changes = shown->changes;
+    stored.nulled_values = shown->nulled_values;
+    *shown = std::move(stored);
+  }
+}
+
 void PipelineRunner::take_heartbeat(std::optional<model::PipelineReport> report, int64_t sync_reached) {
   heard_ = context_.loop.now();
   if (worker_revision_ != pipeline().revision) return;
@@ -134,6 +170,7 @@ model::PipelineStatus PipelineRunner::status() const {
                                .reported = reported_,
                                .worker_failures = supervisor_.failures()};
   model::PipelineReport& report = status.report;
+  std::ranges::copy(paused_warnings_, std::back_inserter(report.warnings));
   if (checkpoint().version > 0) status.checkpointed = checkpoint().time;
   if (report.error.empty()) report.error = supervisor_.error();
   if (!reported_ || !report.error.empty())

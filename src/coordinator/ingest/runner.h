@@ -37,9 +37,10 @@ class PipelineRunner {
   const model::PipelineCheckpoint& checkpoint() const { return stored_.checkpoint; }
   model::PipelineStatus status() const;
 
-  // Both take what has been stored. A new revision replaces the worker.
+  // These take what has been stored. A new revision replaces the worker.
   void set_pipeline(model::Pipeline pipeline);
   void set_checkpoint(model::PipelineCheckpoint checkpoint) { stored_.checkpoint = std::move(checkpoint); }
+  void set_verify_requests(model::VerifyRequests requests) { stored_.pipeline.verify = std::move(requests); }
   // Returns when no worker of an earlier revision runs.
   async::Task<void> until_old_worker_exits();
 
@@ -55,6 +56,8 @@ class PipelineRunner {
   void supervise();
   async::Task<std::string> run_worker(std::string name, async::StopSource& stop);
   async::Task<void> watch();
+  async::Task<void> watch_paused();
+  void take_paused_result(model::IngestJobResult result);
   Status check_can_sync(bool reached) const;
 
   const IngestContext& context_;
@@ -66,8 +69,10 @@ class PipelineRunner {
   int64_t worker_revision_ = 0;
   async::Instant heard_;
   model::PipelineReport report_;
-  bool reported_ = false;  // report_ is that of a running worker of the current revision
-  Timestamp arrived_;      // source changes before this time are known to have arrived
+  bool reported_ = false;       // report_ is that of a running worker of the current revision
+  Timestamp arrived_;           // source changes before this time are known to have arrived
+  int64_t shown_revision_ = 0;  // the paused revision whose checkpoint report_ shows
+  std::vector<model::SourceWarning> paused_warnings_;
   int64_t sync_requested_ = 0;
   int64_t sync_reached_ = 0;
 

@@ -6,6 +6,22 @@ namespace strom::http {
 
 namespace {
 
+Json pass_json(const std::optional<model::PassProgress>& pass) {
+  if (!pass) return {};
+  return {{"step", pass->step}, {"repairs", pass->repairs}, {"rows", int64_or_null(pass->rows)}};
+}
+
+Json pass_findings_json(const std::optional<model::PassFindings>& found) {
+  if (!found || !found->skipped.empty()) return {};
+  return {{"time", found->time.value},
+          {"repaired", found->repaired},
+          {"compared", int64_or_null(found->compared)},
+          {"missing", int64_or_null(found->missing)},
+          {"different", int64_or_null(found->different)},
+          {"extra", int64_or_null(found->extra)},
+          {"kept", int64_or_null(found->kept)}};
+}
+
 Json pipeline_table_json(const std::string& database, const model::IngestTableReport& table) {
   return {{"source", table.source},
           {"database", database},
@@ -16,7 +32,13 @@ Json pipeline_table_json(const std::string& database, const model::IngestTableRe
           {"changes", int64_or_null(table.changes)},
           {"dead_letters", int64_or_null(table.dead_letters)},
           {"nulled_values", int64_or_null(table.nulled_values)},
-          {"error", json_if(!table.error.empty(), table.error)}};
+          {"error", json_if(!table.error.empty(), table.error)},
+          {"unverified", json_if(!table.unverified.empty(), table.unverified)},
+          {"pass", pass_json(table.pass)},
+          {"last_pass", pass_findings_json(table.last_pass)},
+          {"repaired_rows", int64_or_null(table.repaired_rows)},
+          {"source_gone", table.source_gone},
+          {"notes", table.notes}};
 }
 
 Json pipeline_json(const model::PipelineStatus& status) {

@@ -8,6 +8,7 @@
 #include "base/options_value.h"
 #include "model/pipeline.h"
 #include "model/pipeline_registry.h"
+#include "model/pipeline_rules.h"
 #include "model/table_path.h"
 
 namespace strom::model {
@@ -31,6 +32,8 @@ constexpr auto kSettingRules = std::to_array<SettingRule>({
     {.key = pipeline_setting::kCertificateFile, .is_file = true},
     {.key = pipeline_setting::kKeyFile, .is_file = true},
     {pipeline_setting::kOnBadValue, "stop, null"},
+    {pipeline_setting::kRepair, "auto, manual"},
+    {pipeline_setting::kOnTruncate, "delete, keep, stop"},
     {pipeline_setting::kFormat, "json, connect-json, registry", true},
     {pipeline_setting::kKeyFormat, "string, bytes, int, long, json, connect-json, registry", true},
     {pipeline_setting::kMode, "append, upsert, debezium", true},
@@ -82,6 +85,11 @@ Status check_registry_setting(const Pipeline& pipeline, std::string_view key) {
 Status check_pipeline_setting(const Pipeline& pipeline, std::string_view key, std::string_view value) {
   if (key.starts_with(pipeline_setting::kKafkaPrefix)) return check_kafka_property(pipeline, key, value);
   const auto* rule = std::ranges::find(kSettingRules, key, &SettingRule::key);
+  if (is_rule_setting(key)) {
+    if (pipeline.reads_topics())
+      return make_error(ErrorCode::kInvalidConfig, "--{} requires a database in --from", key);
+    if (rule == kSettingRules.end()) return {};  // PipelineRules::parse() checks the value.
+  }
   if (rule == kSettingRules.end())
     return make_error(ErrorCode::kInvalidConfig, "unknown pipeline setting '{}'", excerpt(key));
   if (rule->only_topics && !pipeline.reads_topics())
@@ -153,6 +161,7 @@ Status Pipeline::validate() const {
   STROM_TRY(check_patterns(include));
   STROM_TRY(check_patterns(exclude));
   for (const auto& [key, value] : settings) STROM_TRY(check_pipeline_setting(*this, key, value));
+  STROM_TRY(PipelineRules::parse(*this));
   for (const auto& [key, value] : table_properties) {
     if (!is_secret_property(key, value)) continue;
     return make_error(ErrorCode::kInvalidConfig,
@@ -162,7 +171,9 @@ Status Pipeline::validate() const {
   }
   if (buckets && *buckets < 1)
     return make_error(ErrorCode::kInvalidConfig, "--buckets: expected at least 1, found {}", *buckets);
-  if (const size_t bytes = to_json().size(); bytes > kMaxPipelineBytes) {
+  Pipeline definition = *this;
+  definition.verify = {};
+  if (const size_t bytes = definition.to_json().size(); bytes > kMaxPipelineBytes) {
     return make_error(ErrorCode::kInvalidConfig, "pipeline {} has {} bytes, the limit is {}; split it", name,
                       bytes, kMaxPipelineBytes);
   }

@@ -1,11 +1,13 @@
 // The JSON forms of model/pipeline.h and model/pipeline_status.h. Each type lists its members once, for both
 // directions.
+#include <algorithm>
 #include <charconv>
 #include <utility>
 
 #include <nlohmann/json.hpp>
 
 #include "model/json.h"
+#include "model/pipeline_rules.h"
 #include "model/pipeline_status.h"
 
 namespace strom::model {
@@ -13,9 +15,64 @@ namespace strom::model {
 namespace {
 
 constexpr int64_t kPipelineFormat = 1;
+// An older strom-lake refuses this format. It would otherwise ignore the rules, and copy excluded columns.
+constexpr int64_t kJobWithRulesFormat = 2;
 
 template <class T, class Wanted>
 concept Is = std::same_as<std::remove_const_t<T>, Wanted>;
+
+// Such a member is not written while it is empty, which keeps the reports of many tables small.
+template <class T>
+void visit_if_set(auto& visit, const char* name, T& member) {
+  if (!std::is_const_v<T> || member != T{}) visit(name, member);
+}
+
+void members(Is<VerifyRequest> auto& value, auto visit) {
+  visit("number", value.number);
+  visit("full_speed", value.full_speed);
+}
+
+void members(Is<VerifyRequests> auto& value, auto visit) {
+  visit("last", value.last);
+  visit("all", value.all);
+  visit("tables", value.tables);
+}
+
+void members(Is<PassProgress> auto& value, auto visit) {
+  visit("step", value.step);
+  visit("repairs", value.repairs);
+  visit("rows", value.rows);
+}
+
+void members(Is<PassFindings> auto& value, auto visit) {
+  visit("time", value.time);
+  visit("request", value.request);
+  visit("repaired", value.repaired);
+  visit("compared", value.compared);
+  visit("missing", value.missing);
+  visit("different", value.different);
+  visit("extra", value.extra);
+  visit("kept", value.kept);
+  visit("skipped", value.skipped);
+}
+
+void members(Is<PlannedColumn> auto& value, auto visit) {
+  visit("name", value.name);
+  visit("type", value.type);
+}
+
+void members(Is<PlannedTable> auto& value, auto visit) {
+  visit("source", value.source);
+  visit("table", value.table);
+  visit("action", value.action);
+  visit("key", value.key);
+  visit("key_origin", value.key_origin);
+  visit("bucket_key", value.bucket_key);
+  visit("excluded_columns", value.excluded_columns);
+  visit("retyped_columns", value.retyped_columns);
+  visit("estimated_rows", value.estimated_rows);
+  visit("notes", value.notes);
+}
 
 void members(Is<Pipeline> auto& value, auto visit) {
   visit("name", value.name);
@@ -35,6 +92,7 @@ void members(Is<Pipeline> auto& value, auto visit) {
   visit("restored", value.restored);
   visit("resync_all", value.resync_all);
   visit("resync_tables", value.resync_tables);
+  visit_if_set(visit, "verify", value.verify);
 }
 
 void members(Is<PipelineTable> auto& value, auto visit) {
@@ -60,6 +118,13 @@ void members(Is<IngestTableReport> auto& value, auto visit) {
   visit("dead_letters", value.dead_letters);
   visit("nulled_values", value.nulled_values);
   visit("error", value.error);
+  visit_if_set(visit, "unverified", value.unverified);
+  visit_if_set(visit, "pass", value.pass);
+  visit_if_set(visit, "last_pass", value.last_pass);
+  visit_if_set(visit, "last_verify", value.last_verify);
+  visit_if_set(visit, "repaired_rows", value.repaired_rows);
+  visit_if_set(visit, "source_gone", value.source_gone);
+  visit_if_set(visit, "notes", value.notes);
 }
 
 void members(Is<SourceWarning> auto& value, auto visit) {
@@ -93,6 +158,10 @@ void members(Is<IngestJobResult> auto& value, auto visit) {
   visit("error", value.error);
   visit("tables", value.tables);
   visit("warnings", value.warnings);
+  visit_if_set(visit, "plan", value.plan);
+  visit_if_set(visit, "reports", value.reports);
+  visit_if_set(visit, "verify_request", value.verify_request);
+  visit_if_set(visit, "notices", value.notices);
 }
 
 void members(Is<PipelineStatus> auto& value, auto visit) {
@@ -226,18 +295,19 @@ struct PipelineCodec {
 };
 
 template <class T>
-std::string write_document(const T& value) {
+std::string write_document(const T& value, int64_t format = kPipelineFormat) {
   Json json = PipelineCodec::write(value);
-  json["format"] = kPipelineFormat;
+  json["format"] = format;
   return dump_json(json);
 }
 
 // The errors quote nothing, because a job holds the server's login.
 template <class T>
-Result<T> read_document(std::string_view text, std::string_view what) {
+Result<T> read_document(std::string_view text, std::string_view what, int64_t newest = kPipelineFormat) {
   const auto json = parse_json_object(text, ErrorCode::kInvalidConfig);
   if (!json.ok()) return make_error(ErrorCode::kInvalidConfig, "invalid {}: expected a JSON object", what);
-  if (const auto format = json->find("format"); format != json->end() && *format != kPipelineFormat)
+  if (const auto format = json->find("format");
+      format != json->end() && *format != kPipelineFormat && *format != newest)
     return make_error(ErrorCode::kInvalidConfig, "the {} has an unknown format; upgrade Strom", what);
   T value;
   PipelineCodec codec;
@@ -268,9 +338,19 @@ Result<PipelineStatus> PipelineStatus::parse_json(std::string_view text) {
   return read_document<PipelineStatus>(text, "pipeline status");
 }
 
-std::string IngestJob::to_json() const { return write_document(*this); }
+std::string IngestJob::to_json() const {
+  const bool has_rules = std::ranges::any_of(pipeline.settings, is_rule_setting, &Properties::Entry::first);
+  return write_document(*this, has_rules ? kJobWithRulesFormat : kPipelineFormat);
+}
 Result<IngestJob> IngestJob::parse_json(std::string_view text) {
-  return read_document<IngestJob>(text, "ingest job");
+  IngestJob job = STROM_TRY(read_document<IngestJob>(text, "ingest job", kJobWithRulesFormat));
+  STROM_TRY(PipelineRules::parse(job.pipeline));
+  return job;
+}
+
+std::string VerifyRequests::to_json() const { return write_document(*this); }
+Result<VerifyRequests> VerifyRequests::parse_json(std::string_view text) {
+  return read_document<VerifyRequests>(text, "list of verify requests");
 }
 
 std::string IngestJobResult::to_json() const { return write_document(*this); }

@@ -109,7 +109,7 @@ Result<SourceUrl> SourceUrl::parse(std::string_view text) {
   url.database = STROM_TRY(unescape_url(cut_url_at('/', text)));
   for (const std::string_view host : split(text, ','))
     url.hosts.push_back(STROM_TRY(parse_url_host(host, scheme->port)));
-  if (url.kind != PipelineSource::kKafka && url.hosts.size() != 1) return invalid_url("one host");
+  if (url.kind == PipelineSource::kMySql && url.hosts.size() != 1) return invalid_url("one host");
   if (url.kind == PipelineSource::kKafka && !url.database.empty())
     return Error{ErrorCode::kInvalidConfig, "invalid --from: a kafka:// URL has no path; use --topics"};
   return url;

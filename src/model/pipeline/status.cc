@@ -6,6 +6,69 @@
 
 namespace strom::model {
 
+namespace {
+
+// The first table of a report with some condition.
+struct AffectedTables {
+  const IngestTableReport* first = nullptr;
+  std::string names = {};  // such as "table shop.orders and 2 more"
+};
+
+AffectedTables affected_tables(const PipelineStatus& status, auto condition) {
+  const auto first = std::ranges::find_if(status.report.tables, condition);
+  if (first == status.report.tables.end()) return {};
+  const auto more = std::ranges::count_if(status.report.tables, condition) - 1;
+  return {&*first, fmt::format("table {}.{}{}", status.pipeline.database, first->table,
+                               more > 0 ? fmt::format(" and {} more", more) : "")};
+}
+
+std::string running_pass_text(const PipelineReport& report) {
+  for (const IngestTableReport& table : report.tables) {
+    if (table.pass && table.pass->step != pass_step::kQueued)
+      return fmt::format("; {} {}, {} rows so far", table.pass->step, table.table, table.pass->rows);
+  }
+  return {};
+}
+
+void add_pass_issues(const PipelineStatus& status, std::vector<PipelineIssue>& found) {
+  const std::string& name = status.pipeline.name;
+  if (const auto tables = affected_tables(status, &IngestTableReport::differs); tables.first != nullptr) {
+    found.push_back({"ingest_table_differs",
+                     fmt::format("pipeline {} has found differences in {}; {} has {}", name, tables.names,
+                                 tables.first->table, to_string(*tables.first->last_pass)),
+                     fmt::format("Run `strom ingest resync {} {}`.", name, tables.first->table)});
+  }
+  const auto in_pass = [](const IngestTableReport& table) {
+    return table.state != IngestTableState::kStopped && (table.pass || !table.unverified.empty());
+  };
+  if (const auto tables = affected_tables(status, in_pass); tables.first != nullptr) {
+    found.push_back(
+        {"ingest_verifying",
+         fmt::format("pipeline {} is verifying {}{}", name, tables.names, running_pass_text(status.report)),
+         "This ends by itself. A higher --repair-load speeds it up.", false});
+  }
+  if (const auto tables = affected_tables(status, &IngestTableReport::source_gone); tables.first != nullptr) {
+    found.push_back(
+        {"ingest_table_gone",
+         fmt::format("pipeline {} keeps {}, whose source was dropped or renamed", name, tables.names),
+         fmt::format("`strom ingest resync {} {}` removes it from the pipeline, and keeps its rows.", name,
+                     tables.first->table),
+         false});
+  }
+}
+
+}  // namespace
+
+std::string to_string(const PassFindings& findings) {
+  return fmt::format("{} row{} missing, {} different, {} extra", findings.missing,
+                     findings.missing == 1 ? "" : "s", findings.different, findings.extra);
+}
+
+bool IngestTableReport::differs() const {
+  return state != IngestTableState::kStopped && !source_gone && last_pass && !last_pass->repaired &&
+         !last_pass->equal();
+}
+
 std::string_view to_string(IngestTableState state) {
   constexpr std::array kNames = {"waiting", "copying", "catching_up", "streaming", "stopped"};
   return kNames[static_cast<size_t>(state)];
@@ -67,14 +130,13 @@ std::vector<PipelineIssue> PipelineStatus::issues() const {
                          ? fmt::format("Correct the cause, then run `strom ingest resume {}`.", name)
                          : "Correct the cause; the pipeline resumes by itself."});
   }
-  const auto stopped =
-      std::ranges::find(report.tables, IngestTableState::kStopped, &IngestTableReport::state);
-  if (stopped != report.tables.end()) {
-    const int64_t more = tables_in(IngestTableState::kStopped) - 1;
+  const auto is_stopped = [](const IngestTableReport& table) {
+    return table.state == IngestTableState::kStopped;
+  };
+  if (const auto stopped = affected_tables(*this, is_stopped); stopped.first != nullptr) {
     found.push_back(
         {"ingest_table_stopped",
-         fmt::format("pipeline {0} has stopped table {1}.{2}{3}; see `strom ingest status {0}`", name,
-                     pipeline.database, stopped->table, more > 0 ? fmt::format(" and {} more", more) : ""),
+         fmt::format("pipeline {0} has stopped {1}; see `strom ingest status {0}`", name, stopped.names),
          "Apply the remedy that the status names. The source may retain its log until then."});
   }
   if (lagging && found.empty()) {
@@ -84,6 +146,7 @@ std::vector<PipelineIssue> PipelineStatus::issues() const {
                      report.lag.value_or(Millis(0)).count() / 1000),
          "Check the load of the source and the coordinator, or split the tables among pipelines."});
   }
+  add_pass_issues(*this, found);
   for (const SourceWarning& warning : report.warnings) {
     found.push_back({"ingest_source", fmt::format("pipeline {}: {}", name, warning.message), warning.remedy,
                      warning.urgent});

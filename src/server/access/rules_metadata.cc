@@ -6,6 +6,7 @@
 #include "rpc/proto/access.pb.h"
 #include "rpc/proto/cluster.pb.h"
 #include "rpc/proto/database.pb.h"
+#include "rpc/proto/ingest.pb.h"
 #include "rpc/proto/lake.pb.h"
 #include "rpc/proto/lake_record.pb.h"
 #include "rpc/proto/log.pb.h"
@@ -184,6 +185,7 @@ void add_metadata_rules(AccessRules& rules) {
   rules[kLakeVerify] = guard_named<proto::LakeVerifyRequest>;
   rules[kLakeSync] = guard_named<proto::LakeSyncRequest>;
   rules[kCheckRead] = guard_named<proto::CheckReadRequest>;
+  rules[kIngestWarning] = guard_named<proto::IngestWarningRequest>;
   rules[kDatabaseExists] = guard_exists<proto::DatabaseExistsRequest, proto::DatabaseExistsResponse>;
   rules[kTableExists] = guard_exists<proto::TableExistsRequest, proto::TableExistsResponse>;
   rules[kListDatabases] = guard_list_databases;

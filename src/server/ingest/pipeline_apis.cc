@@ -2,6 +2,7 @@
 
 #include "auth/access_control.h"
 #include "coordinator/ingest/pipelines.h"
+#include "model/pipeline_rules.h"
 #include "rpc/proto/ingest.pb.h"
 #include "rpc/typed.h"
 #include "server/coordinator/submit.h"
@@ -32,18 +33,23 @@ Task<Result<model::IngestJobResult>> change_pipeline(Home& home, model::Pipeline
 
 Task<Result<proto::AlterPipelineResponse>> alter_pipeline(Services& services, auth::Session session,
                                                           proto::AlterPipelineRequest request) {
-  constexpr std::array kActions = {"create", "alter", "pause", "resume", "resync", "drop"};
+  constexpr std::array kActions = {"create", "alter", "pause", "resume", "resync", "drop", "verify"};
   const auto action = static_cast<size_t>(request.action());
   if (action >= kActions.size())
     co_return make_error(ErrorCode::kInvalidConfig, "unknown pipeline action {}", request.action());
   STROM_CO_TRY(check_change_count(request.tables_size()));
   const auto pipeline = STROM_CO_TRY(parse_pipeline_document<model::Pipeline>(request.pipeline_json()));
-  const model::PipelineChange change{.action = static_cast<model::PipelineAction>(action),
-                                     .pipeline = pipeline,
-                                     .tables = {request.tables().begin(), request.tables().end()},
-                                     .force = request.force(),
-                                     .dry_run = request.dry_run()};
-  const auto result = co_await services.home([change](Home& home) { return change_pipeline(home, change); });
+  model::PipelineChange change{.action = static_cast<model::PipelineAction>(action),
+                               .pipeline = pipeline,
+                               .tables = {request.tables().begin(), request.tables().end()},
+                               .force = request.force(),
+                               .dry_run = request.dry_run(),
+                               .full_speed = request.full_speed(),
+                               .knows_rules = request.knows_rules()};
+  if (request.has_check_timeout_ms())
+    change.check_timeout =
+        std::clamp(Millis(request.check_timeout_ms()), Millis(1), model::kMaxSourceCheckTimeout);
+  auto result = co_await services.home([change](Home& home) { return change_pipeline(home, change); });
   if (const auth::AccessControl* access = services.facts().access) {
     access->audit("admin request", session,
                   {{"request", std::string(rpc::api_name(rpc::ApiKey::kAlterPipeline))},
@@ -52,7 +58,11 @@ Task<Result<proto::AlterPipelineResponse>> alter_pipeline(Services& services, au
                    {"from", model::SourceUrl::parse(pipeline.from).ok() ? pipeline.from : ""},
                    {"result", std::string(result.ok() ? "OK" : error_name(result.code()))}});
   }
+  // An error response would cut a long list of problems short.
+  if (change.knows_rules && result.code() == ErrorCode::kInvalidConfig)
+    result = model::IngestJobResult{.error = result.error().message};
   if (!result.ok()) co_return result.error();
+  if (!change.knows_rules) std::ranges::copy(result->notices, std::back_inserter(result->warnings));
   proto::AlterPipelineResponse response;
   response.set_result_json(result->to_json());
   co_return response;
@@ -63,25 +73,36 @@ Task<Result<std::vector<model::PipelineStatus>>> read_pipelines(Home& home, std:
   co_return pipelines->list(name);
 }
 
-// The error of a stopped table may quote a row.
+// The error of a stopped table may quote a row, and the reason for a comparison a statement.
 void hide_table_errors(const auth::AccessControl* access, const auth::Session& session,
                        model::PipelineStatus& status) {
   if (access == nullptr || access->is_unrestricted(session)) return;
   for (model::IngestTableReport& table : status.report.tables) {
-    if (!table.error.empty() &&
-        !access->allows(session, auth::Operation::kRead,
-                        auth::Resource::table({status.pipeline.database, table.table})))
-      table.error = "details need READ on the table";
+    for (std::string* text : {&table.error, &table.unverified}) {
+      if (!text->empty() && !access->allows(session, auth::Operation::kRead,
+                                            auth::Resource::table({status.pipeline.database, table.table})))
+        *text = "details need READ on the table";
+    }
   }
 }
 
+model::Properties without_rules(const model::Properties& settings) {
+  model::Properties known;
+  for (const auto& [key, value] : settings) {
+    if (!model::is_rule_setting(key)) known.set(key, value);
+  }
+  return known;
+}
+
 Task<Result<proto::ListPipelinesResponse>> list_pipelines(Services& services, auth::Session session,
-                                                          std::optional<std::string> name) {
+                                                          proto::ListPipelinesRequest request) {
+  const auto name = request.has_name() ? std::optional(request.name()) : std::nullopt;
   auto found =
       STROM_CO_TRY(co_await services.home([name](Home& home) { return read_pipelines(home, name); }));
   proto::ListPipelinesResponse response;
   for (model::PipelineStatus& status : found) {
     hide_table_errors(services.facts().access, session, status);
+    if (!request.knows_rules()) status.pipeline.settings = without_rules(status.pipeline.settings);
     response.add_status_json(status.to_json());
   }
   co_return response;
@@ -103,8 +124,10 @@ Task<Result<proto::SyncPipelineResponse>> sync_pipeline(Home& home, proto::SyncP
 Task<Result<proto::IngestHeartbeatResponse>> take_ingest_heartbeat(Home& home,
                                                                    proto::IngestHeartbeatRequest request) {
   const auto pipelines = STROM_CO_TRY(co_await loaded_pipelines(home));
-  model::IngestHeartbeat heartbeat{
-      .pipeline = request.pipeline(), .worker = request.worker(), .sync_reached = request.sync_reached()};
+  model::IngestHeartbeat heartbeat{.pipeline = request.pipeline(),
+                                   .worker = request.worker(),
+                                   .sync_reached = request.sync_reached(),
+                                   .verify_seen = request.verify_seen()};
   if (request.has_report_json())
     heartbeat.report = STROM_CO_TRY(parse_pipeline_document<model::PipelineReport>(request.report_json()));
   if (request.has_checkpoint_json())
@@ -114,11 +137,19 @@ Task<Result<proto::IngestHeartbeatResponse>> take_ingest_heartbeat(Home& home,
   proto::IngestHeartbeatResponse response;
   response.set_replaced(orders.replaced);
   response.set_sync_requested(orders.sync_requested);
+  if (orders.verify) response.set_verify_json(orders.verify->to_json());
   for (const auto& [table, owner] : orders.foreign_tables) {
     proto::PbForeignTable& foreign = *response.add_foreign_tables();
     foreign.set_table(table);
     foreign.set_pipeline(owner);
   }
+  co_return response;
+}
+
+Task<Result<proto::IngestWarningResponse>> read_ingest_warning(Home& home, model::TablePath table) {
+  const auto pipelines = STROM_CO_TRY(co_await loaded_pipelines(home));
+  proto::IngestWarningResponse response;
+  if (auto warning = pipelines->reader_warning(table)) response.set_warning(*std::move(warning));
   co_return response;
 }
 
@@ -132,12 +163,16 @@ void serve_pipeline_apis(rpc::Dispatcher& dispatcher, Services& services) {
   rpc::serve<rpc::ApiKey::kListPipelines>(
       dispatcher,
       [&services](const rpc::RequestContext& context, const proto::ListPipelinesRequest& request) {
-        return list_pipelines(services, context.connection->session,
-                              request.has_name() ? std::optional(request.name()) : std::nullopt);
+        return list_pipelines(services, context.connection->session, request);
       });
   rpc::serve<rpc::ApiKey::kSyncPipeline>(
       dispatcher, [&services](const rpc::RequestContext&, const proto::SyncPipelineRequest& request) {
         return services.home([request](Home& home) { return sync_pipeline(home, request); });
+      });
+  rpc::serve<rpc::ApiKey::kIngestWarning>(
+      dispatcher, [&services](const rpc::RequestContext&, const proto::IngestWarningRequest& request) {
+        const model::TablePath table{request.table_path().database_name(), request.table_path().table_name()};
+        return services.home([table](Home& home) { return read_ingest_warning(home, table); });
       });
   rpc::serve<rpc::ApiKey::kIngestHeartbeat>(
       dispatcher, [&services](const rpc::RequestContext&, const proto::IngestHeartbeatRequest& request) {

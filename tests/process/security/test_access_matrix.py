@@ -102,6 +102,7 @@ def requests(table):
         "STROM_LAKE_VERIFY": Request(path + number(2, 0)),
         "STROM_LAKE_PAUSE": Request(path + number(2, 0) + number(3, 0)),
         "STROM_CHECK_READ": Request(path),
+        "STROM_INGEST_WARNING": Request(path),
         "STROM_LIST_TABLE_OFFSETS": Request(by_id + blob(2, number(2, 0) + number(3, 1))),
         "STROM_READ_REGISTRY": Request(text(1, "t-value")),
         "STROM_ALTER_REGISTRY": Request(text(1, "t-value") + blob(2, b"")),
