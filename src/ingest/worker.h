@@ -34,6 +34,8 @@ class Worker {
 
   const model::Pipeline& pipeline() const { return job_.pipeline; }
   const model::PipelineRules& rules() const { return rules_; }
+  // Whether all servers take repair batches. It holds for any pipeline with a setting of rules().
+  bool can_repair() const { return job_.can_repair; }
   const Options& options() const { return options_; }  // strom.ingest.* and strom.registry.*
   client::Connection& connection() const { return connection_; }
   LakeAccess& lake() const { return lake_; }

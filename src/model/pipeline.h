@@ -207,7 +207,8 @@ struct IngestJob {
   // The login for rpc::take_login(), and those of the server's strom.ingest.*, strom.registry.* and
   // strom.logging.level that are set.
   Properties options = {};
-  Properties lake = {};  // the options of the lake catalogs, secrets included; only for a database
+  Properties lake = {};     // the options of the lake catalogs, secrets included; only for a database
+  bool can_repair = false;  // Only for a worker: the cluster uses the feature ingest-repair.
 
   std::string to_json() const;
   static Result<IngestJob> parse_json(std::string_view text);

@@ -39,10 +39,7 @@ namespace pass_step {
 inline constexpr std::string_view kQueued = "queued";
 inline constexpr std::string_view kCounting = "counting";  // the target's keys that the source lacks
 inline constexpr std::string_view kComparing = "comparing";
-inline constexpr std::string_view kDeleting =
-    "deleting";  // Returns text such as "2 rows missing, 0 different, 1 extra".
-std::string to_string(const PassFindings& findings);
-
+inline constexpr std::string_view kDeleting = "deleting";
 }  // namespace pass_step
 
 struct PassProgress {
@@ -66,5 +63,7 @@ struct PassFindings {
   bool equal() const { return missing == 0 && different == 0 && extra == 0; }
   friend bool operator==(const PassFindings&, const PassFindings&) = default;
 };
+// Returns text such as "2 rows missing, 0 different, 1 extra".
+std::string to_string(const PassFindings& findings);
 
 }  // namespace strom::model

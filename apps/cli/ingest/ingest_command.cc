@@ -5,6 +5,7 @@
 #include "cli/ingest/pipeline_flags.h"
 #include "cli/ingest/pipeline_output.h"
 #include "cli/ingest/pipeline_sync.h"
+#include "cli/ingest/pipeline_verify.h"
 #include "client/ingest.h"
 
 namespace strom::app {
@@ -21,6 +22,8 @@ struct IngestArguments {
   PipelineFlags flags;
   std::vector<std::string> tables;
   std::string max_wait;
+  std::string check_timeout = "5 min";
+  bool full_speed = false;
   bool dry_run = false;
   bool force = false;
   bool if_exists = false;
@@ -45,12 +48,36 @@ Result<bool> has_nothing_to_do(const IngestArguments& arguments, Session& sessio
   return std::ranges::any_of(pipelines, named) == arguments.if_not_exists;
 }
 
+Result<Millis> parse_check_timeout(const std::string& text) {
+  Result<Millis> timeout = parse_duration(text);
+  if (timeout.ok() && *timeout >= std::chrono::seconds(1) && *timeout <= model::kMaxSourceCheckTimeout)
+    return timeout;
+  return make_error(ErrorCode::kInvalidConfig,
+                    "invalid --check-timeout '{}': expected a duration from 1 s to {}", excerpt(text),
+                    format_duration(model::kMaxSourceCheckTimeout));
+}
+
+// The response comes only after the source check, so it needs a connection that waits longer than others.
+async::Task<Result<model::IngestJobResult>> send_checked_change(Session& session,
+                                                                model::PipelineChange change,
+                                                                Deadline deadline) {
+  client::ConnectionOptions options = session.connection().options();
+  options.request_timeout += change.check_timeout;
+  const auto connection = STROM_CO_TRY(co_await client::Connection::open(
+      session.runtime(), session.connection().loop(), std::move(options), deadline));
+  deadline.at = deadline.at + change.check_timeout;
+  auto result = co_await client::alter_pipeline(*connection, std::move(change), deadline);
+  co_await connection->close();
+  co_return result;
+}
+
 Status change_pipeline(PipelineAction action, const IngestArguments& arguments) {
   model::PipelineChange change{.action = action,
                                .pipeline = {.name = arguments.name, .database = arguments.name},
                                .tables = arguments.tables,
-                               .force = arguments.force,
-                               .dry_run = arguments.dry_run};
+                               .force = arguments.force || !arguments.flags.rules.removed.empty(),
+                               .dry_run = arguments.dry_run,
+                               .check_timeout = STROM_TRY(parse_check_timeout(arguments.check_timeout))};
   if (action == PipelineAction::kCreate)
     change.pipeline = STROM_TRY(apply_pipeline_flags(arguments.flags, change.pipeline));
   const auto session = STROM_TRY(open_session(arguments.server));
@@ -59,9 +86,16 @@ Status change_pipeline(PipelineAction action, const IngestArguments& arguments) 
   if (action == PipelineAction::kAlter) {
     const model::PipelineStatus current = STROM_TRY(named_pipeline(arguments, *session));
     change.pipeline = STROM_TRY(apply_pipeline_flags(arguments.flags, current.pipeline));
+  } else if (action == PipelineAction::kCreate) {
+    // Without a coordinator, this fails within --timeout. A missing permission is left to the request itself.
+    if (const auto found = all_pipelines(*session); !found.ok() && client::may_pass(found.code()))
+      return found.error();
   }
-  const auto result = STROM_TRY(session->run(
-      [&](Deadline until) { return client::alter_pipeline(session->connection(), change, until); }));
+  const bool checks = action == PipelineAction::kCreate || action == PipelineAction::kAlter;
+  const auto result = STROM_TRY(session->run([&](Deadline until) {
+    return checks ? send_checked_change(*session, change, until)
+                  : client::alter_pipeline(session->connection(), change, until);
+  }));
   return print_change(change, result, arguments.output);
 }
 
@@ -88,13 +122,27 @@ Status show_pipeline(const IngestArguments& arguments, Session& session) {
   return print_pipeline(STROM_TRY(named_pipeline(arguments, session)), arguments.output);
 }
 
-Status wait_for_pipeline(const IngestArguments& arguments, Session& session) {
+Result<SyncLimits> wait_limits(const IngestArguments& arguments) {
   SyncLimits limits{STROM_TRY(parse_timeout(arguments.server)), std::nullopt};
   if (!arguments.max_wait.empty()) {
     const auto total = parse_duration(arguments.max_wait);
     if (!total.ok()) return in_context(total.error(), "--max-wait");
     limits.total = *total;
   }
+  return limits;
+}
+
+Status verify_tables(const IngestArguments& arguments, Session& session) {
+  const SyncLimits limits = STROM_TRY(wait_limits(arguments));
+  const model::PipelineChange request{.action = PipelineAction::kVerify,
+                                      .pipeline = {.name = arguments.name},
+                                      .tables = arguments.tables,
+                                      .full_speed = arguments.full_speed};
+  return verify_pipeline(session, request, limits, arguments.output);
+}
+
+Status wait_for_pipeline(const IngestArguments& arguments, Session& session) {
+  const SyncLimits limits = STROM_TRY(wait_limits(arguments));
   const model::PipelineStatus status = STROM_TRY(await_pipeline(session, arguments.name, limits));
   if (arguments.output == Output::kJson) return print_pipeline(status, arguments.output);
   const size_t tables = status.report.tables.size();
@@ -103,6 +151,10 @@ Status wait_for_pipeline(const IngestArguments& arguments, Session& session) {
   if (const int64_t bad = status.total(&model::IngestTableReport::dead_letters); bad > 0)
     fmt::print(stderr, "warning: records in dead-letter tables: {}; see `strom ingest status {}`\n", bad,
                arguments.name);
+  for (const model::IngestTableReport& table : status.report.tables) {
+    if (table.source_gone || table.differs())
+      fmt::print(stderr, "warning: {}\n", status.reader_warning(table));
+  }
   return {};
 }
 
@@ -133,15 +185,24 @@ Command add_ingest_command(CLI::App& app) {
   commands.push_back(with_session(add("status", "Show a pipeline's tables, progress and errors."), arguments,
                                   show_pipeline));
   CLI::App* sync = add("sync", "Wait until the source's present state has arrived.");
-  sync->add_option("--max-wait", arguments->max_wait,
-                   "Time after which the command fails, such as 10min. Default: no limit.");
+  CLI::App* verify = add("verify", "Compare tables with their source database, and fail if they differ.");
+  verify->add_option("TABLE", arguments->tables, "Source or target tables. Default: all tables.");
+  verify->add_flag("--full-speed", arguments->full_speed,
+                   "Query the source without the pauses of --repair-load.");
+  commands.push_back(with_session(verify, arguments, verify_tables));
+  for (CLI::App* command : {sync, verify}) {
+    command->add_option("--max-wait", arguments->max_wait,
+                        "Time after which the command fails, such as 10min. Default: no limit.");
+  }
   commands.push_back(with_session(sync, arguments, wait_for_pipeline));
   CLI::App* alter =
       add_change(PipelineAction::kAlter, "alter", "Change a pipeline's source, tables or settings.");
   for (CLI::App* command : {create, alter}) {
     add_pipeline_flags(*command, arguments->flags, arguments->server.login);
     command->add_flag("--dry-run", arguments->dry_run,
-                      "Check the source and list its tables, without changing anything.");
+                      "Check the source and print the plan per table, without changing anything.");
+    command->add_option("--check-timeout", arguments->check_timeout,
+                        "Time after which the check of the source fails. Default: 5min.");
   }
   create->add_flag("--if-not-exists", arguments->if_not_exists, "Succeed if a pipeline has this name.");
   add_change(PipelineAction::kPause, "pause",
@@ -150,7 +211,7 @@ Command add_ingest_command(CLI::App& app) {
       ->add_flag("--force", arguments->force,
                  "After a restore, take the replication slot from the original cluster.");
   add_change(PipelineAction::kResync, "resync",
-             "Empty a pipeline's tables, and fill them from the source again.")
+             "Make tables equal to their source, deleting the rows and columns that it lacks.")
       ->add_option("TABLE", arguments->tables, "Source or target tables. Default: all tables.");
   CLI::App* drop = add_change(PipelineAction::kDrop, "drop",
                               "Remove a pipeline and its replication slot. Its tables remain.");

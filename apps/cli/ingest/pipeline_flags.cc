@@ -6,6 +6,7 @@
 #include "base/options_value.h"
 #include "cli/commands.h"
 #include "model/pipeline_registry.h"
+#include "model/pipeline_rules.h"
 
 namespace strom::app {
 
@@ -25,6 +26,18 @@ constexpr auto kSourceFlags = std::to_array<SettingFlag>({
     {setting::kKeyFile, "FILE", "PEM file on the server with the private key of --source-cert-file."},
     {setting::kOnBadValue, "ACTION",
      "Handling of a value that its column cannot hold: stop the table (default), or store null."},
+});
+constexpr auto kRepairFlags = std::to_array<SettingFlag>({
+    {setting::kRepair, "MODE",
+     "Handling of rows that differ from the source: auto repairs them (default in create), and manual stops "
+     "the table."},
+    {setting::kOnTruncate, "ACTION",
+     "Handling of a TRUNCATE or a removed partition: delete the rows (default in create), keep them, or stop "
+     "the table."},
+    {setting::kRepairLoad, "SHARE",
+     "Share of the time that a comparison may spend querying the source, from 0.01 to 1. Default: 0.2."},
+    {setting::kVerifyEvery, "INTERVAL",
+     "Interval between comparisons of each table with its source, such as 7d. Default: off."},
 });
 constexpr auto kTopicFlags = std::to_array<SettingFlag>({
     {setting::kFormat, "FORMAT",
@@ -117,8 +130,10 @@ void add_pipeline_flags(CLI::App& command, PipelineFlags& flags, LoginArguments&
                     creates
                         ? "Comma-separated source tables, such as 'public.*'. Default: all tables."
                         : "Comma-separated source tables, such as 'public.*', in place of the current ones.");
-  add_repeated_flag(command, "--exclude", flags.exclude,
-                    "Pattern of further tables or topics to leave out; may be repeated.");
+  add_repeated_flag(
+      command, "--exclude", flags.exclude,
+      creates ? "Pattern of tables or topics to leave out; may be repeated."
+              : "Pattern of further tables or topics to leave out, whose targets remain; may be repeated.");
   if (creates) {
     command.add_option("--database", flags.database,
                        "Database of the target tables. Default: the pipeline's name.");
@@ -130,6 +145,9 @@ void add_pipeline_flags(CLI::App& command, PipelineFlags& flags, LoginArguments&
   add_repeated_flag(command, "--set", flags.set,
                     "Option of each new target table, as key=value; may be repeated.");
   for (const SettingFlag& flag : kSourceFlags) add_setting_flag(command, flag, flags);
+  for (const SettingFlag& flag : kRepairFlags)
+    add_setting_flag(command, flag, flags)->group(kDatabaseFlagGroup);
+  add_rule_flags(command, flags.rules);
   add_repeated_flag(command, "--topics", flags.topics,
                     "Regular expression that matches whole topic names; may be repeated.")
       ->group(kTopicGroup);
@@ -159,6 +177,7 @@ Result<model::Pipeline> apply_pipeline_flags(const PipelineFlags& flags, model::
   for (const std::string& key : flags.unset) pipeline.table_properties.erase(key);
   const model::Properties options = STROM_TRY(parse_properties("--set", flags.set));
   for (const auto& [key, value] : options) pipeline.table_properties.set(key, value);
+  STROM_TRY(apply_rule_flags(flags.rules, pipeline));
   STROM_TRY(pipeline.validate());
   return pipeline;
 }

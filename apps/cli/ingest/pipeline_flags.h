@@ -3,6 +3,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "cli/ingest/rule_flags.h"
 #include "cli/login/login.h"
 #include "model/pipeline.h"
 
@@ -15,6 +16,7 @@ struct PipelineFlags {
   std::vector<std::string> tables, topics, exclude, set, unset, kafka_properties;
   bool clear_excludes = false;
   model::Properties settings;  // an empty value removes the setting
+  RuleFlags rules;
 };
 
 // `command` must have the login flags. --password-file becomes the source's, and --login-password-file takes

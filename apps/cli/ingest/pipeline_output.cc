@@ -3,6 +3,8 @@
 #include <fmt/ranges.h>
 
 #include "base/display_text.h"
+#include "base/strings.h"
+#include "cli/ingest/plan_output.h"
 #include "cli/output/report.h"
 #include "json/object.h"
 
@@ -26,9 +28,10 @@ Json warnings_json(const std::vector<model::SourceWarning>& warnings) {
   return list;
 }
 
-void print_warnings(std::FILE* out, const std::vector<model::SourceWarning>& warnings) {
+void print_warnings(std::FILE* out, const std::vector<model::SourceWarning>& warnings,
+                    std::string_view label = "warning") {
   for (const model::SourceWarning& warning : warnings) {
-    fmt::print(out, "warning: {}\n", printable(warning.message, "\n"));
+    fmt::print(out, "{}: {}\n", label, printable(warning.message, "\n"));
     if (!warning.remedy.empty()) fmt::print(out, "  {}\n", printable(warning.remedy, "\n"));
   }
 }
@@ -53,6 +56,19 @@ Json pipeline_facts(const PipelineStatus& status) {
           {"worker_failures", status.worker_failures}};
 }
 
+Json pass_json(const std::optional<model::PassProgress>& pass) {
+  if (!pass) return {};
+  return {{"step", pass->step}, {"repairs", pass->repairs}, {"rows", pass->rows}};
+}
+
+Json pass_findings_json(const std::optional<model::PassFindings>& found) {
+  if (!found) return {};
+  return {
+      {"time", json_of(found->time)}, {"request", found->request}, {"repaired", found->repaired},
+      {"compared", found->compared},  {"missing", found->missing}, {"different", found->different},
+      {"extra", found->extra},        {"kept", found->kept},       {"skipped", text_or_null(found->skipped)}};
+}
+
 Json pipeline_document(const PipelineStatus& status) {
   Json document = pipeline_facts(status);
   document["id"] = status.pipeline.id;
@@ -69,7 +85,14 @@ Json pipeline_document(const PipelineStatus& status) {
                       {"changes", table.changes},
                       {"dead_letters", table.dead_letters},
                       {"nulled_values", table.nulled_values},
-                      {"error", text_or_null(table.error)}});
+                      {"error", text_or_null(table.error)},
+                      {"unverified", text_or_null(table.unverified)},
+                      {"pass", pass_json(table.pass)},
+                      {"last_pass", pass_findings_json(table.last_pass)},
+                      {"last_verify", pass_findings_json(table.last_verify)},
+                      {"repaired_rows", table.repaired_rows},
+                      {"source_gone", table.source_gone},
+                      {"notes", table.notes}});
   }
   return document;
 }
@@ -78,8 +101,10 @@ Json pipeline_document(const PipelineStatus& status) {
 std::string fact_text(const Json& value) {
   if (!value.is_structured()) return json::unquoted(value);
   std::vector<std::string> parts;
-  for (const auto& [key, part] : value.items())
-    parts.push_back((value.is_object() ? key + "=" : "") + part.get<std::string>());
+  for (const auto& [key, part] : value.items()) {
+    for (const std::string_view line : split(part.get_ref<const std::string&>(), '\n', ""))
+      parts.push_back((value.is_object() ? key + "=" : "") + std::string(line));
+  }
   return fmt::format("{}", fmt::join(parts, ", "));
 }
 
@@ -90,6 +115,38 @@ std::string table_state_text(const IngestTableReport& table) {
   const double percent =
       100 * static_cast<double>(table.copied_rows) / static_cast<double>(*table.estimated_rows);
   return fmt::format("copying {:.0f} %", std::min(percent, 99.0));
+}
+
+std::string pass_text(const IngestTableReport& table) {
+  const model::PassProgress& pass = *table.pass;
+  std::string text = fmt::format("{}: {}", pass.repairs ? "repair" : "verification", pass.step);
+  if (pass.step == model::pass_step::kQueued) return text;
+  if (table.estimated_rows > pass.rows)
+    return fmt::format("{}, {} of about {} rows", text, pass.rows, *table.estimated_rows);
+  return fmt::format("{}, {} rows", text, pass.rows);
+}
+
+std::string findings_text(const model::PassFindings& found) {
+  const std::string outcome =
+      found.equal() ? "equal" : to_string(found) + (found.repaired ? "; repaired" : "; not repaired");
+  return fmt::format("compared {} rows at {}: {}", found.compared, json::unquoted(json_of(found.time)),
+                     outcome);
+}
+
+// These lines follow the list of tables, whose columns scripts may read.
+void print_table_remarks(const std::vector<IngestTableReport>& tables) {
+  const char* separator = "\n";
+  for (const IngestTableReport& table : tables) {
+    const auto print = [&](const std::string& text) {
+      fmt::print("{}{}: {}\n", std::exchange(separator, ""), printable(table.table), printable(text));
+    };
+    if (table.source_gone) print("the source table was dropped or renamed; the target keeps its rows");
+    if (!table.unverified.empty()) print("unverified: " + table.unverified);
+    if (table.pass) print(pass_text(table));
+    if (table.last_pass && table.last_pass->skipped.empty()) print(findings_text(*table.last_pass));
+    if (table.repaired_rows > 0) print(fmt::format("rows repaired in total: {}", table.repaired_rows));
+    std::ranges::for_each(table.notes, print);
+  }
 }
 
 }  // namespace
@@ -124,6 +181,7 @@ Status print_pipeline(const PipelineStatus& status, Output output) {
   }
   report.end_list();
   report.finish();
+  print_table_remarks(status.report.tables);
   if (!status.pipeline.pause_reason.empty())
     fmt::print("\npaused because {}\n", printable(status.pipeline.pause_reason));
   if (!status.report.error.empty()) fmt::print("\nerror: {}\n", printable(status.report.error, "\n"));
@@ -143,12 +201,17 @@ Status print_change(const model::PipelineChange& change, const model::IngestJobR
     Json tables = Json::array();
     for (const model::PipelineTable& table : result.tables)
       tables.push_back({{"source", table.source}, {"table", table.table}});
-    return print_json(
-        {{"name", pipeline.name}, {"tables", tables}, {"warnings", warnings_json(result.warnings)}});
+    return print_json({{"name", pipeline.name},
+                       {"tables", tables},
+                       {"warnings", warnings_json(result.warnings)},
+                       {"notices", warnings_json(result.notices)},
+                       {"plan", table_plan_json(result.plan)}});
   }
   print_warnings(stderr, result.warnings);
+  print_warnings(stderr, result.notices, "note");
   for (const model::PipelineTable& table : result.tables)
     fmt::print("{} -> {}.{}\n", printable(table.source), pipeline.database, printable(table.table));
+  if (change.dry_run) print_table_plan(result.plan);
   if (change.dry_run)
     fmt::print("the source is ready; nothing was changed\n");
   else if (change.action == model::PipelineAction::kCreate)

@@ -33,13 +33,22 @@ Error sync_timeout(const model::PipelineStatus& status, Millis limit) {
 
 }  // namespace
 
+// A worker that fails repeatedly looks healthy after each start, so new rows end a run of failures.
+Status PipelineWait::check(const model::PipelineStatus& status, int64_t rows) {
+  // The counts start again with each worker, so a long time without an error ends the run too.
+  if (rows > most_rows_ || (status.report.error.empty() && now() - last_error_ > limits_.failing))
+    failing_since_.reset();
+  most_rows_ = std::max(most_rows_, rows);
+  if (limits_.total && now() - began_ > *limits_.total) return sync_timeout(status, *limits_.total);
+  if (status.report.error.empty()) return {};
+  last_error_ = now();
+  if (!failing_since_) failing_since_ = now();
+  if (now() - *failing_since_ > limits_.failing) return sync_timeout(status, limits_.failing);
+  return {};
+}
+
 Result<model::PipelineStatus> await_pipeline(Session& session, const std::string& name, SyncLimits limits) {
-  const auto now = [&] { return std::chrono::nanoseconds(session.runtime().clock().monotonic_ns()); };
-  const auto began = now();
-  // A worker that fails repeatedly looks healthy after each start, so new rows end a run of failures.
-  std::optional<std::chrono::nanoseconds> failing_since;
-  auto last_error = began;
-  int64_t most_rows = 0;
+  PipelineWait limited(session, limits);
   text::Progress progress("ingested");
   for (model::PipelineSync wait;;) {
     auto next = session.run([&](async::Deadline until) {
@@ -55,15 +64,7 @@ Result<model::PipelineStatus> await_pipeline(Session& session, const std::string
     const int64_t rows =
         status.total(&IngestTableReport::copied_rows) + status.total(&IngestTableReport::changes);
     progress.show(static_cast<uint64_t>(rows), copied_share(status));
-    // The counts start again with each worker, so a long time without an error ends the run too.
-    if (rows > most_rows || (status.report.error.empty() && now() - last_error > limits.failing))
-      failing_since.reset();
-    most_rows = std::max(most_rows, rows);
-    if (limits.total && now() - began > *limits.total) return sync_timeout(status, *limits.total);
-    if (status.report.error.empty()) continue;
-    last_error = now();
-    if (!failing_since) failing_since = now();
-    if (now() - *failing_since > limits.failing) return sync_timeout(status, limits.failing);
+    STROM_TRY(limited.check(status, rows));
   }
 }
 

@@ -11,6 +11,25 @@ struct SyncLimits {
   std::optional<Millis> total;  // absent: as long as it takes
 };
 
+// Applies the limits to a wait that begins when this object is made.
+class PipelineWait {
+ public:
+  PipelineWait(Session& session, SyncLimits limits) : session_(session), limits_(limits) {}
+  // Fails with kRequestTimeOut once a limit is exceeded. `rows` grows while the pipeline makes progress.
+  Status check(const model::PipelineStatus& status, int64_t rows);
+
+ private:
+  using Time = std::chrono::nanoseconds;
+  Time now() const { return Time(session_.runtime().clock().monotonic_ns()); }
+
+  Session& session_;
+  const SyncLimits limits_;
+  const Time began_ = now();
+  Time last_error_ = began_;
+  std::optional<Time> failing_since_;
+  int64_t most_rows_ = 0;
+};
+
 // Shows the progress on a terminal. Returns the status at the end, or why the state cannot arrive.
 Result<model::PipelineStatus> await_pipeline(Session& session, const std::string& name, SyncLimits limits);
 

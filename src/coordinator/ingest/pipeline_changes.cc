@@ -6,6 +6,7 @@
 #include "coordinator/ingest/pipelines.h"
 #include "coordinator/ingest/repair_rules.h"
 #include "coordinator/ingest/rules.h"
+#include "coordinator/ingest/targets.h"
 
 namespace strom::coordinator {
 
@@ -150,6 +151,7 @@ Task<Result<IngestJobResult>> Pipelines::check_source(StoredPipeline stored, Mil
   IngestJobResult found = STROM_CO_TRY(co_await run_job("ingest-check", stored, timeout));
   STROM_CO_TRY(check_tables_are_free(stored.pipeline, found.tables));
   if (!found.error.empty()) co_return Error{ErrorCode::kInvalidConfig, std::move(found.error)};
+  STROM_CO_TRY(check_planned_targets(context_.coordinator, stored.pipeline, found.plan));
   STROM_CO_TRY(check_checkpoint_fits(stored.pipeline, found.tables.size(),
                                      context_.coordinator.settings().default_bucket_number));
   co_return found;

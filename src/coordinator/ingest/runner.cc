@@ -2,6 +2,7 @@
 
 #include "base/quantity.h"
 #include "coordinator/lake/rules.h"
+#include "coordinator/registrations.h"
 
 namespace strom::coordinator {
 
@@ -93,10 +94,13 @@ Task<void> PipelineRunner::until_old_worker_exits() {
 }
 
 Task<std::string> PipelineRunner::run_worker(std::string name, async::StopSource& stop) {
+  const auto features = co_await read_used_features(context_.coordinator.store());
+  if (!features.ok()) co_return "failed to read the cluster's features: " + features.error().message;
   // The last worker's checkpoint may still be on its way to the store, and this one must start from it.
   (co_await writes_.next()).end();
   if (stop.stop_requested()) co_return "";
   model::IngestJob job = context_.job(stored_);
+  job.can_repair = features->contains(model::feature::kIngestRepair);
   job.worker = worker_ = std::move(name);
   worker_revision_ = pipeline().revision;
   heard_ = context_.loop.now();

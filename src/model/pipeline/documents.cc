@@ -72,6 +72,7 @@ void members(Is<PlannedTable> auto& value, auto visit) {
   visit("retyped_columns", value.retyped_columns);
   visit("estimated_rows", value.estimated_rows);
   visit("notes", value.notes);
+  visit("descriptor", value.descriptor);
 }
 
 void members(Is<Pipeline> auto& value, auto visit) {
@@ -151,6 +152,7 @@ void members(Is<IngestJob> auto& value, auto visit) {
   visit("server", value.server);
   visit("worker", value.worker);
   visit("options", value.options);
+  visit("can_repair", value.can_repair);
   visit("lake", value.lake);
 }
 

@@ -38,14 +38,18 @@ void add_pass_issues(const PipelineStatus& status, std::vector<PipelineIssue>& f
                                  tables.first->table, to_string(*tables.first->last_pass)),
                      fmt::format("Run `strom ingest resync {} {}`.", name, tables.first->table)});
   }
-  const auto in_pass = [](const IngestTableReport& table) {
-    return table.state != IngestTableState::kStopped && (table.pass || !table.unverified.empty());
+  const auto in_doubt = [](const IngestTableReport& table) {
+    return table.state != IngestTableState::kStopped && !table.source_gone && !table.unverified.empty();
   };
-  if (const auto tables = affected_tables(status, in_pass); tables.first != nullptr) {
+  const AffectedTables unverified = affected_tables(status, in_doubt);
+  const AffectedTables compared =
+      affected_tables(status, [](const IngestTableReport& table) { return table.pass.has_value(); });
+  if (const bool doubts = unverified.first != nullptr; doubts || compared.first != nullptr) {
     found.push_back(
-        {"ingest_verifying",
-         fmt::format("pipeline {} is verifying {}{}", name, tables.names, running_pass_text(status.report)),
-         "This ends by itself. A higher --repair-load speeds it up.", false});
+        {doubts ? "ingest_table_unverified" : "ingest_verifying",
+         fmt::format("pipeline {} is verifying {}{}", name, doubts ? unverified.names : compared.names,
+                     running_pass_text(status.report)),
+         "This ends by itself. A higher --repair-load speeds it up.", doubts});
   }
   if (const auto tables = affected_tables(status, &IngestTableReport::source_gone); tables.first != nullptr) {
     found.push_back(
