@@ -1,5 +1,5 @@
-// strom-lake ingest-check, ingest-drop and ingest-worker: the children that a coordinator starts for a
-// pipeline. Each reads one model::IngestJob from its standard input.
+// strom-lake ingest-check, ingest-drop, ingest-paused and ingest-worker: the children that a coordinator
+// starts for a pipeline. Each reads one model::IngestJob from its standard input.
 #include <csignal>
 
 #include <poll.h>
@@ -101,6 +101,10 @@ Command add_ingest_check_command(CLI::App& app) {
 
 Command add_ingest_drop_command(CLI::App& app) {
   return add_ingest_job(app, "ingest-drop", ingest::drop_pipeline);
+}
+
+Command add_ingest_paused_command(CLI::App& app) {
+  return add_ingest_job(app, "ingest-paused", ingest::tend_paused_pipeline);
 }
 
 Command add_ingest_worker_command(CLI::App& app) {

@@ -30,6 +30,7 @@ int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): reporte
       {"check-schema", add_check_schema_command(app)},
       {"ingest-check", add_ingest_check_command(app)},
       {"ingest-drop", add_ingest_drop_command(app)},
+      {"ingest-paused", add_ingest_paused_command(app)},
       {"ingest-worker", add_ingest_worker_command(app)},
       {"inspect", add_inspect_command(app)},
       {"lake", add_repair_command(app)},

@@ -12,6 +12,7 @@ Command add_check_schema_command(CLI::App& app);
 Command add_flight_command(CLI::App& app);
 Command add_ingest_check_command(CLI::App& app);
 Command add_ingest_drop_command(CLI::App& app);
+Command add_ingest_paused_command(CLI::App& app);
 Command add_ingest_worker_command(CLI::App& app);
 Command add_inspect_command(CLI::App& app);
 Command add_lake_lookup_command(CLI::App& app);

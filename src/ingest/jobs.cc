@@ -74,6 +74,30 @@ async::Task<Result<model::IngestJobResult>> drop_pipeline(Worker& worker) {
   });
 }
 
+async::Task<Result<model::IngestJobResult>> tend_paused_pipeline(Worker& worker) {
+  return worker.blocking([&worker]() -> Result<model::IngestJobResult> {
+    const model::Pipeline& pipeline = worker.pipeline();
+    const database::State state = STROM_TRY(database::State::parse_json(worker.checkpoint().state));
+    model::IngestJobResult result;
+    for (const database::TableState& table : state.tables) {
+      result.reports.push_back({.source = table.name.to_string(),
+                                .table = table.target,
+                                .copied_rows = table.copied_rows,
+                                .error = table.broken});
+      if (!table.broken.empty()) result.reports.back().state = model::IngestTableState::kStopped;
+    }
+    // The publication of a restored pipeline may belong to a cluster that still runs.
+    if (pipeline.restored || pipeline.source() != model::PipelineSource::kPostgres) return result;
+    const auto source = open_database(worker);
+    if (const Status checked = source.ok() ? (*source)->unblock_writes() : source.error(); !checked.ok()) {
+      result.warnings.push_back(
+          {"publication_unchecked",
+           "failed to check that the publication blocks no writes: " + checked.error().message});
+    }
+    return result;
+  });
+}
+
 async::Task<Status> run_pipeline(Worker& worker) {
   if (worker.pipeline().reads_topics()) co_return co_await topic::run_topics(worker);
   auto opened = co_await worker.blocking([&worker] { return open_database(worker); });
