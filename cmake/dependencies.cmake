@@ -42,6 +42,7 @@ set_target_properties(ZooKeeper::client PROPERTIES IMPORTED_LOCATION ${ZOOKEEPER
 include(s3)
 include(arrow)
 include(duckdb)
+include(rdkafka)
 
 # The product builds without these, so the quickstart does not install them.
 set(STROM_WITH_TESTS OFF)

@@ -18,7 +18,7 @@ set_target_properties(strom-lake PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_B
                       INSTALL_RPATH "$ORIGIN/../lib/strom" BUILD_RPATH ${STROM_DUCKDB_DIR}/lib)
 target_link_options(strom-lake PRIVATE -Wl,--disable-new-dtags)
 
-# Shared libraries that no distribution has; they are installed with the executable.
-set(STROM_LAKE_LIBRARIES ${STROM_ARROW_LIBRARIES} ${STROM_DUCKDB_LIBRARY})
+# The pinned shared libraries are installed with the executable.
+set(STROM_LAKE_LIBRARIES ${STROM_ARROW_LIBRARIES} ${STROM_DUCKDB_LIBRARY} ${STROM_RDKAFKA_LIBRARY})
 install(TARGETS strom-lake COMPONENT lake)
 install(FILES ${STROM_LAKE_LIBRARIES} DESTINATION lib/strom COMPONENT lake)

@@ -65,6 +65,7 @@ Result<KafkaProperties> kafka_properties(const model::Pipeline& pipeline, const 
                              {"auto.offset.reset", "error"},
                              {"check.crcs", "true"},
                              {"client.id", "strom-ingest-" + pipeline.name},
+                             {"enable.metrics.push", "false"},
                              {"enable.partition.eof", "true"},
                              {"fetch.max.bytes", "8388608"},
                              {"fetch.wait.max.ms", "100"},

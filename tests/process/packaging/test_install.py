@@ -109,7 +109,7 @@ def test_a_clone_builds_and_serves(outside):
 
 
 def test_the_server_does_not_load_the_lake_libraries():
-    assert not re.findall(r"libarrow|libparquet|libduckdb|libcurl", output_of("ldd", BUILD / "strom"))
+    assert not re.findall(r"libarrow|libparquet|libduckdb|librdkafka|libcurl", output_of("ldd", BUILD / "strom"))
 
 
 def test_the_binary_has_no_simulator():

@@ -24,6 +24,10 @@ COMPONENTS = {
         "libcurl": "Daniel Stenberg", "absl": "The Abseil Authors", "opentelemetry": "opentelemetry-cpp",
     },
     "libarrow_flight.so.*": {"grpc": "gRPC authors", "c-ares": "c-ares has the following license"},
+    "librdkafka-*.so.1": {
+        "rd_kafka": "Magnus Edenhill", "OpenSSL 3": "librdkafka: OpenSSL 3", "libcurl": "librdkafka: curl",
+        "Mark Adler": "librdkafka: zlib", "ZSTD": "librdkafka: zstd",
+    },
 }
 
 
@@ -80,7 +84,7 @@ def test_the_copyright_file_covers_every_header_and_static_library(notices):
     assert "The LevelDB Authors" in notices
     assert "RocksDB: xxHash" in notices
 
-    download = re.compile(r".*/build/(arrow|duckdb|awscrt-[\d.]+/[^/]+|rocksdb-[\d.]+)/")
+    download = re.compile(r".*/build/(arrow|duckdb|rdkafka|awscrt-[\d.]+/[^/]+|rocksdb-[\d.]+)/")
     fetched = {found[0] for path in used if (found := download.match(path))}
     assert len(fetched) >= 3
     for directory in map(pathlib.Path, fetched):
@@ -97,7 +101,7 @@ def test_the_copyright_file_covers_strom_and_the_console(notices):
     assert not [name for name in imported if not re.search(rf"^{name} [\d.]+\n\n.*MIT", notices, re.M)]
 
 
-def test_the_copyright_file_covers_the_components_of_arrow_and_duckdb(trees, notices):
+def test_the_copyright_file_covers_the_components_of_the_pinned_libraries(trees, notices):
     for pattern, components in COMPONENTS.items():
         [library] = (trees["archive"] / "lib/strom").glob(pattern)
         content = library.read_bytes()
@@ -121,9 +125,18 @@ def test_the_copyright_file_covers_every_bundled_library_and_says_where_its_sour
 
 
 def test_the_archive_has_the_libraries_and_plugins_of_ingest(trees):
-    patterns = ["libpq.so.*", "libmariadb.so.*", "librdkafka.so.*", "libprotobuf.so.*"]
+    patterns = ["libpq.so.*", "libmariadb.so.*", "librdkafka-*.so.1", "libprotobuf.so.*"]
     patterns.append("libmariadb3/plugin/caching_sha2_password.so")
     assert not [pattern for pattern in patterns if not list((trees["archive"] / "lib/strom").glob(pattern))]
+
+
+def test_librdkafka_is_the_bundled_one_and_exports_only_its_own_symbols(prefix):
+    """Its copies of OpenSSL, curl and zlib must not replace the system's in the same process."""
+    [library] = re.findall(r"librdkafka\S* => (\S+)", output_of("ldd", prefix / "bin/strom-lake"))
+    assert pathlib.Path(library).parent.samefile(prefix / "lib/strom")
+    exported = output_of("nm", "--dynamic", "--defined-only", "--just-symbols", library).split()
+    assert "rd_kafka_new" in exported
+    assert not [name for name in exported if not name.startswith("rd_kafka_")]
 
 
 def test_the_copyright_file_has_the_license_texts_that_it_refers_to(notices):

@@ -57,7 +57,7 @@ def test_setup_installs_and_lists_the_packages_of_the_release(bare_setup, os_rel
     assert bare_setup(os_release, "--list-product").stdout.split() == requested(bare_setup(os_release, "--product"))
 
 
-@pytest.mark.parametrize("name", ["arrow", "awscrt", "duckdb", "rocksdb"])
+@pytest.mark.parametrize("name", ["arrow", "awscrt", "duckdb", "rdkafka", "rocksdb"])
 def test_a_pinned_version_is_only_in_its_script(name):
     [version] = re.findall(r"^version=(\S+)", (ROOT / f"tools/fetch_{name}").read_text(), re.M)
     paths = ["CMake*", "cmake", "dev", "tools", "src", "docs/install.md", ":!*requirements.txt", ":!*_test.cc"]
