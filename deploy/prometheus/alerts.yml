@@ -249,6 +249,14 @@ groups:
           summary: "Pipeline {{ $labels.pipeline }} has stopped a table."
           manual: docs/reference/ingest.md#monitoring
 
+      - alert: StromIngestTableDiffers
+        expr: max by (job, pipeline) (fluss_coordinator_ingest_differingTables) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Pipeline {{ $labels.pipeline }} has a table that differs from its source."
+          manual: docs/reference/ingest.md#monitoring
+
       - alert: StromIngestLagging
         expr: max by (job, pipeline) (fluss_coordinator_ingest_lagging) > 0
         for: 5m

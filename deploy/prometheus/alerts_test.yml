@@ -456,6 +456,21 @@ tests:
               summary: "Pipeline shop has stopped a table."
               manual: docs/reference/ingest.md#monitoring
 
+  - name: StromIngestTableDiffers
+    interval: 1m
+    input_series:
+      - series: 'fluss_coordinator_ingest_differingTables{job="strom", instance="a:9249", pipeline="shop"}'
+        values: 0x29 2x59
+    alert_rule_test:
+      - { alertname: StromIngestTableDiffers, eval_time: 34m, exp_alerts: [] }
+      - alertname: StromIngestTableDiffers
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { job: strom, pipeline: shop, severity: warning }
+            exp_annotations:
+              summary: "Pipeline shop has a table that differs from its source."
+              manual: docs/reference/ingest.md#monitoring
+
   - name: StromIngestLagging
     interval: 1m
     input_series:

@@ -1,6 +1,16 @@
 // The documents of /api/v1/pipelines, as docs/openapi.json specifies them.
 import type { Int64, TablePath } from "./types";
 
+export interface PassFindings {
+  time: number;
+  repaired: boolean;
+  compared: Int64;
+  missing: Int64;
+  different: Int64;
+  extra: Int64;
+  kept: Int64;
+}
+
 export interface PipelineTable extends TablePath {
   source: string;
   state: "waiting" | "copying" | "catching_up" | "streaming" | "stopped";
@@ -10,6 +20,12 @@ export interface PipelineTable extends TablePath {
   dead_letters: Int64;
   nulled_values: Int64;
   error: string | null;
+  unverified: string | null;
+  pass: { step: string; repairs: boolean; rows: Int64 } | null;
+  last_pass: PassFindings | null;
+  repaired_rows: Int64;
+  source_gone: boolean;
+  notes: string[];
 }
 
 export interface Pipeline {

@@ -7,6 +7,7 @@ import { href, tableHref } from "../lib/router";
 import { Badge, Card, Empty, Meter, Notice, PageHeader, Stat, type Tone } from "../ui/basics";
 import { Grid, type GridColumn } from "../ui/grid";
 import { Loaded } from "../ui/loaded";
+import { Comparisons } from "./ingest_comparisons";
 
 type State = Pipeline["state"] | PipelineTable["state"];
 
@@ -24,6 +25,9 @@ const ISSUE_TITLES: Record<string, string> = {
   ingest_failing: "The pipeline does not advance",
   ingest_lagging: "The pipeline is behind",
   ingest_paused: "The pipeline is paused",
+  ingest_table_differs: "A table differs from its source",
+  ingest_table_gone: "A source table is gone",
+  ingest_table_unverified: "A table is unverified",
 };
 
 const stateBadge = ({ state }: { state: State }) => <Badge tone={TONES[state]}>{sentenceCase(state)}</Badge>;
@@ -56,6 +60,12 @@ function copiedRows({ state, copied_rows, estimated_rows }: PipelineTable) {
   );
 }
 
+function tableBadge(table: PipelineTable) {
+  if (table.state !== "streaming") return stateBadge(table);
+  if (table.source_gone) return <Badge tone="neutral">Source gone</Badge>;
+  return table.unverified ? <Badge tone="warn">Unverified</Badge> : stateBadge(table);
+}
+
 function TableGrid({ tables }: { tables: PipelineTable[] }) {
   const ifAny = (title: string, field: "dead_letters" | "nulled_values"): GridColumn<PipelineTable> | false =>
     tables.some((table) => table[field] !== "0") && { title, class: "number", cell: (table) => count(table[field]) };
@@ -67,11 +77,12 @@ function TableGrid({ tables }: { tables: PipelineTable[] }) {
       columns={[
         { title: "Source", cell: ({ source }) => source },
         { title: "Table", class: "wide", cell: (table) => <a href={tableHref(table)}>{tableName(table)}</a> },
-        { title: "State", cell: stateBadge },
+        { title: "State", cell: tableBadge },
         { title: "Copied rows", class: "number", cell: copiedRows },
         { title: "Changes", class: "number", cell: ({ changes }) => count(changes) },
         ifAny("Dead letters", "dead_letters"),
         ifAny("Nulled values", "nulled_values"),
+        tables.some(({ notes }) => notes.length > 0) && { title: "Notes", class: "wide", cell: ({ notes }) => notes.join("; ") },
       ]}
     />
   );
@@ -79,7 +90,7 @@ function TableGrid({ tables }: { tables: PipelineTable[] }) {
 
 function PipelineDetails({ pipeline }: { pipeline: Pipeline }) {
   const stopped = pipeline.tables.filter(({ error }) => error);
-  const issues = pipeline.issues.filter(({ code }) => code !== "ingest_table_stopped");
+  const issues = pipeline.issues.filter(({ code }) => code !== "ingest_table_stopped" && code !== "ingest_verifying");
   const checkpoint = pipeline.checkpoint === null ? "No checkpoint yet" : `Checkpoint ${timestamp(pipeline.checkpoint)}`;
   return (
     <>
@@ -104,6 +115,7 @@ function PipelineDetails({ pipeline }: { pipeline: Pipeline }) {
       <Card title="Tables">
         {pipeline.tables.length === 0 ? <Empty title="Nothing matches yet" /> : <TableGrid tables={pipeline.tables} />}
       </Card>
+      <Comparisons tables={pipeline.tables} />
     </>
   );
 }
