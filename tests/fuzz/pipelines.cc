@@ -1,5 +1,6 @@
 #include "tests/fuzz/pipelines.h"
 
+#include "model/pipeline_rules.h"
 #include "model/pipeline_status.h"
 
 namespace strom::fuzz {
@@ -21,6 +22,13 @@ void pipeline_documents(ByteView input) {
   const std::string_view text = as_text(input);
   if (const auto url = model::SourceUrl::parse(text); url.ok())
     STROM_CHECK(!url->user.contains(':') && !url->parameters.contains("password"), "a URL has a password");
+  for (const std::string_view flag : model::pipeline_setting::kTableRules) {
+    if (const auto rule = model::TableRule::parse(flag, text); rule.ok()) {
+      STROM_CHECK(!rule->table.empty() && !rule->text.contains('\n'), "a rule cannot be stored");
+      (void)rule->matches({"public", "users"}, "ssn");
+    }
+  }
+  (void)read_pipeline_document<model::VerifyRequests>(text);
   (void)read_pipeline_document<model::IngestJobResult>(text);
   if (const auto job = read_pipeline_document<model::IngestJob>(text); job.ok())
     (void)job->pipeline.validate();
@@ -39,10 +47,15 @@ std::vector<Buffer> pipeline_document_seeds() {
                                  .resync_tables = {{"t", 2}}};
   const model::PipelineCheckpoint checkpoint{.tables = {{"s", "t"}},
                                              .topic_offsets = {{model::TableId(1), {model::Offset(2)}}}};
-  const model::PipelineReport report{.tables = {{"s", "t", model::IngestTableState::kStopped}},
-                                     .lag = Millis(1),
-                                     .warnings = {{"code", "message"}}};
-  return {seed({}, "postgres://u%40x@h:5432/d?sslmode=require&a=b"), seed({}, pipeline.from),
+  const model::PipelineReport report{
+      .tables = {{"s", "t", model::IngestTableState::kStopped},
+                 {.unverified = "DDL", .pass = {{"counting"}}, .last_pass = {{.extra = 1}}}},
+      .lag = Millis(1),
+      .warnings = {{"code", "message"}}};
+  return {seed({}, "postgres://u%40x@h:5432/d?sslmode=require&a=b"),
+          seed({}, pipeline.from),
+          seed({}, R"(p*."a.""b".c=DECIMAL(38,15))"),
+          seed({}, "t=a,b"),
           seed({}, model::IngestJob{pipeline, checkpoint}.to_json()),
           seed({}, model::PipelineStatus{pipeline, report}.to_json()),
           seed({}, model::IngestJobResult{"error", checkpoint.tables, report.warnings}.to_json())};

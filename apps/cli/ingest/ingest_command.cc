@@ -45,7 +45,10 @@ Result<bool> has_nothing_to_do(const IngestArguments& arguments, Session& sessio
     return status.pipeline.name == arguments.name;
   };
   const auto pipelines = STROM_TRY(all_pipelines(session));
-  return std::ranges::any_of(pipelines, named) == arguments.if_not_exists;
+  const auto found = std::ranges::find_if(pipelines, named);
+  if (found == pipelines.end()) return arguments.if_exists;
+  STROM_TRY(check_has_exclusions(arguments.flags.rules, found->pipeline));
+  return arguments.if_not_exists;
 }
 
 Result<Millis> parse_check_timeout(const std::string& text) {

@@ -91,4 +91,16 @@ Status apply_rule_flags(const RuleFlags& flags, model::Pipeline& pipeline) {
   return {};
 }
 
+Status check_has_exclusions(const RuleFlags& flags, const model::Pipeline& existing) {
+  const RuleFlag& flag = *std::ranges::find(kRuleFlags, setting::kExcludeColumns, &RuleFlag::key);
+  std::vector<TableRule> rules = STROM_TRY(model::PipelineRules::parse(existing)).rules;
+  const size_t known = rules.size();
+  for (const std::string& text : flags.added.at(flag.key)) STROM_TRY(add_rules(flag, text, rules));
+  if (rules.size() == known) return {};
+  return make_error(
+      ErrorCode::kInvalidConfig,
+      "pipeline {0} already exists without --exclude-columns {1}; add it with `strom ingest alter {0}`",
+      existing.name, rules[known].text);
+}
+
 }  // namespace strom::app

@@ -17,5 +17,7 @@ struct RuleFlags {
 void add_rule_flags(CLI::App& command, RuleFlags& flags);
 // A new rule replaces only the one of its flag that names the same table and column.
 Status apply_rule_flags(const RuleFlags& flags, model::Pipeline& pipeline);
+// Fails unless an existing pipeline has every exclusion that the flags ask for.
+Status check_has_exclusions(const RuleFlags& flags, const model::Pipeline& existing);
 
 }  // namespace strom::app

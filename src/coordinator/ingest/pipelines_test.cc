@@ -16,10 +16,11 @@ using model::PipelineAction;
 struct FakeIngestPort final : IngestPort {
   explicit FakeIngestPort(async::EventLoop& on) : loop(on) {}
 
-  async::Task<model::IngestJobResult> run_ingest_job(std::string, model::IngestJob,
+  async::Task<model::IngestJobResult> run_ingest_job(std::string subcommand, model::IngestJob,
                                                      async::Deadline deadline) override {
-    co_await async::sleep_until(loop, deadline.earlier(loop.now() + 200ms));
-    co_return result;
+    ++jobs[subcommand];
+    co_await async::sleep_until(loop, deadline.earlier(loop.now() + job_time));
+    co_return deadline.passed(loop) ? model::IngestJobResult{"timed out"} : result;
   }
   async::Task<std::string> run_ingest_worker(model::IngestJob job, async::StopSource& stop) override {
     EXPECT_TRUE(workers.emplace(job.pipeline.name, job).second) << "a pipeline has two workers";
@@ -31,6 +32,8 @@ struct FakeIngestPort final : IngestPort {
 
   async::EventLoop& loop;
   model::IngestJobResult result;
+  async::Duration job_time = 200ms;
+  std::map<std::string, int> jobs;
   std::map<std::string, model::IngestJob> workers;
 };
 
@@ -74,6 +77,15 @@ class PipelinesTest : public CoordinatorTest {
   void report(model::PipelineReport report, int64_t sync_reached) {
     run(pipelines_->heartbeat({"a", port_.workers.at("a").worker, std::move(report), {}, sync_reached}))
         .value();
+  }
+  model::PipelineStatus status_of_a() const { return pipelines_->list("a").value().at(0); }
+  Result<model::IngestJobResult> alter(model::Properties settings, model::PipelineChange change = {}) {
+    change.action = PipelineAction::kAlter;
+    change.pipeline = status_of_a().pipeline;
+    change.pipeline.settings = std::move(settings);
+    auto result = run(pipelines_->change(std::move(change)));
+    settle();
+    return result;
   }
 
   FakeIngestPort port_{loop()};
@@ -168,6 +180,82 @@ TEST_F(PipelinesTest, ASyncIsNotReachedByTheNumberOfAnotherCoordinator) {
   EXPECT_FALSE(wait.reached);
   report({}, wait.number);
   EXPECT_TRUE(run(pipelines_->sync("a", wait))->reached);
+}
+
+TEST_F(PipelinesTest, NoRuleIsStoredWhileAnOlderCoordinatorCouldTakeOver) {
+  const std::string standby = model::node_paths::coordinator_id("old");
+  const model::CoordinatorAddress address{"old", {{"FLUSS", "standby", 9123}}};
+  change_at_once(metastore::Operation::put(
+      standby, to_buffer(model::FeatureList{model::Features{"ingest"}}.added_to(address.to_json()))));
+  EXPECT_EQ(run(request(PipelineAction::kCreate, "a")).value().warnings.at(0).code, "manual_repair");
+  EXPECT_EQ(run(request(PipelineAction::kResync, "a")).value().warnings.at(0).code, "resync_empties");
+  EXPECT_EQ(alter({{"exclude-columns", "t.c"}}).code(), ErrorCode::kUnsupportedVersion);
+  for (const model::Pipeline& other :
+       {model::Pipeline{"b", "postgres://h,i/d", "db"},
+        model::Pipeline{"b", "postgres://h/d", "db", {}, {}, {{"exclude-columns", "t.c"}}}})
+    EXPECT_EQ(run(pipelines_->change({PipelineAction::kCreate, other})).code(),
+              ErrorCode::kUnsupportedVersion);
+  EXPECT_TRUE(status_of_a().pipeline.settings.empty());
+  EXPECT_FALSE(port_.workers.at("a").can_repair);
+
+  change_at_once(metastore::Operation::remove(standby));
+  ASSERT_TRUE(change(PipelineAction::kResync, "a"));
+  EXPECT_TRUE(port_.workers.at("a").can_repair);
+  ASSERT_TRUE(change(PipelineAction::kCreate, "b"));
+  EXPECT_TRUE(port_.workers.at("b").pipeline.settings ==
+              (model::Properties{{"repair", "auto"}, {"on-truncate", "delete"}}));
+}
+
+TEST_F(PipelinesTest, AnExclusionEndsOnlyOnPurpose) {
+  ASSERT_TRUE(change(PipelineAction::kCreate, "a"));
+  ASSERT_TRUE(alter({{"exclude-columns", "t.c"}}).ok());
+  EXPECT_FALSE(alter({{"exclude-columns", "t.d"}}).ok());
+  EXPECT_TRUE(alter({{"on-bad-value", "null"}}, {.knows_rules = false}).ok());
+  EXPECT_EQ(port_.workers.at("a").pipeline.setting("exclude-columns"), "t.c");
+  EXPECT_TRUE(alter({}, {.force = true}).ok());
+  EXPECT_TRUE(port_.workers.at("a").pipeline.settings.empty());
+}
+
+TEST_F(PipelinesTest, ACheckMayTakeAsLongAsItsClientWaits) {
+  ASSERT_TRUE(change(PipelineAction::kCreate, "a"));
+  port_.job_time = 2min;
+  EXPECT_FALSE(alter({}, {.dry_run = true}).ok());
+  EXPECT_TRUE(alter({}, {.dry_run = true, .check_timeout = 3min}).ok());
+}
+
+TEST_F(PipelinesTest, AVerifyRequestReachesTheRunningWorkerAndItsSuccessor) {
+  port_.result.tables = {{"public.t", "t"}, {"public.u", "u"}};
+  ASSERT_TRUE(change(PipelineAction::kCreate, "a"));
+  const std::string worker = port_.workers.at("a").worker;
+  const int64_t all = run(request(PipelineAction::kVerify, "a")).value().verify_request;
+  const int64_t one = run(pipelines_->change({.action = PipelineAction::kVerify,
+                                              .pipeline = {"a"},
+                                              .tables = {"public.u"},
+                                              .full_speed = true}))
+                          .value()
+                          .verify_request;
+  settle();
+  const model::VerifyRequests got = run(pipelines_->heartbeat({"a", worker})).value().verify.value();
+  EXPECT_GT(one, all);
+  EXPECT_TRUE(got.of("t") == (model::VerifyRequest{all, false}));
+  EXPECT_TRUE(got.of("u") == (model::VerifyRequest{one, true}));
+  EXPECT_FALSE(run(pipelines_->heartbeat({.pipeline = "a", .worker = worker, .verify_seen = one}))->verify);
+  resign();
+  lead();
+  EXPECT_TRUE(port_.workers.at("a").pipeline.verify == got);
+}
+
+TEST_F(PipelinesTest, APausedPipelineIsTendedUntilItResumes) {
+  port_.result.tables = {{"public.t", "t"}};
+  port_.result.reports = {{"public.t", "t", model::IngestTableState::kStopped}};
+  ASSERT_TRUE(change(PipelineAction::kCreate, "a") && change(PipelineAction::kPause, "a"));
+  resign();
+  lead();
+  world_.run_for(12s);
+  EXPECT_EQ(status_of_a().tables_in(model::IngestTableState::kStopped), 1);
+  ASSERT_TRUE(change(PipelineAction::kResume, "a"));
+  world_.run_for(12s);
+  EXPECT_EQ(port_.jobs["ingest-paused"], 3);
 }
 
 TEST_F(PipelinesTest, RandomChangesAndFailoversMatchAModel) {

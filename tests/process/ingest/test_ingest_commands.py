@@ -4,6 +4,7 @@ import contextlib
 import itertools
 import json
 import os
+import re
 import shutil
 import signal
 
@@ -11,7 +12,7 @@ import pytest
 from confluent_kafka.admin import NewPartitions
 
 import secured
-from cli import run, scan, strom
+from cli import run, scan, strom, write
 from harness import expect, poll
 from http_api import ANY_PORT, Api
 from ingest_fixtures import INGEST_OPTIONS, LIMIT_S, Pipeline, worker_pids
@@ -68,6 +69,16 @@ def listed(target):
     return {one["name"]: one for one in json.loads(strom(target, "ingest", "list", "--output", "json"))["pipelines"]}
 
 
+def sql_warnings(pipeline, table):
+    done = run(pipeline.target, "sql", f"SELECT count(*) FROM {pipeline.name}.{table} a JOIN {pipeline.name}.{table} USING (id)")
+    assert done.returncode == 0, done.stderr
+    return done.stderr.splitlines()
+
+
+def apply_remedy(target, message):
+    strom(target, *re.search(r"`strom (ingest [^`]*)`", message)[1].split())
+
+
 def test_a_pipeline_from_its_creation_to_its_drop(shared, source, pipeline):
     checked = pipeline.run("create", *source.arguments, "--dry-run")
     assert [table["source"] for table in checked["tables"]] == ["public.orders", "public.users"]
@@ -110,6 +121,9 @@ def test_a_pipeline_from_its_creation_to_its_drop(shared, source, pipeline):
     (["--topics", "t", "--set", "table.log.tll=1d"], "table.log.tll"),
     (["--topics", "t", "--set", "table.replication.factor=3"], "could not create its tables"),
     (["--from", f"postgres://{UNUSED}/d", "--mode", "upsert"], "only to topics"),
+    (["--topics", "t", "--exclude-columns", "t.c"], "requires a database"),
+    (["--from", f"postgres://{UNUSED}/d", "--exclude-columns", "ssn"], "TABLE.COLUMN"),
+    (["--from", f"postgres://{UNUSED}/d", "--check-timeout", "2h"], "invalid --check-timeout"),
 ])
 def test_an_invalid_definition_is_refused_without_its_secret(shared, arguments, message):
     done = run(shared, "ingest", "create", "bad", *arguments)
@@ -125,6 +139,9 @@ def test_a_stopped_table_shows_everywhere_until_its_remedy(shared, source, pipel
     assert len(pipeline.rows("users")) == 3
     assert f"{pipeline.name}.orders" in issues(shared)["ingest_table_stopped"]
     expect(run(shared, "doctor").stdout, "has stopped table", "max_slot_wal_keep_size")
+    [warning] = sql_warnings(pipeline, "orders")
+    assert "has stopped it" in warning and not sql_warnings(pipeline, "users")
+    expect(pipeline.failure("verify"), "orders was not compared", "--on-bad-value null")
     api = Api(shared)
     [shown] = api.get("pipelines", name=pipeline.name)["pipelines"]
     assert {table["table"]: table["state"] for table in shown["tables"]} == {"orders": "stopped", "users": "streaming"}
@@ -136,6 +153,113 @@ def test_a_stopped_table_shows_everywhere_until_its_remedy(shared, source, pipel
     await_green(shared)
     pipeline.run("drop")
     assert not Metrics(api.port).all(metric)
+
+
+def test_verify_shows_differences_everywhere_and_changes_nothing(shared, source, pipeline):
+    pipeline.create(*source.arguments).sync()
+    assert pipeline.run("verify")["equal"]
+    write(shared, "delete", f"{pipeline.name}.orders", [{"id": 1}])
+    write(shared, "upsert", f"{pipeline.name}.orders", [{"id": key, "day": "2020-01-01"} for key in (2, 8, 9)])
+    done = run(shared, "ingest", "verify", pipeline.name, "--full-speed")
+    assert done.returncode == 1
+    expect(done.stdout, "orders +differs +2 +1 +1 +2", "users +equal +2 +0 +0 +0")
+    assert [table["table"] for table in pipeline.run("verify", "public.users")["tables"]] == ["users"]
+    assert "has no table 'order'" in pipeline.failure("verify", "order")
+    assert [row["id"] for row in pipeline.rows("orders")] == [2, 8, 9]
+
+    counts = "1 row missing, 1 different, 2 extra"
+    assert f"{counts}; not repaired" in strom(shared, "ingest", "status", pipeline.name)
+    assert counts in issues(shared)["ingest_table_differs"] and counts in run(shared, "doctor").stdout
+    assert counts in sql_warnings(pipeline, "orders")[0]
+    api = Api(shared)
+    assert api.get("pipelines", name=pipeline.name)["pipelines"][0]["tables"][0]["last_pass"]["extra"] == "2"
+    poll(lambda: Metrics(api.port).sum("fluss_coordinator_ingest_differingTables") == 1, "no metric shows the differences")
+
+    apply_remedy(shared, done.stderr)
+    pipeline.sync()
+    assert pipeline.rows("orders") == [{"id": 1, "day": None}, {"id": 2, "day": None}]
+    poll(lambda: Metrics(api.port).sum("fluss_coordinator_ingest_repairedRows") == 4, "no metric shows the repair")
+    await_green(shared)
+    pipeline.run("pause")
+    assert "is paused" in pipeline.failure("verify")
+
+
+def test_create_shows_its_plan_and_alter_keeps_its_rules(shared, source, pipeline):
+    source.execute("ALTER TABLE users ADD ssn text DEFAULT 'x', ADD fee numeric", "CREATE TABLE clicks (url text)")
+    arguments = [*source.arguments, "--exclude-columns", "users.ssn", "--column-type", "users.fee=DECIMAL(38,15)"]
+    plan = {table["source"]: table for table in pipeline.run("create", *arguments, "--dry-run")["plan"]}
+    assert [table["action"] for _, table in sorted(plan.items())] == ["skip", "mirror", "mirror"]
+    assert (plan["public.users"]["key"], plan["public.users"]["excluded_columns"]) == (["id"], ["ssn"])
+    text = strom(shared, "ingest", "create", pipeline.name, *arguments, "--dry-run", "--append-only", "clicks")
+    expect(text, "clicks: append", r"users: mirror by primary key \(id\)", "left out: ssn", r"fee becomes DECIMAL\(38, 15\)")
+
+    created = run(shared, "ingest", "create", pipeline.name, *arguments)
+    apply_remedy(shared, created.stderr.partition("a TRUNCATE")[2])
+    pipeline.run("alter", "--exclude-columns", "orders.day, users.ssn", "--repair-load", "1")
+    assert "invalid --exclude-columns" in pipeline.failure("alter", "--exclude-columns", "")
+    assert "exclude-columns:users.ssn" in pipeline.failure("alter", "--remove-rule", "users.ssn")
+    assert "exists without" in pipeline.failure("create", *arguments, "--if-not-exists", "--exclude-columns", "users.day")
+    settings = pipeline.sync()["settings"]
+    assert (settings["repair"], settings["on-truncate"], settings["exclude-columns"]) == ("auto", "keep", "users.ssn\norders.day")
+    assert [row.get("ssn") for row in pipeline.rows("users")] == [None, None]
+
+    [notice] = pipeline.run("alter", "--remove-rule", "exclude-columns:users.ssn", "--exclude", "orders")["notices"]
+    assert notice["message"] == "no longer mirrored: public.orders"
+    pipeline.sync()
+    assert [row.get("ssn") for row in pipeline.rows("users")] == ["x", "x"]
+    assert "--exclude" in pipeline.failure("alter", "--exclude", "*")
+
+
+def test_a_check_reports_all_its_problems_and_its_timeout(source, pipeline):
+    names = [f"a_table_that_belongs_to_another_user_with_the_number_{number}" for number in range(40)]
+    source.administer(*(f"CREATE TABLE {name} (id int PRIMARY KEY)" for name in names))
+    problems = pipeline.failure("create", *source.arguments)
+    assert [name for name in names if name not in problems] == []
+    with source.connect("postgres") as connection, connection.transaction():
+        connection.execute("LOCK pg_inherits")
+        assert "--check-timeout" in pipeline.failure("create", *source.arguments, "--check-timeout", "1s")
+
+
+@pytest.mark.full
+def test_a_repair_and_a_dropped_table_show_until_they_are_settled(shared, source, pipeline):
+    source.execute("INSERT INTO orders SELECT generate_series(3, 200000)")
+    pipeline.create(*source.arguments, "--repair-load", "0.01").sync()
+    source.execute("ALTER TABLE orders ADD paid int DEFAULT 1", "DROP TABLE users")
+    await_issue(shared, "ingest_table_unverified", "orders", "rows so far")
+    [worker] = worker_pids(shared.process.pid)
+    os.kill(worker, signal.SIGSTOP)
+    try:
+        expect(strom(shared, "ingest", "status", pipeline.name), "orders: unverified: ", r"orders: repair: \w+ing, \d+")
+        assert "is unverified" in sql_warnings(pipeline, "orders")[0]
+        assert Api(shared).get("pipelines", name=pipeline.name)["pipelines"][0]["tables"][0]["pass"]["repairs"]
+    finally:
+        os.kill(worker, signal.SIGCONT)
+    pipeline.run("alter", "--repair-load", "1")
+    pipeline.sync()
+    assert not sql_warnings(pipeline, "orders") and "was dropped" in sql_warnings(pipeline, "users")[0]
+    assert [table["result"] for table in pipeline.run("verify")["tables"]] == ["equal", "skipped"]
+    [issue] = [one for one in Api(shared).get("pipelines")["pipelines"][0]["issues"] if one["code"] == "ingest_table_gone"]
+    apply_remedy(shared, issue["remedy"])
+    assert (synced_ids(pipeline, "users"), list(pipeline.tables())) == ([1, 2], ["orders"])
+
+
+def test_a_paused_pipeline_shows_stopped_tables_and_blocks_no_writes(make_server, source):
+    server = make_server(INGEST_OPTIONS).start()
+    pipeline = Pipeline(server, "shop").create(*source.arguments, "--on-truncate", "stop")
+    pipeline.sync()
+    source.execute("TRUNCATE orders")
+    assert "truncated" in pipeline.failure("sync")
+    pipeline.run("pause")
+    server.stop()
+    source.execute("ALTER TABLE users DROP CONSTRAINT users_pkey")
+    server.start()
+    assert "truncated" in pipeline.wait_for(lambda status: status["tables"][0]["state"] == "stopped")["tables"][0]["error"]
+    assert "is paused" in sql_warnings(pipeline, "users")[0]
+    source.execute("DELETE FROM users WHERE id = 1", "ALTER TABLE users ADD PRIMARY KEY (id)")
+    pipeline.run("resync", "orders")
+    pipeline.run("resume")
+    assert synced_ids(pipeline, "users") == [2]
+    pipeline.run("drop")
 
 
 def test_a_resync_copies_only_the_named_table(shared, source, pipeline):
@@ -199,7 +323,7 @@ def test_permissions_and_the_secrets_directory(make_server, postgres, source, tm
     (tmp_path / "login").write_text(secured.password("admin"))
     strom(server, "ingest", "create", "shop", *source.arguments, "--user", "admin", "--login-password-file", tmp_path / "login")
     alice.strom("ingest", "sync", "shop")
-    for action in ("alter", "pause", "resume", "resync", "drop"):
+    for action in ("alter", "pause", "resume", "resync", "verify", "drop"):
         assert "not authorized" in alice.failure("ingest", action, "shop")
     for action in ("status", "sync"):
         assert "not authorized" in nobody.failure("ingest", action, "shop")
@@ -212,6 +336,8 @@ def test_permissions_and_the_secrets_directory(make_server, postgres, source, tm
     assert "need READ" in alice.failure("ingest", "sync", "shop")
     assert key not in alice.strom("ingest", "status", "shop") + alice.run("doctor").stdout
     assert key not in str(UserApi(server, "alice").get("pipelines"))
+    admin.grant("nobody", "read", "--table", "shop.orders")
+    assert "has stopped it" in nobody.run("sql", "FROM shop.orders").stderr
 
 
 def test_a_topic_that_feeds_a_primary_key_table_gets_no_more_partitions(listener):
@@ -264,6 +390,14 @@ def test_a_restore_that_lost_released_changes_needs_a_resync(make_server, source
     assert "strom ingest resync shop" in pipeline.failure("sync")
     pipeline.run("resync")
     assert synced_ids(pipeline) == [1, 2, 3]
+
+
+@pytest.mark.full
+def test_a_restored_pipeline_leaves_the_publication_alone(make_server, source, backed_up, tmp_path):
+    backed_up.target.kill()
+    source.execute("ALTER TABLE users DROP CONSTRAINT users_pkey")
+    restored(make_server, tmp_path).wait_for(lambda status: status["tables"][0]["copied_rows"] == 2)
+    assert ("users",) in source.execute("SELECT tablename FROM pg_publication_tables")
 
 
 def test_dropping_a_restored_pipeline_spares_the_slot_of_the_original(make_server, backed_up, tmp_path):
