@@ -75,6 +75,9 @@ struct Doubt {
     kCascade,       // The server may have cascaded a change to this table without logging that.
     kSwapped,       // Another table has taken the name. The table starts again with start_table().
     kLogGap,        // The log lacks some changes of the table, which likewise starts again.
+    // A rewrite that may have been a TRUNCATE. It counts as kDefinition, and as kTruncated if keys are
+    // missing.
+    kMaybeTruncated,
   };
   Kind kind = Kind::kDefinition;
   std::string reason = {};  // such as "the source table was truncated"; it quotes no value

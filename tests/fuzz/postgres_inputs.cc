@@ -52,6 +52,7 @@ void postgres_inputs(ByteView input) {
   std::string text = to_string(choices.rest());
   reparse_stored<pg::Footprint>(text);
   reparse_stored<pg::History>(text);
+  STROM_CHECK(!pg::timeline_end(text, 1) || text.contains('/'), "a timeline ends at an LSN");
   const auto tabs = std::ranges::count(text, '\t');
   std::vector<pg::Cell> cells;
   pg::split_copy_line(text, cells);
@@ -69,8 +70,9 @@ std::vector<Buffer> postgres_input_seeds() {
       {{pg::oid::kTime, 3}, "12:00:00.5"},
       {{pg::oid::kTimestampTz}, "2024-02-29 13:45:07.123456+00"},
       {{pg::oid::kText | kArrayBit}, R"({a,NULL,"b\"c"})"}};
-  std::vector<Buffer> seeds{seed({1}, "1\t\\N\ta\\tb\n"), seed({1}, "9 c1 7 23 t4 v3 l5 f6 7 p6 8 g2 o4"),
-                            seed({1}, "a 1 b 2 3 4 5 6")};
+  std::vector<Buffer> seeds{
+      seed({1}, "1\t\\N\ta\\tb\n"), seed({1}, "9 c1 7 23 t4 v3 l5 f6 7 p6 8 g2 o4 v0 v1 v2 v3 v4"),
+      seed({1}, "a 1 b 2 3 4 5 6 7 8 9 1 2 3 4 5 6 7"), seed({1}, "1\t0/30A0\treason\n")};
   for (const auto& [type, value] : values) {
     Buffer& input = seeds.emplace_back(1, 0);
     for (const std::string& message :

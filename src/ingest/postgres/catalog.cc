@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/crc32c.h"
-#include "ingest/postgres/replica_identity.h"
+#include "ingest/postgres/table_findings.h"
 
 namespace strom::ingest::postgres {
 
@@ -11,159 +11,59 @@ namespace {
 
 constexpr int kMaxTypeDepth = 32;
 
-// All parts see one snapshot. The tables come first, and the labels before the columns. The index
-// of a key WITHOUT OVERLAPS has no order, so such a key is sorted by the built-in operators of its types.
-constexpr std::string_view kCatalogQuery = R"(
-    SET TRANSACTION ISOLATION LEVEL REPEATABLE READ;
+uint32_t name_hash(const SourceName& name) { return crc32c(as_bytes(name.to_string())); }
 
-    SELECT 'table' AS part, c.oid AS id, n.nspname, c.relname, c.oid::regclass AS sql_name,
-           quote_ident(n.nspname) AS sql_schema, quote_ident(current_user) AS sql_user,
-           c.relowner::regrole AS sql_owner, (SELECT rolsuper FROM pg_roles WHERE oid = c.relowner) AS super_owner,
-           c.relkind = 'p' AS partitioned, i.indnkeyatts, i.indimmediate,
-           has_schema_privilege(n.oid, 'USAGE') AS may_use, has_table_privilege(c.oid, 'SELECT') AS may_read,
-           pg_has_role(c.relowner, 'USAGE') AS owns, row_security_active(c.oid) AS row_security,
-           coalesce(CASE WHEN p.puballtables THEN p.oid END, r.oid, {schema_membership}) AS membership,
-           coalesce(to_jsonb(r) ->> 'prqual', to_jsonb(r) ->> 'prattrs') IS NOT NULL AS filtered, p.pubviaroot
-    FROM pg_class c
-    JOIN pg_namespace n ON n.oid = c.relnamespace
-    LEFT JOIN pg_index i ON i.indrelid = c.oid AND i.indisprimary
-    LEFT JOIN pg_publication p ON p.pubname = {publication}
-    LEFT JOIN pg_publication_rel r ON r.prpubid = p.oid AND r.prrelid = c.oid
-    WHERE c.oid IN ({ids});
-
-    SELECT 'label' AS part, enumtypid, enumlabel FROM pg_enum ORDER BY oid;
-
-    SELECT 'column' AS part, a.attrelid AS id, a.attnum, a.attname, a.atttypid, a.atttypmod,
-           a.attgenerated <> '' AND NOT (a.attgenerated = 's' AND {publishes_stored}) AS omitted,
-           a.atthasdef OR a.attidentity <> '' OR t.typdefault IS NOT NULL AS has_default,
-           k AS key_index, format_type(a.atttypid, a.atttypmod) AS sql_type,
-           CASE WHEN i.indisexclusion THEN 'pg_catalog' ELSE o.opcnamespace::regnamespace END AS operator_schema
-    FROM pg_attribute a
-    JOIN pg_class c ON c.oid = a.attrelid
-    JOIN pg_type t ON t.oid = a.atttypid
-    LEFT JOIN pg_index i ON i.indrelid = c.oid AND i.indisprimary
-    LEFT JOIN generate_series(0, i.indnkeyatts - 1) k ON i.indkey[k] = a.attnum
-    LEFT JOIN pg_opclass o ON o.oid = i.indclass[k]
-    WHERE a.attrelid IN ({ids}) AND a.attnum > 0 AND NOT a.attisdropped
-    ORDER BY a.attnum;
-
-    WITH RECURSIVE used(id, type) AS (
-        SELECT attrelid, atttypid FROM pg_attribute WHERE attrelid IN ({ids}) AND attnum > 0
-        UNION
-        SELECT id, nested.type FROM used JOIN pg_type t ON t.oid = used.type, LATERAL (
-            VALUES (t.typbasetype), (t.typelem)
-            UNION ALL SELECT atttypid FROM pg_attribute WHERE attrelid = t.typrelid AND attnum > 0
-            UNION ALL SELECT rngsubtype FROM pg_range r WHERE t.typtype IN ('r', 'm')
-                AND t.oid IN (rngtypid, (to_jsonb(r) ->> 'rngmultitypid')::oid)) nested(type))
-    SELECT 'format' AS part, id, CASE t.typtype
-        WHEN 'e' THEN (SELECT array_agg(e.xmin::text ORDER BY e.oid)::text FROM pg_enum e WHERE enumtypid = t.oid)
-        WHEN 'c' THEN (SELECT array_agg(atttypid ORDER BY attnum)::text FROM pg_attribute WHERE attrelid = t.typrelid)
-        ELSE concat(1234567::money, (-1)::money) END AS format
-    FROM used JOIN pg_type t ON t.oid = used.type
-    WHERE t.typtype IN ('e', 'c') OR t.oid = 'money'::regtype
-    ORDER BY t.oid;
-
-    WITH RECURSIVE tree(id, member, link) AS (
-        SELECT oid, oid, 0::bigint FROM pg_class WHERE oid IN ({ids})
-        UNION ALL
-        SELECT id, c.oid, link + h.xmin::text::bigint FROM tree JOIN pg_inherits h ON h.inhparent = member
-        JOIN pg_class c ON c.oid = h.inhrelid AND c.relispartition)
-    SELECT 'storage' AS part, id, member, member::regclass AS sql_name, c.relkind = 'r' AS has_rows,
-           c.relfilenode, c.relpersistence = 'p' AS logged, greatest(c.reltuples, 0)::bigint AS estimate,
-           c.relreplident IN ('d', 'f') OR i.indisreplident AS logs_key, link,
-           i.indisvalid AND i.indimmediate AS has_key, {identity_fault} AS identity_fault,
-           (SELECT string_agg(concat(' ', r.attnum, ' '), '') FROM pg_attribute a JOIN pg_attribute r USING (attname)
-            WHERE a.attrelid = member AND a.atthasmissing AND r.attrelid = id) AS filled_columns
-    FROM tree JOIN pg_class c ON c.oid = member
-    LEFT JOIN pg_index i ON i.indrelid = c.oid AND i.indisprimary)";
-
-// These return what follows "table NAME ", or an empty string.
-std::string key_problem(const Record& table) {
-  const std::string name = table.text("sql_name");
-  const std::string exclude =
-      fmt::format("or leave it out with --exclude '{}.{}'", table.text("nspname"), table.text("relname"));
-  if (table.text("indnkeyatts").empty())
-    return fmt::format("has no primary key; run `ALTER TABLE {} ADD PRIMARY KEY (...);`, {}", name, exclude);
-  if (!table.flag("indimmediate"))
-    return "has a deferrable primary key, which two rows can share for a time; recreate the key as NOT "
-           "DEFERRABLE, " +
-           exclude;
-  return "";
-}
-
-std::string identity_problem(const Record& storage, const SourceOptions& options) {
-  const std::string name = storage.text("sql_name");
-  const std::string fault = storage.text("identity_fault");
-  if (!fault.empty() && !storage.flag("has_key")) {
-    return fmt::format(
-        "has a partition without a usable primary key; run `ALTER TABLE {} ADD PRIMARY KEY (...);`", name);
-  }
-  const std::string remedy = fmt::format("run `ALTER TABLE {} REPLICA IDENTITY DEFAULT;`", name);
-  if (!storage.flag("logs_key")) return "does not log its primary key; " + remedy;
-  if (fault.empty()) return "";
-  return fmt::format(
-      "has a {} generated column that the publication omits from its replica identity, so PostgreSQL "
-      "refuses its updates and deletes while it is published; {}{}",
-      fault, remedy,
-      fault == "stored" && Publication::of(options).own
-          ? fmt::format(", or publish such columns and copy all tables again with `strom ingest resync {}`",
-                        options.pipeline.name)
-          : "");
-}
-
-std::string access_problem(const Record& table, const Publication& publication) {
-  const std::string name = table.text("sql_name");
-  const std::string user = table.text("sql_user");
-  const bool published = !table.text("membership").empty();
-  if (publication.own && !published && !table.flag("owns")) {
-    // An ordinary owner would lose its access with the table, and a superuser's role grants too much.
-    const std::string statement = table.flag("super_owner")
-                                      ? fmt::format("ALTER TABLE {} OWNER TO {};", name, user)
-                                      : fmt::format("GRANT {} TO {};", table.text("sql_owner"), user);
-    return fmt::format(
-        "can be published only by its owner {}; run `{}`, or have the owner create "
-        "a publication and add ?publication=NAME to --from",
-        table.text("sql_owner"), statement);
-  }
-  std::vector<std::string> statements;
-  if (!table.flag("may_use"))
-    statements.push_back(fmt::format("GRANT USAGE ON SCHEMA {} TO {};", table.text("sql_schema"), user));
-  if (!table.flag("may_read")) statements.push_back(fmt::format("GRANT SELECT ON {} TO {};", name, user));
-  if (table.flag("row_security")) statements.push_back(fmt::format("ALTER ROLE {} BYPASSRLS;", user));
-  const std::string alter = "ALTER PUBLICATION " + quote_name(publication.name);
-  if (table.flag("filtered")) statements.push_back(fmt::format("{} DROP TABLE {};", alter, name));
-  if (table.flag("filtered") || (!publication.own && !published))
-    statements.push_back(fmt::format("{} ADD TABLE ONLY {};", alter, name));
-  if (table.flag("partitioned") && table.text("pubviaroot") == "f")
-    statements.push_back(alter + " SET (publish_via_partition_root = true);");
-  return statements.empty()
-             ? ""
-             : fmt::format("must be readable and fully published; run `{}`", fmt::join(statements, " "));
-}
-
-void note_problem(Relation& relation, const std::string& problem) {
-  if (relation.table.problem.empty() && !problem.empty())
-    relation.table.problem = fmt::format("table {} {}", relation.sql_name, problem);
-}
-
-Relation make_relation(const Record& table) {
+Relation make_relation(const TableRecords& records) {
+  const Record& table = records.table;
   Relation relation;
   relation.table.name = {table.text("nspname"), table.text("relname")};
   relation.table.id = table.text("id");
   relation.sql_name = table.text("sql_name");
-  relation.key.resize(table.number<uint8_t>("indnkeyatts"));
-  relation.table.key.resize(relation.key.size());
   relation.table.published = !table.text("membership").empty();
-  relation.footprint.membership = relation.table.published ? table.text("membership") : "none";
-  relation.footprint.partitioned = table.flag("partitioned");
-  note_problem(relation, key_problem(table));
+  Footprint& footprint = relation.footprint;
+  footprint.membership = relation.table.published ? table.text("membership") : "none";
+  footprint.partitioned = table.flag("partitioned");
+  footprint.versions = Footprint::Versions{
+      .publication = table.number<uint32_t>("publication_version"),
+      .schema = table.number<uint32_t>("schema_version"),
+      .dropped_columns = table.number<uint32_t>("relnatts") - static_cast<uint32_t>(records.columns.size())};
+  for (const Record& format : records.formats)
+    footprint.formats = crc32c(as_bytes(format.text("format")), footprint.formats);
   return relation;
 }
 
+TableKeys keys_of(const TableRecords& records, const Relation& relation) {
+  const SourceTable& table = relation.table;
+  TableKeys keys;
+  for (const Record& column : records.key_columns) {
+    if (keys.indexes.empty() || keys.indexes.back().sql_index != column.text("sql_index")) {
+      keys.indexes.push_back(
+          {.origin = column.flag("indisprimary") ? KeyOrigin::kPrimary : KeyOrigin::kUnique,
+           .sql_index = column.text("sql_index"),
+           .deferrable = !column.flag("indimmediate")});
+    }
+    keys.indexes.back().columns.push_back(column.text("attname"));
+    if (!column.flag("attnotnull")) keys.indexes.back().nullable = true;
+  }
+  const auto is_omitted = [&](const std::string& name) {
+    return std::ranges::count(table.columns, name, &SourceColumn::name) == 0 ||
+           std::ranges::count(relation.excluded_columns, name) > 0;
+  };
+  std::erase_if(keys.indexes, [&](const KeyCandidate& key) {
+    return key.origin == KeyOrigin::kUnique && std::ranges::any_of(key.columns, is_omitted);
+  });
+  std::map<std::string, std::vector<std::string>> logged;
+  for (const Record& column : records.logged_columns)
+    logged[column.text("member")].push_back(column.text("attname"));
+  for (const Record& storage : records.storage) {
+    if (!storage.flag("has_rows") && storage.text("member") != table.id) continue;
+    keys.members.push_back({storage.text("sql_name"), storage.flag("has_rows"), storage.flag("logs_all"),
+                            logged[storage.text("member")]});
+  }
+  return keys;
+}
+
 void add_storage(Relation& relation, const Record& storage) {
-  const std::string name = storage.text("sql_name");
-  if (!storage.flag("logged"))
-    note_problem(relation, fmt::format("is unlogged; run `ALTER TABLE {} SET LOGGED;`", name));
   if (!storage.flag("has_rows")) return;
   if (relation.footprint.partitioned)
     relation.footprint.links[storage.number<uint32_t>("member")] = storage.number<uint64_t>("link");
@@ -180,40 +80,38 @@ void add_storage(Relation& relation, const Record& storage) {
 
 }  // namespace
 
-std::string Relation::member_ids() const {
-  std::string ids = table.id;
-  for (const auto& [partition, file] : footprint.files) ids += fmt::format(",{}", partition);
-  return ids;
-}
-
-Publication Publication::of(const SourceOptions& options) {
-  const std::string* named = options.url.parameters.find("publication");
-  return {named != nullptr ? *named : options.pipeline.slot_name(), named == nullptr};
-}
-
 Result<std::vector<SourceTable>> Catalog::read_all() {
   const std::vector<Record> names = STROM_TRY(session_.query(R"(
       SELECT c.oid, n.nspname, c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
       WHERE c.relkind IN ('r', 'p') AND NOT c.relispartition AND c.relpersistence <> 't'
         AND n.nspname NOT IN ('pg_catalog', 'information_schema'))"));
-  std::vector<std::string> ids;
-  for (const Record& name : names) {
-    if (options_.selects({name.text("nspname"), name.text("relname")})) ids.push_back(name.text("oid"));
+  std::map<std::string, SourceName> selected;
+  for (const Record& record : names) {
+    const SourceName name{record.text("nspname"), record.text("relname")};
+    if (options_.selects(name)) selected[record.text("oid")] = name;
   }
   relations_.clear();
-  if (!ids.empty()) STROM_TRY(load(ids));
+  STROM_TRY(load(selected));
+  chosen_keys_.clear();
   std::vector<SourceTable> tables;
   for (const auto& [id, relation] : relations_) {
     if (options_.selects(relation.table.name)) tables.push_back(relation.table);
+    if (relation.table.key_origin != KeyOrigin::kUnique || !relation.can_start() ||
+        chosen_keys_.size() == model::kMaxPipelineTables)
+      continue;
+    KeyCandidate key;
+    for (const size_t column : relation.table.key) key.columns.push_back(relation.table.columns[column].name);
+    chosen_keys_[name_hash(relation.table.name)] = key.hash();
   }
   std::ranges::sort(tables, {}, &SourceTable::name);
   return tables;
 }
 
-Result<const Relation*> Catalog::read(const std::string& id) {
-  relations_.erase(id);
-  STROM_TRY(load({id}));
-  return find(id);
+Result<const Relation*> Catalog::read(const SourceTable& table) {
+  relations_.erase(table.id);
+  STROM_TRY(load({{table.id, table.name}}));
+  const auto found = relations_.find(table.id);
+  return found != relations_.end() && found->second.table.name == table.name ? &found->second : nullptr;
 }
 
 Result<const Relation*> Catalog::find(const std::string& id) const {
@@ -222,75 +120,126 @@ Result<const Relation*> Catalog::find(const std::string& id) const {
   return &found->second;
 }
 
-Status Catalog::load(const std::vector<std::string>& ids) {
-  const Publication publication = Publication::of(options_);
-  const std::string_view schema_membership =
-      session_.major_version() < 15
-          ? "NULL"
-          : "(SELECT s.oid FROM pg_publication_namespace s WHERE s.pnpubid = p.oid AND s.pnnspid = n.oid)";
-  const std::string publishes_stored =
-      publication.own && !keeps_publication_
-          ? fmt::to_string(session_.major_version() >= kGeneratedColumnsVersion)
-          : fmt::format("EXISTS (SELECT FROM pg_publication p WHERE pubname = {} AND {})",
-                        quote_text(publication.name), kPublishesStoredSql);
-  const std::vector<Record> records = STROM_TRY(session_.query(fmt::format(
-      fmt::runtime(kCatalogQuery), fmt::arg("ids", fmt::to_string(fmt::join(ids, ","))),
-      fmt::arg("publication", quote_text(publication.name)), fmt::arg("publishes_stored", publishes_stored),
-      fmt::arg("identity_fault", identity_fault_sql(publishes_stored)),
-      fmt::arg("schema_membership", schema_membership))));
+Status Catalog::load(const std::map<std::string, SourceName>& tables) {
+  CatalogQuery query{{}, {}, Publication::of(options_), keeps_publication_};
+  for (const auto& [id, name] : tables) {
+    query.ids.push_back(id);
+    if (is_append_only(name)) query.append_only_ids.push_back(id);
+  }
+  const CatalogRecords found = STROM_TRY(query.run(session_));
   LabelHashes labels;
-  std::map<std::string, Relation> loaded;
-  for (const Record& record : records) {
-    const std::string part = record.text("part");
-    if (part == "table") loaded[record.text("id")] = make_relation(record);
-    if (part == "column") STROM_TRY(add_column(loaded[record.text("id")], record, labels));
-    if (part == "storage") add_storage(loaded[record.text("id")], record);
-    if (part == "format") {
-      uint32_t& formats = loaded[record.text("id")].footprint.formats;
-      formats = crc32c(as_bytes(record.text("format")), formats);
-    }
-    if (part == "label") {
-      std::vector<uint32_t>& hashes = labels[record.number<uint32_t>("enumtypid")];
-      hashes.push_back(crc32c(as_bytes(record.text("enumlabel") + '\0'), hashes.empty() ? 0 : hashes.back()));
-    }
+  for (const Record& label : found.labels) {
+    std::vector<uint32_t>& hashes = labels[label.number<uint32_t>("enumtypid")];
+    hashes.push_back(crc32c(as_bytes(label.text("enumlabel") + '\0'), hashes.empty() ? 0 : hashes.back()));
   }
-  for (auto& [id, relation] : loaded) {
-    relation.table.marker = relation.footprint.to_text();
-    if (std::ranges::count(relation.key, "", &Relation::KeyColumn::name) > 0) {
-      note_problem(relation,
-                   "has a generated column in its primary key, which the publication omits; leave it "
-                   "out with --exclude");
-      relation.table.key.clear();
-    }
-  }
-  for (const Record& record : records) {
-    if (record.text("part") == "storage")
-      note_problem(loaded[record.text("id")], identity_problem(record, options_));
-  }
-  // The advice to publish a table comes last, when following it can no longer make the table's writes fail.
-  for (const Record& record : records) {
-    if (record.text("part") == "table")
-      note_problem(loaded[record.text("id")], access_problem(record, publication));
-  }
-  for (auto& [id, relation] : loaded) relations_[id] = std::move(relation);
+  for (const auto& [id, records] : found.tables) relations_[id] = STROM_TRY(build(records, labels));
   return {};
+}
+
+Result<Relation> Catalog::build(const TableRecords& records, const LabelHashes& labels) {
+  Relation relation = make_relation(records);
+  SourceTable& table = relation.table;
+  for (const Record& column : records.columns) STROM_TRY(add_column(relation, column, labels));
+  for (const Record& storage : records.storage) add_storage(relation, storage);
+  if (records.table.flag("has_row_filter")) relation.row_filter = STROM_TRY(row_filter(records));
+  table.append_only = is_append_only(table.name);
+  table.key_origin = KeyOrigin::kNone;
+  const TableKeys keys = keys_of(records, relation);
+  std::optional<KeyCandidate> key;
+  if (!table.append_only) {
+    const std::vector<std::string> named = rules_.key({table.name.schema, table.name.table});
+    const auto earlier = chosen_keys_.find(name_hash(table.name));
+    key =
+        named.empty() ? keys.choose(earlier == chosen_keys_.end() ? 0 : earlier->second) : keys.named(named);
+  }
+  if (key) STROM_TRY(set_key(relation, *key, records));
+  add_findings(relation, {options_, records, keys, key, keeps_publication_});
+  table.marker = relation.footprint.to_text();
+  return relation;
+}
+
+// Printing a filter locks its table, so the text is kept until the filter, a column or an enum changes.
+Result<std::string> Catalog::row_filter(const TableRecords& records) {
+  std::string version = records.table.text("entry");
+  for (const Record& column : records.columns) version += quote_name(column.text("attname"));
+  for (const Record& format : records.formats) version += format.text("format");
+  RowFilter& filter = row_filters_[records.table.text("id")];
+  if (filter.version != version) {
+    const Record entry = STROM_TRY(
+        session_.query_one("SELECT pg_get_expr(prqual, prrelid) AS sql FROM pg_publication_rel WHERE oid = " +
+                           records.table.text("entry")));
+    filter = {version, entry.text("sql")};
+  }
+  return filter.sql;
+}
+
+// The table gets no key if it lacks one of the columns.
+Status Catalog::set_key(Relation& relation, const KeyCandidate& key, const TableRecords& records) {
+  SourceTable& table = relation.table;
+  std::vector<size_t> indexes;
+  for (const std::string& name : key.columns) {
+    const auto column = std::ranges::find(table.columns, name, &SourceColumn::name);
+    if (column == table.columns.end()) return {};
+    indexes.push_back(static_cast<size_t>(column - table.columns.begin()));
+  }
+  std::string version = key.origin == KeyOrigin::kPrimary ? records.table.text("primary_key") : "";
+  for (const size_t index : indexes) {
+    const SourceColumn& column = table.columns[index];
+    const std::string schema = STROM_TRY(operator_schema(column, relation.footprint.columns[column.id].type));
+    if (schema.empty()) {
+      table.problem =
+          fmt::format("table {} cannot be sorted by column '{}' of type {}; name another key with --key",
+                      relation.sql_name, column.name, column.source_type);
+    }
+    relation.key.push_back({quote_name(column.name), column.source_type, schema});
+    version += fmt::format(" {}", column.id);
+  }
+  table.key = std::move(indexes);
+  table.key_origin = key.origin;
+  relation.footprint.versions->key = crc32c(as_bytes(version));
+  relation.key_is_enforced = !key.sql_index.empty();
+  relation.key_is_nullable = key.nullable;
+  relation.key_is_indexed =
+      relation.key_is_enforced || std::ranges::any_of(records.columns, [&](const Record& column) {
+        return column.flag("indexed") && column.text("attname") == key.columns.front();
+      });
+  return {};
+}
+
+// Returns the schema of the operators by which ORDER BY sorts a column, or nothing if it cannot.
+Result<std::string> Catalog::operator_schema(const SourceColumn& column, TypeId scalar) {
+  if (const auto known = operator_schemas_.find(column.source_type); known != operator_schemas_.end())
+    return known->second;
+  const auto sorted =
+      session_.query(fmt::format("SELECT NULL::{} AS k WHERE false ORDER BY k", column.source_type));
+  if (!sorted.ok() && session_.operator_not_found()) return std::string();
+  const std::vector<Record> classes =
+      STROM_TRY(session_.query(fmt::format(R"(
+      SELECT opcnamespace::regnamespace AS schema FROM pg_opclass JOIN pg_am m ON m.oid = opcmethod
+      WHERE amname = 'btree' AND opcdefault AND opcintype = {})",
+                                           column.type.is_nested() ? 0 : scalar.oid)));
+  return operator_schemas_[column.source_type] =
+             classes.empty() ? "pg_catalog" : classes.front().text("schema");
 }
 
 Status Catalog::add_column(Relation& relation, const Record& column, const LabelHashes& labels) {
   const std::string name = column.text("attname");
+  const SourceName& table = relation.table.name;
   if (column.flag("omitted")) {
+    if (column.flag("listed")) return {};
     relation.generated_columns.push_back(name);
     relation.footprint.generated.push_back(column.number<int32_t>("attnum"));
     return {};
   }
+  if (rules_.excludes({table.schema, table.table}, name)) relation.excluded_columns.push_back(name);
   const ResolvedType type =
       STROM_TRY(resolve({column.number<uint32_t>("atttypid"), column.number<int32_t>("atttypmod")}));
-  if (const auto index = column.number<size_t>("key_index");
-      !column.text("key_index").empty() && index < relation.key.size()) {
-    relation.table.key[index] = relation.table.columns.size();
-    relation.key[index] = {quote_name(name), column.text("sql_type"), column.text("operator_schema")};
-  }
-  relation.table.columns.push_back({name, type.mapped, column.flag("has_default")});
+  relation.table.columns.push_back(
+      {.name = name,
+       .type = type.mapped,
+       .id = column.number<int32_t>("attnum"),
+       .source_type = column.text("sql_type"),
+       .number_as_string = type.scalar.oid == oid::kNumeric && type.mapped.root == model::TypeRoot::kString});
   const auto hashes = labels.find(type.scalar.oid);
   relation.footprint.columns[column.number<int32_t>("attnum")] = {
       .type = type.scalar,
@@ -320,36 +269,6 @@ Result<Catalog::ResolvedType> Catalog::resolve(TypeId type, int depth) {
     if (!element.mapped.is_nested()) resolved = {element.scalar, model::DataType::array(element.mapped)};
   }
   return types_[type] = resolved;
-}
-
-Result<bool> Catalog::check_new_partition(const Relation& relation, uint32_t partition) {
-  // A table's first file is named by its OID, and attaching the table writes its row of pg_class.
-  const Record added = STROM_TRY(session_.query_one(fmt::format(R"(
-      SELECT {0}::regclass AS sql_name, has_table_privilege({0}, 'SELECT') AS may_read, EXISTS (
-          SELECT FROM pg_class c JOIN pg_inherits h ON h.inhrelid = c.oid
-          WHERE c.oid = {0} AND c.relfilenode <> c.oid AND c.xmin <> h.xmin) AS rewritten)",
-                                                                partition)));
-  const std::string name = added.text("sql_name");
-  // The stream lacks the rows that are as old as the newest link between the partition and the table.
-  const std::vector<Record> older =
-      STROM_TRY(session_.query(fmt::format(R"(
-      SELECT FROM {0} WHERE tableoid = {1} AND age(xmin) >= (
-          SELECT min(age(h.xmin)) FROM pg_inherits h JOIN pg_partition_ancestors({1}) a ON a = h.inhrelid)
-      LIMIT 1)",
-                                           added.flag("may_read") ? name : relation.sql_name, partition)));
-  if (!older.empty()) return make_error(kTableBroken, "partition {} was attached with rows", name);
-  return added.flag("rewritten");
-}
-
-Result<std::string> Catalog::verify(const std::string& id, const std::string& earlier_marker) {
-  const Relation* relation = STROM_TRY(find(id));
-  const Footprint earlier = STROM_TRY(Footprint::parse(earlier_marker));
-  std::string reason = STROM_TRY(relation->footprint.check_follows(earlier));
-  for (const auto& [partition, file] : relation->footprint.files) {
-    if (!earlier.files.contains(partition) && STROM_TRY(check_new_partition(*relation, partition)))
-      reason = "a new partition of the source table was truncated or rewritten";
-  }
-  return reason;
 }
 
 }  // namespace strom::ingest::postgres

@@ -1,81 +1,69 @@
-// Catalog: the selected tables as PostgreSQL's system tables show them. It takes no lock on them. Blocking;
-// one thread at a time.
+// Catalog: the selected tables as PostgreSQL's system tables show them. It locks one only to print a new row
+// filter. Blocking; one thread at a time.
 #pragma once
 
-#include "ingest/postgres/footprint.h"
-#include "ingest/postgres/session.h"
+#include "ingest/postgres/catalog_query.h"
+#include "ingest/postgres/keys.h"
+#include "ingest/postgres/relation.h"
+#include "model/pipeline_rules.h"
 
 namespace strom::ingest::postgres {
 
-// The first version that can publish stored generated columns.
-inline constexpr int kGeneratedColumnsVersion = 18;
-
-struct Publication {
-  std::string name;
-  bool own = true;  // the pipeline creates, fills and drops it; otherwise the URL names it
-
-  static Publication of(const SourceOptions& options);
-};
-
-struct Relation {
-  // All of these are SQL.
-  struct KeyColumn {
-    std::string name;
-    std::string type;
-    std::string operator_schema;  // of the operators by which the key is sorted
-  };
-
-  SourceTable table;
-  std::string sql_name;
-  std::vector<KeyColumn> key;
-  std::vector<std::string> generated_columns;  // the stream omits them, and so does `table`
-  Footprint footprint;
-
-  // Returns the comma-separated OIDs of the table and its partitions.
-  std::string member_ids() const;
-  // Returns the name with its partitions, and without tables that inherit from it.
-  std::string scope() const { return footprint.partitioned ? sql_name : "ONLY " + sql_name; }
-};
-
 class Catalog {
  public:
-  Catalog(Session& session, const SourceOptions& options) : session_(session), options_(options) {}
+  Catalog(Session& session, const SourceOptions& options)
+      : session_(session), options_(options), rules_(model::PipelineRules::of(options.pipeline)) {}
 
-  // Until this call, tables are judged by the publication that Slot::create() would make, which may stream
-  // more columns than the one that it replaces.
+  // Until this call, tables are judged by the publication that Publications::create() would make, which may
+  // stream more columns than the one that it replaces.
   void keep_publication() { keeps_publication_ = true; }
+  // Each read_all() prefers these keys, and updates them.
+  ChosenKeys& chosen_keys() { return chosen_keys_; }
+  bool is_append_only(const SourceName& name) const { return rules_.append_only({name.schema, name.table}); }
 
   // Reads all selected tables, and returns them sorted by name.
   Result<std::vector<SourceTable>> read_all();
-  // Reads one table again. kTableBroken if it no longer exists.
-  Result<const Relation*> read(const std::string& id);
+  // Reads one table again. Returns null if it was dropped or renamed.
+  Result<const Relation*> read(const SourceTable& table);
   // What was last read, by ID. References are valid until the next read.
   const std::map<std::string, Relation>& relations() const { return relations_; }
   // kTableBroken if the table was not found then.
   Result<const Relation*> find(const std::string& id) const;
+  bool has_append_only(const std::string& id) const {
+    const auto found = relations_.find(id);
+    return found != relations_.end() && found->second.table.append_only;
+  }
 
   Result<model::DataType> map_type(TypeId type);
-  // Implements Source::verify().
-  Result<std::string> verify(const std::string& id, const std::string& earlier_marker);
 
  private:
   struct ResolvedType {
     TypeId scalar;  // without domains and arrays
     model::DataType mapped;
   };
+  struct RowFilter {
+    std::string version;
+    std::string sql;
+  };
   using LabelHashes = std::map<uint32_t, std::vector<uint32_t>>;
 
   Result<ResolvedType> resolve(TypeId type, int depth = 0);
-  // Returns whether it may have been truncated or rewritten since it was attached.
-  Result<bool> check_new_partition(const Relation& relation, uint32_t partition);
-  Status load(const std::vector<std::string>& ids);
+  Status load(const std::map<std::string, SourceName>& tables);
+  Result<Relation> build(const TableRecords& records, const LabelHashes& labels);
+  Result<std::string> row_filter(const TableRecords& records);
+  Status set_key(Relation& relation, const KeyCandidate& key, const TableRecords& records);
+  Result<std::string> operator_schema(const SourceColumn& column, TypeId scalar);
   Status add_column(Relation& relation, const Record& column, const LabelHashes& labels);
 
   Session& session_;
   const SourceOptions& options_;
+  const model::PipelineRules rules_;
+  ChosenKeys chosen_keys_;
   bool keeps_publication_ = false;
   std::map<std::string, Relation> relations_;
   std::map<TypeId, ResolvedType> types_;
+  std::map<std::string, std::string> operator_schemas_;  // by type
+  std::map<std::string, RowFilter> row_filters_;         // by table ID
 };
 
 }  // namespace strom::ingest::postgres

@@ -7,21 +7,60 @@ namespace strom::ingest::postgres {
 
 namespace {
 
+std::string column_change(const Footprint::Column& before, const Footprint::Column& now) {
+  if (now.name_hash != before.name_hash)
+    return fmt::format("a column was renamed to '{}' in the source", now.name);
+  if (!before.label_hashes.empty() && std::ranges::count(now.label_hashes, before.label_hashes.back()) == 0)
+    return fmt::format("the enum of column '{}' was replaced, or one of its values was renamed", now.name);
+  if (before.type.oid != now.type.oid && (before.type.oid != oid::kVarchar || now.type.oid != oid::kText))
+    return fmt::format("column '{}' got another type in the source", now.name);
+  return "";
+}
+
 // Returns why values may differ, or an empty string. The catalog does not show whether a rewrite had a USING
 // clause, or filled a column with a default that was dropped since.
-std::string reason_to_compare(const Footprint& earlier, const Footprint& now) {
-  if (now.rewritten_since(earlier))
-    return now.partitioned ? "a partition of the source table was truncated or rewritten"
-                           : "the source table was rewritten";
+std::string definition_change(const Footprint& earlier, const Footprint& now) {
+  if (!now.partitioned && now.files != earlier.files) return "the source table was rewritten";
   for (const auto& [number, before] : earlier.columns) {
-    const Footprint::Column& column = now.columns.at(number);
-    if (before.type.oid != column.type.oid &&
-        (before.type.oid != oid::kVarchar || column.type.oid != oid::kText))
-      return fmt::format("column '{}' got another type in the source", column.name);
+    if (!now.columns.contains(number)) return "a column was dropped in the source";
+    if (std::string change = column_change(before, now.columns.at(number)); !change.empty()) return change;
+  }
+  for (const int32_t number : earlier.generated) {
+    if (now.columns.contains(number))
+      return fmt::format("column '{}' is no longer generated, or is now published",
+                         now.columns.at(number).name);
+  }
+  if (earlier.versions && now.versions) {
+    if (earlier.versions->dropped_columns != now.versions->dropped_columns)
+      return "a column was dropped in the source";
+    if (earlier.versions->key != now.versions->key) return "the key was recreated in the source";
   }
   return earlier.formats == now.formats
              ? ""
              : "a composite type, an enum or lc_monetary was altered in the source";
+}
+
+void add_partition_doubts(const Footprint& earlier, const Footprint& now, std::vector<Doubt>& doubts) {
+  const auto was_detached = [&](uint32_t partition) {
+    const auto link = now.links.find(partition);
+    return link == now.links.end() ||
+           (earlier.links.contains(partition) && earlier.links.at(partition) != link->second);
+  };
+  bool removed = false;
+  bool rewritten = false;
+  for (const auto& [partition, file] : earlier.files) {
+    removed = removed || was_detached(partition);
+    rewritten = rewritten || (now.files.contains(partition) && now.files.at(partition) != file);
+  }
+  if (removed) doubts.push_back({Doubt::Kind::kTruncated, "a partition was removed from the source table"});
+  // The stream omits the TRUNCATE of a partition, and in the catalog it looks like VACUUM FULL.
+  if (rewritten)
+    doubts.push_back(
+        {Doubt::Kind::kMaybeTruncated, "a partition of the source table was truncated or rewritten"});
+  for (const auto& [partition, file] : now.files) {
+    if (!earlier.files.contains(partition) || was_detached(partition))
+      doubts.push_back({Doubt::Kind::kNewPartition, "a partition was added to the source table", partition});
+  }
 }
 
 }  // namespace
@@ -37,6 +76,10 @@ std::string Footprint::to_text() const {
   for (const auto& [partition, link] : links) text += fmt::format(" p{} {}", partition, link);
   for (const int32_t number : generated) text += fmt::format(" g{}", number);
   if (formats != 0) text += fmt::format(" o{}", formats);
+  if (versions) {
+    text += fmt::format(" v0 v{} v{} v{} v{}", versions->publication, versions->schema,
+                        versions->dropped_columns, versions->key);
+  }
   return text;
 }
 
@@ -53,8 +96,13 @@ Result<Footprint> Footprint::parse(const std::string& text) {
       in >> footprint.files[table];
     } else if (tag == 't' && column != nullptr) {
       in >> column->type.modifier;
-    } else if (uint32_t unused = 0; tag == 'v') {  // Older checkpoints have it.
-      in >> unused;
+    } else if (uint32_t first = 0; tag == 'v' && in >> first) {
+      // Older releases skip this tag, and the oldest wrote it with a number other than 0.
+      if (first != 0) continue;
+      Versions& versions = footprint.versions.emplace(Versions{});
+      for (uint32_t* field :
+           {&versions.publication, &versions.schema, &versions.dropped_columns, &versions.key})
+        in >> tag >> *field;
     } else if (tag == 'o') {
       in >> footprint.formats;
     } else if (tag == 'p' && in >> table) {
@@ -71,36 +119,18 @@ Result<Footprint> Footprint::parse(const std::string& text) {
   return footprint;
 }
 
-Result<std::string> Footprint::check_follows(const Footprint& earlier) const {
-  if (membership != earlier.membership)
-    return make_error(kTableBroken, "the source table was removed from the publication");
-  for (const auto& [number, before] : earlier.columns) {
-    const auto now = columns.find(number);
-    if (now == columns.end() || now->second.name_hash != before.name_hash)
-      return make_error(kTableBroken,
-                        "a column was dropped or renamed in the source, and another has taken its name");
-    if (!before.label_hashes.empty() &&
-        std::ranges::count(now->second.label_hashes, before.label_hashes.back()) == 0)
-      return make_error(kTableBroken,
-                        "the enum of column '{}' was replaced, or one of its values was renamed",
-                        now->second.name);
-  }
-  for (const int32_t number : earlier.generated) {
-    if (columns.contains(number))
-      return make_error(kTableBroken, "column '{}' is no longer generated", columns.at(number).name);
-  }
-  for (const auto& [partition, link] : earlier.links) {
-    if (!links.contains(partition) || links.at(partition) != link)
-      return make_error(kTableBroken, "a partition was removed from the source table");
-  }
-  return reason_to_compare(earlier, *this);
-}
-
-bool Footprint::rewritten_since(const Footprint& earlier) const {
-  return std::ranges::any_of(earlier.files, [this](const auto& entry) {
-    const auto now = files.find(entry.first);
-    return now != files.end() && now->second != entry.second;
-  });
+std::vector<Doubt> Footprint::doubts_since(const Footprint& earlier) const {
+  std::vector<Doubt> doubts;
+  const bool versioned = versions && earlier.versions;
+  if (membership != earlier.membership || (versioned && versions->schema != earlier.versions->schema))
+    doubts.push_back(
+        {Doubt::Kind::kLogGap, "the source table was removed from the publication, or published again"});
+  if (partitioned) add_partition_doubts(earlier, *this, doubts);
+  if (std::string change = definition_change(earlier, *this); !change.empty())
+    doubts.push_back({Doubt::Kind::kDefinition, std::move(change)});
+  if (versioned && versions->publication != earlier.versions->publication)
+    doubts.push_back({Doubt::Kind::kUnlogged, "the publication was altered"});
+  return doubts;
 }
 
 }  // namespace strom::ingest::postgres

@@ -1,5 +1,6 @@
 // Footprint: what the catalog shows of changes that alter a table's rows without appearing in the stream,
 // such as a rewrite, a dropped partition or a renamed enum value. It is stored as SourceTable::marker. Pure.
+// Format: docs/formats/pipelines.md.
 #pragma once
 
 #include <map>
@@ -18,6 +19,14 @@ struct Footprint {
     std::string name = {};  // not stored
   };
 
+  // These expose changes that were undone between two readings of the catalog.
+  struct Versions {
+    uint32_t publication = 0;  // It changes with the publication's settings.
+    uint32_t schema = 0;       // It changes when a table that is published through its schema moves.
+    uint32_t dropped_columns = 0;
+    uint32_t key = 0;  // a hash of the key's attribute numbers and of the primary key's OID
+  };
+
   std::string membership;              // one word, which changes if the table leaves the publication
   std::map<int32_t, Column> columns;   // by attribute number
   std::map<uint32_t, uint32_t> files;  // the file node of the table, or of each partition, by OID
@@ -25,13 +34,13 @@ struct Footprint {
   std::vector<int32_t> generated;      // attribute numbers
   uint32_t formats = 0;      // a hash of the enums, composite types and locale that values are printed by
   bool partitioned = false;  // not stored
+  std::optional<Versions> versions;  // Older markers lack them.
 
-  bool rewritten_since(const Footprint& earlier) const;
   std::string to_text() const;
-  // These fail with kTableBroken.
+  // Fails with kTableBroken.
   static Result<Footprint> parse(const std::string& text);
-  // Implements Source::verify(), except that it does not judge new partitions.
-  Result<std::string> check_follows(const Footprint& earlier) const;
+  // Implements Source::verify().
+  std::vector<Doubt> doubts_since(const Footprint& earlier) const;
 };
 
 }  // namespace strom::ingest::postgres

@@ -74,7 +74,8 @@ Status Decoder::decode(ByteView message, std::vector<SourceEvent>& events) {
       const uint32_t tables = STROM_TRY(read_number<uint32_t>(in));
       STROM_TRY(in.bytes(1));  // options
       for (uint32_t i = 0; i < tables; ++i) {
-        events.push_back(STROM_TRY(start_event(in, SourceEvent::Kind::kBreak)));
+        events.push_back(STROM_TRY(start_event(in, SourceEvent::Kind::kDoubt)));
+        events.back().doubt = Doubt::Kind::kTruncated;
         events.back().reason = "the source table was truncated";
       }
       return {};
@@ -113,7 +114,7 @@ Result<SourceEvent> Decoder::start_event(format::ByteReader& in, SourceEvent::Ki
   if (relation == relations_.end()) return invalid_message("a change of a table that was not described");
   // A change names the partitioned table, but the first in a partition follows that partition's description.
   const uint32_t described = std::exchange(described_, 0);
-  const bool in_partition = kind != SourceEvent::Kind::kBreak && described != relation->first;
+  const bool in_partition = kind != SourceEvent::Kind::kDoubt && described != relation->first;
   return SourceEvent{.kind = kind,
                      .position = transaction_->commit,
                      .table = relation->second,

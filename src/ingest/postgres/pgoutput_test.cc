@@ -27,7 +27,8 @@ TEST(Pgoutput, DecodesATransactionAndRefusesEachTruncatedMessage) {
   EXPECT_EQ(events[0].row.invalid.at(0).text, "infinity");
   EXPECT_EQ(events[1].row.values, (format::RowValue{{2, "old", nullptr}}));
   EXPECT_EQ(events[2].kind, SourceEvent::Kind::kDelete);
-  EXPECT_EQ(events[3].kind, SourceEvent::Kind::kBreak);
+  EXPECT_EQ(events[3].kind, SourceEvent::Kind::kDoubt);
+  EXPECT_EQ(events[3].doubt, Doubt::Kind::kTruncated);
   EXPECT_EQ(events[3].position, 100U);
   EXPECT_EQ(events[4].position, 140U);
 }
@@ -82,11 +83,14 @@ TEST(PostgresValues, RandomArraysSurviveBothLevelsOfEscaping) {
     std::vector<Cell> cells;
     split_copy_line(line, cells);
     ASSERT_EQ(decode_row(cells, table).values, (format::RowValue{{expected, nullptr}})) << round;
+    format::Value reread;
+    ASSERT_TRUE(parse_value(input_text(expected, table.columns[0].type), table.columns[0].type, reread));
+    ASSERT_EQ(reread, format::Value(expected)) << round;
   }
 }
 
 TEST(PostgresHistory, AcceptsAReplayButNoOtherTransactions) {
-  History first({"system", "1", "publication"});
+  History first(ServerState{.system = "system"});
   ASSERT_TRUE(first.pass_begin({.commit = 100, .time = 5}).ok());
   ASSERT_TRUE(first.pass_boundary(200).ok());
   const auto restarted = [&](LogPosition confirmed) {
@@ -102,7 +106,7 @@ TEST(PostgresHistory, AcceptsAReplayButNoOtherTransactions) {
   EXPECT_EQ(restarted(10).pass_begin({.commit = 300}).code(), kHistoryLost);
   EXPECT_EQ(restarted(10).pass_boundary(101).code(), kHistoryLost);
   EXPECT_EQ(restarted(150).pass_begin({.commit = 160}).code(), kHistoryLost);
-  EXPECT_EQ(first.check_server({"system", "1", "publication"}, 199).code(), kHistoryLost);
+  EXPECT_EQ(first.check_server({.system = "system", .flushed = 199}).code(), kHistoryLost);
 }
 
 }  // namespace

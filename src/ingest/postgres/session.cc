@@ -35,7 +35,7 @@ std::string one_line(const char* message) {
   return excerpt(line, 1000);
 }
 
-Result<model::Properties> connection_parameters(const SourceOptions& options, Session::Mode mode) {
+Result<model::Properties> connection_parameters(const SourceOptions& options) {
   namespace setting = model::pipeline_setting;
   const model::SourceUrl& url = options.url;
   if (url.user.empty() || url.database.empty())
@@ -43,8 +43,6 @@ Result<model::Properties> connection_parameters(const SourceOptions& options, Se
   // Without a path, libpq would use credentials from the home directory of the server's user.
   constexpr std::string_view kNoFile = "/dev/null/none";
   model::Properties parameters{
-      {"host", url.hosts.front().name},
-      {"port", std::to_string(url.hosts.front().port)},
       {"user", url.user},
       {"dbname", url.database},
       {"password", options.password},
@@ -61,7 +59,7 @@ Result<model::Properties> connection_parameters(const SourceOptions& options, Se
       {"keepalives_idle", "15"},
       {"keepalives_interval", "5"},
       {"tcp_user_timeout", "60000"},
-      {"replication", mode == Session::Mode::kReplication ? "database" : "false"}};
+      {"replication", "false"}};
   for (const auto& [key, value] : url.parameters) {
     if (key == "sslmode" || key == "channel_binding") {
       parameters.set(key, value);
@@ -80,12 +78,13 @@ Result<model::Properties> connection_parameters(const SourceOptions& options, Se
 }
 
 // libpq has no code for a failed connection.
-Error connect_error(const std::string& reason, const model::SourceUrl& url) {
+Error connect_error(const std::string& reason, const model::Properties& parameters) {
   std::string remedy;
   if (reason.contains("password")) {
     remedy = "; check the user, and give its password with --password-file";
   } else if (reason.contains("pg_hba.conf")) {
-    remedy = fmt::format("; add `host {} {} ADDRESS scram-sha-256` to pg_hba.conf", url.database, url.user);
+    remedy = fmt::format("; add `host {} {} ADDRESS scram-sha-256` to pg_hba.conf",
+                         *parameters.find("dbname"), *parameters.find("user"));
   }
   return make_error(remedy.empty() ? ErrorCode::kNetwork : ErrorCode::kAuthenticate,
                     "failed to connect to PostgreSQL: {}{}", reason, remedy);
@@ -124,8 +123,40 @@ std::string Record::text(std::string_view column) const {
 
 Session::Session() : connection_(nullptr, PQfinish), message_(nullptr, PQfreemem) {}
 
-Result<Session> Session::open(const SourceOptions& options, Mode mode) {
-  const model::Properties parameters = STROM_TRY(connection_parameters(options, mode));
+Result<Session> Session::open(const SourceOptions& options) {
+  model::Properties parameters = STROM_TRY(connection_parameters(options));
+  // libpq takes an empty parameter from the environment, whose password is not meant for this server.
+  if (options.password.empty() && std::getenv("PGPASSWORD") != nullptr)
+    return make_error(
+        ErrorCode::kInvalidConfig,
+        "pipelines do not use the server's PGPASSWORD; give --password-file, or unset the variable");
+  Error failure{ErrorCode::kNetwork, ""};
+  for (const auto& host : options.url.hosts) {
+    parameters.set("host", host.name);
+    parameters.set("port", std::to_string(host.port));
+    Result<Session> session = connect(parameters);
+    if (session.ok()) return session;
+    if (session.code() != ErrorCode::kNetwork) failure.code = session.code();
+    failure.message += (failure.message.empty() ? "" : "; ") + session.error().message;
+  }
+  return failure;
+}
+
+Result<Session> Session::open_another(Mode mode) {
+  model::Properties parameters = parameters_;
+  parameters.set("replication", mode == Mode::kReplication ? "database" : "false");
+  Session other = STROM_TRY(connect(std::move(parameters)));
+  const Record ours = STROM_TRY(
+      query_one("SELECT current_setting('lc_monetary') AS locale, pg_postmaster_start_time() AS started"));
+  const Record theirs = STROM_TRY(
+      other.query_one(fmt::format("SET lc_monetary = {}; SELECT pg_postmaster_start_time() AS started",
+                                  quote_text(ours.text("locale")))));
+  if (theirs.text("started") != ours.text("started"))
+    return make_error(ErrorCode::kNetwork, "the source's address now leads to another server; reconnecting");
+  return other;
+}
+
+Result<Session> Session::connect(model::Properties parameters) {
   std::vector<const char*> keys;
   std::vector<const char*> values;
   for (const auto& [key, value] : parameters) {
@@ -134,20 +165,21 @@ Result<Session> Session::open(const SourceOptions& options, Mode mode) {
   }
   keys.push_back(nullptr);
   values.push_back(nullptr);
-  // libpq takes an empty parameter from the environment, whose password is not meant for this server.
-  if (options.password.empty() && std::getenv("PGPASSWORD") != nullptr)
-    return make_error(
-        ErrorCode::kInvalidConfig,
-        "pipelines do not use the server's PGPASSWORD; give --password-file, or unset the variable");
   Session session;
   PGconn* connection = PQconnectdbParams(keys.data(), values.data(), 0);
   session.connection_.reset(connection);
   if (PQstatus(connection) != CONNECTION_OK)
-    return connect_error(one_line(PQerrorMessage(connection)), options.url);
+    return connect_error(one_line(PQerrorMessage(connection)), parameters);
   PQsetNoticeProcessor(connection, [](void*, const char*) {}, nullptr);
   // Such a server would end the stream at a value that is not UTF-8, without naming its row.
   if (one_line(PQparameterStatus(connection, "server_encoding")) == "SQL_ASCII")
     STROM_TRY(session.query("SET client_encoding = 'SQL_ASCII'"));
+  // A server is a standby for a moment during a switchover, so this error is retried.
+  if (STROM_TRY(session.query_one("SELECT pg_is_in_recovery() AS standby")).flag("standby")) {
+    return make_error(ErrorCode::kNetwork, "the source is a standby at {}:{}; --from must name the primary",
+                      *parameters.find("host"), *parameters.find("port"));
+  }
+  session.parameters_ = std::move(parameters);
   return session;
 }
 
@@ -180,13 +212,33 @@ int Session::next_copy_data() {
   return size;
 }
 
-Status Session::read_copy(const LineReader& copied) {
+Result<std::span<char>> Session::read_line() {
   while (true) {
     const int size = next_copy_data();
-    if (size < 0) return size == -1 ? Status() : connection_error();
-    if (size == 0) STROM_TRY(await_input());
-    if (size > 0 && copied) copied({message_.get(), static_cast<size_t>(size)});
+    if (size > 0) return std::span(message_.get(), static_cast<size_t>(size));
+    if (size == -1) return std::span<char>();
+    if (size < 0) return connection_error();
+    STROM_TRY(await_input());
   }
+}
+
+Status Session::read_copy(const LineReader& copied) {
+  while (true) {
+    const std::span<char> line = STROM_TRY(read_line());
+    if (line.empty()) return {};
+    copied(line);
+  }
+}
+
+Status Session::start_copy(const std::string& query) {
+  STROM_TRY(this->query(fmt::format("COPY ({}) TO STDOUT", query)));
+  return {};
+}
+
+Result<std::span<char>> Session::next_line() {
+  const std::span<char> line = STROM_TRY(read_line());
+  if (line.empty()) STROM_TRY(read_results(nullptr));  // An error also ends the lines.
+  return line;
 }
 
 Result<std::vector<Record>> Session::read_results(const LineReader& copied) {
@@ -199,6 +251,7 @@ Result<std::vector<Record>> Session::read_results(const LineReader& copied) {
     const QueryResult result(PQgetResult(connection_.get()), PQclear);
     const ExecStatusType status = PQresultStatus(result.get());
     if (!result || status == PGRES_COPY_BOTH || status == PGRES_COPY_IN) break;
+    if (status == PGRES_COPY_OUT && !copied) break;
     if (status == PGRES_COPY_OUT) STROM_TRY(read_copy(copied));
     if (status == PGRES_TUPLES_OK) append_records(result.get(), records);
     if (status == PGRES_FATAL_ERROR && !failure) {

@@ -46,7 +46,10 @@ class Session {
   using LineReader = std::function<void(std::span<char>)>;
 
   // kInvalidConfig for a wrong URL, kAuthenticate if the server refuses the user, and otherwise kNetwork.
-  static Result<Session> open(const SourceOptions& options, Mode mode);
+  // It connects to the first host of the URL that is a primary.
+  static Result<Session> open(const SourceOptions& options);
+  // Connects to the same host again. The new session prints values as this one does.
+  Result<Session> open_another(Mode mode);
   int major_version() const;
 
   // Runs statements as one transaction, and returns all their rows. Fails with kInvalidConfig for a missing
@@ -56,9 +59,17 @@ class Session {
   Result<Record> query_one(const std::string& sql);
   // These say why the last query failed: it could not get a lock, or it does not fit the catalog or the data.
   bool lock_timed_out() const { return state_ == "55P03" || state_ == "40P01"; }
+  bool table_not_found() const { return state_ == "42P01" || state_ == "3F000"; }
+  bool operator_not_found() const { return state_ == "42883"; }
+  bool value_was_invalid() const { return state_.starts_with("22") || state_.starts_with("23"); }
   bool query_was_invalid() const {
-    return state_.starts_with("42") || state_.starts_with("22") || state_ == "3F000";
+    return state_.starts_with("42") || value_was_invalid() || table_not_found();
   }
+
+  // Starts a COPY of a query's rows, after which only next_line() works.
+  Status start_copy(const std::string& query);
+  // Returns a line that is valid until the next call, or an empty one after the last.
+  Result<std::span<char>> next_line();
 
   // Returns the next message of the replication stream, which is valid until the next call, or an empty one.
   Result<ByteView> receive(Millis wait);
@@ -66,13 +77,17 @@ class Session {
 
  private:
   Session();
+  static Result<Session> connect(model::Properties parameters);
   Result<bool> read_input(Millis wait);
   Status await_input();
   int next_copy_data();
+  Result<std::span<char>> read_line();
   Status read_copy(const LineReader& copied);
+  // Without a reader, it returns at the start of a COPY.
   Result<std::vector<Record>> read_results(const LineReader& copied);
   Error connection_error() const;
 
+  model::Properties parameters_;
   std::unique_ptr<pg_conn, void (*)(pg_conn*)> connection_;
   std::unique_ptr<char, void (*)(void*)> message_;
   std::string state_;  // the SQLSTATE of the last query

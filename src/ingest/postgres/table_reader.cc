@@ -1,9 +1,7 @@
 #include "ingest/postgres/table_reader.h"
 
 #include <algorithm>
-#include <set>
-
-#include "text/value_text.h"
+#include <unordered_set>
 
 namespace strom::ingest::postgres {
 
@@ -45,31 +43,62 @@ std::string keys_after(const Relation& relation, const std::vector<std::string>&
   return condition;
 }
 
-// Returns a row of VALUES. PostgreSQL refuses the text of an array or of a date before the year 1.
-std::string key_row(const format::RowValue& key, const SourceTable& table) {
-  std::string row;
+std::string joined_key(const format::RowValue& key, const SourceTable& table) {
+  std::string joined;
   for (size_t i = 0; i < key.fields.size(); ++i) {
-    const format::Value& value = key.fields[i];
-    row += i == 0 ? "(" : ", ";
-    row += quote_text(value.is<std::string>() ? value.get<std::string>()
-                      : value.is<Buffer>()    ? "\\x" + to_hex(value.get<Buffer>())
-                                              : text::value_text(value, table.columns[i].type));
+    if (!key.fields[i].is_null()) joined += input_text(key.fields[i], table.columns[i].type);
+    joined += '\0';
   }
-  return row + ")";
+  return joined;
+}
+
+// Returns a query for the keys that equal one of `keys` by their types' operators. With `as_text` it compares
+// the text of string columns instead, which needs no cast, but uses no index.
+Result<std::string> lookup_sql(const Relation& relation, const SourceTable& table, const KeyValues& keys,
+                               bool as_text) {
+  const bool uses_index = relation.key_is_indexed && !as_text;
+  std::vector<std::string> arrays;
+  std::vector<std::string> names;
+  std::vector<std::string> conditions;
+  for (size_t i = 0; i < table.columns.size(); ++i) {
+    const model::DataType& type = table.columns[i].type;
+    const auto column =
+        std::ranges::find(relation.key, quote_name(table.columns[i].name), &Relation::KeyColumn::name);
+    if (column == relation.key.end())
+      return make_error(kTableBroken, "the primary key has changed in the source");
+    std::string array = "{";
+    for (const format::RowValue& key : keys) append_element(array, input_text(key.fields[i], type));
+    array = quote_text(array + "}");
+    const std::string equals = fmt::format("t.{} OPERATOR({}.=)", column->name, column->operator_schema);
+    // This is one ordered scan of the index. The subquery keeps the planner from estimating each element.
+    if (uses_index && table.columns.size() == 1 && !type.is_nested() && !relation.footprint.partitioned)
+      return relation.select_sql(
+          table, fmt::format("{0} ANY ((SELECT {1}::{2}[])::{2}[])", equals, array, column->type));
+    arrays.push_back(array + "::text[]");
+    names.push_back(fmt::format("c{}", i));
+    conditions.push_back(as_text && type.root == model::TypeRoot::kString
+                             ? fmt::format("concat(t.{}) = k.c{}", column->name, i)
+                             : fmt::format("{} k.c{}::{}", equals, i, column->type));
+  }
+  const std::string wanted = fmt::format("unnest({}) k({})", fmt::join(arrays, ", "), fmt::join(names, ", "));
+  const std::string matches = fmt::to_string(fmt::join(conditions, " AND "));
+  // OFFSET keeps the planner from joining with the whole table.
+  return uses_index
+             ? fmt::format("SELECT f.* FROM {}, LATERAL ({} OFFSET 0) f", wanted,
+                           relation.select_sql(table, matches))
+             : relation.select_sql(table, fmt::format("EXISTS (SELECT FROM {} WHERE {})", wanted, matches));
 }
 
 }  // namespace
 
-Status TableReader::select(const Relation& relation, const SourceTable& table, const std::string& clauses,
+Status TableReader::select(const Relation& relation, const SourceTable& table, const std::string& query,
                            Millis lock_timeout, const RowReader& read) {
-  std::string columns;
-  for (const SourceColumn& column : table.columns)
-    columns += (columns.empty() ? "" : ", ") + quote_name(column.name);
-  // The lock precedes the snapshot, in which a table that is being rewritten would appear empty.
+  // The first SELECT locks the table before the COPY takes its snapshot, in which a table that is being
+  // rewritten would appear empty. LOCK TABLE would need the privilege to read all columns.
   const std::string sql = fmt::format(
-      "SET LOCAL lock_timeout = {0}; SET LOCAL enable_sort = off; LOCK TABLE {1} IN ACCESS SHARE MODE; "
-      "SELECT {2}::regclass::oid AS id; COPY (SELECT {3} FROM {1} {4}) TO STDOUT",
-      lock_timeout.count(), relation.scope(), quote_text(relation.sql_name), columns, clauses);
+      "SET LOCAL lock_timeout = {0}; SET LOCAL enable_sort = {1}; SET LOCAL enable_seqscan = {1}; "
+      "SELECT FROM {2} LIMIT 0; SELECT {3}::regclass::oid AS id; COPY ({4}) TO STDOUT",
+      lock_timeout.count(), !relation.key_is_indexed, relation.scope(), quote_text(relation.sql_name), query);
   std::vector<Cell> cells;
   bool malformed = false;
   const Result<std::vector<Record>> locked = session_.query(sql, [&](std::span<char> line) {
@@ -84,57 +113,105 @@ Status TableReader::select(const Relation& relation, const SourceTable& table, c
   return {};
 }
 
-Result<CopyPage> TableReader::read_page(const Relation& relation, const SourceTable& table,
-                                        const std::vector<std::string>& after, size_t max_bytes) {
-  if (!after.empty() && after.size() != relation.key.size())
-    return make_error(kTableBroken, "the primary key has changed in the source");
-  if (std::exchange(paged_table_, table.id) != table.id) page_rows_ = kFirstPageRows;
-  CopyPage page;
-  page.rows.reserve(page_rows_);
+// The bounds let the planner skip the other partitions, and need no privilege on these.
+Result<std::string> TableReader::partition_condition(const std::vector<uint32_t>& partitions) {
+  if (partitions.empty()) return std::string("true");
+  const Record bounds =
+      STROM_TRY(session_.query_one(fmt::format(R"(
+      SET LOCAL lock_timeout = {};
+      SELECT string_agg(concat('(', coalesce(pg_get_partition_constraintdef(id), 'true'), ')'), ' OR ') AS sql
+      FROM unnest('{{{}}}'::oid[]) id)",
+                                               kPageLockTimeout.count(), fmt::join(partitions, ","))));
+  return bounds.text("sql");
+}
+
+// The pages would skip a row with such a key.
+Status TableReader::check_no_null_key(const Relation& relation, const SourceTable& table) {
+  std::string has_null = "false";
+  for (const Relation::KeyColumn& column : relation.key)
+    has_null += fmt::format(" OR {} IS NULL", column.name);
+  bool found = false;
+  STROM_TRY(select(relation, table, relation.select_sql(table, has_null) + " LIMIT 1", kPageLockTimeout,
+                   [&](std::span<const Cell>, size_t) { found = true; }));
+  if (!found) return {};
+  return make_error(kTableBroken, "a row has a null in the key ({}) that --key names; correct the row",
+                    key_names(relation));
+}
+
+Status TableReader::fill_page(const Relation& relation, const SourceTable& table,
+                              const std::vector<std::string>& after, size_t max_bytes, CopyPage& page) {
+  if (after.empty() && relation.key_is_nullable) STROM_TRY(check_no_null_key(relation, table));
+  const std::string partitions = STROM_TRY(partition_condition(table.only_partitions));
+  size_t& rows = page_rows_.try_emplace(table.id, kFirstPageRows).first->second;
+  const std::string query = fmt::format(
+      "{} ORDER BY {} LIMIT {}",
+      relation.select_sql(table, fmt::format("({}) AND {}", partitions, keys_after(relation, after))),
+      key_names(relation), rows);
+  page.rows.reserve(rows);
   page.last_key.resize(table.key.size());
   size_t bytes = 0;
   size_t received = 0;
-  const std::string clauses = fmt::format("WHERE {} ORDER BY {} LIMIT {}", keys_after(relation, after),
-                                          key_names(relation), page_rows_);
-  const Status read =
-      select(relation, table, clauses, kPageLockTimeout, [&](std::span<const Cell> cells, size_t text_bytes) {
+  bool duplicate = false;
+  STROM_TRY(
+      select(relation, table, query, kPageLockTimeout, [&](std::span<const Cell> cells, size_t text_bytes) {
         ++received;
         // These rows are far larger than those of the last page, so the next page reads the rest again.
         if (bytes > 2 * max_bytes) return;
+        bool same_key = !relation.key_is_enforced && !page.rows.empty();
         page.rows.push_back(decode_row(cells, table));
         bytes += decoded_bytes(page.rows.back(), text_bytes);
-        for (size_t i = 0; i < table.key.size(); ++i) page.last_key[i] = cells[table.key[i]].text;
-      });
-  if (!read.ok()) return session_.lock_timed_out() ? Result<CopyPage>(CopyPage{}) : read.error();
-  page.last = received < page_rows_ && received == page.rows.size();
-  if (bytes > 0) page_rows_ = std::clamp<size_t>(page.rows.size() * max_bytes / bytes, 1, page_rows_ * 8);
-  return page;
+        for (size_t i = 0; i < table.key.size(); ++i) {
+          same_key = same_key && page.last_key[i] == cells[table.key[i]].text;
+          page.last_key[i] = cells[table.key[i]].text;
+        }
+        duplicate = duplicate || same_key;
+      }));
+  page.last = received < rows && received == page.rows.size();
+  if (bytes > 0) rows = std::clamp<size_t>(page.rows.size() * max_bytes / bytes, 1, rows * 8);
+  if (page.last) page_rows_.erase(table.id);
+  if (!page.last && !relation.key_is_enforced) {
+    // The next page would skip a second row with the last key.
+    std::string is_last = "true";
+    for (size_t i = 0; i < table.key.size(); ++i)
+      is_last += " AND " + compare_key(relation.key[i], "=", page.last_key[i]);
+    STROM_TRY(select(relation, table, relation.select_sql(table, is_last) + " OFFSET 1 LIMIT 1",
+                     kPageLockTimeout, [&](std::span<const Cell>, size_t) { duplicate = true; }));
+  }
+  if (!duplicate) return {};
+  return make_error(kTableBroken, "several rows share the key ({}) that --key names; correct the rows",
+                    key_names(relation));
+}
+
+Result<CopyPage> TableReader::read_page(const Relation& relation, const SourceTable& table,
+                                        const std::vector<std::string>& after, size_t max_bytes) {
+  if (table.key.size() != relation.key.size() || (!after.empty() && after.size() != relation.key.size()))
+    return make_error(kTableBroken, "the primary key has changed in the source");
+  CopyPage page;
+  const Status read = fill_page(relation, table, after, max_bytes, page);
+  if (read.ok()) return page;
+  return session_.lock_timed_out() ? Result<CopyPage>(CopyPage{}) : read.error();
 }
 
 Result<std::optional<KeyValues>> TableReader::missing_keys(const Relation& relation, const SourceTable& table,
-                                                           KeyValues keys) {
-  if (keys.empty()) return std::optional(std::move(keys));
-  std::vector<std::string> conditions;
-  for (size_t i = 0; i < table.columns.size(); ++i) {
-    const auto column =
-        std::ranges::find(relation.key, quote_name(table.columns[i].name), &Relation::KeyColumn::name);
-    if (column == relation.key.end())
-      return make_error(kTableBroken, "the primary key has changed in the source");
-    conditions.push_back(fmt::format("t.{} OPERATOR({}.=) k.column{}::{}", column->name,
-                                     column->operator_schema, i + 1, column->type));
-  }
-  std::set<std::string> missing;
-  for (const format::RowValue& key : keys) missing.insert(key_row(key, table));
-  const std::string clauses = fmt::format("t WHERE EXISTS (SELECT FROM (VALUES {}) k WHERE {})",
-                                          fmt::join(missing, ", "), fmt::join(conditions, " AND "));
-  const Status read =
-      select(relation, table, clauses, kPageLockTimeout, [&](std::span<const Cell> cells, size_t) {
-        missing.erase(key_row(decode_row(cells, table).values, table));
-      });
+                                                           const KeyValues& keys) {
+  if (keys.empty()) return std::optional(keys);
+  std::unordered_set<std::string> found(keys.size());
+  const auto look_up = [&](bool as_text) -> Status {
+    const std::string query = STROM_TRY(lookup_sql(relation, table, keys, as_text));
+    return select(relation, table, query, kPageLockTimeout, [&](std::span<const Cell> cells, size_t) {
+      found.insert(joined_key(decode_row(cells, table).values, table));
+    });
+  };
+  Status read = look_up(false);
+  // The target can have a key that its type no longer accepts, such as the old label of an enum.
+  if (!read.ok() && session_.value_was_invalid()) read = look_up(true);
   if (!read.ok() && session_.lock_timed_out()) return std::optional<KeyValues>();
   if (!read.ok()) return read.error();
-  std::erase_if(keys, [&](const format::RowValue& key) { return !missing.contains(key_row(key, table)); });
-  return std::optional(std::move(keys));
+  KeyValues missing;
+  for (const format::RowValue& key : keys) {
+    if (!found.contains(joined_key(key, table))) missing.push_back(key);
+  }
+  return std::optional(std::move(missing));
 }
 
 // The stream has a commit before queries see it, and long before if it waits for a synchronous standby.
@@ -165,18 +242,31 @@ Status TableReader::complete_row(const Relation& relation, uint32_t xid, std::sp
   }
   if (conditions.empty() || conditions.size() != relation.key.size())
     return make_error(kTableBroken, "the primary key has changed in the source");
-  const std::vector<size_t> unchanged = std::exchange(event.row.unchanged, {});
+  std::vector<size_t> unchanged;
   SourceTable wanted{.name = table.name, .id = table.id};
-  for (const size_t column : unchanged) wanted.columns.push_back(table.columns[column]);
+  Status complete;
+  for (const size_t index : event.row.unchanged) {
+    const SourceColumn& column = table.columns[index];
+    if (std::ranges::count(relation.excluded_columns, column.name) > 0) continue;
+    const auto now = std::ranges::find(relation.table.columns, column.name, &SourceColumn::name);
+    if (now == relation.table.columns.end() || now->type != column.type) {
+      complete = make_error(kTableBroken, "column '{}' has changed in the source", column.name);
+      continue;
+    }
+    unchanged.push_back(index);
+    wanted.columns.push_back(column);
+  }
+  if (unchanged.empty()) return complete;
   STROM_TRY(await_visible(xid));
-  return select(relation, wanted, fmt::format("WHERE {}", fmt::join(conditions, " AND ")), kRowLockTimeout,
-                [&](std::span<const Cell> found, size_t) {
-                  SourceRow row = decode_row(found, wanted);
-                  for (size_t i = 0; i < unchanged.size(); ++i)
-                    event.row.values.fields[unchanged[i]] = std::move(row.values.fields[i]);
-                  for (InvalidValue& invalid : row.invalid)
-                    event.row.invalid.push_back({unchanged[invalid.column], std::move(invalid.text)});
-                });
+  const std::string query = relation.select_sql(wanted, fmt::to_string(fmt::join(conditions, " AND ")));
+  STROM_TRY(select(relation, wanted, query, kRowLockTimeout, [&](std::span<const Cell> found, size_t) {
+    SourceRow row = decode_row(found, wanted);
+    for (size_t i = 0; i < unchanged.size(); ++i)
+      event.row.values.fields[unchanged[i]] = std::move(row.values.fields[i]);
+    for (InvalidValue& invalid : row.invalid)
+      event.row.invalid.push_back({unchanged[invalid.column], std::move(invalid.text)});
+  }));
+  return complete;
 }
 
 }  // namespace strom::ingest::postgres

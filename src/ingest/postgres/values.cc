@@ -5,6 +5,7 @@
 #include "base/display_text.h"
 #include "text/storable.h"
 #include "text/time_text.h"
+#include "text/value_text.h"
 
 namespace strom::ingest::postgres {
 
@@ -104,6 +105,15 @@ std::string_view unescape_copy_field(std::span<char> field) {
   return {field.data(), size};
 }
 
+// Converts a text whose year is astronomical.
+std::string with_era(std::string_view text) {
+  if (text.starts_with('+')) text.remove_prefix(1);
+  int year = 0;
+  const char* rest = std::from_chars(text.begin(), text.end(), year).ptr;
+  return year > 0 ? std::string(text)
+                  : fmt::format("{:04}{} BC", 1 - year, std::string_view(rest, text.end()));
+}
+
 DataType numeric_type(int32_t modifier) {
   // The modifier is 4 more than the precision in the upper half and the scale in the lower. A negative scale
   // reads as a large one.
@@ -183,6 +193,33 @@ bool parse_value(std::string_view text, const DataType& type, format::Value& val
     default:
       return false;
   }
+}
+
+void append_element(std::string& array, std::string_view element) {
+  array += array.size() == 1 ? "\"" : ",\"";
+  for (const char c : element) {
+    if (c == '"' || c == '\\') array += '\\';
+    array += c;
+  }
+  array += '"';
+}
+
+std::string input_text(const format::Value& value, const DataType& type) {
+  if (const auto* string = value.get_if<std::string>()) return *string;
+  if (const auto* flag = value.get_if<bool>()) return *flag ? "t" : "f";
+  if (const auto* bytes = value.get_if<Buffer>()) return "\\x" + to_hex(*bytes);
+  if (const auto* time = value.get_if<format::Timestamp>()) return with_era(text::timestamp_text(*time));
+  if (type.root == TypeRoot::kDate) return with_era(text::value_text(value, type));
+  if (type.root != TypeRoot::kArray) return text::value_text(value, type);
+  std::string array = "{";
+  for (const format::Value& element : value.get<format::ArrayValue>().elements) {
+    if (element.is_null()) {
+      array += array.size() == 1 ? "NULL" : ",NULL";
+    } else {
+      append_element(array, input_text(element, type.element()));
+    }
+  }
+  return array + "}";
 }
 
 SourceRow decode_row(std::span<const Cell> cells, const SourceTable& table) {

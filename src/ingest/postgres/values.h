@@ -25,6 +25,10 @@ model::DataType scalar_type(TypeId type);
 
 // Returns false if `type`, which is a scalar_type() or an array of one, cannot hold the value exactly.
 bool parse_value(std::string_view text, const model::DataType& type, format::Value& value);
+// Returns a text from which PostgreSQL reads a value that is not null.
+std::string input_text(const format::Value& value, const model::DataType& type);
+// Appends an element to the text of an array, which starts as "{" and still lacks its closing brace.
+void append_element(std::string& array, std::string_view element);
 
 // A column of a row as the server sends it.
 struct Cell {
