@@ -18,6 +18,11 @@ def report_use(name):
 def installed(name, fill):
     """Returns the directory that `fill` has created, now or earlier."""
     report_use(name)
+    return cached(name, fill)
+
+
+def cached(name, fill):
+    """It is like installed(), for a directory that takes only seconds and no download, and so needs no declaration."""
     prefix = CACHE / name
     prefix.parent.mkdir(parents=True, exist_ok=True)
     with open(f"{prefix}.lock", "w") as lock:

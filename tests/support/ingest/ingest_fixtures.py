@@ -2,7 +2,9 @@
 
 import contextlib
 import json
+import os
 import pathlib
+import signal
 
 import pytest
 
@@ -83,3 +85,36 @@ class Pipeline:
 
     def rows(self, table, key="id"):
         return sorted(scan(self.target, f"{self.name}.{table}"), key=lambda row: row[key])
+
+    def column_types(self, table):
+        """Returns the type of each of the target's columns, in their order."""
+        info = json.loads(strom(self.target, "table", "info", f"{self.name}.{table}", "--output", "json"))
+        return {column["name"]: column["type"].removesuffix(" NOT NULL") for column in info["columns"]}
+
+    def changelog(self, table, *arguments):
+        """Returns the target's changelog records, with their kind in `_change_type`. An update has two."""
+        return scan(self.target, f"{self.name}.{table}", "--changelog", *arguments)
+
+    def changelog_length(self, table):
+        return len(self.changelog(table))
+
+    def workers(self):
+        """Returns the process IDs of the workers of all the target's pipelines."""
+        return worker_pids(self.target.process.pid if isinstance(self.target, Server) else self.target.pid("coordinator"))
+
+    def signal_worker(self, number):
+        """Waits for a worker, sends it the signal, and returns its process ID."""
+        pids = []
+        poll(lambda: pids.extend(self.workers()) or pids, "no worker runs", LIMIT_S, 0.05)
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pids[0], number)
+        return pids[0]
+
+    @contextlib.contextmanager
+    def frozen_worker(self):
+        pid = self.signal_worker(signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGCONT)

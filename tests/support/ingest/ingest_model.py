@@ -10,11 +10,9 @@ import dataclasses
 import datetime
 import decimal
 import json
-import math
 import os
 import random
 import signal
-import struct
 import time
 from collections.abc import Callable
 
@@ -23,10 +21,10 @@ import sql
 from harness import poll
 from iceberg_readers import Reader
 from ingest_fixtures import INGEST_OPTIONS, LIMIT_S, Pipeline, worker_pids
+from ingest_values import canonical
 from lake import lake_options, table_location
 
 SEED = int(os.environ.get("STROM_SEED", "1"))
-EPOCH = datetime.datetime(1970, 1, 1)
 REGIONS, IDS = ("eu", "us", "apac"), 60
 
 
@@ -82,25 +80,6 @@ def moments(first_year, last_year):
 
 def one_of(*values):
     return lambda chance: chance.choice(values)
-
-
-def canonical(value, strom_type):
-    """Gives a value one form, whether it comes from a source's driver, from Strom's JSON or from the lake reader."""
-    root = strom_type.split("(")[0]
-    if value is None:
-        return None
-    if root.startswith("ARRAY<"):
-        return [canonical(element, strom_type[len("ARRAY<") : -1]) for element in value]
-    if root in ("FLOAT", "DOUBLE"):
-        number = float(value) + 0.0  # Python reads JSON's -0 as an integer, without its sign.
-        return "NaN" if math.isnan(number) else struct.pack("f" if root == "FLOAT" else "d", number)
-    if root == "DECIMAL":
-        return decimal.Decimal(value)
-    if root in ("DATE", "TIME", "TIMESTAMP", "TIMESTAMP_LTZ") and not isinstance(value, int):
-        moment = datetime.datetime.fromisoformat(f"1970-01-01 {value}" if root == "TIME" else str(value))
-        elapsed = moment.replace(tzinfo=None) - EPOCH - (moment.utcoffset() or datetime.timedelta())
-        return elapsed.days if root == "DATE" else elapsed // datetime.timedelta(microseconds=1)
-    return value.hex() if isinstance(value, bytes) else value
 
 
 class Table:

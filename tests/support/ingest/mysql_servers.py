@@ -9,7 +9,7 @@ from mariadb import MariaDb
 
 from harness import poll
 from ingest_fixtures import LIMIT_S, Pipeline, worker_pids
-from installs import conda_prefix
+from installs import cached, conda_prefix
 
 FLAVORS = ["mariadb", pytest.param("mysql", marks=pytest.mark.full)]
 NEWEST_FLAVORS = ["mariadb", pytest.param("newest_mysql", marks=pytest.mark.full)]
@@ -46,15 +46,23 @@ class SourceServer(MariaDb):
     def __exit__(self, *_):
         self.kill()
 
+    def _initialize(self, directory):
+        """Creates the empty data directory that all servers of this build copy. Each then generates its own UUID."""
+        directory.mkdir()
+        storage = [f"--datadir={directory}/data" if option.startswith("--datadir") else option for option in self.storage]
+        if self.is_mariadb:
+            storage = [option for option in storage if option != "--user=root"]
+            command = ["mariadb-install-db", *storage, "--auth-root-authentication-method=normal", "--skip-test-db"]
+        else:
+            command = [self.executable, *storage, "--initialize-insecure"]
+        subprocess.run(command, check=True, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+        (directory / "data/auto.cnf").unlink(missing_ok=True)
+
     def start(self):
         self.password_file.write_text(PASSWORD)
         self.password_file.chmod(0o600)
-        if self.is_mariadb:
-            storage = [option for option in self.storage if option != "--user=root"]
-            command = ["mariadb-install-db", *storage, "--auth-root-authentication-method=normal", "--skip-test-db"]
-        else:
-            command = [self.executable, *self.storage, "--initialize-insecure"]
-        subprocess.run(command, check=True, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+        template = cached(f"mysql-data/{os.stat(self.executable).st_size}", self._initialize)
+        subprocess.run(["cp", "-r", "--sparse=always", template / "data", self.data], check=True)
         self.restart()
         self.run(f"CREATE USER strom IDENTIFIED BY '{PASSWORD}'")
         self.run(f"GRANT REPLICATION SLAVE, REPLICATION CLIENT{', SLAVE MONITOR' if self.is_mariadb else ''} ON *.* TO strom")
