@@ -1,6 +1,7 @@
 """Site: a pipeline with a PostgreSQL database of its own."""
 
 import itertools
+import re
 
 import pytest
 
@@ -14,6 +15,10 @@ LARGE = "(SELECT string_agg(md5(n::text), '') FROM generate_series(1, 400) n)"  
 
 def table(name, columns="v int", clause=""):
     return f"CREATE TABLE {name} (id int PRIMARY KEY, {columns}) {clause}"
+
+
+def statements_in(message):
+    return [statement.replace("(...)", "(id)") for statement in re.findall(r"run `([^`]*;)`", message)]
 
 
 class Site(Pipeline):

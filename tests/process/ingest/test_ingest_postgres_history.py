@@ -1,12 +1,11 @@
-"""A source that no longer has the pipeline's history stops every table, and a resync recovers from it."""
+"""A source that has lost only its log is repaired. Any other loss of history stops every table until a resync."""
 
 import shutil
 import subprocess
 
 import pytest
 
-from harness import expect, poll
-from ingest_fixtures import LIMIT_S
+from harness import expect
 from postgres import Postgres
 from postgres_site import Site, table
 
@@ -38,10 +37,25 @@ def replace_server(site, postgres):
     postgres.start().database(site.name).execute(table("t"))
 
 
-def fail_over(_, postgres):
+def recreate_database(site, postgres):
+    postgres.administer(f"DROP DATABASE {site.name} WITH (FORCE)")
+    postgres.database(site.name).execute(table("t"))
+
+
+def promote(_, postgres):
     postgres.stop()
     (postgres.data / "standby.signal").touch()
     postgres.start().administer("SELECT pg_promote()")
+
+
+def promote_without_slot(site, postgres):
+    drop_slot(site, postgres)
+    promote(site, postgres)
+
+
+def restore_to_new_timeline(site, postgres):
+    roll_back(site, postgres)
+    promote_without_slot(site, postgres)
 
 
 def roll_back(_, postgres):
@@ -58,22 +72,27 @@ def roll_back_and_write_more(site, postgres):
 
 
 @pytest.mark.parametrize(
-    ("fault", "reason"),
+    ("fault", "repair", "reason"),
     [
-        (drop_slot, "slot .* not found"),
-        (advance_slot, "was advanced to"),
-        (invalidate_slot, "has invalidated slot"),
-        (drop_publication, "publication was dropped"),
-        (replace_server, "source was replaced"),
-        (fail_over, "its timeline is 2"),
-        (roll_back, "rolled back: its WAL ends"),
-        (roll_back_and_write_more, "rolled back: its transactions"),
+        (drop_slot, "auto", "slot .* not found"),
+        (advance_slot, "auto", "was advanced to"),
+        (invalidate_slot, "auto", None),
+        (invalidate_slot, "manual", "has invalidated slot"),
+        (drop_publication, "auto", None),
+        (drop_publication, "manual", "publication was dropped"),
+        (replace_server, "auto", "source was replaced"),
+        (recreate_database, "auto", "source was replaced"),
+        (promote, "manual", None),
+        (promote_without_slot, "manual", "failed over to a server without slot"),
+        (restore_to_new_timeline, "auto", "rolled back: its timeline 2"),
+        (roll_back, "auto", "rolled back: its WAL ends"),
+        (roll_back_and_write_more, "auto", "rolled back: its transactions"),
     ],
 )
-def test_a_lost_history_is_reported(ingest_server, fault, reason):
+def test_a_lost_history_is_repaired_or_reported(ingest_server, fault, repair, reason):
     with Postgres() as postgres, Site(ingest_server, postgres.start()) as site:
         site.execute(table("t"), "INSERT INTO t VALUES (1, 1)")
-        site.start()
+        site.start("--repair", repair)
         postgres.stop()  # The stream does not hold up a shutdown.
         subprocess.run(["cp", "-a", postgres.data, postgres.directory / "snapshot"], check=True)
         postgres.start()
@@ -83,16 +102,32 @@ def test_a_lost_history_is_reported(ingest_server, fault, reason):
         site.await_idle_slot()
         site.execute("DELETE FROM t WHERE id = 1")
         fault(site, postgres)
+        slots = site.slot("count(*)")
         site.run("resume")
-        expect(site.errors()["t"], reason, f"`strom ingest resync {site.name}`")
-        assert len(site.rows("t")) == 2000
-        if fault in (drop_publication, fail_over):
-            poll(lambda: site.slot("count(*)") == 0, "the slot retains WAL that no table needs", LIMIT_S, 0.2)
-        site.run("resync")
+        if reason:
+            expect(site.errors()["t"], reason, f"`strom ingest resync {site.name}`")
+            assert len(site.changelog("t")) == 2000 and site.slot("count(*)") == slots
+            site.run("resync")
         site.sync()
         site.execute("INSERT INTO t VALUES (0, 0)")
         site.sync()
         site.assert_mirrors("t")
+        assert reason or len(site.changelog("t")) == 2002
+
+
+def test_a_stopped_table_does_not_cost_the_others_their_slot(ingest_server):
+    with Postgres(max_slot_wal_keep_size="128MB") as postgres, Site(ingest_server, postgres.start()) as site:
+        site.execute(table("t"), table("bad", "d date"), "INSERT INTO bad VALUES (1)")
+        site.start()
+        site.execute("INSERT INTO bad VALUES (2, 'infinity')")
+        for number in range(12):
+            site.administer(f"INSERT INTO t VALUES ({number})", "SELECT pg_switch_wal()", "CHECKPOINT")
+            assert site.errors().keys() == {"bad"}
+        site.execute("UPDATE bad SET d = NULL")
+        site.run("resume")
+        site.sync()
+        site.assert_mirrors("t", "bad")
+        assert "invalidating" not in postgres.log.read_text()
 
 
 def test_rows_that_were_copied_from_a_state_that_a_restore_undid_are_removed(ingest_server):

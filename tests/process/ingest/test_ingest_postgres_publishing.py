@@ -2,7 +2,6 @@
 # ruff: noqa: F811 (imported fixtures)
 
 import itertools
-import re
 
 import psycopg
 import pytest
@@ -11,7 +10,7 @@ import cli
 from harness import expect, poll
 from ingest_fixtures import LIMIT_S
 from postgres import Postgres, install_newest
-from postgres_site import Site, shared_postgres, site, table  # noqa: F401
+from postgres_site import Site, shared_postgres, site, statements_in, table  # noqa: F401
 
 STORED = "g int GENERATED ALWAYS AS (v * 2) STORED"
 VIRTUAL = "h int GENERATED ALWAYS AS (v * 3) VIRTUAL"
@@ -51,10 +50,6 @@ def published(site):
     return {name for (name,) in site.execute("SELECT prrelid::regclass::text FROM pg_publication_rel")}
 
 
-def statements_in(message):
-    return [statement.replace("(...)", "(id)") for statement in re.findall(r"run `([^`]*;)`", message)]
-
-
 def filled(name, columns="v int", identity="DEFAULT"):
     return f"{table(name, columns)}; ALTER TABLE {name} REPLICA IDENTITY {identity}; INSERT INTO {name} VALUES (1, 1), (2, 2)"
 
@@ -76,7 +71,7 @@ def test_stored_generated_columns_are_mirrored(newest, own):
             "CREATE PUBLICATION p FOR ALL TABLES WITH (publish_via_partition_root, publish_generated_columns = stored)"
         )
         newest.database.arguments[1] += "?publication=p"
-    warnings = {warning["code"]: warning["message"] for warning in newest.start()["warnings"]}
+    warnings = {warning["code"]: warning["message"] for warning in newest.start("--repair", "manual")["warnings"]}
     for name in [*names, "mixed"]:
         newest.execute(f"DELETE FROM {name} WHERE id = 2; UPDATE {name} SET v = 5; INSERT INTO {name} VALUES (3, 3)")
     newest.sync()
@@ -131,7 +126,7 @@ def test_exactly_the_tables_that_postgresql_blocks_are_unpublished(either):
     assert published(either) == {"kept", *names} - expected
 
 
-def test_an_unpublished_table_stops_and_its_remedy_works(newest):
+def test_an_unpublished_table_stops_and_is_repaired_after_its_remedy(newest):
     changes = {"computed": f"ADD {VIRTUAL}", "keyless": "DROP CONSTRAINT keyless_pkey", "silent": "REPLICA IDENTITY NOTHING"}
     newest.execute(filled("computed", identity="FULL"), filled("keyless"), filled("silent"), filled("other"))
     newest.start()
@@ -140,10 +135,7 @@ def test_an_unpublished_table_stops_and_its_remedy_works(newest):
     errors = newest.errors()
     assert errors.keys() == {*changes, "late"} and published(newest) == {"other"}
     newest.execute(*(f"UPDATE {name} SET v = 9; DELETE FROM {name} WHERE id = 2" for name in [*errors, "other"]))
-    for name in changes:
-        expect(errors[name], "has left the publication", f"strom ingest resync {newest.name} {name}")
     newest.execute(*statements_in(" ".join(errors.values())))
-    newest.run("resync", *changes)
     newest.sync()
     for name in [*errors, "other"]:
         assert newest.rows(name) == [{"id": 1, "v": 9}], name

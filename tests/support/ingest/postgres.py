@@ -83,7 +83,7 @@ class Database:
         self.url = f"postgres://{USER}@127.0.0.1:{server.port}/{name}"
         self.arguments = ["--from", self.url, "--password-file", str(server.password_file)]
 
-    def connect(self, user=USER):
+    def connect(self, user=USER, **parameters):
         return psycopg.connect(
             host="127.0.0.1",
             port=self.server.port,
@@ -94,6 +94,7 @@ class Database:
             prepare_threshold=None,
             gssencmode="disable",
             client_encoding="UTF8",
+            **parameters,
         )
 
     def execute(self, *statements, user=USER):
@@ -156,6 +157,7 @@ class Postgres:
             assert self._launch("initdb", "--no-sync", "--username=postgres", "--auth=trust").wait() == 0, self.log.read_text()
             (self.data / "pg_hba.conf").write_text(
                 "host all postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n"
+                "host replication postgres 127.0.0.1/32 trust\n"
             )
         self.process = self._launch(
             "postgres", f"--port={self.port}", *(f"--{key}={value}" for key, value in self.settings.items())
@@ -178,6 +180,37 @@ class Postgres:
     def kill(self):
         """Ends all its processes without a checkpoint, so that the next start recovers from a crash."""
         self.stop(signal.SIGQUIT)
+
+    @contextlib.contextmanager
+    def standby(self):
+        """Yields a running standby, which streams through a slot and can synchronize logical slots."""
+        with Postgres(Installation(self.programs, "."), **self.settings | {"hot_standby_feedback": "on"}) as standby:
+            source = f"--dbname=host=127.0.0.1 port={self.port} user=postgres dbname=postgres gssencmode=disable"
+            options = [
+                "--write-recovery-conf",
+                "--create-slot",
+                f"--slot=standby{standby.port}",
+                "--checkpoint=fast",
+                "--no-sync",
+            ]
+            assert standby._launch("pg_basebackup", source, *options).wait() == 0, standby.log.read_text()
+            standby.start()
+            poll(
+                lambda: standby.administer("SELECT 1 FROM pg_stat_wal_receiver WHERE status = 'streaming'"),
+                "no WAL arrives",
+                120,
+                0.05,
+            )
+            yield standby
+
+    def catch_up(self, primary):
+        """Waits until this standby has replayed what the primary has flushed."""
+        [(end,)] = primary.administer("SELECT pg_logical_emit_message(true, 'test', '')::text")
+        poll(lambda: self.administer(f"SELECT 1 WHERE pg_last_wal_replay_lsn() > '{end}'"), "the standby lags", 120, 0.05)
+
+    def connect(self):
+        """Connects as the superuser."""
+        return Database(self, "postgres").connect("postgres")
 
     def administer(self, *statements):
         """Runs statements as the superuser."""
