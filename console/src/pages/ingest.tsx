@@ -27,7 +27,6 @@ const ISSUE_TITLES: Record<string, string> = {
   ingest_paused: "The pipeline is paused",
   ingest_table_differs: "A table differs from its source",
   ingest_table_gone: "A source table is gone",
-  ingest_table_unverified: "A table is unverified",
 };
 
 const stateBadge = ({ state }: { state: State }) => <Badge tone={TONES[state]}>{sentenceCase(state)}</Badge>;

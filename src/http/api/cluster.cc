@@ -59,7 +59,9 @@ Task<Json> affected_buckets(ApiCall& call) {
 
 Json health_json(const proto::GetClusterStatusResponse& cluster, Json affected) {
   Json reasons = Json::array();
-  for (const proto::PbHealthIssue& issue : cluster.issues()) reasons.push_back(issue.message());
+  for (const proto::PbHealthIssue& issue : cluster.issues()) {
+    if (issue.severity() != "green") reasons.push_back(issue.message());
+  }
   const bool known = cluster.has_counts();
   const proto::PbBucketCounts& counts = cluster.counts();
   return {{"status", cluster.health()},

@@ -95,7 +95,7 @@ TEST(PipelineStatus, ReadersAndHealthLearnOfDoubtsButNotOfTheirDetails) {
       {{.state = kStreaming, .last_pass = {{.repaired = true, .extra = 1}}}, "", ""},
       {{.state = kStreaming, .last_pass = {{.kept = 1}}}, "", ""},
       {{.state = kStreaming, .last_pass = {{.extra = 1}}}, "1 extra", "ingest_table_differs"},
-      {{.state = kStreaming, .unverified = "secret"}, "is unverified", "ingest_table_unverified"},
+      {{.state = kStreaming, .unverified = "secret"}, "is unverified", ""},
       {{.state = kStreaming, .source_gone = true}, "was dropped", ""},
       {{.state = kCopying}, "is incomplete", ""},
       {{.state = kStopped, .error = "secret"}, "has stopped", "ingest_table_stopped"}};

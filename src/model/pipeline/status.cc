@@ -38,18 +38,15 @@ void add_pass_issues(const PipelineStatus& status, std::vector<PipelineIssue>& f
                                  tables.first->table, to_string(*tables.first->last_pass)),
                      fmt::format("Run `strom ingest resync {} {}`.", name, tables.first->table)});
   }
-  const auto in_doubt = [](const IngestTableReport& table) {
-    return table.state != IngestTableState::kStopped && !table.source_gone && !table.unverified.empty();
+  const auto in_pass = [](const IngestTableReport& table) {
+    return table.state != IngestTableState::kStopped && !table.source_gone &&
+           (table.pass || !table.unverified.empty());
   };
-  const AffectedTables unverified = affected_tables(status, in_doubt);
-  const AffectedTables compared =
-      affected_tables(status, [](const IngestTableReport& table) { return table.pass.has_value(); });
-  if (const bool doubts = unverified.first != nullptr; doubts || compared.first != nullptr) {
+  if (const auto tables = affected_tables(status, in_pass); tables.first != nullptr) {
     found.push_back(
-        {doubts ? "ingest_table_unverified" : "ingest_verifying",
-         fmt::format("pipeline {} is verifying {}{}", name, doubts ? unverified.names : compared.names,
-                     running_pass_text(status.report)),
-         "This ends by itself. A higher --repair-load speeds it up.", doubts});
+        {"ingest_verifying",
+         fmt::format("pipeline {} is verifying {}{}", name, tables.names, running_pass_text(status.report)),
+         "This ends by itself. A higher --repair-load speeds it up.", false});
   }
   if (const auto tables = affected_tables(status, &IngestTableReport::source_gone); tables.first != nullptr) {
     found.push_back(

@@ -143,9 +143,11 @@ void add_lake_issues(const proto::LakeStatusResponse& lake, proto::GetClusterSta
 
 void conclude_health(proto::GetClusterStatusResponse& response) {
   auto& issues = *response.mutable_issues();
-  auto first_yellow = issues.pointer_begin();
-  for (auto issue = issues.pointer_begin(); issue != issues.pointer_end(); ++issue) {
-    if ((*issue)->severity() == "red") std::rotate(first_yellow++, issue, issue + 1);
+  auto unsorted = issues.pointer_begin();
+  for (const std::string_view severity : {"red", "yellow"}) {
+    for (auto issue = unsorted; issue != issues.pointer_end(); ++issue) {
+      if ((*issue)->severity() == severity) std::rotate(unsorted++, issue, issue + 1);
+    }
   }
   response.set_health(issues.empty() ? "green" : issues.Get(0).severity());
 }

@@ -190,6 +190,9 @@ Task<proto::GetClusterStatusResponse> StatusService::coordinator_view() {
   if (home_.pipelines != nullptr) {
     for (const model::PipelineIssue& issue : home_.pipelines->issues()) {
       if (issue.urgent) add_issue(response, Severity::kYellow, issue.code, issue.message);
+      // A rolling restart waits for green, so a comparison that ends by itself is only listed.
+      if (issue.code == "ingest_verifying")
+        add_issue(response, Severity::kYellow, issue.code, issue.message).set_severity("green");
     }
   }
   co_return response;

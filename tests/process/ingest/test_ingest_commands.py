@@ -225,11 +225,12 @@ def test_a_repair_and_a_dropped_table_show_until_they_are_settled(shared, source
     source.execute("INSERT INTO orders SELECT generate_series(3, 200000)")
     pipeline.create(*source.arguments, "--repair-load", "0.01").sync()
     source.execute("ALTER TABLE orders ADD paid int DEFAULT 1", "DROP TABLE users")
-    await_issue(shared, "ingest_table_unverified", "orders", "rows so far")
+    await_issue(shared, "ingest_verifying", "orders", "rows so far")
     [worker] = worker_pids(shared.process.pid)
     os.kill(worker, signal.SIGSTOP)
     try:
         expect(strom(shared, "ingest", "status", pipeline.name), "orders: unverified: ", r"orders: repair: \w+ing, \d+")
+        expect(strom(shared, "cluster", "health", "--check"), "green +ingest_verifying")
         assert "is unverified" in sql_warnings(pipeline, "orders")[0]
         assert Api(shared).get("pipelines", name=pipeline.name)["pipelines"][0]["tables"][0]["pass"]["repairs"]
     finally:
