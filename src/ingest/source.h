@@ -75,7 +75,7 @@ struct Doubt {
     kCascade,       // The server may have cascaded a change to this table without logging that.
     kSwapped,       // Another table has taken the name. The table starts again with start_table().
     kLogGap,        // The log lacks some changes of the table, which likewise starts again.
-    // A rewrite that may have been a TRUNCATE. It counts as kDefinition, and as kTruncated if keys are
+    // A rewrite that may have been a TRUNCATE. It counts as kUnlogged, and as kTruncated if keys are
     // missing.
     kMaybeTruncated,
   };
@@ -260,9 +260,6 @@ class Source {
   // Returns a position as the source's own tools print it.
   virtual std::string position_text(LogPosition position) const = 0;
 
-  // Called every few seconds while the pipeline has no history. The source stops retaining log for a lost
-  // one, but keeps a slot that is intact.
-  virtual Status release_log() { return {}; }
   // Removes what create() and start_table() left in the source, if anything. Needs no resume().
   virtual Status clean_up() = 0;
 };

@@ -1,5 +1,7 @@
 // The driver's checkpoints. The targets fsync, then the coordinator stores the state, and only then may the
 // source release its log.
+#include <set>
+
 #include "ingest/database/driver.h"
 
 namespace strom::ingest::database {
@@ -37,12 +39,18 @@ async::Task<Status> Driver::join_checkpoint() {
 async::Task<Status> Driver::write_checkpoint() {
   next_checkpoint_ = worker_.loop().now() + worker_.options().get(option::kIngestCheckpointInterval);
   const LogPosition reached = reached_;
-  State state{.source = has_history_ ? source_.state() : "", .tables = {}};
+  std::set<LogPosition> positions;
   std::vector<std::pair<Table*, TableState>> snapshot;
   for (Table& table : tables_) {
     STROM_CHECK(!table.following || table.state.phase == Phase::kCopied, "a copy keeps its start position");
     if (table.following) table.state.position = std::max(table.state.position, reached);
     if (table.listed) snapshot.emplace_back(&table, table.state);
+    if (table.state.needs_log()) positions.insert(table.state.position);
+  }
+  State state{.source = renewed_source_, .tables = {}, .renewing = !renewed_source_.empty()};
+  if (has_history_ && !state.renewing) {
+    source_.keep_positions({positions.begin(), positions.end()});
+    state.source = source_.state();
   }
   const auto durable = co_await async::for_each(worker_.loop(), snapshot, kTablesSyncedAtOnce,
                                                 [this](std::pair<Table*, TableState> entry) {

@@ -1,7 +1,6 @@
 #include "ingest/database/mirror.h"
 
-#include "client/admin.h"
-#include "client/lookuper.h"
+#include "model/lake_path.h"
 
 namespace strom::ingest::database {
 
@@ -17,6 +16,16 @@ Status check_usable_target(const model::TableInfo& target, const SourceTable& ta
 
 }  // namespace
 
+std::string replacement_steps(const model::TableInfo& target) {
+  std::string steps = fmt::format("run `strom table drop {}`", target.path);
+  if (!target.options.lake_enabled) return steps;
+  const model::TablePath lake = model::lake_path(target.path, target.properties);
+  if (target.options.lake_format == model::LakeFormat::kIceberg)
+    return fmt::format("{}, rename the table {} in the Iceberg catalog", steps, lake);
+  return fmt::format("{}, rename the directory {}.db/{} in the Paimon warehouse", steps, lake.database,
+                     lake.table);
+}
+
 model::SourcePoint Mirror::point(model::SourcePosition count) const {
   return {model::SourceId(worker_.pipeline().first_source_id), count};
 }
@@ -30,23 +39,30 @@ async::Task<Result<model::SourcePosition>> Mirror::create(TableState state, Sour
   std::optional<model::TableInfo> target = STROM_CO_TRY(co_await find_target(worker_, state.target));
   if (!target) target = STROM_CO_TRY(co_await create_target(worker_, state.target, wanted));
   if (const Status usable = check_usable_target(*target, table); !usable.ok()) {
-    co_return make_error(ErrorCode::kInvalidTable,
-                         "{}; run `strom table drop {}`, then `strom ingest resume {}`",
-                         usable.error().message, target->path, worker_.pipeline().name);
+    co_return make_error(ErrorCode::kInvalidTable, "{}; {}, then run `strom ingest resume {}`",
+                         usable.error().message, replacement_steps(*target), worker_.pipeline().name);
   }
   target = STROM_CO_TRY(co_await clear_columns(*target, table, state.replace));
   STROM_CO_TRY(co_await open(state));
   STROM_CO_TRY(co_await writer_->refresh_schema(target->schema_id, worker_.deadline()));
   model::ColumnChanges changes = STROM_CO_TRY(changes_to_hold(schema(), wanted.columns()));
   STROM_CO_TRY(co_await alter(std::move(changes)));
+  co_return next_era(state.count);
+}
+
+Result<model::SourcePosition> Mirror::next_era(model::SourcePosition count) const {
   // An earlier worker may have checkpointed an era in which it has not written yet.
-  const int64_t era = model::era_of(std::max(initial_count(), state.count)) + 1;
+  const int64_t era = model::era_of(is_open() ? std::max(initial_count(), count) : count) + 1;
   if (era > model::kMaxSourceEra) {
-    co_return make_error(ErrorCode::kInvalidTable,
-                         "the table has reached the limit of {} resyncs; create a new pipeline",
-                         model::kMaxSourceEra);
+    return make_error(ErrorCode::kInvalidTable,
+                      "the table has reached the limit of {} resyncs; create a new pipeline",
+                      model::kMaxSourceEra);
   }
-  co_return model::era_start(era);
+  return model::era_start(era);
+}
+
+async::Task<Status> Mirror::enter_era(model::SourcePosition count) {
+  return writer_->advance(point(model::era_start(model::era_of(count)) + 1), worker_.deadline());
 }
 
 async::Task<Status> Mirror::open(TableState state) {
@@ -56,14 +72,15 @@ async::Task<Status> Mirror::open(TableState state) {
                                                              {worker_.pipeline().database, state.target},
                                                              std::move(options), worker_.deadline()));
   if (state.phase < Phase::kCopying) co_return Status();
-  co_return co_await writer_->advance(point(model::era_start(model::era_of(state.count)) + 1),
-                                      worker_.deadline());
+  co_return co_await enter_era(state.count);
 }
 
 async::Task<void> Mirror::close() {
   co_await eraser_.close();
-  if (key_scanner_) co_await key_scanner_->close();
+  co_await end_comparison();
   if (writer_) co_await writer_->close();
+  writer_.reset();
+  fenced_ = false;
 }
 
 async::Task<Result<bool>> Mirror::empty_some(model::SourcePosition count) {
@@ -83,64 +100,6 @@ async::Task<Status> Mirror::copy(model::SourcePosition count, const SourceTable&
     STROM_CO_TRY(name_row(writer_->copy(point(count), row.values), row.values));
   }
   co_return Status();
-}
-
-async::Task<Status> Mirror::compare(const SourceTable& table, std::vector<SourceRow> rows) {
-  if (key_scanner_) co_await key_scanner_->close();
-  key_scanner_.reset();
-  const RowMapper mapper = STROM_CO_TRY(page_mapper(table));
-  std::vector<format::RowValue> keys;
-  keys.reserve(rows.size());
-  const int64_t nulled = nulled_values_;
-  for (SourceRow& row : rows) {
-    STROM_CO_TRY(convert(row, table, mapper, Needed::kAllColumns));
-    nulled_values_ = nulled;  // They were counted when they were written.
-    keys.push_back(key_values(row.values, schema()));
-  }
-  const auto found = STROM_CO_TRY(co_await look_up(std::move(keys)));
-  for (size_t i = 0; i < rows.size(); ++i) differences_.compare(rows[i].values, found[i], schema());
-  co_return Status();
-}
-
-async::Task<Result<std::optional<KeyValues>>> Mirror::next_keys() {
-  if (!key_scanner_) {
-    STROM_CO_TRY(co_await writer_->flush(worker_.deadline()));
-    client::KvScanOptions options{.columns = schema().primary_key(), .page_bytes = 64 << 10, .at_once = 1};
-    key_scanner_ = STROM_CO_TRY(co_await client::KvScanner::open(worker_.connection(), writer_->table().path,
-                                                                 std::move(options), worker_.deadline()));
-  }
-  if (key_scanner_->finished()) co_return std::optional<KeyValues>();
-  const auto pages =
-      STROM_CO_TRY(co_await key_scanner_->poll(async::Deadline::after(worker_.loop(), Millis(50))));
-  KeyValues keys;
-  for (const client::KvRows& page : pages) {
-    KeyValues decoded = STROM_CO_TRY(page.decode());
-    std::ranges::move(decoded, std::back_inserter(keys));
-  }
-  co_return std::optional(std::move(keys));
-}
-
-async::Task<Status> Mirror::expect_absent(KeyValues keys) {
-  // The stream may have deleted them since the scan began.
-  const auto found = STROM_CO_TRY(co_await look_up(std::move(keys)));
-  for (const std::optional<format::RowValue>& row : found) {
-    if (row) differences_.compare(*row, std::nullopt, schema());
-  }
-  co_return Status();
-}
-
-async::Task<Result<std::vector<std::optional<format::RowValue>>>> Mirror::look_up(KeyValues keys) {
-  if (keys.empty()) co_return std::vector<std::optional<format::RowValue>>();
-  STROM_CO_TRY(co_await writer_->flush(worker_.deadline()));
-  const model::TableInfo& target = writer_->table();
-  const auto lookuper = STROM_CO_TRY(
-      co_await client::Lookuper::open(worker_.connection(), target.path, {}, worker_.deadline()));
-  auto found = co_await lookuper->lookup_all(std::move(keys), worker_.deadline());
-  co_await lookuper->close();
-  if (lookuper->table().schema_id != target.schema_id ||
-      lookuper->columns().size() != schema().columns().size())
-    co_return make_error(client::kSourceMustReplay, "table {} was altered concurrently", target.path);
-  co_return found;
 }
 
 Result<bool> Mirror::apply(model::SourcePosition count, SourceEvent& event) {
@@ -163,7 +122,8 @@ Result<bool> Mirror::apply(model::SourcePosition count, SourceEvent& event) {
     written = writer_->update(point(count), row.values, mapper_->changed_columns(row));
   }
   STROM_TRY(name_row(std::move(written), row.values));
-  if (!differences_.empty()) {
+  if (deletes || moves) ++removals_;
+  if (differences_.needs_changes()) {
     if (deletes) row.unchanged.clear();
     const std::vector<int32_t> columns = mapper_->changed_columns(row);
     differences_.overwrite(row.values, columns, schema());

@@ -10,6 +10,10 @@
 
 namespace strom::ingest::database {
 
+// Returns the steps with which a user makes way for a target with another key, such as "run `strom table drop
+// shop.orders`".
+std::string replacement_steps(const model::TableInfo& target);
+
 class Mirror {
  public:
   explicit Mirror(Worker& worker) : worker_(worker) {}
@@ -19,7 +23,9 @@ class Mirror {
   // Opens the target at a checkpoint.
   async::Task<Status> open(TableState state);
   bool is_open() const { return writer_ != nullptr; }
-  // Must run to its end before this goes away.
+  // Returns the start of an era after that of `count` and those of the buckets.
+  Result<model::SourcePosition> next_era(model::SourcePosition count) const;
+  // Must run to its end before this goes away, or is opened again.
   async::Task<void> close();
 
   // The rest requires is_open().
@@ -34,14 +40,26 @@ class Mirror {
   async::Task<Result<bool>> empty_some(model::SourcePosition count);
   async::Task<Status> copy(model::SourcePosition count, const SourceTable& table,
                            std::vector<SourceRow> rows);
-  // Adds to differences() those from these rows. apply() then removes the ones that it overwrites.
-  async::Task<Status> compare(const SourceTable& table, std::vector<SourceRow> rows);
-  // Returns some keys of the target, and nothing after the last. The scan starts again after compare().
+  // Fences the writers of earlier eras. The checkpoint must have this era.
+  async::Task<Status> enter_era(model::SourcePosition count);
+
+  // Adds to differences() those from these rows, and returns how many of their keys the target has. apply()
+  // then removes the differences that it overwrites.
+  async::Task<Result<int64_t>> compare(const SourceTable& table, std::vector<SourceRow> rows);
+  // Returns some keys of the target, and nothing after the last. The next call then starts another scan.
   async::Task<Result<std::optional<KeyValues>>> next_keys();
   // Adds the target's rows with these keys, which the source lacks, to differences().
   async::Task<Status> expect_absent(KeyValues keys);
-  const Differences& differences() const { return differences_; }
-  void forget_differences() { differences_ = {}; }
+  Differences& differences() { return differences_; }
+  // Returns nothing if the target does not count its rows, or fails to answer.
+  async::Task<std::optional<int64_t>> row_count();
+  // Returns the number of changes so far that have deleted a key.
+  int64_t removals() const { return removals_; }
+  // Precedes the comparisons that repair() relies on. `count` is that of the last boundary.
+  async::Task<Status> begin_repair(model::SourcePosition count);
+  // Writes differences(). Returns false if some were refused; begin again, and compare their rows again.
+  async::Task<Result<bool>> repair(model::SourcePosition count);
+  async::Task<void> end_comparison();
 
   // Whether apply() takes the events of this definition. If not, adopt() it.
   bool has_adopted(const SourceTable& definition) const {
@@ -59,7 +77,8 @@ class Mirror {
   model::SourcePoint point(model::SourcePosition count) const;
   async::Task<Result<model::TableInfo>> clear_columns(model::TableInfo target, const SourceTable& table,
                                                       bool replace);
-  async::Task<Result<std::vector<std::optional<format::RowValue>>>> look_up(KeyValues keys);
+  async::Task<Result<std::vector<std::optional<format::RowValue>>>> look_up(KeyValues keys,
+                                                                            std::vector<std::string> columns);
   Result<RowMapper> page_mapper(const SourceTable& table) const;
   Status convert(SourceRow& row, const SourceTable& table, const RowMapper& mapper, Needed needed);
   Status name_row(Status written, const format::RowValue& row) const;
@@ -69,6 +88,7 @@ class Mirror {
   Eraser eraser_;
   Differences differences_;
   std::unique_ptr<client::KvScanner> key_scanner_;
+  int64_t removals_ = 0;
   bool fenced_ = false;
   std::shared_ptr<const SourceTable> definition_;
   std::optional<RowMapper> mapper_;

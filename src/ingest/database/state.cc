@@ -11,6 +11,89 @@ namespace {
 
 constexpr int32_t kStateVersion = 1;
 
+// Only the flags that are set are stored, as words, since a checkpoint of 1,000 tables must stay small.
+constexpr std::array<std::pair<const char*, bool Doubts::*>, 4> kDoubtFlags = {
+    {{"truncated", &Doubts::truncated},
+     {"cascaded", &Doubts::cascaded},
+     {"resumed", &Doubts::resumed},
+     {"resynced", &Doubts::resynced}}};
+constexpr std::array<std::pair<const char*, bool TableState::*>, 4> kTableFlags = {
+    {{"held", &TableState::held},
+     {"keeps_rows", &TableState::keeps_rows},
+     {"rejoins", &TableState::rejoins},
+     {"gone", &TableState::gone}}};
+constexpr std::array<std::pair<const char*, int64_t TableState::*>, 3> kTableNumbers = {
+    {{"lost_log", &TableState::lost_log_repair_ms},
+     {"verified", &TableState::verified_ms},
+     {"repaired", &TableState::repaired_rows}}};
+
+model::Json doubts_json(const Doubts& doubts) {
+  model::Json json(doubts.partitions);
+  for (const auto& [name, flag] : kDoubtFlags) {
+    if (doubts.*flag) json.push_back(name);
+  }
+  return json;
+}
+
+Doubts parse_doubts(const model::Json& json, std::string reason) {
+  Doubts doubts{.reason = std::move(reason)};
+  for (const model::Json& item : json) {
+    if (item.is_number_unsigned()) doubts.partitions.push_back(item.get<uint32_t>());
+    for (const auto& [name, flag] : kDoubtFlags) doubts.*flag = doubts.*flag || item == name;
+  }
+  return doubts;
+}
+
+model::Json findings_json(const model::PassFindings& found) {
+  return model::Json::array({found.skipped, found.time.value, found.request, found.repaired ? 1 : 0,
+                             found.compared, found.missing, found.different, found.extra, found.kept});
+}
+
+Result<model::PassFindings> parse_findings(const model::Json& json) {
+  constexpr int kMembers = 9;
+  if (!json.is_array() || json.size() < kMembers || !json[0].is_string() ||
+      !std::all_of(json.begin() + 1, json.begin() + kMembers,
+                   [](const model::Json& item) { return item.is_number_integer(); }))
+    return make_error(ErrorCode::kInvalidConfig, "invalid findings of a pass in a checkpoint");
+  const auto number = [&](size_t index) { return json[index].get<int64_t>(); };
+  return model::PassFindings{.time = model::Timestamp(number(1)),
+                             .request = number(2),
+                             .repaired = number(3) != 0,
+                             .compared = number(4),
+                             .missing = number(5),
+                             .different = number(6),
+                             .extra = number(7),
+                             .kept = number(8),
+                             .skipped = json[0].get<std::string>()};
+}
+
+void add_repair_members(const TableState& table, model::Json& json) {
+  if (!table.unverified.empty()) json["unverified"] = table.unverified.reason;
+  if (model::Json doubts = doubts_json(table.unverified); !doubts.empty()) json["doubts"] = std::move(doubts);
+  if (!table.queued.empty()) json["queued"] = doubts_json(table.queued);
+  for (const auto& [name, flag] : kTableFlags) {
+    if (table.*flag) json[name] = true;
+  }
+  for (const auto& [name, number] : kTableNumbers) {
+    if (table.*number != 0) json[name] = table.*number;
+  }
+  if (table.last_pass) json["pass"] = findings_json(*table.last_pass);
+  if (table.last_verify) json["verify"] = findings_json(*table.last_verify);
+}
+
+Status parse_repair_members(const model::Json& json, const model::JsonObject& object, TableState& table) {
+  const std::string reason = STROM_TRY(object.optional_text("unverified")).value_or("");
+  table.unverified = parse_doubts(json.value("doubts", model::Json()), reason);
+  if (json.contains("queued")) table.queued = parse_doubts(json["queued"], reason);
+  for (const auto& [name, flag] : kTableFlags) table.*flag = STROM_TRY(object.boolean_or(name, false));
+  for (const auto& [name, number] : kTableNumbers) {
+    if (json.contains(name)) table.*number = STROM_TRY(object.int64(name));
+  }
+  if (json.contains("pass")) table.last_pass = STROM_TRY(parse_findings(json["pass"]));
+  if (json.contains("verify")) table.last_verify = STROM_TRY(parse_findings(json["verify"]));
+  return {};
+}
+
 model::Json table_json(const TableState& table) {
   model::Json json;
   json["schema"] = table.name.schema;
@@ -21,7 +104,7 @@ model::Json table_json(const TableState& table) {
   json["phase"] = static_cast<int>(table.phase);
   if (!table.broken.empty()) json["broken"] = table.broken;
   if (!table.broken.empty()) json["other_reader"] = table.other_reader;
-  if (!table.unverified.empty()) json["unverified"] = table.unverified;
+  add_repair_members(table, json);
   if (!table.columns.empty()) json["columns"] = table.columns;
   json["id"] = table.id;
   json["marker"] = table.marker;
@@ -52,7 +135,7 @@ Result<TableState> parse_table_state(const model::Json& json) {
   // A checkpoint of an earlier release has only the message.
   table.other_reader =
       STROM_TRY(object.boolean_or("other_reader", table.broken.contains(" was advanced to ")));
-  table.unverified = STROM_TRY(object.optional_text("unverified")).value_or("");
+  STROM_TRY(parse_repair_members(json, object, table));
   table.columns = STROM_TRY(object.optional_text("columns")).value_or("");
   table.id = STROM_TRY(object.text("id"));
   table.marker = STROM_TRY(object.text("marker"));
@@ -68,10 +151,64 @@ Result<TableState> parse_table_state(const model::Json& json) {
 
 }  // namespace
 
+Doubts TableState::doubts() const {
+  Doubts all = unverified;
+  all.add(queued);
+  return all;
+}
+
+TableState TableState::restarted() const {
+  return {.name = name,
+          .target = target,
+          .resync = resync,
+          .replace = true,
+          .columns = columns,
+          .count = count,
+          .repaired_rows = repaired_rows,
+          .last_verify = last_verify};
+}
+
+TableState TableState::interrupted(const Doubt& doubt) const {
+  if (phase != Phase::kCopied && !rejoins) return restarted();
+  TableState state = *this;
+  state.phase = Phase::kNew;
+  state.rejoins = true;
+  state.replace = state.held = false;
+  if (doubt.kind == Doubt::Kind::kSwapped) state.id.clear();
+  state.marker.clear();
+  state.last_key.clear();
+  state.unverified = Doubts::of(doubt);
+  state.queued = {};
+  return state;
+}
+
+model::IngestTableReport stored_report(const TableState& state) {
+  using enum model::IngestTableState;
+  model::IngestTableReport row{.source = state.name.to_string(),
+                               .table = state.target,
+                               .state = kWaiting,
+                               .copied_rows = state.copied_rows,
+                               .error = state.broken,
+                               .unverified = state.gone ? "" : state.unverified.reason,
+                               .last_pass = state.last_pass,
+                               .last_verify = state.last_verify,
+                               .repaired_rows = state.repaired_rows,
+                               .source_gone = state.gone};
+  if (state.phase == Phase::kCopied || state.rejoins) {
+    row.estimated_rows = state.copied_rows;
+    row.state = state.gone || (state.is_consistent() && !state.held) ? kStreaming : kCatchingUp;
+  }
+  if (!row.error.empty()) row.state = kStopped;
+  if (state.keeps_rows)
+    row.notes.emplace_back("it keeps truncated rows, so repairs delete none until a resync");
+  return row;
+}
+
 std::string State::to_json() const {
   model::Json json;
   json["version"] = kStateVersion;
   json["source"] = source;
+  if (renewing) json["renewing"] = true;
   json["tables"] = model::Json::array();
   for (const TableState& table : tables) json["tables"].push_back(table_json(table));
   return model::dump_json(json);
@@ -88,6 +225,7 @@ Result<State> State::parse_json(std::string_view text) {
                       kStateVersion);
   }
   state.source = STROM_TRY(object.text("source"));
+  state.renewing = STROM_TRY(object.boolean_or("renewing", false));
   const model::Json* tables = STROM_TRY(object.get("tables"));
   for (const model::Json& table : *tables) state.tables.push_back(STROM_TRY(parse_table_state(table)));
   return state;

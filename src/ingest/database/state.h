@@ -3,7 +3,7 @@
 #pragma once
 
 #include "client/source_positions.h"
-#include "ingest/source.h"
+#include "ingest/database/doubts.h"
 
 namespace strom::ingest::database {
 
@@ -30,27 +30,45 @@ struct TableState {
   int64_t copied_rows = 0;
   LogPosition consistent_at = 0;  // the end of the source's log when the copy ended
   std::optional<client::TablePositions> buckets = {};
-  std::string unverified = {};  // why the rows must be compared with the source
+  Doubts unverified = {};   // for the running or next pass
+  Doubts queued = {};       // for the pass after it
+  bool held = false;        // Nothing is written until the keys that the source lacks are counted.
+  bool keeps_rows = false;  // The target has kept truncated rows, so no pass deletes any.
+
+  bool rejoins = false;            // It is in kNew again, and its target is repaired instead of copied.
+  bool gone = false;               // It rejoins if the source gets a table of its name again.
+  int64_t lost_log_repair_ms = 0;  // when the last repair after a lost log began, or the next may begin
+  int64_t verified_ms = 0;         // --verify-every counts from this time.
+  int64_t repaired_rows = 0;
+  std::optional<model::PassFindings> last_pass = {};
+  std::optional<model::PassFindings> last_verify = {};
 
   // Whether the source must keep its log from `position` on.
   bool needs_log() const { return phase != Phase::kNew && broken.empty(); }
   // Whether the stream has passed every change that the copy has read.
   bool is_consistent() const { return phase == Phase::kCopied && position >= consistent_at; }
-  // Returns the state from which the target is emptied and copied again.
-  TableState restarted() const {
-    return {.name = name,
-            .target = target,
-            .resync = resync,
-            .replace = true,
-            .columns = columns,
-            .count = count};
-  }
+  bool has_started() const { return phase != Phase::kNew || rejoins; }
+  // Whether the table may continue only with the same source.
+  bool needs_history() const { return has_started() && broken.empty(); }
+  // Returns `unverified` and `queued` together.
+  Doubts doubts() const;
+  int64_t answered_request() const { return last_verify ? last_verify->request : 0; }
+
+  // Returns the state from which the target is made equal to the source, whatever it then loses.
+  TableState restarted() const;
+  // Returns the state from which the table starts again after a swap or a gap in its log. Earlier doubts no
+  // longer lift the deletion limit. An unfinished first copy has nothing to protect, and is restarted.
+  TableState interrupted(const Doubt& doubt) const;
   friend bool operator==(const TableState&, const TableState&) = default;
 };
+
+// Returns what the checkpoint alone says about a table.
+model::IngestTableReport stored_report(const TableState& state);
 
 struct State {
   std::string source;  // Source::state(), or empty without a history
   std::vector<TableState> tables;
+  bool renewing = false;  // The history has lost its log, and Source::renew() may have been called.
 
   std::string to_json() const;
   // The empty text is the state of a new pipeline. Fails with kInvalidConfig.
