@@ -17,6 +17,7 @@ void map_message(Mapper& mapper, const Message& message, model::Schema::Parts& t
   for (int evolutions = 0;; ++evolutions) {
     STROM_CHECK(evolutions <= 3, "the table keeps changing for one record");
     const Columns columns = table.columns.empty() ? Columns() : Columns(*model::Schema::make(table));
+    mapper.event(message, columns);
     const Result<Change> change = mapper.map(message, columns);
     STROM_CHECK(change.ok() || change.code() == kBadRecord || change.code() == kTableStops,
                 "a record would be retried forever");
@@ -29,6 +30,7 @@ void map_message(Mapper& mapper, const Message& message, model::Schema::Parts& t
     for (const auto& added : change->evolution.add) table.columns.push_back(added.column);
     for (const auto& widened : change->evolution.modify)
       table.columns[*columns.find(widened.name)].type = *widened.type;
+    for (const auto& column : change->rescaled) table.columns[*columns.find(column.name)].type = column.type;
   }
 }
 
@@ -46,6 +48,7 @@ void map_records(ByteView input, const char* format, std::optional<SchemaType> t
   for (int count = 0; count < 8 && !choices.empty(); ++count) {
     Message message{.key = Buffer{'k'}, .value = type ? Buffer{0, 0, 0, 0, 1} : Buffer()};
     append(*message.value, next());
+    message.other_key = *message.value;
     map_message(mapper, message, table);
   }
 }

@@ -58,6 +58,24 @@ Fit fit_of(const DataType& field, const DataType& column) {
   return converts ? Fit::kConverts : Fit::kNone;
 }
 
+std::optional<DataType> rescaled_type(const DataType& field, const DataType& column) {
+  if (field.root == TypeRoot::kArray && column.root == field.root) {
+    const auto element = rescaled_type(field.element(), column.element());
+    return element ? std::optional(DataType::array(*element)) : std::nullopt;
+  }
+  const bool is_decimal = column.root == TypeRoot::kDecimal;
+  // A decimal with over 38 digits or a variable scale arrives as a string.
+  if (is_decimal && field.root == TypeRoot::kString) return DataType::string();
+  if (field.root != TypeRoot::kDecimal || (!is_decimal && !model::is_integer(column.root)))
+    return std::nullopt;
+  const int32_t scale = std::max<int32_t>(field.scale, is_decimal ? column.scale : 0);
+  const int32_t old_digits = is_decimal                         ? column.precision - column.scale
+                             : column.root == TypeRoot::kBigInt ? 19
+                                                                : 10;
+  const int32_t digits = std::max<int32_t>(field.precision - field.scale, old_digits);
+  return DataType::decimal(std::min<int32_t>(digits + scale, format::kMaxDecimalPrecision), scale);
+}
+
 Result<Value> convert_to(Value value, const DataType& from, const DataType& to) {
   if (value.is_null() || fit_of(from, to) == Fit::kSame) return value;
   if (value.is<float>() && to.root == TypeRoot::kDouble) return Value(double{value.get<float>()});

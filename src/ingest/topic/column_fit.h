@@ -13,6 +13,10 @@ enum class Fit : uint8_t {
 };
 Fit fit_of(const model::DataType& field, const model::DataType& column);
 
+// Returns the type that must replace a column of integers or decimals, or of arrays of them, to hold the
+// field.
+std::optional<model::DataType> rescaled_type(const model::DataType& field, const model::DataType& column);
+
 // Fails with kBadRecord unless `to` holds the value exactly.
 Result<format::Value> convert_to(format::Value value, const model::DataType& from, const model::DataType& to);
 

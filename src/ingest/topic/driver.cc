@@ -83,6 +83,23 @@ std::vector<model::SourceWarning> warnings_of(size_t topics) {
   return warnings;
 }
 
+std::optional<model::SourceWarning> keyless_warning(const TopicStates& states, const TopicFilter& filter) {
+  constexpr size_t kMaxNamed = 5;
+  std::vector<std::string> topics;
+  for (const auto& [topic, state] : states) {
+    if (state.keyless_records > 0 && filter.selects(topic)) topics.push_back(topic);
+  }
+  if (topics.empty()) return std::nullopt;
+  const size_t named = std::min(topics.size(), kMaxNamed);
+  return model::SourceWarning{
+      "no_key",
+      fmt::format("events without a key were skipped in {}{}",
+                  fmt::join(std::span(topics).first(named), ", "),
+                  named < topics.size() ? fmt::format(" and {} more topics", topics.size() - named) : ""),
+      "Name a key in Debezium's message.key.columns and have it snapshot the table again, or keep the events "
+      "with a second pipeline in --mode append."};
+}
+
 // Starts a feed for each topic, and reports for all of them.
 class TopicDriver {
  public:
@@ -151,6 +168,8 @@ class TopicDriver {
       synced = synced && progress.synced >= context_.sync;
     }
     report.warnings = warnings_of(report.tables.size());
+    if (auto keyless = keyless_warning(context_.checkpoints.states(), inputs_.filter))
+      report.warnings.push_back(*std::move(keyless));
     if (context_.checkpoints.lacks_samples() && !worker_.pipeline().from.empty()) {
       report.warnings.push_back(
           {"checkpoint_full",

@@ -61,6 +61,7 @@ void Feed::stop(const Error& error) {
 
 Task<Status> Feed::follow() {
   goals_.clear();
+  held_ = {};
   next_refresh_ = next_idle_check_ = {};
   mapper_ = Mapper(context_.mapping);
   STROM_CO_TRY(co_await sink_->open(*reader_));
@@ -79,12 +80,13 @@ Task<Status> Feed::follow() {
       continue;
     }
     const bool idle = fetched.messages.empty();
+    const bool waits = fetched.waits || !held_.empty();
     if (const Status taken = co_await take(std::move(fetched)); !taken.ok()) {
       // The table stops or waits exactly at the record that failed.
       STROM_CO_TRY(co_await checkpoint());
       co_return taken;
     }
-    if (idle && goals_.empty()) progress_.arrived_ms = worker_.wall_ms();
+    if (idle && !waits && goals_.empty()) progress_.arrived_ms = worker_.wall_ms();
     if (!idle) progress_.retrying.clear();
   }
   co_return co_await sink_->checkpoint();
@@ -100,7 +102,8 @@ Task<Status> Feed::refresh() {
   if (followed.ok()) followed = co_await verify(status, goal.sync > refreshed_sync_);
   if (!followed.ok()) {
     STROM_CO_TRY(co_await sink_->checkpoint());
-    co_return followed;
+    // Sink::open() finds out whether a new loss epoch matters.
+    co_return status.own_table < 0 ? followed : retried(followed.error());
   }
   if (state.partitions.size() > known) {
     STROM_CO_TRY(co_await sink_->enter_eras());
@@ -115,6 +118,7 @@ Task<Status> Feed::refresh() {
 }
 
 Task<Status> Feed::restart_reader() {
+  held_ = {};
   co_await reader_->close();
   co_return co_await reader_->start(sink_->state().partitions);
 }
@@ -177,16 +181,36 @@ int64_t Feed::pass_goals() {
 Task<Status> Feed::take(Fetched fetched) {
   reloaded_ = false;
   STROM_CO_TRY(co_await sink_->sample(fetched.messages));
-  for (std::span<const Message> rest = fetched.messages; !rest.empty(); rest = rest.subspan(1)) {
-    if (sink_->full()) STROM_CO_TRY(co_await sink_->drain());
-    if (add_if_ready(rest[0])) continue;
-    if (const Status added = co_await add_first(rest); !added.ok())
-      co_return in_context(added.error(), "partition {}, offset {}", rest[0].partition, rest[0].offset);
+  held_.drop_excess(fetched.messages);
+  size_t before = held_.size() + fetched.messages.size();
+  stops_waiting_ = false;
+  STROM_CO_TRY(co_await add_all(std::move(fetched.messages)));
+  // Each added record may be the deletion that a held partition waits for.
+  while (!held_.empty() && !worker_.stopping()) {
+    stops_waiting_ = held_.size() == before;
+    if (stops_waiting_ && !has_read_past(held_.oldest())) break;
+    before = held_.size();
+    STROM_CO_TRY(co_await add_all(held_.release()));
   }
   STROM_CO_TRY(co_await sink_->drain());
-  for (const auto& [partition, offset] : fetched.reached) {
+  if (held_.must_fetch_again()) co_return co_await restart_reader();
+  for (const auto& [partition, offset] : held_.reach(std::move(fetched.reached))) {
     int64_t& next = sink_->state().partitions[partition].next;
     next = std::max(next, offset);
+  }
+  co_return Status();
+}
+
+Task<Status> Feed::add_all(std::vector<Message> messages) {
+  for (std::span<Message> rest = messages; !rest.empty(); rest = rest.subspan(1)) {
+    Message& message = rest[0];
+    if (sink_->full()) STROM_CO_TRY(co_await sink_->drain());
+    if (!held_.holds(message.partition) && !add_if_ready(message)) {
+      if (const Status added = co_await add_first(rest); !added.ok())
+        co_return in_context(added.error(), "partition {}, offset {}", message.partition, message.offset);
+    }
+    if (held_.holds(message.partition)) held_.keep(std::move(message));
+    stops_waiting_ = false;
   }
   co_return Status();
 }
@@ -197,7 +221,7 @@ bool Feed::add_if_ready(const Message& message) {
     sink_->add(message, {});
     return true;
   }
-  if (sink_->rereads(message)) return false;
+  if (sink_->rereads(message) || !message.other_key.empty()) return false;
   if (mapper_.keys().missing_schema(message.key) || mapper_.values().missing_schema(message.value))
     return false;
   Result<Change> change = mapper_.map(message, sink_->columns());
@@ -221,7 +245,13 @@ Task<Status> Feed::add_first(std::span<const Message> messages) {
       STROM_CO_TRY(co_await load_schema(mapper_.keys(), *id));
     if (const auto id = mapper_.values().missing_schema(message.value))
       STROM_CO_TRY(co_await load_schema(mapper_.values(), *id));
-    Result<Change> change = mapper_.map(message, sink_->columns());
+    Result<Change> change = Change();
+    if (message.other_key.empty()) {
+      change = mapper_.map(message, sink_->columns());
+    } else {
+      change = co_await map_key_change(message);
+    }
+    if (held_.holds(message.partition) || (!change.ok() && skips_keyless(message))) co_return Status();
     if (sink_->rereads(message)) {
       const StoredRows* stored = STROM_CO_TRY(co_await sink_->stored_rows(message));
       const bool is_row = change.ok() && change->kind == Change::Kind::kWrite;
@@ -232,7 +262,7 @@ Task<Status> Feed::add_first(std::span<const Message> messages) {
     }
     if (change.ok() && change->kind == Change::Kind::kUpdate) {
       const bool has_row = STROM_CO_TRY(co_await sink_->has_row(message, *change));
-      if (!has_row) change = mapper_.map(message, sink_->columns(), false);
+      if (!has_row) change = mapper_.map(message, sink_->columns(), {.has_row = false});
     }
     if (change.ok() && change->kind == Change::Kind::kEvolve) {
       mapper_.refine(*change, messages.subspan(1), sink_->columns());
@@ -247,7 +277,10 @@ Task<Status> Feed::add_first(std::span<const Message> messages) {
       ++progress_.report.dead_letters;
       co_return Status();
     } else {
+      const bool uses_old_row = change->uses_old_row;
       add(message, *std::move(change));
+      // A replay relies on this: if the table has any later record, it has this one.
+      if (uses_old_row) STROM_CO_TRY(co_await sink_->checkpoint());
       co_return Status();
     }
   }

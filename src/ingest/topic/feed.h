@@ -4,6 +4,7 @@
 
 #include <deque>
 
+#include "ingest/topic/key_changes.h"
 #include "ingest/topic/sink.h"
 #include "registry/schema_source.h"
 
@@ -23,6 +24,7 @@ struct FeedContext {
   bool keeps_dead_letters = false;
   int64_t sync = 0;  // the number of the last requested sync
   bool stopping = false;
+  OldRows old_rows{memory_budget(worker) / 4};
 };
 
 struct FeedProgress {
@@ -58,9 +60,16 @@ class Feed {
   async::Task<Status> take(Fetched fetched);
   void add(const Message& message, Change change);
   bool add_if_ready(const Message& message);
+  async::Task<Status> add_all(std::vector<Message> messages);
   async::Task<Status> add_first(std::span<const Message> messages);
   async::Task<Status> load_schema(PartDecoder& decoder, int32_t id);
   void stop(const Error& error);
+
+  // In feed_debezium.cc.
+  bool skips_keyless(const Message& message);
+  async::Task<Result<Change>> map_key_change(const Message& message);
+  async::Task<Status> keep_old_row(const Message& message, const DebeziumEvent& deletion);
+  bool has_read_past(const Message& message) const;
 
   FeedContext& context_;
   Worker& worker_;
@@ -69,6 +78,8 @@ class Feed {
   std::unique_ptr<TopicReader> reader_;
   std::unique_ptr<Sink> sink_;
   std::deque<Goal> goals_;  // not yet reached, oldest first
+  HeldRecords held_;
+  bool stops_waiting_ = false;  // The first of them is added even without its deletion.
   int64_t refreshed_sync_ = 0;
   async::Instant next_refresh_{};
   async::Instant next_checkpoint_{};

@@ -17,6 +17,8 @@ class JsonDecoder final : public Decoder {
     if (naming_.envelope && !document.is_null()) {
       record.operation = text_member(document, "op");
       if (record.operation->empty()) return not_an_envelope();
+      const Json& lsn = json::member(json::member(document, "source"), "lsn");
+      if (lsn.is_number_integer()) record.lsn = lsn.get<int64_t>();
     }
     const Json& row = naming_.envelope ? json::member(document, "after") : document;
     record.present = !row.is_null();

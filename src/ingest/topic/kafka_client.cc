@@ -18,7 +18,35 @@ constexpr int kKafkaTimeoutMs = 10'000;
 // A broker that has just started may not know a topic yet. So many retries take about 20 s.
 constexpr int kMaxTopicMisses = 10;
 
+std::optional<Buffer> copy_bytes(const void* data, size_t size) {
+  const auto* bytes = static_cast<const uint8_t*>(data);
+  return data == nullptr ? std::nullopt : std::optional(Buffer(bytes, bytes + size));
+}
+
 }  // namespace
+
+KafkaHandle<rd_kafka_message_t> next_message(rd_kafka_queue_t* queue) {
+  return {rd_kafka_consume_queue(queue, 0), rd_kafka_message_destroy};
+}
+
+Message copy_message(const rd_kafka_message_t& one, bool with_other_key) {
+  Message message{one.partition, one.offset, rd_kafka_message_timestamp(&one, nullptr),
+                  copy_bytes(one.key, one.key_len), copy_bytes(one.payload, one.len)};
+  rd_kafka_headers_t* headers = nullptr;
+  if (!with_other_key || rd_kafka_message_headers(&one, &headers) != RD_KAFKA_RESP_ERR_NO_ERROR)
+    return message;
+  for (const char* name : kKeyHeaders) {
+    const void* value = nullptr;
+    size_t size = 0;
+    if (rd_kafka_header_get_last(headers, name, &value, &size) == RD_KAFKA_RESP_ERR_NO_ERROR)
+      message.other_key = copy_bytes(value, size).value_or(Buffer());
+  }
+  return message;
+}
+
+Error read_failure(int32_t partition, const char* reason) {
+  return make_error(ErrorCode::kNetwork, "failed to read partition {}: {}", partition, excerpt(reason, 500));
+}
 
 Result<std::unique_ptr<KafkaClient>> KafkaClient::open(const KafkaProperties& properties) {
   auto client = std::make_unique<KafkaClient>();
@@ -69,6 +97,7 @@ Result<std::map<std::string, size_t>> KafkaClient::topics(rd_kafka_topic_t* only
   const KafkaHandle<const rd_kafka_metadata_t> owner(response, rd_kafka_metadata_destroy);
   rd_kafka_poll(handle(), 0);
   connection_error_.reset();
+  if (only == nullptr) counts_.clear();
   std::map<std::string, size_t> counts;
   for (const rd_kafka_metadata_topic_t& topic : std::span(response->topics, response->topic_cnt)) {
     if (topic.err != RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART) {
@@ -77,9 +106,15 @@ Result<std::map<std::string, size_t>> KafkaClient::topics(rd_kafka_topic_t* only
       return make_error(kHistoryLost, "the topic was deleted, so exclude it or create it again");
     }
     if (only != nullptr && topic.err != RD_KAFKA_RESP_ERR_NO_ERROR) return failure(topic.err);
-    counts[topic.topic] = topic.partition_cnt;
+    counts_[topic.topic] = counts[topic.topic] = topic.partition_cnt;
   }
   return counts;
+}
+
+Status KafkaClient::learn_partitions(rd_kafka_topic_t* topic, size_t count) {
+  rd_kafka_poll(handle(), 0);  // Connection errors would pile up.
+  if (counts_[rd_kafka_topic_name(topic)] != count) STROM_TRY(topics(topic));
+  return {};
 }
 
 Result<std::string> KafkaClient::cluster_id() {

@@ -9,7 +9,10 @@
 
 #include "base/result.h"
 #include "ingest/topic/kafka_properties.h"
+#include "ingest/topic/mapper.h"
 
+struct rd_kafka_message_s;
+struct rd_kafka_queue_s;
 struct rd_kafka_s;
 struct rd_kafka_topic_s;
 
@@ -17,6 +20,11 @@ namespace strom::ingest::topic {
 
 template <class T>
 using KafkaHandle = std::unique_ptr<T, void (*)(T*)>;
+
+// Returns a record or an error, or null if the queue is empty.
+KafkaHandle<rd_kafka_message_s> next_message(rd_kafka_queue_s* queue);
+Message copy_message(const rd_kafka_message_s& one, bool with_other_key = false);
+Error read_failure(int32_t partition, const char* reason);
 
 class KafkaClient {
  public:
@@ -33,6 +41,8 @@ class KafkaClient {
   // Returns the partition count of this topic, or of all if it is null. Fails with kHistoryLost once the
   // topic has stayed unknown.
   Result<std::map<std::string, size_t>> topics(rd_kafka_topic_s* only);
+  // Calls topics(), unless its last response had this partition count. Only known partitions can be fetched.
+  Status learn_partitions(rd_kafka_topic_s* topic, size_t count);
   // Returns the ID in the last response to topics().
   Result<std::string> cluster_id();
   // Returns each partition's first offset with its time or a later one, or -1. A time may be one of the
@@ -42,6 +52,7 @@ class KafkaClient {
  private:
   Error failure(int code);
 
+  std::map<std::string, size_t> counts_;
   std::map<std::string, int> misses_;  // consecutive responses that did not know a topic
   // What librdkafka last said about a connection, which explains a timeout.
   std::optional<Error> connection_error_;

@@ -67,11 +67,9 @@ Result<KafkaProperties> kafka_properties(const model::Pipeline& pipeline, const 
                              {"client.id", "strom-ingest-" + pipeline.name},
                              {"enable.metrics.push", "false"},
                              {"enable.partition.eof", "true"},
-                             {"fetch.max.bytes", "8388608"},
+                             {"fetch.queue.backoff.ms", "10"},
                              {"fetch.wait.max.ms", "100"},
                              {"isolation.level", "read_committed"},
-                             {"queued.max.messages.kbytes", "16384"},
-                             {"queued.min.messages", "200000"},
                              {"socket.keepalive.enable", "true"},
                              {"ssl.endpoint.identification.algorithm", "https"}};
   std::string& servers = properties["bootstrap.servers"];

@@ -16,8 +16,11 @@ namespace {
 // Collects the fields of one record into a row, or into the changes that the table needs first.
 class RowAssembly {
  public:
-  RowAssembly(const Columns& columns, bool nulls_bad_values)
-      : columns_(columns), nulls_bad_values_(nulls_bad_values), cells_(columns.size(), Cell::kEmpty) {
+  RowAssembly(const Columns& columns, const MapperOptions& options)
+      : columns_(columns),
+        nulls_bad_values_(options.nulls_bad_values),
+        mode_(options.mode),
+        cells_(columns.size(), Cell::kEmpty) {
     change_.row.fields.resize(columns.size());
   }
 
@@ -36,7 +39,7 @@ class RowAssembly {
   }
 
   Result<Change> finish(Change::Kind kind) && {
-    if (!change_.evolution.empty()) {
+    if (!change_.evolution.empty() || !change_.rescaled.empty()) {
       std::vector<std::string> names;
       names.reserve(change_.evolution.add.size());
       for (const model::AddColumn& added : change_.evolution.add) names.push_back(added.column.name);
@@ -88,12 +91,25 @@ class RowAssembly {
     return {};
   }
 
+  // The rows of a log table cannot be rewritten. Outside Debezium, a string is more likely a producer's
+  // mistake.
+  bool rescale(const Field& field, const DataType& column) {
+    if (mode_ == Mode::kAppend || !column.nullable ||
+        (mode_ != Mode::kDebezium && field.value.is<std::string>()))
+      return false;
+    const std::optional<DataType> type = rescaled_type(*field.type, column);
+    if (type) change_.rescaled.push_back({field.name, *type});
+    return type.has_value();
+  }
+
   // A key column cannot change, so it takes each value that it can hold.
   Status adapt(Field& field, const DataType& column, bool is_key) {
     Fit fit = fit_of(*field.type, column);
-    if (is_key && (fit == Fit::kWidens || (fit == Fit::kNone && field.value.is<std::string>())))
+    if (is_key && (fit == Fit::kWidens || (fit == Fit::kNone && (field.value.is<std::string>() ||
+                                                                 field.value.is<format::Decimal>()))))
       fit = Fit::kConverts;
     if (fit == Fit::kNone && !field.value.is_null()) {
+      if (!is_key && rescale(field, column)) return {};
       return make_error(kTableStops, "column '{}' is {}, which cannot hold the field's type {}; {}",
                         field.name, column, *field.type,
                         is_key ? "check --key-format"
@@ -113,8 +129,11 @@ class RowAssembly {
       change_.bytes += bytes.ok() ? *bytes : 0;
     }
     if (field.problem.empty()) return {};
-    if (is_key || !nulls_bad_values_)
-      return make_error(kBadRecord, "column '{}': {}", excerpt(field.name), field.problem);
+    if (is_key || !nulls_bad_values_) {
+      return make_error(
+          kBadRecord, "column '{}': {}{}", excerpt(field.name), field.problem,
+          is_key || mode_ != Mode::kDebezium ? "" : "; --on-bad-value null stores a null instead");
+    }
     field.value = Value();
     ++change_.nulled_values;
     return {};
@@ -122,6 +141,7 @@ class RowAssembly {
 
   const Columns& columns_;
   bool nulls_bad_values_;
+  Mode mode_;
   std::vector<Cell> cells_;
   size_t next_ = 0;  // Fields mostly come in the order of their columns.
   Change change_;
@@ -151,6 +171,29 @@ Status match_primary_key(Record& key, const Columns& columns) {
                     excerpt(found));
 }
 
+std::optional<format::RowValue> key_values(Result<Record> key, const Columns& columns) {
+  if (!key.ok() || !match_primary_key(*key, columns).ok()) return std::nullopt;
+  RowAssembly row(columns, {});
+  for (Field& field : key->fields) {
+    if (!row.add_key(std::move(field)).ok()) return std::nullopt;
+  }
+  Result<Change> change = std::move(row).finish(Change::Kind::kDelete);
+  if (!change.ok() || change->kind != Change::Kind::kDelete) return std::nullopt;
+  format::RowValue values;
+  for (const std::string& name : columns.schema().primary_key())
+    values.fields.push_back(std::move(change->row.fields[*columns.find(name)]));
+  return values;
+}
+
+// Connect's default converter of headers writes plain JSON, and its JsonConverter may add the schema.
+std::optional<format::RowValue> header_key_values(const Buffer& header, const Columns& columns) {
+  for (const auto make : {make_json_decoder, make_connect_json_decoder}) {
+    const std::unique_ptr<Decoder> decoder = make({.scalar = "key", .key = true});
+    if (auto values = key_values(decoder->decode(header, columns), columns)) return values;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 Mapper::Mapper(MapperOptions options)
@@ -160,7 +203,7 @@ Mapper::Mapper(MapperOptions options)
   if (!options_.placeholder.empty()) placeholders_ = placeholder_values(options_.placeholder);
 }
 
-Result<Change> Mapper::map(const Message& message, const Columns& columns, bool has_row) {
+Result<Change> Mapper::map(const Message& message, const Columns& columns, OmittedValues omitted) {
   static const DataType kPartition = DataType::integer();
   static const DataType kOffset = DataType::big_int();
   static const DataType kTimestamp = DataType::timestamp_ltz(3);
@@ -170,9 +213,9 @@ Result<Change> Mapper::map(const Message& message, const Columns& columns, bool 
   Record value = STROM_TRY(values_.decode(message.value, columns));
   Result<Record> key = keys_.decode(message.key, columns);
   if (!key.ok()) return in_context(key.error(), "key");
-  if (options_.mode != Mode::kAppend) return map_keyed(*std::move(key), std::move(value), columns, has_row);
+  if (options_.mode != Mode::kAppend) return map_keyed(*std::move(key), std::move(value), columns, omitted);
 
-  RowAssembly row(columns, options_.nulls_bad_values);
+  RowAssembly row(columns, options_);
   for (Field& field : value.fields) STROM_TRY(row.add(std::move(field)));
   STROM_TRY(row.add({"_kafka_partition", &kPartition, message.partition}));
   STROM_TRY(row.add({"_kafka_offset", &kOffset, message.offset}));
@@ -181,7 +224,8 @@ Result<Change> Mapper::map(const Message& message, const Columns& columns, bool 
   return std::move(row).finish(Change::Kind::kWrite);
 }
 
-Result<Change> Mapper::map_keyed(Record key, Record value, const Columns& columns, bool has_row) const {
+Result<Change> Mapper::map_keyed(Record key, Record value, const Columns& columns,
+                                 OmittedValues omitted) const {
   const std::string operation = value.operation.value_or(value.present ? "u" : "d");
   if (operation == "t")
     return make_error(kBadRecord, "the source table was truncated, and its rows are not deleted here");
@@ -190,13 +234,16 @@ Result<Change> Mapper::map_keyed(Record key, Record value, const Columns& column
     return make_error(kBadRecord, "expected the operation d, or c, r or u with a row in 'after'; found '{}'",
                       excerpt(operation));
   STROM_TRY(match_primary_key(key, columns));
-  RowAssembly row(columns, options_.nulls_bad_values);
+  RowAssembly row(columns, options_);
   for (Field& field : key.fields) STROM_TRY(row.add_key(std::move(field)));
   if (operation == "d") return columns.size() == 0 ? Change() : std::move(row).finish(Change::Kind::kDelete);
   for (Field& field : value.fields) {
-    const bool omitted = contains(placeholders_, field.value);
-    const bool unchanged = omitted && has_row && !inserts;
-    if (omitted && !unchanged) {
+    const bool is_omitted = contains(placeholders_, field.value);
+    const bool unchanged = is_omitted && omitted.has_row && (!inserts || omitted.repeated);
+    if (is_omitted && omitted.old_row != nullptr && omitted.old_row->contains(field.name)) {
+      const auto& [type, old] = omitted.old_row->at(field.name);
+      field = Field::of(field.name, type, old);
+    } else if (is_omitted && !unchanged) {
       field.value = Value();
       field.problem =
           "Debezium omitted the value, and the key has no earlier row; set REPLICA IDENTITY FULL on the "
@@ -205,6 +252,20 @@ Result<Change> Mapper::map_keyed(Record key, Record value, const Columns& column
     STROM_TRY(unchanged ? row.add_unchanged(std::move(field)) : row.add(std::move(field)));
   }
   return std::move(row).finish(Change::Kind::kWrite);
+}
+
+std::optional<DebeziumEvent> Mapper::event(const Message& message, const Columns& columns) {
+  if (options_.mode != Mode::kDebezium || message.bytes() > kMaxRecordBytes) return std::nullopt;
+  const Result<Record> value = values_.decode(message.value, columns);
+  Result<Record> key = keys_.decode(message.key, columns);
+  if (!value.ok() || !key.ok()) return std::nullopt;
+  DebeziumEvent event{value->operation.value_or(""), value->lsn, !key->fields.empty()};
+  event.key = key_values(std::move(key), columns);
+  if (!message.other_key.empty()) event.other_key = header_key_values(message.other_key, columns);
+  for (const Field& field : value->fields) {
+    if (contains(placeholders_, field.value)) event.omitted.push_back(field.name);
+  }
+  return event;
 }
 
 void Mapper::refine(Change& change, std::span<const Message> later, const Columns& columns) {

@@ -2,7 +2,7 @@
 #include "client/admin.h"
 #include "client/log_scanner.h"
 #include "ingest/topic/history.h"
-#include "ingest/topic/topic_source.h"
+#include "ingest/topic/read_budget.h"
 #include "model/topic.h"
 
 namespace strom::ingest::topic {
@@ -17,6 +17,19 @@ std::optional<Buffer> take_bytes(format::Value& value) {
 
 std::vector<std::string> message_columns() { return {"key", "value", "timestamp"}; }
 
+Buffer take_other_key(format::Value& headers) {
+  if (headers.is_null()) return {};
+  Buffer found;
+  for (format::Value& header : headers.get<format::ArrayValue>().elements) {
+    if (header.is_null()) continue;
+    std::vector<format::Value>& parts = header.get<format::RowValue>().fields;
+    const auto* name = parts[0].get_if<std::string>();
+    if (name != nullptr && (*name == kKeyHeaders[0] || *name == kKeyHeaders[1]))
+      found = take_bytes(parts[1]).value_or(Buffer());
+  }
+  return found;
+}
+
 Status add_messages(const client::LogRows& batch, std::vector<Message>& messages) {
   auto rows = batch.decode();
   if (!rows.ok()) return retried(rows.error());
@@ -25,6 +38,7 @@ Status add_messages(const client::LogRows& batch, std::vector<Message>& messages
     const auto* time = row.fields[2].get_if<format::Timestamp>();
     messages.push_back({batch.bucket().bucket.value, offset++, time != nullptr ? time->millis : -1,
                         take_bytes(row.fields[0]), take_bytes(row.fields[1])});
+    if (row.fields.size() > 3) messages.back().other_key = take_other_key(row.fields[3]);
   }
   return {};
 }
@@ -39,9 +53,15 @@ Task<Status> take_batches(Worker& worker, client::LogScanner& scanner,
   co_return Status();
 }
 
+Task<void> close_scanner(std::unique_ptr<client::LogScanner> scanner) { co_await scanner->close(); }
+
 class OwnTopicReader final : public TopicReader {
  public:
-  OwnTopicReader(Worker& worker, model::TablePath path) : worker_(worker), path_(std::move(path)) {}
+  OwnTopicReader(Worker& worker, ReadBudget& budget, model::TablePath path)
+      : worker_(worker),
+        budget_(budget),
+        path_(std::move(path)),
+        inbox_(budget, [this] { stop_fetching(); }) {}
 
   Task<Result<TopicStatus>> describe(std::vector<PartitionState> known) override {
     client::Admin admin(worker_.connection());
@@ -70,43 +90,28 @@ class OwnTopicReader final : public TopicReader {
   }
 
   Task<Status> start(std::vector<PartitionState> partitions) override {
-    client::ScanOptions options{
-        .columns = message_columns(),
-        .follow = true,
-        .request_bytes = kFetchBytes,
-        .bucket_bytes = static_cast<int32_t>(std::max<size_t>(kFetchBytes / partitions.size(), 64 << 10)),
-        .patience = std::chrono::seconds(30)};
-    for (size_t i = 0; i < partitions.size(); ++i) {
-      const model::BucketId bucket = options.buckets.emplace_back(static_cast<int32_t>(i));
-      options.resume[{described_.table, std::nullopt, bucket}] = model::Offset(partitions[i].next);
-    }
     durable_.assign(partitions.size(), model::Offset(0));
-    auto scanner = co_await client::LogScanner::open(worker_.connection(), path_, std::move(options),
-                                                     worker_.deadline());
-    if (!scanner.ok()) co_return retried(scanner.error());
-    scanner_ = *std::move(scanner);
-    if (scanner_->table().table_id != described_.table)
-      co_return make_error(ErrorCode::kNetwork, "the topic was recreated");
+    closing_.emplace(worker_.loop());
+    inbox_.open(partitions);
     co_return Status();
   }
 
   Task<Result<Fetched>> poll() override {
-    if (worker_.loop().now() < next_poll_) co_await worker_.pause(next_poll_ - worker_.loop().now());
-    const auto batches = co_await scanner_->poll(async::Deadline::after(worker_.loop(), kPollWait));
-    if (!batches.ok()) co_return retried(batches.error());
-    Fetched fetched;
-    for (const auto& [bucket, offset] : scanner_->positions())
-      fetched.reached[bucket.bucket.value] = offset.value;
-    size_t bytes = 0;
-    for (const client::LogRows& batch : *batches) {
-      STROM_CO_TRY(add_messages(batch, fetched.messages));
-      bytes += batch.batch().size();
+    if (inbox_.begin_poll(worker_.loop().now())) STROM_CO_TRY(co_await start_fetching());
+    if (!inbox_.empty()) {
+      co_await worker_.pause(kBusyPause);
+    } else if (scanner_ == nullptr) {
+      co_await worker_.pause(kPollWait / 4);
+    } else {
+      const bool has_backlog = STROM_CO_TRY(co_await receive());
+      if (inbox_.turn_is_over(worker_.loop().now(), !has_backlog)) {
+        inbox_.end_turn(!has_backlog);
+      } else if (has_backlog && !inbox_.has_turn()) {
+        inbox_.await_turn();
+      }
+      budget_.enforce();
     }
-    if (bytes == 0 || is_durable(fetched)) co_return fetched;
-    if (bytes < kFetchBytes / 4) next_poll_ = worker_.loop().now() + kFsyncInterval;
-    STROM_CO_TRY(co_await make_durable());
-    if (!is_durable(fetched)) co_return make_error(ErrorCode::kNetwork, "the topic was truncated");
-    co_return fetched;
+    co_return inbox_.take(worker_.loop().now());
   }
 
   Task<Result<PartitionChecksums>> checksums_at(PartitionOffsets offsets) override {
@@ -133,12 +138,66 @@ class OwnTopicReader final : public TopicReader {
   }
 
   Task<void> close() override {
-    if (scanner_ != nullptr) co_await scanner_->close();
-    scanner_.reset();
+    inbox_.close();
+    if (closing_) co_await closing_->stop();
+    closing_.reset();
   }
 
  private:
   static constexpr Millis kFsyncInterval{50};
+
+  Task<Status> start_fetching() {
+    const std::vector<int64_t>& offsets = inbox_.next_offsets();
+    const size_t bytes = inbox_.has_turn() ? budget_.prefetch_bytes() / 2 : budget_.share_bytes();
+    client::ScanOptions options{
+        .columns = message_columns(),
+        .follow = true,
+        .request_bytes = static_cast<int32_t>(bytes),
+        .bucket_bytes = static_cast<int32_t>(std::max<size_t>(bytes / offsets.size(), 64 << 10)),
+        .patience = std::chrono::seconds(30)};
+    if (reads_key_headers(worker_)) options.columns.emplace_back("headers");
+    for (size_t i = 0; i < offsets.size(); ++i) {
+      const model::BucketId bucket = options.buckets.emplace_back(static_cast<int32_t>(i));
+      options.resume[{described_.table, std::nullopt, bucket}] = model::Offset(offsets[i]);
+    }
+    auto scanner = co_await client::LogScanner::open(worker_.connection(), path_, std::move(options),
+                                                     worker_.deadline());
+    if (!scanner.ok()) co_return retried(scanner.error());
+    scanner_ = *std::move(scanner);
+    if (scanner_->table().table_id != described_.table)
+      co_return make_error(ErrorCode::kNetwork, "the topic was recreated");
+    co_return Status();
+  }
+
+  void stop_fetching() {
+    if (scanner_ != nullptr) closing_->spawn(close_scanner(std::move(scanner_)));
+  }
+
+  // Fills the empty inbox, and returns whether the topic has much more.
+  Task<Result<bool>> receive() {
+    if (worker_.loop().now() < next_poll_) co_await worker_.pause(next_poll_ - worker_.loop().now());
+    const auto batches = co_await scanner_->poll(async::Deadline::after(worker_.loop(), kPollWait));
+    if (!batches.ok()) co_return retried(batches.error());
+    PartitionOffsets reached;
+    for (const auto& [bucket, offset] : scanner_->positions()) reached[bucket.bucket.value] = offset.value;
+    size_t bytes = 0;
+    for (const client::LogRows& batch : *batches) bytes += batch.batch().size();
+    if (bytes > 0 && !is_durable(reached)) {
+      if (bytes < kFetchBytes / 4) next_poll_ = worker_.loop().now() + kFsyncInterval;
+      STROM_CO_TRY(co_await make_durable());
+      if (!is_durable(reached)) co_return make_error(ErrorCode::kNetwork, "the topic was truncated");
+    }
+    std::vector<Message> messages;
+    for (const client::LogRows& batch : *batches) STROM_CO_TRY(add_messages(batch, messages));
+    for (Message& message : messages) inbox_.add(std::move(message));
+    size_t left = 0;
+    for (const auto& [partition, offset] : reached) {
+      inbox_.reach(partition, offset);
+      left += static_cast<size_t>(std::max<int64_t>(durable_[partition].value - offset, 0));
+    }
+    if (messages.empty()) co_return left > 0 && inbox_.has_turn();
+    co_return left > budget_.prefetch_bytes() / 4 / (kRecordOverhead + bytes / messages.size());
+  }
 
   Task<Result<client::TablePositions>> positions(model::TableId table,
                                                  client::PositionDurability durability) {
@@ -148,8 +207,8 @@ class OwnTopicReader final : public TopicReader {
     co_return read;
   }
 
-  bool is_durable(const Fetched& fetched) const {
-    return std::ranges::all_of(fetched.reached,
+  bool is_durable(const PartitionOffsets& reached) const {
+    return std::ranges::all_of(reached,
                                [&](const auto& one) { return one.second <= durable_[one.first].value; });
   }
 
@@ -165,11 +224,14 @@ class OwnTopicReader final : public TopicReader {
   }
 
   Worker& worker_;
+  ReadBudget& budget_;
   model::TablePath path_;
   client::TablePositions described_;
   std::vector<model::Offset> durable_;
   async::Instant next_poll_{};
   std::unique_ptr<client::LogScanner> scanner_;
+  std::optional<async::TaskScope> closing_;  // for earlier scanners
+  Inbox inbox_;
 };
 
 class OwnTopics final : public TopicSource {
@@ -196,12 +258,13 @@ class OwnTopics final : public TopicSource {
   }
 
   std::unique_ptr<TopicReader> reader(const std::string& topic) override {
-    return std::make_unique<OwnTopicReader>(worker_,
+    return std::make_unique<OwnTopicReader>(worker_, budget_,
                                             model::TablePath{database_, model::topic_table_name(topic)});
   }
 
  private:
   Worker& worker_;
+  ReadBudget budget_{memory_budget(worker_)};
   std::string database_;
   std::map<std::string, std::string> topic_of_;  // by table
 };

@@ -44,7 +44,14 @@ Status follow_topic(const TopicStatus& status, Mode mode, TopicState& state) {
                         model::kSourceIdsPerPipeline, kMaxOffset);
     if (i >= known) partitions.push_back({.next = is_new ? now.start : 0, .era = base_era(state)});
     const int64_t next = partitions[i].next;
-    if (now.diverged || now.end < next) {
+    if (now.diverged && now.end >= next) {
+      return make_error(
+          kHistoryLost,
+          "partition {} was recreated or may have lost records: those before offset {} cannot be "
+          "confirmed as the ones that were read",
+          i, next);
+    }
+    if (now.end < next) {
       return make_error(
           kHistoryLost,
           "partition {} was recreated or may have lost records: it was read up to offset {}, and ends at {}",

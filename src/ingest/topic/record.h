@@ -47,6 +47,7 @@ struct Record {
   bool present = false;  // It is not null. Of an envelope: its `after` is not null.
   std::vector<Field> fields = {};
   std::optional<std::string> operation = std::nullopt;  // the `op` of an envelope; absent if that is null
+  std::optional<int64_t> lsn = std::nullopt;  // its `source.lsn`, which identifies a change of PostgreSQL
 };
 
 // How a decoder names what it finds.

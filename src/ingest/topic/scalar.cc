@@ -22,6 +22,14 @@ namespace {
 
 constexpr size_t kMaxDecimalBytes = 1024;
 constexpr int64_t kMaxDecimalScale = 16'383;
+// Debezium writes infinity as a number near the end of its range, which must not pass for a date or time.
+constexpr int64_t kMaxFiniteMillis = 9'000'000'000'000'000;
+constexpr int64_t kMaxFiniteDays = kMaxFiniteMillis / 86'400'000;
+constexpr int64_t kInfiniteTicks = 9'223'372'036'825'200'000;
+
+Error infinite_time(const DataType& type) {
+  return make_error(kBadRecord, "the time is infinite or out of range for {}", type);
+}
 
 Error misfit(std::string_view text, const DataType& type) {
   return make_error(kBadRecord, "expected a value that {} holds exactly, found '{}'", type, excerpt(text));
@@ -38,6 +46,8 @@ Result<Value> plain_value(Value raw, const DataType& type) {
     return make_error(kBadRecord, "expected UTF-8, found '{}'", excerpt(*text));
   const auto* number = raw.get_if<int64_t>();
   if (number == nullptr || type.root == TypeRoot::kBigInt) return raw;
+  if (type.root == TypeRoot::kDate && (*number > kMaxFiniteDays || *number < -kMaxFiniteDays))
+    return infinite_time(type);
   if (type.root == TypeRoot::kTinyInt) return narrowed<int8_t>(*number, type);
   if (type.root == TypeRoot::kSmallInt) return narrowed<int16_t>(*number, type);
   return narrowed<int32_t>(*number, type);
@@ -84,13 +94,10 @@ Result<Value> decimal_value(const Value& raw, int64_t scale, const DataType& typ
   return parse_exact(text, type);
 }
 
-// Debezium writes infinity as a number near the end of the range, which must not pass for a time.
 Result<Value> timestamp_value(format::Int128 nanos, const DataType& type) {
-  constexpr int64_t kMaxMillis = 9'000'000'000'000'000;
   const format::Int128 rest = (nanos % 1'000'000 + 1'000'000) % 1'000'000;
   const format::Int128 millis = (nanos - rest) / 1'000'000;
-  if (millis > kMaxMillis || millis < -kMaxMillis)
-    return make_error(kBadRecord, "the time is infinite or out of range for {}", type);
+  if (millis > kMaxFiniteMillis || millis < -kMaxFiniteMillis) return infinite_time(type);
   return Value(format::Timestamp{static_cast<int64_t>(millis), static_cast<int32_t>(rest)});
 }
 
@@ -100,6 +107,7 @@ Result<Value> ticks_value(int64_t ticks, int32_t digits, const DataType& type) {
     if (ticks < 0 || ticks >= 86'400'000) return misfit(fmt::format("{} ms", ticks), type);
     return Value(static_cast<int32_t>(ticks));
   }
+  if (ticks >= kInfiniteTicks || ticks <= -kInfiniteTicks) return infinite_time(type);
   if (type.root != TypeRoot::kString)
     return timestamp_value(format::Int128{ticks} * (1'000'000'000 / per_second), type);
   // MySQL's TIME may be negative, or longer than a day.

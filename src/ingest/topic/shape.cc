@@ -142,6 +142,8 @@ Result<Layout> Layout::make(Shape shape, const Naming& naming) {
     layout.operation_ = find_member(root, "op");
     layout.after_ = find_member(root, "after");
     if (!layout.operation_ || !layout.after_) return not_an_envelope();
+    layout.source_ = find_member(root, "source");
+    if (layout.source_) layout.lsn_ = find_member(layout.shape_[root.members[*layout.source_].node], "lsn");
     row = root.members[*layout.after_].node;
   }
   const bool is_record = layout.shape_[row].kind == Kind::kRecord;
@@ -180,6 +182,10 @@ Result<Record> Layout::flatten(Value raw) const {
     std::vector<Value>& envelope = raw.get<format::RowValue>().fields;
     if (!envelope[*operation_].is<std::string>()) return not_an_envelope();
     record.operation = envelope[*operation_].get<std::string>();
+    if (lsn_ && !envelope[*source_].is_null()) {
+      const Value& lsn = envelope[*source_].get<format::RowValue>().fields[*lsn_];
+      if (lsn.is<int64_t>()) record.lsn = lsn.get<int64_t>();
+    }
     row = &envelope[*after_];
   }
   record.present = !row->is_null();

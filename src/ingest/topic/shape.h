@@ -66,6 +66,8 @@ class Layout {
   std::vector<Leaf> leaves_;
   std::optional<size_t> operation_;  // members of an envelope
   std::optional<size_t> after_;
+  std::optional<size_t> source_;
+  std::optional<size_t> lsn_;  // a member of that
 };
 
 Error not_an_envelope();

@@ -72,11 +72,14 @@ Task<Result<const StoredRows*>> Sink::stored_rows(const Message& message) {
   co_return &*stored_rows_;
 }
 
+bool Sink::replays(const Message& message) const {
+  return message.offset <
+         std::max(stored(rows_, message.partition).end, stored(letters_, message.partition).end);
+}
+
 Task<Result<bool>> Sink::has_row(const Message& message, const Change& update) {
   // An earlier run has checked this, and may have deleted the row since.
-  if (message.offset <
-      std::max(stored(rows_, message.partition).end, stored(letters_, message.partition).end))
-    co_return true;
+  if (replays(message)) co_return true;
   const client::LookupOptions options{.columns = columns_.schema().primary_key()};
   if (lookuper_ == nullptr)
     lookuper_ = STROM_CO_TRY(co_await client::Lookuper::open(worker_.connection(), rows_->table().path,
@@ -170,15 +173,17 @@ Task<Result<bool>> Sink::reload() {
   co_return rows_->table().schema_id != before;
 }
 
+Task<Status> Sink::alter(model::ColumnChanges changes) {
+  const auto altered = STROM_CO_TRY(co_await alter_target(worker_, rows_->table(), std::move(changes)));
+  STROM_CO_TRY(co_await rows_->refresh_schema(altered.schema_id, worker_.deadline()));
+  columns_ = Columns(rows_->table().schema);
+  co_return Status();
+}
+
 Task<Status> Sink::evolve(Change change) {
   if (STROM_CO_TRY(co_await reload())) co_return Status();
-  if (rows_ != nullptr) {
-    const auto altered =
-        STROM_CO_TRY(co_await alter_target(worker_, rows_->table(), std::move(change.evolution)));
-    STROM_CO_TRY(co_await rows_->refresh_schema(altered.schema_id, worker_.deadline()));
-    columns_ = Columns(rows_->table().schema);
-    co_return Status();
-  }
+  for (model::Column& column : change.rescaled) STROM_CO_TRY(co_await rescale(std::move(column)));
+  if (rows_ != nullptr) co_return co_await alter(std::move(change.evolution));
   model::Schema::Parts parts{.primary_key = std::move(change.key)};
   for (model::AddColumn& added : change.evolution.add) parts.columns.push_back(std::move(added.column));
   model::Schema schema = STROM_CO_TRY(model::Schema::make(std::move(parts)));
@@ -210,6 +215,7 @@ Task<Status> Sink::store() {
 Task<void> Sink::close() {
   keep_samples();
   if (lookuper_ != nullptr) co_await lookuper_->close();
+  if (row_lookuper_ != nullptr) co_await row_lookuper_->close();
   if (rows_ != nullptr) co_await rows_->close();
   if (letters_ != nullptr) co_await letters_->close();
 }

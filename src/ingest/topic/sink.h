@@ -45,6 +45,14 @@ class Sink {
   }
   // Whether the row that a partial update changes exists.
   async::Task<Result<bool>> has_row(const Message& message, const Change& update);
+  // Whether an earlier run has written this record or a later one.
+  bool replays(const Message& message) const;
+  // Returns the row of a key after all added records.
+  async::Task<Result<std::optional<OldRow>>> current_row(format::RowValue key);
+  // Searches the table's changelog for the values that the creation of a key change omits. Returns nothing
+  // unless they are certain.
+  async::Task<Result<std::optional<OldRow>>> deleted_row(const Message& message,
+                                                         const DebeziumEvent& creation);
   // Each record needs one of these two calls, in order.
   void add(const Message& message, Change change);
   async::Task<Status> add_letter(const Message& message, Error error);
@@ -74,11 +82,19 @@ class Sink {
   async::Task<Status> store();
   void keep_samples();
 
+  async::Task<Status> alter(model::ColumnChanges changes);
+
+  // In sink_rescale.cc.
+  async::Task<Status> rescale(model::Column column);
+  async::Task<Status> swap_rescaled();
+  async::Task<Status> copy_column(std::string from, std::string to);
+
   // In sink_open.cc.
   async::Task<Status> open_rows();
   async::Task<Status> open_letters();
   async::Task<Status> open_writer(Writer& writer, model::TablePath path, std::string positions);
   async::Task<Status> fence(const Writer& writer, int64_t offset);
+  async::Task<Status> rule_out_losses(TopicReader& reader, TopicStatus& status);
   async::Task<Status> find_divergence(TopicReader& reader, TopicStatus& status);
   Status plan_resync(const TopicStatus& status, const std::string& earlier_positions);
   async::Task<Status> erase_rows();
@@ -91,6 +107,8 @@ class Sink {
   Writer rows_;  // Each is null until its table exists.
   Writer letters_;
   std::unique_ptr<client::Lookuper> lookuper_;
+  std::unique_ptr<client::Lookuper> row_lookuper_;  // of all columns
+  model::SourcePosition rescaled_{0};               // after the last copy_column()
   Columns columns_;
   LettersAhead letters_ahead_;
   std::optional<StoredRows> stored_rows_;

@@ -63,6 +63,8 @@ Task<Status> Sink::open(TopicReader& reader) {
     STROM_CO_TRY(co_await find_divergence(reader, status));
     STROM_CO_TRY(plan_resync(status, earlier_positions));
     for (PartitionStatus& partition : status.partitions) partition.diverged.reset();
+  } else {
+    STROM_CO_TRY(co_await rule_out_losses(reader, status));
   }
   for (size_t i = 0; i < state_.partitions.size(); ++i)
     state_.partitions[i].next = std::max(state_.partitions[i].next, stored(rows_, i).complete);
@@ -80,6 +82,7 @@ Task<Status> Sink::open(TopicReader& reader) {
   }
   // A resync's eras are stored before they are used, so that a restart finishes it.
   STROM_CO_TRY(co_await store());
+  if (!state_.rescaled_column.empty()) STROM_CO_TRY(co_await swap_rescaled());
   if (state_.erasing) STROM_CO_TRY(co_await erase_rows());
   STROM_CO_TRY(co_await enter_eras());
   if (has_letters_ahead) letters_ahead_ = STROM_CO_TRY(co_await read_letters(worker_, state_));
@@ -132,6 +135,25 @@ Task<Status> Sink::fence(const Writer& writer, int64_t offset) {
   for (size_t i = 0; writer != nullptr && i < state_.partitions.size(); ++i) {
     if (state_.partitions[i].era > 0)
       STROM_CO_TRY(co_await writer->advance(point(i, offset), worker_.deadline()));
+  }
+  co_return Status();
+}
+
+// A restore or an unclean election begins a loss epoch even if nothing was lost. This clears `diverged` of
+// each own partition that still has the last record that was read.
+Task<Status> Sink::rule_out_losses(TopicReader& reader, TopicStatus& status) {
+  if (status.own_table < 0 || state_.identity != status.identity) co_return Status();
+  HistoryChecks checks;
+  for (size_t i = 0; i < std::min(state_.partitions.size(), status.partitions.size()); ++i) {
+    if (!status.partitions[i].diverged) continue;
+    confirm_latest(state_.partitions[i]);  // All samples of an own partition are of one loss epoch.
+    checks.try_emplace(static_cast<int32_t>(i), state_.partitions[i], status.partitions[i]);
+  }
+  STROM_CO_TRY(co_await check_history(reader, checks));
+  for (const auto& [partition, check] : checks) {
+    const auto i = static_cast<size_t>(partition);
+    const int64_t read = std::max({state_.partitions[i].next, stored(rows_, i).end, stored(letters_, i).end});
+    if (!check.changed() && check.verified_end() >= read) status.partitions[i].diverged.reset();
   }
   co_return Status();
 }
@@ -195,6 +217,7 @@ Status Sink::plan_resync(const TopicStatus& status, const std::string& earlier_p
       mode_ != Mode::kAppend && rows_ != nullptr && (!state_.identity.empty() || stored(rows_, 0).end > 0);
   state_.identity = status.identity;
   state_.schemas.clear();
+  if (state_.keyless_records) state_.keyless_records = 0;
   return {};
 }
 

@@ -56,6 +56,10 @@ struct TopicState {
   std::string row_positions = {};
   std::string letter_positions = {};
   std::map<int32_t, uint32_t> schemas = {};  // checksums by ID, which reveal a replaced registry
+  // The Debezium events without a key that were skipped since the last resync. Absent if there never were
+  // any.
+  std::optional<int64_t> keyless_records = std::nullopt;
+  std::string rescaled_column = {};  // Its successor has all values, and may not have its name yet.
   friend bool operator==(const TopicState&, const TopicState&) = default;
 };
 

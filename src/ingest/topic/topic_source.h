@@ -10,8 +10,17 @@
 
 namespace strom::ingest::topic {
 
-inline constexpr size_t kFetchBytes = 2 << 20;  // per topic
+inline constexpr size_t kFetchBytes = 2 << 20;  // the most that a topic takes at once
 inline constexpr Millis kPollWait{100};
+
+inline size_t memory_budget(const Worker& worker) {
+  return static_cast<size_t>(worker.options().get(option::kIngestMemory).bytes);
+}
+
+// Returns whether records need Message::other_key.
+inline bool reads_key_headers(const Worker& worker) {
+  return worker.pipeline().setting(model::pipeline_setting::kMode) == "debezium";
+}
 
 // Hides a code that would stop a table.
 inline Error retried(const Error& error) { return {ErrorCode::kNetwork, error.message}; }
@@ -59,6 +68,7 @@ struct Fetched {
   // A leader or a connection has changed, so the next records may continue another history. Nothing is
   // returned, and the reader must be started again.
   bool interrupted = false;
+  bool waits = false;  // Records are being held back, so an empty result does not mean that there are none.
 };
 
 using PartitionOffsets = std::map<int32_t, int64_t>;

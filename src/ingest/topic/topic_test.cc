@@ -8,6 +8,7 @@
 #include "base/crc32c.h"
 #include "ingest/topic/history.h"
 #include "ingest/topic/kafka_properties.h"
+#include "ingest/topic/key_changes.h"
 #include "ingest/topic/positions.h"
 #include "ingest/topic/scalar.h"
 #include "ingest/topic/topic_filter.h"
@@ -49,6 +50,8 @@ class ModelTable {
       for (const auto& added : change->evolution.add) parts_.columns.push_back(added.column);
       for (const auto& widened : change->evolution.modify)
         parts_.columns[*columns.find(widened.name)].type = *widened.type;
+      for (const auto& column : change->rescaled)
+        parts_.columns[*columns.find(column.name)].type = column.type;
     }
   }
 
@@ -298,8 +301,87 @@ TEST(TopicModes, DebeziumEventsBecomeChanges) {
   EXPECT_THAT(table.put(R"({"id":1})", key), HasSubstr("Debezium event"));
 }
 
+std::string connect_value(const std::string& type, const std::string& value) {
+  return R"({"schema":{"type":"struct","fields":[{"field":"v",)" + type + R"(}]},"payload":{"v":)" + value +
+         "}}";
+}
+
+TEST(TopicModes, InfiniteTimesAreBadValues) {
+  const auto put = [](const std::string& name, int64_t value) {
+    return ModelTable({.format = "connect-json"})
+        .put(
+            connect_value(R"("type":"int64","name":"io.debezium.time.)" + name + '"', std::to_string(value)));
+  };
+  for (const int64_t days : {-2147472692, -2147472691, 2146033636, -622191234})
+    EXPECT_THAT(put("Date", days), HasSubstr("infinite"));
+  EXPECT_EQ(put("Date", 2932896), "v=9999-12-31");
+  for (const char* name : {"Timestamp", "MicroTimestamp", "NanoTimestamp"}) {
+    EXPECT_THAT(put(name, 9223372036825200000), HasSubstr("infinite"));
+    EXPECT_THAT(put(name, -9223372036832400000), HasSubstr("infinite"));
+  }
+}
+
+TEST(TopicModes, OnlyAPrimaryKeyTableFollowsALargerScale) {
+  const auto seven = [](int precision, int scale) {
+    return connect_value(fmt::format(R"("type":"bytes","name":"org.apache.kafka.connect.data.Decimal",)"
+                                     R"("parameters":{{"connect.decimal.precision":"{}","scale":"{}"}})",
+                                     precision, scale),
+                         R"("Bw==")");
+  };
+  ModelTable keyed({.mode = Mode::kUpsert, .format = "connect-json"});
+  EXPECT_EQ(keyed.put(seven(10, 2)), "key=k v=0.07");
+  EXPECT_EQ(keyed.put(seven(6, 4)), "key=k v=0.0007");
+  EXPECT_EQ(keyed.put(seven(10, 2)), "key=k v=0.0700");
+  EXPECT_EQ(keyed.type("v"), "DECIMAL(12, 4)");
+  ModelTable log({.format = "connect-json"});
+  EXPECT_EQ(log.put(seven(10, 2)), "v=0.07");
+  EXPECT_THAT(log.put(seven(6, 4)), StartsWith("stop: "));
+}
+
+TEST(TopicKeyChanges, BothEventsHaveOneId) {
+  Mapper mapper({.mode = Mode::kDebezium});
+  const Columns columns(
+      *model::Schema::make({.columns = {{"id", DataType::integer()}}, .primary_key = {"id"}}));
+  const auto id = [&](char operation, int key, std::string_view other, int64_t lsn) {
+    Message message;
+    append(message.key.emplace(), as_bytes(fmt::format(R"({{"id":{}}})", key)));
+    append(message.value.emplace(),
+           as_bytes(fmt::format(R"({{"op":"{}","source":{{"lsn":{}}}}})", operation, lsn)));
+    append(message.other_key, as_bytes(other));
+    return key_change_id("t", mapper.event(message, columns).value()).value();
+  };
+  EXPECT_EQ(id('d', 1, R"({"id":2})", 7), id('c', 2, R"({"schema":null,"payload":{"id":1}})", 7));
+  EXPECT_NE(id('d', 1, R"({"id":2})", 7), id('c', 2, R"({"id":1})", 8));
+  EXPECT_NE(id('d', 1, R"({"id":2})", 7), id('c', 1, R"({"id":2})", 7));
+  EXPECT_EQ(id('d', 1, "unreadable", 1LL << 60), id('c', 2, "other", 1LL << 60));
+}
+
+TEST(TopicKeyChanges, TheOldestRowsAreForgotten) {
+  OldRows rows(25'000);
+  for (const char* id : {"a", "b", "c"})
+    rows.put(id, OldRow{{"v", {DataType::string(), std::string(10'000, 'x')}}});
+  EXPECT_EQ(rows.find("a"), nullptr);
+  EXPECT_NE(rows.find("b"), nullptr);
+}
+
+TEST(TopicKeyChanges, AHeldPartitionSkipsNoRecord) {
+  HeldRecords held;
+  held.hold(0, 9);
+  held.keep({.partition = 0, .value = Buffer(kFetchBytes)});
+  held.hold(1, 8);
+  held.keep({.partition = 1});
+  std::vector<Message> fetched{{0, 1}, {2, 0}};
+  held.drop_excess(fetched);
+  ASSERT_EQ(fetched.size(), 1U);
+  EXPECT_EQ(held.reach({{1, 5}, {2, 1}}), (PartitionOffsets{{2, 1}}));
+  EXPECT_FALSE(held.must_fetch_again());
+  EXPECT_EQ(held.release().at(0).partition, 1);
+  EXPECT_TRUE(held.must_fetch_again());
+  EXPECT_EQ(held.reach({}), (PartitionOffsets{{1, 5}}));
+}
+
 TEST(TopicPositions, NoticeEveryKindOfGap) {
-  TopicState state{.table = "t", .schemas = {{1, 2}}};
+  TopicState state{.table = "t", .schemas = {{1, 2}}, .keyless_records = 0, .rescaled_column = "v"};
   ASSERT_TRUE(follow_topic({"a", 1, {{5, 9}}}, Mode::kUpsert, state).ok());
   EXPECT_EQ(state.partitions[0].next, 5);
   EXPECT_EQ(parse_states(states_to_json({{"t", state}}))->at("t"), state);
