@@ -235,6 +235,8 @@ class Source {
   // invalid value the driver retries if the columns have changed.
   virtual Result<CopyPage> copy_page(const SourceTable& table, const std::vector<std::string>& after,
                                      size_t max_bytes) = 0;
+  // Gives up the copy of an append-only table before its last page.
+  virtual Status end_snapshot() { return {}; }
   // Returns the keys that have no row, or nothing if it must be called again. The table has only key columns,
   // in any order. Keys match only if their decoded values are equal, whatever the collation.
   virtual Result<std::optional<KeyValues>> missing_keys(const SourceTable&, const KeyValues&) {

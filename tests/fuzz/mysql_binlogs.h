@@ -11,4 +11,7 @@ std::vector<Buffer> mysql_binlog_seeds();
 void mysql_values(ByteView input);
 std::vector<Buffer> mysql_value_seeds();
 
+void mysql_histories(ByteView input);
+std::vector<Buffer> mysql_history_seeds();
+
 }  // namespace strom::fuzz

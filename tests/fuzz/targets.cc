@@ -86,6 +86,7 @@ std::span<const Target> targets() {
       {"iceberg_responses", iceberg_responses, iceberg_response_seeds},
       {"input_files", input_files, input_file_seeds},
       {"mysql_binlogs", mysql_binlogs, mysql_binlog_seeds},
+      {"mysql_histories", mysql_histories, mysql_history_seeds},
       {"mysql_values", mysql_values, mysql_value_seeds},
       {"paimon_files", paimon_files, paimon_file_seeds},
       {"deletion_vectors", deletion_vectors, deletion_vector_seeds},

@@ -2,18 +2,13 @@
 
 #include "base/contains.h"
 #include "base/endian.h"
-#include "base/strings.h"
-#include "ingest/mysql/compression.h"
 #include "ingest/mysql/row_builder.h"
-#include "ingest/mysql/row_image.h"
 
 namespace strom::ingest::mysql {
 namespace {
 
 constexpr size_t kChecksumBytes = 4;
 constexpr uint8_t kChecksumCrc32 = 1;
-constexpr size_t kTableIdBytes = 6;
-constexpr size_t kMaxCachedMaps = 4096;
 
 constexpr size_t kGtidFlagsOffset = 12;
 constexpr uint8_t kGtidStandalone = 0x01;
@@ -37,12 +32,6 @@ constexpr EventType kEventsWithoutChanges[] = {
     EventType::kGtidList,
     EventType::kStartEncryption,
 };
-
-std::string read_terminated_name(ByteReader& reader) {
-  std::string name(as_text(reader.take(reader.byte())));
-  if (reader.byte() != 0) reader.fail();
-  return name;
-}
 
 }  // namespace
 
@@ -106,19 +95,19 @@ std::vector<SourceEvent> BinlogDecoder::take_output() {
 
 Status BinlogDecoder::dispatch(const EventHeader& header, ByteView body) {
   using enum EventType;
+  if (open_ && open_->seconds == 0 &&
+      (header.type == kTableMap || header.type == kQuery || header.type == kCompressedQuery))
+    open_->seconds = header.seconds;
   switch (header.type) {
     case kGtid:
     case kAnonymousGtid:
     case kTaggedGtid:
-      begin_group(Group::kStatement);
-      break;
     case kMariaDbGtid:
-      if (body.size() <= kGtidFlagsOffset) return corrupt("GTID event");
-      begin_group((body[kGtidFlagsOffset] & kGtidStandalone) != 0 ? Group::kStatement : Group::kTransaction);
-      if ((body[kGtidFlagsOffset] & kGtidPreparedXa) != 0) group_ = Group::kXa;
+      return on_gtid(header, body);
+    case kXaPrepare:
+      on_prepare(body);
       break;
     case kXid:
-    case kXaPrepare:
       end_group();
       break;
     case kQuery:
@@ -138,19 +127,41 @@ Status BinlogDecoder::dispatch(const EventHeader& header, ByteView body) {
     case kCompressedDeleteRows:
       return on_rows(header.type, body);
     case kExecuteLoad:
-      break_all(std::string(kStatementFormatReason));
+      doubt_all(kStatementFormatReason);
       break;
     case kIncident:
-      break_all("the source logged an incident, so its binlog lacks some changes");
+      doubt_all("the source logged an incident, so its binlog lacks some changes");
       if (group_ == Group::kStatement) end_group();
       break;
     default:
       if ((header.flags & EventHeader::kIgnorable) == 0 && !contains(kEventsWithoutChanges, header.type)) {
-        break_all(fmt::format("the binlog has an event of type {}, which is not supported",
+        doubt_all(fmt::format("the binlog has an event of type {}, which is not supported",
                               static_cast<int>(header.type)));
       }
   }
   return {};
+}
+
+Status BinlogDecoder::on_gtid(const EventHeader& header, ByteView body) {
+  begin_group(Group::kStatement);
+  open_ = {STROM_TRY(Gtid::parse(header, body))};
+  skips_ = skipped_.contains(open_->gtid);
+  if (header.type != EventType::kMariaDbGtid) return {};
+  if (body.size() <= kGtidFlagsOffset) return corrupt("GTID event");
+  if ((body[kGtidFlagsOffset] & kGtidStandalone) == 0) group_ = Group::kTransaction;
+  if ((body[kGtidFlagsOffset] & kGtidPreparedXa) != 0) group_ = Group::kXa;
+  return {};
+}
+
+void BinlogDecoder::on_prepare(ByteView body) {
+  // MySQL also logs XA COMMIT ... ONE PHASE as this event.
+  if (const bool commits = ByteReader(body).byte() != 0; !commits) {
+    PendingDoubts::Tables tables;
+    for (const auto& [doubt, reason] : std::exchange(doubts_, {}))
+      tables[doubt.first] |= doubt.second == Doubt::Kind::kCascade;
+    pending_.prepare(std::exchange(xid_, {}), boundary_, std::move(tables));
+  }
+  end_group();
 }
 
 Status BinlogDecoder::on_rotate(ByteView body) {
@@ -162,162 +173,23 @@ Status BinlogDecoder::on_rotate(ByteView body) {
     return make_error(kHistoryLost, "binlog file {} follows file {}, so the binlog was reset or lacks a file",
                       file, file_of(read_to_));
   }
+  if (in_transaction()) open_.reset();
   begin_group(Group::kNone);
   read_to_ = start;
   offset_wrapped_ = false;
   return {};
 }
 
-Status BinlogDecoder::on_table_map(ByteView body) {
-  if (group_ != Group::kXa) group_ = Group::kTransaction;
-  ByteReader reader(body);
-  auto& map = maps_[reader.little_endian(kTableIdBytes)];
-  map = nullptr;
-  reader.take(2);  // These are flags.
-  SourceName logged{read_terminated_name(reader), read_terminated_name(reader)};
-  if (reader.failed()) return corrupt("table map");
-  const SourceName name = STROM_TRY(catalog_.normalize(std::move(logged)));
-  if (!cached_maps_.contains(name) && !catalog_.selects(name)) return {};
-
-  if (cached_maps_.size() > kMaxCachedMaps) cached_maps_.clear();
-  CachedMap& cached = cached_maps_[name];
-  const ByteView definition = reader.rest();
-  if (!cached.map || !std::ranges::equal(cached.definition, definition)) {
-    auto parsed = parse_table_map(name, definition, dialect_, catalog_);
-    if (!parsed.ok()) return break_on_error(name, parsed.error());
-    cached = {Buffer(definition.begin(), definition.end()),
-              std::make_shared<const TableMap>(std::move(*parsed))};
-  }
-  map = cached.map;
-  return {};
-}
-
-Status BinlogDecoder::on_rows(EventType type, ByteView body) {
-  ByteReader reader(body);
-  const auto found = maps_.find(reader.little_endian(kTableIdBytes));
-  reader.take(2);  // These are flags.
-  if (found == maps_.end()) break_all("the binlog has rows without a table map");
-  if (found == maps_.end() || !found->second) return {};
-  const SourceName& name = found->second->table->name;
-  if (group_ == Group::kXa) {
-    break_table(name, "the source table was changed in an XA transaction, which is not supported");
-  } else if (type == EventType::kPartialUpdateRows) {
-    break_table(name, "a JSON update was logged in part; set binlog_row_value_options='' in every session");
-  } else {
-    changed_[name] = has_savepoint_;
-    const Status decoded = decode_rows(type, reader, *found->second);
-    if (!decoded.ok()) return break_on_error(name, decoded.error());
-  }
-  return {};
-}
-
-Status BinlogDecoder::decode_rows(EventType type, ByteReader reader, const TableMap& map) {
-  using enum EventType;
-  const bool updates = type == kUpdateRowsV1 || type == kUpdateRows || type == kCompressedUpdateRows;
-  const bool deletes = type == kDeleteRowsV1 || type == kDeleteRows || type == kCompressedDeleteRows;
-  // Version 2 has extra data, whose length includes its own two bytes.
-  if (type >= kWriteRows && type <= kDeleteRows) reader.take(reader.little_endian(2) - 2);
-  if (reader.packed() != map.columns.size()) reader.fail();
-  const size_t bitmap_bytes = (map.columns.size() + 7) / 8;
-  const ByteView present_before = reader.take(updates ? bitmap_bytes : 0);
-  const ByteView present = reader.take(bitmap_bytes);
-  if (reader.failed()) return corrupt("row event");
-  RawBuffer inflated;
-  if (type >= kCompressedWriteRows) reader = ByteReader(STROM_TRY(inflate_block(reader.rest(), inflated)));
-  // An event has at least one row, although a minimal image of only defaults has no bytes.
-  do {
-    SourceEvent event{.kind = deletes ? SourceEvent::Kind::kDelete : SourceEvent::Kind::kUpsert,
-                      .table = map.table};
-    if (updates) event.before = STROM_TRY(read_row_image(reader, map, present_before, ImagePart::kKey));
-    event.row =
-        STROM_TRY(read_row_image(reader, map, present, deletes ? ImagePart::kKey : ImagePart::kWholeRow));
-    emit(std::move(event));
-  } while (!reader.empty());
-  return {};
-}
-
-Status BinlogDecoder::on_query(EventType type, ByteView body) {
-  const QueryEvent query = STROM_TRY(QueryEvent::parse(type, body));
-  const StatementContext context{query.database, query.sql_mode, dialect_};
-  // A client's statement is in its character set, but one that the server generates for it is in UTF-8.
-  if (query.collation != 0 && std::ranges::any_of(query.sql, [](unsigned char c) { return c >= 0x80; })) {
-    Charset* charset = STROM_TRY(catalog_.charset(query.collation));
-    const auto converted = STROM_TRY(charset->to_utf8(query.sql));
-    if (converted && *converted != query.sql) STROM_TRY(apply(classify_statement(*converted, context)));
-  }
-  STROM_TRY(apply(classify_statement(query.sql, context)));
-  if (group_ == Group::kStatement) end_group();
-  return {};
-}
-
-Status BinlogDecoder::apply(const Statement& statement) {
-  using enum Statement::Kind;
-  switch (statement.kind) {
-    case kHarmless:
-      break;
-    case kBegin:
-      begin_group(Group::kTransaction);
-      break;
-    case kBeginXa:
-      begin_group(Group::kXa);
-      break;
-    case kCommit:
-      end_group();
-      break;
-    case kRollback:
-      begin_group(Group::kNone);
-      break;
-    case kSavepoint:
-      has_savepoint_ = true;
-      break;
-    case kRollbackToSavepoint:
-      break_rolled_back(has_savepoint_);
-      break;
-    case kBreaksAll:
-      break_all(statement.reason);
-      break;
-    case kBreaksDatabase: {
-      const SourceName database = STROM_TRY(catalog_.normalize(statement.tables.front()));
-      for (const SourceName& name : catalog_.known_tables(database.schema))
-        break_table(name, statement.reason);
-      break;
-    }
-    case kAltersTable:
-    case kBreaksTables:
-      for (const SourceName& written : statement.tables) {
-        const SourceName name = STROM_TRY(catalog_.normalize(written));
-        if (catalog_.selects(name)) STROM_TRY(apply_to_table(statement, name));
-      }
-  }
-  return {};
-}
-
-Status BinlogDecoder::apply_to_table(const Statement& statement, const SourceName& name) {
-  cached_maps_.erase(name);
-  if (statement.kind == Statement::Kind::kBreaksTables) break_table(name, statement.reason);
-  if (statement.retyped.empty()) return {};
-  // The driver compares the present type with the last one that it saw, and so misses a type in between.
-  const auto present = STROM_TRY(catalog_.columns(name));
-  for (const auto& [retyped, shape] : statement.retyped) {
-    for (const CatalogColumn& column : present) {
-      if (to_upper(column.name) != to_upper(retyped) || shape_of(column) == shape) continue;
-      break_table(
-          name,
-          fmt::format("column {} had another type before it became {}, which may have changed its values",
-                      column.name, column.declared_type));
-    }
-  }
-  return {};
-}
-
 // A group that is still open was not committed.
 void BinlogDecoder::begin_group(Group group) {
-  break_rolled_back(false);
+  doubt_rolled_back(false);
   end_group();
   group_ = group;
 }
 
 void BinlogDecoder::end_group() {
+  for (auto& [doubt, reason] : std::exchange(doubts_, {}))
+    emit_doubt(doubt.first, {doubt.second, std::move(reason)});
   group_ = Group::kNone;
   has_savepoint_ = false;
   maps_.clear();
@@ -334,33 +206,37 @@ void BinlogDecoder::emit(SourceEvent event) {
 void BinlogDecoder::emit_boundary() {
   if (in_transaction() || offset_wrapped_ || read_to_ == boundary_) return;
   boundary_ = read_to_;
+  if (open_) {
+    open_->end = boundary_;
+    transactions_.push_back(*std::exchange(open_, std::nullopt));
+  }
+  skips_ = false;
   emit({.kind = SourceEvent::Kind::kBoundary, .commit_ms = int64_t{event_seconds_} * 1000});
 }
 
-void BinlogDecoder::break_table(const SourceName& name, std::string reason) {
-  cached_maps_.erase(name);
-  emit({.kind = SourceEvent::Kind::kBreak,
-        .table = std::make_shared<const SourceTable>(SourceTable{.name = name, .id = quote_table(name)}),
-        .reason = std::move(reason)});
+void BinlogDecoder::emit_doubt(const SourceName& name, Doubt doubt, std::vector<ColumnRename> renames) {
+  SourceEvent event{.kind = SourceEvent::Kind::kDoubt,
+                    .reason = std::move(doubt.reason),
+                    .doubt = doubt.kind,
+                    .renames = std::move(renames)};
+  if (name != SourceName())
+    event.table = std::make_shared<const SourceTable>(SourceTable{.name = name, .id = quote_table(name)});
+  emit(std::move(event));
 }
 
-void BinlogDecoder::break_all(std::string reason) {
-  emit({.kind = SourceEvent::Kind::kBreak, .reason = std::move(reason)});
+void BinlogDecoder::doubt_at_commit(const SourceName& name, std::string_view reason, Doubt::Kind kind) {
+  if (skips_) return;
+  if (!in_transaction()) return emit_doubt(name, {kind, std::string(reason)});
+  doubts_.try_emplace({name, kind}, reason);
 }
 
-void BinlogDecoder::break_rolled_back(bool only_after_savepoint) {
+void BinlogDecoder::doubt_rolled_back(bool only_after_savepoint) {
   for (const auto& [name, after_savepoint] : changed_) {
     if (only_after_savepoint && !after_savepoint) continue;
-    break_table(name,
-                "the source logged changes and then rolled them back, which happens in a crash, or if a "
-                "transaction also uses a temporary or non-transactional table");
+    doubt_at_commit(name,
+                    "the source logged changes and then rolled them back, which happens in a crash, or if a "
+                    "transaction also uses a temporary or non-transactional table");
   }
-}
-
-Status BinlogDecoder::break_on_error(const SourceName& name, const Error& error) {
-  if (error.code != kTableBroken && error.code != ErrorCode::kCorruptMessage) return error;
-  break_table(name, error.message);
-  return {};
 }
 
 }  // namespace strom::ingest::mysql

@@ -5,19 +5,23 @@
 #include <map>
 
 #include "codec/compression.h"
-#include "ingest/mysql/event.h"
+#include "ingest/mysql/cascades.h"
+#include "ingest/mysql/gtid.h"
+#include "ingest/mysql/pending_doubts.h"
+#include "ingest/mysql/row_image.h"
 #include "ingest/mysql/statement.h"
-#include "ingest/mysql/table_map.h"
 
 namespace strom::ingest::mysql {
 
-// A change that cannot be followed becomes a kBreak. After an error, the decoder must not be used again.
+// A change that cannot be followed becomes a kDoubt. After an error, the decoder must not be used again.
 class BinlogDecoder {
  public:
   // The stream starts at `from`, which is between two transactions.
-  BinlogDecoder(const Dialect& dialect, Catalog& catalog, LogPosition from)
-      : dialect_(dialect), catalog_(catalog), boundary_(from), read_to_(from) {}
+  BinlogDecoder(const Dialect& dialect, Catalog& catalog, PendingDoubts& pending, LogPosition from)
+      : dialect_(dialect), catalog_(catalog), pending_(pending), boundary_(from), read_to_(from) {}
 
+  // From now on, these transactions give only their boundaries.
+  void skip(GtidSet transactions) { skipped_ = std::move(transactions); }
   // Decodes the next event. While has_more(), its bytes must stay valid and only decode_more() may follow.
   Status decode(ByteView event);
   bool has_more() const { return payload_.has_value(); }
@@ -28,36 +32,64 @@ class BinlogDecoder {
   LogPosition boundary() const { return boundary_; }
   size_t output_bytes() const { return output_bytes_; }
   std::vector<SourceEvent> take_output();
+  // These return what has ended since their last call. XIDs appear only if their commit raised a doubt.
+  std::vector<LoggedTransaction> take_transactions() { return std::exchange(transactions_, {}); }
+  std::vector<std::string> take_committed_xids() { return std::exchange(committed_xids_, {}); }
+  Gtid open_gtid() const { return open_ ? open_->gtid : Gtid(); }
 
  private:
   // kStatement follows a GTID, and ends with the next statement unless that begins a transaction.
   enum class Group : uint8_t { kNone, kStatement, kTransaction, kXa };
-  struct CachedMap {
+  struct MappedTable {
+    SourceName name;
+    bool selected = false;
     Buffer definition;
-    std::shared_ptr<const TableMap> map;
   };
+  struct CachedMap : MappedTable {
+    TableMap map;
+  };
+  static constexpr std::string_view kXaReason = "an XA transaction was committed";
 
   Status dispatch(const EventHeader& header, ByteView body);
+  Status on_gtid(const EventHeader& header, ByteView body);
+  void on_prepare(ByteView body);
   Status on_rotate(ByteView body);
-  Status on_table_map(ByteView body);
-  Status on_rows(EventType type, ByteView body);
-  Status decode_rows(EventType type, ByteReader reader, const TableMap& map);
-  Status on_query(EventType type, ByteView body);
-  Status apply(const Statement& statement);
-  Status apply_to_table(const Statement& statement, const SourceName& name);
-
   void begin_group(Group group);
   void end_group();
   void emit(SourceEvent event);
   void emit_boundary();
-  void break_table(const SourceName& name, std::string reason);
-  void break_all(std::string reason);
-  void break_rolled_back(bool only_after_savepoint);
-  // Turns an error in a table's own events into a kBreak, and returns any other.
-  Status break_on_error(const SourceName& name, const Error& error);
+  // An empty name stands for all tables.
+  void emit_doubt(const SourceName& name, Doubt doubt, std::vector<ColumnRename> renames = {});
+  // The doubt follows all rows of the transaction, so that none of them overwrites its repair.
+  void doubt_at_commit(const SourceName& name, std::string_view reason,
+                       Doubt::Kind kind = Doubt::Kind::kUnlogged);
+  void doubt_all(std::string_view reason) { doubt_at_commit({}, reason); }
+  void doubt_rolled_back(bool only_after_savepoint);
+
+  // These are in binlog_rows.cc.
+  Status on_table_map(ByteView body);
+  // The result is valid until the next call.
+  Result<const TableMap*> map_of(const MappedTable& table);
+  Status on_rows(EventType type, ByteView body);
+  // Fails with kTableBroken or kCorruptMessage if the table needs a repair instead.
+  Status decode_rows(EventType type, ByteReader reader, const MappedTable& table);
+  Status emit_update(const TableMap& map, const RowImage& before, RowImage& after);
+  Status find_cascades(EventType type, ByteReader reader, const MappedTable& table);
+  Status doubt_descendants(const SourceName& parent, ParentChange change, std::string_view reason);
+
+  // These are in binlog_statements.cc.
+  Status on_query(EventType type, ByteView body);
+  Status apply(const Statement& statement, const QueryEvent& query);
+  Status apply_definition(const Statement& statement);
+  Status check_restated(const SourceName& name, const std::vector<RestatedColumn>& columns);
+  Status apply_write(const Statement& statement, const QueryEvent& query);
+  Result<bool> is_confined(const LoggedWrite& write);
+  Status doubt_any_cascade(const SourceName& parent, std::string_view reason);
 
   Dialect dialect_;
   Catalog& catalog_;
+  PendingDoubts& pending_;
+  GtidSet skipped_;
   LogPosition boundary_;
   LogPosition read_to_;
   bool offset_wrapped_ = false;
@@ -67,12 +99,18 @@ class BinlogDecoder {
 
   Group group_ = Group::kNone;
   bool has_savepoint_ = false;
-  std::map<uint64_t, std::shared_ptr<const TableMap>> maps_;  // by table ID; null if its rows are skipped
-  std::map<SourceName, bool> changed_;                        // true if changed after a savepoint
+  std::optional<LoggedTransaction> open_;
+  bool skips_ = false;
+  std::string xid_;
+  std::map<std::pair<SourceName, Doubt::Kind>, std::string> doubts_;  // with their reasons
+  std::map<uint64_t, MappedTable> maps_;                              // by table ID
+  std::map<SourceName, bool> changed_;                                // true if changed after a savepoint
   std::optional<codec::ZstdReader> payload_;
 
   std::vector<SourceEvent> output_;
   size_t output_bytes_ = 0;
+  std::vector<LoggedTransaction> transactions_;
+  std::vector<std::string> committed_xids_;
 };
 
 }  // namespace strom::ingest::mysql

@@ -23,17 +23,21 @@ struct TestStream {
     }
     return {};
   }
-  // Returns a character per event: u for an upsert, ! for a break and | for a boundary.
+  // Returns a character per event: u for an upsert, ! for a doubt about a table, * for one about all, and |
+  // for a boundary.
   std::string outline(const std::vector<TestEvent>& events) {
     feed(events).value();
     std::string text;
-    for (const SourceEvent& event : decoder.take_output()) text += "ud!|"[static_cast<int>(event.kind)];
+    for (const SourceEvent& event : decoder.take_output())
+      text += event.kind == SourceEvent::Kind::kDoubt && !event.table ? '*'
+                                                                      : "udb!|"[static_cast<int>(event.kind)];
     return text;
   }
 
   FakeCatalog catalog;
+  PendingDoubts pending;
   uint32_t offset = 100;
-  BinlogDecoder decoder{{.mariadb = true}, catalog, log_position(1, offset)};
+  BinlogDecoder decoder{{.mariadb = true}, catalog, pending, log_position(1, offset)};
 };
 
 TestEvent rotate_event(const std::string& file) {
@@ -77,7 +81,7 @@ TEST(BinlogDecoder, NeverSkipsAMutatedRow) {
   }
 }
 
-TEST(BinlogDecoder, BreaksOnRowsThatWereNotCommitted) {
+TEST(BinlogDecoder, DoubtsRowsThatWereNotCommitted) {
   const TestEvent begin = query_event("BEGIN"), savepoint = query_event("SAVEPOINT a");
   const TestEvent undo = query_event("ROLLBACK TO a"), commit = query_event("COMMIT");
   const TestEvent map = table_map_event(test_columns()[0]), row = insert_event(test_columns()[0]);
@@ -85,12 +89,68 @@ TEST(BinlogDecoder, BreaksOnRowsThatWereNotCommitted) {
   EXPECT_EQ(TestStream().outline({begin, savepoint, map, row, undo, commit}), "u!|");
   EXPECT_EQ(TestStream().outline({begin, map, row, query_event("ROLLBACK")}), "u!|");
   EXPECT_EQ(TestStream().outline({begin, map, row, rotate_event("b.000002")}), "u!");
-  EXPECT_EQ(TestStream().outline({query_event("XA START 'x'"), map, row, {EventType::kXaPrepare}}), "!|");
+}
+
+TEST(BinlogDecoder, DoubtsTheTablesOfAnXaTransactionAtItsCommit) {
+  std::vector<TestEvent> prepare{query_event("XA START X'78',X'',1"),
+                                 table_map_event(test_columns()[0]),
+                                 insert_event(test_columns()[0]),
+                                 query_event("XA END X'78',X'',1"),
+                                 {EventType::kXaPrepare, {0}}};
+  const TestEvent commit = query_event("XA COMMIT X'78',X'',1");
+  TestStream stream;
+  EXPECT_EQ(stream.outline(prepare), "|");
+  EXPECT_EQ(stream.outline({query_event("XA ROLLBACK X'78',X'',1")}), "|");
+  EXPECT_EQ(stream.outline(prepare), "|");
+  EXPECT_EQ(stream.outline({commit}), "!|");
+  EXPECT_EQ(stream.outline({commit}), "*|");
+  prepare.back().body = {1};
+  EXPECT_EQ(stream.outline(prepare), "!|");
+}
+
+TEST(BinlogDecoder, DoubtsChildrenOnlyIfTheReferencedColumnChanges) {
+  TestStream stream;
+  stream.catalog.keys[{"d", "t"}] = {{{"d", "child"}, {"parent"}, {"v"}}};
+  EXPECT_EQ(stream.outline(transaction_events(test_columns()[0])), "u|");
+  EXPECT_EQ(stream.outline(update_events("0303000105000205")), "u|");
+  EXPECT_EQ(stream.outline(update_events("0303000105000106")), "u!|");
+  EXPECT_EQ(stream.outline(update_events("0303000105000106", "0200")), "u|");
+}
+
+TEST(BinlogDecoder, AppliesAnUpdateThatOmitsAColumnAndDoubtsItUnlessExcluded) {
+  TestStream stream;
+  stream.feed(update_events("010100010001")).value();
+  const auto events = stream.decoder.take_output();
+  EXPECT_EQ(events.at(0).row.unchanged, std::vector<size_t>{1});
+  EXPECT_EQ(events.at(1).doubt, Doubt::Kind::kUnlogged);
+  TestStream excluding;
+  excluding.catalog.pipeline_rules.rules = {model::TableRule::parse("exclude-columns", "t.v").value()};
+  EXPECT_EQ(excluding.outline(update_events("010100010001")), "u|");
+}
+
+TEST(BinlogDecoder, JudgesALoggedStatementByItsTablesUntilATriggerIsDropped) {
+  TestStream stream;
+  EXPECT_EQ(stream.outline({query_event("DROP TRIGGER g")}), "|");
+  EXPECT_EQ(stream.outline({query_event("INSERT INTO e.u SELECT * FROM triggered")}), "|");
+  EXPECT_EQ(stream.outline({query_event("DELETE FROM t")}), "!|");
+  EXPECT_EQ(stream.outline({query_event("DELETE FROM e.triggered")}), "*|");
+  EXPECT_EQ(stream.outline({query_event("INSERT INTO e.u SELECT * FROM e.view")}), "*|");
+  EXPECT_EQ(stream.outline({query_event("DROP TRIGGER g")}), "*|");
+}
+
+TEST(BinlogDecoder, ReportsAndSkipsTransactionsByGtid) {
+  auto events = transaction_events(test_columns()[0]);
+  events.insert(events.begin(), tagged_gtid_event());
+  TestStream stream;
+  EXPECT_EQ(stream.outline(events), "u|");
+  EXPECT_EQ(stream.decoder.take_transactions().at(0).end, stream.decoder.boundary());
+  stream.decoder.skip(GtidSet::parse("8EB5F8E5-03ee-11f2-8104-02fc00000001:7-29:tag:1").value());
+  EXPECT_EQ(stream.outline(events), "|");
 }
 
 TEST(BinlogDecoder, ReportsGaps) {
-  EXPECT_EQ(TestStream().outline({{EventType::kIncident}}), "!|");
-  EXPECT_EQ(TestStream().outline({{EventType{99}}}), "!|");
+  EXPECT_EQ(TestStream().outline({{EventType::kIncident}}), "*|");
+  EXPECT_EQ(TestStream().outline({{EventType{99}}}), "*|");
   EXPECT_EQ(TestStream().feed({rotate_event("b.000001")}).code(), kHistoryLost);
   EXPECT_EQ(TestStream().feed({rotate_event("b.000003")}).code(), kHistoryLost);
 }

@@ -21,6 +21,21 @@ class FakeCatalog final : public Catalog {
   Result<std::vector<CatalogColumn>> columns(const SourceName& /*name*/) override {
     return std::vector<CatalogColumn>{{{"v", ColumnKind::kInet6}, "inet6"}};
   }
+  bool covers(const std::string& database) const override { return database == "d"; }
+  const model::PipelineRules& rules() const override { return pipeline_rules; }
+  bool had_same_columns(const SourceName& /*name*/, LogPosition /*position*/) const override { return true; }
+  bool misses_cascades() const override { return true; }
+  Result<std::span<const ForeignKey>> cascading_keys(const SourceName& parent) override {
+    return std::span<const ForeignKey>(keys[parent]);
+  }
+  Result<TableTraits> traits(const SourceName& name) override {
+    return TableTraits{name.table == "view", name.table == "triggered"};
+  }
+  LogPosition dependencies_read_at() const override { return log_position(2, 0); }
+  void forget_dependencies(const std::vector<SourceName>& /*tables*/) override {}
+
+  model::PipelineRules pipeline_rules;
+  std::map<SourceName, std::vector<ForeignKey>> keys;  // by parent
 
  private:
   Charset binary_{"binary"}, utf16_{"utf16"}, utf8_{"utf8mb4"};
@@ -86,6 +101,21 @@ inline TestEvent table_map_event(const TestColumn& column) {
 
 inline TestEvent insert_event(const TestColumn& column) {
   return {EventType::kWriteRowsV1, from_hex("070000000000000002030001" + column.value)};
+}
+
+// MySQL 9.6 wrote this for 8eb5f8e5-03ee-11f2-8104-02fc00000001:tag:1.
+inline TestEvent tagged_gtid_event() {
+  return {EventType::kTaggedGtid,
+          from_hex("0272000000023902d502e103950306b90322c90305020804f1030000000204040606746167"
+                   "08280a2c0c7f117840a6cf6306107d0412430f0b")};
+}
+
+// The column `v` is a TINYINT. `images` has the two bitmaps and the two rows.
+inline std::vector<TestEvent> update_events(const std::string& images, const std::string& flags = "0000") {
+  return {query_event("BEGIN"),
+          table_map_event({"0100", "010100", ""}),
+          {EventType::kUpdateRowsV1, from_hex("070000000000" + flags + "02" + images)},
+          {EventType::kXid}};
 }
 
 inline std::vector<TestEvent> transaction_events(const TestColumn& column, size_t rows = 1) {

@@ -45,7 +45,6 @@ struct Column {
 struct Dialect {
   bool mariadb = false;
   bool time_as_string = false;
-  bool ignore_cascades = false;
 
   // Strom's TIME has only milliseconds.
   ColumnKind time_kind(int scale) const {

@@ -72,9 +72,15 @@ void guard_sha256_plugin(MYSQL* loader) {
   };
 }
 
+// The library would first read all remaining rows.
+void abandon_result(MYSQL_RES* result) {
+  if (result->handle != nullptr) mariadb_cancel(result->handle);
+  mysql_free_result(result);
+}
+
 }  // namespace
 
-Connection::Connection() : mysql_(mysql_init(nullptr), mysql_close) {
+Connection::Connection() : mysql_(mysql_init(nullptr), mysql_close), result_(nullptr, abandon_result) {
   STROM_CHECK(mysql_ != nullptr, "failed to initialize libmariadb");
 }
 
@@ -165,6 +171,8 @@ Error Connection::last_error() const {
       break;
     case ER_LOCK_WAIT_TIMEOUT:
     case ER_LOCK_DEADLOCK:
+    case ER_TABLE_DEF_CHANGED:
+    case ER_TABLESPACE_DISCARDED:
       error.code = ErrorCode::kRequestTimeOut;
       break;
     case ER_BAD_DB_ERROR:
@@ -181,21 +189,35 @@ Error Connection::last_error() const {
   return error;
 }
 
-Status Connection::for_each_row(std::string_view sql, const std::function<void(Cells)>& each) {
+Status Connection::start_query(std::string_view sql) {
   if (mysql_real_query(mysql_.get(), sql.data(), sql.size()) != 0) return last_error();
-  if (mysql_field_count(mysql_.get()) == 0) return {};
-  const std::unique_ptr<MYSQL_RES, void (*)(MYSQL_RES*)> result(mysql_use_result(mysql_.get()),
-                                                                mysql_free_result);
-  if (!result) return last_error();
-  std::vector<std::optional<std::string_view>> cells(mysql_num_fields(result.get()));
-  while (char** row = mysql_fetch_row(result.get())) {
-    const auto* lengths = mysql_fetch_lengths(result.get());
-    for (size_t i = 0; i < cells.size(); ++i) {
-      cells[i] = row[i] == nullptr ? std::nullopt : std::optional(std::string_view(row[i], lengths[i]));
-    }
+  cells_.resize(mysql_field_count(mysql_.get()));
+  if (cells_.empty()) return {};
+  result_.reset(mysql_use_result(mysql_.get()));
+  return result_ ? Status() : last_error();
+}
+
+Result<Connection::Cells> Connection::next_row() {
+  if (!result_) return Cells();
+  char** row = mysql_fetch_row(result_.get());
+  if (row == nullptr) {
+    mysql_free_result(result_.release());
+    if (mysql_errno(mysql_.get()) != 0) return last_error();
+    return Cells();
+  }
+  const auto* lengths = mysql_fetch_lengths(result_.get());
+  for (size_t i = 0; i < cells_.size(); ++i)
+    cells_[i] = row[i] == nullptr ? std::nullopt : std::optional(std::string_view(row[i], lengths[i]));
+  return Cells(cells_);
+}
+
+Status Connection::for_each_row(std::string_view sql, const std::function<void(Cells)>& each) {
+  STROM_TRY(start_query(sql));
+  while (true) {
+    const Cells cells = STROM_TRY(next_row());
+    if (cells.empty()) return {};
     each(cells);
   }
-  return mysql_errno(mysql_.get()) == 0 ? Status() : last_error();
 }
 
 Status Connection::execute(std::string_view sql) {

@@ -7,13 +7,15 @@
 #include "ingest/mysql/settings.h"
 
 struct st_mysql;
+struct st_mysql_res;
 
 namespace strom::ingest::mysql {
 
 inline constexpr std::chrono::seconds kReadTimeout{60};
 
-// Errors are kAuthorization for a missing privilege, kRequestTimeOut for a lock that was not granted,
-// kTableBroken for a missing table or column, kAuthenticate for a refused login, and otherwise kNetwork.
+// Errors are kAuthorization for a missing privilege, kRequestTimeOut for a table that is locked or being
+// replaced, kTableBroken for a missing table or column, kAuthenticate for a refused login, and otherwise
+// kNetwork.
 class Connection {
  public:
   using Cells = std::span<const std::optional<std::string_view>>;
@@ -25,6 +27,9 @@ class Connection {
   // Returns 80402 for version 8.4.2.
   uint64_t version() const;
 
+  // No other query may follow until next_row() has returned no cells. Each row is valid until the next.
+  Status start_query(std::string_view sql);
+  Result<Cells> next_row();
   // Calls `each` as the rows arrive. It must not use this connection.
   Status for_each_row(std::string_view sql, const std::function<void(Cells)>& each);
   Status execute(std::string_view sql);
@@ -51,6 +56,8 @@ class Connection {
   Error last_error() const;
 
   std::unique_ptr<st_mysql, void (*)(st_mysql*)> mysql_;
+  std::unique_ptr<st_mysql_res, void (*)(st_mysql_res*)> result_;
+  std::vector<std::optional<std::string_view>> cells_;
   std::string address_;
 };
 

@@ -11,8 +11,24 @@ enum class SessionVariable : uint8_t {
   kSqlMode = 1,
   kAutoIncrement = 3,
   kCharsets = 4,
-  kCatalog = 6
+  kTimeZone = 5,
+  kCatalog = 6,
+  kLocale = 7,
+  kDatabaseCharset = 8,
+  kUpdatedTables = 9,
+  kAccessedDatabases = 12,
 };
+
+std::vector<std::string> read_accessed_databases(ByteReader reader) {
+  constexpr size_t kMaxListed = 16;
+  const size_t count = reader.byte();
+  std::vector<std::string> names(count > kMaxListed ? 0 : count);
+  for (std::string& name : names) {
+    while (const uint8_t next = reader.byte()) name += static_cast<char>(next);
+    if (name.empty() || reader.failed()) return {};
+  }
+  return names;
+}
 
 // The variables have no lengths, but both servers write these before any other.
 void read_session_variables(ByteReader variables, QueryEvent& query) {
@@ -25,11 +41,23 @@ void read_session_variables(ByteReader variables, QueryEvent& query) {
       case SessionVariable::kSqlMode:
         query.sql_mode = variables.little_endian(8);
         break;
+      case SessionVariable::kTimeZone:
       case SessionVariable::kCatalog:
         variables.take(variables.byte());
         break;
       case SessionVariable::kCharsets:
         query.collation = variables.little_endian(2);
+        variables.take(4);  // These are the collations of the connection and the server.
+        break;
+      case SessionVariable::kLocale:
+      case SessionVariable::kDatabaseCharset:
+        variables.take(2);
+        break;
+      case SessionVariable::kUpdatedTables:
+        variables.take(8);
+        break;
+      case SessionVariable::kAccessedDatabases:
+        query.accessed_databases = read_accessed_databases(variables);
         return;
       default:
         return;
@@ -44,7 +72,7 @@ Result<EventHeader> EventHeader::parse(ByteView event) {
   EventHeader header;
   header.seconds = reader.little_endian(4);
   header.type = EventType{reader.byte()};
-  reader.take(4);  // This is the ID of the originating server.
+  header.server_id = reader.little_endian(4);
   header.size = reader.little_endian(4);
   header.end_offset = reader.little_endian(4);
   header.flags = reader.little_endian(2);
@@ -56,6 +84,11 @@ Result<uint32_t> file_number(std::string_view name) {
   const auto number = parse_number<uint32_t>(name.substr(name.rfind('.') + 1));
   if (!number) return corrupt("file name");
   return *number;
+}
+
+Result<LogPosition> parse_position(std::string_view file, std::string_view offset) {
+  return log_position(STROM_TRY(file_number(file)),
+                      std::min<uint64_t>(parse_number<uint64_t>(offset).value_or(0), UINT32_MAX));
 }
 
 Result<QueryEvent> QueryEvent::parse(EventType type, ByteView body) {

@@ -57,6 +57,7 @@ struct EventHeader {
 
   uint32_t seconds = 0;  // since the epoch
   EventType type = EventType::kHeartbeat;
+  uint32_t server_id = 0;   // where the transaction first ran
   uint32_t size = 0;        // with the header and the checksum
   uint32_t end_offset = 0;  // in its file, modulo 2^32; 0 if the event is not at this place in the file
   uint16_t flags = 0;
@@ -71,12 +72,16 @@ inline uint32_t file_of(LogPosition position) { return static_cast<uint32_t>(pos
 inline uint32_t offset_of(LogPosition position) { return static_cast<uint32_t>(position); }
 // Returns 12 for "binlog.000012".
 Result<uint32_t> file_number(std::string_view name);
+// Takes the cells of a query. An offset past 4 GiB becomes UINT32_MAX.
+Result<LogPosition> parse_position(std::string_view file, std::string_view offset);
 
 struct QueryEvent {
   std::string database;
   std::string sql;
   uint64_t sql_mode = 0;
   uint64_t collation = 0;  // of `sql`; 0 if unknown
+  // MySQL lists them, including those of triggers and functions, unless foreign keys are involved.
+  std::vector<std::string> accessed_databases;
 
   static Result<QueryEvent> parse(EventType type, ByteView body);
 };

@@ -5,7 +5,6 @@
 #include "base/contains.h"
 #include "ingest/mysql/event.h"
 #include "ingest/mysql/row_builder.h"
-#include "ingest/mysql/statement.h"
 
 namespace strom::ingest::mysql {
 namespace {
@@ -23,6 +22,7 @@ bool lists_database(const std::string& list, const std::string& database) {
 }  // namespace
 
 Status Prerequisites::load() {
+  std::erase_if(readable_, [](const auto& entry) { return !entry.second; });
   const std::string user = STROM_TRY(connection_.query_one("SELECT CURRENT_USER()", 1))[0];
   account_ = quote_name(user.substr(0, user.rfind('@'))) + '@' + quote_name(user.substr(user.rfind('@') + 1));
   const auto rows = STROM_TRY(connection_.query(
@@ -34,20 +34,15 @@ Status Prerequisites::load() {
   if (!binlog_status_denied_ && status.code() != kHistoryLost) binlog_ = STROM_TRY(std::move(status));
 
   if (variable("log_slave_updates") == "ON" || variable("log_replica_updates") == "ON") return {};
-  const std::string_view mysql_status =
-      connection_.version() >= 8'00'22 ? "SHOW REPLICA STATUS" : "SHOW SLAVE STATUS";
-  const auto channels =
-      connection_.query(settings_.dialect.mariadb ? "SHOW ALL SLAVES STATUS" : mysql_status, 0);
-  replica_status_denied_ = channels.code() == ErrorCode::kAuthorization;
-  if (!channels.ok() && !replica_status_denied_) return channels.error();
-  omits_replicated_changes_ = variable("wsrep_on") == "ON" || (channels.ok() && !channels->empty());
+  const Result<bool> replica = is_replica(connection_);
+  replica_status_denied_ = replica.code() == ErrorCode::kAuthorization;
+  if (!replica.ok() && !replica_status_denied_) return replica.error();
+  omits_replicated_changes_ = variable("wsrep_on") == "ON" || (replica.ok() && *replica);
   return {};
 }
 
-Result<std::vector<std::string>> Prerequisites::server_problems(const std::vector<SourceTable>& tables) {
+std::vector<std::string> Prerequisites::format_problems() const {
   std::vector<std::string> problems;
-  if (variable("log_bin") != "ON")
-    problems.emplace_back("the binlog is off; restart the source with the options log_bin and server_id=1");
   const bool mariadb = settings_.dialect.mariadb;
   for (const auto& [name, expected] : kRequiredVariables) {
     if (variable(name) == expected) continue;
@@ -55,6 +50,13 @@ Result<std::vector<std::string>> Prerequisites::server_problems(const std::vecto
                                    mariadb ? "GLOBAL" : "PERSIST", expected,
                                    mariadb ? " and set it in the server's option file" : ""));
   }
+  return problems;
+}
+
+Result<std::vector<std::string>> Prerequisites::server_problems(const std::vector<SourceTable>& tables) {
+  std::vector<std::string> problems = format_problems();
+  if (variable("log_bin") != "ON")
+    problems.emplace_back("the binlog is off; restart the source with the options log_bin and server_id=1");
   for (const SourceTable& table : tables) {
     std::string problem = logging_problem(table.name.schema);
     if (!problem.empty() && !contains(problems, problem)) problems.push_back(std::move(problem));
@@ -76,8 +78,7 @@ Status Prerequisites::add_missing_grants(const std::vector<SourceTable>& tables,
   if (tables.empty() && !named.empty() && STROM_TRY(is_denied("SHOW TABLES FROM " + quote_name(named))))
     denied.insert(named);
   for (const SourceTable& table : tables) {
-    if (STROM_TRY(is_denied(fmt::format("SELECT * FROM {} LIMIT 0", table.id))))
-      denied.insert(table.name.schema);
+    if (!STROM_TRY(can_select(table.name))) denied.insert(table.name.schema);
   }
   // LOCK TABLES is granted per database. A lock that times out has passed the check of privileges.
   std::set<std::string> tried = denied;
@@ -98,7 +99,7 @@ std::vector<model::SourceWarning> Prerequisites::warnings() const {
   if (retention > 0 && retention < kShortRetentionSeconds) {
     found.push_back(
         {"binlog_retention",
-         fmt::format("the source keeps its binlog for {} s, so a longer copy or outage needs a resync",
+         fmt::format("the source keeps its binlog for {} s, so a longer copy or outage needs a repair",
                      retention),
          "raise binlog_expire_logs_seconds"});
   }
@@ -112,11 +113,6 @@ std::vector<model::SourceWarning> Prerequisites::warnings() const {
         {"binlog_filter",
          "the binlog omits TRUNCATE and other DDL of sessions whose default database is filtered out",
          "remove binlog_do_db and binlog_ignore_db"});
-  }
-  if (settings_.dialect.ignore_cascades) {
-    found.push_back({"cascades_ignored",
-                     "rows that a cascading foreign key deletes or updates stay unchanged in Strom",
-                     "resync a table after a cascade"});
   }
   return found;
 }
@@ -135,21 +131,18 @@ std::string Prerequisites::logging_problem(const std::string& database) const {
   return "the binlog omits the database; restart the source without the option binlog_ignore_db=" + database;
 }
 
-// MariaDB's information_schema hides foreign keys from users who may only read.
-Result<std::string> Prerequisites::cascade_problem(const SourceName& name) {
-  if (settings_.dialect.ignore_cascades) return std::string();
-  const auto row = STROM_TRY(connection_.query_one("SHOW CREATE TABLE " + quote_table(name), 2));
-  const auto tokens = tokenize(row[1]);
-  SqlCursor definition(tokens);
-  while (definition.skip_past("CONSTRAINT")) {
-    const std::string constraint = definition.next();
-    if (!has_cascade(definition.next_clause())) continue;
-    return fmt::format(
-        "the binlog omits the changes that its cascading foreign key {} makes; change that to RESTRICT, or "
-        "accept stale rows with ?cascades=ignore in the source URL",
-        constraint);
+Result<bool> Prerequisites::can_select(const SourceName& name) {
+  // The server says that a table does not exist only to a user who may read the whole database.
+  for (const SourceName& object : {SourceName{name.schema, ""}, name}) {
+    if (!readable_.contains(object)) {
+      const std::string table =
+          quote_table({object.schema, object.table.empty() ? "strom: no such table" : object.table});
+      const bool denied = STROM_TRY(is_denied(fmt::format("SELECT * FROM {} LIMIT 0", table)));
+      readable_[object] = !denied;
+    }
+    if (readable_[object]) return true;
   }
-  return std::string();
+  return false;
 }
 
 std::string Prerequisites::missing_grant(std::string_view privileges, std::string_view object) const {

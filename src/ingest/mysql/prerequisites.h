@@ -2,8 +2,7 @@
 // and is empty if there is none. Lives on: the driver's thread.
 #pragma once
 
-#include "ingest/mysql/connection.h"
-#include "ingest/mysql/history.h"
+#include "ingest/mysql/binlog_files.h"
 
 namespace strom::ingest::mysql {
 
@@ -18,7 +17,10 @@ class Prerequisites {
   std::vector<model::SourceWarning> warnings() const;
   // Returns why the binlog lacks changes of a database.
   std::string logging_problem(const std::string& database) const;
-  Result<std::string> cascade_problem(const SourceName& name);
+  // Returns the settings with which the binlog lacks whole rows.
+  std::vector<std::string> format_problems() const;
+  // Whether the user has SELECT on all columns. With a grant on the database, this takes one query for that.
+  Result<bool> can_select(const SourceName& name);
   std::string missing_grant(std::string_view privileges, std::string_view object) const;
 
  private:
@@ -31,6 +33,7 @@ class Prerequisites {
   const Settings& settings_;
   std::string account_;
   std::map<std::string, std::string> variables_;
+  std::map<SourceName, bool> readable_;  // A name without a table stands for its database.
   BinlogStatus binlog_;
   bool binlog_status_denied_ = false;
   bool replica_status_denied_ = false;

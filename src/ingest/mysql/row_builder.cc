@@ -37,8 +37,9 @@ Result<T> expect_parsed(std::optional<T> value, const Column& column) {
 
 }  // namespace
 
-void RowBuilder::add_invalid(std::string text) {
-  row_.invalid.push_back({.column = row_.values.fields.size(), .text = std::move(text)});
+void RowBuilder::add_invalid(std::string text, bool zero_date) {
+  row_.invalid.push_back(
+      {.column = row_.values.fields.size(), .text = std::move(text), .zero_date = zero_date});
   add(nullptr);
 }
 
@@ -81,7 +82,10 @@ void RowBuilder::add_temporal(const Column& column, const CivilTime& time) {
   const bool date_only = column.kind == ColumnKind::kDate;
   const auto date = std::chrono::year(static_cast<int>(time.year)) / std::chrono::month(time.month) /
                     std::chrono::day(time.day);
-  if (!date.ok()) return add_invalid(date_only ? time.date_text() : time.datetime_text(column.scale));
+  if (!date.ok()) {
+    const bool zero = time.year == 0 && time.month == 0 && time.day == 0;
+    return add_invalid(date_only ? time.date_text() : time.datetime_text(column.scale), zero);
+  }
   const int64_t days = std::chrono::sys_days(date).time_since_epoch().count();
   if (date_only) return add(static_cast<int32_t>(days));
   add_instant(days * kSecondsPerDay + seconds, time.micros);
@@ -172,6 +176,12 @@ std::string select_expression(const Column& column) {
   if (column.kind == ColumnKind::kFloat || column.kind == ColumnKind::kDouble) return name + " * 1e0";
   if (column.kind == ColumnKind::kBit) return fmt::format("CAST({} AS UNSIGNED)", name);
   return name;
+}
+
+std::string uuid_text(ByteView bytes) {
+  std::string text = to_hex(bytes);
+  for (const size_t dash : {8, 13, 18, 23}) text.insert(dash, 1, '-');
+  return text;
 }
 
 size_t decoded_bytes(const SourceRow& row) {

@@ -23,7 +23,7 @@ class RowBuilder {
   explicit RowBuilder(size_t columns) { row_.values.fields.reserve(columns); }
 
   void add(format::Value value) { row_.values.fields.push_back(std::move(value)); }
-  void add_invalid(std::string text);
+  void add_invalid(std::string text, bool zero_date = false);
   // An unsigned number of 64 bits is passed as its bit pattern.
   void add_integer(const model::DataType& type, int64_t value);
   void add_real(const Column& column, double value);
@@ -44,6 +44,8 @@ class RowBuilder {
 
 // Returns the SQL that reads a column without loss.
 std::string select_expression(const Column& column);
+// Requires 16 bytes.
+std::string uuid_text(ByteView bytes);
 // Returns the approximate memory of a row.
 size_t decoded_bytes(const SourceRow& row);
 

@@ -47,9 +47,7 @@ void add_logged_bytes(RowBuilder& row, const LogColumn& column, ByteView bytes) 
   if (column.kind == ColumnKind::kInet6) return row.add_inet6(value);
   if (column.kind == ColumnKind::kInet4)
     return row.add(fmt::format("{}.{}.{}.{}", value[0], value[1], value[2], value[3]));
-  std::string uuid = to_hex(value);
-  for (const size_t dash : {8, 13, 18, 23}) uuid.insert(dash, 1, '-');
-  row.add(std::move(uuid));
+  row.add(uuid_text(value));
 }
 
 Status add_logged_set(RowBuilder& row, const LogColumn& column, uint64_t members) {
@@ -117,45 +115,108 @@ Status add_logged(RowBuilder& row, const LogColumn& column, const model::DataTyp
   return {};
 }
 
-}  // namespace
-
-Result<SourceRow> read_row_image(ByteReader& reader, const TableMap& map, ByteView present, ImagePart part) {
+Status split_row_image(ByteReader& reader, const TableMap& map, ByteView present, RowImage& image) {
   size_t present_count = 0;
   for (size_t i = 0; i < map.columns.size(); ++i) present_count += has_bit(present, i) ? 1 : 0;
   const ByteView nulls = reader.take((present_count + 7) / 8);
-  if (reader.failed()) return corrupt("row image");
+  image.assign(map.columns.size(), {});
+  size_t null_index = 0;
+  for (size_t i = 0; i < image.size() && !reader.failed(); ++i) {
+    if (!has_bit(present, i)) continue;
+    image[i].logged = true;
+    if (has_bit(nulls, null_index++)) continue;
+    const LogColumn& column = map.columns[i];
+    image[i].bytes = as_text(reader.take(column.prefix_bytes > 0 ? reader.little_endian(column.prefix_bytes)
+                                                                 : column.fixed_bytes));
+  }
+  return reader.failed() ? corrupt("row image") : Status();
+}
 
+bool is_in_part(const TableMap& map, const LogColumn& column, ImagePart part) {
+  return !column.hidden && (part == ImagePart::kWholeRow || column.in_key || map.table->key.empty());
+}
+
+}  // namespace
+
+RowChange row_change(EventType type) {
+  using enum EventType;
+  if (type == kWriteRowsV1 || type == kWriteRows || type == kCompressedWriteRows) return RowChange::kInsert;
+  if (type == kDeleteRowsV1 || type == kDeleteRows || type == kCompressedDeleteRows)
+    return RowChange::kDelete;
+  return RowChange::kUpdate;
+}
+
+Status for_each_row_image(EventType type, ByteReader reader, const TableMap& map,
+                          const std::function<Status(const RowImage& before, RowImage& image)>& each) {
+  using enum EventType;
+  if (type == kPartialUpdateRows) {
+    return make_error(kTableBroken,
+                      "a JSON update was logged in part; set binlog_row_value_options='' in every session");
+  }
+  const bool updates = row_change(type) == RowChange::kUpdate;
+  // Version 2 has extra data, whose length includes its own two bytes.
+  if (type >= kWriteRows && type <= kDeleteRows) reader.take(reader.little_endian(2) - 2);
+  if (reader.packed() != map.columns.size()) reader.fail();
+  const size_t bitmap_bytes = (map.columns.size() + 7) / 8;
+  const ByteView present_before = reader.take(updates ? bitmap_bytes : 0);
+  const ByteView present = reader.take(bitmap_bytes);
+  if (reader.failed()) return corrupt("row event");
+  RawBuffer inflated;
+  if (type >= kCompressedWriteRows) reader = ByteReader(STROM_TRY(inflate_block(reader.rest(), inflated)));
+  RowImage before;
+  RowImage image;
+  // An event has at least one row, although a minimal image of only defaults has no bytes.
+  do {
+    const size_t left = reader.rest().size();
+    if (updates) STROM_TRY(split_row_image(reader, map, present_before, before));
+    STROM_TRY(split_row_image(reader, map, present, image));
+    if (left > 0 && reader.rest().size() == left) return corrupt("row event");
+    STROM_TRY(each(before, image));
+  } while (!reader.empty());
+  return {};
+}
+
+std::string omission_reason(const LogColumn& column) {
+  return fmt::format(
+      "a change was logged without column {}; set binlog_row_image=FULL in every session "
+      "(MariaDB 11.8 omits generated columns from updates even then)",
+      column.name);
+}
+
+Status expect_columns(const TableMap& map, const RowImage& image, ImagePart part) {
+  for (size_t i = 0; i < image.size(); ++i) {
+    if (!image[i].logged && is_in_part(map, map.columns[i], part))
+      return Error{kTableBroken, omission_reason(map.columns[i])};
+  }
+  return {};
+}
+
+std::vector<size_t> omitted_columns(const TableMap& map, const RowImage& image) {
+  std::vector<size_t> omitted;
+  size_t index = 0;
+  for (size_t i = 0; i < image.size(); ++i) {
+    if (map.columns[i].hidden) continue;
+    if (!image[i].logged) omitted.push_back(index);
+    ++index;
+  }
+  return omitted;
+}
+
+Result<SourceRow> decode_row_image(const TableMap& map, const RowImage& image, ImagePart part) {
   RowBuilder row(map.table->columns.size());
   auto target = map.table->columns.begin();
-  size_t null_index = 0;
-  for (size_t i = 0; i < map.columns.size(); ++i) {
+  for (size_t i = 0; i < image.size(); ++i) {
     const LogColumn& column = map.columns[i];
-    const bool logged = has_bit(present, i);
-    const bool has_value = logged && !has_bit(nulls, null_index);
-    if (logged) ++null_index;
-    ByteView bytes;
-    if (has_value)
-      bytes = reader.take(column.prefix_bytes > 0 ? reader.little_endian(column.prefix_bytes)
-                                                  : column.fixed_bytes);
-    if (reader.failed()) return corrupt("row image");
     if (column.hidden) continue;
-
     const model::DataType& type = (target++)->type;
-    const bool needed = part == ImagePart::kWholeRow || column.in_key;
-    if (needed && !logged) {
-      return make_error(kTableBroken,
-                        "a change was logged without column {}; set binlog_row_image=FULL in every session "
-                        "(MariaDB 11.8 omits generated columns from updates even then)",
-                        column.name);
-    }
-    if (!needed || !has_value) {
+    if (!image[i].bytes || !is_in_part(map, column, part)) {
       row.add(nullptr);
     } else if (column.field == FieldType::kCompressedBlob || column.field == FieldType::kCompressedVarchar) {
       RawBuffer storage;
-      const ByteView inflated = STROM_TRY(inflate_block(bytes, storage));
+      const ByteView inflated = STROM_TRY(inflate_block(as_bytes(*image[i].bytes), storage));
       STROM_TRY(add_logged(row, column, type, inflated));
     } else {
-      STROM_TRY(add_logged(row, column, type, bytes));
+      STROM_TRY(add_logged(row, column, type, as_bytes(*image[i].bytes)));
     }
   }
   return std::move(row).finish();

@@ -3,16 +3,14 @@
 #include <fmt/ranges.h>
 
 #include "base/contains.h"
-#include "base/strings.h"
+#include "ingest/mysql/binlog_files.h"
 #include "ingest/mysql/row_builder.h"
-#include "ingest/mysql/type_shape.h"
 
 namespace strom::ingest::mysql {
 namespace {
 
 constexpr int kMaxCatalogReadings = 10;
 constexpr std::string_view kSystemDatabases[] = {"mysql", "sys", "information_schema", "performance_schema"};
-constexpr std::string_view kLoggedEngines[] = {"INNODB", "MYISAM", "ARIA", "ROCKSDB"};
 
 struct NamedType {
   std::string_view name;
@@ -57,47 +55,41 @@ enum ColumnCell : uint8_t {
   kNoDefaultCell,
   kDefaultCell,
   kExtraCell,
+  kKeyCell,
   kColumnCells,
 };
 constexpr std::string_view kColumnFields =
     "COLUMN_NAME, DATA_TYPE, COLUMN_TYPE, NUMERIC_PRECISION, COALESCE(NUMERIC_SCALE, DATETIME_PRECISION), "
     "CHARACTER_MAXIMUM_LENGTH, COALESCE(CHARACTER_SET_NAME, 'binary'), COLLATION_NAME, IS_NULLABLE, "
-    "COLUMN_DEFAULT IS NULL, COLUMN_DEFAULT, EXTRA";
+    "COLUMN_DEFAULT IS NULL, COLUMN_DEFAULT, EXTRA, COLUMN_KEY";
 
-std::string definition_problem(const CatalogTable& table) {
-  const std::string alter = "ALTER TABLE " + quote_table(table.name);
-  if (table.type != "BASE TABLE") return fmt::format("the table type {} is not supported", table.type);
-  if (!contains(kLoggedEngines, to_upper(table.engine))) {
-    return fmt::format("the storage engine '{}' can change rows without logging them; run {} ENGINE=InnoDB;",
-                       table.engine, alter);
+// The cells are the index, the column, its direction, and whether queries can use the index.
+void add_index_part(CatalogTable& table, std::span<const std::string> cells) {
+  UniqueIndex& index = table.unique_indexes[cells[0]];
+  index.searchable = cells[3] == "1";
+  const auto column = std::ranges::find(table.columns, cells[1], &CatalogColumn::name);
+  if (column == table.columns.end()) {
+    index.has_expression = true;
+  } else {
+    index.parts.push_back({static_cast<size_t>(column - table.columns.begin()), cells[2] == "D"});
   }
-  if (table.key.empty()) return fmt::format("it has no primary key; run {} ADD PRIMARY KEY (...);", alter);
-  for (const CatalogColumn& column : table.columns) {
-    if (column.declared_type.ends_with("mariadb-5.3 */"))
-      return fmt::format("column {} has an obsolete format; run {} FORCE;", column.name, alter);
-    if (column.declared_type == "year(2)")
-      return fmt::format("YEAR(2) is not supported; run {} MODIFY {} YEAR;", alter, quote_name(column.name));
-  }
-  return {};
+}
+
+std::string index_fields(const Connection& connection) {
+  const std::string_view not_ignored = connection.version() >= 10'06'00 ? "IGNORED = 'NO'" : "TRUE";
+  return fmt::format("INDEX_NAME, COLUMN_NAME, COLLATION, INDEX_TYPE <> 'HASH' AND {}",
+                     connection.is_mariadb() ? not_ignored : "IS_VISIBLE = 'YES'");
 }
 
 }  // namespace
 
-SourceTable CatalogTable::to_source() const {
-  SourceTable table{.name = name,
-                    .id = quote_table(name),
-                    .estimated_rows = estimated_rows,
-                    .problem = definition_problem(*this),
-                    .marker = shape_marker(columns)};
-  for (const CatalogColumn& column : columns)
-    table.columns.push_back({column.name, target_type(column), column.has_default});
-  for (const KeyPart& part : key) table.key.push_back(part.column);
-  return table;
-}
-
 Status ServerCatalog::load() {
   ignores_case_ = STROM_TRY(connection_.query_one("SELECT @@lower_case_table_names", 1))[0] != "0";
   database_ = STROM_TRY(normalize({.schema = settings_.options.url.database})).schema;
+  dependencies_.emplace(connection_, *this, scope());
+  const auto native =
+      STROM_TRY(connection_.query("SHOW GLOBAL VARIABLES LIKE 'innodb_native_foreign_keys'", 2));
+  logs_cascades_ = !native.empty() && native[0][1] == "OFF";
   // Since MariaDB 10.10, a collation can have an ID for each of several character sets.
   const bool shared_collations = connection_.is_mariadb() && connection_.version() >= 10'10'00;
   const auto rows = STROM_TRY(connection_.query(
@@ -160,6 +152,7 @@ Result<CatalogColumn> ServerCatalog::parse_column(std::span<const std::string> c
       cells[kNoDefaultCell] == "1" || (settings_.dialect.mariadb && cells[kDefaultCell] == "NULL");
   column.has_default = !column.nullable || !defaults_to_null || cells[kExtraCell].contains("GENERATED");
   column.auto_increment = cells[kExtraCell].contains("auto_increment");
+  column.primary = cells[kKeyCell] == "PRI";
   return column;
 }
 
@@ -177,7 +170,7 @@ Result<std::vector<CatalogTable>> ServerCatalog::read_tables(const std::string& 
   const auto column_rows =
       STROM_TRY(select(kColumnFields, kColumnCells, "COLUMNS", "ORDER BY ORDINAL_POSITION"));
   const auto key_rows = STROM_TRY(
-      select("COLUMN_NAME, COLLATION", 4, "STATISTICS", "AND INDEX_NAME = 'PRIMARY' ORDER BY SEQ_IN_INDEX"));
+      select(index_fields(connection_), 6, "STATISTICS", "AND NON_UNIQUE = 0 ORDER BY SEQ_IN_INDEX"));
 
   std::map<SourceName, CatalogTable> by_name;
   for (const auto& row : table_rows) {
@@ -190,33 +183,61 @@ Result<std::vector<CatalogTable>> ServerCatalog::read_tables(const std::string& 
   }
   for (const auto& row : key_rows) {
     const auto table = by_name.find({row[0], row[1]});
-    if (table == by_name.end()) continue;
-    auto& columns = table->second.columns;
-    const auto column = std::ranges::find(columns, row[2], &CatalogColumn::name);
-    if (column == columns.end()) continue;
-    column->in_key = true;
-    table->second.key.push_back({static_cast<size_t>(column - columns.begin()), row[3] == "D"});
+    if (table != by_name.end()) add_index_part(table->second, std::span(row).subspan(2));
   }
   std::vector<CatalogTable> tables;
   tables.reserve(by_name.size());
   for (auto& [name, table] : by_name) {
-    known_.insert(name);
+    table.choose_key(settings_.rules);
     tables.push_back(std::move(table));
   }
+  remember(tables);
   return tables;
 }
 
+void ServerCatalog::remember(const std::vector<CatalogTable>& tables) {
+  std::optional<LogPosition> end;
+  for (const CatalogTable& table : tables) {
+    std::string text;
+    for (const CatalogColumn& column : table.columns)
+      text += fmt::format("{} {} {} {},", quote_name(column.name), column.declared_type, column.collation,
+                          column.nullable);
+    const size_t hash = std::hash<std::string>()(text);
+    if (known_[table.name].hash == hash) continue;
+    if (!end) {
+      const auto status = BinlogStatus::read(connection_);
+      end = status.ok() ? status->end : UINT64_MAX;
+    }
+    known_[table.name] = {hash, *end};
+  }
+}
+
+bool ServerCatalog::had_same_columns(const SourceName& name, LogPosition position) const {
+  const auto found = known_.find(name);
+  return found != known_.end() && found->second.since <= position;
+}
+
+std::string ServerCatalog::scope() const {
+  return database_.empty() ? fmt::format("TABLE_SCHEMA NOT IN ('{}')", fmt::join(kSystemDatabases, "', '"))
+                           : "TABLE_SCHEMA = " + string_literal(database_);
+}
+
 Result<std::vector<CatalogTable>> ServerCatalog::selected_tables() {
-  const std::string condition =
-      database_.empty() ? fmt::format("TABLE_SCHEMA NOT IN ('{}')", fmt::join(kSystemDatabases, "', '"))
-                        : "TABLE_SCHEMA = " + string_literal(database_);
-  // A reading is no snapshot, and can miss a table that is being rebuilt. So a change must be seen twice.
+  // A reading is no snapshot, and can miss a table that is being rebuilt. So a change must be seen twice,
+  // except that new tables may keep appearing.
   for (int reading = 0; reading < kMaxCatalogReadings; ++reading) {
-    auto tables = STROM_TRY(read_tables(condition));
-    std::string outline = "tables";
+    auto tables = STROM_TRY(read_tables(scope()));
+    std::set<std::string> outline{"tables"};
     for (const CatalogTable& table : tables)
-      outline += fmt::format(" {} {} {}", quote_table(table.name), table.engine, table.key.size());
-    if (std::exchange(last_outline_, outline) == outline) return tables;
+      outline.insert(fmt::format("{} {} {} {}", quote_table(table.name), table.engine, table.key.size(),
+                                 table.columns.empty()));
+    const auto earlier = std::exchange(last_outline_, outline);
+    const auto is_whole = [](const CatalogTable& table) {
+      return !table.columns.empty() && !table.engine.empty();
+    };
+    if (outline == earlier ||
+        (reading > 0 && std::ranges::includes(outline, earlier) && std::ranges::all_of(tables, is_whole)))
+      return tables;
   }
   return make_error(ErrorCode::kRequestTimeOut,
                     "the source's tables changed during each of {} attempts to list them",
@@ -260,16 +281,24 @@ Result<SourceName> ServerCatalog::normalize(SourceName name) {
   return name;
 }
 
+Result<std::span<const ForeignKey>> ServerCatalog::cascading_keys(const SourceName& parent) {
+  if (settings_.cascades == CascadeMode::kIgnore) return std::span<const ForeignKey>();
+  return dependencies_->cascading_keys(parent);
+}
+
+bool ServerCatalog::covers(const std::string& database) const {
+  return database_.empty() ? !contains(kSystemDatabases, database) : database == database_;
+}
+
 bool ServerCatalog::selects(const SourceName& name) const {
-  const bool in_scope =
-      database_.empty() ? !contains(kSystemDatabases, name.schema) : name.schema == database_;
-  return in_scope && (!settings_.options.selects || settings_.options.selects(name));
+  return covers(name.schema) && (!settings_.options.selects || settings_.options.selects(name));
 }
 
 std::vector<SourceName> ServerCatalog::known_tables(const std::string& database) const {
   std::vector<SourceName> names;
-  std::ranges::copy_if(known_, std::back_inserter(names),
-                       [&](const SourceName& name) { return name.schema == database; });
+  for (const auto& [name, columns] : known_) {
+    if (name.schema == database) names.push_back(name);
+  }
   return names;
 }
 

@@ -3,27 +3,10 @@
 
 #include <set>
 
-#include "ingest/mysql/catalog.h"
-#include "ingest/mysql/connection.h"
+#include "ingest/mysql/catalog_table.h"
+#include "ingest/mysql/dependencies.h"
 
 namespace strom::ingest::mysql {
-
-struct KeyPart {
-  size_t column = 0;
-  bool descending = false;
-};
-
-struct CatalogTable {
-  SourceName name;
-  std::string type;
-  std::string engine;
-  int64_t estimated_rows = 0;
-  std::vector<CatalogColumn> columns = {};
-  std::vector<KeyPart> key = {};
-
-  // Its `problem` covers only what these fields show.
-  SourceTable to_source() const;
-};
 
 class ServerCatalog final : public Catalog {
  public:
@@ -35,14 +18,33 @@ class ServerCatalog final : public Catalog {
   Result<std::vector<CatalogTable>> selected_tables();
   // Fails with kTableBroken if it does not exist. The caller holds a lock that keeps DDL out.
   Result<CatalogTable> table(const SourceName& name);
+  Dependencies& dependencies() { return *dependencies_; }
+  bool logs_cascades() const { return logs_cascades_; }
 
   Result<Charset*> charset(uint64_t collation) override;
   Result<SourceName> normalize(SourceName name) override;
   bool selects(const SourceName& name) const override;
   std::vector<SourceName> known_tables(const std::string& database) const override;
   Result<std::vector<CatalogColumn>> columns(const SourceName& name) override;
+  bool covers(const std::string& database) const override;
+  const model::PipelineRules& rules() const override { return settings_.rules; }
+  bool had_same_columns(const SourceName& name, LogPosition position) const override;
+  bool misses_cascades() const override {
+    return !logs_cascades_ && settings_.cascades != CascadeMode::kIgnore;
+  }
+  Result<std::span<const ForeignKey>> cascading_keys(const SourceName& parent) override;
+  Result<TableTraits> traits(const SourceName& name) override { return dependencies_->traits(name); }
+  LogPosition dependencies_read_at() const override { return dependencies_->read_at(); }
+  void forget_dependencies(const std::vector<SourceName>& tables) override { dependencies_->forget(tables); }
 
  private:
+  struct KnownColumns {
+    size_t hash = 0;
+    LogPosition since = 0;  // the end of the binlog after the first reading with this hash
+  };
+
+  std::string scope() const;
+  void remember(const std::vector<CatalogTable>& tables);
   Result<std::vector<CatalogTable>> read_tables(const std::string& condition);
   Result<CatalogColumn> parse_column(std::span<const std::string> cells);
   Result<Charset::Page> read_page(const std::string& charset, std::string_view prefix);
@@ -50,11 +52,13 @@ class ServerCatalog final : public Catalog {
   Connection& connection_;
   const Settings& settings_;
   bool ignores_case_ = false;
+  bool logs_cascades_ = false;
   std::string database_;  // of the URL
   std::map<std::string, Charset> charsets_;
   std::map<uint64_t, Charset*> collations_;
-  std::set<SourceName> known_;
-  std::string last_outline_;
+  std::map<SourceName, KnownColumns> known_;
+  std::set<std::string> last_outline_;
+  std::optional<Dependencies> dependencies_;
 };
 
 }  // namespace strom::ingest::mysql

@@ -27,6 +27,7 @@ Result<Settings> Settings::parse(const SourceOptions& options) {
   }
   const bool has_ca = options.pipeline.settings.contains(model::pipeline_setting::kCaFile);
   Settings settings{options, has_ca ? SslMode::kVerifyIdentity : SslMode::kPreferred};
+  settings.rules = STROM_TRY(model::PipelineRules::parse(options.pipeline));
   for (const auto& [key, value] : options.url.parameters) {
     if (key == "ssl-mode") {
       settings.ssl_mode = static_cast<SslMode>(
@@ -34,7 +35,8 @@ Result<Settings> Settings::parse(const SourceOptions& options) {
     } else if (key == "time-type") {
       settings.dialect.time_as_string = STROM_TRY(choice_index(key, value, {"time", "string"})) == 1;
     } else if (key == "cascades") {
-      settings.dialect.ignore_cascades = STROM_TRY(choice_index(key, value, {"refuse", "ignore"})) == 1;
+      settings.cascades =
+          static_cast<CascadeMode>(STROM_TRY(choice_index(key, value, {"repair", "refuse", "ignore"})));
     } else {
       return make_error(
           ErrorCode::kInvalidConfig,

@@ -1,10 +1,16 @@
 #include "ingest/mysql/source.h"
 
+#include <deque>
 #include <random>
 
 #include "ingest/mysql/binlog_decoder.h"
+#include "ingest/mysql/history.h"
+#include "ingest/mysql/key_lookup.h"
 #include "ingest/mysql/prerequisites.h"
+#include "ingest/mysql/snapshot.h"
 #include "ingest/mysql/table_copy.h"
+#include "ingest/mysql/type_shape.h"
+#include "ingest/mysql/visibility.h"
 
 namespace strom::ingest::mysql {
 namespace {
@@ -13,6 +19,7 @@ namespace {
 constexpr std::chrono::seconds kLockRetryDelay{4};
 // This bounds a call that reads only the changes of other tables.
 constexpr size_t kMaxEventsPerCall = 20'000;
+constexpr size_t kMaxAwaitedXids = 1000;
 // Operators give their servers small IDs.
 constexpr uint32_t kReplicaIdBase = 1U << 31;
 
@@ -25,7 +32,9 @@ class MySqlSource final : public Source {
 
   Result<SourceFindings> check() override {
     const auto tables = STROM_TRY(describe());
-    return SourceFindings{STROM_TRY(prerequisites_.server_problems(tables)), prerequisites_.warnings()};
+    auto problems = STROM_TRY(prerequisites_.server_problems(tables));
+    auto found = STROM_TRY(warnings());
+    return SourceFindings{std::move(problems), std::move(found)};
   }
 
   Result<std::vector<SourceTable>> describe() override {
@@ -43,46 +52,87 @@ class MySqlSource final : public Source {
   Result<std::vector<Doubt>> verify(const SourceTable& table, const std::string& earlier_marker) override {
     STROM_TRY(expect_logged(table.name));
     const auto columns = STROM_TRY(catalog_.columns(table.name));
-    STROM_TRY(verify_shapes(columns, earlier_marker));
-    return std::vector<Doubt>();
+    return verify_shapes(columns, earlier_marker);
   }
 
   Status check_resumable(const std::string& state) override {
-    return History(connection_, settings_).resume(state);
+    const Status resumed = History(connection_, settings_, catalog_).resume(state);
+    return resumed.code() == kReplicaBehind ? Status() : resumed;
   }
 
   Status create() override { return history_.create(); }
   Status resume(const std::string& state) override { return history_.resume(state); }
+  Status renew(const std::string& state) override {
+    const Status resumed = history_.resume(state);
+    return resumed.ok() || resumed.code() == kLogLost ? history_.create() : resumed;
+  }
+  bool has_new_positions() const override { return history_.has_new_positions(); }
+  bool may_have_lost_copied_rows() const override { return history_.has_new_positions(); }
+  Result<std::optional<LogPosition>> translate(LogPosition stored) override {
+    return history_.translate(stored);
+  }
+  void keep_positions(const std::vector<LogPosition>& positions) override {
+    history_.keep_positions(positions);
+  }
   std::string state() const override { return history_.state(); }
 
   // A transaction is in the binlog before its rows are visible. The lock waits for those that are in between.
   Result<std::optional<TableStart>> start_table(const SourceTable& table) override {
     STROM_TRY(expect_logged(table.name));
+    if (!table.problem.empty()) return Error{kTableBroken, table.problem};
     std::optional<TableStart> start;
     if (now() < next_lock_attempt_[table.name]) return start;
+    std::optional<Connection> reader;
+    if (table.append_only) {
+      snapshot_.reset();
+      reader = STROM_TRY(history_.files().connect());
+    }
     const Status locked = connection_.with_read_lock(table.name, [&]() -> Status {
-      without_cascades_.erase(table.name);
       const CatalogTable present = STROM_TRY(catalog_.table(table.name));
-      SourceTable described = STROM_TRY(inspect(present));
-      if (!described.problem.empty()) return Error{kTableBroken, described.problem};
+      SourceTable described = present.to_source();
       const LogPosition position = STROM_TRY(history_.read_end());
-      if (offset_of(position) != UINT32_MAX) start = TableStart{std::move(described), position};
+      if (!described.problem.empty() || !described.skipped.empty() || offset_of(position) == UINT32_MAX)
+        return {};
+      if (reader) snapshot_ = STROM_TRY(Snapshot::open(*std::move(reader), present));
+      start = TableStart{std::move(described), position};
       return {};
     });
-    if (locked.code() == ErrorCode::kRequestTimeOut) {
-      next_lock_attempt_[table.name] = now() + kLockRetryDelay;
-    } else if (!locked.ok()) {
+    // If the table is gone or has become unusable, the next reading of the catalog says so.
+    if (!locked.ok() && locked.code() != ErrorCode::kRequestTimeOut && locked.code() != kTableBroken)
       return with_grant_advice(locked.error(), table.name);
-    }
+    if (!start && locked.code() != kTableBroken) next_lock_attempt_[table.name] = now() + kLockRetryDelay;
     return start;
   }
 
   Result<CopyPage> copy_page(const SourceTable& table, const std::vector<std::string>& after,
                              size_t max_bytes) override {
-    auto page = read_copy_page(connection_, catalog_, table, after, max_bytes);
+    auto page = table.append_only ? snapshot_page(table, max_bytes)
+                                  : read_copy_page(connection_, catalog_, table, after, max_bytes);
     if (!page.ok()) return with_grant_advice(page.error(), table.name);
-    STROM_TRY(history_.read_end());  // A rollback to before this page must be noticed.
+    STROM_TRY(history_.count_rows_as_ingested());
     return page;
+  }
+
+  Status end_snapshot() override {
+    snapshot_.reset();
+    return {};
+  }
+
+  Result<std::optional<KeyValues>> missing_keys(const SourceTable& table, const KeyValues& keys) override {
+    auto missing = find_missing_keys(connection_, catalog_, table, keys);
+    if (!missing.ok()) return with_grant_advice(missing.error(), table.name);
+    return missing;
+  }
+
+  Status await_visible() override {
+    const LogPosition delivered = decoder_ ? decoder_->boundary() + (decoder_->in_transaction() ? 1 : 0) : 0;
+    if (delivered <= visible_) return {};
+    STROM_TRY(await_commits(connection_, delivered, history_.ingested()));
+    if (settings_.dialect.mariadb)
+      STROM_TRY(await_xa_commits(connection_, {committed_xids_.begin(), committed_xids_.end()}));
+    committed_xids_.clear();
+    visible_ = delivered;
+    return {};
   }
 
   Status start_stream(LogPosition from) override {
@@ -90,16 +140,18 @@ class MySqlSource final : public Source {
     stream_.reset();
     const LogPosition start = STROM_TRY(history_.first_retained(from));
     stream_ = STROM_TRY(history_.open_stream(start, kReplicaIdBase | std::random_device()()));
-    decoder_.emplace(settings_.dialect, catalog_, start);
+    catalog_.forget_dependencies({});
+    decoder_.emplace(settings_.dialect, catalog_, history_.pending(), start);
     last_event_ = now();
     first_events_.clear();
     if (start != from) {
-      // By its position, this stops only the tables that are so far behind.
-      first_events_.push_back({.kind = SourceEvent::Kind::kBreak,
+      // By its position, this concerns only the tables that are so far behind.
+      first_events_.push_back({.kind = SourceEvent::Kind::kDoubt,
                                .position = start - 1,
                                .reason = fmt::format("the source has purged the files before {}, which the "
                                                      "table needs; raise binlog_expire_logs_seconds",
-                                                     history_.file_name(start))});
+                                                     history_.files().name(start)),
+                               .doubt = Doubt::Kind::kLogGap});
     }
     first_events_.push_back({.kind = SourceEvent::Kind::kBoundary, .position = start});
     return {};
@@ -125,11 +177,14 @@ class MySqlSource final : public Source {
       last_event_ = now();
       STROM_TRY(decoder_->decode(event));
     }
-    STROM_TRY(history_.advance(decoder_->boundary()));
+    STROM_TRY(history_.advance(decoder_->boundary(), decoder_->take_transactions(), decoder_->open_gtid()));
+    std::ranges::move(decoder_->take_committed_xids(), std::back_inserter(committed_xids_));
+    while (committed_xids_.size() > kMaxAwaitedXids) committed_xids_.pop_front();
     auto events = decoder_->take_output();
     const SourceTable* last = nullptr;
     for (const SourceEvent& event : events) {
-      if (event.table && std::exchange(last, event.table.get()) != event.table.get())
+      if (event.kind != SourceEvent::Kind::kDoubt && event.table &&
+          std::exchange(last, event.table.get()) != event.table.get())
         unlisted_.insert(last->name);
     }
     return events;
@@ -137,7 +192,14 @@ class MySqlSource final : public Source {
 
   Result<LogPosition> current_position() override { return history_.read_end(); }
   Result<LogRetention> retention() override {
-    LogRetention retention{.warnings = prerequisites_.warnings()};
+    LogRetention retention{.warnings = STROM_TRY(warnings())};
+    for (std::string& problem : prerequisites_.format_problems()) {
+      retention.warnings.push_back(
+          {.code = "binlog_format",
+           .message = "the binlog lacks whole rows, so each change needs a repair of its table",
+           .remedy = std::move(problem),
+           .urgent = true});
+    }
     for (const SourceName& name : std::exchange(unlisted_, {})) {
       const Status readable = connection_.with_fixed_definition(name, [] { return Status(); });
       if (readable.code() != ErrorCode::kAuthorization) continue;
@@ -152,7 +214,7 @@ class MySqlSource final : public Source {
     return retention;
   }
   std::string position_text(LogPosition position) const override {
-    return fmt::format("{}:{}", history_.file_name(position), offset_of(position));
+    return fmt::format("{}:{}", history_.files().name(position), offset_of(position));
   }
 
   // The server stores nothing for a replica.
@@ -167,16 +229,57 @@ class MySqlSource final : public Source {
     // After a problem a table can resume, but changes that were not logged need a resync. verify() demands
     // it.
     if (!prerequisites_.logging_problem(table.name.schema).empty()) table.marker = "not logged";
-    if (table.problem.empty() && !without_cascades_.contains(table.name)) {
-      auto cascade = prerequisites_.cascade_problem(table.name);
-      if (cascade.code() == kTableBroken || cascade.code() == ErrorCode::kAuthorization)
-        cascade = with_grant_advice(cascade.error(), table.name).message;
-      table.problem = STROM_TRY(std::move(cascade));
-      if (table.problem.empty()) without_cascades_.insert(table.name);
+    if (!STROM_TRY(prerequisites_.can_select(table.name))) {
+      table.skipped.clear();  // The catalog may hide its key.
+      table.problem = select_grant(table.name);
     }
+    if (table.skipped.empty() && table.problem.empty())
+      table.problem = STROM_TRY(cascade_problem(table.name));
     if (!table.problem.empty())
       table.problem = fmt::format("table {}: {}", table.name.to_string(), table.problem);
     return table;
+  }
+
+  Result<std::string> cascade_problem(const SourceName& name) {
+    if (settings_.cascades != CascadeMode::kRefuse || catalog_.logs_cascades()) return std::string();
+    const auto constraints = STROM_TRY(catalog_.dependencies().actions_of(name));
+    for (const auto& [constraint, actions] : constraints) {
+      if (!actions.any()) continue;
+      return fmt::format(
+          "the binlog omits the changes that its cascading foreign key {} makes; to have them repaired, "
+          "remove cascades=refuse from the source URL",
+          constraint);
+    }
+    return std::string();
+  }
+
+  Result<std::vector<model::SourceWarning>> warnings() {
+    std::vector<model::SourceWarning> found = prerequisites_.warnings();
+    if (catalog_.logs_cascades()) return found;
+    if (settings_.cascades == CascadeMode::kIgnore) {
+      found.push_back({"cascades_ignored",
+                       "rows that a cascading foreign key deletes or updates stay unchanged in Strom",
+                       "resync a table after a cascade, or remove cascades=ignore from the source URL"});
+    } else if (const auto parent = STROM_TRY(catalog_.dependencies().hidden_parent())) {
+      found.push_back(
+          {"hidden_parent",
+           fmt::format("the foreign keys of {} are hidden, so a cascade through that table is not noticed",
+                       parent->to_string()),
+           prerequisites_.missing_grant("SELECT", quote_table(*parent))});
+    }
+    return found;
+  }
+
+  Result<CopyPage> snapshot_page(const SourceTable& table, size_t max_bytes) {
+    if (!snapshot_ || snapshot_->name() != table.name)
+      return make_error(ErrorCode::kNetwork, "the snapshot of {} was lost", table.name.to_string());
+    auto page = snapshot_->next_page(table, max_bytes);
+    if (!page.ok() || page->last) snapshot_.reset();
+    return page;
+  }
+
+  std::string select_grant(const SourceName& name) const {
+    return prerequisites_.missing_grant("SELECT, LOCK TABLES", quote_name(name.schema) + ".*");
   }
 
   Status expect_logged(const SourceName& name) const {
@@ -186,20 +289,21 @@ class MySqlSource final : public Source {
 
   Error with_grant_advice(const Error& error, const SourceName& name) const {
     if (error.code != ErrorCode::kAuthorization) return error;
-    return {kTableBroken,
-            prerequisites_.missing_grant("SELECT, LOCK TABLES", quote_name(name.schema) + ".*")};
+    return {kTableBroken, select_grant(name)};
   }
 
   Settings settings_;
   Connection connection_;
   ServerCatalog catalog_{connection_, settings_};
   Prerequisites prerequisites_{connection_, settings_};
-  History history_{connection_, settings_};
-  std::set<SourceName> without_cascades_;  // The stream shows a foreign key that is added later.
+  History history_{connection_, settings_, catalog_};
+  std::optional<Snapshot> snapshot_;
   std::map<SourceName, Millis> next_lock_attempt_;
 
   std::optional<Connection> stream_;
   std::optional<BinlogDecoder> decoder_;
+  LogPosition visible_ = 0;
+  std::deque<std::string> committed_xids_;
   Millis last_event_{0};
   std::vector<SourceEvent> first_events_;
   std::set<SourceName> unlisted_;  // selected tables that the binlog has, until the catalog shows them

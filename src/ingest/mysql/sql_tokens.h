@@ -15,7 +15,6 @@ inline constexpr size_t kMaxSqlTokens = 500'000;
 struct SqlMode {
   static constexpr uint64_t kAnsiQuotes = 1 << 2;
   static constexpr uint64_t kNoBackslashEscapes = 1 << 20;
-  static constexpr uint64_t kStrict = 3 << 21;
 };
 
 struct SqlToken {

@@ -1,15 +1,24 @@
 // Statement: what a statement in the binlog means for a pipeline. No definition is derived from SQL; the only
-// question is whose rows it may have changed. Whatever is not known to be harmless stops tables. Pure.
+// question is whose rows it may have changed. Whatever is not known to be harmless raises a doubt. Pure.
 #pragma once
 
-#include "ingest/mysql/type_shape.h"
+#include "ingest/mysql/catalog.h"
+#include "ingest/mysql/logged_write.h"
 
 namespace strom::ingest::mysql {
 
 struct StatementContext {
   std::string database;  // the session's default
   uint64_t sql_mode = 0;
-  Dialect dialect = {};
+};
+
+// A MODIFY with only a type, a default and a comment. It is harmless if the column was already so.
+struct RestatedColumn {
+  std::string name;
+  std::string type;
+  bool nullable = true;
+
+  bool matches(const CatalogColumn& column) const;
 };
 
 struct Statement {
@@ -17,28 +26,33 @@ struct Statement {
     kHarmless,
     kBegin,
     kBeginXa,
+    kEndXa,
+    kCommitXa,
+    kRollbackXa,
     kCommit,
     kRollback,
     kSavepoint,
     kRollbackToSavepoint,
-    kAltersTable,  // the only one of `tables`; its rows are unchanged unless `retyped` changed them
-    kBreaksTables,
-    kBreaksDatabase,  // that of the only one of `tables`
-    kBreaksAll,
+    kDefines,        // DDL, which may name no table
+    kDropsDatabase,  // that of the only one of `tables`
+    kWrites,         // a change of rows that was logged as SQL
+    kUnknown,        // It may have changed any table, besides its `doubts`.
   };
   Kind kind = Kind::kHarmless;
   std::vector<SourceName> tables = {};
-  std::string reason = {};                                      // never quotes values, which may be secret
-  std::vector<std::pair<std::string, TypeShape>> retyped = {};  // by column name
+  std::vector<std::pair<SourceName, Doubt>> doubts = {};
+  std::vector<ColumnRename> renames = {};
+  std::vector<RestatedColumn> restated = {};  // of the first of `tables`
+  // After these, the catalog no longer shows how earlier changes have spread.
+  bool drops_foreign_key = false;
+  bool drops_trigger_or_view = false;
+  std::optional<LoggedWrite> write = {};  // kWrites, if it is understood
+  std::string xid = {};
 };
 
 inline constexpr std::string_view kStatementFormatReason =
-    "a change was logged as a statement, which may have changed any table; set binlog_format=ROW in every "
-    "session";
+    "a change was logged as a statement; set binlog_format=ROW in every session";
 
 Statement classify_statement(std::string_view sql, const StatementContext& context);
-
-// Returns whether a definition has a foreign key that changes rows. The binlog omits such changes.
-bool has_cascade(SqlCursor definition);
 
 }  // namespace strom::ingest::mysql

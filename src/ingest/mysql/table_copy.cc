@@ -2,8 +2,10 @@
 
 #include <fmt/ranges.h>
 
+#include "base/contains.h"
 #include "codec/compression.h"
 #include "ingest/mysql/row_builder.h"
+#include "ingest/mysql/selection.h"
 
 namespace strom::ingest::mysql {
 namespace {
@@ -52,9 +54,9 @@ Result<std::string> key_literal(const Column& column, const std::string& cell) {
   }
 }
 
-std::string order_signature(const CatalogTable& table) {
+std::string order_signature(const CatalogTable& table, const std::vector<KeyPart>& key) {
   std::string order;
-  for (const KeyPart& part : table.key) {
+  for (const KeyPart& part : key) {
     const CatalogColumn& column = table.columns[part.column];
     order +=
         fmt::format("{} {} {} {},", column.name, column.declared_type, column.collation, part.descending);
@@ -64,18 +66,22 @@ std::string order_signature(const CatalogTable& table) {
 
 class PageReader {
  public:
-  PageReader(Connection& connection, const CatalogTable& present, const SourceTable& wanted, size_t max_bytes)
-      : connection_(connection), present_(present), wanted_(wanted), max_bytes_(max_bytes) {}
+  PageReader(Connection& connection, const CatalogTable& present, const Selection& selection,
+             size_t max_bytes)
+      : connection_(connection),
+        present_(present),
+        selection_(selection),
+        key_(present.key_index.empty() ? present.key : present.unique_indexes.at(present.key_index).parts),
+        max_bytes_(max_bytes) {}
 
   Result<CopyPage> read(std::span<const std::string> after) && {
-    STROM_TRY(match_columns());
     // If the order has changed, the copy starts over. Copying a row twice does no harm.
-    const std::string signature = order_signature(present_);
-    if (after.size() == kCursorHeaderFields + present_.key.size() && after[0] == signature) {
+    const std::string signature = order_signature(present_, key_);
+    if (after.size() == kCursorHeaderFields + key_.size() && after[0] == signature) {
       limit_ = std::max<size_t>(1, parse_number<size_t>(after[1]).value_or(1));
       // After (a, b) come the rows with the same a and a later b, then those with a later a. Each is one
       // range of the index, whereas the servers scan the whole index for a comparison of rows.
-      for (size_t parts = present_.key.size(); parts > 0 && !full(); --parts)
+      for (size_t parts = key_.size(); parts > 0 && !full(); --parts)
         STROM_TRY(fetch(after.subspan(kCursorHeaderFields, parts)));
     } else {
       STROM_TRY(fetch({}));
@@ -83,40 +89,76 @@ class PageReader {
 
     CopyPage page{.last = !full()};
     if (rows_ == 0) return page;
+    if (present_.key_origin == KeyOrigin::kNamed) STROM_TRY(check_named_key());
     const size_t next_limit =
         std::clamp<size_t>(rows_ * max_bytes_ / bytes_ * 9 / 10, 1, rows_ * kPageGrowth);
     page.last_key = {signature, std::to_string(next_limit)};
-    for (const auto& cell : std::span(cells_).last(present_.key.size()))
-      page.last_key.push_back(cell.value_or(""));
+    for (const auto& cell : key_of(rows_ - 1)) page.last_key.push_back(cell.value_or(""));
     page.rows.reserve(rows_);
-    for (size_t row = 0; row < rows_; ++row) page.rows.push_back(STROM_TRY(convert(row)));
+    for (size_t row = 0; row < rows_; ++row)
+      page.rows.push_back(STROM_TRY(selection_.convert(std::span(cells_).subspan(row * width()))));
     return page;
   }
 
  private:
   bool full() const { return rows_ >= limit_ || bytes_ > max_bytes_; }
 
-  Status match_columns() {
-    for (const SourceColumn& wanted : wanted_.columns) {
-      const auto found = std::ranges::find(present_.columns, wanted.name, &CatalogColumn::name);
-      if (found == present_.columns.end() || target_type(*found) != wanted.type) {
-        return make_error(kTableBroken, "column {} was dropped or changed during the copy", wanted.name);
-      }
-      columns_.push_back(&*found);
-      expressions_.push_back(select_expression(*found));
+  size_t width() const { return selection_.columns().size() + key_.size(); }
+  std::vector<OwnedCell> key_of(size_t row) const {
+    const auto cells = std::span(cells_).subspan(row * width(), width()).last(key_.size());
+    return {cells.begin(), cells.end()};
+  }
+
+  std::string select(std::string_view condition) const {
+    std::string list = selection_.sql();
+    for (const KeyPart& part : key_) list += ", " + key_expression(present_.columns[part.column]);
+    return fmt::format("SELECT {} FROM {} WHERE {}", list, present_.from_clause(), condition);
+  }
+
+  // The source need not enforce a key that the user has named, and rows that share one must not go unnoticed.
+  Status check_named_key() {
+    const Error invalid = make_error(kTableBroken,
+                                     "the columns that --key names have NULL or duplicate values in the "
+                                     "source; correct the rows or the key");
+    std::set<std::vector<OwnedCell>> keys;
+    for (size_t row = 0; row < rows_; ++row) {
+      if (contains(key_of(row), OwnedCell()) || !keys.insert(key_of(row)).second) return invalid;
     }
-    if (present_.key.empty()) return make_error(kTableBroken, "the primary key was dropped during the copy");
-    for (const KeyPart& part : present_.key)
-      expressions_.push_back(key_expression(present_.columns[part.column]));
-    return {};
+    if (!present_.key_index.empty() || !full()) return {};
+    // The next page starts after all keys that equal the last in its collation, so this one must have them.
+    std::string condition = "TRUE";
+    const std::vector<OwnedCell> last = key_of(rows_ - 1);
+    for (size_t i = 0; i < key_.size(); ++i) {
+      const CatalogColumn& column = present_.columns[key_[i].column];
+      condition +=
+          fmt::format(" AND {} = {}", order_expression(column), STROM_TRY(key_literal(column, *last[i])));
+    }
+    std::set<std::vector<OwnedCell>> ties;
+    bool unique = true;
+    STROM_TRY(connection_.for_each_row(select(condition), [&](Connection::Cells cells) {
+      const auto own = cells.last(std::min(cells.size(), key_.size()));
+      const std::vector<OwnedCell> key(own.begin(), own.end());
+      unique = unique && cells.size() == width() && ties.insert(key).second;
+      if (unique && !keys.contains(key)) add_row(cells);
+    }));
+    return unique ? Status() : invalid;
+  }
+
+  void add_row(Connection::Cells cells) {
+    ++rows_;
+    bytes_ += sizeof(SourceRow);
+    for (const auto& cell : cells) {
+      bytes_ += sizeof(format::Value) + cell.value_or("").size();
+      cells_.emplace_back(cell);
+    }
   }
 
   // Fetches rows that equal `prefix` except in its last part, where they follow it.
   Status fetch(std::span<const std::string> prefix) {
     std::string condition = "TRUE";
     std::vector<std::string> order;
-    for (size_t i = 0; i < present_.key.size(); ++i) {
-      const auto [index, descending] = present_.key[i];
+    for (size_t i = 0; i < key_.size(); ++i) {
+      const auto [index, descending] = key_[i];
       const std::string name = order_expression(present_.columns[index]);
       const bool fixed = i + 1 < prefix.size();
       if (!fixed) order.push_back(name + (descending ? " DESC" : ""));
@@ -125,47 +167,25 @@ class PageReader {
       condition += fmt::format(" AND {} {} {}", name, fixed ? '=' : follows,
                                STROM_TRY(key_literal(present_.columns[index], prefix[i])));
     }
-    const std::string sql = fmt::format(
-        "SELECT {} FROM {} t FORCE INDEX (PRIMARY) WHERE {} ORDER BY {} LIMIT {}",
-        fmt::join(expressions_, ", "), wanted_.id, condition, fmt::join(order, ", "), limit_ - rows_);
-    // The cells are converted afterwards, because a Charset may need the connection.
+    const std::string sql =
+        fmt::format("{} ORDER BY {} LIMIT {}", select(condition), fmt::join(order, ", "), limit_ - rows_);
     STROM_TRY(connection_.for_each_row(sql, [&](Connection::Cells cells) {
-      if (full()) return;
-      ++rows_;
-      bytes_ += sizeof(SourceRow);
-      for (const auto& cell : cells) {
-        bytes_ += sizeof(format::Value) + cell.value_or("").size();
-        cells_.emplace_back(cell);
-      }
+      if (!full()) add_row(cells);
     }));
-    if (cells_.size() != rows_ * expressions_.size())
+    if (cells_.size() != rows_ * width())
       return make_error(ErrorCode::kNetwork, "the source returned other columns than the copy selected");
     return {};
   }
 
-  Result<SourceRow> convert(size_t index) {
-    RowBuilder row(columns_.size());
-    for (size_t i = 0; i < columns_.size(); ++i) {
-      const auto cell = std::move(cells_[index * expressions_.size() + i]);
-      if (cell) {
-        STROM_TRY(row.add_selected(*columns_[i], wanted_.columns[i].type, *cell));
-      } else {
-        row.add(nullptr);
-      }
-    }
-    return std::move(row).finish();
-  }
-
   Connection& connection_;
   const CatalogTable& present_;
-  const SourceTable& wanted_;
+  const Selection& selection_;
+  const std::vector<KeyPart>& key_;  // in the order of its index
   size_t max_bytes_;
-  std::vector<const Column*> columns_;    // one per column of `wanted_`
-  std::vector<std::string> expressions_;  // for these, and then for the key
   size_t limit_ = kFirstPageRows;
   size_t rows_ = 0;
   size_t bytes_ = 0;
-  std::vector<std::optional<std::string>> cells_;
+  std::vector<OwnedCell> cells_;  // for each row, those of the selection and then of the key
 };
 
 }  // namespace
@@ -173,13 +193,12 @@ class PageReader {
 Result<CopyPage> read_copy_page(Connection& connection, ServerCatalog& catalog, const SourceTable& table,
                                 const std::vector<std::string>& after, size_t max_bytes) {
   CopyPage page;
-  const Status read = connection.with_fixed_definition(table.name, [&]() -> Status {
-    const CatalogTable present = STROM_TRY(catalog.table(table.name));
-    page = STROM_TRY(PageReader(connection, present, table, max_bytes).read(after));
+  const auto read = [&](const CatalogTable& present, const Selection& selection) -> Status {
+    page = STROM_TRY(PageReader(connection, present, selection, max_bytes).read(after));
     return {};
-  });
+  };
   // While the table is locked, its pages are empty and the other tables go on.
-  if (!read.ok() && read.code() != ErrorCode::kRequestTimeOut) return read.error();
+  STROM_TRY(with_selection(connection, catalog, table, read));
   return page;
 }
 

@@ -1,4 +1,4 @@
-// Reads a table in pages, in the order of its primary key. Only the server compares keys, so any collation
+// Reads a table in pages, in the order of its key. Only the server compares keys, so any collation
 // works. Lives on: the driver's thread.
 #pragma once
 

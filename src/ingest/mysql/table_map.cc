@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/strings.h"
 #include "ingest/mysql/packed_values.h"
 
 namespace strom::ingest::mysql {
@@ -137,18 +138,30 @@ class TableMapParser {
     }
     STROM_TRY(resolve_ambiguous_columns(name));
 
+    const bool append_only = catalog_.rules().append_only({name.schema, name.table});
+    apply_rules({name.schema, name.table}, append_only);
     SourceTable table{.name = name, .id = quote_table(name)};
     for (const LogColumn& column : columns_) {
       if (column.hidden) continue;
       if (column.in_key) table.key.push_back(table.columns.size());
       table.columns.push_back({.name = column.name, .type = target_type(column)});
     }
-    if (table.key.empty())
-      return make_error(kTableBroken, "the source table was changed while it had no primary key");
-    return TableMap{std::move(columns_), std::make_shared<const SourceTable>(std::move(table))};
+    return TableMap{std::move(columns_), std::make_shared<const SourceTable>(std::move(table)), append_only};
   }
 
  private:
+  // Without a primary key, the binlog names the unique key that the server uses as one, if any.
+  void apply_rules(model::RuleTable table, bool append_only) {
+    const model::PipelineRules& rules = catalog_.rules();
+    const std::vector<std::string> named = rules.key(table);
+    for (LogColumn& column : columns_) {
+      const auto is_named = [&](const std::string& name) { return equal_ignoring_case(name, column.name); };
+      if (!named.empty()) column.in_key = std::ranges::any_of(named, is_named);
+      if (append_only) column.in_key = false;
+      column.excluded = rules.excludes(table, column.name);
+    }
+  }
+
   Status read_types(ByteReader& reader) {
     const ByteView types = reader.packed_bytes();
     ByteReader parameters(reader.packed_bytes());
@@ -234,7 +247,7 @@ class TableMapParser {
   }
 
   // MariaDB logs UUID and INET columns as BINARY, and the hash of a long unique index as an ordinary column.
-  // The present catalog can decide, because a table stops anyway if such a column has changed since.
+  // The present catalog can decide, because a table is repaired if such a column has changed since.
   Status resolve_ambiguous_columns(const SourceName& name) {
     if (!dialect_.mariadb) return {};
     std::optional<std::vector<CatalogColumn>> present;

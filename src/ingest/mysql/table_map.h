@@ -15,11 +15,13 @@ struct LogColumn : Column {
   size_t padded_bytes = 0;          // of CHAR and BINARY, whose padding the binlog omits
   std::vector<std::string> labels;  // of ENUM and SET, in the column's character set
   bool hidden = false;              // the server added it for an index, and queries do not show it
+  bool excluded = false;            // by the pipeline's rules
 };
 
 struct TableMap {
   std::vector<LogColumn> columns;
   std::shared_ptr<const SourceTable> table;  // without the hidden columns
+  bool append_only = false;
 };
 
 // `definition` is the part of the event after the table's name. Fails with kCorruptMessage, with kTableBroken

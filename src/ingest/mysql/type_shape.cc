@@ -5,20 +5,44 @@
 #include "base/strings.h"
 #include "codec/compression.h"
 #include "ingest/mysql/row_builder.h"
+#include "ingest/mysql/sql_tokens.h"
 
 namespace strom::ingest::mysql {
 namespace {
 
+// The letters are stored in checkpoints.
+enum class TypeFamily : char {
+  kExact = 'n',
+  kFloat = 'f',
+  kDouble = 'd',
+  kChar = 'c',
+  kText = 't',
+  kBinary = 'B',
+  kBlob = 'b',
+  kEnum = 'e',
+  kSet = 's',
+  kTime = 'm',
+  kDateTime = 'D',
+  kTimestamp = 'T',
+  kOther = 'o',
+};
+
+// In strict mode, a conversion between two types of one shape neither rounds nor pads.
+struct TypeShape {
+  TypeFamily family = TypeFamily::kOther;
+  uint32_t detail = 0;  // the digits after the point, the length of kBinary, or a hash of kOther's name
+
+  friend bool operator==(const TypeShape&, const TypeShape&) = default;
+};
+
 constexpr uint32_t kUnrounded = 99;
-constexpr uint32_t kFloatMantissaBits = 24;
 
 constexpr std::pair<std::string_view, TypeFamily> kTypeFamilies[] = {
-    {"TINYINT|SMALLINT|MEDIUMINT|INT|INTEGER|BIGINT|INT4|INT8|SERIAL|BOOL|BOOLEAN", TypeFamily::kExact},
-    {"DECIMAL|DEC|NUMERIC|FIXED", TypeFamily::kExact},
+    {"TINYINT|SMALLINT|MEDIUMINT|INT|BIGINT|DECIMAL", TypeFamily::kExact},
     {"FLOAT", TypeFamily::kFloat},
-    {"DOUBLE PRECISION|DOUBLE|REAL", TypeFamily::kDouble},
-    {"VARCHAR|NVARCHAR|CHARACTER VARYING|CHAR VARYING|TINYTEXT|TEXT|MEDIUMTEXT|LONGTEXT", TypeFamily::kText},
-    {"CHAR|NCHAR|CHARACTER", TypeFamily::kChar},
+    {"DOUBLE", TypeFamily::kDouble},
+    {"VARCHAR|TINYTEXT|TEXT|MEDIUMTEXT|LONGTEXT", TypeFamily::kText},
+    {"CHAR", TypeFamily::kChar},
     {"BINARY", TypeFamily::kBinary},
     {"VARBINARY|TINYBLOB|BLOB|MEDIUMBLOB|LONGBLOB", TypeFamily::kBlob},
     {"ENUM", TypeFamily::kEnum},
@@ -39,7 +63,7 @@ TypeShape shape_with_arguments(TypeFamily family, SqlCursor arguments) {
       return {family, second.value_or(0)};
     case kFloat:
     case kDouble:
-      return {!second && first > kFloatMantissaBits ? kDouble : family, second.value_or(kUnrounded)};
+      return {family, second.value_or(kUnrounded)};
     case kBinary:
       return {family, first.value_or(1)};
     case kTime:
@@ -49,6 +73,15 @@ TypeShape shape_with_arguments(TypeFamily family, SqlCursor arguments) {
     default:
       return {family};
   }
+}
+
+TypeShape shape_of(const CatalogColumn& column) {
+  const auto tokens = tokenize(column.declared_type);
+  SqlCursor type(tokens);
+  for (const auto& [names, family] : kTypeFamilies) {
+    if (type.accept(names)) return shape_with_arguments(family, type);
+  }
+  return {TypeFamily::kOther, text_hash(to_upper(type.next()))};
 }
 
 // What a marker stores about one column.
@@ -81,20 +114,6 @@ bool keeps_values(const MarkedColumn& before, const CatalogColumn& column) {
 
 }  // namespace
 
-TypeShape shape_of(SqlCursor type, const Dialect& dialect) {
-  if (type.contains("CHARACTER SET BINARY|CHARSET BINARY")) return {TypeFamily::kBlob};
-  if (dialect.mariadb && type.at("JSON")) return {TypeFamily::kText};
-  for (const auto& [names, family] : kTypeFamilies) {
-    if (type.accept(names)) return shape_with_arguments(family, type);
-  }
-  return {TypeFamily::kOther, text_hash(to_upper(type.next()))};
-}
-
-TypeShape shape_of(const CatalogColumn& column) {
-  const auto tokens = tokenize(column.declared_type);
-  return shape_of(SqlCursor(tokens), {});
-}
-
 // A marker has the hash of the AUTO_INCREMENT column's name, and then four fields per column.
 std::string shape_marker(const std::vector<CatalogColumn>& columns) {
   using enum model::TypeRoot;
@@ -111,7 +130,8 @@ std::string shape_marker(const std::vector<CatalogColumn>& columns) {
   return marker;
 }
 
-Status verify_shapes(const std::vector<CatalogColumn>& columns, const std::string& earlier_marker) {
+std::vector<Doubt> verify_shapes(const std::vector<CatalogColumn>& columns,
+                                 const std::string& earlier_marker) {
   std::istringstream fields(earlier_marker);
   uint32_t counter = 0;
   fields >> std::hex >> counter;
@@ -123,15 +143,10 @@ Status verify_shapes(const std::vector<CatalogColumn>& columns, const std::strin
     earlier[name] = marked;
   }
   for (const CatalogColumn& column : columns) {
-    if (column.auto_increment && text_hash(column.name) != counter) {
-      return make_error(kTableBroken, "column {} became AUTO_INCREMENT, which may have changed its values",
-                        column.name);
-    }
     const auto before = earlier.find(text_hash(column.name));
-    if (before != earlier.end() && !keeps_values(before->second, column)) {
-      return make_error(kTableBroken, "column {} became {}, which may have changed its values", column.name,
-                        column.declared_type);
-    }
+    if ((column.auto_increment && text_hash(column.name) != counter) ||
+        (before != earlier.end() && !keeps_values(before->second, column)))
+      return {{.reason = fmt::format("column {} was redefined", column.name)}};
   }
   return {};
 }

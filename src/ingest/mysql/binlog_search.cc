@@ -1,0 +1,104 @@
+#include "ingest/mysql/binlog_search.h"
+
+#include "ingest/mysql/binlog_decoder.h"
+
+namespace strom::ingest::mysql {
+namespace {
+
+// Calls `each` until it returns false or the binlog ends. `relevant` says whether the transaction may have
+// changed a selected table, and is false for those in `skipped`.
+Status scan_transactions(const BinlogFiles& files, Catalog& catalog, LogPosition from, const GtidSet& skipped,
+                         const std::function<bool(const LoggedTransaction&, bool relevant)>& each) {
+  const LogPosition end = STROM_TRY(BinlogStatus::read(files.connection)).end;
+  Connection stream = STROM_TRY(files.request(from, 0));
+  PendingDoubts pending;
+  BinlogDecoder decoder(files.settings.dialect, catalog, pending, from);
+  decoder.skip(skipped);
+  bool relevant = false;
+  while (decoder.boundary() < end) {
+    if (decoder.has_more()) {
+      STROM_TRY(decoder.decode_more());
+    } else {
+      const ByteView event = STROM_TRY(stream.read_event());
+      STROM_TRY(decoder.decode(event));
+    }
+    for (const SourceEvent& event : decoder.take_output())
+      relevant = relevant || event.kind != SourceEvent::Kind::kBoundary;
+    for (const LoggedTransaction& transaction : decoder.take_transactions()) {
+      if (!each(transaction, std::exchange(relevant, false))) return {};
+    }
+  }
+  return {};
+}
+
+// Returns the start of the last file that only ingested transactions precede, unless `hint` is later.
+Result<std::optional<GtidPosition>> search_start(const BinlogFiles& files, const GtidSet& ingested,
+                                                 const GtidSet& awaited, std::optional<GtidPosition> hint) {
+  const auto sizes = STROM_TRY(files.sizes());
+  uint64_t bytes = 0;
+  bool passed_last = false;
+  for (auto file = sizes.rbegin(); file != sizes.rend(); ++file) {
+    if (passed_last) bytes += file->second;
+    if (bytes > kMaxSearchedBytes) break;
+    if (hint && hint->position >= file->first) return hint;
+    GtidSet earlier = STROM_TRY(files.gtids_before(file->first));
+    if (ingested.contains(earlier)) return std::optional(GtidPosition{file->first, std::move(earlier)});
+    passed_last = !earlier.contains(awaited);
+  }
+  return std::optional<GtidPosition>();
+}
+
+}  // namespace
+
+Result<std::optional<GtidPosition>> find_position(const BinlogFiles& files, Catalog& catalog,
+                                                  const GtidSet& ingested, std::optional<GtidPosition> hint) {
+  const ServerGtids server = STROM_TRY(ServerGtids::read(files.connection));
+  if (ingested.empty() || !ingested.contains(server.unlogged)) return std::optional<GtidPosition>();
+  const GtidSet awaited = ingested.without_former_origins().intersection(server.executed);
+  std::optional<GtidPosition> found = STROM_TRY(search_start(files, ingested, awaited, std::move(hint)));
+  if (!found) return found;
+  found->earlier.add(server.unlogged);
+  GtidSet passed = found->earlier;
+  if (passed.contains(awaited)) return found;
+
+  bool after_new_change = false;
+  const auto visit = [&](const LoggedTransaction& transaction, bool relevant) {
+    const Gtid& gtid = transaction.gtid;
+    const bool is_new = !ingested.contains(gtid);
+    // MariaDB does not record what a replica got from a backup, but the numbers of a domain have no gaps.
+    const uint64_t last = files.settings.dialect.mariadb && is_new ? awaited.last_in_domain(gtid) : 0;
+    const bool follows_gap = gtid.number > last + 1 && passed.last_in_domain(gtid) < last;
+    if (follows_gap || (after_new_change && !is_new)) {
+      found.reset();
+      return false;
+    }
+    after_new_change = after_new_change || relevant;
+    if (!after_new_change) {
+      found->position = transaction.end;
+      found->earlier.add(gtid);
+    }
+    passed.add(gtid);
+    return !passed.contains(awaited);
+  };
+  STROM_TRY(scan_transactions(files, catalog, found->position, ingested, visit));
+  return found;
+}
+
+Result<std::optional<LoggedTransaction>> find_transaction(const BinlogFiles& files, Catalog& catalog,
+                                                          const Gtid& gtid) {
+  const ServerGtids server = STROM_TRY(ServerGtids::read(files.connection));
+  const auto sizes = STROM_TRY(files.sizes());
+  std::optional<LoggedTransaction> found;
+  const auto visit = [&](const LoggedTransaction& transaction, bool /*relevant*/) {
+    if (transaction.gtid == gtid) found = transaction;
+    return transaction.gtid.origin != gtid.origin || transaction.gtid.number < gtid.number;
+  };
+  for (auto file = sizes.rbegin(); file != sizes.rend(); ++file) {
+    if (STROM_TRY(files.gtids_before(file->first)).contains(gtid)) continue;
+    STROM_TRY(scan_transactions(files, catalog, file->first, server.executed, visit));
+    break;
+  }
+  return found;
+}
+
+}  // namespace strom::ingest::mysql
