@@ -1,0 +1,96 @@
+"""`migrate.py DATABASE_JSON APP...` applies a Django project's migrations one by one, and keeps rows in its tables.
+
+It is a JsonTool whose requests are the names of the methods of Project.
+"""
+
+import contextlib
+import datetime
+import itertools
+import json
+import sys
+import uuid
+
+import django
+import pymysql
+from django.conf import settings
+from django.db import IntegrityError, connection
+from django.db.migrations.executor import MigrationExecutor
+
+ROWS = 4
+
+
+def value_of(field, number):
+    """Returns a value that differs from those of other numbers, since a later migration may make the column unique."""
+    if field.is_relation:
+        keys = list(field.related_model._base_manager.order_by("pk").values_list(field.target_field.attname, flat=True))
+        return keys[number % len(keys)] if keys else None
+    kind = field.get_internal_type()
+    if kind.endswith(("IntegerField", "FloatField")):
+        return number
+    if kind in ("CharField", "SlugField", "FileField"):
+        return str(number)[-field.max_length :]
+    return {
+        "BooleanField": number % 2 == 0,
+        "DateField": datetime.date(2020, 1, 1) + datetime.timedelta(days=number),
+        "DateTimeField": datetime.datetime(2020, 1, 1, tzinfo=datetime.UTC) + datetime.timedelta(seconds=number / 7),
+        "JSONField": {"é": number},
+        "TextField": f'{{"é":  {number}}}',  # Some become JSON columns, which changes their spaces.
+        "UUIDField": uuid.UUID(int=number, version=4),
+    }.get(kind, field.get_default())
+
+
+class Project:
+    def __init__(self):
+        self.executor = MigrationExecutor(connection)
+        self.pending = [migration for migration, _ in self.executor.migration_plan(self.executor.loader.graph.leaf_nodes())]
+        self.state = self.executor._create_project_state()
+        self.numbers = itertools.count(1000)
+        self.filled = {}  # the columns that each table had when it last got rows
+
+    def migrate(self):
+        """Applies the next migration and returns its name, or None after the last."""
+        if not self.pending:
+            return None
+        migration = self.pending.pop(0)
+        self.state = self.executor.apply_migration(self.state, migration)
+        return str(migration)
+
+    def fill(self):
+        """Adds rows to the tables that are new or have other columns than before, and returns their names."""
+        changed = []
+        for model in list(self.state.apps.get_models(include_auto_created=True)) * 3:  # A child can precede its parent.
+            table, fields = model._meta.db_table, model._meta.local_concrete_fields
+            columns = [(field.column, field.db_type(connection), field.null) for field in fields]
+            if model._meta.can_migrate(connection) and self.filled.get(table) != columns:
+                self._insert(model, 1 if table in self.filled else ROWS)
+                if model._base_manager.exists():
+                    self.filled[table] = columns
+                    changed.append(table)
+        return changed
+
+    def _insert(self, model, rows):
+        fields = [field for field in model._meta.concrete_fields if field is not model._meta.auto_field]
+        for number in itertools.islice(self.numbers, rows):
+            with contextlib.suppress(IntegrityError):
+                model(**{field.attname: value_of(field, number) for field in fields}).save_base(raw=True, force_insert=True)
+
+
+def main():
+    responses, sys.stdout = sys.stdout, sys.stderr
+    pymysql.install_as_MySQLdb()
+    settings.configure(
+        DATABASES={"default": json.loads(sys.argv[1])},
+        INSTALLED_APPS=sys.argv[2:],
+        SECRET_KEY="test",
+        STATIC_URL="/static/",
+        TIME_ZONE="UTC",
+        WAGTAIL_ENABLE_UPDATE_CHECK=False,
+    )
+    django.setup()
+    project = Project()
+    for line in sys.stdin:
+        print(json.dumps({"result": getattr(project, json.loads(line))()}), file=responses, flush=True)
+
+
+if __name__ == "__main__":
+    main()
