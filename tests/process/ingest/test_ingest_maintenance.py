@@ -51,11 +51,13 @@ def sync_during(mirror, function, *arguments, **options):
 
 
 def assert_only_written_rows_changed(mirror):
-    assert [row["_change_type"] for row in mirror.changelog("t") if row["id"] not in WRITTEN] == ["insert"] * (ROWS - len(WRITTEN))
+    assert [row["_change_type"] for row in mirror.changelog("t") if row["id"] not in WRITTEN] == ["insert"] * (
+        ROWS - len(WRITTEN)
+    )
 
 
 def targets(mirror):
-    return strom(mirror.target, "table", "list", mirror.name, "--output", "csv").split()[1:]
+    return strom(mirror.target, "table", "list", mirror.name).split()
 
 
 def pgbench(site, *arguments):
@@ -89,6 +91,7 @@ def test_pgbench_runs_through_a_copy_a_rewrite_and_a_kill(site, history):
 def test_pgbench_recreates_its_tables_with_the_same_keys(site):
     """It drops the tables, and adds the primary keys only after it has filled the new ones."""
     pgbench(site, "--initialize")
+    site.add_table("bystander")  # A source that loses all its tables needs a person.
     site.start("--append-only", "pgbench_history")
     transact(site)
     with site.looking_up("pgbench_accounts", range(1, 100_000, 997), key="aid"):

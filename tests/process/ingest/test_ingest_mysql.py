@@ -12,7 +12,9 @@ import pytest
 from certificates import Authority
 from harness import expect
 from ingest_fixtures import ingest_server, worker_pids  # noqa: F401
-from ingest_model import SEED, assert_same, canonical, run_model
+from ingest_model import SEED, assert_same
+from ingest_model_run import run_model
+from ingest_values import canonical
 from mysql_dialect import MySqlDialect, types_of
 from mysql_servers import FLAVORS, PASSWORD, Site, SourceServer
 

@@ -2,7 +2,8 @@
 
 import pytest
 
-from ingest_model import SEED, run_model
+from ingest_model import SEED
+from ingest_model_run import run_model
 from postgres import Postgres
 from postgres_dialect import PostgresDialect
 

@@ -66,8 +66,9 @@ def test_pipelines_keep_their_definitions_and_rows(site, facts):
         assert pipeline.rows("t") == MIRRORED
 
 
-def test_a_mariadb_pipeline_resumes_at_its_binlog_position(site, tmp_path):
-    """A server with the same ID, tables and binlog is the same source. The changelog would show a replay or a new copy."""
+@pytest.fixture
+def binlog(site, tmp_path):
+    """Returns the resumed MariaDB pipeline. A server with the same ID, tables and binlog is the same source."""
     with mysql_servers.SourceServer(tmp_path, "mariadb") as source:
         pipeline = mysql_servers.Site(site, source.start(), MARIADB)
         pipeline.execute(*COPIED, *STREAMED, *UNREAD, "SHUTDOWN")
@@ -77,15 +78,40 @@ def test_a_mariadb_pipeline_resumes_at_its_binlog_position(site, tmp_path):
         pipeline.run("alter", *source.arguments(MARIADB))
         pipeline.run("resume")
         pipeline.sync()
-        site.restart()
-        pipeline.execute("INSERT INTO t VALUES (6, 'new')")
-        pipeline.sync()
-        pipeline.assert_mirrors("t")
+        yield pipeline
+
+
+def test_a_mariadb_pipeline_resumes_at_its_binlog_position(site, binlog):
+    """The changelog would show a replay or a new copy."""
+    assert not any(binlog.tables()["t"][member] for member in ("unverified", "pass", "last_pass"))
+    site.restart()
+    binlog.execute("INSERT INTO t VALUES (6, 'new')")
+    binlog.sync()
+    binlog.assert_mirrors("t")
     assert [(row["_change_type"], row["id"]) for row in scan(site, f"{MARIADB}.t", "--changelog")] == [
         *[("insert", 1), ("insert", 2), ("insert", 3)],
         *[("update_before", 2), ("update_after", 2), ("delete", 3), ("insert", 4)],
         *[("delete", 1), ("insert", 5), ("insert", 6)],
     ]
+
+
+def test_a_pipeline_repairs_and_truncates_only_after_an_alter(binlog):
+    binlog.add_table("truncated")
+    binlog.sync()
+    length = binlog.changelog_length("t")
+    binlog.execute("ALTER TABLE t ADD c int DEFAULT 7", "TRUNCATE truncated")
+    assert binlog.errors().keys() == {"t", "truncated"}
+    binlog.run("alter", "--repair", "auto", "--on-truncate", "delete")
+    assert binlog.errors().keys() == {"t", "truncated"}
+    assert (binlog.changelog_length("t"), binlog.changelog_length("truncated")) == (length, 1)
+    binlog.execute("INSERT INTO truncated VALUES (2, 2)")
+    binlog.run("resync")
+    binlog.sync()
+    binlog.assert_mirrors("truncated")
+    binlog.execute("ALTER TABLE t ADD d int DEFAULT 8", "TRUNCATE truncated")
+    binlog.sync()
+    assert [(row["id"], row["c"], row["d"]) for row in binlog.rows("t")] == [(2, 7, 8), (4, 7, 8), (5, 7, 8)]
+    assert binlog.rows("truncated") == []
 
 
 def test_a_postgres_pipeline_refuses_another_server_until_a_resync(site, facts, postgres):

@@ -1,10 +1,12 @@
 """Runs `strom ingest` against a Server or a Cluster."""
 
+import concurrent.futures
 import contextlib
 import json
 import os
 import pathlib
 import signal
+import threading
 
 import pytest
 
@@ -32,6 +34,26 @@ def worker_pids(server_pid):
             if parent == server_pid and b"ingest-worker" in (process / "cmdline").read_bytes():
                 found.append(int(process.name))
     return found
+
+
+@contextlib.contextmanager
+def repeating(step, pause_s):
+    """Calls `step` before the block, repeatedly in a thread during it, and after it. An exception of `step` fails the block."""
+    ended = threading.Event()
+
+    def repeat():
+        while not ended.wait(pause_s):
+            step()
+
+    step()
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        running = pool.submit(repeat)
+        try:
+            yield
+        finally:
+            ended.set()
+            running.result()
+    step()
 
 
 class Pipeline:
@@ -118,3 +140,29 @@ class Pipeline:
         finally:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGCONT)
+
+    def pause(self):
+        """Returns once the worker reads the source's log no more. Only one pipeline of the server may be running."""
+        workers = self.workers()
+        self.run("pause")
+        poll(lambda: not set(workers) & set(self.workers()), "the worker still runs", LIMIT_S, 0.05)
+
+    @contextlib.contextmanager
+    def looking_up(self, table, keys, key="id", pause_s=0.3):
+        """Looks these keys up during the block, which fails if one is missing or if the changelog gains a delete of one."""
+
+        def deletes():
+            return [
+                row[key]
+                for row in self.changelog(table, "--columns", key)
+                if row["_change_type"] == "delete" and row[key] in keys
+            ]
+
+        def look_up():
+            lines = strom(self.target, "lookup", f"{self.name}.{table}", *keys, "--columns", key, "--output", "json")
+            assert sorted(json.loads(line)[key] for line in lines.splitlines()) == sorted(keys)
+
+        before = deletes()
+        with repeating(look_up, pause_s):
+            yield
+        assert sorted(deletes()) == sorted(before), f"{table} lost keys that stayed in the source"

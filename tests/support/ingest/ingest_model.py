@@ -1,31 +1,23 @@
-"""Seeded random transactions in a source database, and the checks that a pipeline mirrors them while processes fail.
+"""Seeded random transactions in a source database, and the rows and changelog that a pipeline must make of them.
 
-A source supplies a Dialect, and its test calls run_model(). STROM_SEED selects other transactions and faults.
+A source supplies a Dialect, and its test calls ingest_model_run.py. STROM_SEED selects other transactions and faults.
 """
 
 import abc
 import collections
-import contextlib
 import dataclasses
 import datetime
 import decimal
-import json
+import itertools
 import os
 import random
-import signal
-import time
 from collections.abc import Callable
 
-import cli
-import sql
-from harness import poll
-from iceberg_readers import Reader
-from ingest_fixtures import INGEST_OPTIONS, LIMIT_S, Pipeline, worker_pids
 from ingest_values import canonical
-from lake import lake_options, table_location
 
 SEED = int(os.environ.get("STROM_SEED", "1"))
 REGIONS, IDS = ("eu", "us", "apac"), 60
+UNTOUCHED = range(IDS, IDS + 5)  # Every table has rows with these IDs, which no transaction changes.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -89,7 +81,12 @@ class Table:
         self.name, self.key = name, key
         self.columns = {f"c{number}": kind for number, kind in enumerate(types)}
         self.versions = {}  # by key
-        self.changelog = None  # by key, from the table's first check on
+        self.column_names = (f"c{number}" for number in itertools.count(len(types)))
+        self.checked = None  # the changelog by key, as the last check found it
+        # These describe the time since that check.
+        self.changes = collections.defaultdict(list)  # by key
+        self.was_rewritten = False  # DDL has changed values.
+        self.had_gap = False  # The pipeline could not read every change from the source's log.
 
     def random_key(self, chance):
         return (chance.choice(REGIONS), chance.randrange(IDS))[-len(self.key) :]
@@ -106,61 +103,116 @@ class Table:
         assert len(found) == len(rows), f"{self.name} has a key twice"
         return found
 
+    def check_changelog(self, found):
+        """A copy reads rows at unknown times, so the first check accepts what is there."""
+        for key in {*found, *self.checked, *self.changes} if self.checked is not None else ():
+            earlier, expected = self.checked[key], self.changes[key]
+            what = f"changelog of {self.name} {key}: found {found[key]}, expected {earlier} and then {expected}"
+            assert found[key][: len(earlier)] == earlier, what
+            records = found[key][len(earlier) :]
+            if self.was_rewritten or (self.had_gap and expected):
+                records = without_rewrites(records)
+            if self.had_gap:  # A row may skip states, but never returns to an earlier one.
+                remaining = iter(states(expected))
+                assert all(state in remaining for state in states(records)), what
+            else:
+                assert records == expected, what
+        self.checked, self.was_rewritten, self.had_gap = found, False, False
+        self.changes.clear()
+
+
+def without_rewrites(records):
+    """Removes the updates that keep a row's version."""
+    kept = []
+    for kind, version in records:
+        if kind == "update_after" and kept[-1] == ("update_before", version):
+            kept.pop()
+        else:
+            kept.append((kind, version))
+    return kept
+
+
+def states(records):
+    return [None if kind == "delete" else version for kind, version in records if kind != "update_before"]
+
 
 class Workload:
     def __init__(self, dialect, seed):
         self.dialect, self.chance, self.version, self.tables = dialect, random.Random(seed), 0, []
         self.cursor = dialect.connect().cursor()
+        self.table_names = (f"t{number}" for number in itertools.count())
         self.add_table(["id"], dialect.types)
         self.add_table(["region", "id"], self.chance.sample(dialect.types, 4))
 
     def close(self):
         self.cursor.connection.close()
 
-    def add_table(self, key, types):
-        table = Table(f"t{len(self.tables)}", key, types)
+    def execute(self, *statements):
+        for statement in statements:
+            self.cursor.execute(statement)
+
+    def reconnect(self):
+        self.close()
+        self.cursor = self.dialect.connect().cursor()
+
+    def add_table(self, key, types, clause=""):
+        """The clause ends the CREATE TABLE, and has {0} for the table's name."""
+        table = Table(next(self.table_names), key, types)
         columns = [f"{name} {'bigint' if name == 'id' else 'varchar(8)'}" for name in key]
         columns += ["version bigint", *(f"{name} {kind.source}" for name, kind in table.columns.items())]
-        self.cursor.execute(f"CREATE TABLE {table.name} ({', '.join(columns)}, PRIMARY KEY ({', '.join(key)}))")
+        columns.append(f"PRIMARY KEY ({', '.join(key)})")
+        self.cursor.execute(f"CREATE TABLE {table.name} ({', '.join(columns)}) {clause.format(table.name)}")
         self.tables.append(table)
+        self.add_untouched_rows(table)
         return table
+
+    def add_untouched_rows(self, table):
+        self.version += 1
+        for key in ((REGIONS[0], id_)[-len(table.key) :] for id_ in UNTOUCHED):
+            self.cursor.execute(f"INSERT INTO {table.name} ({', '.join(table.key)}, version) VALUES {(*key, self.version)}")
+            table.versions[key] = self.version
+            table.changes[key].append(("insert", self.version))
 
     def add_large_table(self, rows):
         """Its copy takes many pages. The keys that transactions use are in the middle."""
         table = self.add_table(["id"], [])
-        ids = range(-rows // 2, rows // 2)
-        for first in range(0, rows, 5000):
+        ids = [id_ for id_ in range(-rows // 2, rows // 2) if id_ not in UNTOUCHED]
+        for first in range(0, len(ids), 5000):
             self.cursor.execute(
                 f"INSERT INTO {table.name} VALUES " + ",".join(f"({id_}, 0)" for id_ in ids[first : first + 5000])
             )
-        table.versions = {(id_,): 0 for id_ in range(IDS) if id_ in ids}
+        table.versions |= {(id_,): 0 for id_ in range(IDS) if id_ in ids}
+
+    def add_column(self, table, kind, clause=""):
+        name = next(table.column_names)
+        self.cursor.execute(f"ALTER TABLE {table.name} ADD COLUMN {name} {kind.source} {clause}")
+        table.columns[name] = kind
+        return name
 
     def change_schema(self):
         """Adds a column, and widens another."""
         table, kind = self.chance.choice(self.tables), self.chance.choice(self.dialect.types)
-        self.cursor.execute(f"ALTER TABLE {table.name} ADD COLUMN c{len(table.columns)} {kind.source}")
-        table.columns[f"c{len(table.columns)}"] = kind
+        self.add_column(table, kind)
         self.transact(2)
         if narrow := [(table, name) for table in self.tables for name, kind in table.columns.items() if kind.wider]:
             table, name = self.chance.choice(narrow)
             table.columns[name] = table.columns[name].wider
             self.cursor.execute(self.dialect.widen.format(table=table.name, column=name, type=table.columns[name].source))
 
-    def transact(self, count):
+    def transact(self, count, begin="BEGIN", commit=("COMMIT",), rollback=("ROLLBACK",)):
         for _ in range(count):
             before = [dict(table.versions) for table in self.tables]
-            self.cursor.execute("BEGIN")
+            self.execute(begin)
             tables = self.chance.choices(self.tables, k=self.chance.choice([1, 2, 5, 25]))
             changes = [(table, *change) for table in tables for change in self.change_row(table)]
             if self.chance.random() < 0.1:
-                self.cursor.execute("ROLLBACK")
+                self.execute(*rollback)
                 for table, versions in zip(self.tables, before, strict=True):
                     table.versions = versions
                 continue
-            self.cursor.execute("COMMIT")
+            self.execute(*commit)
             for table, key, kind, version in changes:
-                if table.changelog is not None:
-                    table.changelog[key].append((kind, version))
+                table.changes[key].append((kind, version))
 
     def change_row(self, table):
         """Returns the records that the changelog must get, as (key, kind, version)."""
@@ -203,121 +255,3 @@ def assert_same(what, found, expected):
         if isinstance(ours, dict) and isinstance(theirs, dict) and ours != theirs:
             assert_same(f"{what} {key}", ours, theirs)
         assert ours == theirs, f"{what} {key}: found {ours!r:.500}, expected {theirs!r:.500}"
-
-
-class ModelRun:
-    def __init__(self, cluster, workload, warehouse):
-        self.cluster, self.workload, self.warehouse = cluster, workload, warehouse
-        self.pipeline = Pipeline(cluster, "model")
-
-    def signal_worker(self, number):
-        pids = []
-        poll(lambda: pids.extend(worker_pids(self.cluster.pid("coordinator"))) or pids, "no worker runs", LIMIT_S, 0.05)
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(pids[0], number)
-        return pids[0]
-
-    def kill_worker(self):
-        self.signal_worker(signal.SIGKILL)
-
-    def kill_leader(self):
-        name, _ = self.cluster.leader("model.t0")
-        self.cluster.kill(name)
-        self.workload.transact(5)
-        self.cluster.revive(name)
-        self.cluster.wait_until_in_sync(LIMIT_S)
-
-    def kill_source(self):
-        self.workload.close()
-        self.workload.dialect.crash()
-        self.workload.cursor = self.workload.dialect.connect().cursor()
-
-    def orphan_worker(self):
-        """A frozen worker outlives its coordinator, and wakes up after its successor has written."""
-        pid = self.signal_worker(signal.SIGSTOP)
-        try:
-            self.workload.transact(5)
-            self.cluster.kill("coordinator")
-            self.cluster.revive("coordinator")
-            self.cluster.wait_until_in_sync(LIMIT_S)
-            self.workload.transact(5)
-            self.pipeline.sync()
-        finally:
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, signal.SIGCONT)
-
-    def resync_table(self):
-        table = self.workload.chance.choice(self.workload.tables[:3])
-        table.changelog = None
-        self.pipeline.run("resync", table.name)
-
-    def add_table(self):
-        self.workload.add_table(["id"], self.workload.chance.sample(self.workload.dialect.types, 3))
-
-    def inject(self, faults):
-        for fault in faults:
-            print(time.strftime("%T"), fault.__name__, flush=True)
-            self.workload.transact(8)
-            self.workload.change_schema()
-            self.workload.transact(8)
-            fault()
-        self.workload.transact(8)
-
-    def verify(self, lake_reader=None):
-        self.pipeline.sync()
-        for table in self.workload.tables:
-            name, expected = f"model.{table.name}", self.workload.rows(table)
-            assert_same(f"SQL of {name}", table.by_key(sql.rows(self.cluster, f"SELECT * FROM {name}")), expected)
-            self.verify_lookups(table, expected)
-            self.verify_changelog(table)
-            if lake_reader:
-                cli.strom(self.cluster, "lake", "sync", name)
-                location = table_location("iceberg", self.warehouse, table.name, "model")
-                assert_same(f"lake of {name}", table.by_key(lake_reader.read(location)), expected)
-
-    def verify_lookups(self, table, expected):
-        """A missing key makes the command fail, after it has printed the others."""
-        keys = {(region, id_)[-len(table.key) :] for region in REGIONS for id_ in range(IDS)}
-        done = cli.run(
-            self.cluster, "lookup", f"model.{table.name}", *(",".join(map(str, key)) for key in keys), "--output", "json"
-        )
-        found = table.by_key([json.loads(line) for line in done.stdout.split("\n") if line])
-        assert_same(f"lookup in {table.name}", found, {key: expected[key] for key in keys & expected.keys()})
-
-    def verify_changelog(self, table):
-        """A copy reads rows at unknown times, so the first check after one accepts what is there."""
-        found = collections.defaultdict(list)
-        query = f'SELECT {", ".join(table.key)}, _change_type, version FROM model."{table.name}$changelog"'
-        for row in sql.rows(self.cluster, f"{query} WHERE id BETWEEN 0 AND {IDS} ORDER BY _log_offset"):
-            found[table.key_of(row)].append((row["_change_type"], row["version"]))
-        if table.changelog is not None:
-            assert_same(f"changelog of {table.name}", found, table.changelog)
-        table.changelog = found
-
-
-def run_model(make_cluster, directory, dialect, seed=SEED, rounds=0, large_rows=5000):
-    """Kills the worker during the copy, and then the worker, a leader and the source. Each of `rounds` adds every fault."""
-    print(f"STROM_SEED={seed}")
-    options = {"default.replication.factor": 2, "strom.lake.tiering": "builtin", "strom.shards": 1, "strom.ingest.memory": "1mb"}
-    options["strom.ingest.checkpoint-interval"] = "1s"  # so that there is something to replay
-    cluster = make_cluster(INGEST_OPTIONS | options | lake_options("iceberg", directory / "lake"), servers=2)
-    with contextlib.closing(Workload(dialect, seed)) as workload, Reader("pyiceberg") as lake_reader:
-        workload.add_large_table(large_rows)
-        workload.transact(20)
-        run = ModelRun(cluster, workload, directory / "lake")
-        lake = ["--set", "table.datalake.enabled=true", "--set", "table.datalake.freshness=1h"]
-        run.pipeline.create(*dialect.arguments, "--buckets", 3, *lake)
-        run.pipeline.wait_for(
-            lambda status: workload.transact(1) or any(table["state"] != "waiting" for table in status["tables"])
-        )
-        kills = [run.kill_worker, run.kill_source, run.kill_leader]
-        run.kill_worker()
-        run.inject(kills if rounds else [])
-        run.verify()
-        run.inject(kills)
-        run.verify(lake_reader)
-        for _ in range(rounds):
-            faults = [*kills, run.orphan_worker, run.resync_table, run.add_table]
-            run.inject(workload.chance.sample(faults, len(faults)))
-            run.verify(lake_reader)
-        run.pipeline.run("drop")

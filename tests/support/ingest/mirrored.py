@@ -10,17 +10,13 @@ def test_something(mirror):  # It runs once for each kind of source, unless @on(
 """
 
 import collections
-import concurrent.futures
 import contextlib
 import itertools
-import json
-import threading
 
 import pytest
 
 import cli
-from harness import poll
-from ingest_fixtures import LIMIT_S, Pipeline
+from ingest_fixtures import Pipeline, repeating
 from ingest_values import canonical
 from mysql_servers import SourceServer
 from postgres import Postgres, install_newest
@@ -36,26 +32,6 @@ def _parameters(kinds):
 def on(*kinds):
     """Runs a test only for these kinds of source. The newest versions are marked `full`."""
     return pytest.mark.parametrize("source_kind", _parameters(kinds))
-
-
-@contextlib.contextmanager
-def repeating(step, pause_s):
-    """Calls `step` before the block, repeatedly in a thread during it, and after it. An exception of `step` fails the block."""
-    ended = threading.Event()
-
-    def repeat():
-        while not ended.wait(pause_s):
-            step()
-
-    step()
-    with concurrent.futures.ThreadPoolExecutor(1) as pool:
-        running = pool.submit(repeat)
-        try:
-            yield
-        finally:
-            ended.set()
-            running.result()
-    step()
 
 
 class Mirror(Pipeline):
@@ -86,12 +62,6 @@ class Mirror(Pipeline):
 
     def start(self, *arguments, buckets=1):
         return self.create(*self.arguments, "--buckets", buckets, *arguments).sync()
-
-    def pause(self):
-        """Returns once the worker reads the source's log no more. Only one pipeline of the server may be running."""
-        workers = self.workers()
-        self.run("pause")
-        poll(lambda: not set(workers) & set(self.workers()), "the worker still runs", LIMIT_S, 0.05)
 
     def source_tables(self):
         return sorted(name for (name,) in self.execute(self.tables_query))
@@ -136,26 +106,6 @@ class Mirror(Pipeline):
         turns, statement = itertools.cycle(keys), f"UPDATE {table} SET {change} WHERE {key} = %s"
         with self.connect() as connection, repeating(lambda: connection.cursor().execute(statement, [next(turns)]), pause_s):
             yield
-
-    @contextlib.contextmanager
-    def looking_up(self, table, keys, key="id", pause_s=0.3):
-        """Looks these keys up during the block, which fails if one is missing or if the changelog gains a delete of one."""
-
-        def deletes():
-            return [
-                row[key]
-                for row in self.changelog(table, "--columns", key)
-                if row["_change_type"] == "delete" and row[key] in keys
-            ]
-
-        def look_up():
-            lines = cli.strom(self.target, "lookup", f"{self.name}.{table}", *keys, "--columns", key, "--output", "json")
-            assert sorted(json.loads(line)[key] for line in lines.splitlines()) == sorted(keys)
-
-        before = deletes()
-        with repeating(look_up, pause_s):
-            yield
-        assert sorted(deletes()) == sorted(before), f"{table} lost keys that stayed in the source"
 
 
 class PostgresMirror(Mirror):

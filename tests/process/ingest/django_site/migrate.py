@@ -23,7 +23,10 @@ def value_of(field, number):
     """Returns a value that differs from those of other numbers, since a later migration may make the column unique."""
     if field.is_relation:
         keys = list(field.related_model._base_manager.order_by("pk").values_list(field.target_field.attname, flat=True))
+        keys = keys[1:] or keys  # Data migrations attach rows of their own to the root page.
         return keys[number % len(keys)] if keys else None
+    if field.name == "object_id":
+        return 2 + number % ROWS  # Data migrations expect the ID of a page.
     kind = field.get_internal_type()
     if kind.endswith(("IntegerField", "FloatField")):
         return number
