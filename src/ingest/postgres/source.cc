@@ -61,6 +61,10 @@ class PostgresSource final : public Source {
   Result<CopyPage> copy_page(const SourceTable& table, const std::vector<std::string>& after,
                              size_t max_bytes) override;
   Result<std::optional<KeyValues>> missing_keys(const SourceTable& table, const KeyValues& keys) override;
+  Status end_snapshot() override {
+    snapshot_.reset();
+    return {};
+  }
   Status start_stream(LogPosition from) override { return stream_->start(from); }
   Result<std::vector<SourceEvent>> next_events(Millis wait, size_t max_bytes) override {
     return stream_->next_events(wait, max_bytes);
