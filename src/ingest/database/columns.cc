@@ -3,7 +3,10 @@
 #include <algorithm>
 
 #include "base/display_text.h"
-#include "ingest/target.h"
+#include "ingest/database/conversion.h"
+#include "ingest/database/exclusions.h"
+#include "ingest/database/key_types.h"
+#include "model/names.h"
 #include "model/schema_mapping.h"
 #include "text/value_text.h"
 
@@ -11,111 +14,228 @@ namespace strom::ingest::database {
 
 namespace {
 
-const SourceColumn* find_column(const SourceTable& table, const std::string& name) {
-  const auto found = std::ranges::find(table.columns, name, &SourceColumn::name);
-  return found == table.columns.end() ? nullptr : &*found;
+// Readers add the first six to a row, and Paimon's files have the others.
+constexpr auto kReservedColumns = std::to_array<std::string_view>(
+    {"__offset", "__timestamp", "__bucket", "_change_type", "_log_offset", "_commit_timestamp",
+     "_SEQUENCE_NUMBER", "_VALUE_KIND", "_LEVEL", "_ROW_ID", "rowkind"});
+
+std::string usable_name(std::string name, bool in_key) {
+  if (in_key) std::ranges::replace(name, ',', '_');  // Paimon separates bucket keys by commas.
+  if (name.starts_with("_KEY_")) return "_" + name;
+  return std::ranges::count(kReservedColumns, name) > 0 || trim(name).empty() ? name + "_" : name;
 }
 
-// Checks that `table` has this column, with the same type or a wider one.
-Status check_kept(const SourceTable& table, const std::string& name, const model::DataType& type) {
-  const SourceColumn* now = find_column(table, name);
-  if (now == nullptr)
-    return make_error(kTableBroken, "column '{}' was dropped or renamed in the source", name);
-  if (model::same_value_type(type, now->type) || model::is_widening(type, now->type)) return {};
-  return make_error(kTableBroken, "column '{}' changed from {} to {} in the source", name,
-                    type.with_nullable(true), now->type);
+bool is_same_key_type(const model::DataType& source, const model::DataType& target) {
+  return model::same_value_type(source, target) || is_key_substitute(source, target) ||
+         (is_exact_number(source) && is_exact_number(target));
 }
 
-}  // namespace
-
-Result<model::Schema> target_schema(const SourceTable& table) {
-  model::SchemaBuilder builder;
-  for (const SourceColumn& column : table.columns) builder.column(column.name, column.type);
-  std::vector<std::string> key;
-  key.reserve(table.key.size());
-  for (const size_t column : table.key) key.push_back(table.columns[column].name);
-  return builder.primary_key(std::move(key)).build();
-}
-
-Status check_same_key(const model::Schema& schema, const SourceTable& table) {
+Status check_key_types(const model::Schema& schema, const SourceTable& table,
+                       bool (*accepts)(const model::DataType& source, const model::DataType& target)) {
+  const std::vector<std::string> names = target_names(table, schema);
+  const auto matches = [&](size_t i) {
+    return model::contains(schema.primary_key(), names[i]) &&
+           accepts(table.columns[i].type, schema.find(names[i])->type);
+  };
+  if (table.key.size() == schema.primary_key().size() && std::ranges::all_of(table.key, matches)) return {};
   std::vector<std::string> ours = schema.primary_key();
   for (std::string& name : ours) name += " " + schema.find(name)->type.with_nullable(true).to_string();
   std::vector<std::string> theirs;
   theirs.reserve(table.key.size());
   for (const size_t i : table.key)
     theirs.push_back(fmt::format("{} {}", table.columns[i].name, table.columns[i].type));
-  if (std::ranges::is_permutation(ours, theirs)) return {};
   return make_error(kTableBroken, "the primary key is ({}) in the source, but ({}) in the target",
                     fmt::join(theirs, ", "), fmt::join(ours, ", "));
 }
 
-Result<model::ColumnChanges> changes_to_follow(const model::Schema& schema, const SourceTable& table) {
-  STROM_TRY(check_same_key(schema, table));
-  for (const model::Column& column : schema.columns()) STROM_TRY(check_kept(table, column.name, column.type));
-  for (const SourceColumn& column : table.columns) {
-    if (column.has_default && schema.find(column.name) == nullptr) {
-      return make_error(kTableBroken,
-                        "column '{}' was added with a default, and the source's log does not have its values "
-                        "in existing rows",
-                        column.name);
-    }
-  }
-  return changes_to_hold(schema, STROM_TRY(target_schema(table)).columns());
+std::optional<format::Value> to_target_key(format::Value value, const model::DataType& source,
+                                           const model::DataType& target) {
+  if (!is_key_substitute(source, target)) return convert_value(value, source, target);
+  substitute_key(value, source);
+  return value;
 }
 
-std::vector<std::string> obsolete_columns(const model::Schema& schema, const SourceTable& table) {
+std::optional<format::Value> to_source_key(format::Value value, const model::DataType& source,
+                                           const model::DataType& target) {
+  if (!is_key_substitute(source, target)) return convert_value(value, target, source);
+  if (!restore_key(value, source).ok()) return std::nullopt;
+  return value;
+}
+
+}  // namespace
+
+std::vector<std::string> target_names(const SourceTable& table, const model::Schema& schema) {
   std::vector<std::string> names;
-  for (const model::Column& column : schema.columns()) {
-    if (std::ranges::count(schema.primary_key(), column.name) > 0) continue;
-    if (!column.type.nullable || !check_kept(table, column.name, column.type).ok())
-      names.push_back(column.name);
+  names.reserve(table.columns.size());
+  for (const SourceColumn& column : table.columns) names.push_back(column.name);
+  for (size_t i = 0; i < names.size(); ++i) {
+    std::string name = usable_name(names[i], std::ranges::count(table.key, i) > 0);
+    // An existing Iceberg table has given this name to its partition field.
+    constexpr std::string_view kBucket = "_bucket";
+    if (name.ends_with(kBucket) &&
+        model::contains(schema.primary_key(), name.substr(0, name.size() - kBucket.size())))
+      name += '_';
+    if (name == names[i] || schema.find(names[i]) != nullptr) continue;
+    while (model::contains(names, name)) name += '_';
+    names[i] = std::move(name);
   }
   return names;
 }
 
-Status check_succession(const SourceTable& earlier, const SourceTable& later) {
-  for (const SourceColumn& column : earlier.columns) STROM_TRY(check_kept(later, column.name, column.type));
-  return {};
+bool can_have_type(const SourceTable& table, size_t column, const model::DataType& type) {
+  const model::DataType& source = table.columns[column].type;
+  if (std::ranges::count(table.key, column) == 0) return is_convertible(source, type);
+  return holds_all(source, type) && is_same_key_type(source, type);
 }
 
-Result<RowMapper> RowMapper::make(const SourceTable& table, const model::Schema& schema) {
-  if (!table.key.empty()) STROM_TRY(check_same_key(schema, table));
+model::DataType wanted_type(const SourceTable& table, size_t column, const model::PipelineRules& rules) {
+  const auto type = rules.column_type(in_rules(table.name), table.columns[column].name);
+  return type && can_have_type(table, column, *type) ? *type : table.columns[column].type;
+}
+
+Result<model::Schema> target_schema(const SourceTable& table, const model::PipelineRules& rules) {
+  const std::vector<std::string> names = target_names(table, {});
+  model::SchemaBuilder builder;
+  for (size_t i = 0; i < names.size(); ++i) builder.column(names[i], wanted_type(table, i, rules));
+  std::vector<std::string> key;
+  key.reserve(table.key.size());
+  for (const size_t column : table.key) key.push_back(names[column]);
+  return builder.primary_key(std::move(key)).build();
+}
+
+Status check_same_key(const model::Schema& schema, const SourceTable& table) {
+  return check_key_types(schema, table, is_same_key_type);
+}
+
+Status check_key_fits(const model::Schema& schema, const SourceTable& table) {
+  return check_key_types(schema, table, [](const model::DataType& source, const model::DataType& target) {
+    return is_key_substitute(source, target) ||
+           (is_same_key_type(source, target) && holds_all(source, target));
+  });
+}
+
+std::vector<SourceColumn> source_key_columns(const model::Schema& schema, const SourceTable& table) {
+  const std::vector<std::string> names = target_names(table, schema);
+  std::vector<SourceColumn> columns;
+  for (const std::string& name : schema.primary_key()) {
+    for (const size_t i : table.key) {
+      if (names[i] == name) columns.push_back(table.columns[i]);
+    }
+  }
+  return columns;
+}
+
+KeyValues convert_keys(KeyValues& keys, const std::vector<SourceColumn>& source, const model::Schema& schema,
+                       KeySide to) {
+  std::vector<std::pair<size_t, model::DataType>> differing;
+  for (size_t i = 0; i < source.size(); ++i) {
+    const model::DataType& type = schema.find(schema.primary_key()[i])->type;
+    if (!model::same_value_type(source[i].type, type)) differing.emplace_back(i, type);
+  }
+  KeyValues unfit;
+  if (differing.empty()) return unfit;
+  for (format::RowValue& key : std::exchange(keys, {})) {
+    keys.push_back(key);
+    for (const auto& [i, type] : differing) {
+      auto value =
+          (to == KeySide::kSource ? to_source_key : to_target_key)(key.fields[i], source[i].type, type);
+      if (!value) {
+        keys.pop_back();
+        unfit.push_back(key);
+        break;
+      }
+      keys.back().fields[i] = *std::move(value);
+    }
+  }
+  return unfit;
+}
+
+Result<RowMapper> RowMapper::make(const SourceTable& table, const model::Schema& schema,
+                                  const model::PipelineRules& rules) {
+  const std::vector<std::string> names = target_names(table, schema);
+  std::vector<ColumnRoute> routes(names.size());
+  for (size_t i = 0; i < names.size(); ++i) {
+    routes[i] = {.target = schema.index_of(names[i]),
+                 .nulls_bad_values = rules.nulls_bad_values(in_rules(table.name), table.columns[i].name)};
+  }
+  return make(table, schema, std::move(routes));
+}
+
+Result<RowMapper> RowMapper::make(const SourceTable& table, const model::Schema& schema,
+                                  std::vector<ColumnRoute> routes) {
+  if (!table.key.empty() && schema.has_primary_key()) STROM_TRY(check_same_key(schema, table));
   RowMapper mapper;
   mapper.width_ = schema.columns().size();
-  for (size_t i = 0; i < table.columns.size(); ++i) {
-    const SourceColumn& column = table.columns[i];
-    const std::optional<size_t> target = schema.index_of(column.name);
-    if (!target)
-      return make_error(kTableBroken, "column '{}' was dropped or renamed in the source", column.name);
-    const model::DataType& type = schema.columns()[*target].type;
-    if (model::is_widening(column.type, type)) {
-      mapper.widened_.emplace_back(i, type);
-    } else if (!model::same_value_type(column.type, type)) {
-      return make_error(kTableBroken, "column '{}' is {} in the source's log, but {} in the target",
-                        column.name, column.type, type);
-    }
-    mapper.targets_.push_back(*target);
-    mapper.in_order_ = mapper.in_order_ && *target == i;
-    if (std::ranges::count(schema.primary_key(), column.name) > 0) mapper.key_.push_back(i);
+  mapper.types_.resize(routes.size());
+  for (size_t i = 0; i < routes.size(); ++i) {
+    const ColumnRoute& route = routes[i];
+    mapper.in_order_ = mapper.in_order_ && route.target == i && !route.withheld;
+    if (!route.target || route.withheld) continue;
+    const model::DataType& type = table.columns[i].type;
+    const model::Column& target = schema.columns()[*route.target];
+    mapper.types_[i] = {type, target.type.with_nullable(true)};
+    if (!model::same_value_type(type, target.type)) mapper.converted_.push_back(i);
+    if (model::contains(schema.primary_key(), target.name) && is_same_key_type(type, target.type))
+      mapper.key_.push_back(i);
   }
   if (mapper.key_.size() != schema.primary_key().size())
     return make_error(kTableBroken, "the source's log lacks a column of the primary key");
+  mapper.routes_ = std::move(routes);
   return mapper;
 }
 
-void RowMapper::convert(format::RowValue& row) const {
-  STROM_CHECK(row.fields.size() == targets_.size(), "a source row has a value for each column");
-  for (const auto& [column, type] : widened_) widen(row.fields[column], type);
-  if (in_order_) return row.fields.resize(width_);
+int64_t RowMapper::convert(SourceRow& row) const {
+  std::vector<format::Value>& values = row.values.fields;
+  STROM_CHECK(values.size() == routes_.size(), "a source row has a value for each column");
+  for (const size_t i : converted_) {
+    const auto& [from, to] = types_[i];
+    auto converted = is_key(i) ? to_target_key(values[i], from, to) : convert_value(values[i], from, to);
+    if (!converted) row.invalid.push_back({i, text::value_text(values[i], from)});
+    values[i] = std::move(converted).value_or(format::Value());
+  }
+  const int64_t nulled = row.invalid.empty() ? 0 : resolve_invalid(row);
+  if (in_order_) {
+    values.resize(width_);
+    return nulled;
+  }
   std::vector<format::Value> fields(width_);
-  for (size_t i = 0; i < targets_.size(); ++i) fields[targets_[i]] = std::move(row.fields[i]);
-  row.fields = std::move(fields);
+  for (size_t i = 0; i < routes_.size(); ++i) {
+    if (routes_[i].withheld) {
+      row.unchanged.push_back(i);
+    } else if (routes_[i].target) {
+      fields[*routes_[i].target] = std::move(values[i]);
+    }
+  }
+  std::erase_if(row.unchanged, [this](size_t column) { return !routes_[column].target; });
+  values = std::move(fields);
+  return nulled;
+}
+
+int64_t RowMapper::resolve_invalid(SourceRow& row) const {
+  int64_t nulled = 0;
+  std::erase_if(row.invalid, [&](const InvalidValue& invalid) {
+    const size_t i = invalid.column;
+    const ColumnRoute& route = routes_[i];
+    if (!route.target || route.withheld) return true;
+    if (is_key(i)) return false;
+    if (auto value = convert_invalid(invalid, types_[i].first, types_[i].second)) {
+      row.values.fields[i] = *std::move(value);
+    } else if (route.outdated) {
+      row.unchanged.push_back(i);
+    } else if (route.nulls_bad_values || invalid.zero_date) {
+      ++nulled;
+    } else {
+      return false;
+    }
+    return true;
+  });
+  return nulled;
 }
 
 std::vector<int32_t> RowMapper::changed_columns(const SourceRow& row) const {
   std::vector<int32_t> columns;
   for (size_t target = 0; target < width_; ++target) {
-    if (std::ranges::none_of(row.unchanged, [&](size_t column) { return targets_[column] == target; }))
+    if (std::ranges::none_of(row.unchanged, [&](size_t column) { return routes_[column].target == target; }))
       columns.push_back(static_cast<int32_t>(target));
   }
   return columns;

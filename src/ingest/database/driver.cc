@@ -17,6 +17,7 @@ constexpr Millis kIdleWait{100};
 async::Task<Status> Driver::run() {
   Status status = co_await load();
   const bool loaded = status.ok();
+  for (size_t i = 0; status.ok() && i < tables_.size(); ++i) status = co_await erase_excluded(tables_[i]);
   while (status.ok() && !worker_.stopping()) status = co_await step();
   if (status.code() == kHistoryLost) lose_history(status.error());
   if (loaded) {

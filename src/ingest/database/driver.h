@@ -19,6 +19,15 @@
 
 namespace strom::ingest::database {
 
+// How far a target has followed the last change of its source's columns.
+struct ColumnProgress {
+  SourceTable catalog = {};  // with the excluded columns
+  bool followed = false;
+  bool awaits_renames = false;                 // The target is altered once the log has told them.
+  std::optional<LogPosition> settles_at = {};  // The log has older definitions only before this.
+  std::vector<model::SourceWarning> warnings = {};
+};
+
 class Driver {
  public:
   Driver(Worker& worker, Source& source) : worker_(worker), source_(source) {}
@@ -50,6 +59,7 @@ class Driver {
     TableState state;  // at the last boundary, except that the position of a following table is `reached_`
     TableState saved;  // in the stored checkpoint
     SourceTable described;
+    ColumnProgress columns;
     Mirror mirror;
     std::string error;  // why it is stopped until the next run
     bool listed =
@@ -124,7 +134,7 @@ class Driver {
   void stop_if_all_are_lost(const std::vector<SourceTable>& described);
   void lose_table(Table& table);
   bool make_room_for_table();
-  Status add_table(SourceTable described);
+  Status add_table(SourceTable described, Exclusions inherited);
   async::Task<Status> follow_catalog(Table& table);
   // Stops a table whose open target has another key than `table.described`.
   bool check_key(Table& table);
@@ -141,10 +151,21 @@ class Driver {
   async::Task<Result<std::optional<CopyPage>>> accept_page(Table& table, Result<CopyPage> page);
 
   // driver_columns.cc
+  // Removes the stored values of newly excluded columns. It precedes the first catalog reading.
+  async::Task<Status> erase_excluded(Table& table);
+  // Returns for each new or replaced table the exclusions of those that it may be, or may be a copy of.
+  std::map<SourceName, Exclusions> inherited_exclusions(const std::vector<SourceTable>& described) const;
   // Takes every description from the catalog. Copies and comparisons read the columns of `table.described`.
   void set_described(Table& table, SourceTable described);
   // Alters an open target to suit `table.described`.
   async::Task<Status> follow_columns(Table& table);
+  // Does so at a first start or a resync, and drops leftovers. Its errors are the target's.
+  async::Task<Status> start_columns(Table& table);
+  async::Task<Status> alter_columns(Table& table);
+  async::Task<Status> settle_columns();
+  // Reads the catalog, unless this has done so since the stream's last batch arrived.
+  async::Task<Status> refresh_catalog();
+  async::Task<Status> follow_renames(const SourceEvent& event);
   async::Task<Status> adopt(Table& table, std::shared_ptr<const SourceTable> definition);
 
   // driver_passes.cc
@@ -206,6 +227,7 @@ class Driver {
   std::optional<int64_t> retention_limit_;
 
   bool streaming_ = false;
+  bool catalog_is_fresh_ = false;
   std::unordered_map<std::string, Table*> followers_;  // by ID
   std::vector<Table*> in_transaction_;
   LogPosition reached_ = 0;

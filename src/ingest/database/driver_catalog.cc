@@ -21,19 +21,33 @@ async::Task<Status> Driver::read_catalog() {
   stop_if_all_are_lost(described);
   std::map<SourceName, Table*> missing;
   for (Table& table : tables_) missing[table.state.name] = &table;
+  std::map<SourceName, Exclusions> inherited = inherited_exclusions(described);
   size_t surplus = 0;
   for (SourceTable& now : described) {
     const auto known = missing.extract(now.name);
+    Exclusions& exclusions = inherited[now.name];
     if (known && (known.mapped()->listed || known.mapped()->stopped())) {
+      if (!exclusions.empty()) known.mapped()->state.columns.exclusions = std::move(exclusions);
       set_described(*known.mapped(), std::move(now));
       STROM_CO_TRY(co_await follow_catalog(*known.mapped()));
     } else if (!make_room_for_table()) {
       ++surplus;
     } else {
-      STROM_CO_TRY(add_table(std::move(now)));
+      STROM_CO_TRY(add_table(std::move(now), std::move(exclusions)));
     }
   }
   for (const auto& [name, table] : missing) lose_table(*table);
+  for (const Table& table : tables_) {
+    if (table.active()) std::ranges::copy(table.columns.warnings, std::back_inserter(warnings));
+  }
+  if (const size_t total = warnings.size(); total > kMaxTableWarnings) {
+    std::ranges::partition(warnings, &model::SourceWarning::urgent);
+    warnings.resize(kMaxTableWarnings);
+    warnings.push_back(
+        {.code = "more_warnings",
+         .message = fmt::format("{} more warnings about tables are not shown", total - kMaxTableWarnings),
+         .remedy = "`strom ingest create --dry-run` lists every table"});
+  }
   LogRetention retention = STROM_CO_TRY(co_await ask(&Source::retention));
   retention_limit_ = retention.limit;
   std::ranges::move(warnings, std::back_inserter(retention.warnings));
@@ -75,13 +89,6 @@ std::vector<model::SourceWarning> Driver::skip_tables(std::vector<SourceTable>& 
     }
   }
   std::erase_if(described, [](const SourceTable& table) { return !table.skipped.empty(); });
-  if (const size_t total = warnings.size(); total > kMaxTableWarnings) {
-    warnings.resize(kMaxTableWarnings);
-    warnings.push_back(
-        {.code = "more_warnings",
-         .message = fmt::format("{} more warnings about tables are not shown", total - kMaxTableWarnings),
-         .remedy = "`strom ingest create --dry-run` lists every table"});
-  }
   return warnings;
 }
 
@@ -133,7 +140,7 @@ bool Driver::make_room_for_table() {
   return gone != tables_.end();
 }
 
-Status Driver::add_table(SourceTable described) {
+Status Driver::add_table(SourceTable described, Exclusions inherited) {
   const model::Pipeline& pipeline = worker_.pipeline();
   std::vector<model::PipelineTable> taken = worker_.checkpoint().tables;
   bool ambiguous = false;  // a dot in a name can give two tables the same text
@@ -156,6 +163,7 @@ Status Driver::add_table(SourceTable described) {
                           [&](const Table& table) { return has_answered(table) || !table.active(); }))
     state.last_verify = {
         .time = model::Timestamp(worker_.wall_ms()), .request = request, .skipped = "it was added later"};
+  state.columns.exclusions = std::move(inherited);
   set_described(tables_.emplace_back(worker_, state), std::move(described));
   next_start_ = next_checkpoint_ = {};
   return {};
@@ -196,7 +204,8 @@ async::Task<Status> Driver::follow_catalog(Table& table) {
 }
 
 bool Driver::check_key(Table& table) {
-  const Status same = check_same_key(table.mirror.schema(), table.described);
+  const Status same =
+      (worker_.rules().auto_repair ? check_same_key : check_key_fits)(table.mirror.schema(), table.described);
   if (!same.ok())
     stop_until_resync(
         table, fmt::format("{}; {}", same.error().message, replacement_steps(table.mirror.writer().table())));

@@ -1,40 +1,239 @@
 // The driver's work on columns: keeping those of a target in step with the catalog and the log.
+//
+// The catalog decides a target's columns, and is read again whenever the log shows an unexpected definition.
+// The log may then replay older definitions, until it reaches the position at which the columns settle. What
+// those cannot write is left to a repair, which starts after that position.
+#include "ingest/database/column_check.h"
+#include "ingest/database/conversion.h"
 #include "ingest/database/driver.h"
 
 namespace strom::ingest::database {
 
 namespace {
 
-// The log can show a schema change shortly before the catalog does.
-constexpr int kCatalogAttempts = 10;
-constexpr Millis kCatalogPause{200};
+// Withholds the columns of a logged definition that may be excluded ones. Returns why its rows need a repair,
+// or an empty string.
+std::string guard_routes(std::vector<ColumnRoute>& routes, const SourceTable& logged,
+                         const SourceTable& catalog, const Exclusions& exclusions,
+                         const model::Schema& schema) {
+  std::string doubt;
+  for (size_t i = 0; i < routes.size(); ++i) {
+    ColumnRoute& route = routes[i];
+    const model::Column* target = route.target ? &schema.columns()[*route.target] : nullptr;
+    if (target != nullptr && std::ranges::count(schema.primary_key(), target->name) > 0) continue;
+    const SourceColumn& column = logged.columns[i];
+    route.withheld = target != nullptr && exclusions.hides(logged, i, catalog);
+    const bool complete = target == nullptr
+                              ? exclusions.find(column.name) != nullptr || !exclusions.unmatched.empty()
+                              : !route.withheld && (!route.outdated || holds_all(column.type, target->type));
+    if (!complete) doubt = fmt::format("the source's log has an earlier form of column '{}'", column.name);
+  }
+  return doubt;
+}
 
 }  // namespace
 
-void Driver::set_described(Table& table, SourceTable described) { table.described = std::move(described); }
-
-async::Task<Status> Driver::follow_columns(Table& table) {
-  Result<model::ColumnChanges> changes = changes_to_follow(table.mirror.schema(), table.described);
-  if (!changes.ok()) {
-    if (changes.code() != kTableBroken) co_return changes.error();
-    stop_until_resync(table, changes.error().message);
+async::Task<Status> Driver::erase_excluded(Table& table) {
+  const model::PipelineRules& rules = worker_.rules();
+  TableState& state = table.state;
+  const auto applies = [&](const model::TableRule& rule) {
+    return rule.flag == model::pipeline_setting::kExcludeColumns && rule.matches(in_rules(state.name));
+  };
+  // A target that this pipeline has never written may be someone else's.
+  if (state.count.value == 0 || std::ranges::none_of(rules.rules, applies)) co_return Status();
+  std::optional<model::TableInfo> target = STROM_CO_TRY(co_await find_target(worker_, state.target));
+  if (!target) co_return Status();
+  ColumnLinks& links = state.columns.links;
+  if (links.bind(*target, false) && state.needs_log())
+    raise_doubt(table, {.reason = "a column of the target was dropped"});
+  state.columns.exclusions.recall({state.name, links.table_id, links.source_columns(target->schema)}, rules);
+  if (!may_change_layout(*target) || links.next_erasure(state.name, target->schema, rules).empty())
     co_return Status();
+  STROM_CO_TRY(co_await checkpoint());
+  for (model::ColumnChanges changes;
+       !(changes = links.next_erasure(state.name, target->schema, rules)).empty();) {
+    Result<model::TableInfo> altered = co_await alter_target(worker_, *target, changes);
+    if (altered.code() == ErrorCode::kInvalidAlterTable) break;  // A repair nulls the column instead.
+    if (!altered.ok()) co_return absorb(table, altered.error());
+    target = *std::move(altered);
+    links.bind(*target, false);
   }
-  co_return absorb(table, co_await table.mirror.alter(*std::move(changes)));
+  if (!table.mirror.is_open()) co_return Status();
+  co_return absorb(table,
+                   co_await table.mirror.writer().refresh_schema(target->schema_id, worker_.deadline()));
 }
 
-// Afterwards the mirror has adopted the definition, or the table is stopped.
-async::Task<Status> Driver::adopt(Table& table, std::shared_ptr<const SourceTable> definition) {
-  for (int attempt = 0; table.following; ++attempt) {
-    const Status adopted = table.mirror.adopt(definition);
-    if (adopted.ok()) break;
-    if (attempt == kCatalogAttempts) {
-      stop_until_resync(table, adopted.error().message);
+std::map<SourceName, Exclusions> Driver::inherited_exclusions(
+    const std::vector<SourceTable>& described) const {
+  std::vector<const TableState*> donors;
+  for (const Table& table : tables_) {
+    if (!table.state.columns.exclusions.hidden.empty()) donors.push_back(&table.state);
+  }
+  if (donors.empty()) return {};
+  std::map<SourceName, const Table*> known;
+  for (const Table& table : tables_) known[table.state.name] = &table;
+  std::map<SourceName, Exclusions> inherited;
+  for (const SourceTable& now : described) {
+    if (const Table* table = known[now.name]; table != nullptr && table->listed) {
+      const TableState& state = table->state;
+      const bool replaced = state.gone || (!state.id.empty() && state.id != now.id);
+      if (!replaced || !state.columns.exclusions.hidden.empty()) continue;
+    }
+    Exclusions& result = inherited[now.name];
+    for (const TableState* donor : donors) {
+      const Exclusions& exclusions = donor->columns.exclusions;
+      if (exclusions.table_id == now.id) {
+        result = exclusions;
+        break;
+      }
+      const bool vanished =
+          !donor->gone && std::ranges::count(described, donor->name, &SourceTable::name) == 0;
+      const bool related = vanished || now.name.table.contains(donor->name.table);
+      if (!exclusions.resembles(now, related)) continue;
+      if (result.hidden.empty() || related) result.layout = exclusions.layout;
+      for (const HiddenColumn& column : exclusions.hidden) {
+        if (!worker_.rules().excludes(in_rules(now.name), column.name) || related)
+          result.hidden.emplace_back(column).certain = false;
+      }
+    }
+  }
+  return inherited;
+}
+
+void Driver::set_described(Table& table, SourceTable described) {
+  Exclusions& exclusions = table.state.columns.exclusions;
+  if (exclusions.follow(described, worker_.rules()) && table.state.needs_log())
+    raise_doubt(table, {.reason = "a column is no longer excluded"});
+  SourceTable catalog{described.name, described.id, described.columns, described.key};
+  described = exclusions.visible(std::move(described));
+  if (catalog.id != table.columns.catalog.id || catalog.columns != table.columns.catalog.columns ||
+      described.columns != table.described.columns) {
+    table.columns = {.catalog = std::move(catalog)};
+    table.mirror.rewind();
+  }
+  table.columns.warnings =
+      column_warnings(table.columns.catalog, exclusions, worker_.rules(), worker_.pipeline().name);
+  table.described = std::move(described);
+}
+
+async::Task<Status> Driver::start_columns(Table& table) {
+  ColumnState& columns = table.state.columns;
+  const model::TableInfo& target = table.mirror.writer().table();
+  const AlterOptions options{.widens = may_change_layout(target),
+                             .drops_leftovers = may_change_layout(target)};
+  columns.links.bind(target, table.state.count.value == 0);
+  columns.links.match(table.described, target.schema, worker_.rules(), options);
+  const Status altered = co_await table.mirror.follow(columns.links, table.described, options);
+  if (altered.ok()) columns.settle(table.columns.catalog);
+  co_return altered;
+}
+
+async::Task<Status> Driver::follow_columns(Table& table) {
+  if (const Status fits = check_key_fits(table.mirror.schema(), table.described); !fits.ok()) {
+    table.columns.warnings.push_back(
+        {.code = "narrow_key",
+         .message = fmt::format("table {} will stop at the first key that does not fit: {}",
+                                table.state.target, fits.error().message),
+         .remedy = fmt::format("to replace the target, {}, then run {}",
+                               replacement_steps(table.mirror.writer().table()),
+                               resync_command(worker_.pipeline(), table.state.target))});
+  }
+  if (std::exchange(table.columns.followed, true)) co_return Status();
+  ColumnState& columns = table.state.columns;
+  if (columns.links.bind(table.mirror.writer().table(), false))
+    raise_doubt(table, {.reason = "a column of the target was dropped"});
+  table.columns.awaits_renames = worker_.rules().auto_repair && table.state.phase == Phase::kCopied &&
+                                 columns.links.needs_renames(table.described, table.mirror.schema());
+  if (!table.columns.awaits_renames) STROM_CO_TRY(co_await alter_columns(table));
+  ColumnState settled = columns;
+  settled.settle(table.columns.catalog);
+  if (table.columns.awaits_renames || settled != columns)
+    table.columns.settles_at = STROM_CO_TRY(co_await ask(&Source::current_position));
+  co_return Status();
+}
+
+async::Task<Status> Driver::alter_columns(Table& table) {
+  table.columns.awaits_renames = false;
+  table.mirror.rewind();
+  const model::PipelineRules& rules = worker_.rules();
+  AlterOptions options{.widens = may_change_layout(table.mirror.writer().table())};
+  while (table.mirror.is_open() && !table.stopped()) {
+    ColumnLinks links = table.state.columns.links;
+    const ColumnFindings findings = links.match(table.described, table.mirror.schema(), rules, options);
+    if (!findings.conflict.empty() && !rules.auto_repair) {
+      stop_until_resync(table, findings.conflict);
       break;
     }
-    if (attempt > 0) co_await async::sleep_for(worker_.loop(), kCatalogPause);
-    STROM_CO_TRY(co_await read_catalog());
+    table.state.columns.links = std::move(links);
+    if (!findings.doubt.empty()) {
+      raise_doubt(table, {.reason = findings.doubt});
+      STROM_CO_TRY(co_await checkpoint());
+      if (!table.mirror.is_open() || table.stopped()) break;
+    }
+    const Status altered = co_await table.mirror.follow(table.state.columns.links, table.described, options);
+    // A reader's snapshot lease forbids a widening, but not a successor.
+    if (altered.code() != ErrorCode::kInvalidAlterTable || !rules.auto_repair || !options.widens)
+      co_return absorb(table, altered);
+    options.widens = false;
   }
+  co_return Status();
+}
+
+async::Task<Status> Driver::settle_columns() {
+  for (Table& table : tables_) {
+    if (!table.following || !table.columns.settles_at || reached_ < *table.columns.settles_at) continue;
+    table.columns.settles_at.reset();
+    if (table.columns.awaits_renames) STROM_CO_TRY(co_await alter_columns(table));
+    table.state.columns.settle(table.columns.catalog);
+    table.mirror.rewind();
+  }
+  co_return Status();
+}
+
+async::Task<Status> Driver::refresh_catalog() {
+  if (std::exchange(catalog_is_fresh_, true)) co_return Status();
+  STROM_CO_TRY(co_await ask(&Source::await_visible));
+  co_return co_await read_catalog();
+}
+
+async::Task<Status> Driver::follow_renames(const SourceEvent& event) {
+  const SourceName& altered = event.table->name;
+  for (Table& table : tables_) {
+    // Tools alter a copy with a name such as _orders_gho, which they then swap in.
+    const SourceName& name = table.state.name;
+    if (altered.schema != name.schema || !altered.table.contains(name.table)) continue;
+    Exclusions& exclusions = table.state.columns.exclusions;
+    const Exclusions before = exclusions;
+    exclusions.rename(name, event.renames, worker_.rules());
+    catalog_is_fresh_ = catalog_is_fresh_ && exclusions == before;
+    if (exclusions != before) table.mirror.rewind();
+  }
+  STROM_CO_TRY(co_await refresh_catalog());
+  if (Table* table = table_of(event); table != nullptr && table->columns.awaits_renames) {
+    table->state.columns.links.rename(event.renames, table->mirror.schema());
+    table->mirror.rewind();
+  }
+  co_return Status();
+}
+
+// Afterwards the mirror has adopted the definition, or the table has left the stream.
+async::Task<Status> Driver::adopt(Table& table, std::shared_ptr<const SourceTable> definition) {
+  const SourceTable& catalog = table.columns.catalog;
+  ColumnState& columns = table.state.columns;
+  // Even with the same names, an excluded column may have taken the place of another.
+  if (!same_columns(*definition, catalog) || !columns.exclusions.empty())
+    STROM_CO_TRY(co_await refresh_catalog());
+  if (columns.exclusions.notice(*definition, catalog, worker_.rules())) STROM_CO_TRY(co_await read_catalog());
+  if (table.following && table.columns.awaits_renames && same_columns(*definition, catalog))
+    STROM_CO_TRY(co_await alter_columns(table));
+  if (!table.following) co_return Status();
+  const model::Schema& schema = table.mirror.schema();
+  std::vector<ColumnRoute> routes = columns.links.routes(*definition, catalog, schema, worker_.rules());
+  const std::string doubt = guard_routes(routes, *definition, catalog, columns.exclusions, schema);
+  if (!doubt.empty()) raise_doubt(table, {.reason = doubt});
+  if (!table.following) co_return Status();
+  if (const Status adopted = table.mirror.adopt(definition, std::move(routes)); !adopted.ok())
+    stop_until_resync(table, adopted.error().message);
   co_return Status();
 }
 

@@ -10,7 +10,6 @@
 // The table keeps following the stream, and the source may be ahead of it. A batch is therefore settled only
 // when the stream has reached the position after its query, without the values that changes have overwritten.
 #include "ingest/database/driver.h"
-#include "ingest/database/key_types.h"
 
 namespace strom::ingest::database {
 
@@ -24,6 +23,11 @@ constexpr Millis kBusyPeriod{5000};
 
 async::Task<Status> Driver::advance_pass(Table& table) {
   Pass& pass = *table.pass;
+  if (table.following && table.columns.settles_at) {
+    repeat_batch(table);
+    pass.position = std::max(pass.position, *table.columns.settles_at);
+    co_return Status();
+  }
   const model::SchemaId schema = table.mirror.writer().table().schema_id;
   if (std::exchange(pass.schema, schema) != schema) repeat_batch(table);
   if (!pass.batch) {
@@ -191,28 +195,16 @@ async::Task<Status> Driver::compare_keys(Table& table) {
 
 async::Task<Result<std::optional<KeyValues>>> Driver::absent_keys(Table& table, KeyValues keys) {
   const model::Schema& schema = table.mirror.schema();
-  SourceTable wanted{.name = table.state.name, .id = table.state.id};
-  std::vector<size_t> substituted;
-  for (const std::string& name : schema.primary_key()) {
-    const auto column = std::ranges::find(table.described.columns, name, &SourceColumn::name);
-    if (column == table.described.columns.end())
-      co_return make_error(kTableBroken, "the source lacks the key column '{}'", name);
-    if (is_key_substitute(column->type, schema.find(name)->type))
-      substituted.push_back(wanted.columns.size());
-    wanted.columns.push_back(*column);
-  }
-  for (const size_t i : substituted) {
-    for (format::RowValue& key : keys) {
-      const Status restored = restore_key(key.fields[i], wanted.columns[i].type);
-      if (!restored.ok()) co_return Error{kTableBroken, restored.error().message};
-    }
-  }
+  const SourceTable wanted{table.state.name, table.state.id, source_key_columns(schema, table.described)};
+  if (wanted.columns.size() != schema.primary_key().size())
+    co_return make_error(kTableBroken, "the source lacks a column of the key");
+  KeyValues unfit = convert_keys(keys, wanted.columns, schema, KeySide::kSource);
+  if (keys.empty()) co_return std::optional(std::move(unfit));
   std::optional<KeyValues> absent =
       STROM_CO_TRY(co_await ask_paced(*table.pass, &Source::missing_keys, wanted, std::move(keys)));
   if (!absent) co_return absent;
-  for (const size_t i : substituted) {
-    for (format::RowValue& key : *absent) substitute_key(key.fields[i], wanted.columns[i].type);
-  }
+  convert_keys(*absent, wanted.columns, schema, KeySide::kTarget);
+  std::ranges::move(unfit, std::back_inserter(*absent));
   co_return absent;
 }
 

@@ -66,8 +66,10 @@ async::Task<Status> Driver::start_stream() {
 
 async::Task<Status> Driver::stream_some(Millis wait) {
   std::vector<SourceEvent> events = STROM_CO_TRY(co_await ask(&Source::next_events, wait, kBatchBytes));
+  catalog_is_fresh_ = false;
   if (events.empty() && !probe_) worker_.arrived_up_to(worker_.wall_ms());
   for (SourceEvent& event : events) {
+    if (!event.renames.empty() && event.table) STROM_CO_TRY(co_await follow_renames(event));
     if (event.kind == SourceEvent::Kind::kBoundary) {
       pass_boundary(event);
     } else if (event.kind == SourceEvent::Kind::kBreak || event.kind == SourceEvent::Kind::kDoubt) {
@@ -83,7 +85,7 @@ async::Task<Status> Driver::stream_some(Millis wait) {
   if (wait > Millis(0) && !probe_ && time_to_pass_step() >= kAccumulationPause && !events.empty() &&
       events.size() < kSmallBatchEvents)
     co_await worker_.pause(kAccumulationPause);
-  co_return Status();
+  co_return co_await settle_columns();
 }
 
 async::Task<Status> Driver::take_unlogged_change(const SourceEvent& event) {

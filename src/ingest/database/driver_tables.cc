@@ -66,12 +66,14 @@ async::Task<Status> Driver::start_table(Table& table) {
 async::Task<Status> Driver::start_target(Table& table, LogPosition position) {
   TableState& state = table.state;
   model::SourcePosition era{0};
+  table.columns.followed = table.columns.awaits_renames = false;
   if (state.rejoins) {
     if (!table.mirror.is_open()) STROM_CO_TRY(co_await table.mirror.open(state));
     if (!check_key(table)) co_return Status();
     era = STROM_CO_TRY(table.mirror.next_era(state.count));
   } else {
     era = STROM_CO_TRY(co_await table.mirror.create(state, table.described));
+    STROM_CO_TRY(co_await start_columns(table));
     if (state.replace && worker_.can_repair() && co_await table.mirror.row_count() != 0)
       state.unverified = {.reason = "the table is being resynced", .resynced = true};
   }
@@ -111,9 +113,9 @@ async::Task<Status> Driver::copy_some(Table& table) {
 
 async::Task<Result<std::optional<CopyPage>>> Driver::accept_page(Table& table, Result<CopyPage> page) {
   if (!page.ok() && page.code() != kTableBroken) co_return page.error();
-  if (!page.ok() ||
+  if (!page.ok() || (!page->rows.empty() && !table.state.columns.exclusions.empty()) ||
       std::ranges::any_of(page->rows, [](const SourceRow& row) { return !row.invalid.empty(); })) {
-    // A column may have been widened since the catalog was read.
+    // A column may have been widened since the catalog was read, or an excluded one may have taken its name.
     const SourceTable described = table.described;
     STROM_CO_TRY(co_await read_catalog());
     if (!table.active() || table.state.phase == Phase::kNew || table.described.columns != described.columns ||

@@ -6,8 +6,8 @@ namespace strom::ingest::database {
 
 namespace {
 
-Status check_usable_target(const model::TableInfo& target, const SourceTable& table) {
-  STROM_TRY(check_same_key(target.schema, table));
+Status check_usable_target(const model::TableInfo& target, const SourceTable& table, bool allows_narrow_key) {
+  STROM_TRY((allows_narrow_key ? check_same_key : check_key_fits)(target.schema, table));
   if (target.is_partitioned() || target.options.merge_engine ||
       target.options.delete_behavior.value_or(model::DeleteBehavior::kAllow) != model::DeleteBehavior::kAllow)
     return make_error(kTableBroken, "the target has partitions or a merge engine, or does not allow deletes");
@@ -35,18 +35,17 @@ model::SourcePosition Mirror::initial_count() const {
 }
 
 async::Task<Result<model::SourcePosition>> Mirror::create(TableState state, SourceTable table) {
-  const model::Schema wanted = STROM_CO_TRY(target_schema(table));
+  const model::Schema wanted = STROM_CO_TRY(target_schema(table, worker_.rules()));
   std::optional<model::TableInfo> target = STROM_CO_TRY(co_await find_target(worker_, state.target));
   if (!target) target = STROM_CO_TRY(co_await create_target(worker_, state.target, wanted));
-  if (const Status usable = check_usable_target(*target, table); !usable.ok()) {
+  if (const Status usable = check_usable_target(*target, table, state.replace && worker_.rules().auto_repair);
+      !usable.ok()) {
     co_return make_error(ErrorCode::kInvalidTable, "{}; {}, then run `strom ingest resume {}`",
                          usable.error().message, replacement_steps(*target), worker_.pipeline().name);
   }
-  target = STROM_CO_TRY(co_await clear_columns(*target, table, state.replace));
+  if (!state.replace) STROM_CO_TRY(co_await check_unused(*target, table));
   STROM_CO_TRY(co_await open(state));
   STROM_CO_TRY(co_await writer_->refresh_schema(target->schema_id, worker_.deadline()));
-  model::ColumnChanges changes = STROM_CO_TRY(changes_to_hold(schema(), wanted.columns()));
-  STROM_CO_TRY(co_await alter(std::move(changes)));
   co_return next_era(state.count);
 }
 
@@ -113,7 +112,7 @@ Result<bool> Mirror::apply(model::SourcePosition count, SourceEvent& event) {
   if (deletes) {
     written = writer_->remove(point(count), row.values);
   } else if (moves) {
-    STROM_CHECK(row.unchanged.empty(), "a source completes a row whose key changes");
+    row.unchanged.clear();  // Skipped values stay null until their repair.
     STROM_TRY(convert(*event.before, *definition_, *mapper_, Needed::kKey));
     written = writer_->replace(point(count), event.before->values, row.values);
   } else if (row.unchanged.empty()) {

@@ -35,7 +35,8 @@ class Mirror {
   model::SourcePosition initial_count() const;
   int64_t nulled_values() const { return nulled_values_; }
 
-  async::Task<Status> alter(model::ColumnChanges changes);
+  // Alters the target after ColumnLinks::match().
+  async::Task<Status> follow(ColumnLinks& links, const SourceTable& table, AlterOptions options);
   // Returns true when the target is empty, and ready for a copy at `count` + 1.
   async::Task<Result<bool>> empty_some(model::SourcePosition count);
   async::Task<Status> copy(model::SourcePosition count, const SourceTable& table,
@@ -65,8 +66,8 @@ class Mirror {
   bool has_adopted(const SourceTable& definition) const {
     return mapper_ && definition_.get() == &definition;
   }
-  Status adopt(std::shared_ptr<const SourceTable> definition);
-  // Announces that the stream goes back, possibly to earlier definitions.
+  Status adopt(std::shared_ptr<const SourceTable> definition, std::vector<ColumnRoute> routes);
+  // Has the next definition adopted again, because the stream goes back or the columns have changed.
   void rewind() { definition_.reset(); }
   // Writes an upsert or delete. Returns false if this mirror has been given that count before.
   Result<bool> apply(model::SourcePosition count, SourceEvent& event);
@@ -75,8 +76,7 @@ class Mirror {
   enum class Needed : uint8_t { kKey, kAllColumns };
 
   model::SourcePoint point(model::SourcePosition count) const;
-  async::Task<Result<model::TableInfo>> clear_columns(model::TableInfo target, const SourceTable& table,
-                                                      bool replace);
+  async::Task<Status> check_unused(model::TableInfo target, const SourceTable& table);
   async::Task<Result<std::vector<std::optional<format::RowValue>>>> look_up(KeyValues keys,
                                                                             std::vector<std::string> columns);
   Result<RowMapper> page_mapper(const SourceTable& table) const;

@@ -1,42 +1,42 @@
 // The mirror's work on columns: altering the target, and converting the source's rows to its schema.
 #include "base/display_text.h"
 #include "client/admin.h"
+#include "ingest/database/column_check.h"
+#include "ingest/database/conversion.h"
 #include "ingest/database/mirror.h"
 
 namespace strom::ingest::database {
 
-// Drops the columns that the source table cannot fill. Without `replace`, the target must have nothing to
-// lose.
-async::Task<Result<model::TableInfo>> Mirror::clear_columns(model::TableInfo target, const SourceTable& table,
-                                                            bool replace) {
-  model::ColumnChanges changes{.drop = obsolete_columns(target.schema, table)};
-  if (!replace) {
-    client::Admin admin(worker_.connection());
-    const auto counts =
-        STROM_CO_TRY(co_await admin.row_counts({target.path, std::nullopt}, worker_.deadline()));
-    const bool has_rows = std::ranges::any_of(counts, [](int64_t rows) { return rows > 0; });
-    if (has_rows || !changes.empty()) {
-      co_return make_error(ErrorCode::kTableAlreadyExist,
-                           "table {} already exists and has {}; to replace its content, run {}", target.path,
-                           has_rows ? "rows" : "other columns",
-                           resync_command(worker_.pipeline(), target.path.table));
-    }
+// Checks that an existing target has nothing to lose.
+async::Task<Status> Mirror::check_unused(model::TableInfo target, const SourceTable& table) {
+  ColumnLinks links;
+  links.bind(target, true);
+  const bool fits = links.match(table, target.schema, worker_.rules(), {}).conflict.empty();
+  client::Admin admin(worker_.connection());
+  const auto counts =
+      STROM_CO_TRY(co_await admin.row_counts({target.path, std::nullopt}, worker_.deadline()));
+  const bool has_rows = std::ranges::any_of(counts, [](int64_t rows) { return rows > 0; });
+  if (fits && !has_rows) co_return Status();
+  co_return make_error(ErrorCode::kTableAlreadyExist,
+                       "table {} already exists and has {}; to replace its content, run {}", target.path,
+                       has_rows ? "rows" : "other columns",
+                       resync_command(worker_.pipeline(), target.path.table));
+}
+
+async::Task<Status> Mirror::follow(ColumnLinks& links, const SourceTable& table, AlterOptions options) {
+  while (true) {
+    model::ColumnChanges changes = links.next_changes(table, schema(), worker_.rules(), options);
+    if (changes.empty()) co_return Status();
+    STROM_CO_TRY(co_await writer_->flush(worker_.deadline()));
+    const model::TableInfo altered =
+        STROM_CO_TRY(co_await alter_target(worker_, writer_->table(), std::move(changes)));
+    mapper_.reset();
+    STROM_CO_TRY(co_await writer_->refresh_schema(altered.schema_id, worker_.deadline()));
   }
-  co_return co_await alter_target(worker_, std::move(target), std::move(changes));
 }
 
-async::Task<Status> Mirror::alter(model::ColumnChanges changes) {
-  if (changes.empty()) co_return Status();
-  STROM_CO_TRY(co_await writer_->flush(worker_.deadline()));
-  const model::TableInfo altered =
-      STROM_CO_TRY(co_await alter_target(worker_, writer_->table(), std::move(changes)));
-  mapper_.reset();
-  co_return co_await writer_->refresh_schema(altered.schema_id, worker_.deadline());
-}
-
-Status Mirror::adopt(std::shared_ptr<const SourceTable> definition) {
-  if (definition_) STROM_TRY(check_succession(*definition_, *definition));
-  mapper_ = STROM_TRY(RowMapper::make(*definition, schema()));
+Status Mirror::adopt(std::shared_ptr<const SourceTable> definition, std::vector<ColumnRoute> routes) {
+  mapper_ = STROM_TRY(RowMapper::make(*definition, schema(), std::move(routes)));
   definition_ = std::move(definition);
   return {};
 }
@@ -44,30 +44,37 @@ Status Mirror::adopt(std::shared_ptr<const SourceTable> definition) {
 Status Mirror::convert(SourceRow& row, const SourceTable& table, const RowMapper& mapper, Needed needed) {
   // It concerns an earlier row, and must not be reported with this one's key.
   if (writer_->failure()) return *writer_->failure();
-  mapper.convert(row.values);
+  const int64_t nulled = mapper.convert(row);
+  if (needed == Needed::kAllColumns) nulled_values_ += nulled;
   for (const InvalidValue& invalid : row.invalid) {
-    const model::Pipeline& pipeline = worker_.pipeline();
     const bool in_key = mapper.is_key(invalid.column);
     if (!in_key && needed == Needed::kKey) continue;
-    if (!in_key && pipeline.setting(model::pipeline_setting::kOnBadValue) == "null") {
-      ++nulled_values_;
-      continue;
-    }
+    const model::Pipeline& pipeline = worker_.pipeline();
     const SourceColumn& column = table.columns[invalid.column];
-    return make_error(
-        ErrorCode::kCorruptRecord,
-        "column '{}' of the row with {} is '{}', which {} cannot hold; correct it in the source and run {}{}",
-        column.name, key_text(row.values, schema()), excerpt(invalid.text), column.type,
-        resync_command(pipeline, writer_->table().path.table),
-        in_key
-            ? ""
-            : fmt::format(", or store null with `strom ingest alter {} --on-bad-value null`", pipeline.name));
+    const model::DataType& type = mapper.target_type(invalid.column);
+    const bool outgrown = in_key && is_exact_number(column.type) && !holds_all(column.type, type);
+    std::string remedy = fmt::format(
+        "{} and run {}", outgrown ? replacement_steps(writer_->table()) : "correct it in the source",
+        resync_command(pipeline, writer_->table().path.table));
+    if (!in_key && (column.type != type || convert_invalid(invalid, type, model::DataType::string()))) {
+      remedy += fmt::format(", or store the column as text with `strom ingest alter {} --column-type {}`",
+                            pipeline.name, column_argument(table.name, column.name, "=STRING"));
+    }
+    if (!in_key) {
+      remedy += fmt::format(
+          ", or store null with `strom ingest alter {} --null-bad-values {}` (for all columns: "
+          "--on-bad-value null)",
+          pipeline.name, column_argument(table.name, column.name));
+    }
+    return make_error(ErrorCode::kCorruptRecord,
+                      "column '{}' of the row with {} is '{}', which {} cannot hold; {}", column.name,
+                      key_text(row.values, schema()), excerpt(invalid.text), type, remedy);
   }
   return {};
 }
 
 Result<RowMapper> Mirror::page_mapper(const SourceTable& table) const {
-  return RowMapper::make(table, schema());
+  return RowMapper::make(table, schema(), worker_.rules());
 }
 
 }  // namespace strom::ingest::database

@@ -105,7 +105,7 @@ model::Json table_json(const TableState& table) {
   if (!table.broken.empty()) json["broken"] = table.broken;
   if (!table.broken.empty()) json["other_reader"] = table.other_reader;
   add_repair_members(table, json);
-  if (!table.columns.empty()) json["columns"] = table.columns;
+  table.columns.write(json, table.name);
   json["id"] = table.id;
   json["marker"] = table.marker;
   json["position"] = static_cast<int64_t>(table.position);
@@ -136,7 +136,7 @@ Result<TableState> parse_table_state(const model::Json& json) {
   table.other_reader =
       STROM_TRY(object.boolean_or("other_reader", table.broken.contains(" was advanced to ")));
   STROM_TRY(parse_repair_members(json, object, table));
-  table.columns = STROM_TRY(object.optional_text("columns")).value_or("");
+  table.columns = STROM_TRY(ColumnState::parse(object, table.name));
   table.id = STROM_TRY(object.text("id"));
   table.marker = STROM_TRY(object.text("marker"));
   table.position = static_cast<LogPosition>(STROM_TRY(object.int64("position")));

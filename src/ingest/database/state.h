@@ -3,6 +3,7 @@
 #pragma once
 
 #include "client/source_positions.h"
+#include "ingest/database/column_state.h"
 #include "ingest/database/doubts.h"
 
 namespace strom::ingest::database {
@@ -16,8 +17,8 @@ struct TableState {
   int64_t resync = 0;    // the last Pipeline::resync_revision() that was acted on
   bool replace = false;  // a user has agreed that the target loses its rows and columns
   Phase phase = Phase::kNew;
-  std::string broken = {};    // why only a resync can continue the table
-  std::string columns = {};   // what driver_columns.cc remembers, as UTF-8 text; it outlives a resync
+  std::string broken = {};  // why only a resync can continue the table
+  ColumnState columns = {};
   bool other_reader = false;  // It is broken because another reader has consumed the source's log.
 
   // The rest is set when the table leaves kNew.
