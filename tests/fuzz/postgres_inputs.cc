@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "ingest/database/conversion.h"
+#include "ingest/database/state.h"
 #include "ingest/postgres/footprint.h"
 #include "ingest/postgres/history.h"
 #include "ingest/postgres/pgoutput_testing.h"
@@ -44,6 +46,22 @@ void reparse_stored(const std::string& text) {
   check_same(as_bytes(written), as_bytes(Stored::parse(written)->to_text()), "a part of a checkpoint");
 }
 
+void convert_number_text(const std::string& text) {
+  using ingest::database::convert_value;
+  const model::DataType string = model::DataType::string();
+  for (const model::DataType& type : {model::DataType::decimal(20, 5), model::DataType::float64()}) {
+    const auto number = convert_value(text, string, type);
+    STROM_CHECK(!number || convert_value(*convert_value(*number, type, string), string, type) == number,
+                "a converted number equals its own text");
+  }
+}
+
+void reparse_driver_state(const std::string& text) {
+  using ingest::database::State;
+  const Result<State> state = State::parse_json(text);
+  STROM_CHECK(!state.ok() || State::parse_json(state->to_json()).ok(), "a written checkpoint opens");
+}
+
 }  // namespace
 
 void postgres_inputs(ByteView input) {
@@ -52,6 +70,8 @@ void postgres_inputs(ByteView input) {
   std::string text = to_string(choices.rest());
   reparse_stored<pg::Footprint>(text);
   reparse_stored<pg::History>(text);
+  reparse_driver_state(text);
+  convert_number_text(text);
   STROM_CHECK(!pg::timeline_end(text, 1) || text.contains('/'), "a timeline ends at an LSN");
   const auto tabs = std::ranges::count(text, '\t');
   std::vector<pg::Cell> cells;
@@ -73,6 +93,11 @@ std::vector<Buffer> postgres_input_seeds() {
   std::vector<Buffer> seeds{
       seed({1}, "1\t\\N\ta\\tb\n"), seed({1}, "9 c1 7 23 t4 v3 l5 f6 7 p6 8 g2 o4 v0 v1 v2 v3 v4"),
       seed({1}, "a 1 b 2 3 4 5 6 7 8 9 1 2 3 4 5 6 7"), seed({1}, "1\t0/30A0\treason\n")};
+  ingest::database::State state{.source = "a", .tables = {{{"s", "t"}, "t"}}};
+  state.tables[0].columns = {{{{0, 1}, {2, 4, "b", "a", true}}, 1, "7"},
+                             {{{"c", "d", {"s", "u"}, 2, 1}}, "7", {1, 2}}};
+  seeds.push_back(seed({1}, state.to_json()));
+  seeds.push_back(seed({1}, "-12.50e+3"));
   for (const auto& [type, value] : values) {
     Buffer& input = seeds.emplace_back(1, 0);
     for (const std::string& message :

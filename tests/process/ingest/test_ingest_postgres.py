@@ -11,6 +11,8 @@ from ingest_fixtures import LIMIT_S
 from postgres import PASSWORD
 from postgres_site import LARGE, Site, shared_postgres, site, table  # noqa: F401
 
+MANUAL = ("--repair", "manual", "--on-truncate", "stop")
+
 
 def partitioned(name):
     parts = [f"CREATE TABLE {name}_{n} PARTITION OF {name} FOR VALUES FROM ({n}0) TO ({n + 1}0)" for n in range(2)]
@@ -133,7 +135,7 @@ def test_changes_that_the_stream_lacks_stop_their_table_until_a_resync(site):
         create = partitioned(name) if name.startswith("part_") else table(name, "v digit" if name == "relabeled" else "v int")
         site.execute(create, f"INSERT INTO {name} VALUES (1, '1')")
     site.execute("ALTER TABLE ungenerated ADD g int GENERATED ALWAYS AS (id) STORED")
-    slot = site.start()["slot"]
+    slot = site.start(*MANUAL)["slot"]
     site.execute(
         *(statement.format(name, slot) for name, (statement, _) in BREAKS.items()), "DROP TABLE dropped", "UPDATE other SET v = 2"
     )
@@ -197,7 +199,7 @@ def test_an_existing_or_dropped_target_and_a_new_key_need_a_user(site):
     cli.strom(site.target, "database", "create", site.name)
     cli.strom(site.target, "table", "create", target, "--column", "mine STRING", "--column", "id INT", "--primary-key", "id")
     cli.write(site.target, "upsert", target, [{"id": 5, "mine": "kept"}])
-    site.create(*site.database.arguments)
+    site.create(*site.database.arguments, *MANUAL)
     assert "already exists and has rows" in site.errors()["t"]
     assert site.rows("t") == [{"id": 5, "mine": "kept"}]
     site.run("resync", "t")
