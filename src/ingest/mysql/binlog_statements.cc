@@ -81,8 +81,12 @@ Status BinlogDecoder::apply_definition(const Statement& statement) {
   if (statement.drops_trigger_or_view && pending_.precedes_catalog(boundary_))
     doubt_all(kStatementFormatReason);
   if (statement.kind == Statement::Kind::kDropsDatabase) {
-    for (const SourceName& name : catalog_.known_tables(names.front().schema))
-      emit_doubt(name, {Doubt::Kind::kSwapped, "the source database was dropped"});
+    // A database that is created again can have the old keys with other rows, so a person must decide.
+    for (const SourceName& name : catalog_.known_tables(names.front().schema)) {
+      emit({.kind = SourceEvent::Kind::kBreak,
+            .table = std::make_shared<const SourceTable>(SourceTable{.name = name, .id = quote_table(name)}),
+            .reason = "the source database was dropped"});
+    }
   }
   std::vector<ColumnRename> renames = statement.renames;
   for (const auto& [written, doubt] : statement.doubts) {
