@@ -16,11 +16,11 @@ from ingest_model import SEED, assert_same
 from ingest_model_run import run_model
 from ingest_values import canonical
 from mysql_dialect import MySqlDialect, types_of
-from mysql_servers import FLAVORS, PASSWORD, Site, SourceServer
+from mysql_servers import FLAVORS, PARTITIONS, PASSWORD, Site, SourceServer
 
 pytestmark = pytest.mark.timeout(900)
 SITE_NUMBERS = itertools.count()
-PARTITIONS = "PARTITION BY RANGE (id) (PARTITION p VALUES LESS THAN (10), PARTITION q VALUES LESS THAN (20))"
+MANUAL = ("--repair", "manual", "--on-truncate", "stop")
 
 
 @pytest.fixture(scope="module", params=FLAVORS)
@@ -68,7 +68,7 @@ def test_the_copy_and_the_stream_give_the_values_of_the_source(site):
 
 
 @pytest.mark.full
-def test_every_type_of_key_is_copied_once_and_deleted_by_the_stream(site):
+def test_every_type_of_key_is_copied_once_looked_up_and_deleted_by_the_stream(site):
     chance, counts = random.Random(SEED), {}
     kinds = {
         f"t{number}": kind
@@ -83,9 +83,12 @@ def test_every_type_of_key_is_copied_once_and_deleted_by_the_stream(site):
             counts[name] = cursor.executemany(
                 f"INSERT IGNORE INTO {name} VALUES (%s, %s)", list(itertools.product(keys, range(3)))
             )
+            cursor.execute(f"CREATE TABLE single_{name} (k {kind.source.removesuffix(' null')}, PRIMARY KEY ({part}))")
+            cursor.execute(f"INSERT IGNORE INTO single_{name} SELECT k FROM {name}")
     site.start()
     copied = {name: table["copied_rows"] for name, table in site.tables().items()}
     assert not [(kind.source[:50], copied[name], counts[name]) for name, kind in kinds.items() if copied[name] != counts[name]]
+    assert site.run("verify", "--full-speed")["equal"]
     site.execute(*(f"DELETE FROM {name} WHERE n > 0" for name in kinds))
     site.sync()
     assert not [kind.source for name, kind in kinds.items() if len(site.rows(name, "n")) != counts[name] // 3]
@@ -108,6 +111,7 @@ def test_the_copy_misses_no_key_that_the_index_orders_differently_from_compariso
     )
     site.start()
     assert {name: len(site.rows(name)) for name in site.tables()} == dict.fromkeys([*collations, "members"], 7)
+    assert site.run("verify", "--full-speed")["equal"]
 
 
 def test_the_statements_of_the_check_make_the_source_ready(site):
@@ -127,7 +131,8 @@ def test_the_statements_of_the_check_make_the_source_ready(site):
             "CREATE TABLE volatile (id INT PRIMARY KEY) ENGINE=MEMORY",
             "CREATE TABLE child (id INT PRIMARY KEY, CONSTRAINT fk FOREIGN KEY (id) REFERENCES t (id) ON DELETE CASCADE)",
         )
-        expect(site.failure("create", *arguments), "keyless: it has no primary key", "ENGINE=InnoDB", "cascading foreign key fk")
+        refusing = site.source.arguments(site.name + "?cascades=refuse", "newcomer")
+        expect(site.failure("create", *refusing), "ENGINE=InnoDB", "cascading foreign key fk")
         site.execute("DROP TABLE keyless, volatile")
         expect(site.failure("create", *site.source.arguments(site.name + "?sslmode=require")), "valid parameters: ssl-mode")
         site.create(*site.source.arguments(site.name + "?cascades=ignore", "newcomer"))
@@ -145,27 +150,32 @@ BREAKS = [
     ("swapped", "INT", "RENAME TABLE {} TO away; DELETE FROM away; RENAME TABLE away TO {}", "renamed"),
     ("emptied", "INT", "ALTER TABLE {} DROP v; ALTER TABLE {} ADD v INT", "column v was dropped"),
     ("filled", "INT", "ALTER TABLE {} ADD w INT DEFAULT 1; ALTER TABLE {} ALTER w SET DEFAULT NULL", "added with a default"),
-    ("rounded", "DECIMAL(5,2)", "ALTER TABLE {} MODIFY v INT; ALTER TABLE {} MODIFY v DECIMAL(5,2)", "another type"),
     (
-        "fleeting",
-        "INT",
-        "ALTER TABLE {} ADD w DOUBLE; UPDATE {} SET w = 0.125; ALTER TABLE {} MODIFY w DOUBLE(5,1)",
-        "another type",
+        "rounded",
+        "DECIMAL(5,2)",
+        "UPDATE {} SET v = 1.25; ALTER TABLE {} MODIFY v INT; ALTER TABLE {} MODIFY v DECIMAL(5,2)",
+        "redefined",
     ),
-    ("dated", "SMALLINT", "ALTER TABLE {} MODIFY v YEAR", "became YEAR"),
-    ("padded", "BINARY(2)", "ALTER TABLE {} MODIFY v BINARY(3)", "became binary(3)"),
-    ("relabelled", "ENUM('1','a')", "ALTER TABLE {} MODIFY v ENUM('1','A')", "became enum"),
-    ("lenient", "INT", "SET sql_mode = ''; ALTER TABLE {} MODIFY v INT NOT NULL", "strict sql_mode"),
-    ("partitioned", "INT", f"ALTER TABLE {{}} {PARTITIONS}; ALTER TABLE {{}} DROP PARTITION p", "DROP PARTITION"),
-    ("child", "INT", "ALTER TABLE {} ADD FOREIGN KEY (v) REFERENCES kept (id) ON DELETE SET NULL", "cascading"),
-    ("minimal", "INT", "SET binlog_row_image = MINIMAL; UPDATE {} SET v = 2", "binlog_row_image=FULL"),
+    ("fleeting", "INT", "ALTER TABLE {} ADD w DOUBLE; UPDATE {} SET w = 0.125; ALTER TABLE {} MODIFY w DOUBLE(5,1)", "redefined"),
+    ("dated", "SMALLINT", "ALTER TABLE {} MODIFY v YEAR", "redefined"),
+    ("padded", "BINARY(2)", "ALTER TABLE {} MODIFY v BINARY(3)", "redefined"),
+    ("relabelled", "ENUM('1','a')", "UPDATE {} SET v = 'a'; ALTER TABLE {} MODIFY v ENUM('1','A')", "redefined"),
+    ("lenient", "INT", "UPDATE {} SET v = NULL; SET sql_mode = ''; ALTER TABLE {} MODIFY v INT NOT NULL", "redefined"),
+    ("partitioned", "INT", f"ALTER TABLE {{}} {PARTITIONS}; ALTER TABLE {{}} DROP PARTITION p", "partition"),
+    (
+        "child",
+        "INT",
+        "ALTER TABLE {} ADD FOREIGN KEY (v) REFERENCES parent (id) ON DELETE SET NULL; DELETE FROM parent",
+        "cascade",
+    ),
+    ("minimal", "INT", "SET binlog_row_image = MINIMAL; INSERT INTO {} (id) VALUES (2)", "binlog_row_image=FULL"),
     (
         "nameless",
         "INT",
         "SET GLOBAL binlog_row_metadata = MINIMAL; DELETE FROM {}; SET GLOBAL binlog_row_metadata = FULL",
         "binlog_row_metadata",
     ),
-    ("prepared", "INT", "XA START 'x'; DELETE FROM {}; XA END 'x'; XA PREPARE 'x'; XA ROLLBACK 'x'", "XA transaction"),
+    ("prepared", "INT", "XA START 'x'; DELETE FROM {}; XA END 'x'; XA PREPARE 'x'; XA COMMIT 'x'", "XA transaction"),
 ]
 UNDONE = (
     "undone",
@@ -182,14 +192,15 @@ PARTIAL_JSON = (
 )
 
 
-def test_changes_that_cannot_be_followed_stop_only_their_table(site):
+def test_without_automatic_repair_unlogged_changes_stop_only_their_table(site):
     """The pipeline is paused meanwhile, so it cannot see the steps in the catalog."""
     cases = [*BREAKS, UNDONE] + ([] if site.source.is_mariadb else [PARTIAL_JSON])
     site.add_table("kept")
+    site.add_table("parent")
     site.add_table("plain", clause="ENGINE=MyISAM")
     for name, value_type, _, _ in cases:
         site.add_table(name, value_type)
-    site.start()
+    site.start(*MANUAL, "--repair-load", 1)
     site.pause()
     for name, _, statements, _ in cases:
         site.execute(*statements.replace("{}", name).split("; "))
@@ -213,11 +224,11 @@ def test_changes_that_cannot_be_followed_stop_only_their_table(site):
         site.assert_mirrors("undone")
     assert errors.keys() == {name for name, *_ in cases}
     assert not [errors[name] for name, _, _, reason in cases if reason not in errors[name]]
-    for name in ("kept", "plain", "derived", "prepared"):
+    for name in ("kept", "plain", "derived", "parent"):
         site.assert_mirrors(name)
 
     site.execute("SET binlog_format = STATEMENT", "INSERT INTO plain VALUES (2, 2)")
-    expect(site.errors()["kept"], "binlog_format=ROW", "resync")
+    expect(site.errors()["plain"], "binlog_format=ROW", "resync")
 
 
 def test_values_that_have_no_equivalent_stop_the_table_or_become_null(site):
@@ -230,7 +241,7 @@ def test_values_that_have_no_equivalent_stop_the_table_or_become_null(site):
         "negative": ("TIME(2)", "-00:00:00.01"),
     }
     site.execute(*(f"CREATE TABLE {name} (id INT PRIMARY KEY, v {kind})" for name, (kind, _) in values.items()))
-    site.start()
+    site.start(*MANUAL)
     site.execute(
         "SET sql_mode = ALLOW_INVALID_DATES",
         *(f"INSERT INTO {name} VALUES (7, '{value}')" for name, (_, value) in values.items()),
@@ -277,9 +288,6 @@ def test_compressed_events_and_columns_that_the_server_computes(site):
         "DELETE FROM ordinary WHERE id = 1",
         f"SET GLOBAL {setting} = OFF, GLOBAL binlog_checksum = CRC32",
     )
-    if site.execute("SELECT VERSION()")[0][0].startswith("11.8."):  # Its binlog lacks the generated values of an update.
-        expect(site.errors()["t"], "without column a", "generated columns")
-        site.run("resync", "t")
     site.sync()
     site.assert_mirrors("ordinary")
     assert [tuple(row.values()) for row in site.rows("t")] == site.execute("SELECT id, v, a, b, c, j FROM t ORDER BY id")
@@ -318,10 +326,10 @@ def test_a_lost_history_stops_the_pipeline_until_a_resync(site, source, restarte
     shutil.copytree(source.data, tmp_path / "backup", ignore=shutil.ignore_patterns("*.sock"))
     source.restart()
     site.execute("UPDATE t SET v = v + 1")
-    site.start()
+    site.start(*MANUAL)
     for fault, reason in [
         (roll_back, "rolled back"),
-        (site.purge_binlog, "has purged"),
+        (site.source.purge_binlog, "has purged"),
         (reset_and_refill, "does not exist"),
         (reset_and_refill, "not the file"),
         (replace, "was replaced:"),
@@ -338,16 +346,18 @@ def test_a_lost_history_stops_the_pipeline_until_a_resync(site, source, restarte
 
 
 @pytest.mark.full
-def test_a_purge_stops_only_the_tables_that_are_behind(site):
+def test_a_purge_repairs_only_the_tables_that_are_behind(site):
     site.add_table("current")
     site.execute("CREATE TABLE behind (id INT PRIMARY KEY, v TIME)")
     site.start()
     site.execute("INSERT INTO behind VALUES (1, '25:00:00')")
-    site.purge_binlog()
+    site.source.purge_binlog()
     expect(site.errors()["behind"], "25:00:00")
     site.run("alter", "--on-bad-value", "null")
     site.execute("UPDATE current SET v = 2")
-    expect(site.errors()["behind"], "has purged")
+    site.sync()
+    assert site.rows("behind") == [{"id": 1, "v": None}]
+    assert not site.tables()["current"].get("last_pass")
     site.assert_mirrors("current")
 
 

@@ -15,6 +15,7 @@ FLAVORS = ["mariadb", pytest.param("mysql", marks=pytest.mark.full)]
 NEWEST_FLAVORS = ["mariadb", pytest.param("newest_mysql", marks=pytest.mark.full)]
 NEWEST_MYSQL_VERSION = "9.6.0"
 MYSQL_VERSION = os.environ.get("STROM_MYSQL_VERSION", "8.4.2")
+PARTITIONS = "PARTITION BY RANGE (id) (PARTITION p VALUES LESS THAN (10), PARTITION q VALUES LESS THAN (20))"
 PASSWORD = "s3cret of the source"
 
 
@@ -64,7 +65,7 @@ class SourceServer(MariaDb):
         template = cached(f"mysql-data/{os.stat(self.executable).st_size}", self._initialize)
         subprocess.run(["cp", "-r", "--sparse=always", template / "data", self.data], check=True)
         self.restart()
-        self.run(f"CREATE USER strom IDENTIFIED BY '{PASSWORD}'")
+        self.run(f"CREATE USER IF NOT EXISTS strom IDENTIFIED BY '{PASSWORD}'")
         self.run(f"GRANT REPLICATION SLAVE, REPLICATION CLIENT{', SLAVE MONITOR' if self.is_mariadb else ''} ON *.* TO strom")
         return self
 
@@ -96,6 +97,40 @@ class SourceServer(MariaDb):
             ssl_disabled=True,
             init_command="SET time_zone = '+00:00'",
         )
+
+    def query(self, statement):
+        with self.session(None) as session, session.cursor() as cursor:
+            cursor.execute(statement)
+            return cursor.fetchall()
+
+    def replicate_from(self, primary):
+        """Both need GTIDs and different server IDs. A former primary continues after its own transactions."""
+        if self.is_mariadb:
+            mode = "current_pos" if primary.query("SELECT @@gtid_slave_pos")[0][0] else "slave_pos"
+            command, prefix, position = "MASTER", "MASTER", f"USE_GTID = {mode}"
+        else:
+            command, prefix, position = "REPLICATION SOURCE", "SOURCE", "AUTO_POSITION = 1"
+        options = ["HOST = '127.0.0.1'", f"PORT = {primary.port}", "USER = 'root'", position]
+        self.run(f"CHANGE {command} TO {', '.join(f'{prefix}_{option}' for option in options)}")
+        self.run("START REPLICA")
+        return self
+
+    def catch_up(self, primary):
+        [(gtids,)] = primary.query("SELECT @@gtid_binlog_pos" if self.is_mariadb else "SELECT @@global.gtid_executed")
+        wait = "MASTER_GTID_WAIT" if self.is_mariadb else "WAIT_FOR_EXECUTED_GTID_SET"
+        poll(lambda: self.query(f"SELECT {wait}('{gtids}', 1)")[0][0] == 0, "the replica stays behind", LIMIT_S)
+
+    def promote(self):
+        self.run("STOP REPLICA")
+        self.run("RESET REPLICA ALL")
+
+    def purge_binlog(self):
+        def is_purged():
+            self.run(f"PURGE BINARY LOGS TO '{self.query('SHOW BINARY LOGS')[-1][0]}'")
+            return len(self.query("SHOW BINARY LOGS")) == 1
+
+        self.run("FLUSH BINARY LOGS")
+        poll(is_purged, "the source keeps its old binlog files", LIMIT_S, 0.05)
 
     def create_database(self, name):
         self.run(f"CREATE DATABASE {name}")
@@ -130,10 +165,6 @@ class Site(Pipeline):
     def pause(self):
         self.run("pause")
         poll(lambda: not worker_pids(self.target.process.pid), "the worker still runs", LIMIT_S, 0.05)
-
-    def purge_binlog(self):
-        last = self.execute("FLUSH BINARY LOGS", "SHOW BINARY LOGS")[-1][0]
-        self.wait_for(lambda _: len(self.execute(f"PURGE BINARY LOGS TO '{last}'", "SHOW BINARY LOGS")) == 1)
 
     def errors(self):
         """Returns the reason of each stopped table, once the source's present state has arrived."""

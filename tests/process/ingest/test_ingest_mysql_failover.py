@@ -1,0 +1,202 @@
+"""A pipeline continues on a server that has everything ingested, waits for a replica, and changes no row for any other."""
+
+import concurrent.futures
+import contextlib
+import itertools
+
+import pytest
+
+from harness import expect, poll
+from ingest_fixtures import LIMIT_S
+from mirrored import new_mirror, repeating
+from mysql_servers import NEWEST_FLAVORS, SourceServer
+
+pytestmark = pytest.mark.timeout(900)
+
+
+@pytest.fixture(params=NEWEST_FLAVORS)
+def new_server(request, tmp_path_factory):
+    """Each server first creates its own user, so a replica's binlog starts with transactions that its primary lacks."""
+    options = ["--log-slave-updates"] if request.param == "mariadb" else ["--gtid-mode=ON", "--enforce-gtid-consistency=ON"]
+    with contextlib.ExitStack() as stack:
+
+        def start(server_id):
+            server = SourceServer(tmp_path_factory.mktemp("source"), request.param, f"--server-id={server_id}", *options)
+            return stack.enter_context(server).start()
+
+        yield start
+
+
+@pytest.fixture
+def primary(new_server):
+    return new_server(1)
+
+
+@pytest.fixture
+def replica(new_server, primary):
+    return new_server(2).replicate_from(primary)
+
+
+@pytest.fixture
+def site(ingest_server, primary):
+    with new_mirror(ingest_server, primary) as mirror:
+        mirror.add_table("t")
+        yield mirror
+        print(ingest_server.tail(40))
+
+
+def move(site, server):
+    site.source = server
+    site.run("alter", *server.arguments(site.name))
+
+
+def take_address(site, server):
+    site.source.kill()
+    server.port, site.source = site.source.port, server
+    server.restart()
+
+
+def assert_stops_unchanged(site, reason):
+    expect(site.failure("sync"), reason)
+    assert site.changelog_length("t") == 10
+    site.run("resync")
+    site.assert_equal()
+
+
+def test_a_switchover_and_its_reversal_under_writes_deliver_each_change_once(site, primary, replica):
+    numbers = itertools.count(1)
+
+    def writing():
+        return repeating(lambda: site.execute(f"UPDATE t SET v = {next(numbers)} WHERE id = 0"), 0.02)
+
+    site.start()
+    for old, new in [(primary, replica), (replica, primary)]:
+        with writing():
+            site.sync()
+            site.execute("FLUSH BINARY LOGS", *([] if old.is_mariadb else ["SET gtid_next = 'AUTOMATIC:tag'"]), "ANALYZE TABLE t")
+            site.pause()
+        new.catch_up(old)
+        new.promote()
+        old.replicate_from(new)
+        move(site, new)
+        with writing():
+            site.run("resume")
+            site.sync()
+    site.assert_equal()
+    assert not site.tables()["t"].get("last_pass")
+    assert [row["v"] for row in site.changelog("t")[11::2]] == list(range(1, next(numbers)))
+
+
+@pytest.mark.full
+def test_a_running_pipeline_follows_its_address_with_a_log_table_and_a_prepared_transaction(site, primary, replica):
+    site.execute("CREATE TABLE events (v INT)")
+    site.add_table("prepared")
+    site.start("--append-only", "events")
+    site.execute("XA START 'x'", "UPDATE prepared SET v = 0", "XA END 'x'", "XA PREPARE 'x'")
+    with site.looking_up("t", range(10)):
+        with site.writing("t", range(10)), repeating(lambda: site.execute("INSERT INTO events VALUES (1)"), 0.02):
+            site.sync()
+        replica.catch_up(primary)
+        replica.promote()
+        take_address(site, replica)
+        site.execute("XA COMMIT 'x'", "INSERT INTO events VALUES (2)", "UPDATE t SET v = v + 1")
+        site.assert_equal()
+
+
+@pytest.mark.full
+def test_a_replica_that_is_behind_is_awaited(site, primary, replica):
+    site.start()
+    replica.catch_up(primary)
+    replica.run("STOP REPLICA")
+    site.execute("INSERT INTO t VALUES (10, 10)")
+    site.sync()
+    move(site, replica)
+    site.wait_for(lambda status: "a replica that is behind" in str(status))
+    primary.run(f"INSERT INTO {site.name}.t VALUES (11, 11)")
+    replica.run("START REPLICA")
+    replica.catch_up(primary)
+    site.assert_equal()
+    assert site.changelog_length("t") == 12
+
+
+@pytest.mark.full
+def test_a_replica_that_was_promoted_too_early_changes_no_row(site, primary, replica):
+    replica.catch_up(primary)
+    replica.promote()
+    site.execute("UPDATE t SET v = 0")
+    site.start()
+    for _ in range(5):
+        replica.run(f"UPDATE {site.name}.t SET v = v + 1")
+    take_address(site, replica)
+    assert_stops_unchanged(site, "lacks ingested transactions")
+
+
+@pytest.mark.full
+def test_an_unrelated_server_with_similar_gtids_changes_no_row(site, new_server):
+    site.start()
+    stranger = new_server(2)
+    stranger.create_database(site.name)
+    with stranger.session(site.name) as session:
+        session.query("SET timestamp = 1000000000" + (", server_id = 1" if stranger.is_mariadb else ""))
+        session.query("CREATE TABLE t (id INT PRIMARY KEY, v INT)")
+        for id_ in range(20):
+            session.query(f"INSERT INTO t VALUES ({id_}, -1)")
+    take_address(site, stranger)
+    assert_stops_unchanged(site, "was replaced")
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("fault", ["purged", "purged_replica", "written_replica"])
+def test_the_same_history_without_a_usable_log_is_repaired(site, primary, replica, fault):
+    if fault == "written_replica":
+        replica.catch_up(primary)
+        replica.run(f"INSERT INTO {site.name}.t VALUES (20, 20)")
+        site.execute("UPDATE t SET v = 0 WHERE id = 5")
+    site.start()
+    site.pause()
+    site.execute("DELETE FROM t WHERE id = 1", "INSERT INTO t VALUES (10, 10)")
+    replica.catch_up(primary)
+    replica.promote()
+    if fault != "purged":
+        move(site, replica)
+    if fault != "written_replica":
+        site.source.purge_binlog()
+    site.run("resume")
+    site.assert_equal()
+    assert site.changelog_length("t") == 12 + (fault == "written_replica")
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("gtids", [True, False])
+def test_a_repair_waits_for_a_transaction_that_is_logged_but_not_committed(site, primary, gtids):
+    """Semisynchronous replication without a replica holds the commit back until it is turned off."""
+    setting = "rpl_semi_sync_master" if primary.is_mariadb else "rpl_semi_sync_source"
+    if not primary.is_mariadb:
+        primary.restart("--plugin-load=semisync_source.so", f"--gtid-mode={'ON' if gtids else 'OFF'}")
+    elif not gtids:
+        pytest.skip("MariaDB always has GTIDs")
+    site.start()
+    site.execute(*(f"SET GLOBAL {setting}_{value}" for value in ("wait_point = AFTER_SYNC", "timeout = 100000", "enabled = ON")))
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        try:
+            update = pool.submit(site.execute, "SET binlog_format = STATEMENT", "UPDATE t SET v = -1")
+            waiting = "SELECT 1 FROM information_schema.processlist WHERE user = 'strom' AND info LIKE 'DO SLEEP%'"
+            poll(lambda: site.execute(waiting), "the worker does not wait for the commit", LIMIT_S, 0.05)
+        finally:
+            site.execute(f"SET GLOBAL {setting}_enabled = OFF")
+        update.result()
+    site.assert_equal()
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("new_server", ["newest_mysql"], indirect=True)
+def test_cascades_are_repaired_if_a_setting_kept_them_from_the_log(site, primary):
+    site.add_table("child", more="FOREIGN KEY (v) REFERENCES t (id) ON DELETE CASCADE")
+    site.start()
+    site.pause()
+    primary.restart("--innodb-native-foreign-keys=ON")
+    site.execute("DELETE FROM t WHERE id = 1")
+    primary.restart()
+    site.run("resume")
+    site.assert_equal()
+    assert site.tables()["child"]["repaired_rows"] == 1
