@@ -104,9 +104,14 @@ void Driver::stop_if_all_are_lost(const std::vector<SourceTable>& described) {
   }
   if (lost < (described.empty() ? 1 : 2)) return;
   for (Table& table : tables_) {
-    if (table.listed && table.state.needs_history())
-      stop_until_resync(
-          table, "the source has lost all its tables: each was dropped or renamed, or replaced by another");
+    if (!table.listed || !table.state.needs_history()) continue;
+    const std::string error = fmt::format(
+        "the source has lost all its tables: each was dropped or renamed, or replaced by another; if it is "
+        "the right source, run `strom ingest resync {}`",
+        worker_.pipeline().name);
+    stop_until_resume(table, error);
+    table.state.broken = error;
+    next_checkpoint_ = {};
   }
 }
 

@@ -120,7 +120,9 @@ async::Task<Status> Driver::enter_eras(std::vector<Table*> tables) {
 void Driver::lose_history(const Error& error) {
   has_history_ = false;
   for (Table& table : tables_) {
-    if (table.state.needs_history()) stop_until_resync(table, error.message, error.cause);
+    // A consent from before this run did not concern another history.
+    const bool restarts = table.state.replace && table.state.resync == table.saved.resync;
+    if (table.state.needs_history() || restarts) stop_until_resync(table, error.message, error.cause);
   }
 }
 

@@ -26,11 +26,14 @@ void Driver::raise_doubt(Table& table, const Doubt& doubt) {
   if (doubt.kind == kTruncated && worker_.rules().on_truncate != model::OnTruncate::kStop)
     state.keeps_rows = worker_.rules().on_truncate == model::OnTruncate::kKeep;
   Pass* pass = table.in_pass() ? &*table.pass : nullptr;
-  // A repair takes the place of a scheduled verification.
-  if (pass != nullptr &&
-      (doubt.kind == kDefinition || (pass->kind == Pass::Kind::kVerification && pass->findings.request == 0)))
-    pass->ended = true;
-  if (doubt.kind == kDefinition && state.phase == Phase::kCopied) {
+  // A truncation also shows as a rewrite, and frequent ones must not keep their pass from ending.
+  const bool restarts = doubt.kind == kDefinition && !(pass != nullptr && state.unverified.truncated);
+  if (pass != nullptr) {
+    if (doubt.kind == kDefinition) pass->schema.reset();
+    // A repair takes the place of a scheduled verification.
+    pass->ended = restarts || (pass->kind == Pass::Kind::kVerification && pass->findings.request == 0);
+  }
+  if (restarts && state.phase == Phase::kCopied) {
     state.unverified.add(std::exchange(state.queued, {}));
     state.last_key.clear();
   }

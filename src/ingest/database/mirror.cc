@@ -21,7 +21,9 @@ std::string replacement_steps(const model::TableInfo& target) {
   if (!target.options.lake_enabled) return steps;
   const model::TablePath lake = model::lake_path(target.path, target.properties);
   if (target.options.lake_format == model::LakeFormat::kIceberg)
-    return fmt::format("{}, rename the table {} in the Iceberg catalog", steps, lake);
+    return fmt::format(
+        "{}, rename the table {} in the Iceberg catalog (in a Hadoop warehouse, the directory {}/{})", steps,
+        lake, lake.database, lake.table);
   return fmt::format("{}, rename the directory {}.db/{} in the Paimon warehouse", steps, lake.database,
                      lake.table);
 }

@@ -32,7 +32,7 @@ struct Pass {
   LogPosition position = 0;  // The next step waits until the stream has reached it.
   int blocked_reads = 0;     // in a row, as by a lock
   async::Instant retry_at = {};
-  model::SchemaId schema = model::SchemaId(0);  // of the target when `batch` and `prefetched` were read
+  std::optional<model::SchemaId> schema = {};  // of the target, while `batch` and `prefetched` are valid
   std::optional<Batch> batch = {};
 
   std::vector<std::string> last_key = {};  // of the last settled page

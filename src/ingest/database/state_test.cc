@@ -28,6 +28,33 @@ TEST(DatabaseState, SurvivesItsDocument) {
   EXPECT_EQ(State::parse_json(R"({"version":2,"source":"","tables":[]})").code(), ErrorCode::kInvalidConfig);
 }
 
+TEST(DatabaseState, KeepsDoubtsAndFindings) {
+  const TableState table{
+      .unverified = {.reason = "why", .truncated = true, .resynced = true},
+      .queued = {.reason = "why", .cascaded = true, .resumed = true, .partitions = {1, UINT32_MAX}},
+      .held = true,
+      .keeps_rows = true,
+      .rejoins = true,
+      .gone = true,
+      .lost_log_repair_ms = 1,
+      .verified_ms = 2,
+      .repaired_rows = 3,
+      .last_pass = model::PassFindings{model::Timestamp(4), 5, true, 6, 7, 8, 9, 10},
+      .last_verify = model::PassFindings{.skipped = "because"}};
+  const State state{"source", {table, {.unverified = {"why"}, .queued = {"why"}}}, true};
+  EXPECT_EQ(State::parse_json(state.to_json()).value(), state);
+}
+
+TEST(DatabaseState, ASwapEndsEveryConsentToDeletions) {
+  const TableState table{.replace = true,
+                         .phase = Phase::kCopied,
+                         .unverified = {.reason = "why", .resynced = true},
+                         .queued = {.reason = "why", .cascaded = true}};
+  const TableState swapped = table.interrupted({Doubt::Kind::kSwapped, "swap"});
+  EXPECT_EQ(swapped.doubts(), Doubts{"swap"});
+  EXPECT_TRUE(swapped.needs_history() && !swapped.needs_log() && !swapped.replace);
+}
+
 TEST(DatabaseState, OnlyAnOldCheckpointNamesAnotherReaderInItsMessage) {
   std::string text = State{"", {{.broken = "slot s was advanced to 0/1"}}}.to_json();
   EXPECT_FALSE(State::parse_json(text)->tables[0].other_reader);

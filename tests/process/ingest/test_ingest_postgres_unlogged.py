@@ -1,4 +1,4 @@
-"""Changes of PostgreSQL that its stream lacks leave a table exact, or stop it with the reason."""
+"""Changes of PostgreSQL that its stream lacks are repaired, or under `--repair manual` stop the table with the reason."""
 # ruff: noqa: F811 (imported fixtures)
 
 import concurrent.futures
@@ -14,6 +14,7 @@ from postgres_site import LARGE, Site, shared_postgres, site, table  # noqa: F40
 
 WIDEN = "ALTER TABLE {0} ALTER v TYPE bigint"
 FILL_PARTITION = "CREATE TABLE {0}_1 PARTITION OF {0} FOR VALUES IN (7); INSERT INTO {0} (id) VALUES (7)"
+MANUAL = ("--repair", "manual", "--on-truncate", "stop")
 CHANGED_W = "changed column 'w' of the row with id=1"
 # By table: the type and the value of its column w, the statements, and a part of the error if they must stop it.
 CASES = {
@@ -38,7 +39,7 @@ CASES = {
 }
 
 
-def test_changes_during_a_pause_stop_exactly_the_tables_that_would_be_wrong(site: Site) -> None:
+def change_during_a_pause(site: Site, *arguments: str) -> None:
     site.execute(
         "CREATE TYPE size AS ENUM ('s'); CREATE TYPE pair AS (a int, b int); CREATE TYPE letter AS ENUM ('a')",
         "CREATE TYPE letters AS RANGE (subtype = letter); CREATE TYPE span AS (r letters)",
@@ -48,10 +49,23 @@ def test_changes_during_a_pause_stop_exactly_the_tables_that_would_be_wrong(site
         if name.startswith("part_"):
             create += f" PARTITION BY LIST (id); CREATE TABLE {name}_0 PARTITION OF {name} FOR VALUES IN (1)"
         site.execute(create, f"INSERT INTO {name} VALUES (1, {value}, 1)")
-    site.start()
+    site.start(*arguments)
     site.run("pause")
     site.execute(*(statement for name, case in CASES.items() for statement in case[2].format(name).split("; ")))
     site.run("resume")
+
+
+@pytest.mark.full
+def test_changes_during_a_pause_are_repaired(site: Site) -> None:
+    change_during_a_pause(site)
+    errors = site.errors()
+    assert list(errors) == ["rekeyed"] and "lacks 1 of the target's 1 rows" in errors["rekeyed"]
+    site.assert_mirrors(*CASES.keys() - {"rekeyed", "composite", "nested"})
+    assert [site.rows(name)[0]["w"] for name in ("composite", "nested")] == [["(1)"], '("[b,)")']
+
+
+def test_changes_during_a_pause_stop_exactly_the_tables_that_would_be_wrong(site: Site) -> None:
+    change_during_a_pause(site, *MANUAL)
     errors = site.errors()
     assert errors.keys() == {name for name, case in CASES.items() if case[3]}
     for name, error in errors.items():
@@ -78,7 +92,8 @@ def test_a_comparison_finds_keys_of_every_common_type(site: Site) -> None:
         f"CREATE TABLE k ({', '.join(map(' '.join, columns.items()))}, PRIMARY KEY ({', '.join(reversed(columns))}))",
         f"INSERT INTO k VALUES ({', '.join(f'$${value}$$' for value in values.values())})",
     )
-    site.start()
+    # A target without a row count makes the pass look for each key in the source.
+    site.start("--set", "table.changelog.image=WAL")
     site.execute("VACUUM FULL k")
     assert site.sync()["tables"][0]["state"] == "streaming"
 
@@ -86,7 +101,7 @@ def test_a_comparison_finds_keys_of_every_common_type(site: Site) -> None:
 @pytest.mark.full
 def test_a_comparison_accepts_concurrent_writes_and_finds_one_changed_row(site: Site) -> None:
     site.execute(table("t", "v smallint"), "INSERT INTO t SELECT n, 0 FROM generate_series(1, 20000) n")
-    site.start()
+    site.start(*MANUAL)
     site.execute("ALTER TABLE t ALTER v TYPE int")
     chance = random.Random(1)
     writes = [
@@ -110,7 +125,7 @@ def test_a_comparison_accepts_concurrent_writes_and_finds_one_changed_row(site: 
 def test_another_monetary_locale_stops_the_tables_with_money(site: Site, shared_postgres: Postgres) -> None:
     subprocess.run(["localedef", "-i", "en_HK", "-f", "ISO-8859-1", shared_postgres.directory / "en_HK"], check=True)
     site.execute(table("prices", "v money"), table("other"), "INSERT INTO prices VALUES (1, 5)")
-    site.start()
+    site.start(*MANUAL)
     site.execute(f"ALTER DATABASE {site.name} SET lc_monetary = 'en_HK'")
     errors = site.errors()
     assert list(errors) == ["prices"] and "lc_monetary" in errors["prices"]
