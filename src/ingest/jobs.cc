@@ -1,10 +1,7 @@
 #include "ingest/jobs.h"
 
-#include <algorithm>
-
-#include "client/admin.h"
-#include "ingest/database/check.h"
 #include "ingest/database/driver.h"
+#include "ingest/database/table_plan.h"
 #include "ingest/mysql/source.h"
 #include "ingest/names.h"
 #include "ingest/postgres/source.h"
@@ -30,11 +27,13 @@ Result<std::unique_ptr<Source>> open_database(const Worker& worker) {
 }
 
 async::Task<Result<model::IngestJobResult>> check_any_source(Worker& worker) {
-  if (worker.pipeline().reads_topics()) return topic::check_topics(worker);
-  return worker.blocking([&worker]() -> Result<model::IngestJobResult> {
+  if (worker.pipeline().reads_topics()) co_return co_await topic::check_topics(worker);
+  auto checked = co_await worker.blocking([&worker]() -> Result<database::CheckedSource> {
     const auto source = STROM_TRY(open_database(worker));
     return database::check_source(*source, worker.pipeline(), worker.checkpoint());
   });
+  if (!checked.ok()) co_return checked.error();
+  co_return co_await database::plan_tables(worker, *std::move(checked));
 }
 
 }  // namespace
@@ -42,19 +41,6 @@ async::Task<Result<model::IngestJobResult>> check_any_source(Worker& worker) {
 async::Task<Result<model::IngestJobResult>> check_pipeline(Worker& worker) {
   model::IngestJobResult result = STROM_CO_TRY(co_await check_any_source(worker));
   const model::Pipeline& pipeline = worker.pipeline();
-  const std::vector<model::PipelineTable>& known = worker.checkpoint().tables;
-  client::Admin admin(worker.connection());
-  const auto existing = co_await admin.list_tables(pipeline.database, worker.deadline());
-  const auto reused = std::ranges::count_if(result.tables, [&](const model::PipelineTable& table) {
-    return existing.ok() && std::ranges::count(*existing, table.table) > 0 &&
-           std::ranges::count(known, table) == 0;
-  });
-  if (reused > 0 && !pipeline.reads_topics()) {
-    result.warnings.push_back(
-        {"existing_targets",
-         fmt::format("{} of the target tables already exist, and those with rows will stop", reused),
-         fmt::format("`strom ingest resync {} [TABLE...]` replaces their content.", pipeline.name)});
-  }
   for (const auto& [key, value] : pipeline.table_properties) {
     if (model::is_table_property(key) || key.starts_with("strom.") || key.starts_with("paimon.") ||
         key.starts_with("iceberg."))

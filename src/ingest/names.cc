@@ -3,26 +3,12 @@
 #include <algorithm>
 
 #include "base/crc32c.h"
+#include "model/pipeline_rules.h"
 #include "model/table_path.h"
 
 namespace strom::ingest {
 
 namespace {
-
-bool matches_wildcards(std::string_view pattern, std::string_view text) {
-  size_t star = pattern.find('*');
-  if (star == std::string_view::npos) return pattern == text;
-  if (!text.starts_with(pattern.substr(0, star))) return false;
-  text.remove_prefix(star);
-  while (true) {
-    pattern.remove_prefix(star + 1);
-    star = pattern.find('*');
-    if (star == std::string_view::npos) return text.ends_with(pattern);
-    const size_t found = text.find(pattern.substr(0, star));
-    if (found == std::string_view::npos) return false;
-    text.remove_prefix(found + star);
-  }
-}
 
 bool is_letter_or_digit(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
@@ -31,7 +17,7 @@ bool is_letter_or_digit(char c) {
 }  // namespace
 
 bool matches_pattern(std::string_view pattern, const SourceName& name) {
-  return matches_wildcards(pattern, pattern.contains('.') ? name.to_string() : name.table);
+  return model::matches_table_pattern(pattern, {name.schema, name.table});
 }
 
 bool selects_table(const model::Pipeline& pipeline, const SourceName& name) {

@@ -78,6 +78,7 @@ struct Doubt {
     // A rewrite that may have been a TRUNCATE. It counts as kUnlogged, and as kTruncated if keys are
     // missing.
     kMaybeTruncated,
+    kIgnoredChange,  // Rows of an append-only table were updated or deleted, which only the status notes.
   };
   Kind kind = Kind::kDefinition;
   std::string reason = {};  // such as "the source table was truncated"; it quotes no value

@@ -79,8 +79,8 @@ void mark_work_tables(std::vector<SourceTable>& tables, const model::Pipeline& p
     table.problem.clear();
     table.warnings.clear();
     table.skipped =
-        fmt::format("table {} is named like a work table of {}; to ingest it, add its exact name to --tables",
-                    table.name.to_string(), postgres ? "pg_repack" : "gh-ost or Percona Toolkit");
+        fmt::format("it is named like a work table of {}; to ingest it, add its exact name to --tables",
+                    postgres ? "pg_repack" : "gh-ost or Percona Toolkit");
   }
 }
 

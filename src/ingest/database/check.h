@@ -1,13 +1,27 @@
-// The check of a database before a pipeline is created or altered. Blocking; any thread.
+// The check of a database before a pipeline is created or altered; table_plan.h then checks the targets.
+// Blocking; any thread.
 #pragma once
 
+#include <map>
+
 #include "ingest/source.h"
+#include "model/problem_list.h"
 
 namespace strom::ingest::database {
 
-// Returns the selected tables, or all problems at once. The problems of tables that the checkpoint has are
-// in the pipeline's status, and do not prevent a change. A source that does not continue the checkpoint does.
-Result<model::IngestJobResult> check_source(Source& source, const model::Pipeline& pipeline,
-                                            const model::PipelineCheckpoint& checkpoint);
+inline constexpr std::string_view kSourceNotReady = "the source is not ready";
+
+struct CheckedSource {
+  std::vector<SourceTable> tables;  // the selected ones, without their excluded columns
+  std::map<SourceName, std::vector<std::string>> excluded_columns;
+  model::ProblemList problems;  // besides each SourceTable::problem
+  std::vector<model::SourceWarning> warnings;
+};
+
+// Fails if the catalog cannot be read, or if the source does not continue the checkpoint.
+Result<CheckedSource> check_source(Source& source, const model::Pipeline& pipeline,
+                                   const model::PipelineCheckpoint& checkpoint);
+
+model::SourceWarning skipped_warning(const SourceTable& table);
 
 }  // namespace strom::ingest::database

@@ -100,7 +100,8 @@ Result<model::Schema> target_schema(const SourceTable& table, const model::Pipel
   std::vector<std::string> key;
   key.reserve(table.key.size());
   for (const size_t column : table.key) key.push_back(names[column]);
-  return builder.primary_key(std::move(key)).build();
+  if (!key.empty()) builder.primary_key(std::move(key));
+  return builder.build();
 }
 
 Status check_same_key(const model::Schema& schema, const SourceTable& table) {
@@ -249,7 +250,9 @@ bool RowMapper::same_key(const format::RowValue& a, const format::RowValue& b) c
 
 std::string key_text(const format::RowValue& row, const model::Schema& schema) {
   std::string result;
-  for (const std::string& name : schema.primary_key()) {
+  // The first column stands in for the key of a log table.
+  for (const std::string& name :
+       schema.has_primary_key() ? schema.primary_key() : std::vector{schema.columns().front().name}) {
     const size_t column = *schema.index_of(name);
     const format::Value& value = row.fields[column];
     result +=

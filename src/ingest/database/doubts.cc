@@ -19,7 +19,8 @@ Doubts Doubts::of(const Doubt& doubt) {
   Doubts doubts{.reason = doubt.reason.empty() ? "the source table was changed"
                                                : excerpt(doubt.reason, kMaxReasonBytes),
                 .truncated = doubt.kind == kTruncated || doubt.kind == kMaybeTruncated,
-                .cascaded = doubt.kind == kCascade};
+                .cascaded = doubt.kind == kCascade,
+                .redefined = doubt.kind == kDefinition || doubt.kind == kSwapped};
   if (doubt.kind == kNewPartition && doubt.partition != 0) doubts.partitions = {doubt.partition};
   return doubts;
 }
@@ -30,6 +31,7 @@ void Doubts::add(const Doubts& other) {
   if (empty() || !partitions.empty() || (other.truncated && !truncated)) reason = other.reason;
   truncated = truncated || other.truncated;
   cascaded = cascaded || other.cascaded;
+  redefined = redefined || other.redefined;
   resumed = resumed || other.resumed;
   resynced = resynced || other.resynced;
   for (const uint32_t partition : other.partitions) {

@@ -14,6 +14,7 @@ struct Doubts {
   std::string reason = {};  // of the most serious doubt; empty if there is none
   bool truncated = false;   // A truncation may explain keys that the source lacks.
   bool cascaded = false;    // A cascade may explain them.
+  bool redefined = false;   // DDL may have changed the values of every row.
   bool resumed = false;     // A user has resumed the table, which allows a repair under --repair manual.
   bool resynced = false;    // A user has consented to any change of the target.
   std::vector<uint32_t> partitions = {};  // If there are any, only their rows are in doubt.

@@ -41,6 +41,7 @@ async::Task<Status> Driver::step() {
   if (due(next_catalog_, kCatalogInterval)) STROM_CO_TRY(co_await read_catalog());
   if (due(next_start_, kStartInterval)) STROM_CO_TRY(co_await start_tables());
   if (Table* table = next_to_copy()) STROM_CO_TRY(co_await copy_some(*table));
+  STROM_CO_TRY(co_await release_snapshot());
   const bool copying = next_to_copy() != nullptr;
   if (must_start_stream(copying)) STROM_CO_TRY(co_await start_stream());
   STROM_CO_TRY(co_await compare_some());

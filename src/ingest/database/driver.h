@@ -49,6 +49,9 @@ class Driver {
     bool active() const {
       return listed && !stopped() && described.problem.empty() && !state.gone && !deferred;
     }
+    bool is_copying() const {
+      return active() && (state.phase == Phase::kEmptying || state.phase == Phase::kCopying);
+    }
     bool in_pass() const { return pass && !pass->ended && active(); }
     // Returns the value of `passes` at which the present doubts are settled, whatever doubts follow.
     int64_t passes_to_settle() const {
@@ -200,6 +203,17 @@ class Driver {
   async::Task<Status> check_absent_keys(Table& table, KeyCount count);
   async::Task<Status> end_key_step(Table& table);
 
+  // driver_log.cc
+  // Closes the source's snapshot unless its table still needs it.
+  async::Task<Status> release_snapshot();
+  // Has the table start again in a new target, which recreate_log() then makes.
+  void restart_log(Table& table, const std::string& reason);
+  async::Task<Status> recreate_log(Table& table);
+  async::Task<Status> advance_log_pass(Table& table);
+  async::Task<Status> take_log_snapshot(Table& table);
+  async::Task<Status> read_log_snapshot(Table& table);
+  void settle_log_pass(Table& table, RowTally::Totals found);
+
   // driver_stream.cc
   bool must_start_stream(bool copying) const;
   async::Task<Status> start_stream();
@@ -221,7 +235,8 @@ class Driver {
 
   Worker& worker_;
   Source& source_;
-  std::deque<Table> tables_;  // only grows, so references stay valid
+  std::deque<Table> tables_;         // only grows, so references stay valid
+  Table* snapshot_table_ = nullptr;  // A source has one snapshot of an append-only table at a time.
   bool has_history_ = false;
   std::string renewed_source_;  // the state of a history that is about to be renewed
   std::optional<int64_t> retention_limit_;

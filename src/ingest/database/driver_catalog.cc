@@ -2,6 +2,7 @@
 #include <set>
 
 #include "base/logging.h"
+#include "ingest/database/check.h"
 #include "ingest/database/driver.h"
 #include "ingest/names.h"
 #include "ingest/work_tables.h"
@@ -69,23 +70,15 @@ std::vector<model::SourceWarning> Driver::skip_tables(std::vector<SourceTable>& 
   for (const Table& table : tables_) {
     if (table.listed && table.state.has_started()) started.insert(table.state.name);
   }
-  // Work tables come and go, and deserve no warning.
-  std::vector<SourceTable> marked = described;
-  for (SourceTable& table : marked) table.skipped.clear();
-  mark_work_tables(marked, worker_.pipeline(), worker_.checkpoint().tables);
+  mark_work_tables(described, worker_.pipeline(), worker_.checkpoint().tables);
   std::vector<model::SourceWarning> warnings;
-  for (size_t i = 0; i < described.size(); ++i) {
-    SourceTable& table = described[i];
-    if (!marked[i].skipped.empty()) {
-      table.skipped = marked[i].skipped;
-    } else if (table.skipped.empty()) {
+  for (SourceTable& table : described) {
+    if (table.skipped.empty()) {
       std::ranges::copy(table.warnings, std::back_inserter(warnings));
     } else if (started.contains(table.name)) {
       table.problem = std::exchange(table.skipped, {});
     } else {
-      warnings.push_back({.code = "skipped_table",
-                          .message = fmt::format("table {} is not ingested", table.name.to_string()),
-                          .remedy = table.skipped});
+      warnings.push_back(skipped_warning(table));
     }
   }
   std::erase_if(described, [](const SourceTable& table) { return !table.skipped.empty(); });

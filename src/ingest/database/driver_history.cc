@@ -93,6 +93,11 @@ async::Task<Status> Driver::translate_positions() {
         stop_until_resync(*table, era.error().message);
       } else if (!position) {
         lose_log(*table, "the source failed over to a server without the log that the table needs");
+      } else if (worker_.rules().append_only(in_rules(state.name)) &&
+                 (!table->mirror.is_open() || state.count < table->mirror.initial_count())) {
+        // A replay under new numbers would append the rows since the checkpoint again.
+        interrupt(*table, {Doubt::Kind::kLogGap, "the source failed over after the last checkpoint"});
+        state.unverified.resumed = true;
       } else {
         state.position = state.consistent_at = *position;
         state.count = *era + 1;

@@ -21,6 +21,10 @@ void Driver::raise_doubt(Table& table, const Doubt& doubt) {
   using enum Doubt::Kind;
   TableState& state = table.state;
   if (state.phase == Phase::kNew) return;
+  if (doubt.kind == kIgnoredChange || (doubt.kind == kCascade && table.described.append_only)) {
+    state.ignored_changes = true;
+    return;
+  }
   if (doubt.kind == kLogGap && !worker_.rules().auto_repair) return stop_until_resync(table, doubt.reason);
   if (doubt.kind == kSwapped || doubt.kind == kLogGap) return interrupt(table, doubt);
   if (doubt.kind == kTruncated && worker_.rules().on_truncate != model::OnTruncate::kStop)
@@ -206,7 +210,8 @@ Millis Driver::time_to_pass_step() const {
 async::Task<Status> Driver::compare_some() {
   STROM_CO_TRY(co_await schedule_passes());
   if (time_to_pass_step() > Millis(0) || !passes_[turn_]->in_pass()) co_return Status();
-  co_return co_await advance_pass(*passes_[turn_]);
+  Table& table = *passes_[turn_];
+  co_return co_await (table.mirror.is_log() ? advance_log_pass(table) : advance_pass(table));
 }
 
 }  // namespace strom::ingest::database

@@ -44,6 +44,8 @@ async::Task<Result<bool>> Driver::ensure_history(Table& table) {
 }
 
 async::Task<Status> Driver::start_table(Table& table) {
+  STROM_CO_TRY(co_await release_snapshot());
+  if (table.described.append_only && snapshot_table_ != nullptr) co_return Status();
   Result<std::optional<TableStart>> start = co_await ask(&Source::start_table, table.described);
   if (!start.ok()) {
     if (start.code() != kTableBroken) co_return start.error();
@@ -55,6 +57,7 @@ async::Task<Status> Driver::start_table(Table& table) {
   }
   if (!start->has_value()) co_return Status();
   set_described(table, std::move((*start)->table));
+  if (table.described.append_only) snapshot_table_ = &table;
   if (table.mirror.is_open() && !table.state.rejoins) {
     STROM_CO_TRY(co_await join_checkpoint());
     co_await table.mirror.close();
@@ -67,6 +70,7 @@ async::Task<Status> Driver::start_target(Table& table, LogPosition position) {
   TableState& state = table.state;
   model::SourcePosition era{0};
   table.columns.followed = table.columns.awaits_renames = false;
+  if (state.recreates) STROM_CO_TRY(co_await recreate_log(table));
   if (state.rejoins) {
     if (!table.mirror.is_open()) STROM_CO_TRY(co_await table.mirror.open(state));
     if (!check_key(table)) co_return Status();
@@ -91,9 +95,9 @@ async::Task<Status> Driver::start_target(Table& table, LogPosition position) {
 }
 
 Driver::Table* Driver::next_to_copy() {
+  if (snapshot_table_ != nullptr && snapshot_table_->is_copying()) return snapshot_table_;
   for (Table& table : tables_) {
-    if (table.active() && (table.state.phase == Phase::kEmptying || table.state.phase == Phase::kCopying))
-      return &table;
+    if (table.is_copying()) return &table;
   }
   return nullptr;
 }
@@ -101,6 +105,10 @@ Driver::Table* Driver::next_to_copy() {
 async::Task<Status> Driver::copy_some(Table& table) {
   STROM_CHECK(model::era_of(table.saved.count) == model::era_of(table.state.count),
               "a start is stored before the first row");
+  if (table.mirror.is_log() && snapshot_table_ != &table) {
+    restart_log(table, "the copy was interrupted");
+    co_return Status();
+  }
   if (table.state.phase == Phase::kCopying) co_return co_await copy_page(table);
   const Result<bool> empty = co_await table.mirror.empty_some(table.state.count);
   if (!empty.ok()) co_return absorb(table, empty.error());
@@ -133,6 +141,9 @@ async::Task<Status> Driver::copy_page(Table& table) {
   TableState& state = table.state;
   Result<CopyPage> read = co_await ask(&Source::copy_page, table.described, state.last_key, kPageBytes);
   std::optional<CopyPage> page = STROM_CO_TRY(co_await accept_page(table, std::move(read)));
+  // A snapshot cannot repeat a page.
+  if (!page && table.mirror.is_log() && table.is_copying())
+    restart_log(table, "the table was altered during its copy");
   if (!page) co_return Status();
   STROM_CHECK(state.phase == Phase::kCopying && !table.following, "copied rows precede all changes");
   const int64_t rows = std::ssize(page->rows);
@@ -140,6 +151,7 @@ async::Task<Status> Driver::copy_page(Table& table) {
   if (!written.ok()) co_return absorb(table, written);
   if (rows > 0) state.last_key = std::move(page->last_key);
   state.copied_rows += rows;
+  if (table.mirror.is_log()) state.count = state.count + rows;
   if (!page->last) co_return Status();
   state.consistent_at = STROM_CO_TRY(co_await ask(&Source::current_position));
   state.phase = Phase::kCopied;

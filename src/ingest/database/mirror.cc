@@ -1,20 +1,9 @@
 #include "ingest/database/mirror.h"
 
+#include "ingest/database/table_target.h"
 #include "model/lake_path.h"
 
 namespace strom::ingest::database {
-
-namespace {
-
-Status check_usable_target(const model::TableInfo& target, const SourceTable& table, bool allows_narrow_key) {
-  STROM_TRY((allows_narrow_key ? check_same_key : check_key_fits)(target.schema, table));
-  if (target.is_partitioned() || target.options.merge_engine ||
-      target.options.delete_behavior.value_or(model::DeleteBehavior::kAllow) != model::DeleteBehavior::kAllow)
-    return make_error(kTableBroken, "the target has partitions or a merge engine, or does not allow deletes");
-  return {};
-}
-
-}  // namespace
 
 std::string replacement_steps(const model::TableInfo& target) {
   std::string steps = fmt::format("run `strom table drop {}`", target.path);
@@ -37,7 +26,8 @@ model::SourcePosition Mirror::initial_count() const {
 }
 
 async::Task<Result<model::SourcePosition>> Mirror::create(TableState state, SourceTable table) {
-  const model::Schema wanted = STROM_CO_TRY(target_schema(table, worker_.rules()));
+  const model::Schema columns = STROM_CO_TRY(target_schema(table, worker_.rules()));
+  const model::TableDescriptor wanted = STROM_CO_TRY(new_target(worker_, columns));
   std::optional<model::TableInfo> target = STROM_CO_TRY(co_await find_target(worker_, state.target));
   if (!target) target = STROM_CO_TRY(co_await create_target(worker_, state.target, wanted));
   if (const Status usable = check_usable_target(*target, table, state.replace && worker_.rules().auto_repair);
@@ -87,7 +77,8 @@ async::Task<void> Mirror::close() {
 async::Task<Result<bool>> Mirror::empty_some(model::SourcePosition count) {
   if (!std::exchange(fenced_, true))
     STROM_CO_TRY(co_await writer_->advance(point(count), worker_.deadline()));
-  const bool empty = STROM_CO_TRY(co_await eraser_.erase_some(worker_, *writer_, point(count)));
+  bool empty = true;  // A log table is only copied when it has no rows.
+  if (!is_log()) empty = STROM_CO_TRY(co_await eraser_.erase_some(worker_, *writer_, point(count)));
   if (empty) STROM_CO_TRY(co_await writer_->advance(point(count + 1), worker_.deadline()));
   co_return empty;
 }
@@ -98,7 +89,10 @@ async::Task<Status> Mirror::copy(model::SourcePosition count, const SourceTable&
   for (SourceRow& row : rows) {
     if (writer_->full()) STROM_CO_TRY(co_await writer_->wait_for_room(worker_.deadline()));
     STROM_CO_TRY(convert(row, table, mapper, Needed::kAllColumns));
-    STROM_CO_TRY(name_row(writer_->copy(point(count), row.values), row.values));
+    if (is_log()) count = count + 1;
+    Status written =
+        is_log() ? writer_->write(point(count), row.values) : writer_->copy(point(count), row.values);
+    STROM_CO_TRY(name_row(std::move(written), row.values));
   }
   co_return Status();
 }
@@ -111,7 +105,9 @@ Result<bool> Mirror::apply(model::SourcePosition count, SourceEvent& event) {
   const bool moves = !deletes && event.before && !mapper_->same_key(event.before->values, row.values);
   STROM_TRY(convert(row, *definition_, *mapper_, deletes ? Needed::kKey : Needed::kAllColumns));
   Status written;
-  if (deletes) {
+  if (is_log()) {
+    written = append(count, event);
+  } else if (deletes) {
     written = writer_->remove(point(count), row.values);
   } else if (moves) {
     row.unchanged.clear();  // Skipped values stay null until their repair.

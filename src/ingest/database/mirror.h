@@ -5,6 +5,7 @@
 
 #include "ingest/database/columns.h"
 #include "ingest/database/differences.h"
+#include "ingest/database/log_comparison.h"
 #include "ingest/database/state.h"
 #include "ingest/target.h"
 
@@ -31,6 +32,7 @@ class Mirror {
   // The rest requires is_open().
   client::SourceWriter& writer() const { return *writer_; }
   const model::Schema& schema() const { return writer_->table().schema; }
+  bool is_log() const { return !schema().has_primary_key(); }
   // Returns the highest count that a bucket had when the target was opened.
   model::SourcePosition initial_count() const;
   int64_t nulled_values() const { return nulled_values_; }
@@ -39,6 +41,7 @@ class Mirror {
   async::Task<Status> follow(ColumnLinks& links, const SourceTable& table, AlterOptions options);
   // Returns true when the target is empty, and ready for a copy at `count` + 1.
   async::Task<Result<bool>> empty_some(model::SourcePosition count);
+  // In a log table, the rows take the numbers after `count`.
   async::Task<Status> copy(model::SourcePosition count, const SourceTable& table,
                            std::vector<SourceRow> rows);
   // Fences the writers of earlier eras. The checkpoint must have this era.
@@ -62,6 +65,17 @@ class Mirror {
   async::Task<Result<bool>> repair(model::SourcePosition count);
   async::Task<void> end_comparison();
 
+  // The comparison of a log table, which end_comparison() removes. The calls below are in the order of its
+  // steps.
+  std::unique_ptr<LogComparison>& log_comparison() { return log_; }
+  void begin_log_comparison(const SourceTable& table, LogPosition position);
+  async::Task<Status> begin_log_repair();
+  async::Task<Status> open_log_scan();
+  // Appends those of the rows that are known to be missing, and returns their number.
+  async::Task<Result<int64_t>> tally_source(std::vector<SourceRow> rows);
+  // Returns the number of rows that it has read.
+  async::Task<Result<int64_t>> tally_target();
+
   // Whether apply() takes the events of this definition. If not, adopt() it.
   bool has_adopted(const SourceTable& definition) const {
     return mapper_ && definition_.get() == &definition;
@@ -81,6 +95,7 @@ class Mirror {
                                                                             std::vector<std::string> columns);
   Result<RowMapper> page_mapper(const SourceTable& table) const;
   Status convert(SourceRow& row, const SourceTable& table, const RowMapper& mapper, Needed needed);
+  Status append(model::SourcePosition count, const SourceEvent& event);
   Status name_row(Status written, const format::RowValue& row) const;
 
   Worker& worker_;
@@ -88,6 +103,8 @@ class Mirror {
   Eraser eraser_;
   Differences differences_;
   std::unique_ptr<client::KvScanner> key_scanner_;
+  std::unique_ptr<LogComparison> log_;
+  model::SourcePoint log_repair_{model::SourceId(0), model::SourcePosition(0)};  // of the last appended row
   int64_t removals_ = 0;
   bool fenced_ = false;
   std::shared_ptr<const SourceTable> definition_;

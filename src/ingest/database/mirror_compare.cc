@@ -101,6 +101,8 @@ async::Task<Result<bool>> Mirror::repair(model::SourcePosition count) {
 }
 
 async::Task<void> Mirror::end_comparison() {
+  if (log_ && log_->scanner) co_await log_->scanner->close();
+  log_.reset();
   differences_ = {};
   if (key_scanner_) co_await key_scanner_->close();
   key_scanner_.reset();

@@ -12,14 +12,17 @@ namespace {
 constexpr int32_t kStateVersion = 1;
 
 // Only the flags that are set are stored, as words, since a checkpoint of 1,000 tables must stay small.
-constexpr std::array<std::pair<const char*, bool Doubts::*>, 4> kDoubtFlags = {
+constexpr std::array<std::pair<const char*, bool Doubts::*>, 5> kDoubtFlags = {
     {{"truncated", &Doubts::truncated},
      {"cascaded", &Doubts::cascaded},
+     {"redefined", &Doubts::redefined},
      {"resumed", &Doubts::resumed},
      {"resynced", &Doubts::resynced}}};
-constexpr std::array<std::pair<const char*, bool TableState::*>, 4> kTableFlags = {
+constexpr std::array<std::pair<const char*, bool TableState::*>, 6> kTableFlags = {
     {{"held", &TableState::held},
      {"keeps_rows", &TableState::keeps_rows},
+     {"recreates", &TableState::recreates},
+     {"ignored_changes", &TableState::ignored_changes},
      {"rejoins", &TableState::rejoins},
      {"gone", &TableState::gone}}};
 constexpr std::array<std::pair<const char*, int64_t TableState::*>, 3> kTableNumbers = {
@@ -173,7 +176,7 @@ TableState TableState::interrupted(const Doubt& doubt) const {
   TableState state = *this;
   state.phase = Phase::kNew;
   state.rejoins = true;
-  state.replace = state.held = false;
+  state.replace = state.held = state.recreates = false;
   if (doubt.kind == Doubt::Kind::kSwapped) state.id.clear();
   state.marker.clear();
   state.last_key.clear();
@@ -199,6 +202,8 @@ model::IngestTableReport stored_report(const TableState& state) {
     row.state = state.gone || (state.is_consistent() && !state.held) ? kStreaming : kCatchingUp;
   }
   if (!row.error.empty()) row.state = kStopped;
+  if (state.ignored_changes)
+    row.notes.emplace_back("it is append-only, and has ignored updates or deletes; a resync applies them");
   if (state.keeps_rows)
     row.notes.emplace_back("it keeps truncated rows, so repairs delete none until a resync");
   return row;

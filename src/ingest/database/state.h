@@ -38,6 +38,8 @@ struct TableState {
 
   bool rejoins = false;            // It is in kNew again, and its target is repaired instead of copied.
   bool gone = false;               // It rejoins if the source gets a table of its name again.
+  bool recreates = false;          // It rejoins with a new log table and a copy.
+  bool ignored_changes = false;    // Its log table may have missed updates or deletes.
   int64_t lost_log_repair_ms = 0;  // when the last repair after a lost log began, or the next may begin
   int64_t verified_ms = 0;         // --verify-every counts from this time.
   int64_t repaired_rows = 0;

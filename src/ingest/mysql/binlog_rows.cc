@@ -82,8 +82,10 @@ Status BinlogDecoder::decode_rows(EventType type, ByteReader reader, const Mappe
   if (group_ == Group::kXa) return Error{kTableBroken, std::string(kXaReason)};
   const TableMap& map = *STROM_TRY(map_of(table));
   const RowChange change = row_change(type);
-  if (map.append_only && change != RowChange::kInsert)
-    return make_error(kTableBroken, "rows of the append-only source table were updated or deleted");
+  if (map.append_only && change != RowChange::kInsert) {
+    doubt_at_commit(table.name, "rows were updated or deleted", Doubt::Kind::kIgnoredChange);
+    return {};
+  }
   changed_[table.name] = has_savepoint_;
   return for_each_row_image(type, reader, map, [&](const RowImage& before, RowImage& image) -> Status {
     if (change == RowChange::kUpdate) return emit_update(map, before, image);

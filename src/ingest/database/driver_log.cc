@@ -1,0 +1,166 @@
+// The driver's work on append-only tables, whose targets are log tables.
+//
+// Without a key, a row must be written exactly once. The copy therefore reads one snapshot that matches the
+// table's start in the stream, and a copy that loses its snapshot begins again in a new target.
+//
+// A pass takes such a snapshot too, and compares both sides as multisets while the table keeps following:
+//
+//   target   ======================P====E......     The scan ends at E, once the stream has passed P.
+//   source   ====== snapshot ======|====|           The rows streamed from P to E count for both sides.
+//
+// The first reading only learns the hashes of missing rows, so a second one appends them.
+#include "ingest/database/driver.h"
+#include "ingest/database/log_repair.h"
+#include "ingest/database/table_target.h"
+
+namespace strom::ingest::database {
+
+async::Task<Status> Driver::release_snapshot() {
+  if (snapshot_table_ == nullptr) co_return Status();
+  Table& table = *snapshot_table_;
+  const LogComparison* log = table.mirror.log_comparison().get();
+  if (table.is_copying() || (table.in_pass() && log != nullptr && log->needs_snapshot())) co_return Status();
+  snapshot_table_ = nullptr;
+  next_start_ = {};
+  co_return co_await ask(&Source::end_snapshot);
+}
+
+// The table still needs its history, so another source cannot take the target's place meanwhile.
+void Driver::restart_log(Table& table, const std::string& reason) {
+  table.state.rejoins = true;
+  interrupt(table, {Doubt::Kind::kLogGap, reason});
+  table.state.recreates = true;
+}
+
+async::Task<Status> Driver::recreate_log(Table& table) {
+  TableState& state = table.state;
+  // A table that was swapped in since must be admitted like any other.
+  state.recreates = state.id == table.described.id && table.described.append_only;
+  if (!state.recreates) co_return Status();
+  STROM_CO_TRY(co_await checkpoint());
+  co_await table.mirror.close();
+  if (std::optional<model::TableInfo> old = STROM_CO_TRY(co_await find_target(worker_, state.target))) {
+    model::Schema schema = STROM_CO_TRY(target_schema(table.described, worker_.rules()));
+    STROM_CO_TRY(co_await recreate_target(worker_, *std::move(old), std::move(schema)));
+  }
+  state = state.restarted();
+  state.columns.links = {};
+  co_return Status();
+}
+
+async::Task<Status> Driver::advance_log_pass(Table& table) {
+  using enum LogComparison::Step;
+  std::unique_ptr<LogComparison>& log = table.mirror.log_comparison();
+  if (!log) log = std::make_unique<LogComparison>();
+  if (log->step == kSnapshot) co_return co_await take_log_snapshot(table);
+  if (log->schema != table.mirror.writer().table().schema_id) {
+    table.pass->ended = true;
+    co_return Status();
+  }
+  if (log->step == kCatchingUp) co_return absorb(table, co_await table.mirror.open_log_scan());
+  if (log->step == kSource) co_return co_await read_log_snapshot(table);
+  if (!log->scanner->finished()) {
+    const Result<int64_t> rows = co_await table.mirror.tally_target();
+    if (!rows.ok()) co_return absorb(table, rows.error());
+    table.pass->scanned.keys += *rows;
+    co_return Status();
+  }
+  Result<RowTally::Totals> found =
+      co_await worker_.blocking([&log] { return log->tally.finish(kMaxAppendedRows); });
+  if (!found.ok()) co_return absorb(table, found.error());
+  co_await table.mirror.end_comparison();
+  // Only the catalog may show that a partition was removed, or that the table was replaced.
+  if (found->missing + found->extra > 0) STROM_CO_TRY(co_await read_catalog());
+  if (!table.in_pass()) co_return Status();
+  if (table.pass->kind != Pass::Kind::kAdmission) {
+    settle_log_pass(table, *std::move(found));
+    co_return Status();
+  }
+  table.pass->counted = KeyCount{found->target_rows, found->extra};
+  STROM_CO_TRY(co_await check_absent_keys(table, *table.pass->counted));
+  if (table.in_pass()) STROM_CO_TRY(co_await admit(table));
+  co_return Status();
+}
+
+async::Task<Status> Driver::take_log_snapshot(Table& table) {
+  Pass& pass = *table.pass;
+  STROM_CO_TRY(co_await release_snapshot());
+  Result<std::optional<TableStart>> start = std::optional<TableStart>();
+  if (snapshot_table_ == nullptr) start = co_await ask_paced(pass, &Source::start_table, table.described);
+  if (!start.ok()) {
+    STROM_CO_TRY(co_await accept_page(table, start.error()));
+    co_return Status();
+  }
+  if (start->has_value()) snapshot_table_ = &table;
+  if (!start->has_value() || (*start)->table.marker != table.described.marker) {
+    if (start->has_value()) next_catalog_ = {};
+    retry_read(table);
+    co_return Status();
+  }
+  pass.position = (*start)->position;
+  pass.step = Pass::Step::kComparing;
+  pass.findings.compared = pass.scanned.keys = 0;
+  table.mirror.begin_log_comparison(table.described, pass.position);
+  if (table.mirror.log_comparison()->columns.empty())
+    stop_until_resync(table, "the source table has none of the target's columns");
+  if (pass.kind != Pass::Kind::kRepair || std::exchange(pass.claimed, true)) co_return Status();
+  co_return absorb(table, co_await table.mirror.begin_log_repair());
+}
+
+async::Task<Status> Driver::read_log_snapshot(Table& table) {
+  Pass& pass = *table.pass;
+  LogComparison& log = *table.mirror.log_comparison();
+  Result<CopyPage> read =
+      co_await ask_paced(pass, &Source::copy_page, log.table, pass.last_key, kPageBytes / 4);
+  std::optional<CopyPage> page = STROM_CO_TRY(co_await accept_page(table, std::move(read)));
+  // A snapshot cannot repeat a page.
+  if (!page) pass.ended = true;
+  if (!table.in_pass()) co_return Status();
+  pass.findings.compared += std::ssize(page->rows);
+  const Result<int64_t> appended = co_await table.mirror.tally_source(std::move(page->rows));
+  if (!appended.ok()) co_return absorb(table, appended.error());
+  pass.findings.missing += *appended;
+  table.state.repaired_rows += *appended;
+  if (page->last) {
+    log.step = LogComparison::Step::kTarget;
+    pass.step = Pass::Step::kCounting;
+  }
+  co_return Status();
+}
+
+void Driver::settle_log_pass(Table& table, RowTally::Totals found) {
+  TableState& state = table.state;
+  model::PassFindings& findings = table.pass->findings;
+  const model::PipelineRules& rules = worker_.rules();
+  const Doubts doubts = state.doubts();
+  if (rules.on_truncate == model::OnTruncate::kKeep && !doubts.resynced &&
+      found.extra > (doubts.truncated ? 0 : found.missing))
+    state.keeps_rows = true;
+  (state.keeps_rows ? findings.kept : findings.extra) = found.extra;
+  if (table.pass->kind == Pass::Kind::kVerification) {
+    findings.missing = found.missing;
+    if (findings.request == 0 && rules.auto_repair && found.missing > 0)
+      raise_doubt(table, {Doubt::Kind::kUnlogged, "a scheduled verification found differences"});
+    return finish_pass(table);
+  }
+  switch (choose_log_repair(found, doubts, rules, state.keeps_rows)) {
+    case LogRepair::kNothing:
+      finish_pass(table);
+      if (findings.extra > 0) state.last_pass->repaired = false;
+      return;
+    case LogRepair::kAppend:
+      table.mirror.log_comparison() = std::make_unique<LogComparison>();
+      table.mirror.log_comparison()->to_append = std::move(found.missing_rows);
+      return;
+    case LogRepair::kRecreate:
+      return restart_log(table, doubts.reason);
+    case LogRepair::kStop:
+      return stop_until_resync(
+          table,
+          fmt::format(
+              "{}. The log table lacks {} of the source's rows, and has {} others, which a resync deletes",
+              doubts.reason, found.missing, found.extra));
+  }
+}
+
+}  // namespace strom::ingest::database

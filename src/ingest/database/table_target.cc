@@ -1,0 +1,79 @@
+#include "ingest/database/table_target.h"
+
+#include "base/logging.h"
+#include "client/admin.h"
+#include "ingest/database/columns.h"
+#include "ingest/database/key_types.h"
+
+namespace strom::ingest::database {
+
+namespace {
+
+void erase_prefixes(model::Properties& properties, std::initializer_list<std::string_view> prefixes) {
+  for (const auto& [key, value] : model::Properties(properties)) {
+    if (std::ranges::any_of(prefixes, [&](std::string_view prefix) { return key.starts_with(prefix); }))
+      properties.erase(key);
+  }
+}
+
+}  // namespace
+
+Result<model::TableDescriptor> new_target(const Worker& worker, const model::Schema& schema) {
+  model::TableDescriptor table =
+      target_descriptor(worker, STROM_TRY(with_usable_key(schema, target_lake_format(worker))));
+  if (table.has_primary_key()) return table;
+  // Without a bucket key, all rows of a source go to one bucket.
+  table.distribution->bucket_count = 1;
+  table.properties.set(model::kLogTtlKey, "0ms");
+  erase_prefixes(table.properties, {"table.kv.", model::kDeleteBehaviorKey, model::kChangelogImageKey});
+  erase_prefixes(table.custom_properties, {"paimon.changelog-producer", "paimon.deletion-vectors."});
+  return table;
+}
+
+Status check_usable_target(const model::TableInfo& target, const SourceTable& table, bool allows_narrow_key) {
+  if (table.append_only == target.has_primary_key()) {
+    return Error{kTableBroken, table.append_only
+                                   ? "the table is append-only, but its target has a primary key"
+                                   : "the table is not append-only, but its target is a log table"};
+  }
+  STROM_TRY((allows_narrow_key ? check_same_key : check_key_fits)(target.schema, table));
+  if (target.is_topic() || !target.schema.auto_increment_columns().empty())
+    return make_error(kTableBroken, "the target is a topic, or has an auto-increment column");
+  if (target.is_partitioned() || target.options.merge_engine ||
+      target.options.delete_behavior.value_or(model::DeleteBehavior::kAllow) != model::DeleteBehavior::kAllow)
+    return make_error(kTableBroken, "the target has partitions or a merge engine, or does not allow deletes");
+  if (table.append_only && target.options.log_ttl > Millis(0))
+    return make_error(kTableBroken, "the rows of the target expire, because its {} is not 0",
+                      model::kLogTtlKey);
+  return {};
+}
+
+async::Task<Result<model::TableInfo>> recreate_target(Worker& worker, model::TableInfo old,
+                                                      model::Schema schema) {
+  model::TableDescriptor table = STROM_CO_TRY(new_target(worker, schema));
+  table.comment = old.comment;
+  table.properties = old.properties;
+  table.custom_properties = old.custom_properties;
+  // The server reports its catalog among the properties.
+  erase_prefixes(table.properties, {"table.datalake.paimon.", "table.datalake.iceberg."});
+  // The lake table goes first, because only the old table shows whose it is. A drop names no table ID, so
+  // each step follows a checkpoint, which a replaced worker cannot store.
+  STROM_CO_TRY(co_await worker.store(worker.checkpoint()));
+  const Status purged = co_await worker.blocking([&] { return worker.lake().purge(old); });
+  if (!purged.ok()) co_return in_context(purged.error(), "failed to delete the lake table of {}", old.path);
+  STROM_CO_TRY(co_await worker.store(worker.checkpoint()));
+  const async::Deadline deadline = worker.deadline();
+  client::Admin admin(worker.connection());
+  STROM_CO_TRY(co_await admin.drop_table(old.path, client::IfMissing::kIgnore, deadline));
+  while (!deadline.passed(worker.loop()) && !worker.stopping()) {
+    model::TableInfo created = STROM_CO_TRY(co_await create_target(worker, old.path.table, table));
+    if (created.table_id != old.table_id) {
+      log_info("ingest", "recreated table pipeline={} table={}", worker.pipeline().name, old.path);
+      co_return created;
+    }
+    co_await worker.pause(Millis(50));
+  }
+  co_return make_error(ErrorCode::kRequestTimeOut, "timed out waiting for the new table {}", old.path);
+}
+
+}  // namespace strom::ingest::database

@@ -1,0 +1,19 @@
+// What the target of a source table is: a primary-key table, or a log table if it is append-only. Lives on:
+// the worker's loop. Usage: docs/reference/ingest.md.
+#pragma once
+
+#include "ingest/source.h"
+#include "ingest/target.h"
+
+namespace strom::ingest::database {
+
+// Returns a new target with these columns, and with a key that its lake format can have. A log table has no
+// TTL, and none of the pipeline's options for primary-key tables.
+Result<model::TableDescriptor> new_target(const Worker& worker, const model::Schema& schema);
+// Checks that an existing table can be the target, once its columns are altered. Fails with kTableBroken.
+Status check_usable_target(const model::TableInfo& target, const SourceTable& table, bool allows_narrow_key);
+// Drops a log table with its lake table, and creates an empty one with the same properties.
+async::Task<Result<model::TableInfo>> recreate_target(Worker& worker, model::TableInfo old,
+                                                      model::Schema schema);
+
+}  // namespace strom::ingest::database

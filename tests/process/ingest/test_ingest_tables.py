@@ -1,0 +1,348 @@
+"""A pipeline takes a schema as it is: it plans each table, skips those without a key, and appends where it is told to."""
+
+import contextlib
+import json
+import random
+import re
+import signal
+
+import pytest
+
+import cli
+import iceberg_readers
+import lake
+import paimon_readers
+import sql
+from ingest_fixtures import INGEST_OPTIONS
+from ingest_model import SEED
+from mirrored import MYSQL, new_mirror, on, repeating
+from mysql_dialect import types_of
+from postgres_dialect import PostgresDialect
+
+pytestmark = pytest.mark.timeout(600)
+packaged = on("postgres", "mariadb")
+both_lakes = pytest.mark.parametrize("lake_format", ["paimon", "iceberg"])
+
+
+def with_lake(lake_format):
+    settings = {"enabled": "true", "freshness": "1h", "format": lake_format}
+    return [word for key, value in settings.items() for word in ("--set", f"table.datalake.{key}={value}")]
+
+
+def info(mirror, table):
+    return json.loads(cli.strom(mirror.target, "table", "info", f"{mirror.name}.{table}", "--output", "json"))
+
+
+def targets(mirror):
+    return set(cli.strom(mirror.target, "table", "list", mirror.name).replace(f"{mirror.name}.", "").split())
+
+
+def plan_of(mirror, *arguments):
+    plan = mirror.run("create", *mirror.arguments, "--dry-run", *arguments)["plan"]
+    return {table["source"].partition(".")[2]: table for table in plan}
+
+
+def insert(numbers, table="history"):
+    return f"INSERT INTO {table} (n) VALUES " + ",".join(f"({number})" for number in numbers)
+
+
+def start_history(mirror, numbers, *arguments):
+    mirror.execute("CREATE TABLE history (n int)", insert(numbers))
+    mirror.start("--append-only", "history", *arguments)
+
+
+def history(mirror):
+    return [row["n"] for row in mirror.rows("history", "n")]
+
+
+def stop_reason(mirror):
+    mirror.failure("sync")
+    return mirror.tables()["history"]["error"]
+
+
+@packaged
+def test_each_table_is_treated_as_its_plan_says(mirror):
+    mirror.add_table("orders")
+    mirror.execute(
+        "CREATE TABLE history (n int)",
+        "CREATE TABLE loose (n int)",
+        "CREATE TABLE days (day smallint, n int, PRIMARY KEY (day, n))",
+        "CREATE TABLE small (n smallint PRIMARY KEY, _change_type int)",
+        "INSERT INTO days VALUES (1, 2)",
+        *(insert([1, 2], table) for table in ("history", "history", "loose", "small")),
+    )
+    arguments = ["--append-only", "history", *with_lake("iceberg")]
+    plan = plan_of(mirror, *arguments)
+    assert {name: (table["action"], table["key"], table["bucket_key"]) for name, table in plan.items()} == {
+        "orders": ("mirror", ["id"], ["id"]),
+        "days": ("mirror", ["day", "n"], ["n"]),
+        "small": ("mirror", ["n"], ["n"]),
+        "history": ("append", [], []),
+        "loose": ("skip", [], []),
+    }
+    assert plan["small"]["retyped_columns"] == [{"name": "n", "type": "INT"}]
+    assert mirror.name not in cli.strom(mirror.target, "database", "list").split()
+
+    assert "loose" in str(mirror.run("create", *mirror.arguments, *arguments)["warnings"])
+    mirror.sync()
+    mirror.execute("CREATE TABLE later (n int)", "UPDATE loose SET n = n + 10", "DELETE FROM small WHERE n = 1", insert([2, 3]))
+    assert "later" in str(mirror.sync()["warnings"])
+    assert not targets(mirror) & {"loose", "later"}
+    assert history(mirror) == [1, 1, 2, 2, 2, 3]
+    assert info(mirror, "history")["properties"]["table.log.ttl"] == "0ms"
+
+    lake.sync(mirror.target, f"{mirror.name}.history")
+    mirror.execute("ALTER TABLE loose ADD PRIMARY KEY (n)", "TRUNCATE history", insert([7]))
+    mirror.assert_equal(without=["later", "small._change_type"])
+    assert sql.rows(mirror.target, f"SELECT n FROM {mirror.name}.history") == [{"n": 7}]
+
+
+@on("postgres")
+def test_problems_are_counted_by_cause_and_their_remedies_work(mirror):
+    mirror.execute(*(f"CREATE UNLOGGED TABLE t{number} (id int PRIMARY KEY)" for number in range(60)))
+    mirror.execute("CREATE TABLE z (id int PRIMARY KEY DEFERRABLE)")
+    refusal = mirror.failure("create", *mirror.arguments)
+    assert "60 tables: is unlogged" in refusal[:500]
+    assert "deferrable" in refusal[:500]
+    mirror.execute(*re.findall(r"`(ALTER TABLE .*? SET LOGGED;)`", refusal))
+    assert len(plan_of(mirror, "--exclude", "z")) == 60
+
+
+@on("postgres")
+@both_lakes
+def test_create_refuses_targets_that_cannot_start(mirror, lake_format):
+    for name in ("left_over", "other_key", "fine"):
+        mirror.add_table(name)
+    server, left_over = mirror.target, f"{mirror.name}.left_over"
+    cli.strom(server, "database", "create", mirror.name)
+    cli.strom(server, "table", "create", f"{mirror.name}.other_key", "--column", "v INT", "--primary-key", "v")
+    cli.strom(server, "table", "create", left_over, "--column", "id INT", *with_lake(lake_format))
+    cli.write(server, "append", left_over, [{"id": 1}])
+    lake.sync(server, left_over)
+    cli.strom(server, "table", "drop", left_over)
+
+    create = ["create", *mirror.arguments, *with_lake(lake_format)]
+    refusal = mirror.failure(*create)
+    assert re.search("left_over.*it has snapshots", refusal)
+    assert "fine" not in refusal
+    cli.strom(server, *re.search(r"`strom (table drop .*other_key)`", refusal)[1].split())
+    create += ["--exclude", "left_over"]
+    assert "2 tables" in mirror.failure(*create, "--set", "table.statistics.columns=*")
+    mirror.run(*create)
+    mirror.assert_equal("other_key", "fine")
+
+
+@pytest.mark.full
+@packaged
+def test_work_tables_are_skipped_unless_they_are_named(mirror):
+    mirror.add_table("t")
+    mirror.add_table("_mine_old")
+    if mirror.is_postgres:
+        mirror.execute("CREATE SCHEMA repack")
+    first, later = ("repack.log_1", "repack.table_2") if mirror.is_postgres else ("_t_old", "_t_gho")
+    mirror.add_table(first)
+    mirror.start()
+    mirror.add_table(later)
+    warnings = str(mirror.sync()["warnings"])
+    assert first in warnings
+    assert later in warnings
+    assert set(mirror.tables()) == {"t", "_mine_old"}
+    mirror.run("alter", "--tables", "*", "--tables", first)
+    mirror.sync()
+    assert len(mirror.rows(first.replace(".", "_"))) == 10
+
+
+@pytest.mark.full
+@packaged
+@both_lakes
+def test_every_type_can_be_the_only_key(mirror, lake_format):
+    chance = random.Random(SEED)
+    kinds = PostgresDialect(mirror.database).types if mirror.is_postgres else types_of(mirror.source)
+    kinds = [kind for kind in kinds if not re.search("json$|geometry|compressed", kind.source)]
+    names = [f"t{number}" for number in range(len(kinds))]
+
+    def add_keys():
+        with mirror.connect() as connection, connection.cursor() as cursor:
+            for name, kind in zip(names, kinds, strict=True):
+                statement = f"INSERT IGNORE INTO {name} VALUES (%s, %s)"
+                if mirror.is_postgres:
+                    statement = f"INSERT INTO {name} VALUES (%s::{kind.source}, %s) ON CONFLICT DO NOTHING"
+                keys = [key for key in (kind.make(chance) for _ in range(8)) if len(str(key)) < 2000]
+                cursor.executemany(statement, [(key, chance.getrandbits(30)) for key in keys])
+
+    for name, kind in zip(names, kinds, strict=True):
+        part = "k(20)" if not mirror.is_postgres and re.search("text|blob", kind.source) else "k"
+        mirror.execute(f"CREATE TABLE {name} (k {kind.source.removesuffix(' null')}, n int, PRIMARY KEY ({part}))")
+    add_keys()
+    mirror.start(*with_lake(lake_format), buckets=2)
+    mirror.execute(*(f"DELETE FROM {name} WHERE n % 3 = 0" for name in names), *(f"UPDATE {name} SET n = -n" for name in names))
+    add_keys()
+    mirror.sync()
+    assert mirror.run("verify", "--full-speed")["equal"]
+    for name in names:
+        lake.sync(mirror.target, f"{mirror.name}.{name}")
+    query = " UNION ALL ".join(f"SELECT '{name}' AS t, n FROM {{0}}{name}" for name in names)
+    found = sql.rows(mirror.target, query.format(f"{mirror.name}."))
+    assert sorted((row["t"], row["n"]) for row in found) == sorted(mirror.execute(query.format("")))
+
+
+@pytest.mark.full
+def test_each_insert_arrives_once_despite_kills(mirror):
+    mirror.execute("CREATE TABLE history (n int)", insert(range(1000)), *["INSERT INTO history SELECT * FROM history"] * 6)
+    mirror.execute("CREATE TABLE history2 (n int)")
+    chance = random.Random(SEED)
+
+    def write():
+        with connection.cursor() as cursor:
+            for statement in ("BEGIN", insert([1, chance.randrange(9)]), insert([1], "history2"), "COMMIT"):
+                cursor.execute(statement)
+
+    with mirror.connect() as connection, repeating(write, 0.01):
+        mirror.create(*mirror.arguments, "--append-only", "history*")
+        mirror.wait_for(lambda status: any(table["state"] != "waiting" for table in status["tables"]))
+        mirror.signal_worker(signal.SIGKILL)
+        mirror.sync()
+        table_id = info(mirror, "history")["id"]
+        mirror.signal_worker(signal.SIGKILL)
+        mirror.sync()
+        assert mirror.run("verify", "--full-speed")["equal"]
+        mirror.run("resync")
+        mirror.sync()
+        mirror.signal_worker(signal.SIGKILL)
+    mirror.assert_equal()
+    assert info(mirror, "history")["id"] == table_id
+
+
+@pytest.mark.full
+@on("postgres")
+@pytest.mark.parametrize("catalog", ["paimon", "iceberg", "rest"])
+def test_an_interrupted_copy_and_a_truncation_recreate_the_lake_table(make_server, shared_source, source_kind, tmp_path, catalog):
+    with contextlib.ExitStack() as stack:
+        lake_format = "paimon" if catalog == "paimon" else "iceberg"
+        options = lake.lake_options(lake_format, tmp_path / "lake")
+        if catalog == "rest":
+            port = stack.enter_context(iceberg_readers.Reader("java")).ask(command="start_rest", directory=tmp_path)
+            rest = {"type": "rest", "uri": f"http://127.0.0.1:{port}", "credential": "strom:hunter2"}
+            options = {"datalake.format": "iceberg"} | {f"datalake.iceberg.{key}": value for key, value in rest.items()}
+        server = make_server(INGEST_OPTIONS | options).start()
+        mirror = stack.enter_context(new_mirror(server, shared_source(source_kind)))
+        table = f"{mirror.name}.history"
+
+        def tiered():
+            lake.sync(server, table)
+            return [row["n"] for row in sql.rows(server, f"SELECT n FROM {table} ORDER BY n")]
+
+        mirror.execute("CREATE TABLE history (n int, day date)", insert(range(9)), "INSERT INTO history VALUES (9, 'infinity')")
+        mirror.create(*mirror.arguments, "--append-only", "history", *with_lake(lake_format))
+        assert "infinity" in stop_reason(mirror)
+        assert tiered() == list(range(9))
+        mirror.run("alter", "--on-bad-value", "null")
+        mirror.sync()
+        assert tiered() == list(range(10))
+
+        cli.strom(server, "table", "alter", table, "--set", "team=sales")
+        mirror.execute("TRUNCATE history", insert([1, 1]))
+        mirror.sync()
+        assert tiered() == [1, 1]
+        assert "sales" in str(info(mirror, "history"))
+        if catalog != "rest":
+            with paimon_readers.Reader("pypaimon") if catalog == "paimon" else iceberg_readers.Reader("pyiceberg") as reader:
+                rows = reader.read(lake.table_location(catalog, tmp_path / "lake", "history", mirror.name))
+            assert [row["n"] for row in rows] == [1, 1]
+
+
+@pytest.mark.full
+@packaged
+def test_a_truncation_keeps_the_rows_if_the_pipeline_says_so(mirror):
+    start_history(mirror, [1, 2], "--on-truncate", "stop")
+    mirror.execute("TRUNCATE history", insert([3]))
+    assert "truncated" in stop_reason(mirror)
+    assert history(mirror) == [1, 2]
+    mirror.run("resync", "history")
+    mirror.assert_equal()
+
+    mirror.run("alter", "--on-truncate", "keep")
+    mirror.execute("TRUNCATE history", insert([3, 4]))
+    mirror.sync()
+    assert history(mirror) == [3, 3, 4]
+    assert [(table["result"], table["kept"]) for table in mirror.run("verify")["tables"]] == [("equal", 1)]
+    mirror.execute("ALTER TABLE history ADD c int DEFAULT 7")
+    assert "resync" in stop_reason(mirror)
+    assert history(mirror) == [3, 3, 4]
+
+
+@pytest.mark.full
+@packaged
+def test_a_log_table_is_recreated_only_if_ddl_changes_its_rows(mirror):
+    start_history(mirror, range(200))
+    table_id = info(mirror, "history")["id"]
+    for statement in ("ALTER TABLE history ADD a int", mirror.retype("history", "n", "bigint"), "CREATE INDEX i ON history (n)"):
+        mirror.execute(statement, insert([1]))
+        mirror.assert_equal()
+    assert info(mirror, "history")["id"] == table_id
+    for change in ("ADD b int DEFAULT 7", "RENAME COLUMN b TO c"):
+        mirror.execute(f"ALTER TABLE history {change}", insert([1]))
+        mirror.assert_equal()
+    table_id = info(mirror, "history")["id"]
+    mirror.execute("ALTER TABLE history DROP c", insert([1]))
+    mirror.sync()
+    assert [row["c"] for row in mirror.rows("history", "n")].count(None) == 1
+    assert info(mirror, "history")["id"] == table_id
+
+
+@pytest.mark.full
+@packaged
+def test_updates_and_deletes_succeed_in_the_source_and_verify_finds_them(mirror):
+    start_history(mirror, [1, 2, 3], "--repair", "manual")
+    mirror.execute("DELETE FROM history WHERE n = 1", insert([4]))
+    mirror.sync()
+    [found] = json.loads(cli.run(mirror.target, "ingest", "verify", mirror.name, "--output", "json").stdout)["tables"]
+    assert (found["result"], found["compared"], found["missing"], found["extra"]) == ("differs", 3, 0, 1)
+    assert history(mirror) == [1, 2, 3, 4]
+    mirror.execute("UPDATE history SET n = 5 WHERE n = 2")
+    mirror.run("resync", "history")
+    mirror.assert_equal()
+
+
+@pytest.mark.full
+@packaged
+@pytest.mark.parametrize("rows", [1, 300])
+def test_another_table_of_the_same_name_does_not_replace_a_log_table(mirror, rows):
+    start_history(mirror, range(200))
+    mirror.execute("DROP TABLE history", "CREATE TABLE other (n int)", insert([-1] * rows, "other"))
+    mirror.execute("ALTER TABLE other RENAME TO history", insert([-2]))
+    assert "200" in stop_reason(mirror)
+    assert history(mirror) == list(range(200))
+    mirror.run("resync", "history")
+    mirror.assert_equal()
+
+
+@pytest.mark.full
+@on("postgres")
+@pytest.mark.parametrize(("on_truncate", "expected"), [("keep", [1, 11, 11, 21]), ("delete", [11, 11, 21])])
+def test_a_log_table_follows_its_partitions(mirror, on_truncate, expected):
+    def attach(name, start, numbers):
+        bounds = f"FOR VALUES FROM ({start}) TO ({start + 10})"
+        mirror.execute(f"CREATE TABLE {name} (n int); {insert(numbers, name)}; ALTER TABLE history ATTACH PARTITION {name} {bounds}")
+
+    mirror.execute("CREATE TABLE history (n int) PARTITION BY RANGE (n)")
+    attach("a", 0, [1])
+    mirror.start("--append-only", "history", "--on-truncate", on_truncate)
+    table_id = info(mirror, "history")["id"]
+    attach("b", 10, [11, 11])
+    mirror.assert_equal()
+    assert info(mirror, "history")["id"] == table_id
+    mirror.execute("DROP TABLE a")
+    attach("c", 20, [21])
+    mirror.sync()
+    assert history(mirror) == expected
+
+
+@pytest.mark.full
+@on(*MYSQL)
+def test_rows_that_the_stream_lacks_are_appended(mirror):
+    start_history(mirror, [1, 2])
+    table_id = info(mirror, "history")["id"]
+    mirror.execute("XA START 'x'", insert([1, 3]), "XA END 'x'", "XA PREPARE 'x'", "XA COMMIT 'x'", insert([3]))
+    mirror.assert_equal()
+    assert info(mirror, "history")["id"] == table_id
