@@ -163,7 +163,7 @@ def test_kept_rows_survive_later_repairs_until_a_resync(mirror):
     mirror.add_table("t")
     mirror.execute(*map(PARTITIONED.format, ("removed", "emptied", "vacuumed")))
     mirror.start("--on-truncate", "keep")
-    mirror.execute("TRUNCATE t; INSERT INTO t VALUES (20, 0)", "DROP TABLE removed_0", "TRUNCATE emptied_1", "VACUUM FULL vacuumed")
+    mirror.execute("TRUNCATE t; INSERT INTO t VALUES (20, 0)", "DROP TABLE removed_0; TRUNCATE emptied_1", "VACUUM FULL vacuumed")
     mirror.sync()
     mirror.signal_worker(signal.SIGKILL)
     mirror.execute(rewrite("t", "5"), "DELETE FROM removed WHERE id = 299")
