@@ -27,17 +27,20 @@ def value_of(field, number):
         return keys[number % len(keys)] if keys else None
     if field.name == "object_id":
         return 2 + number % ROWS  # Data migrations expect the ID of a page.
+    if field.choices:
+        return field.choices[0][0]
     kind = field.get_internal_type()
     if kind.endswith(("IntegerField", "FloatField")):
         return number
     if kind in ("CharField", "SlugField", "FileField"):
         return str(number)[-field.max_length :]
+    document = {"title": f"é{number}", "content_type": 1}  # Data migrations read these members.
     return {
         "BooleanField": number % 2 == 0,
         "DateField": datetime.date(2020, 1, 1) + datetime.timedelta(days=number),
         "DateTimeField": datetime.datetime(2020, 1, 1, tzinfo=datetime.UTC) + datetime.timedelta(seconds=number / 7),
-        "JSONField": {"é": number},
-        "TextField": f'{{"é":  {number}}}',  # Some become JSON columns, which changes their spaces.
+        "JSONField": document,
+        "TextField": json.dumps(document, indent=1),  # Some become JSON columns, which changes their spaces.
         "UUIDField": uuid.UUID(int=number, version=4),
     }.get(kind, field.get_default())
 
