@@ -1,12 +1,18 @@
 """Topic pipelines with other programs: an existing Kafka cluster as the source, and Debezium and Flink as producers."""
 
+import json
+import pathlib
+import random
+
 import pytest
+from confluent_kafka.admin import NewTopic
 from mariadb import DATABASE, MariaDb
 
 import secured
 from certificates import Authority
+from cli import scan
 from harness import poll
-from ingest_fixtures import Pipeline
+from ingest_fixtures import Pipeline, worker_pids
 from kafka_broker import FLINK_OPENS, POMS, SMALL_JVM, KafkaBroker, jars, java_command, output_of
 from kafka_clients import LIMIT_S, Clients, delete_records, result
 from kafka_connect import call, connector_settings, worker
@@ -16,6 +22,8 @@ from server import Server
 from topic_ingest import numbered, numbers, start_with_registry, stop_reason, types
 
 pytestmark = pytest.mark.timeout(900)
+SCRAM = ["SCRAM-SHA-256", "SCRAM-SHA-512"]
+SASL_PROTOCOLS = ["SASL_PLAINTEXT", "SASL_SSL"]
 
 
 @pytest.fixture(scope="module")
@@ -31,10 +39,109 @@ def pipeline(own, topic):
 
 
 @pytest.fixture(scope="module")
-def apache(tmp_path_factory):
+def authority(tmp_path_factory):
+    return Authority(tmp_path_factory.mktemp("authority"))
+
+
+@pytest.fixture(scope="module")
+def apache(tmp_path_factory, authority):
+    """`.listeners` has an address for each security protocol. The user `reader` may log in with SCRAM."""
+    directory, identity = tmp_path_factory.mktemp("kafka"), authority.issue("broker")
+    (directory / "keys.pem").write_text(identity.key.read_text() + identity.certificate.read_text())
     settings = {f"transaction.state.log.{key}": 1 for key in ("replication.factor", "min.isr", "num.partitions")}
-    with KafkaBroker(tmp_path_factory.mktemp("kafka"), settings) as process:
-        yield Clients(process.start().address)
+    settings |= {"sasl.enabled.mechanisms": ",".join(SCRAM), "ssl.client.auth": "required"}
+    for store, path in (("keystore", directory / "keys.pem"), ("truststore", authority.path)):
+        settings |= {f"ssl.{store}.type": "PEM", f"ssl.{store}.location": path}
+    module = "org.apache.kafka.common.security.scram.ScramLoginModule required;"
+    settings |= {f"listener.name.{name}.{scram}.sasl.jaas.config".lower(): module for name in SASL_PROTOCOLS for scram in SCRAM}
+    with KafkaBroker(directory, settings) as process:
+        listeners = {protocol: process.add_listener(protocol) for protocol in ("SSL", *SASL_PROTOCOLS)}
+        process.format_flags = [f"--add-scram={scram}=[name=reader,password={secured.CANARY}]" for scram in SCRAM]
+        clients = Clients(process.start().address)
+        clients.listeners = listeners
+        yield clients
+
+
+def properties(settings):
+    return [f"--kafka-property={key}={value}" for key, value in settings.items()]
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("protocol", SASL_PROTOCOLS)
+@pytest.mark.parametrize("mechanism", SCRAM)
+def test_scram_logs_in_to_apache_kafka(apache, authority, pipeline, tmp_path, mechanism, protocol):
+    topic, secret = pipeline.name, tmp_path / "password"
+    apache.produce(topic, numbered([1]))
+    flags = ["--from", f"kafka://reader@{apache.listeners[protocol]}", "--topics", topic, "--password-file", secret]
+    flags += properties({"sasl.mechanism": mechanism, "security.protocol": protocol})
+    flags += ["--source-ca-file", authority.path] if protocol == "SASL_SSL" else []
+    secret.write_text(secured.CANARY + "-wrong")
+    refusal = pipeline.failure("create", *flags)
+    assert "invalid credentials" in refusal
+    secret.write_text(secured.CANARY)
+    assert numbers(pipeline.create(*flags), topic) == [1]
+    assert secured.CANARY not in refusal + str(pipeline.status()) + pipeline.target.text()
+
+
+@pytest.mark.full
+def test_a_client_certificate_and_the_cas_of_the_environment(apache, authority, make_server, topic, monkeypatch):
+    apache.produce(topic, numbered([1]))
+    monkeypatch.setenv("SSL_CERT_FILE", str(authority.path))
+    identity = authority.issue("reader")
+    flags = ["--from", f"kafka://{apache.listeners['SSL']}", "--topics", topic]
+    flags += ["--source-cert-file", identity.certificate, "--source-key-file", identity.key]
+    assert numbers(Pipeline(make_server().start(), "p").create(*flags), topic) == [1]
+
+
+def test_every_kafka_property_is_accepted(own, pipeline, topic):
+    settings = {
+        "broker.address.family": "v4", "client.id": "c", "client.rack": "r", "fetch.max.bytes": 50 << 20, "fetch.min.bytes": 2,
+        "fetch.wait.max.ms": 20, "max.partition.fetch.bytes": 1000, "queued.max.messages.kbytes": 1, "sasl.mechanism": "PLAIN",
+        "security.protocol": "plaintext", "socket.timeout.ms": 30_000, "ssl.endpoint.identification.algorithm": "none",
+    }
+    own.produce(topic, numbered(range(500)))
+    pipeline.create("--from", f"kafka://{own.address}", "--topics", topic, *properties(settings))
+    assert numbers(pipeline, topic) == list(range(500))
+
+
+def read_backlogs(source, target, names, records):
+    """Fills each topic with records of 1 kB, and checks their rows. Returns the worker's peak memory in MiB."""
+    for created in source.admin.create_topics([NewTopic(name, 1) for name in names]).values():
+        created.result(5 * LIMIT_S)
+    chance, producer = random.Random(1), source.producer({"enable.idempotence": True, "linger.ms": 100})
+    texts = [json.dumps({"n": number, "text": chance.randbytes(490).hex()}) for number in range(records)]
+    for name in names:
+        producer.list_topics(name, LIMIT_S)
+        for text in texts:
+            producer.produce(name, text)
+        assert producer.flush(2 * LIMIT_S) == 0
+    origin = [] if source.server is target else ["--from", f"kafka://{source.address}"]
+    with Pipeline(target, "backlog") as pipeline:
+        pipeline.create(*origin, "--topics", names[0].rstrip("0") + ".*", "--buckets", "1")
+        expected = [records] * len(names)
+        poll(lambda: [table["changes"] for table in pipeline.status()["tables"]] == expected, "rows are missing", 600, 0.5)
+        pipeline.sync()
+        [pid] = worker_pids(target.process.pid)
+        peak = int(pathlib.Path(f"/proc/{pid}/status").read_text().split("VmHWM:")[1].split()[0]) >> 10
+        for name in names[:: 1 + len(names) // 10]:
+            assert [row["n"] for row in scan(target, f"backlog.{name}", "--columns", "n")] == list(range(records))
+    print(f"{len(names)} topics of {records} kB: the worker peaked at {peak} MiB")
+    return peak
+
+
+@pytest.mark.parametrize("by_kafka", [False, True])
+def test_topics_with_backlogs_take_turns(own, make_listener, topic, by_kafka):
+    target = make_listener({"strom.ingest.memory": "1mb"})
+    read_backlogs(own if by_kafka else target, target.server, [f"{topic}_{number}" for number in range(4)], 2500)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(
+    ("fixture", "topics", "records"), [("apache", 24, 15_000), ("apache", 500, 700), ("listener", 100, 3500)]
+)
+def test_all_topics_share_one_memory_budget(request, listener, topic, fixture, topics, records):
+    names = [f"{topic}_{number}" for number in range(topics)]
+    assert read_backlogs(request.getfixturevalue(fixture), listener.server, names, records) < 220
 
 
 @pytest.mark.parametrize("fixture", ["listener", pytest.param("apache", marks=pytest.mark.full)])

@@ -109,6 +109,25 @@ def test_an_own_topic_loses_its_tail_and_is_refilled(make_listener, tmp_path):
     assert letters(pipeline) == ["kept", "lost", "new"]
 
 
+@pytest.mark.parametrize("lost", ["data", pytest.param("data/metadata.store", marks=pytest.mark.full)])
+def test_a_restore_that_loses_no_record_stops_nothing(make_listener, tmp_path, lost):
+    clients = make_listener(storage(tmp_path) | ON_DEMAND)
+    server = clients.server
+    clients.create("t", 2)  # One partition stays empty.
+    clients.produce("t", records(0, 1, "kept", 2))
+    pipeline = Pipeline(server, "p").create("--topics", "t")
+    pipeline.sync()
+    strom(server, "backup", "now")
+    server.stop()
+    shutil.rmtree(server.directory / lost)
+    restore(server)
+    server.start()
+    clients.produce("t", records(3))
+    pipeline.run("resume", "--force")
+    assert numbers(pipeline, "t") == [0, 1, 2, 3]
+    assert letters(pipeline) == ["kept"]
+
+
 @pytest.mark.full
 def test_a_restore_that_lacks_a_pipeline_does_not_reuse_its_source_ids(make_listener, tmp_path):
     clients = make_listener(storage(tmp_path, backup=False))

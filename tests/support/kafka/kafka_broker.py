@@ -66,6 +66,7 @@ class KafkaBroker:
             **(settings or {}),
         }
         self.process = None
+        self.format_flags = []
 
     def __enter__(self):
         return self
@@ -73,9 +74,17 @@ class KafkaBroker:
     def __exit__(self, *_):
         self.stop()
 
+    def add_listener(self, protocol):
+        """Returns the address of a further listener, which is named after its security protocol."""
+        address = f"localhost:{free_port()}"
+        self.settings["listeners"] += f",{protocol}://{address}"
+        self.settings["listener.security.protocol.map"] += f",{protocol}:{protocol}"
+        return address
+
     def start(self):
         config = write_properties(self.directory / "server.properties", self.settings)
-        output_of(java_command("kafka.tools.StorageTool", "format", "-g", "-t", "c3Ryb20tYmVuY2gtcGVlcg", "-c", config))
+        flags = ["-g", "-t", "c3Ryb20tYmVuY2gtcGVlcg", "-c", config, *self.format_flags]
+        output_of(java_command("kafka.tools.StorageTool", "format", *flags))
         with open(self.directory / "kafka.log", "ab") as log:
             command = java_command("kafka.Kafka", config, jvm=self.jvm)
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
