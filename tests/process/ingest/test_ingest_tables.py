@@ -322,8 +322,8 @@ def test_another_table_of_the_same_name_does_not_replace_a_log_table(mirror, row
 @pytest.mark.parametrize(("on_truncate", "expected"), [("keep", [1, 11, 11, 21]), ("delete", [11, 11, 21])])
 def test_a_log_table_follows_its_partitions(mirror, on_truncate, expected):
     def attach(name, start, numbers):
-        bounds = f"FOR VALUES FROM ({start}) TO ({start + 10})"
-        mirror.execute(f"CREATE TABLE {name} (n int); {insert(numbers, name)}; ALTER TABLE history ATTACH PARTITION {name} {bounds}")
+        alter = f"ALTER TABLE history ATTACH PARTITION {name} FOR VALUES FROM ({start}) TO ({start + 10})"
+        mirror.execute(f"CREATE TABLE {name} (n int); {insert(numbers, name)}; {alter}")
 
     mirror.execute("CREATE TABLE history (n int) PARTITION BY RANGE (n)")
     attach("a", 0, [1])
