@@ -65,13 +65,7 @@ async::Task<Result<model::IngestJobResult>> tend_paused_pipeline(Worker& worker)
     const model::Pipeline& pipeline = worker.pipeline();
     const database::State state = STROM_TRY(database::State::parse_json(worker.checkpoint().state));
     model::IngestJobResult result;
-    for (const database::TableState& table : state.tables) {
-      result.reports.push_back({.source = table.name.to_string(),
-                                .table = table.target,
-                                .copied_rows = table.copied_rows,
-                                .error = table.broken});
-      if (!table.broken.empty()) result.reports.back().state = model::IngestTableState::kStopped;
-    }
+    std::ranges::transform(state.tables, std::back_inserter(result.reports), database::stored_report);
     // The publication of a restored pipeline may belong to a cluster that still runs.
     if (pipeline.restored || pipeline.source() != model::PipelineSource::kPostgres) return result;
     const auto source = open_database(worker);
