@@ -61,7 +61,7 @@ Result<std::map<LogPosition, uint64_t>> BinlogFiles::sizes() const {
 }
 
 Result<uint32_t> BinlogFiles::creation_time(LogPosition position) const {
-  Connection stream = STROM_TRY(request(log_position(file_of(position), kFirstEventOffset), 0));
+  Connection stream = STROM_TRY(request(log_position(file_of(position), kFirstEventOffset), AtEnd::kStop));
   STROM_TRY(stream.read_event());  // The server first repeats the position that was requested.
   const ByteView event = STROM_TRY(stream.read_event());
   const EventHeader header = STROM_TRY(EventHeader::parse(event));
@@ -81,9 +81,9 @@ Result<GtidSet> BinlogFiles::gtids_before(LogPosition position) const {
   return GtidSet();
 }
 
-Result<Connection> BinlogFiles::request(LogPosition from, uint32_t replica_id) const {
+Result<Connection> BinlogFiles::request(LogPosition from, AtEnd at_end) const {
   Connection stream = STROM_TRY(connect());
-  STROM_TRY(stream.request_binlog(name(from), offset_of(from), replica_id));
+  STROM_TRY(stream.request_binlog(name(from), offset_of(from), at_end));
   return stream;
 }
 

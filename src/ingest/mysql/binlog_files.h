@@ -42,7 +42,7 @@ struct BinlogFiles {
   // Returns the transactions that were logged before the file of `position`.
   Result<GtidSet> gtids_before(LogPosition position) const;
   // See Connection::request_binlog().
-  Result<Connection> request(LogPosition from, uint32_t replica_id) const;
+  Result<Connection> request(LogPosition from, AtEnd at_end) const;
   // Opens another connection, which must reach the same server.
   Result<Connection> connect() const;
 };

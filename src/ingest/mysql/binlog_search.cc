@@ -10,7 +10,7 @@ namespace {
 Status scan_transactions(const BinlogFiles& files, Catalog& catalog, LogPosition from, const GtidSet& skipped,
                          const std::function<bool(const LoggedTransaction&, bool relevant)>& each) {
   const LogPosition end = STROM_TRY(BinlogStatus::read(files.connection)).end;
-  Connection stream = STROM_TRY(files.request(from, 0));
+  Connection stream = STROM_TRY(files.request(from, AtEnd::kStop));
   PendingDoubts pending;
   BinlogDecoder decoder(files.settings.dialect, catalog, pending, from);
   decoder.skip(skipped);

@@ -1,6 +1,7 @@
 #include "ingest/mysql/connection.h"
 
 #include <filesystem>
+#include <random>
 
 #include <dlfcn.h>
 #include <mariadb/errmsg.h>
@@ -19,6 +20,8 @@ namespace {
 constexpr unsigned kConnectTimeoutSeconds = 10;
 constexpr std::chrono::nanoseconds kBinlogHeartbeat = Millis(25);
 constexpr uint16_t kDumpWithoutBlocking = 1;
+// Operators give their servers small IDs.
+constexpr uint32_t kReplicaIdBase = 1U << 31;
 constexpr int kUnderstandsMariaDbGtids = 4;
 
 // Sorting must see the whole key, also where it cannot use the index.
@@ -267,7 +270,7 @@ Status Connection::while_locked(std::string_view lock, const std::function<Statu
   return status;
 }
 
-Status Connection::request_binlog(const std::string& file, uint32_t offset, uint32_t replica_id) {
+Status Connection::request_binlog(const std::string& file, uint32_t offset, AtEnd at_end) {
   STROM_TRY(execute(fmt::format(
       "SET @master_binlog_checksum = @@global.binlog_checksum, @source_binlog_checksum = "
       "@@global.binlog_checksum, "
@@ -276,9 +279,10 @@ Status Connection::request_binlog(const std::string& file, uint32_t offset, uint
   const std::unique_ptr<MARIADB_RPL, void (*)(MARIADB_RPL*)> request(mariadb_rpl_init(mysql_.get()),
                                                                      mariadb_rpl_close);
   if (!request) return last_error();
-  request->server_id = replica_id;
+  // The server disconnects a replica with the same ID, and the library would replace 0 with 1.
+  request->server_id = kReplicaIdBase | std::random_device()();
   request->start_position = offset;
-  request->flags = replica_id == 0 ? kDumpWithoutBlocking : 0;
+  request->flags = at_end == AtEnd::kStop ? kDumpWithoutBlocking : 0;
   if (mariadb_rpl_optionsv(request.get(), MARIADB_RPL_FILENAME, file.c_str(), file.size()) != 0 ||
       mariadb_rpl_open(request.get()) != 0)
     return last_error();

@@ -13,6 +13,9 @@ namespace strom::ingest::mysql {
 
 inline constexpr std::chrono::seconds kReadTimeout{60};
 
+// What a stream does at the end of the binlog.
+enum class AtEnd : uint8_t { kStop, kWait };
+
 // Errors are kAuthorization for a missing privilege, kRequestTimeOut for a table that is locked or being
 // replaced, kTableBroken for a missing table or column, kAuthenticate for a refused login, and otherwise
 // kNetwork.
@@ -41,9 +44,8 @@ class Connection {
   // The same, but keeps out only DDL.
   Status with_fixed_definition(const SourceName& name, const std::function<Status()>& action);
 
-  // Requests the binlog. Afterwards only the two calls below may be used. With a `replica_id` of 0, the
-  // stream ends with the binlog; otherwise the server ends any other stream with the same ID.
-  Status request_binlog(const std::string& file, uint32_t offset, uint32_t replica_id);
+  // Requests the binlog. Afterwards only the two calls below may be used.
+  Status request_binlog(const std::string& file, uint32_t offset, AtEnd at_end);
   // May miss events that the library has buffered, until the next heartbeat arrives.
   bool wait_readable(Millis timeout) const;
   // The bytes are valid until the next call.

@@ -176,9 +176,9 @@ Result<LogPosition> History::first_retained(LogPosition from) {
   return log_position(STROM_TRY(file_number(oldest[0])), kFirstEventOffset);
 }
 
-Result<Connection> History::open_stream(LogPosition from, uint32_t replica_id) {
+Result<Connection> History::open_stream(LogPosition from) {
   STROM_TRY(verify_seen());
-  return files_.request(from, replica_id);
+  return files_.request(from, AtEnd::kWait);
 }
 
 Result<bool> History::is_retained(LogPosition position) {

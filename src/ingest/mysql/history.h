@@ -34,7 +34,7 @@ class History {
   Status advance(LogPosition position, std::span<const LoggedTransaction> transactions, const Gtid& open);
   // Returns `from`, or the start of the oldest file if its own was purged.
   Result<LogPosition> first_retained(LogPosition from);
-  Result<Connection> open_stream(LogPosition from, uint32_t replica_id);
+  Result<Connection> open_stream(LogPosition from);
 
   const BinlogFiles& files() const { return files_; }
   const GtidSet& ingested() const { return stored_.ingested; }

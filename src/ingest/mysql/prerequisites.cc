@@ -163,7 +163,7 @@ Result<bool> Prerequisites::is_denied(std::string_view sql) {
 
 Result<bool> Prerequisites::is_stream_denied() const {
   Connection stream = STROM_TRY(Connection::open(settings_));
-  STROM_TRY(stream.request_binlog(binlog_.file, kFirstEventOffset, 0));
+  STROM_TRY(stream.request_binlog(binlog_.file, kFirstEventOffset, AtEnd::kStop));
   return stream.read_event().code() == ErrorCode::kAuthorization;
 }
 

@@ -1,7 +1,6 @@
 #include "ingest/mysql/source.h"
 
 #include <deque>
-#include <random>
 
 #include "ingest/mysql/binlog_decoder.h"
 #include "ingest/mysql/history.h"
@@ -20,8 +19,6 @@ constexpr std::chrono::seconds kLockRetryDelay{4};
 // This bounds a call that reads only the changes of other tables.
 constexpr size_t kMaxEventsPerCall = 20'000;
 constexpr size_t kMaxAwaitedXids = 1000;
-// Operators give their servers small IDs.
-constexpr uint32_t kReplicaIdBase = 1U << 31;
 
 class MySqlSource final : public Source {
  public:
@@ -139,7 +136,7 @@ class MySqlSource final : public Source {
     decoder_.reset();
     stream_.reset();
     const LogPosition start = STROM_TRY(history_.first_retained(from));
-    stream_ = STROM_TRY(history_.open_stream(start, kReplicaIdBase | std::random_device()()));
+    stream_ = STROM_TRY(history_.open_stream(start));
     catalog_.forget_dependencies({});
     decoder_.emplace(settings_.dialect, catalog_, history_.pending(), start);
     last_event_ = now();

@@ -156,7 +156,7 @@ BREAKS = [
         "UPDATE {} SET v = 1.25; ALTER TABLE {} MODIFY v INT; ALTER TABLE {} MODIFY v DECIMAL(5,2)",
         "redefined",
     ),
-    ("fleeting", "INT", "ALTER TABLE {} ADD w DOUBLE; UPDATE {} SET w = 0.125; ALTER TABLE {} MODIFY w DOUBLE(5,1)", "redefined"),
+    ("fleeting", "INT", "ALTER TABLE {} ADD w TEXT; UPDATE {} SET w = 'a '; ALTER TABLE {} MODIFY w CHAR(5)", "redefined"),
     ("dated", "SMALLINT", "ALTER TABLE {} MODIFY v YEAR", "redefined"),
     ("padded", "BINARY(2)", "ALTER TABLE {} MODIFY v BINARY(3)", "redefined"),
     ("relabelled", "ENUM('1','a')", "UPDATE {} SET v = 'a'; ALTER TABLE {} MODIFY v ENUM('1','A')", "redefined"),
@@ -241,14 +241,17 @@ def test_values_that_have_no_equivalent_stop_the_table_or_become_null(site):
         "negative": ("TIME(2)", "-00:00:00.01"),
     }
     site.execute(*(f"CREATE TABLE {name} (id INT PRIMARY KEY, v {kind})" for name, (kind, _) in values.items()))
-    site.start(*MANUAL)
+    site.start()
     site.execute(
         "SET sql_mode = ALLOW_INVALID_DATES",
         *(f"INSERT INTO {name} VALUES (7, '{value}')" for name, (_, value) in values.items()),
     )
     streamed = site.errors()
     for name, (_, value) in values.items():
-        expect(streamed[name], value, "id=7")
+        if value.startswith("0000-00-00"):
+            assert site.rows(name) == [{"id": 7, "v": None}]
+        else:
+            expect(streamed[name], value, "id=7")
     site.run("alter", "--on-bad-value", "null", *site.source.arguments(site.name + "?time-type=string"))
     site.run("resync")
     site.sync()

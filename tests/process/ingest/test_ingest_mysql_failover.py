@@ -78,6 +78,8 @@ def test_a_switchover_and_its_reversal_under_writes_deliver_each_change_once(sit
         new.catch_up(old)
         new.promote()
         old.replicate_from(new)
+        new.run(f"ANALYZE TABLE {site.name}.t")
+        old.catch_up(new)  # The pipeline must not disconnect this replica.
         move(site, new)
         with writing():
             site.run("resume")
