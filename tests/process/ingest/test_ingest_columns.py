@@ -311,7 +311,8 @@ def test_rules_are_checked_and_a_chosen_type_never_rounds(mirror):
 def test_a_type_from_an_existing_target_or_a_later_rule_survives_renames_and_resyncs(mirror):
     mirror.add_table("t", 1, "n decimal(40,15) DEFAULT 9.5, m decimal(40,15) DEFAULT 20")
     cli.strom(mirror.target, "database", "create", mirror.name)
-    cli.strom(mirror.target, "table", "create", f"{mirror.name}.t", "--column=id INT", "--column=n DECIMAL(9,2)", "--primary-key=id")
+    definition = ["--column=id INT", "--column=n DECIMAL(9,2)", "--primary-key=id"]
+    cli.strom(mirror.target, "table", "create", f"{mirror.name}.t", *definition)
     mirror.start()
     mirror.run("alter", "--column-type", "t.m=DECIMAL(9,1)")
     mirror.sync()
