@@ -102,7 +102,8 @@ async::Task<Result<model::TableInfo>> alter_target(Worker& worker, model::TableI
   if (changes.empty()) co_return table;
   client::Admin admin(worker.connection());
   // An explicit `false` is the user's decision, and makes the change fail.
-  if (changes.size() > changes.add.size() && !table.custom_properties.contains(model::kLayoutChangesKey)) {
+  if (changes.drop.size() + changes.modify.size() > 0 &&
+      !table.custom_properties.contains(model::kLayoutChangesKey)) {
     std::vector<client::PropertyChange> allow{{std::string(model::kLayoutChangesKey), "true"}};
     STROM_CO_TRY(co_await admin.alter_table(table.path, std::move(allow), worker.deadline()));
   }
@@ -112,9 +113,9 @@ async::Task<Result<model::TableInfo>> alter_target(Worker& worker, model::TableI
     if (now.schema_id == table.schema_id) co_return altered.error();
     co_return make_error(client::kSourceMustReplay, "table {} was altered concurrently", table.path);
   }
-  log_info("ingest", "altered table pipeline={} table={} added={} modified={} dropped={}",
-           worker.pipeline().name, table.path, changes.add.size(), changes.modify.size(),
-           changes.drop.size());
+  log_info("ingest", "altered table pipeline={} table={} added={} modified={} dropped={} renamed={}",
+           worker.pipeline().name, table.path, changes.add.size(), changes.modify.size(), changes.drop.size(),
+           changes.rename.size());
   ++table.schema_id.value;
   co_return co_await await_target(worker, table.path.table, table.schema_id);
 }

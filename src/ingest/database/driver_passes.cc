@@ -51,7 +51,8 @@ void Driver::raise_doubt(Table& table, const Doubt& doubt) {
 void Driver::charge_query(async::Instant start) {
   const auto share = std::chrono::duration_cast<async::Duration>((worker_.loop().now() - start) /
                                                                  worker_.rules().repair_load);
-  next_query_ = std::max(next_query_, start + -kLoadWindow) + share;
+  next_query_ =
+      std::max(next_query_, async::Instant{start.ns - async::Duration(kLoadWindow).count()}) + share;
 }
 
 // A table that stays locked gives up its turn.
