@@ -245,6 +245,19 @@ TEST_F(PipelinesTest, AVerifyRequestReachesTheRunningWorkerAndItsSuccessor) {
   EXPECT_TRUE(port_.workers.at("a").pipeline.verify == got);
 }
 
+TEST_F(PipelinesTest, OnlyAComparisonWithoutProgressIsUrgent) {
+  ASSERT_TRUE(change(PipelineAction::kCreate, "a"));
+  const auto is_urgent_after = [this](int64_t rows_per_report) {
+    for (int64_t i = 0; i < 20; ++i) {
+      world_.run_for(20s);
+      report({.tables = {{.pass = {{"comparing", true, i * rows_per_report}}}}}, 0);
+    }
+    return std::ranges::any_of(pipelines_->issues(), &model::PipelineIssue::urgent);
+  };
+  EXPECT_TRUE(is_urgent_after(0));
+  EXPECT_FALSE(is_urgent_after(1));
+}
+
 TEST_F(PipelinesTest, APausedPipelineIsTendedUntilItResumes) {
   port_.result.tables = {{"public.t", "t"}};
   port_.result.reports = {{"public.t", "t", model::IngestTableState::kStopped}};

@@ -15,6 +15,16 @@ constexpr async::Duration kSyncPoll = std::chrono::seconds(1);
 constexpr async::Duration kPausedJobInterval = std::chrono::seconds(5);
 constexpr async::Duration kPausedJobTimeout = std::chrono::minutes(1);
 
+// A copy counts as progress, because comparisons may wait for it.
+bool passes_stand_still(const model::PipelineReport& before, const model::PipelineReport& now) {
+  using Table = model::IngestTableReport;
+  const auto progress = [](const Table& table) {
+    return std::tie(table.pass, table.last_pass, table.copied_rows);
+  };
+  return std::ranges::any_of(now.tables, [](const Table& table) { return table.pass.has_value(); }) &&
+         std::ranges::equal(before.tables, now.tables, {}, progress, progress);
+}
+
 }  // namespace
 
 model::IngestJob IngestContext::job(StoredPipeline stored) const {
@@ -156,6 +166,7 @@ void PipelineRunner::take_paused_result(model::IngestJobResult result) {
 void PipelineRunner::take_heartbeat(std::optional<model::PipelineReport> report, int64_t sync_reached) {
   heard_ = context_.loop.now();
   if (worker_revision_ != pipeline().revision) return;
+  if (!passes_stand_still(report_, report ? *report : report_)) pass_advanced_ = heard_;
   if (report) {
     report_ = *std::move(report);
     reported_ = true;
@@ -182,6 +193,12 @@ model::PipelineStatus PipelineRunner::status() const {
   status.lagging = report.lag > context_.options().get(option::kIngestMaxLag) &&
                    (status.state() != model::PipelineState::kCopying ||
                     status.tables_in(model::IngestTableState::kStreaming) > 0);
+  if (reported_ && report.error.empty() &&
+      heard_ - pass_advanced_ > context_.options().get(option::kIngestMaxLag)) {
+    report.warnings.push_back({"comparison_stalled", "a comparison has not advanced for strom.ingest.max-lag",
+                               "Look for locks and long transactions in the source, or raise --repair-load.",
+                               true});
+  }
   return status;
 }
 

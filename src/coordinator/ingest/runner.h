@@ -73,6 +73,7 @@ class PipelineRunner {
   Timestamp arrived_;           // source changes before this time are known to have arrived
   int64_t shown_revision_ = 0;  // the paused revision whose checkpoint report_ shows
   std::vector<model::SourceWarning> paused_warnings_;
+  async::Instant pass_advanced_;  // when a report last showed progress of a comparison, or none to wait for
   int64_t sync_requested_ = 0;
   int64_t sync_reached_ = 0;
 

@@ -195,6 +195,7 @@ def test_create_shows_its_plan_and_alter_keeps_its_rules(shared, source, pipelin
 
     created = run(shared, "ingest", "create", pipeline.name, *arguments)
     apply_remedy(shared, created.stderr.partition("a TRUNCATE")[2])
+    pipeline.sync()
     pipeline.run("alter", "--exclude-columns", "orders.day, users.ssn", "--repair-load", "1")
     assert "invalid --exclude-columns" in pipeline.failure("alter", "--exclude-columns", "")
     assert "exclude-columns:users.ssn" in pipeline.failure("alter", "--remove-rule", "users.ssn")
