@@ -31,6 +31,26 @@ std::string guard_routes(std::vector<ColumnRoute>& routes, const SourceTable& lo
   return doubt;
 }
 
+// The same ID takes precedence over a related table, and that over one with only the same columns.
+Exclusions inherit_exclusions(const SourceTable& table, const std::vector<const TableState*>& donors,
+                              const std::vector<SourceTable>& described) {
+  Exclusions from_related;
+  Exclusions from_others;
+  for (const TableState* donor : donors) {
+    const Exclusions& exclusions = donor->columns.exclusions;
+    if (exclusions.table_id == table.id) return exclusions;
+    const bool vanished = !donor->gone && std::ranges::count(described, donor->name, &SourceTable::name) == 0;
+    const bool related = vanished || table.name.table.contains(donor->name.table);
+    if (!exclusions.resembles(table, related)) continue;
+    Exclusions& result = related ? from_related : from_others;
+    result.layout = exclusions.layout;
+    for (const HiddenColumn& column : exclusions.hidden) {
+      if (result.find(column.name) == nullptr) result.hidden.emplace_back(column).certain = false;
+    }
+  }
+  return from_related.empty() ? from_others : from_related;
+}
+
 }  // namespace
 
 async::Task<Status> Driver::erase_excluded(Table& table) {
@@ -79,23 +99,7 @@ std::map<SourceName, Exclusions> Driver::inherited_exclusions(
       const bool replaced = state.gone || (!state.id.empty() && state.id != now.id);
       if (!replaced || !state.columns.exclusions.hidden.empty()) continue;
     }
-    Exclusions& result = inherited[now.name];
-    for (const TableState* donor : donors) {
-      const Exclusions& exclusions = donor->columns.exclusions;
-      if (exclusions.table_id == now.id) {
-        result = exclusions;
-        break;
-      }
-      const bool vanished =
-          !donor->gone && std::ranges::count(described, donor->name, &SourceTable::name) == 0;
-      const bool related = vanished || now.name.table.contains(donor->name.table);
-      if (!exclusions.resembles(now, related)) continue;
-      if (result.hidden.empty() || related) result.layout = exclusions.layout;
-      for (const HiddenColumn& column : exclusions.hidden) {
-        if (!worker_.rules().excludes(in_rules(now.name), column.name) || related)
-          result.hidden.emplace_back(column).certain = false;
-      }
-    }
+    inherited[now.name] = inherit_exclusions(now, donors, described);
   }
   return inherited;
 }

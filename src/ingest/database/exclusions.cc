@@ -243,15 +243,13 @@ void Exclusions::settle(const SourceTable& catalog) {
 
 bool Exclusions::resembles(const SourceTable& table, bool related) const {
   if (hidden.empty()) return false;
-  if (table.id == table_id) return true;
   size_t shared = 0;
   for (const SourceColumn& column : table.columns) {
     if (place_of(layout, hash_of_name(column.name)) < layout.size()) ++shared;
   }
   const bool has_hidden = std::ranges::any_of(
       table.columns, [this](const SourceColumn& column) { return find(column.name) != nullptr; });
-  if (has_hidden && related) return true;
-  return (has_hidden || related) && shared * 2 > layout.size();
+  return related ? has_hidden || shared * 2 > layout.size() : has_hidden && shared >= layout.size();
 }
 
 bool Exclusions::has_seen(const model::TableRule& rule) const {

@@ -45,7 +45,7 @@ struct Exclusions {
 
   bool empty() const { return hidden.empty() && unmatched.empty(); }
   // Whether a new table may be this one under another name, or a copy of it. If it is `related`, as by its
-  // name, it need not have an excluded column's name.
+  // name, it needs only a hidden column or most of the columns, and otherwise all.
   bool resembles(const SourceTable& table, bool related) const;
   // Whether the rule's column has existed in the table.
   bool has_seen(const model::TableRule& rule) const;

@@ -5,6 +5,7 @@ import json
 import re
 import shlex
 import signal
+import subprocess
 
 import pytest
 
@@ -13,7 +14,7 @@ from harness import expect, poll
 from ingest_fixtures import INGEST_OPTIONS, LIMIT_S
 from lake import lake_options
 from mirrored import MYSQL, POSTGRES, new_mirror, on
-from server import Server
+from server import BINARY, Server
 
 SECRET = "s3cr3t"
 PAUSED = pytest.mark.parametrize("pauses", [True, pytest.param(False, marks=pytest.mark.full)], ids=["paused", "running"])
@@ -104,6 +105,27 @@ def test_changes_of_columns_are_followed_and_a_resync_drops_the_leftovers(mirror
 
 
 @pytest.mark.full
+def test_a_running_reader_keeps_its_column(mirror, tmp_path):
+    mirror.add_table("t", 4, "a int DEFAULT 1, b int DEFAULT 2, c int DEFAULT 3")
+    mirror.start()
+    output = tmp_path / "rows"
+    command = [BINARY, "scan", f"{mirror.name}.t", "--changelog", "--follow", "--columns=c", "--output=json"]
+    command.append(f"--server=localhost:{mirror.target.port}")
+    with output.open("w") as file, subprocess.Popen(command, stdout=file) as reader:
+        try:
+            poll(output.read_text, "the reader has not started", LIMIT_S, 0.05)
+            with mirror.writing("t", range(4)), mirror.looking_up("t", range(4)):
+                migrate(mirror, "t", ["DROP a", ("b", "varchar(9)"), rename("c", "d")])
+                mirror.sync()
+            mirror.execute("UPDATE t SET d = 77 WHERE id = 0")
+            poll(lambda: ":77" in output.read_text(), "the reader misses the last change", LIMIT_S, 0.05)
+        finally:
+            reader.kill()
+    assert {json.loads(line)["c"] for line in output.read_text().splitlines()} == {3, 77}
+    mirror.assert_equal()
+
+
+@pytest.mark.full
 def test_a_worker_may_die_after_any_alteration(mirror):
     names = ["swapped", "replaced", "retyped", "defaulted"]
     add_changing_tables(mirror, names)
@@ -122,7 +144,7 @@ def test_a_widened_key_stops_only_at_a_value_that_does_not_fit(mirror):
     mirror.add_table("t")
     mirror.start()
     migrate(mirror, "t", [("id", "bigint")])
-    expect(warnings_of(mirror.sync(), "narrow_key")[0], "(id BIGINT) in the source")
+    assert "(id BIGINT) in the source" in warnings_of(mirror.sync(), "narrow_key")[0]
     mirror.execute("INSERT INTO t VALUES (5000000000, 1)")
     error = error_of(mirror, "t")
     assert "5000000000" in error and len(mirror.rows("t")) == 10
@@ -256,6 +278,17 @@ def test_a_later_exclusion_clears_the_values_even_if_the_column_is_renamed_first
     assert_private(mirror)
     run_printed(mirror, warnings_of(mirror.status(), "withheld_column")[0], "--exclude-columns")
     assert warnings_of(mirror.sync(), "withheld_column") == []
+
+
+@pytest.mark.full
+def test_an_append_only_table_follows_renames_and_keeps_its_exclusion(mirror):
+    insert = f"INSERT INTO t VALUES ('{SECRET}', 1)"
+    mirror.execute("CREATE TABLE t (ssn varchar(20), a int)", insert)
+    mirror.start("--append-only", "t", "--exclude-columns", "t.ssn")
+    with paused(mirror):
+        mirror.execute(insert, f"ALTER TABLE t {rename('ssn', 'tax')}", insert, f"ALTER TABLE t {rename('a', 'b')}", insert)
+    mirror.sync()
+    assert cli.scan(mirror.target, f"{mirror.name}.t") == [{"b": 1}] * 4
 
 
 @pytest.mark.full
