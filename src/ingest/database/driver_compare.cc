@@ -74,7 +74,9 @@ async::Task<Status> Driver::compare_page(Table& table) {
     repeat_batch(table);
     read = co_await ask_paced(pass, &Source::copy_page, wanted, pass.last_key, bytes);
   }
+  const async::Instant read_end = worker_.loop().now();
   std::optional<CopyPage> page = STROM_CO_TRY(co_await accept_page(table, std::move(read)));
+  if (!pass.full_speed) charge_query(read_end);  // That may have read the catalog.
   if (!page || !table.in_pass()) co_return Status();
   if (page->rows.empty() && !page->last) {
     retry_read(table);

@@ -111,6 +111,7 @@ class Mirror {
   std::optional<RowMapper> mapper_;
   model::SourcePosition applied_{0};
   int64_t nulled_values_ = 0;
+  int64_t nulled_in_differences_ = 0;  // They count once repair() has written them.
 };
 
 }  // namespace strom::ingest::database

@@ -12,14 +12,19 @@ async::Task<Result<int64_t>> Mirror::compare(const SourceTable& table, std::vect
   KeyValues keys;
   keys.reserve(rows.size());
   const int64_t nulled = nulled_values_;
+  std::vector<int64_t> nulled_by_row;
+  nulled_by_row.reserve(rows.size());
   for (SourceRow& row : rows) {
     STROM_CO_TRY(convert(row, table, mapper, Needed::kAllColumns));
-    nulled_values_ = nulled;  // They were counted when they were written.
+    nulled_by_row.push_back(std::exchange(nulled_values_, nulled) - nulled);
     keys.push_back(key_values(row.values, schema()));
   }
   const auto found = STROM_CO_TRY(co_await look_up(std::move(keys), {}));
-  for (size_t i = 0; i < rows.size(); ++i)
+  nulled_in_differences_ = 0;
+  for (size_t i = 0; i < rows.size(); ++i) {
+    if (nulled_by_row[i] > 0 && found[i] != rows[i].values) nulled_in_differences_ += nulled_by_row[i];
     differences_.compare(std::move(rows[i].values), found[i], schema());
+  }
   differences_.replay_recording();
   co_return std::ranges::count_if(found, [](const auto& row) { return row.has_value(); });
 }
@@ -97,6 +102,7 @@ async::Task<Result<bool>> Mirror::repair(model::SourcePosition count) {
                           row));
   }
   STROM_CO_TRY(co_await writer_->flush(worker_.deadline()));
+  nulled_values_ += std::exchange(nulled_in_differences_, 0);
   co_return writer_->repair_holds(at.source);
 }
 

@@ -51,7 +51,7 @@ TEST(DatabaseState, ASwapEndsEveryConsentToDeletions) {
                          .unverified = {.reason = "why", .resynced = true},
                          .queued = {.reason = "why", .cascaded = true}};
   const TableState swapped = table.interrupted({Doubt::Kind::kSwapped, "swap"});
-  EXPECT_EQ(swapped.doubts(), Doubts{"swap"});
+  EXPECT_EQ(swapped.doubts(), Doubts::of({Doubt::Kind::kSwapped, "swap"}));
   EXPECT_TRUE(swapped.needs_history() && !swapped.needs_log() && !swapped.replace);
 }
 

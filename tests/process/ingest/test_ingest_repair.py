@@ -316,3 +316,14 @@ def test_the_printed_steps_replace_a_target_whose_key_changed(make_server, share
         mirror.assert_equal()
         lake.sync(server, f"{mirror.name}.t")
         assert sql.rows(server, f"SELECT v FROM {mirror.name}.t WHERE id > '8' ORDER BY v") == [{"v": 9}, {"v": 100}]
+
+
+@pytest.mark.full
+def test_a_repair_counts_the_bad_values_that_it_stores_as_null(mirror):
+    mirror.add_table("t")
+    mirror.start("--on-bad-value", "null")
+    mirror.execute("ALTER TABLE t ADD day date DEFAULT '2020-01-01'")
+    mirror.assert_equal()
+    mirror.execute("ALTER TABLE t ALTER day TYPE date USING CASE WHEN id < 3 THEN 'infinity' ELSE day END")
+    assert mirror.run("verify")["equal"]
+    assert mirror.tables()["t"]["nulled_values"] == 3 == sum(row["day"] is None for row in mirror.rows("t"))
