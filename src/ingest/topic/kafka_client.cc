@@ -65,6 +65,7 @@ Result<std::unique_ptr<KafkaClient>> KafkaClient::open(const KafkaProperties& pr
   // This runs inside rd_kafka_poll(). A refused login or certificate says more than what follows it.
   rd_kafka_conf_set_error_cb(config.get(), [](rd_kafka_t*, int code, const char* text, void* opaque) {
     std::optional<Error>& last = static_cast<KafkaClient*>(opaque)->connection_error_;
+    if (code == RD_KAFKA_RESP_ERR__AUTHENTICATION) static_cast<KafkaClient*>(opaque)->login_refused_ = true;
     const bool refused = code == RD_KAFKA_RESP_ERR__AUTHENTICATION || code == RD_KAFKA_RESP_ERR__SSL;
     if (refused ||
         (code != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && (!last || last->code == ErrorCode::kNetwork)))
@@ -90,7 +91,23 @@ Error KafkaClient::failure(int code) {
                 connection_error_->message);
 }
 
+// A request would repeat a refused login until its timeout, which can lock the user out.
+Status KafkaClient::connect() {
+  constexpr int kStepMs = 100;
+  for (int waited_ms = kStepMs; !has_connected_; waited_ms += kStepMs) {
+    const rd_kafka_metadata_t* response = nullptr;
+    const int code = rd_kafka_metadata(handle(), 0, nullptr, &response, kStepMs);
+    if (code == RD_KAFKA_RESP_ERR_NO_ERROR) rd_kafka_metadata_destroy(response);
+    rd_kafka_poll(handle(), 0);
+    has_connected_ = code != RD_KAFKA_RESP_ERR__TRANSPORT;
+    if (!has_connected_ && (std::exchange(login_refused_, false) || waited_ms >= kKafkaTimeoutMs))
+      return failure(code);
+  }
+  return {};
+}
+
 Result<std::map<std::string, size_t>> KafkaClient::topics(rd_kafka_topic_t* only) {
+  STROM_TRY(connect());
   const rd_kafka_metadata_t* response = nullptr;
   if (const int code = rd_kafka_metadata(handle(), only == nullptr, only, &response, kKafkaTimeoutMs))
     return failure(code);

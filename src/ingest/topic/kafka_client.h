@@ -50,8 +50,11 @@ class KafkaClient {
   Result<std::vector<int64_t>> offsets(const std::string& topic, const std::vector<int64_t>& times);
 
  private:
+  Status connect();
   Error failure(int code);
 
+  bool has_connected_ = false;
+  bool login_refused_ = false;
   std::map<std::string, size_t> counts_;
   std::map<std::string, int> misses_;  // consecutive responses that did not know a topic
   // What librdkafka last said about a connection, which explains a timeout.

@@ -70,6 +70,8 @@ Result<KafkaProperties> kafka_properties(const model::Pipeline& pipeline, const 
                              {"fetch.queue.backoff.ms", "10"},
                              {"fetch.wait.max.ms", "100"},
                              {"isolation.level", "read_committed"},
+                             // The driver starts again instead, with a backoff.
+                             {"metadata.recovery.strategy", "none"},
                              {"socket.keepalive.enable", "true"},
                              {"ssl.endpoint.identification.algorithm", "https"}};
   std::string& servers = properties["bootstrap.servers"];

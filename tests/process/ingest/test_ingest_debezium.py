@@ -138,10 +138,10 @@ def test_a_larger_scale_keeps_the_earlier_values(own, pipeline, topic):
 
     # A refused rename interrupts the change after the copy.
     alter = [own.server, "table", "alter", f"{topic}.{topic}"]
-    strom(*alter, "--set", "strom.schema.layout-changes=false")
+    strom(*alter, "--set", "schema.watermark.0.rowtime=price")
     own.produce(topic, [priced("e", 1, 40, 6)])
-    assert "layout-changes" in stop_reason(pipeline)
-    strom(*alter, "--set", "strom.schema.layout-changes=true")
+    assert "is named in the property" in stop_reason(pipeline)
+    strom(*alter, "--unset", "schema.watermark.0.rowtime")
     strom(*alter, "--rename-column", "price=price__old3")
     pipeline.run("resume")
     assert prices(pipeline, topic) == ["-1.50000", "1.23450", "0.01000", "0.00001", "0.000001"]
