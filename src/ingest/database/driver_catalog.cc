@@ -39,7 +39,8 @@ async::Task<Status> Driver::read_catalog() {
   }
   for (const auto& [name, table] : missing) lose_table(*table);
   for (const Table& table : tables_) {
-    if (table.active()) std::ranges::copy(table.columns.warnings, std::back_inserter(warnings));
+    if (table.listed && !table.state.gone)
+      std::ranges::copy(table.columns.warnings, std::back_inserter(warnings));
   }
   if (const size_t total = warnings.size(); total > kMaxTableWarnings) {
     std::ranges::partition(warnings, &model::SourceWarning::urgent);

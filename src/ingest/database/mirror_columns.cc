@@ -11,7 +11,9 @@ namespace strom::ingest::database {
 async::Task<Status> Mirror::check_unused(model::TableInfo target, const SourceTable& table) {
   ColumnLinks links;
   links.bind(target, true);
-  const bool fits = links.match(table, target.schema, worker_.rules(), {}).conflict.empty();
+  // A worker may have created it, and ended before its checkpoint.
+  const bool may_be_ours = worker_.rules().auto_repair && target.created >= worker_.pipeline().created;
+  const bool fits = may_be_ours || links.match(table, target.schema, worker_.rules(), {}).conflict.empty();
   client::Admin admin(worker_.connection());
   const auto counts =
       STROM_CO_TRY(co_await admin.row_counts({target.path, std::nullopt}, worker_.deadline()));

@@ -140,6 +140,16 @@ def test_a_worker_may_die_after_any_alteration(mirror):
 
 
 @pytest.mark.full
+@on("postgres")
+def test_an_empty_target_from_an_interrupted_start_follows_the_source(mirror):
+    mirror.add_table("other")
+    mirror.start()
+    cli.strom(mirror.target, "table", "create", f"{mirror.name}.t", "--column=id INT", "--column=gone INT", "--primary-key=id")
+    mirror.add_table("t")
+    mirror.assert_equal()
+
+
+@pytest.mark.full
 def test_a_widened_key_stops_only_at_a_value_that_does_not_fit(mirror):
     mirror.add_table("t")
     mirror.start()
@@ -282,13 +292,13 @@ def test_a_later_exclusion_clears_the_values_even_if_the_column_is_renamed_first
 
 @pytest.mark.full
 def test_an_append_only_table_follows_renames_and_keeps_its_exclusion(mirror):
-    insert = f"INSERT INTO t VALUES ('{SECRET}', 1)"
-    mirror.execute("CREATE TABLE t (ssn varchar(20), a int)", insert)
+    insert = f"INSERT INTO t VALUES (0, '{SECRET}', 1)"
+    mirror.execute("CREATE TABLE t (v int, ssn varchar(20), a int)", insert)
     mirror.start("--append-only", "t", "--exclude-columns", "t.ssn")
     with paused(mirror):
         mirror.execute(insert, f"ALTER TABLE t {rename('ssn', 'tax')}", insert, f"ALTER TABLE t {rename('a', 'b')}", insert)
     mirror.sync()
-    assert cli.scan(mirror.target, f"{mirror.name}.t") == [{"b": 1}] * 4
+    assert cli.scan(mirror.target, f"{mirror.name}.t") == [{"v": 0, "b": 1}] * 4
 
 
 @pytest.mark.full

@@ -31,7 +31,8 @@ def test_the_statements_of_the_check_make_the_source_ready_and_a_drop_cleans_up(
     )
     arguments = ["--from", site.database.url.replace("strom@", "New%20User@"), *site.database.arguments[2:]]
     assert "--password-file" in site.failure("create", *arguments[:2])
-    expect(site.failure("create", *arguments), "keyless has no primary key", "deferred has a deferrable primary key")
+    refusal = site.failure("create", *arguments)
+    assert "deferred has a deferrable primary key" in refusal and "keyless" not in refusal
     assert "no table matches" in site.failure("create", *arguments, "--tables", "T")
     printed = []
     while (done := cli.run(site.target, "ingest", "create", site.name, *arguments, "--tables", "t,public.u*")).returncode:
@@ -106,7 +107,7 @@ BREAKS = {
     "retyped": ("ALTER TABLE {0} ALTER v TYPE text", "'v' changed from INT to STRING"),
     "rewritten": ("ALTER TABLE {0} ALTER v TYPE int USING v + 1", "changed column 'v' of the row with id=1"),
     "renamed": ("ALTER TABLE {0} RENAME v TO w", "'v' was dropped or renamed"),
-    "readded": ("ALTER TABLE {0} DROP v, ADD v int", "another has taken its name"),
+    "readded": ("ALTER TABLE {0} DROP v, ADD v int", "'v' was dropped or renamed"),
     "replaced": ("DROP TABLE {0}; " + table("{0}"), "replaced by another"),
     "unpublished": ("ALTER PUBLICATION {1} DROP TABLE {0}; DELETE FROM {0}; ALTER PUBLICATION {1} ADD TABLE {0}", "publication"),
     "relabeled": ("ALTER TYPE digit RENAME VALUE '1' TO 'one'", "enum of column 'v'"),
@@ -124,7 +125,7 @@ BREAKS = {
     "part_dropped": ("DROP TABLE {0}_0", "partition was removed"),
     "part_attached": (
         table("old") + "; INSERT INTO old VALUES (50); ALTER TABLE {0} ATTACH PARTITION old DEFAULT",
-        "attached with rows",
+        "partition was added.*the row with id=50",
     ),
 }
 
@@ -141,8 +142,8 @@ def test_changes_that_the_stream_lacks_stop_their_table_until_a_resync(site):
     )
     errors = site.errors()
     assert errors.keys() == {*BREAKS, "dropped"}
-    for name, (_, reason) in BREAKS.items():
-        expect(errors[name], reason, f"strom ingest resync {site.name} {name}")
+    patterns = {name: f"{reason}.*strom ingest resync {site.name} {name}" for name, (_, reason) in BREAKS.items()}
+    assert [errors[name] for name, pattern in patterns.items() if not re.search(pattern, errors[name])] == []
     site.assert_mirrors("other")
     site.run("resync", *errors)
     site.execute(*(f"INSERT INTO {name} VALUES (12)" for name in [*BREAKS, "other"]))
