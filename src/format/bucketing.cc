@@ -41,11 +41,16 @@ int32_t spread(uint32_t hash) {
   return std::abs(code);
 }
 
-Status check_key(std::string_view function, ByteView key, int32_t bucket_count) {
+Status check_bucket_count(std::string_view function, int32_t bucket_count) {
   if (bucket_count < 1) {
     return make_error(ErrorCode::kInvalidTable, "{} bucket function: expected at least 1 bucket, found {}",
                       function, bucket_count);
   }
+  return {};
+}
+
+Status check_key(std::string_view function, ByteView key, int32_t bucket_count) {
+  STROM_TRY(check_bucket_count(function, bucket_count));
   if (key.empty()) {
     return make_error(ErrorCode::kInvalidTable,
                       "{} bucket function: expected an encoded bucket key, found no bytes", function);
@@ -83,7 +88,8 @@ Result<model::BucketId> paimon_bucket(ByteView key, int32_t bucket_count) {
 }
 
 Result<model::BucketId> iceberg_bucket(ByteView key, int32_t bucket_count) {
-  STROM_TRY(check_key("Iceberg", key, bucket_count));
+  // The key of an empty string has no bytes.
+  STROM_TRY(check_bucket_count("Iceberg", bucket_count));
   return model::BucketId(static_cast<int32_t>(murmur3_32(key, 0) & 0x7fffffff) % bucket_count);
 }
 

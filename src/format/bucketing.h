@@ -18,8 +18,8 @@ uint32_t murmur3_32(ByteView bytes, uint32_t seed);
 uint32_t murmur3_32_per_tail_byte(ByteView bytes, uint32_t seed = 42);
 
 // The four functions: `key` is the bucket key as the encoder of the same name writes it (key/key_encoder.h).
-// kInvalidTable when bucket_count < 1 or the key can't be a bucket key (empty; for Hudi not
-// four bytes).
+// kInvalidTable when bucket_count < 1 or the key can't be a bucket key (empty, except for Iceberg; for Hudi
+// not four bytes).
 Result<model::BucketId> fluss_bucket(ByteView key, int32_t bucket_count);
 Result<model::BucketId> paimon_bucket(ByteView key, int32_t bucket_count);
 Result<model::BucketId> iceberg_bucket(ByteView key, int32_t bucket_count);

@@ -73,8 +73,10 @@ TEST(Bucketing, RefusesNonsense) {
   for (const auto function : {fluss_bucket, paimon_bucket, iceberg_bucket, hudi_bucket}) {
     EXPECT_EQ(function(from_hex("00000001"), 0).code(), ErrorCode::kInvalidTable);
     EXPECT_EQ(function(from_hex("00000001"), -3).code(), ErrorCode::kInvalidTable);
-    EXPECT_EQ(function({}, 3).code(), ErrorCode::kInvalidTable);
   }
+  for (const auto function : {fluss_bucket, paimon_bucket, hudi_bucket})
+    EXPECT_EQ(function({}, 3).code(), ErrorCode::kInvalidTable);
+  EXPECT_EQ(iceberg_bucket({}, 3)->value, 0);
   EXPECT_EQ(hudi_bucket(from_hex("0001"), 3).code(), ErrorCode::kInvalidTable);
 }
 

@@ -1,5 +1,6 @@
 """A pipeline takes a schema as it is: it plans each table, skips those without a key, and appends where it is told to."""
 
+import concurrent.futures
 import contextlib
 import json
 import random
@@ -179,11 +180,32 @@ def test_every_type_can_be_the_only_key(mirror, lake_format):
     add_keys()
     mirror.sync()
     assert mirror.run("verify", "--full-speed")["equal"]
-    for name in names:
-        lake.sync(mirror.target, f"{mirror.name}.{name}")
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        list(pool.map(lambda name: lake.sync(mirror.target, f"{mirror.name}.{name}"), names))
     query = " UNION ALL ".join(f"SELECT '{name}' AS t, n FROM {{0}}{name}" for name in names)
     found = sql.rows(mirror.target, query.format(f"{mirror.name}."))
     assert sorted((row["t"], row["n"]) for row in found) == sorted(mirror.execute(query.format("")))
+
+
+@pytest.mark.full
+@on("postgres")
+def test_the_empty_string_is_a_key_with_iceberg(make_server, shared_source, source_kind, tmp_path):
+    server = make_server(INGEST_OPTIONS | lake.lake_options("iceberg", tmp_path / "lake")).start()
+    with new_mirror(server, shared_source(source_kind)) as mirror, iceberg_readers.Reader("pyiceberg") as reader:
+        table, location = f"{mirror.name}.t", lake.table_location("iceberg", tmp_path / "lake", "t", mirror.name)
+        mirror.execute("CREATE TABLE t (k text PRIMARY KEY, n int)", "INSERT INTO t SELECT n, n FROM generate_series(1, 9) n")
+        mirror.start(*with_lake("iceberg"), buckets=3)
+        for statement in ("INSERT INTO t VALUES ('', 0)", "UPDATE t SET n = n + 1", "DELETE FROM t WHERE k = ''"):
+            mirror.execute(statement)
+            mirror.sync()
+            server.stop()
+            server.start()
+            mirror.assert_equal()
+            assert mirror.run("verify")["equal"]
+            assert sorted(sql.values(server, f"SELECT * FROM {table}")) == sorted(mirror.execute("TABLE t"))
+            lake.sync(server, table)
+            found = [(row["n"],) for row in reader.read(location, ["k", "eq", ""])]
+            assert found == mirror.execute("SELECT n FROM t WHERE k = ''")
 
 
 @pytest.mark.full
@@ -230,7 +252,10 @@ def test_an_interrupted_copy_and_a_truncation_recreate_the_lake_table(make_serve
 
         def tiered():
             lake.sync(server, table)
-            return [row["n"] for row in sql.rows(server, f"SELECT n FROM {table} ORDER BY n")]
+            credential = ["--set", "datalake.iceberg.credential=strom:hunter2"] if catalog == "rest" else []
+            done = cli.run(server, "sql", "--output", "json", *credential, f"SELECT n FROM {table} ORDER BY n")
+            assert "lake" not in done.stderr
+            return [json.loads(line)["n"] for line in done.stdout.splitlines()]
 
         mirror.execute("CREATE TABLE history (n int, day date)", insert(range(9)), "INSERT INTO history VALUES (9, 'infinity')")
         mirror.create(*mirror.arguments, "--append-only", "history", *with_lake(lake_format))

@@ -147,7 +147,6 @@ def test_every_type_of_bucket_key(server, location, readers):
     """A reader looks for a key only in the bucket that Iceberg's transform gives."""
     for name in ("int", "big", "dec9", "dec38", "char", "string", "binary", "bytes", "date", "time3", "ts6"):
         sql, pairs = iceberg_values.COLUMNS[name]
-        pairs = [pair for pair in pairs if pair[0] != ""]  # clients reject an empty key
         create_lake_table(server, name, [f"k {sql}", "v INT"], "--primary-key", "k", "--buckets", 3)
         for version in range(2):
             cli.write(server, "upsert", name, [{"k": text, "v": version} for text, _ in pairs[version:]])
