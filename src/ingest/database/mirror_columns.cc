@@ -7,6 +7,31 @@
 
 namespace strom::ingest::database {
 
+namespace {
+
+async::Task<Result<bool>> has_any_row(Worker& worker, const model::TableInfo& target) {
+  client::Admin admin(worker.connection());
+  const auto counts = co_await admin.row_counts({target.path, std::nullopt}, worker.deadline());
+  if (counts.ok()) co_return std::ranges::any_of(*counts, [](int64_t rows) { return rows > 0; });
+  if (!target.has_primary_key()) co_return counts.error();
+  // A table with the changelog image WAL does not count its rows.
+  const auto scanner = STROM_CO_TRY(
+      co_await client::KvScanner::open(worker.connection(), target.path, {.limit = 1}, worker.deadline()));
+  Result<bool> found = false;
+  while (found.ok() && !*found && !scanner->finished()) {
+    const auto pages = co_await scanner->poll(worker.deadline());
+    if (pages.ok()) {
+      found = std::ranges::any_of(*pages, [](const client::KvRows& page) { return !page.values().empty(); });
+    } else {
+      found = pages.error();
+    }
+  }
+  co_await scanner->close();
+  co_return found;
+}
+
+}  // namespace
+
 // Checks that an existing target has nothing to lose.
 async::Task<Status> Mirror::check_unused(model::TableInfo target, const SourceTable& table) {
   ColumnLinks links;
@@ -14,10 +39,7 @@ async::Task<Status> Mirror::check_unused(model::TableInfo target, const SourceTa
   // A worker may have created it, and ended before its checkpoint.
   const bool may_be_ours = worker_.rules().auto_repair && target.created >= worker_.pipeline().created;
   const bool fits = may_be_ours || links.match(table, target.schema, worker_.rules(), {}).conflict.empty();
-  client::Admin admin(worker_.connection());
-  const auto counts =
-      STROM_CO_TRY(co_await admin.row_counts({target.path, std::nullopt}, worker_.deadline()));
-  const bool has_rows = std::ranges::any_of(counts, [](int64_t rows) { return rows > 0; });
+  const bool has_rows = STROM_CO_TRY(co_await has_any_row(worker_, target));
   if (fits && !has_rows) co_return Status();
   co_return make_error(ErrorCode::kTableAlreadyExist,
                        "table {} already exists and has {}; to replace its content, run {}", target.path,

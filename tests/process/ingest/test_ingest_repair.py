@@ -327,3 +327,17 @@ def test_a_repair_counts_the_bad_values_that_it_stores_as_null(mirror):
     mirror.execute("ALTER TABLE t ALTER day TYPE date USING CASE WHEN id < 3 THEN 'infinity' ELSE day END")
     assert mirror.run("verify")["equal"]
     assert mirror.tables()["t"]["nulled_values"] == 3 == sum(row["day"] is None for row in mirror.rows("t"))
+
+
+@pytest.mark.full
+def test_an_existing_target_without_a_row_count_needs_consent(mirror):
+    mirror.add_table("t")
+    mirror.start("--set", "table.changelog.image=WAL")
+    mirror.run("drop")
+    damage(mirror, "t")
+    mirror.create(*mirror.arguments)
+    error = errors(mirror)["t"]
+    assert "already exists and has rows" in error
+    run_remedy(mirror, error)
+    mirror.assert_equal()
+    assert mirror.tables()["t"]["repaired_rows"] == 3
