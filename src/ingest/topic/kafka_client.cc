@@ -92,11 +92,11 @@ Error KafkaClient::failure(int code) {
 }
 
 // A request would repeat a refused login until its timeout, which can lock the user out.
-Status KafkaClient::connect() {
+Status KafkaClient::connect(rd_kafka_topic_t* only) {
   constexpr int kStepMs = 100;
   for (int waited_ms = kStepMs; !has_connected_; waited_ms += kStepMs) {
     const rd_kafka_metadata_t* response = nullptr;
-    const int code = rd_kafka_metadata(handle(), 0, nullptr, &response, kStepMs);
+    const int code = rd_kafka_metadata(handle(), only == nullptr, only, &response, kStepMs);
     if (code == RD_KAFKA_RESP_ERR_NO_ERROR) rd_kafka_metadata_destroy(response);
     rd_kafka_poll(handle(), 0);
     has_connected_ = code != RD_KAFKA_RESP_ERR__TRANSPORT;
@@ -107,7 +107,7 @@ Status KafkaClient::connect() {
 }
 
 Result<std::map<std::string, size_t>> KafkaClient::topics(rd_kafka_topic_t* only) {
-  STROM_TRY(connect());
+  STROM_TRY(connect(only));
   const rd_kafka_metadata_t* response = nullptr;
   if (const int code = rd_kafka_metadata(handle(), only == nullptr, only, &response, kKafkaTimeoutMs))
     return failure(code);

@@ -50,7 +50,7 @@ class KafkaClient {
   Result<std::vector<int64_t>> offsets(const std::string& topic, const std::vector<int64_t>& times);
 
  private:
-  Status connect();
+  Status connect(rd_kafka_topic_s* only);
   Error failure(int code);
 
   bool has_connected_ = false;
