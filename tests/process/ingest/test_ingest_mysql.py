@@ -323,6 +323,8 @@ def test_a_lost_history_stops_the_pipeline_until_a_resync(site, source, restarte
     def replace():
         (source.data / "auto.cnf").unlink(missing_ok=True)
         source.restart("--server-id=2")
+        if source.is_mariadb:  # With its GTIDs, this would be a failover.
+            site.execute("RESET MASTER")
 
     site.add_table("t")
     source.kill()

@@ -169,14 +169,32 @@ def test_the_same_history_without_a_usable_log_is_repaired(site, primary, replic
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("gtids", [True, False])
-def test_a_repair_waits_for_a_transaction_that_is_logged_but_not_committed(site, primary, gtids):
+@pytest.mark.parametrize("new_server", ["mariadb"], indirect=True)
+@pytest.mark.parametrize("has_gap", [False, True])
+def test_a_replica_whose_binlog_starts_at_a_backup_needs_a_repair_only_after_a_gap(site, primary, replica, has_gap):
+    site.start()
+    site.pause()
+    if has_gap:
+        site.execute("DELETE FROM t WHERE id = 1")
+    replica.catch_up(primary)
+    replica.run("RESET MASTER")
+    site.execute("INSERT INTO t VALUES (10, 10)")
+    replica.catch_up(primary)
+    move(site, replica)
+    site.run("resume")
+    site.assert_equal()
+    assert bool(site.tables()["t"]["last_pass"]) == has_gap
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(
+    ("new_server", "gtid_mode"), [("mariadb", ""), ("newest_mysql", "ON"), ("newest_mysql", "OFF")], indirect=["new_server"]
+)
+def test_a_repair_waits_for_a_transaction_that_is_logged_but_not_committed(site, primary, gtid_mode):
     """Semisynchronous replication without a replica holds the commit back until it is turned off."""
     setting = "rpl_semi_sync_master" if primary.is_mariadb else "rpl_semi_sync_source"
     if not primary.is_mariadb:
-        primary.restart("--plugin-load=semisync_source.so", f"--gtid-mode={'ON' if gtids else 'OFF'}")
-    elif not gtids:
-        pytest.skip("MariaDB always has GTIDs")
+        primary.restart("--plugin-load=semisync_source.so", f"--gtid-mode={gtid_mode}")
     site.start()
     site.execute(*(f"SET GLOBAL {setting}_{value}" for value in ("wait_point = AFTER_SYNC", "timeout = 100000", "enabled = ON")))
     with concurrent.futures.ThreadPoolExecutor(1) as pool:

@@ -1,5 +1,6 @@
 """Changes that the binlog of MariaDB or MySQL lacks are repaired in place, and only in the tables that they can have reached."""
 
+import itertools
 import re
 import signal
 
@@ -66,7 +67,7 @@ RARER_HIDDEN_STEPS = {
     ),
     "undone": (
         "",
-        "CREATE TABLE plain (id INT PRIMARY KEY) ENGINE=MyISAM; BEGIN; UPDATE {} SET v = 2; SAVEPOINT s; "
+        "CREATE TABLE plain (id INT PRIMARY KEY) /*M! ENGINE=MyISAM */; BEGIN; UPDATE {} SET v = 2; SAVEPOINT s; "
         "UPDATE {} SET v = 3; INSERT INTO plain VALUES (1); ROLLBACK TO s; COMMIT",
     ),
     "staged": ("", "DELETE FROM {} WHERE id > 2; UPDATE {} SET v = 77"),
@@ -181,6 +182,28 @@ def test_cascades_through_another_database_and_ignored_ones(mirror):
     mirror.run("alter", *mirror.source.arguments(mirror.name + "?cascades=ignore"))
     assert not compared_after(mirror, f"DELETE FROM {other}.root WHERE id = 3")
     assert len(mirror.rows("t")) == 8
+
+
+@pytest.mark.full
+@on("mariadb", "mysql")
+def test_sync_ends_and_no_key_is_lost_while_every_transaction_raises_a_doubt(mirror):
+    def change():
+        number = next(numbers)
+        inserts = [f"INSERT INTO {name} VALUES ({number}, {number})" for name in ("parent", "child")]
+        branch = ["XA START 'x'", f"UPDATE child SET v = {number % 5} WHERE id = 0", "XA END 'x'", "XA PREPARE 'x'"]
+        mirror.execute(*inserts, f"DELETE FROM parent WHERE id = {number - 5}", *branch, "XA COMMIT 'x'")
+
+    numbers = itertools.count(10)
+    mirror.add_table("parent")
+    mirror.add_table("child", more="FOREIGN KEY (v) REFERENCES parent (id) ON DELETE CASCADE")
+    mirror.start()
+    with mirror.looking_up("child", range(5)), repeating(change, 0.005):
+        for _ in range(3):
+            [(oldest,)] = mirror.execute("SELECT MIN(id) FROM child WHERE id >= 5")
+            mirror.signal_worker(signal.SIGKILL)
+            mirror.sync()
+            assert not [row for row in mirror.rows("child") if 5 <= row["id"] < oldest]
+    mirror.assert_equal()
 
 
 @on(*MYSQL)
