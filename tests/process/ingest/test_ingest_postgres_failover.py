@@ -45,23 +45,24 @@ def promote(site, standby):
 
 
 def synchronize_slot(site, primary, standby):
+    """Gives the standby a copy of the slot, which then falls behind."""
+
     def is_synchronized():
         primary.administer("SELECT pg_log_standby_snapshot()")
         site.sync()
         standby.catch_up(primary)
-        with standby_session.cursor() as cursor, contextlib.suppress(psycopg.errors.ObjectNotInPrerequisiteState):
-            cursor.execute("SELECT pg_sync_replication_slots()")
-        return standby.administer("SELECT 1 FROM pg_replication_slots WHERE synced AND NOT temporary")
+        return standby.administer("SELECT pg_reload_conf()", "SELECT 1 FROM pg_replication_slots WHERE synced AND NOT temporary")
 
-    with standby.connect() as standby_session:
-        poll(is_synchronized, "the standby has no usable slot", LIMIT_S, 0.2)
+    standby.administer("ALTER SYSTEM SET sync_replication_slots = on")
+    poll(is_synchronized, "the standby has no usable slot", LIMIT_S, 0.2)
+    standby.administer("ALTER SYSTEM SET sync_replication_slots = off", "SELECT pg_reload_conf()")
 
 
 def assert_followed(site):
     site.sync()
     site.assert_mirrors("t", "quiet", "events")
     assert len(site.changelog("quiet")) == 200
-    assert "delete" not in {row["__change"] for row in site.changelog("t")}
+    assert {row["_change_type"] for row in site.changelog("t")} == {"insert", "update_before", "update_after"}
 
 
 def test_a_switchover_without_a_slot_is_repaired_in_place(ingest_server):

@@ -208,10 +208,6 @@ class Postgres:
         [(end,)] = primary.administer("SELECT pg_logical_emit_message(true, 'test', '')::text")
         poll(lambda: self.administer(f"SELECT 1 WHERE pg_last_wal_replay_lsn() > '{end}'"), "the standby lags", 120, 0.05)
 
-    def connect(self):
-        """Connects as the superuser."""
-        return Database(self, "postgres").connect("postgres")
-
     def administer(self, *statements):
         """Runs statements as the superuser."""
         return Database(self, "postgres").administer(*statements)
