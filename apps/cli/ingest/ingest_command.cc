@@ -214,7 +214,8 @@ Command add_ingest_command(CLI::App& app) {
       ->add_flag("--force", arguments->force,
                  "After a restore, take the replication slot from the original cluster.");
   add_change(PipelineAction::kResync, "resync",
-             "Make tables equal to their source, deleting the rows and columns that it lacks.")
+             "Make tables equal to their source, deleting the rows and columns that it lacks. A database's "
+             "tables are repaired in place, and a topic is read again.")
       ->add_option("TABLE", arguments->tables, "Source or target tables. Default: all tables.");
   CLI::App* drop = add_change(PipelineAction::kDrop, "drop",
                               "Remove a pipeline and its replication slot. Its tables remain.");

@@ -137,7 +137,9 @@ void print_results(const std::string& pipeline, const VerifiedTables& tables, bo
     if (!table.reason.empty())
       fmt::print(stderr, "warning: {} was not compared: {}\n", name, printable(table.reason, "\n"));
     if (table.found.kept > 0)
-      fmt::print(stderr, "note: rows that {} retains under --on-truncate keep: {}\n", name, table.found.kept);
+      fmt::print(stderr,
+                 "note: rows that {} retains under --on-truncate keep, and a resync would delete: {}\n", name,
+                 table.found.kept);
   }
 }
 

@@ -36,7 +36,9 @@ void add_pass_issues(const PipelineStatus& status, std::vector<PipelineIssue>& f
     found.push_back({"ingest_table_differs",
                      fmt::format("pipeline {} has found differences in {}; {} has {}", name, tables.names,
                                  tables.first->table, to_string(*tables.first->last_pass)),
-                     fmt::format("Run `strom ingest resync {} {}`.", name, tables.first->table)});
+                     fmt::format("Run `strom ingest resync {} {}`. It deletes every row that the source "
+                                 "lacks, even under --on-truncate keep.",
+                                 name, tables.first->table)});
   }
   const auto in_pass = [](const IngestTableReport& table) {
     return table.state != IngestTableState::kStopped && !table.source_gone &&
