@@ -9,6 +9,8 @@ namespace strom::ingest::database {
 namespace {
 
 constexpr size_t kTablesSyncedAtOnce = 32;
+// The version and the time are added later.
+constexpr size_t kMaxPlainCheckpointBytes = model::kMaxPipelineCheckpointBytes - 64;
 
 }  // namespace
 
@@ -66,6 +68,7 @@ async::Task<Status> Driver::write_checkpoint() {
       state.tables.push_back(taken);
     }
     next.state = state.to_json();
+    if (next.to_json().size() > kMaxPlainCheckpointBytes) next.state = state.to_compressed_json();
     if (next.state == worker_.checkpoint().state) break;
     const Worker::ForeignTables foreign = STROM_CO_TRY(co_await worker_.store(std::move(next)));
     if (foreign.empty()) break;

@@ -2,7 +2,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include "auth/crypto.h"
 #include "base/bytes.h"
+#include "codec/compression.h"
 #include "model/json.h"
 
 namespace strom::ingest::database {
@@ -10,6 +12,8 @@ namespace strom::ingest::database {
 namespace {
 
 constexpr int32_t kStateVersion = 1;
+constexpr int32_t kCompressedStateVersion = 2;
+constexpr size_t kMaxExpandedStateBytes = 16 << 20;
 
 // Only the flags that are set are stored, as words, since a checkpoint of 1,000 tables must stay small.
 constexpr std::array<std::pair<const char*, bool Doubts::*>, 5> kDoubtFlags = {
@@ -152,6 +156,18 @@ Result<TableState> parse_table_state(const model::Json& json) {
   return table;
 }
 
+Result<model::Json> expand_state(std::string_view text) {
+  model::Json json = STROM_TRY(model::parse_json_object(text, ErrorCode::kInvalidConfig));
+  const model::JsonObject object(json, ErrorCode::kInvalidConfig, "checkpoint");
+  if (STROM_TRY(object.int32("version")) != kCompressedStateVersion) return json;
+  const std::optional<std::string> frame = auth::from_base64(STROM_TRY(object.text("zstd")));
+  RawBuffer expanded;
+  if (!frame || codec::decompress(codec::Format::kZstd, as_bytes(*frame), kMaxExpandedStateBytes, expanded) !=
+                    codec::Outcome::kOk)
+    return make_error(ErrorCode::kInvalidConfig, "invalid compressed state in a checkpoint");
+  return model::parse_json_object(as_text(expanded), ErrorCode::kInvalidConfig);
+}
+
 }  // namespace
 
 Doubts TableState::doubts() const {
@@ -219,10 +235,19 @@ std::string State::to_json() const {
   return model::dump_json(json);
 }
 
+std::string State::to_compressed_json() const {
+  std::string text = to_json();
+  // No reader would expand it. In this form, the coordinator refuses it as too large.
+  if (text.size() > kMaxExpandedStateBytes) return text;
+  Buffer frame;
+  codec::compress(codec::Format::kZstd, as_bytes(text), frame);
+  return model::dump_json({{"version", kCompressedStateVersion}, {"zstd", auth::to_base64(as_text(frame))}});
+}
+
 Result<State> State::parse_json(std::string_view text) {
   State state;
   if (text.empty()) return state;
-  const model::Json json = STROM_TRY(model::parse_json_object(text, ErrorCode::kInvalidConfig));
+  const model::Json json = STROM_TRY(expand_state(text));
   const model::JsonObject object(json, ErrorCode::kInvalidConfig, "checkpoint");
   if (const int32_t version = STROM_TRY(object.int32("version")); version != kStateVersion) {
     return make_error(ErrorCode::kInvalidConfig,

@@ -74,6 +74,8 @@ struct State {
   bool renewing = false;  // The history has lost its log, and Source::renew() may have been called.
 
   std::string to_json() const;
+  // Returns a much smaller form, which the first release with pipelines refuses.
+  std::string to_compressed_json() const;
   // The empty text is the state of a new pipeline. Fails with kInvalidConfig.
   static Result<State> parse_json(std::string_view text);
   friend bool operator==(const State&, const State&) = default;

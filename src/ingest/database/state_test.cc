@@ -25,7 +25,7 @@ TEST(DatabaseState, SurvivesItsDocument) {
       .buckets = client::TablePositions{model::TableId(6), {{.log_end = model::Offset(8)}}}};
   const State state{"source", {table, TableState{}}};
   EXPECT_EQ(State::parse_json(state.to_json()).value(), state);
-  EXPECT_EQ(State::parse_json(R"({"version":2,"source":"","tables":[]})").code(), ErrorCode::kInvalidConfig);
+  EXPECT_EQ(State::parse_json(R"({"version":3,"source":"","tables":[]})").code(), ErrorCode::kInvalidConfig);
 }
 
 TEST(DatabaseState, KeepsDoubtsAndFindings) {
@@ -43,6 +43,14 @@ TEST(DatabaseState, KeepsDoubtsAndFindings) {
       .last_verify = model::PassFindings{.skipped = "because"}};
   const State state{"source", {table, {.unverified = {"why"}, .queued = {"why"}}}, true};
   EXPECT_EQ(State::parse_json(state.to_json()).value(), state);
+}
+
+TEST(DatabaseState, SurvivesCompression) {
+  const State state{"source", std::vector<TableState>(model::kMaxPipelineTables, {.target = "t"})};
+  std::string text = state.to_compressed_json();
+  EXPECT_LT(text.size(), state.to_json().size() / 10);
+  EXPECT_EQ(State::parse_json(text).value(), state);
+  EXPECT_EQ(State::parse_json(text.erase(text.size() / 2, 4)).code(), ErrorCode::kInvalidConfig);
 }
 
 TEST(DatabaseState, ASwapEndsEveryConsentToDeletions) {
