@@ -193,6 +193,10 @@ class Source {
   virtual Status unblock_writes() { return {}; }
   // Returns the selected tables. The driver calls this every few seconds, and adds and widens columns by it.
   virtual Result<std::vector<SourceTable>> describe() = 0;
+  // Reads the columns and the marker of one table, which affects no other call. It may return nothing.
+  virtual Result<std::optional<SourceTable>> peek(const SourceTable& /*table*/) {
+    return std::optional<SourceTable>();
+  }
   // Called when a table's marker differs from the one that was last accepted. Returns the ways in which rows
   // may have changed that neither the log nor the columns show, or kTableBroken if no repair can help.
   virtual Result<std::vector<Doubt>> verify(const SourceTable& table, const std::string& earlier_marker) = 0;

@@ -125,7 +125,10 @@ async::Task<Result<std::optional<CopyPage>>> Driver::accept_page(Table& table, R
       std::ranges::any_of(page->rows, [](const SourceRow& row) { return !row.invalid.empty(); })) {
     // A column may have been widened since the catalog was read, or an excluded one may have taken its name.
     const SourceTable described = table.described;
-    STROM_CO_TRY(co_await read_catalog());
+    std::optional<SourceTable> now;
+    if (page.ok()) now = STROM_CO_TRY(co_await ask(&Source::peek, described));
+    if (!now || now->columns != table.columns.catalog.columns || now->marker != described.marker)
+      STROM_CO_TRY(co_await read_catalog());
     if (!table.active() || table.state.phase == Phase::kNew || table.described.columns != described.columns ||
         table.described.marker != described.marker)
       co_return std::optional<CopyPage>();

@@ -46,6 +46,12 @@ class MySqlSource final : public Source {
     return tables;
   }
 
+  Result<std::optional<SourceTable>> peek(const SourceTable& table) override {
+    Result<CatalogTable> found = catalog_.table(table.name);
+    if (found.code() == kTableBroken) return std::optional<SourceTable>();
+    return std::optional(STROM_TRY(std::move(found)).to_source());
+  }
+
   Result<std::vector<Doubt>> verify(const SourceTable& table, const std::string& earlier_marker) override {
     STROM_TRY(expect_logged(table.name));
     const auto columns = STROM_TRY(catalog_.columns(table.name));

@@ -114,6 +114,14 @@ Result<const Relation*> Catalog::read(const SourceTable& table) {
   return found != relations_.end() && found->second.table.name == table.name ? &found->second : nullptr;
 }
 
+Result<std::optional<SourceTable>> Catalog::peek(const SourceTable& table) {
+  std::map<std::string, Relation> kept = std::exchange(relations_, {});
+  const Result<const Relation*> found = read(table);
+  relations_.swap(kept);
+  if (!found.ok()) return found.error();
+  return *found == nullptr ? std::nullopt : std::optional((*found)->table);
+}
+
 Result<const Relation*> Catalog::find(const std::string& id) const {
   const auto found = relations_.find(id);
   if (found == relations_.end()) return make_error(kTableBroken, "the source table was dropped or renamed");

@@ -25,6 +25,8 @@ class Catalog {
   Result<std::vector<SourceTable>> read_all();
   // Reads one table again. Returns null if it was dropped or renamed.
   Result<const Relation*> read(const SourceTable& table);
+  // Does the same, but leaves relations() as they are.
+  Result<std::optional<SourceTable>> peek(const SourceTable& table);
   // What was last read, by ID. References are valid until the next read.
   const std::map<std::string, Relation>& relations() const { return relations_; }
   // kTableBroken if the table was not found then.

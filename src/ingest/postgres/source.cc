@@ -37,6 +37,7 @@ class PostgresSource final : public Source {
   Result<SourceFindings> check() override;
   Status unblock_writes() override { return publications_.unpublish_blocked(); }
   Result<std::vector<SourceTable>> describe() override;
+  Result<std::optional<SourceTable>> peek(const SourceTable& table) override { return catalog_.peek(table); }
   Result<std::vector<Doubt>> verify(const SourceTable& table, const std::string& earlier_marker) override;
   bool has_partition(const SourceTable& table, uint32_t partition) const override {
     const Result<const Relation*> relation = catalog_.find(table.id);
