@@ -33,6 +33,7 @@ void Driver::raise_doubt(Table& table, const Doubt& doubt) {
   // A truncation also shows as a rewrite, and frequent ones must not keep their pass from ending.
   const bool restarts = doubt.kind == kDefinition && !(pass != nullptr && state.unverified.truncated);
   if (pass != nullptr) {
+    pass->outdated = true;
     if (doubt.kind == kDefinition) pass->schema.reset();
     // A repair takes the place of a scheduled verification.
     pass->ended = restarts || (pass->kind == Pass::Kind::kVerification && pass->findings.request == 0);
@@ -137,7 +138,7 @@ async::Task<Status> Driver::start_pass(Table& table, Pass::Kind kind) {
 async::Task<Status> Driver::admit(Table& table) {
   table.pass->ended = true;
   table.state.held = false;
-  table.admitted = table.pass->counted;
+  if (!table.pass->outdated) table.admitted = table.pass->counted;
   co_return co_await follow_columns(table);
 }
 

@@ -28,6 +28,7 @@ struct Pass {
   Step step = Step::kComparing;
   bool full_speed = false;
   bool ended = false;
+  bool outdated = false;     // A doubt has arisen since its start.
   bool claimed = false;      // See SourceWriter::begin_repair().
   LogPosition position = 0;  // The next step waits until the stream has reached it.
   int blocked_reads = 0;     // in a row, as by a lock
