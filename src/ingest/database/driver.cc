@@ -52,6 +52,7 @@ async::Task<Status> Driver::step() {
   } else if (wait > Millis(0)) {
     co_await worker_.pause(wait);
   }
+  STROM_CO_TRY(co_await end_drains());
   if (probe_ && reached_ >= probe_->position) STROM_CO_TRY(co_await pass_probe());
   if (sync_) STROM_CO_TRY(co_await finish_sync());
   STROM_CO_TRY(co_await checkpoint_in_background());

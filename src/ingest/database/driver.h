@@ -70,7 +70,8 @@ class Driver {
     bool following = false;
     int64_t open_changes = 0;  // since the last boundary
     int64_t changes = 0;
-    bool deferred = false;  // It waits for TableState::lost_log_repair_ms.
+    bool deferred = false;                 // It waits for TableState::lost_log_repair_ms.
+    std::optional<LogPosition> drains_to;  // See driver_drain.cc.
 
     std::optional<Pass> pass;                  // Only schedule_passes() removes it.
     std::optional<LogPosition> pass_position;  // an end of the source's log after the last doubt
@@ -141,6 +142,15 @@ class Driver {
   async::Task<Status> follow_catalog(Table& table);
   // Stops a table whose open target has another key than `table.described`.
   bool check_key(Table& table);
+
+  // driver_drain.cc
+  // Returns whether a table that the catalog no longer shows must first take its last changes.
+  async::Task<Result<bool>> must_drain(Table& table);
+  bool is_draining(const Table& table) const;
+  void adopt_while_draining(Table& table, std::shared_ptr<const SourceTable> definition);
+  void cut_drain_short(Table& table) const;
+  static void forget_drain(Table& table);
+  async::Task<Status> end_drains();
 
   // driver_tables.cc
   async::Task<Result<bool>> ensure_history(Table& table);

@@ -28,6 +28,11 @@ async::Task<Status> Driver::read_catalog() {
     const auto known = missing.extract(now.name);
     Exclusions& exclusions = inherited[now.name];
     if (known && (known.mapped()->listed || known.mapped()->stopped())) {
+      if (now.id != known.mapped()->state.id && exclusions.empty()) {
+        const bool drains = STROM_CO_TRY(co_await must_drain(*known.mapped()));
+        if (drains) continue;
+      }
+      forget_drain(*known.mapped());
       if (!exclusions.empty()) known.mapped()->state.columns.exclusions = std::move(exclusions);
       set_described(*known.mapped(), std::move(now));
       STROM_CO_TRY(co_await follow_catalog(*known.mapped()));
@@ -37,7 +42,9 @@ async::Task<Status> Driver::read_catalog() {
       STROM_CO_TRY(add_table(std::move(now), std::move(exclusions)));
     }
   }
-  for (const auto& [name, table] : missing) lose_table(*table);
+  for (const auto& [name, table] : missing) {
+    if (!STROM_CO_TRY(co_await must_drain(*table))) lose_table(*table);
+  }
   for (const Table& table : tables_) {
     if (table.listed && !table.state.gone)
       std::ranges::copy(table.columns.warnings, std::back_inserter(warnings));
@@ -94,7 +101,7 @@ void Driver::stop_if_all_are_lost(const std::vector<SourceTable>& described) {
   size_t lost = 0;
   for (const Table& table : tables_) {
     if (ids.contains(table.state.id)) return;
-    if (table.state.needs_history() && !table.state.gone) ++lost;
+    if (table.state.needs_history() && !table.state.gone && !table.drains_to) ++lost;
   }
   if (lost < (described.empty() ? 1 : 2)) return;
   for (Table& table : tables_) {
@@ -110,6 +117,7 @@ void Driver::stop_if_all_are_lost(const std::vector<SourceTable>& described) {
 }
 
 void Driver::lose_table(Table& table) {
+  forget_drain(table);
   TableState& state = table.state;
   if (state.needs_history() && !state.gone) {
     if (!worker_.rules().auto_repair)

@@ -89,7 +89,9 @@ async::Task<Status> Driver::write_checkpoint() {
 
 // Returns what the checkpoint may say about the table.
 async::Task<Result<TableState>> Driver::make_durable(Table& table, TableState state) {
-  if (!state.needs_log() || !table.mirror.is_open()) co_return state;
+  // A table that has just left the stream may never write again, so its last changes must be durable too.
+  const bool has_left = state.rejoins && table.saved.needs_log() && !table.stopped();
+  if ((!state.needs_log() && !has_left) || !table.mirror.is_open()) co_return state;
   Result<client::TablePositions> buckets = co_await table.mirror.writer().checkpoint(worker_.deadline());
   if (buckets.ok()) {
     state.buckets = *std::move(buckets);
@@ -99,7 +101,7 @@ async::Task<Result<TableState>> Driver::make_durable(Table& table, TableState st
   // The rows since the last checkpoint may not have arrived.
   state.broken = table.state.broken;
   state.other_reader = table.state.other_reader;
-  co_return state.broken.empty() ? table.saved : state;
+  co_return state.needs_log() ? table.saved : state;
 }
 
 async::Task<Status> Driver::confirm() {

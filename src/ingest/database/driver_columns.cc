@@ -225,8 +225,12 @@ async::Task<Status> Driver::adopt(Table& table, std::shared_ptr<const SourceTabl
   const SourceTable& catalog = table.columns.catalog;
   ColumnState& columns = table.state.columns;
   // Even with the same names, an excluded column may have taken the place of another.
-  if (!same_columns(*definition, catalog) || !columns.exclusions.empty())
+  if (!table.drains_to && (!same_columns(*definition, catalog) || !columns.exclusions.empty()))
     STROM_CO_TRY(co_await refresh_catalog());
+  if (table.drains_to) {
+    adopt_while_draining(table, std::move(definition));
+    co_return Status();
+  }
   if (columns.exclusions.notice(*definition, catalog, worker_.rules())) STROM_CO_TRY(co_await read_catalog());
   if (table.following && table.columns.awaits_renames && same_columns(*definition, catalog))
     STROM_CO_TRY(co_await alter_columns(table));

@@ -95,7 +95,7 @@ async::Task<Status> Driver::take_verify_requests() {
 
 bool Driver::wants_pass(const Table& table, Pass::Kind kind) const {
   const TableState& state = table.state;
-  if (table.pass || !table.active()) return false;
+  if (table.pass || !table.active() || table.drains_to) return false;
   if (kind == Pass::Kind::kAdmission) return state.held;
   if (!table.following) return false;
   if (kind == Pass::Kind::kRepair)

@@ -97,7 +97,11 @@ async::Task<Status> Driver::take_unlogged_change(const SourceEvent& event) {
   for (auto follower = first; follower != last; ++follower) {
     Table& table = *follower->second;
     if (!table.following || event.position < table.state.position) continue;
-    if (breaks) {
+    if (table.drains_to &&
+        (breaks || (event.doubt != Doubt::Kind::kCascade && event.doubt != Doubt::Kind::kUnlogged &&
+                    event.doubt != Doubt::Kind::kIgnoredChange))) {
+      cut_drain_short(table);
+    } else if (breaks) {
       stop_until_resync(table, event.reason);
     } else {
       raise_logged_doubt(table, {event.doubt, event.reason, event.partition});
@@ -124,10 +128,10 @@ Driver::Table* Driver::table_of(const SourceEvent& event) {
 
 // A partition's rows are written only once the table's marker lists it, so that its removal is noticed.
 async::Task<Status> Driver::check_partition(Table& table, uint32_t partition) {
-  if (source_.has_partition(table.described, partition)) co_return Status();
+  if (table.drains_to || source_.has_partition(table.described, partition)) co_return Status();
   STROM_CO_TRY(co_await ask(&Source::await_visible));
   STROM_CO_TRY(co_await read_catalog());
-  if (table.following && !source_.has_partition(table.described, partition))
+  if (table.following && !table.drains_to && !source_.has_partition(table.described, partition))
     raise_logged_doubt(table, {Doubt::Kind::kTruncated, "a partition was removed from the source table"});
   co_return Status();
 }

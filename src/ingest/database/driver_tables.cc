@@ -11,7 +11,11 @@ async::Task<Status> Driver::start_tables() {
     Table& table = tables_[i];
     if (table.state.phase != Phase::kNew) continue;
     table.deferred = !table.state.gone && worker_.wall_ms() < table.state.lost_log_repair_ms;
-    if (!table.active()) continue;
+    // A renamed table keeps its ID, and each ID has only one follower.
+    const auto has_its_id = [&](const Table& other) {
+      return other.drains_to && other.state.id == table.described.id;
+    };
+    if (!table.active() || std::ranges::any_of(tables_, has_its_id)) continue;
     // The pipeline must own a table before it creates it.
     if (std::ranges::count(worker_.checkpoint().tables, table.state.target, &model::PipelineTable::table) ==
         0)
@@ -129,8 +133,8 @@ async::Task<Result<std::optional<CopyPage>>> Driver::accept_page(Table& table, R
     if (page.ok()) now = STROM_CO_TRY(co_await ask(&Source::peek, described));
     if (!now || now->columns != table.columns.catalog.columns || now->marker != described.marker)
       STROM_CO_TRY(co_await read_catalog());
-    if (!table.active() || table.state.phase == Phase::kNew || table.described.columns != described.columns ||
-        table.described.marker != described.marker)
+    if (!table.active() || table.drains_to || table.state.phase == Phase::kNew ||
+        table.described.columns != described.columns || table.described.marker != described.marker)
       co_return std::optional<CopyPage>();
   }
   if (!page.ok()) {

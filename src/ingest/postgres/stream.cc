@@ -120,7 +120,8 @@ Result<bool> Stream::read_data(ByteView message, std::vector<SourceEvent>& event
   SourceEvent& event = events.back();
   std::optional<Doubt> doubt = std::exchange(described_, false) ? doubt_of(event) : std::nullopt;
   // A user's publication may have the updates and deletes of an append-only table.
-  const bool ignored = kind != 'I' && context_.catalog.has_append_only(event.table->id);
+  const bool ignored = kind != 'I' && (context_.catalog.has_append_only(event.table->id) ||
+                                       context_.catalog.is_append_only(event.table->name));
   // A row filter turns an update into an insert when the row begins to match.
   const bool incomplete = !ignored && !event.row.unchanged.empty() && (event.before || kind == 'I');
   if (incomplete) {
