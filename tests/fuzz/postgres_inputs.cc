@@ -97,6 +97,7 @@ std::vector<Buffer> postgres_input_seeds() {
   state.tables[0].columns = {{{{0, 1}, {2, 4, "b", "a", true}}, 1, "7"},
                              {{{"c", "d", {"s", "u"}, 2, 1}}, "7", {1, 2}}};
   seeds.push_back(seed({1}, state.to_json()));
+  seeds.push_back(seed({1}, state.to_compressed_json()));
   seeds.push_back(seed({1}, "-12.50e+3"));
   for (const auto& [type, value] : values) {
     Buffer& input = seeds.emplace_back(1, 0);

@@ -341,3 +341,45 @@ def test_an_existing_target_without_a_row_count_needs_consent(mirror):
     run_remedy(mirror, error)
     mirror.assert_equal()
     assert mirror.tables()["t"]["repaired_rows"] == 3
+
+
+@pytest.mark.full
+def test_a_truncation_and_reload_in_one_transaction_deletes_only_the_keys_that_left(mirror):
+    mirror.add_table("t", 20_000)
+    mirror.start(buckets=2)
+    with mirror.looking_up("t", range(5000, 20_000, 499)):
+        mirror.execute("TRUNCATE t; INSERT INTO t SELECT n, -n FROM generate_series(5000, 20999) n")
+        mirror.assert_equal()
+    assert logged(mirror, "t") == (21_000, 15_000, 5000)
+
+
+@pytest.mark.full
+@pytest.mark.usefixtures("source_kind")
+def test_a_stopped_table_releases_its_position_and_resume_repairs_it(ingest_server):
+    with Postgres(max_slot_wal_keep_size="256MB") as postgres, new_mirror(ingest_server, postgres.start()) as mirror:
+        mirror.add_table("bad", more="day date")
+        mirror.add_table("good")
+        mirror.start()
+        mirror.execute("UPDATE bad SET day = 'infinity' WHERE id = 1", "DELETE FROM bad WHERE id = 2")
+        assert errors(mirror).keys() == {"bad"}
+        [(start,)] = mirror.administer("SELECT pg_current_wal_lsn()::text")
+        while mirror.administer(f"SELECT pg_current_wal_lsn() - '{start}' < 140 * 2^20") == [(True,)]:
+            mirror.execute("UPDATE good SET v = v + 1")
+            mirror.administer("SELECT pg_switch_wal()")
+        released = f"SELECT confirmed_flush_lsn > '{start}' FROM pg_replication_slots"
+        poll(lambda: mirror.administer(released) == [(True,)], "the slot is held back", LIMIT_S)
+        mirror.execute("UPDATE bad SET day = '2020-01-01' WHERE id = 1")
+        mirror.run("resume")
+        mirror.assert_equal()
+        assert logged(mirror, "bad") == (10, 1, 1) and not mirror.tables()["good"]["last_pass"]
+
+
+@pytest.mark.full
+def test_a_checkpoint_above_its_limit_is_compressed(mirror):
+    for number in range(36):
+        mirror.add_table(f"t{number}", 1, ", ".join(f"c{column} numeric(20, 2)" for column in range(900)))
+    mirror.start()
+    mirror.signal_worker(signal.SIGKILL)
+    mirror.execute("UPDATE t7 SET c899 = 1")
+    mirror.assert_equal("t7")
+    assert logged(mirror, "t7") == (1, 1, 0)

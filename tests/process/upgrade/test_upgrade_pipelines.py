@@ -5,6 +5,7 @@ import json
 import pytest
 
 from cli import failure, strom
+from cluster import Cluster
 from ingest_fixtures import INGEST_OPTIONS
 from mirrored import new_mirror, new_source
 from released import format3_binary
@@ -87,3 +88,30 @@ def test_alter_opts_in_and_leaves_stopped_tables_stopped(mirror):
     assert not mirror.tables()["parts"]["last_pass"]
     mirror.run("resync", "broken")
     mirror.assert_equal()
+
+
+def test_a_resync_empties_until_all_servers_can_repair(tmp_path):
+    cluster = Cluster(tmp_path, 1, **INGEST_OPTIONS)
+    cluster.binary = format3_binary()
+
+    def upgrade(name):
+        cluster.end(name)
+        cluster.commands[name][0] = str(BINARY)
+        cluster.revive(name)
+        cluster.wait_until_in_sync()
+
+    with cluster, new_source("postgres", tmp_path) as source:
+        mirror = new_mirror(cluster, source.start())
+        mirror.add_table("t")
+        released(mirror, "create", *mirror.arguments, "--buckets", 1)
+        released(mirror, "sync")
+        upgrade("coordinator")
+        mirror.execute("ALTER TABLE t ALTER v TYPE int USING -v")
+        assert stopped(mirror) == {"t"}
+        mirror.run("resync")
+        mirror.assert_equal()
+        assert mirror.changelog_length("t") == 30
+        upgrade("tablet-0")
+        mirror.run("resync")
+        mirror.assert_equal()
+        assert mirror.changelog_length("t") == 30
