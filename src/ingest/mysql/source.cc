@@ -276,6 +276,13 @@ class MySqlSource final : public Source {
   Result<CopyPage> snapshot_page(const SourceTable& table, size_t max_bytes) {
     if (!snapshot_ || snapshot_->name() != table.name)
       return make_error(ErrorCode::kNetwork, "the snapshot of {} was lost", table.name.to_string());
+    // DDL that waits for the snapshot blocks the application's queries, and this one too.
+    if (const Status probed = connection_.with_fixed_definition(table.name, [] { return Status(); });
+        !probed.ok()) {
+      snapshot_.reset();
+      return in_context(probed.error(), "the snapshot of {} was closed, because DDL may wait for it",
+                        table.name.to_string());
+    }
     auto page = snapshot_->next_page(table, max_bytes);
     if (!page.ok() || page->last) snapshot_.reset();
     return page;

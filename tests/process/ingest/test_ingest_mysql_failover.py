@@ -3,6 +3,7 @@
 import concurrent.futures
 import contextlib
 import itertools
+import signal
 
 import pytest
 
@@ -103,6 +104,24 @@ def test_a_running_pipeline_follows_its_address_with_a_log_table_and_a_prepared_
         take_address(site, replica)
         site.execute("XA COMMIT 'x'", "INSERT INTO events VALUES (2)", "UPDATE t SET v = v + 1")
         site.assert_equal()
+
+
+@pytest.mark.full
+def test_a_log_table_that_is_ahead_of_its_checkpoint_repeats_no_row(make_server, primary, replica):
+    server = make_server({"strom.ingest.checkpoint-interval": "1h"}).start()
+    with new_mirror(server, primary) as site:
+        site.execute("CREATE TABLE events (v INT)", "INSERT INTO events VALUES (1)")
+        site.start("--append-only", "events")
+        site.execute("INSERT INTO events VALUES (1), (2)")
+        poll(lambda: len(site.rows("events", "v")) == 3, "the rows do not arrive", LIMIT_S, 0.1)
+        with site.frozen_worker():
+            site.execute("INSERT INTO events VALUES (2), (3)")
+            replica.catch_up(primary)
+            replica.promote()
+            take_address(site, replica)
+            site.signal_worker(signal.SIGKILL)
+        site.assert_equal()
+        assert site.tables()["events"]["repaired_rows"] == 2
 
 
 @pytest.mark.full

@@ -371,3 +371,17 @@ def test_rows_that_the_stream_lacks_are_appended(mirror):
     mirror.execute("XA START 'x'", insert([1, 3]), "XA END 'x'", "XA PREPARE 'x'", "XA COMMIT 'x'", insert([3]))
     mirror.assert_equal()
     assert info(mirror, "history")["id"] == table_id
+
+
+@pytest.mark.full
+@on(*MYSQL)
+def test_the_snapshot_of_a_log_table_gives_way_to_ddl(mirror):
+    mirror.execute("CREATE TABLE history (n int)", insert(range(1000)), *["INSERT INTO history SELECT * FROM history"] * 9)
+    mirror.start("--append-only", "history", "--repair-load", "0.01")
+    mirror.execute("XA START 'x'", insert([1]), "XA END 'x'", "XA PREPARE 'x'", "XA COMMIT 'x'")
+    mirror.wait_for(lambda status: (status["tables"][0].get("pass") or {}).get("rows"))
+    mirror.execute("ALTER TABLE history ADD c int")
+    mirror.wait_for(lambda _: f"the snapshot of {mirror.name}.history was closed" in mirror.target.text())
+    mirror.run("alter", "--repair-load", "1")
+    mirror.sync()
+    assert sql.values(mirror.target, f"SELECT count(*), count(c) FROM {mirror.name}.history") == [(512_001, 0)]
