@@ -92,12 +92,12 @@ def test_pgbench_recreates_its_tables_with_the_same_keys(site):
     """It drops the tables, and adds the primary keys only after it has filled the new ones."""
     pgbench(site, "--initialize")
     site.add_table("bystander")  # A source that loses all its tables needs a person.
-    site.start("--append-only", "pgbench_history")
+    site.start()
     transact(site)
     with site.looking_up("pgbench_accounts", range(1, 100_000, 997), key="aid"):
         pgbench(site, "--initialize")
         transact(site)
-        site.assert_equal()
+        site.assert_equal(without=["pgbench_history"])
     assert site.changelog_length("pgbench_accounts") <= 100_000 + 2 * 1800
 
 

@@ -22,7 +22,6 @@ from format3_databases import (
     UNREAD,
 )
 from format3_sites import Standalone
-from harness import poll
 from ingest_fixtures import LIMIT_S, Pipeline
 from postgres import Postgres
 from upgrade_archive import unpack
@@ -133,9 +132,7 @@ def has_slot(postgres, slot):
     return bool(postgres.administer(f"SELECT 1 FROM pg_replication_slots WHERE slot_name = '{slot}'"))
 
 
-def test_a_stopped_pipeline_releases_its_slot_unless_another_reader_advanced_it(site, facts, postgres):
-    """In these checkpoints, only the error message tells the two cases apart."""
-
+def test_a_stopped_pipeline_stays_stopped_and_keeps_its_slot_until_it_is_dropped(site, facts, postgres):
     def resume(pipeline, reason):
         pipeline.run("resume")
         pipeline.failure("sync")
@@ -150,7 +147,11 @@ def test_a_stopped_pipeline_releases_its_slot_unless_another_reader_advanced_it(
     advanced.run("pause")  # The next worker reads a checkpoint that this build has written.
     resume(advanced, f"was advanced to {facts['advanced_to']}")
     resume(unpublished, "publication was dropped")
-    poll(lambda: not has_slot(postgres, facts["slots"][UNPUBLISHED]), "the abandoned slot is kept", LIMIT_S, 0.5)
-    advanced.failure("sync")  # Its slot has been idle for longer, and a sync checks whether to release it.
-    assert has_slot(postgres, facts["slots"][ADVANCED])
-    assert advanced.rows("t") == unpublished.rows("t") == MIRRORED
+    for pipeline in (advanced, unpublished):
+        pipeline.run("alter", "--repair", "auto")
+        pipeline.failure("sync")
+        assert pipeline.tables()["t"]["state"] == "stopped"
+        assert has_slot(postgres, facts["slots"][pipeline.name])
+        assert pipeline.rows("t") == MIRRORED
+    unpublished.run("drop")
+    assert not has_slot(postgres, facts["slots"][UNPUBLISHED])

@@ -27,8 +27,10 @@ def value_of(field, number):
         return keys[number % len(keys)] if keys else None
     if field.name == "object_id":
         return 2 + number % ROWS  # Data migrations expect the ID of a page.
-    if field.choices:
-        return field.choices[0][0]
+    if field.name == "permission_type":
+        return "add"
+    if field.name == "path":
+        return f"0001{number}"  # It is a child of the tree's root.
     kind = field.get_internal_type()
     if kind.endswith(("IntegerField", "FloatField")):
         return number
@@ -64,9 +66,12 @@ class Project:
     def fill(self):
         """Adds rows to the tables that are new or have other columns than before, and returns their names."""
         changed = []
-        for model in list(self.state.apps.get_models(include_auto_created=True)) * 3:  # A child can precede its parent.
+        models = sorted(self.state.apps.get_models(include_auto_created=True), key=lambda model: model._meta.db_table)
+        for model in models * 3:  # A child can precede its parent.
             table, fields = model._meta.db_table, model._meta.local_concrete_fields
             columns = [(field.column, field.db_type(connection), field.null) for field in fields]
+            if table == "wagtailsearch_indexentry" and not hasattr(model, "body"):
+                continue  # The migration that adds this column needs an empty table.
             if model._meta.can_migrate(connection) and self.filled.get(table) != columns:
                 self._insert(model, 1 if table in self.filled else ROWS)
                 if model._base_manager.exists():
