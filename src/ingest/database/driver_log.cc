@@ -76,7 +76,9 @@ async::Task<Status> Driver::advance_log_pass(Table& table) {
     settle_log_pass(table, *std::move(found));
     co_return Status();
   }
-  table.pass->counted = KeyCount{found->target_rows, found->extra};
+  // After a gap in the log, purged rows do not suggest a wrong source as long as others remain.
+  const bool purged = !table.state.doubts().redefined && found->extra < found->target_rows;
+  table.pass->counted = KeyCount{found->target_rows, purged ? 0 : found->extra};
   STROM_CO_TRY(co_await check_absent_keys(table, *table.pass->counted));
   if (table.in_pass()) STROM_CO_TRY(co_await admit(table));
   co_return Status();
@@ -136,7 +138,9 @@ void Driver::settle_log_pass(Table& table, RowTally::Totals found) {
   if (rules.on_truncate == model::OnTruncate::kKeep && !doubts.resynced &&
       found.extra > (doubts.truncated ? 0 : found.missing))
     state.keeps_rows = true;
-  (state.keeps_rows ? findings.kept : findings.extra) = found.extra;
+  // The source may purge old rows, so only those count as extra that may be earlier versions of missing ones.
+  findings.extra = state.keeps_rows ? 0 : std::min(found.extra, found.missing);
+  findings.kept = found.extra - findings.extra;
   if (table.pass->kind == Pass::Kind::kVerification) {
     findings.missing = found.missing;
     if (findings.request == 0 && rules.auto_repair && found.missing > 0)
@@ -145,9 +149,7 @@ void Driver::settle_log_pass(Table& table, RowTally::Totals found) {
   }
   switch (choose_log_repair(found, doubts, rules, state.keeps_rows)) {
     case LogRepair::kNothing:
-      finish_pass(table);
-      if (findings.extra > 0) state.last_pass->repaired = false;
-      return;
+      return finish_pass(table);
     case LogRepair::kAppend:
       table.mirror.log_comparison() = std::make_unique<LogComparison>();
       table.mirror.log_comparison()->to_append = std::move(found.missing_rows);

@@ -57,6 +57,10 @@ RowHash hash_row(const format::RowValue& row, std::span<const size_t> columns) {
   return std::hash<std::string>{}(bytes) & ~uint64_t{1};
 }
 
+RowTally::~RowTally() {
+  if (file_ >= 0) ::close(file_);
+}
+
 Status RowTally::add(Side side, std::span<const RowHash> rows) {
   for (const RowHash row : rows) {
     Partition& partition = partitions_[row >> 56];
@@ -67,16 +71,16 @@ Status RowTally::add(Side side, std::span<const RowHash> rows) {
 }
 
 Status RowTally::spill(Partition& partition) {
-  if (file_.get() < 0) {
+  if (file_ < 0) {
     std::error_code error;
     std::string path = std::filesystem::temp_directory_path(error) / "strom-ingest-XXXXXX";
     if (error) return tally_file_error(error.value());
-    file_.reset(::mkostemp(path.data(), O_CLOEXEC));
-    if (file_.get() < 0) return tally_file_error(errno);
+    file_ = ::mkostemp(path.data(), O_CLOEXEC);
+    if (file_ < 0) return tally_file_error(errno);
     ::unlink(path.c_str());
   }
   const size_t bytes = block_rows_ * sizeof(uint64_t);
-  const ssize_t written = ::pwrite(file_.get(), partition.entries.data(), bytes, file_bytes_);
+  const ssize_t written = ::pwrite(file_, partition.entries.data(), bytes, file_bytes_);
   if (std::cmp_not_equal(written, bytes)) return tally_file_error(written < 0 ? errno : ENOSPC);
   partition.blocks.push_back(file_bytes_);
   partition.entries.clear();
@@ -89,7 +93,7 @@ Result<std::vector<uint64_t>> RowTally::take(Partition& partition) const {
   const size_t bytes = block_rows_ * sizeof(uint64_t);
   for (const int64_t offset : partition.blocks) {
     entries.resize(entries.size() + block_rows_);
-    const ssize_t read = ::pread(file_.get(), &entries[entries.size() - block_rows_], bytes, offset);
+    const ssize_t read = ::pread(file_, &entries[entries.size() - block_rows_], bytes, offset);
     if (std::cmp_not_equal(read, bytes)) return tally_file_error(read < 0 ? errno : EIO);
   }
   return entries;

@@ -8,7 +8,6 @@
 
 #include "base/result.h"
 #include "format/row/value.h"
-#include "process/child.h"
 
 namespace strom::ingest::database {
 
@@ -27,6 +26,9 @@ class RowTally {
   };
 
   explicit RowTally(size_t block_rows = 2048) : block_rows_(block_rows) {}
+  RowTally(const RowTally&) = delete;
+  RowTally& operator=(const RowTally&) = delete;
+  ~RowTally();
 
   // Both fail with kInvalidConfig.
   Status add(Side side, std::span<const RowHash> rows);
@@ -44,7 +46,7 @@ class RowTally {
 
   size_t block_rows_;
   std::array<Partition, 256> partitions_;
-  process::Descriptor file_;
+  int file_ = -1;
   int64_t file_bytes_ = 0;
 };
 

@@ -218,8 +218,7 @@ model::IngestTableReport stored_report(const TableState& state) {
     row.state = state.gone || (state.is_consistent() && !state.held) ? kStreaming : kCatchingUp;
   }
   if (!row.error.empty()) row.state = kStopped;
-  if (state.ignored_changes)
-    row.notes.emplace_back("it is append-only, and has ignored updates or deletes; a resync applies them");
+  if (state.ignored_changes) row.notes.emplace_back("it is append-only, and has ignored updates or deletes");
   if (state.keeps_rows)
     row.notes.emplace_back("it keeps truncated rows, so repairs delete none until a resync");
   return row;

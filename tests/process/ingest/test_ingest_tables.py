@@ -227,7 +227,7 @@ def test_each_insert_arrives_once_despite_kills(mirror):
         table_id = info(mirror, "history")["id"]
         mirror.signal_worker(signal.SIGKILL)
         mirror.sync()
-        assert mirror.run("verify", "--full-speed")["equal"]
+        assert [table["kept"] for table in mirror.run("verify", "--full-speed")["tables"]] == [0, 0]
         mirror.run("resync")
         mirror.sync()
         mirror.signal_worker(signal.SIGKILL)
@@ -321,10 +321,11 @@ def test_updates_and_deletes_succeed_in_the_source_and_verify_finds_them(mirror)
     start_history(mirror, [1, 2, 3], "--repair", "manual")
     mirror.execute("DELETE FROM history WHERE n = 1", insert([4]))
     mirror.sync()
-    [found] = json.loads(cli.run(mirror.target, "ingest", "verify", mirror.name, "--output", "json").stdout)["tables"]
-    assert (found["result"], found["compared"], found["missing"], found["extra"]) == ("differs", 3, 0, 1)
-    assert history(mirror) == [1, 2, 3, 4]
+    assert [(table["result"], table["kept"]) for table in mirror.run("verify")["tables"]] == [("equal", 1)]
     mirror.execute("UPDATE history SET n = 5 WHERE n = 2")
+    [found] = json.loads(cli.run(mirror.target, "ingest", "verify", mirror.name, "--output", "json").stdout)["tables"]
+    assert (found["result"], found["compared"], found["missing"], found["extra"]) == ("differs", 3, 1, 1)
+    assert history(mirror) == [1, 2, 3, 4]
     mirror.run("resync", "history")
     mirror.assert_equal()
 
@@ -333,6 +334,7 @@ def test_updates_and_deletes_succeed_in_the_source_and_verify_finds_them(mirror)
 @packaged
 @pytest.mark.parametrize("rows", [1, 300])
 def test_another_table_of_the_same_name_does_not_replace_a_log_table(mirror, rows):
+    mirror.add_table("stays")
     start_history(mirror, range(200))
     mirror.execute("DROP TABLE history", "CREATE TABLE other (n int)", insert([-1] * rows, "other"))
     mirror.execute("ALTER TABLE other RENAME TO history", insert([-2]))
@@ -385,3 +387,15 @@ def test_the_snapshot_of_a_log_table_gives_way_to_ddl(mirror):
     mirror.run("alter", "--repair-load", "1")
     mirror.sync()
     assert sql.values(mirror.target, f"SELECT count(*), count(c) FROM {mirror.name}.history") == [(512_001, 0)]
+
+
+@pytest.mark.full
+@on("postgres")
+def test_purged_rows_outlive_a_gap_in_the_log(mirror):
+    start_history(mirror, range(300))
+    mirror.pause()
+    [(publication,)] = mirror.execute("SELECT pubname FROM pg_publication_tables")
+    mirror.execute(f"ALTER PUBLICATION {publication} DROP TABLE history", "DELETE FROM history WHERE n < 200", insert([300]))
+    mirror.run("resume")
+    mirror.sync()
+    assert history(mirror) == list(range(301))
