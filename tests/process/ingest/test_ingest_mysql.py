@@ -285,6 +285,7 @@ def test_compressed_events_and_columns_that_the_server_computes(site):
         f"ALTER TABLE t COMMENT '{'x' * 500}'",
         *(f"INSERT INTO t (id, v, j) VALUES ({id_}, REPEAT({id_}, 9000), {document})" for id_ in range(3)),
         "UPDATE t SET c = 5 WHERE id = 1",
+        "UPDATE t SET id = 7 WHERE id = 2",
         "DELETE FROM t WHERE id = 0",
         "INSERT INTO ordinary VALUES (2, REPEAT(2, 9000))",
         "UPDATE ordinary SET v = REPEAT(3, 9000)",
