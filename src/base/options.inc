@@ -466,7 +466,8 @@ STROM_OPTION(kKvThreads, "strom.kv.threads", int32_t, "0", kTablet, between(0, 1
 
 // Ingest and the schema registry.
 STROM_OPTION(kIngestMemory, "strom.ingest.memory", MemorySize, "32mb", kCoordinator, at_least(1048576),
-             "Memory budget of an ingest pipeline for rows that are not yet acknowledged.")
+             "Memory budget of an ingest pipeline for rows that are not yet acknowledged. Its topics share "
+             "as much again for fetched records.")
 STROM_OPTION(
     kIngestCheckpointInterval, "strom.ingest.checkpoint-interval", Duration, "10 s", kCoordinator,
     between(10, 3600000),

@@ -80,7 +80,7 @@ struct ClusterMember {
 
 struct HealthIssue {
   std::string code;
-  std::string severity;  // "red", "yellow"
+  std::string severity;  // "red", "yellow", or "green" for a notice
   std::string message;
 };
 
