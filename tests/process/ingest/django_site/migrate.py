@@ -21,16 +21,14 @@ ROWS = 4
 
 def value_of(field, number):
     """Returns a value that differs from those of other numbers, since a later migration may make the column unique."""
+    # Wagtail's data migrations expect a page's ID, a child of the root, a known permission, and a query that two tables have.
+    expected = {"object_id": 2 + number % ROWS, "path": f"0001{number}", "permission_type": "add", "query": 1}
+    if field.name in expected:
+        return expected[field.name]
     if field.is_relation:
         keys = list(field.related_model._base_manager.order_by("pk").values_list(field.target_field.attname, flat=True))
         keys = keys[1:] or keys  # Data migrations attach rows of their own to the root page.
         return keys[number % len(keys)] if keys else None
-    if field.name == "object_id":
-        return 2 + number % ROWS  # Data migrations expect the ID of a page.
-    if field.name == "permission_type":
-        return "add"
-    if field.name == "path":
-        return f"0001{number}"  # It is a child of the tree's root.
     kind = field.get_internal_type()
     if kind.endswith(("IntegerField", "FloatField")):
         return number
