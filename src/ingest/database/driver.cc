@@ -38,7 +38,11 @@ bool Driver::due(async::Instant& next, async::Duration interval) const {
 }
 
 async::Task<Status> Driver::step() {
-  if (due(next_catalog_, kCatalogInterval)) STROM_CO_TRY(co_await read_catalog());
+  if (due(next_catalog_, kCatalogInterval)) {
+    STROM_CO_TRY(co_await read_catalog());
+    // A slow reading must leave time for other work, unless it has itself asked for the next one.
+    if (next_catalog_ != async::Instant{}) next_catalog_ = worker_.loop().now() + kCatalogInterval;
+  }
   if (due(next_start_, kStartInterval)) STROM_CO_TRY(co_await start_tables());
   if (Table* table = next_to_copy()) STROM_CO_TRY(co_await copy_some(*table));
   STROM_CO_TRY(co_await release_snapshot());
