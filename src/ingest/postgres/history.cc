@@ -39,6 +39,8 @@ History::History(const ServerState& server)
       database_(server.database),
       timeline_(server.timeline),
       publication_(server.publication),
+      // A former primary can have an older slot of this name, whose earlier commits the stream must skip.
+      last_commit_(std::max<LogPosition>(server.confirmed, 1) - 1),
       started_(server.started) {
   note_needed(server.flushed);
   notes_.insert_publication = server.insert_publication;

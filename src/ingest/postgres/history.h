@@ -66,7 +66,7 @@ class History {
   // The stream must start here or earlier, unless the slot has confirmed more.
   LogPosition last_commit() const { return last_commit_; }
   void start_stream(LogPosition confirmed) {
-    awaits_last_commit_ = last_commit_ != 0 && confirmed <= last_commit_;
+    awaits_last_commit_ = last_commit_time_ != 0 && confirmed <= last_commit_;
   }
 
   // Fails with kHistoryLost unless this is the same database, and it has everything that was ingested.

@@ -79,6 +79,23 @@ def test_a_switchover_without_a_slot_is_repaired_in_place(ingest_server):
 
 
 @pytest.mark.full
+def test_a_switch_back_skips_the_old_changes_in_the_former_primary_s_slot(ingest_server):
+    with replicated(ingest_server) as (site, primary, standby):
+        site.pause()
+        site.execute("UPDATE t SET v = 1 WHERE id = 1")
+        primary.stop()
+        promote(site, standby)
+        primary.follow(standby)
+        site.run("resume")
+        site.sync()
+        primary.catch_up(standby)
+        standby.stop()
+        promote(site, primary)
+        site.execute("UPDATE t SET v = 2 WHERE id = 2")
+        assert_followed(site)
+
+
+@pytest.mark.full
 def test_a_switchover_with_a_synchronized_slot_reads_no_table_again(ingest_server):
     """The slot starts like that of an earlier release, and its copy on the standby is behind at the switchover."""
     with replicated(ingest_server, newest=True) as (site, primary, standby):

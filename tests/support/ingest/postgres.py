@@ -203,6 +203,12 @@ class Postgres:
             )
             yield standby
 
+    def follow(self, primary):
+        """Starts this former primary, which was stopped cleanly, as a standby. It keeps its slots."""
+        (self.data / "standby.signal").touch()
+        self.settings["primary_conninfo"] = f"host=127.0.0.1 port={primary.port} user=postgres gssencmode=disable"
+        self.start()
+
     def catch_up(self, primary):
         """Waits until this standby has replayed what the primary has flushed."""
         [(end,)] = primary.administer("SELECT pg_logical_emit_message(true, 'test', '')::text")
