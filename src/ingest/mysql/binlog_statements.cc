@@ -102,6 +102,9 @@ Status BinlogDecoder::apply_definition(const Statement& statement) {
     if (catalog_.selects(names.front())) doubt_at_commit(names.front(), kReason, Doubt::Kind::kCascade);
     STROM_TRY(doubt_any_cascade(names.front(), kReason));
   }
+  // Without the index, rows may have shared a key, and deleting one of them has deleted the key.
+  if (statement.adds_unique_key && catalog_.uses_other_key(names.front()))
+    emit_doubt(names.front(), {Doubt::Kind::kDefinition, "the key may have been recreated in the source"});
   if (statement.restated.empty() || !statement.doubts.empty() || !catalog_.selects(names.front())) return {};
   return check_restated(names.front(), statement.restated);
 }

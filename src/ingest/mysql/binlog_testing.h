@@ -24,6 +24,7 @@ class FakeCatalog final : public Catalog {
   bool covers(const std::string& database) const override { return database == "d"; }
   const model::PipelineRules& rules() const override { return pipeline_rules; }
   bool had_same_columns(const SourceName& /*name*/, LogPosition /*position*/) const override { return true; }
+  bool uses_other_key(const SourceName& /*name*/) const override { return false; }
   bool misses_cascades() const override { return true; }
   Result<std::span<const ForeignKey>> cascading_keys(const SourceName& parent) override {
     return std::span<const ForeignKey>(keys[parent]);

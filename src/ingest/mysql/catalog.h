@@ -59,6 +59,8 @@ class Catalog {
   virtual Result<std::vector<CatalogColumn>> columns(const SourceName& name) = 0;
   // Whether a reading before `position`, and every later one, showed the same types.
   virtual bool had_same_columns(const SourceName& name, LogPosition position) const = 0;
+  // Whether the last reading showed a selected table whose target needs a key other than a primary key.
+  virtual bool uses_other_key(const SourceName& name) const = 0;
 
   // Whether the server omits cascades from its binlog, and the pipeline does not ignore them.
   virtual bool misses_cascades() const = 0;

@@ -203,12 +203,14 @@ void ServerCatalog::remember(const std::vector<CatalogTable>& tables) {
       text += fmt::format("{} {} {} {},", quote_name(column.name), column.declared_type, column.collation,
                           column.nullable);
     const size_t hash = std::hash<std::string>()(text);
-    if (known_[table.name].hash == hash) continue;
+    KnownColumns& known = known_[table.name];
+    known.other_key = !table.append_only && table.key_index != "PRIMARY";
+    if (std::exchange(known.hash, hash) == hash) continue;
     if (!end) {
       const auto status = BinlogStatus::read(connection_);
       end = status.ok() ? status->end : UINT64_MAX;
     }
-    known_[table.name] = {hash, *end};
+    known.since = *end;
   }
 }
 

@@ -29,6 +29,9 @@ class ServerCatalog final : public Catalog {
   bool covers(const std::string& database) const override;
   const model::PipelineRules& rules() const override { return settings_.rules; }
   bool had_same_columns(const SourceName& name, LogPosition position) const override;
+  bool uses_other_key(const SourceName& name) const override {
+    return known_.contains(name) && known_.at(name).other_key;
+  }
   bool misses_cascades() const override {
     return !logs_cascades_ && settings_.cascades != CascadeMode::kIgnore;
   }
@@ -41,6 +44,7 @@ class ServerCatalog final : public Catalog {
   struct KnownColumns {
     size_t hash = 0;
     LogPosition since = 0;  // the end of the binlog after the first reading with this hash
+    bool other_key = false;
   };
 
   std::string scope() const;

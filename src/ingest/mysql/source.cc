@@ -34,6 +34,14 @@ class MySqlSource final : public Source {
     return SourceFindings{std::move(problems), std::move(found)};
   }
 
+  // Writers queue behind DDL that waits for the snapshot. So does this query, which reveals such DDL.
+  Status unblock_writes() override {
+    if (!snapshot_) return {};
+    const Status opened = connection_.with_fixed_definition(snapshot_->name(), [] { return Status(); });
+    if (!opened.ok()) snapshot_.reset();
+    return {};
+  }
+
   Result<std::vector<SourceTable>> describe() override {
     STROM_TRY(prerequisites_.load());
     const auto found = STROM_TRY(catalog_.selected_tables());
@@ -274,13 +282,10 @@ class MySqlSource final : public Source {
   }
 
   Result<CopyPage> snapshot_page(const SourceTable& table, size_t max_bytes) {
-    if (!snapshot_ || snapshot_->name() != table.name)
-      return make_error(ErrorCode::kNetwork, "the snapshot of {} was lost", table.name.to_string());
-    // DDL that waits for the snapshot blocks the application's queries, and this one too.
-    if (const Status probed = connection_.with_fixed_definition(table.name, [] { return Status(); });
-        !probed.ok()) {
-      snapshot_.reset();
-      return in_context(probed.error(), "the snapshot of {} was closed, because DDL may wait for it",
+    STROM_TRY(unblock_writes());
+    if (!snapshot_ || snapshot_->name() != table.name) {
+      return make_error(ErrorCode::kNetwork,
+                        "the snapshot of {} was lost, or closed because DDL waited for it",
                         table.name.to_string());
     }
     auto page = snapshot_->next_page(table, max_bytes);

@@ -9,7 +9,7 @@ constexpr std::string_view kIfExists = "IF EXISTS|IF NOT EXISTS";
 constexpr std::string_view kIndexOrConstraint =
     "INDEX|KEY|UNIQUE|FULLTEXT|SPATIAL|VECTOR INDEX|FOREIGN|CHECK|CONSTRAINT";
 constexpr std::string_view kHarmlessClauses =
-    "ALTER|ALGORITHM|LOCK|FORCE|ENABLE KEYS|DISABLE KEYS|RENAME INDEX|RENAME KEY|WITH VALIDATION|"
+    "ALGORITHM|LOCK|FORCE|ENABLE KEYS|DISABLE KEYS|RENAME INDEX|RENAME KEY|WITH VALIDATION|"
     "WITHOUT VALIDATION";
 // Several of these can follow each other without commas.
 constexpr std::string_view kTableOptions =
@@ -101,6 +101,12 @@ class StatementClassifier {
     if (sql_.at("CREATE TABLE|CREATE TEMPORARY|CREATE OR REPLACE TABLE|CREATE OR REPLACE TEMPORARY"))
       return create_table();
     if (sql_.accept("ALTER")) return alter();
+    if (sql_.accept("CREATE UNIQUE|CREATE OR REPLACE UNIQUE")) {
+      sql_.skip_past("ON");
+      add_table(sql_);
+      statement_.adds_unique_key = true;
+      return kDefines;
+    }
     statement_.drops_trigger_or_view = sql_.at("DROP TRIGGER|DROP VIEW");
     if (sql_.empty() ||
         sql_.at("DROP TEMPORARY|RENAME USER|SET PASSWORD|SET DEFAULT ROLE|FLUSH|ANALYZE TABLE|"
@@ -171,7 +177,12 @@ class StatementClassifier {
     if (ignores_errors) doubt_altered("ALTER IGNORE TABLE may have deleted or changed rows");
     if (sql_.accept("WAIT")) sql_.next();
     sql_.accept("NOWAIT");
+    statement_.adds_unique_key = sql_.contains("UNIQUE");
     while (!sql_.empty() && !judge_last_clause()) judge_clause(sql_.next_clause());
+    for (const std::string& name : added_columns_) {
+      if (altered_columns_.contains(to_lower(name)))
+        doubt_altered(fmt::format("column {} was added with a default", name));
+    }
     return kDefines;
   }
 
@@ -202,7 +213,9 @@ class StatementClassifier {
     if (clause.contains("SYSTEM VERSIONING"))
       return doubt_altered("the system versioning of the source table was changed");
     if (clause.at(kHarmlessClauses)) return;
-    if (clause.at(kTableOptions)) {
+    if (clause.accept("ALTER")) {
+      altered_columns_.insert(to_lower(column_name(clause)));
+    } else if (clause.at(kTableOptions)) {
       // A later MODIFY converts its column to the default character set without naming it.
       if (clause.contains("CHARSET|CHARACTER SET|CHAR SET|COLLATE"))
         doubt_altered("the character set of the source table was changed");
@@ -241,7 +254,7 @@ class StatementClassifier {
     clause.accept("(");
     while (!clause.empty()) {
       SqlCursor definition = clause.next_clause();
-      const std::string name = column_name(definition);
+      const std::string& name = added_columns_.emplace_back(column_name(definition));
       if (fills_existing_rows(definition))
         doubt_altered(fmt::format("column {} was added with a default", name));
     }
@@ -264,6 +277,9 @@ class StatementClassifier {
   const StatementContext& context_;
   Statement statement_;
   std::set<std::pair<SourceName, Doubt::Kind>> doubted_;
+  // SET DEFAULT fills a column that the same statement adds.
+  std::vector<std::string> added_columns_;
+  std::set<std::string> altered_columns_;  // in lower case
 };
 
 }  // namespace

@@ -43,6 +43,7 @@ struct Statement {
   std::vector<std::pair<SourceName, Doubt>> doubts = {};
   std::vector<ColumnRename> renames = {};
   std::vector<RestatedColumn> restated = {};  // of the first of `tables`
+  bool adds_unique_key = false;               // likewise
   // After these, the catalog no longer shows how earlier changes have spread.
   bool drops_foreign_key = false;
   bool drops_trigger_or_view = false;

@@ -40,7 +40,8 @@ TableKeys keys_of(const TableRecords& records, const Relation& relation) {
       keys.indexes.push_back(
           {.origin = column.flag("indisprimary") ? KeyOrigin::kPrimary : KeyOrigin::kUnique,
            .sql_index = column.text("sql_index"),
-           .deferrable = !column.flag("indimmediate")});
+           .deferrable = !column.flag("indimmediate"),
+           .version = column.text("version")});
     }
     keys.indexes.back().columns.push_back(column.text("attname"));
     if (!column.flag("attnotnull")) keys.indexes.back().nullable = true;
@@ -190,7 +191,7 @@ Status Catalog::set_key(Relation& relation, const KeyCandidate& key, const Table
     if (column == table.columns.end()) return {};
     indexes.push_back(static_cast<size_t>(column - table.columns.begin()));
   }
-  std::string version = key.origin == KeyOrigin::kPrimary ? records.table.text("primary_key") : "";
+  std::string version = key.version;
   for (const size_t index : indexes) {
     const SourceColumn& column = table.columns[index];
     const std::string schema = STROM_TRY(operator_schema(column, relation.footprint.columns[column.id].type));

@@ -28,11 +28,10 @@ constexpr std::string_view kCatalogQuery = R"(
            {row_filter} IS NOT NULL OR {column_list} IS NOT NULL AS filtered,
            p.oid IN (SELECT prpubid FROM pg_publication_rel r
                      WHERE {row_filter} IS NOT NULL OR {column_list} IS NOT NULL) AS restrictive,
-           k.oid AS primary_key, heirs.*
+           heirs.*
     FROM pg_class c
     JOIN pg_namespace n ON n.oid = c.relnamespace {publication_join}
-    LEFT JOIN {published_schemas} s ON s.pnpubid = p.oid AND s.pnnspid = n.oid
-    LEFT JOIN pg_constraint k ON k.conrelid = c.oid AND k.contype = 'p',
+    LEFT JOIN {published_schemas} s ON s.pnpubid = p.oid AND s.pnnspid = n.oid,
     LATERAL (WITH RECURSIVE heir(id) AS (
                  SELECT inhrelid FROM pg_inherits WHERE c.relhassubclass AND c.relkind = 'r' AND inhparent = c.oid
                  UNION SELECT inhrelid FROM heir JOIN pg_inherits ON inhparent = id)
@@ -54,8 +53,9 @@ constexpr std::string_view kCatalogQuery = R"(
     ORDER BY a.attnum;
 
     SELECT 'key' AS part, i.indrelid AS id, quote_ident(x.relname) AS sql_index, i.indisprimary, i.indimmediate,
-           a.attname, a.attnotnull
+           a.attname, a.attnotnull, coalesce(k.oid, x.oid) AS version
     FROM pg_index i JOIN pg_class x ON x.oid = i.indexrelid
+    LEFT JOIN pg_constraint k ON k.conrelid = i.indrelid AND k.conindid = x.oid AND k.contype IN ('p', 'u')
     JOIN pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = ANY (i.indkey[0:i.indnkeyatts - 1])
     WHERE i.indrelid IN ({ids})
       AND (i.indisprimary OR i.indisunique AND i.indisvalid AND i.indpred IS NULL AND i.indexprs IS NULL)

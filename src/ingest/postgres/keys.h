@@ -14,6 +14,8 @@ struct KeyCandidate {
   std::string sql_index = {};  // the name of a unique index on exactly these columns, if there is one
   bool deferrable = false;
   bool nullable = false;
+  // The OID of its constraint or else its index. Before a new one, rows may have shared a key.
+  std::string version = {};
 
   uint32_t hash() const;
 };

@@ -24,6 +24,17 @@ bool has_other_order(const SourceTable& logged, const SourceTable& now) {
   return false;
 }
 
+// The last event is a change in a partition. If that is now a table of its own, it misses the change.
+void doubt_former_partition(const Catalog& catalog, std::vector<SourceEvent>& events) {
+  const Result<const Relation*> relation = catalog.find(std::to_string(events.back().partition));
+  if (!relation.ok()) return;
+  events.insert(events.end() - 1, {.kind = SourceEvent::Kind::kDoubt,
+                                   .position = events.back().position,
+                                   .table = std::make_shared<const SourceTable>((*relation)->table),
+                                   .reason = "the source table was changed while it was a partition",
+                                   .doubt = Doubt::Kind::kUnlogged});
+}
+
 }  // namespace
 
 Status Stream::start(LogPosition from) {
@@ -138,6 +149,7 @@ Result<bool> Stream::read_data(ByteView message, std::vector<SourceEvent>& event
                                      .reason = doubt->reason,
                                      .doubt = doubt->kind});
   }
+  if (events.back().partition != 0) doubt_former_partition(context_.catalog, events);
   if (ignored) events.pop_back();
   return incomplete;
 }
