@@ -65,6 +65,7 @@ Task<Status> Feed::follow() {
   next_refresh_ = next_idle_check_ = {};
   mapper_ = Mapper(context_.mapping);
   STROM_CO_TRY(co_await sink_->open(*reader_));
+  for (const auto& [partition, lsn] : sink_->state().key_changes) context_.old_rows.note_forgotten(lsn);
   STROM_CO_TRY(co_await reader_->start(sink_->state().partitions));
   while (!context_.stopping && !worker_.stopping()) {
     if (context_.sync > refreshed_sync_ || worker_.loop().now() >= next_refresh_)

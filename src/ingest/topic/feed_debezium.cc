@@ -38,7 +38,7 @@ Task<Status> Feed::keep_old_row(const Message& message, const DebeziumEvent& del
   std::optional<OldRow> row;
   if (!seen && !sink_->replays(message) && may_have_large_values(sink_->columns()))
     row = STROM_CO_TRY(co_await sink_->current_row(*deletion.key));
-  context_.old_rows.put(id, std::move(row));
+  context_.old_rows.put(id, std::move(row), deletion.lsn);
   co_return Status();
 }
 
@@ -50,7 +50,11 @@ Task<Result<Change>> Feed::map_key_change(const Message& message) {
   const std::optional<std::string> id = key_change_id(progress_.report.source, *event);
   if (id && event->operation == "d") STROM_CO_TRY(co_await keep_old_row(message, *event));
   if (event->operation != "c" || event->omitted.empty()) co_return mapper_.map(message, columns);
-  if (sink_->replays(message)) co_return mapper_.map(message, columns, {.repeated = true});
+  if (sink_->replays(message)) {
+    context_.old_rows.note_forgotten(event->lsn);
+    sink_->note_key_change(message, *event);
+    co_return mapper_.map(message, columns, {.repeated = true});
+  }
 
   const std::optional<OldRow>* kept = id ? context_.old_rows.find(*id) : nullptr;
   if (kept == nullptr && !stops_waiting_ && sink_->state().partitions.size() > 1) {
@@ -59,12 +63,15 @@ Task<Result<Change>> Feed::map_key_change(const Message& message) {
   }
   if (!id) co_return mapper_.map(message, columns);
   std::optional<OldRow> row = kept != nullptr ? *kept : std::nullopt;
+  if (!row) context_.old_rows.note_forgotten(event->lsn);
+  if (sink_->may_repeat(message, *event) && context_.old_rows.may_have_forgotten(*event->lsn)) row.reset();
   if (STROM_CO_TRY(co_await sink_->current_row(*event->key)))
     co_return mapper_.map(message, columns, {.repeated = true});
   if (!row && event->other_key) row = STROM_CO_TRY(co_await sink_->deleted_row(message, *event));
   Result<Change> change = mapper_.map(message, columns, {.old_row = row ? &*row : nullptr});
   if (change.ok() && change->kind == Change::Kind::kWrite) {
     change->uses_old_row = true;
+    sink_->note_key_change(message, *event);
     if (!event->lsn) context_.old_rows.erase(*id);
   }
   co_return change;

@@ -17,7 +17,7 @@ std::optional<std::string> key_change_id(const std::string& topic, const Debeziu
   return fmt::format("{} {} {}", id, deletes ? own : other, deletes ? other : own);
 }
 
-void OldRows::put(const std::string& id, std::optional<OldRow> row) {
+void OldRows::put(const std::string& id, std::optional<OldRow> row, std::optional<int64_t> lsn) {
   erase(id);
   size_t bytes = 2 * (sizeof(Entry) + id.size());
   if (row) {
@@ -27,9 +27,12 @@ void OldRows::put(const std::string& id, std::optional<OldRow> row) {
       bytes += sizeof(OldRow::value_type) + name.size() + (size.ok() ? *size : 0);
     }
   }
-  while (!entries_.empty() && bytes_ + bytes > max_bytes_) erase(entries_.front().id);
+  while (!entries_.empty() && bytes_ + bytes > max_bytes_) {
+    note_forgotten(entries_.front().lsn);
+    erase(entries_.front().id);
+  }
   bytes_ += bytes;
-  by_id_[id] = entries_.insert(entries_.end(), {id, std::move(row), bytes});
+  by_id_[id] = entries_.insert(entries_.end(), {id, std::move(row), bytes, lsn});
 }
 
 const std::optional<OldRow>* OldRows::find(const std::string& id) const {

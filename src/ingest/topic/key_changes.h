@@ -19,17 +19,23 @@ class OldRows {
   explicit OldRows(size_t max_bytes) : max_bytes_(max_bytes) {}
 
   // `row` is absent if it is not known.
-  void put(const std::string& id, std::optional<OldRow> row);
+  void put(const std::string& id, std::optional<OldRow> row, std::optional<int64_t> lsn = std::nullopt);
   // Returns null if that deletion was not seen, or is forgotten.
   const std::optional<OldRow>* find(const std::string& id) const;
   void erase(const std::string& id);
+
+  // Records that a deletion has no entry. If Debezium repeats it, put() may be given another row.
+  void note_forgotten(std::optional<int64_t> lsn) { forgotten_lsn_ = std::max(forgotten_lsn_, lsn); }
+  bool may_have_forgotten(int64_t lsn) const { return lsn <= forgotten_lsn_; }
 
  private:
   struct Entry {
     std::string id;
     std::optional<OldRow> row;
     size_t bytes = 0;
+    std::optional<int64_t> lsn;
   };
+  std::optional<int64_t> forgotten_lsn_;
   size_t max_bytes_;
   size_t bytes_ = 0;
   std::list<Entry> entries_;  // oldest first

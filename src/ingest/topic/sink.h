@@ -49,6 +49,9 @@ class Sink {
   bool replays(const Message& message) const;
   // Returns the row of a key after all added records.
   async::Task<Result<std::optional<OldRow>>> current_row(format::RowValue key);
+  void note_key_change(const Message& message, const DebeziumEvent& creation);
+  // Whether Debezium may have sent this key change before. Concurrent transactions can look the same.
+  bool may_repeat(const Message& message, const DebeziumEvent& creation) const;
   // Searches the table's changelog for the values that the creation of a key change omits. Returns nothing
   // unless they are certain.
   async::Task<Result<std::optional<OldRow>>> deleted_row(const Message& message,

@@ -67,6 +67,15 @@ Task<Result<std::optional<OldRow>>> Sink::current_row(format::RowValue key) {
   co_return *row ? std::optional(old_row_of(std::move(**row), row_lookuper_->columns())) : std::nullopt;
 }
 
+void Sink::note_key_change(const Message& message, const DebeziumEvent& creation) {
+  if (creation.lsn && !may_repeat(message, creation)) state_.key_changes[message.partition] = *creation.lsn;
+}
+
+bool Sink::may_repeat(const Message& message, const DebeziumEvent& creation) const {
+  const auto last = state_.key_changes.find(message.partition);
+  return creation.lsn && last != state_.key_changes.end() && *creation.lsn <= last->second;
+}
+
 Task<Result<std::optional<OldRow>>> Sink::deleted_row(const Message& message, const DebeziumEvent& creation) {
   client::ScanOptions options{.columns = columns_.schema().primary_key(), .request_bytes = kFetchBytes};
   for (const std::string& name : creation.omitted) {
@@ -79,6 +88,8 @@ Task<Result<std::optional<OldRow>>> Sink::deleted_row(const Message& message, co
   DeletionSearch search{*creation.other_key, point(message.partition, 0)};
   const auto take = [&](const client::LogRows& batch) { return search.take(batch); };
   STROM_CO_TRY(co_await scan_to_end(worker_, **scanner, take));
+  // A repeated deletion may have removed a row that took the key later.
+  if (may_repeat(message, creation)) search.ordered = false;
   if (!search.is_certain()) co_return std::optional<OldRow>();
   co_return std::optional(old_row_of(*std::move(search.found), (*scanner)->columns()));
 }

@@ -60,6 +60,7 @@ Task<Status> Sink::open(TopicReader& reader) {
   TopicStatus status = STROM_CO_TRY(co_await reader.describe(state_.partitions));
   if (resyncs) {
     state_.resync = resync;
+    state_.key_changes.clear();
     STROM_CO_TRY(co_await find_divergence(reader, status));
     STROM_CO_TRY(plan_resync(status, earlier_positions));
     for (PartitionStatus& partition : status.partitions) partition.diverged.reset();

@@ -49,6 +49,7 @@ TopicState state_from(const model::Json& json) {
   json.at("letters").get_to(state.letter_positions);
   json.at("schemas").get_to(state.schemas);
   state.rescaled_column = json.value("rescaled", "");
+  if (json.contains("key_changes")) json.at("key_changes").get_to(state.key_changes);
   if (json.contains("keyless")) state.keyless_records = json.at("keyless").get<int64_t>();
   for (const model::Json& partition : json.at("partitions"))
     state.partitions.push_back(partition_from(partition));
@@ -74,6 +75,7 @@ std::string states_to_json(const TopicStates& states, size_t max_samples) {
                      {"schemas", state.schemas},
                      {"partitions", std::move(partitions)}};
     if (!state.rescaled_column.empty()) topics[topic]["rescaled"] = state.rescaled_column;
+    if (!state.key_changes.empty()) topics[topic]["key_changes"] = state.key_changes;
     if (state.keyless_records) topics[topic]["keyless"] = *state.keyless_records;
   }
   return model::dump_json({{"version", kStateVersion}, {"topics", std::move(topics)}});

@@ -60,6 +60,8 @@ struct TopicState {
   // any.
   std::optional<int64_t> keyless_records = std::nullopt;
   std::string rescaled_column = {};  // Its successor has all values, and may not have its name yet.
+  // By partition, the highest LSN of a key change that took values from its old row.
+  std::map<int32_t, int64_t> key_changes = {};
   friend bool operator==(const TopicState&, const TopicState&) = default;
 };
 

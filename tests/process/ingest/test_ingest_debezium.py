@@ -96,6 +96,26 @@ def test_a_key_change_survives_a_restart_between_its_events(own, pipeline, topic
 
 
 @pytest.mark.full
+def test_a_trade_of_keys_that_is_repeated_after_a_restart_swaps_no_values(own, pipeline, topic):
+    source = SourceTable(1)
+    own.produce(topic, source.write(1) + source.write(2) + source.write(7))
+    trade = source.move(1, 3) + source.move(2, 1) + source.move(3, 2)
+    chain = source.move(7, 8) + source.move(8, 9)
+    own.produce(topic, trade + chain)
+    pipeline.create("--topics", topic, "--mode", "debezium").sync()
+    kill_workers(own.server)
+    own.produce(topic, chain)
+    source.assert_mirrored(pipeline, topic)
+
+    own.produce(topic, trade)
+    assert "REPLICA IDENTITY FULL" in stop_reason(pipeline)
+    pipeline.run("resume")
+    assert "REPLICA IDENTITY FULL" in stop_reason(pipeline)
+    pipeline.run("resync")
+    source.assert_mirrored(pipeline, topic)
+
+
+@pytest.mark.full
 def test_a_creation_waits_for_its_deletion_behind_a_backlog(own, pipeline, topic):
     source = SourceTable(2)
     own.create(topic, 2)
