@@ -23,6 +23,9 @@ std::string guard_routes(std::vector<ColumnRoute>& routes, const SourceTable& lo
     if (target != nullptr && std::ranges::count(schema.primary_key(), target->name) > 0) continue;
     const SourceColumn& column = logged.columns[i];
     route.withheld = target != nullptr && exclusions.hides(logged, i, catalog);
+    // No repair follows a widening, so a bad value such as NaN must not be left to one.
+    if (target != nullptr && is_exact_number(column.type) && holds_all(column.type, target->type))
+      route.outdated = false;
     const bool complete = target == nullptr
                               ? exclusions.find(column.name) != nullptr || !exclusions.unmatched.empty()
                               : !route.withheld && (!route.outdated || holds_all(column.type, target->type));

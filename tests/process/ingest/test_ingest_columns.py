@@ -386,3 +386,14 @@ def test_zero_dates_become_null_in_the_copy_and_in_the_stream(mirror):
     mirror.execute("SET sql_mode = ''", "INSERT INTO t VALUES (2, 2, 0, 0, 0)")
     assert mirror.sync()["tables"][0]["nulled_values"] == 6
     mirror.assert_equal()
+
+
+@pytest.mark.full
+@on("postgres")
+def test_a_bad_value_before_a_widening_leaves_no_earlier_value(mirror):
+    mirror.execute("CREATE TABLE t (id int PRIMARY KEY, v numeric(5, 2))", "INSERT INTO t VALUES (1, 1)")
+    mirror.start("--null-bad-values", "t.v")
+    with paused(mirror):
+        mirror.execute("UPDATE t SET v = 'NaN'", "ALTER TABLE t ALTER v TYPE numeric(9, 2)")
+    mirror.sync()
+    assert mirror.rows("t") == [{"id": 1, "v": None}]
