@@ -90,6 +90,8 @@ async::Task<Result<Worker::ForeignTables>> Worker::store(model::PipelineCheckpoi
     }
     if (orders.code() == ErrorCode::kRecordTooLarge)
       co_return Error{ErrorCode::kInvalidConfig, orders.error().message};
+    if (orders.code() == ErrorCode::kDeletionDisabled)
+      co_return make_error(ErrorCode::kStorage, "cannot recreate a log table: {}", orders.error().message);
     // Only a new worker learns which checkpoint is stored.
     if (!client::may_pass(orders.code())) request_stop();
     if (stopping()) {

@@ -157,6 +157,14 @@ Task<Result<Pipelines::Owners>> Pipelines::store_checkpoint(PipelineRunner& runn
 }
 
 Task<Result<model::IngestOrders>> Pipelines::heartbeat(model::IngestHeartbeat heartbeat) {
+  // A database's worker stores an unchanged checkpoint only before it deletes a target and its lake table.
+  if (const auto asking = find(heartbeat.pipeline);
+      asking.ok() && heartbeat.checkpoint && !(*asking)->pipeline().reads_topics() &&
+      heartbeat.checkpoint->version > (*asking)->checkpoint().version &&
+      heartbeat.checkpoint->state == (*asking)->checkpoint().state) {
+    const auto permit = co_await context_.coordinator.permit_release(scope_.until_stopped());
+    if (!permit.ok()) co_return Error{ErrorCode::kDeletionDisabled, permit.error().message};
+  }
   std::optional<async::Turns::Turn> turn;
   if (heartbeat.checkpoint) turn.emplace(co_await writes_.next());
   const auto found = find(heartbeat.pipeline);

@@ -15,6 +15,21 @@
 
 namespace strom::ingest::database {
 
+namespace {
+
+SourceTable with_pinned_types(SourceTable table, const ColumnLinks& links, const model::Schema& schema) {
+  const std::vector<SourceColumn> linked = links.source_columns(schema);
+  for (size_t i = 0; i < linked.size(); ++i) {
+    const auto source = std::ranges::find(table.columns, linked[i].name, &SourceColumn::name);
+    const auto target = std::ranges::find(schema.columns(), links.links[i].column, &model::Column::id);
+    if (links.links[i].pinned && source != table.columns.end() && target != schema.columns().end())
+      source->type = target->type;
+  }
+  return table;
+}
+
+}  // namespace
+
 async::Task<Status> Driver::release_snapshot() {
   if (snapshot_table_ == nullptr) co_return Status();
   Table& table = *snapshot_table_;
@@ -39,12 +54,16 @@ async::Task<Status> Driver::recreate_log(Table& table) {
   if (!state.recreates) co_return Status();
   STROM_CO_TRY(co_await checkpoint());
   co_await table.mirror.close();
-  if (std::optional<model::TableInfo> old = STROM_CO_TRY(co_await find_target(worker_, state.target))) {
-    model::Schema schema = STROM_CO_TRY(target_schema(table.described, worker_.rules()));
+  std::optional<model::TableInfo> old = STROM_CO_TRY(co_await find_target(worker_, state.target));
+  // Another table may have taken the name since. It is used only if it has nothing to lose.
+  const bool is_other = old && state.buckets && old->table_id != state.buckets->table;
+  if (old && !is_other) {
+    const SourceTable typed = with_pinned_types(table.described, state.columns.links, old->schema);
+    model::Schema schema = STROM_CO_TRY(target_schema(typed, worker_.rules()));
     STROM_CO_TRY(co_await recreate_target(worker_, *std::move(old), std::move(schema)));
   }
   state = state.restarted();
-  state.columns.links = {};
+  state.replace = !is_other;
   co_return Status();
 }
 

@@ -57,7 +57,8 @@ async::Task<Result<model::TableInfo>> recreate_target(Worker& worker, model::Tab
   // The server reports its catalog among the properties.
   erase_prefixes(table.properties, {"table.datalake.paimon.", "table.datalake.iceberg."});
   // The lake table goes first, because only the old table shows whose it is. A drop names no table ID, so
-  // each step follows a checkpoint, which a replaced worker cannot store.
+  // each step follows an unchanged checkpoint. The coordinator refuses that if the worker was replaced, or
+  // if the cluster may not release remote files (coordinator/release_guard.h).
   STROM_CO_TRY(co_await worker.store(worker.checkpoint()));
   const Status purged = co_await worker.blocking([&] { return worker.lake().purge(old); });
   if (!purged.ok()) co_return in_context(purged.error(), "failed to delete the lake table of {}", old.path);

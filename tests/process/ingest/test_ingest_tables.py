@@ -6,6 +6,7 @@ import json
 import random
 import re
 import signal
+from pathlib import Path
 
 import pytest
 
@@ -274,6 +275,47 @@ def test_an_interrupted_copy_and_a_truncation_recreate_the_lake_table(make_serve
             with paimon_readers.Reader("pypaimon") if catalog == "paimon" else iceberg_readers.Reader("pyiceberg") as reader:
                 rows = reader.read(lake.table_location(catalog, tmp_path / "lake", "history", mirror.name))
             assert [row["n"] for row in rows] == [1, 1]
+
+
+@pytest.mark.full
+@on("postgres")
+def test_a_truncation_deletes_nothing_of_another_cluster_or_table(make_server, shared_source, source_kind, tmp_path):
+    options = lake.lake_options("paimon", tmp_path / "lake") | {"remote.data.dir": str(tmp_path / "remote")}
+    server = make_server(INGEST_OPTIONS | options).start()
+    with new_mirror(server, shared_source(source_kind)) as mirror:
+        table = f"{mirror.name}.history"
+        start_history(mirror, [1, 2], *with_lake("paimon"))
+        lake.sync(server, table)
+        files = set((tmp_path / "lake").rglob("*.parquet"))
+        assert files
+        fence = tmp_path / "remote/wal/restores/000000099999"  # A restore leaves this file.
+        fence.parent.mkdir(parents=True, exist_ok=True)
+        fence.touch()
+        mirror.execute("TRUNCATE history")
+        mirror.wait_for(lambda status: "a newer copy of this cluster" in str(status) or not all(map(Path.exists, files)))
+        assert all(map(Path.exists, files))
+
+        mirror.pause()
+        fence.unlink()
+        cli.strom(server, "table", "drop", table)
+        cli.strom(server, "table", "create", table, "--column", "n INT", "--set", "table.log.ttl=0ms")
+        cli.write(server, "append", table, [{"n": 7}])
+        mirror.run("resume")
+        assert "resync" in stop_reason(mirror)
+        assert history(mirror) == [7]
+
+
+@pytest.mark.full
+@on("postgres")
+def test_a_recreated_log_table_keeps_the_type_of_a_renamed_column(mirror):
+    mirror.execute("CREATE TABLE history (m numeric)", "INSERT INTO history VALUES (1)")
+    mirror.start("--append-only", "history", "--column-type", "history.m=DECIMAL(9,2)")
+    mirror.execute("ALTER TABLE history RENAME m TO n")
+    mirror.sync()
+    for number in (2, 3):
+        mirror.execute("TRUNCATE history", insert([number]))
+        mirror.sync()
+        assert history(mirror) == [f"{number}.00"]
 
 
 @pytest.mark.full
