@@ -46,6 +46,8 @@ async::Task<Status> Driver::write_checkpoint() {
   for (Table& table : tables_) {
     STROM_CHECK(!table.following || table.state.phase == Phase::kCopied, "a copy keeps its start position");
     if (table.following) table.state.position = std::max(table.state.position, reached);
+    // They identify the target while the table is away from the stream.
+    if (table.state.rejoins && table.saved.buckets) table.state.buckets = table.saved.buckets;
     if (table.listed) snapshot.emplace_back(&table, table.state);
     if (table.state.needs_log()) positions.insert(table.state.position);
   }
