@@ -194,6 +194,7 @@ TEST(Exclusions, WithholdOnlyWhatAColumnOfASwappedTableMayHaveBecome) {
            {{"id", "x", "a", "ssn", "b", "c", "y"}, {"id", "x", "a", "b", "c", "y"}},
            {{"id", "a", "b", "c"}, {"id", "a", "b", "c"}},
            {{"id", "ssn", "c"}, {"id", "c"}},
+           {{"id", "a", "b", "x"}, {"id", "a", "b"}},
            {{"id", "a", "tax", "b", "c"}, {"id", "a", "b", "c"}},
            {{"id", "a", "b", "c", "tax", "x"}, {"id", "a", "b", "c"}},
            {{"id", "a", "c", "b", "ssn"}, {"id", "a", "b"}},

@@ -42,7 +42,9 @@ Exclusions inherit_exclusions(const SourceTable& table, const std::vector<const 
   for (const TableState* donor : donors) {
     const Exclusions& exclusions = donor->columns.exclusions;
     if (exclusions.table_id == table.id) return exclusions;
-    const bool vanished = !donor->gone && std::ranges::count(described, donor->name, &SourceTable::name) == 0;
+    const bool vanished = !donor->gone &&
+                          std::ranges::count(described, donor->name, &SourceTable::name) == 0 &&
+                          std::ranges::count(described, exclusions.table_id, &SourceTable::id) == 0;
     const bool related = vanished || table.name.table.contains(donor->name.table);
     if (!exclusions.resembles(table, related)) continue;
     Exclusions& result = related ? from_related : from_others;

@@ -44,6 +44,8 @@ std::vector<size_t> possible_successors(const NameHashes& before, size_t secret,
   for (size_t i = 0; i < kept; ++i) {
     if (was_at(i) < secret) gap = i + 1;
   }
+  size_t appended = now.size();  // New names at the end cast no suspicion on the columns before them.
+  while (appended > 0 && was_at(appended - 1) == before.size()) --appended;
   std::vector<size_t> suspects;
   for (size_t i = 0; i < now.size(); ++i) {
     const size_t was = was_at(i);
@@ -55,7 +57,7 @@ std::vector<size_t> possible_successors(const NameHashes& before, size_t secret,
     } else {
       // Another column may have given up this name, which then has moved, or precedes that column's new name.
       suspect = was < secret ? i > was && i + 1 == gap
-                             : i == gap && i + 1 < now.size() && was_at(i + 1) == before.size();
+                             : i == gap && i + 1 < appended && was_at(i + 1) == before.size();
       for (size_t j = 0; j < now.size() && !suspect; ++j)
         suspect = was_at(j) < before.size() && (was_at(j) < was) != (j < i);
     }

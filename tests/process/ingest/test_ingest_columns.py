@@ -397,3 +397,28 @@ def test_a_bad_value_before_a_widening_leaves_no_earlier_value(mirror):
         mirror.execute("UPDATE t SET v = 'NaN'", "ALTER TABLE t ALTER v TYPE numeric(9, 2)")
     mirror.sync()
     assert mirror.rows("t") == [{"id": 1, "v": None}]
+
+
+@pytest.mark.full
+@on("mariadb")
+def test_dropping_an_excluded_column_and_adding_one_withholds_no_other(mirror):
+    mirror.execute("CREATE TABLE t (id int PRIMARY KEY, ssn text, v int)", f"INSERT INTO t VALUES (0, '{SECRET}', 1)")
+    mirror.start("--exclude-columns", "t.ssn")
+    with paused(mirror):
+        migrate(mirror, "t", ["DROP ssn", "ADD note text"])
+    mirror.sync()
+    assert [row["v"] for row in mirror.rows("t")] == [4]
+
+
+@pytest.mark.full
+@on("postgres")
+def test_a_renamed_table_passes_its_exclusion_to_no_similar_one(mirror):
+    for table, column, value in (("users", "ssn", SECRET), ("shops", "city", "Oslo")):
+        mirror.execute(f"CREATE TABLE {table} (id int PRIMARY KEY, v int, {column} text)")
+        mirror.execute(f"INSERT INTO {table} VALUES (0, 1, '{value}')")
+    mirror.start("--exclude-columns", "users.ssn")
+    with paused(mirror):
+        mirror.execute("ALTER TABLE users RENAME TO people", "CREATE TABLE fresh (LIKE shops INCLUDING ALL)")
+        mirror.execute("INSERT INTO fresh TABLE shops", "DROP TABLE shops", "ALTER TABLE fresh RENAME TO shops")
+    mirror.assert_equal("shops")
+    assert mirror.rows("people") == [{"id": 0, "v": 1}]
