@@ -32,7 +32,7 @@ Task<Status> LogWindow::read(const std::vector<LogRange>& ranges) {
   if (keep_ == Keep::kNewest)
     std::ranges::sort(indexes, std::greater(), [&](size_t i) { return ranges[i].last_write; });
   servers_ = STROM_CO_TRY(co_await call_.session.tablet_servers(call_.deadline));
-  const Deadline deadline{call_.deadline.at + -kDecodeReserve, call_.deadline.stop};
+  const Deadline deadline{async::Instant{call_.deadline.at.ns - kDecodeReserve.count()}, call_.deadline.stop};
   const auto results = co_await async::for_each(call_.session.loop(), std::move(indexes), kConcurrentFetches,
                                                 [&](size_t i) { return read_range(i, ranges[i], deadline); });
   const auto failed = std::ranges::find(results, false, &Status::ok);
