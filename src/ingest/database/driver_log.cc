@@ -9,6 +9,7 @@
 //   source   ====== snapshot ======|====|           The rows streamed from P to E count for both sides.
 //
 // The first reading only learns the hashes of missing rows, so a second one appends them.
+#include "ingest/database/column_check.h"
 #include "ingest/database/driver.h"
 #include "ingest/database/log_repair.h"
 #include "ingest/database/table_target.h"
@@ -176,12 +177,17 @@ void Driver::settle_log_pass(Table& table, RowTally::Totals found) {
     case LogRepair::kRecreate:
       return restart_log(table, doubts.reason);
     case LogRepair::kStop:
-      return stop_until_resync(
-          table,
-          fmt::format(
-              "{}. The log table lacks {} of the source's rows, and has {} others, which a resync deletes",
-              doubts.reason, found.missing, found.extra));
+      break;
   }
+  const std::string reason = fmt::format(
+      "{}. The log table lacks {} of the source's rows, and has {} others, which a resync deletes",
+      doubts.reason, found.missing, found.extra);
+  if (!doubts.redefined) return stop_until_resync(table, reason);
+  // The table keeps its position, so it can continue without the column.
+  stop_until_resume(table, fmt::format("{}; run {}, or keep them and leave a new column out with `strom "
+                                       "ingest alter {} --exclude-columns {}`",
+                                       reason, resync_command(worker_.pipeline(), state.target),
+                                       worker_.pipeline().name, column_argument(state.name, "COLUMN")));
 }
 
 }  // namespace strom::ingest::database

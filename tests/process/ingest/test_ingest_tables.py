@@ -336,6 +336,10 @@ def test_a_truncation_keeps_the_rows_if_the_pipeline_says_so(mirror):
     mirror.execute("ALTER TABLE history ADD c int DEFAULT 7")
     assert "resync" in stop_reason(mirror)
     assert history(mirror) == [3, 3, 4]
+    mirror.execute(insert([5]))
+    mirror.run("alter", "--exclude-columns", re.search("--exclude-columns '(.*)COLUMN'", stop_reason(mirror))[1] + "c")
+    mirror.sync()
+    assert history(mirror) == [3, 3, 4, 5]
 
 
 @pytest.mark.full
