@@ -40,7 +40,7 @@ def test_a_table_gets_the_changes_from_its_time_as_a_partition(mirror):
     )
 
 
-@on(*MYSQL)
+@on("mariadb")  # MySQL refuses the statement.
 def test_a_default_in_another_clause_fills_a_new_column(mirror):
     mirror.add_table("t")
     assert_equal_after_pause(mirror, "ALTER TABLE t ADD w INT, ALTER w SET DEFAULT 1", "ALTER TABLE t ALTER w SET DEFAULT NULL")
