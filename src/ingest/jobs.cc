@@ -14,13 +14,17 @@ namespace strom::ingest {
 namespace {
 
 // Blocks. The password is read for each connection, so its file can be replaced while the pipeline runs.
-Result<std::unique_ptr<Source>> open_database(const Worker& worker) {
+// `seen` collects the names of the source's tables, selected or not.
+Result<std::unique_ptr<Source>> open_database(const Worker& worker, std::set<SourceName>* seen = nullptr) {
   const model::Pipeline& pipeline = worker.pipeline();
   SourceOptions options;
   options.pipeline = pipeline;
   options.url = STROM_TRY(model::SourceUrl::parse(pipeline.from));
   options.password = STROM_TRY(read_source_password(pipeline, worker.options()));
-  options.selects = [&pipeline](const SourceName& name) { return selects_table(pipeline, name); };
+  options.selects = [&pipeline, seen](const SourceName& name) {
+    if (seen != nullptr) seen->insert(name);
+    return selects_table(pipeline, name);
+  };
   if (options.url.kind == model::PipelineSource::kPostgres) return postgres::open_source(options);
   if (options.url.kind == model::PipelineSource::kMySql) return mysql::open_source(options);
   return make_error(ErrorCode::kInvalidConfig, "the source of pipeline {} is not supported", pipeline.name);
@@ -29,8 +33,9 @@ Result<std::unique_ptr<Source>> open_database(const Worker& worker) {
 async::Task<Result<model::IngestJobResult>> check_any_source(Worker& worker) {
   if (worker.pipeline().reads_topics()) co_return co_await topic::check_topics(worker);
   auto checked = co_await worker.blocking([&worker]() -> Result<database::CheckedSource> {
-    const auto source = STROM_TRY(open_database(worker));
-    return database::check_source(*source, worker.pipeline(), worker.checkpoint());
+    std::set<SourceName> existing;
+    const auto source = STROM_TRY(open_database(worker, &existing));
+    return database::check_source(*source, worker.pipeline(), worker.checkpoint(), existing);
   });
   if (!checked.ok()) co_return checked.error();
   co_return co_await database::plan_tables(worker, *std::move(checked));

@@ -151,6 +151,10 @@ Status wait_for_pipeline(const IngestArguments& arguments, Session& session) {
   const size_t tables = status.report.tables.size();
   fmt::print("pipeline {} is in sync: {} table{} in database {}\n", arguments.name, tables,
              tables == 1 ? "" : "s", status.pipeline.database);
+  for (const model::SourceWarning& warning : status.report.warnings) {
+    if (warning.code == "withheld_column" && warning.urgent)
+      fmt::print(stderr, "warning: {}\n  {}\n", printable(warning.message), printable(warning.remedy));
+  }
   if (const int64_t bad = status.total(&model::IngestTableReport::dead_letters); bad > 0)
     fmt::print(stderr, "warning: records in dead-letter tables: {}; see `strom ingest status {}`\n", bad,
                arguments.name);

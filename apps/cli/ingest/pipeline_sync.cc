@@ -31,6 +31,13 @@ Error sync_timeout(const model::PipelineStatus& status, Millis limit) {
                     error.empty() ? "" : ": ", error);
 }
 
+std::string stop_message(const model::PipelineStatus& status) {
+  const int64_t stopped = status.tables_in(model::IngestTableState::kStopped);
+  if (stopped < 2) return status.first_error();
+  return fmt::format("{}\n{} tables are stopped; see `strom ingest status {}`", status.first_error(), stopped,
+                     status.pipeline.name);
+}
+
 }  // namespace
 
 // A worker that fails repeatedly looks healthy after each start, so new rows end a run of failures.
@@ -58,7 +65,7 @@ Result<model::PipelineStatus> await_pipeline(Session& session, const std::string
     auto status = STROM_TRY(session.run(
         [&](async::Deadline until) { return client::pipeline_status(session.connection(), name, until); }));
     if (!next.ok() && status.state() == model::PipelineState::kStopped)
-      return Error{next.code(), status.first_error()};
+      return Error{next.code(), stop_message(status)};
     wait = STROM_TRY(std::move(next));
     if (wait.reached) return status;
     const int64_t rows =

@@ -28,11 +28,21 @@ struct VerifiedTable {
 };
 using VerifiedTables = std::map<std::string, VerifiedTable>;  // by target
 
+// Returns the notes whose codes say that a comparison leaves columns out.
+std::string uncompared_columns(const IngestTableReport& table) {
+  std::string text;
+  for (const std::string& note : table.notes) {
+    if (note.starts_with("withheld_column:") || note.starts_with("earlier_form:"))
+      text += (text.empty() ? "" : "; ") + note;
+  }
+  return text;
+}
+
 VerifiedTable verified_table(const IngestTableReport& table, int64_t request) {
   if (table.last_verify && table.last_verify->request >= request) {
     const model::PassFindings& found = *table.last_verify;
     if (!found.skipped.empty()) return {table.source, kSkippedResult, {}, found.skipped};
-    return {table.source, found.equal() ? kEqualResult : kDiffersResult, found};
+    return {table.source, found.equal() ? kEqualResult : kDiffersResult, found, uncompared_columns(table)};
   }
   if (table.state == model::IngestTableState::kStopped)
     return {table.source, kStoppedResult, {}, table.error};
@@ -134,8 +144,10 @@ void print_results(const std::string& pipeline, const VerifiedTables& tables, bo
   std::fflush(stdout);
   if (output == Output::kJson) return;
   for (const auto& [name, table] : tables) {
+    const bool compared = table.result == kEqualResult || table.result == kDiffersResult;
     if (!table.reason.empty())
-      fmt::print(stderr, "warning: {} was not compared: {}\n", name, printable(table.reason, "\n"));
+      fmt::print(stderr, "warning: {} was not compared{}: {}\n", name, compared ? " in full" : "",
+                 printable(table.reason, "\n"));
     if (table.found.kept > 0)
       fmt::print(stderr,
                  "note: rows that {} retains under --on-truncate keep, and a resync would delete: {}\n", name,

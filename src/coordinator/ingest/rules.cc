@@ -172,7 +172,9 @@ model::SourceWarning source_remains(const Pipeline& pipeline) {
       "slot_remains",
       fmt::format("the replication slot and the publication {} may remain in {}, where the slot retains WAL",
                   pipeline.slot_name(), pipeline.from),
-      fmt::format("To remove them, run there: SELECT pg_drop_replication_slot('{0}'); DROP PUBLICATION {0};",
+      fmt::format("To remove them, run there: SELECT pg_drop_replication_slot(slot_name) FROM "
+                  "pg_replication_slots WHERE slot_name = '{0}' AND database = current_database(); DROP "
+                  "PUBLICATION IF EXISTS {0}, {0}_log;",
                   pipeline.slot_name())};
 }
 

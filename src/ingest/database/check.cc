@@ -28,7 +28,7 @@ Status check_same_source(Source& source, const model::Pipeline& pipeline, const 
       ErrorCode::kInvalidConfig,
       "pipeline {0} cannot continue from this source: {1}\nCheck --from. To copy all tables from "
       "it again, run `strom ingest pause {0}` and `strom ingest resync {0}`, repeat this command, "
-      "and run `strom ingest resume {0}`",
+      "and run `strom ingest resume {0}`. This deletes the rows that the source lacks",
       pipeline.name, same.error().message);
 }
 
@@ -57,6 +57,44 @@ void check_patterns(CheckedSource& checked, const model::Pipeline& pipeline,
   }
 }
 
+void check_excluded_tables(CheckedSource& checked, const model::Pipeline& pipeline,
+                           const std::set<SourceName>& existing) {
+  for (const std::string& pattern : pipeline.exclude) {
+    if (std::ranges::any_of(existing, [&](const SourceName& name) { return matches_pattern(pattern, name); }))
+      continue;
+    checked.warnings.push_back({"unmatched_pattern",
+                                fmt::format("--exclude '{}' matches no table yet", pattern),
+                                "to leave out a column, use --exclude-columns TABLE.COLUMN"});
+  }
+}
+
+// A rule that has applied before is no typo, even if its table is gone.
+bool excludes_from_unknown_table(const model::TableRule& rule, const std::set<SourceName>& existing,
+                                 const State& stored) {
+  return rule.flag == model::pipeline_setting::kExcludeColumns && names_one_column(rule) &&
+         std::ranges::none_of(existing,
+                              [&](const SourceName& name) { return rule.matches(in_rules(name)); }) &&
+         std::ranges::none_of(
+             stored.tables, [&](const TableState& table) { return table.columns.exclusions.has_seen(rule); });
+}
+
+void check_exposed_column(CheckedSource& checked, model::TableRule rule, const model::PipelineRules& rules) {
+  rule.table = "*";
+  for (const SourceTable& table : checked.tables) {
+    for (const SourceColumn& column : table.columns) {
+      if (!rule.matches(in_rules(table.name), column.name) ||
+          rules.excludes(in_rules(table.name), column.name))
+        continue;
+      checked.problems.add(
+          {fmt::format("--exclude-columns '{}' names no table, and {} would be mirrored; correct or remove "
+                       "the rule, or for a "
+                       "future table, end the table's name with *",
+                       rule.text, column_argument(table.name, column.name))});
+      return;
+    }
+  }
+}
+
 void apply_column_rules(CheckedSource& checked, const model::PipelineRules& rules, const State& stored) {
   for (const SourceTable& table : checked.tables) {
     for (const SourceColumn& column : table.columns)
@@ -72,17 +110,24 @@ void apply_column_rules(CheckedSource& checked, const model::PipelineRules& rule
 }  // namespace
 
 Result<CheckedSource> check_source(Source& source, const model::Pipeline& pipeline,
-                                   const model::PipelineCheckpoint& checkpoint) {
+                                   const model::PipelineCheckpoint& checkpoint,
+                                   const std::set<SourceName>& existing) {
   const model::SourceUrl url = STROM_TRY(model::SourceUrl::parse(pipeline.from));
   const model::PipelineRules rules = model::PipelineRules::of(pipeline);
   State stored = STROM_TRY(State::parse_json(checkpoint.state));
+  stored.follow_database(pipeline);
   CheckedSource checked;
+  checked.known = checkpoint.tables;
+  for (model::PipelineTable& known : checked.known) {
+    const auto table = std::ranges::find(stored.tables, known.table, &TableState::target);
+    if (table != stored.tables.end()) known.source = table->name.to_string();
+  }
   add_findings(checked, STROM_TRY(source.check()));
   Result<std::vector<SourceTable>> tables = source.describe();
   if (!tables.ok())
     return checked.problems.empty() ? tables.error() : checked.problems.error(kSourceNotReady);
   checked.tables = *std::move(tables);
-  mark_work_tables(checked.tables, pipeline, checkpoint.tables);
+  mark_work_tables(checked.tables, pipeline, checked.known);
   const auto ingested = std::ranges::count(checked.tables, "", &SourceTable::skipped);
   if (std::cmp_greater(ingested, model::kMaxPipelineTables)) {
     return make_error(ErrorCode::kInvalidConfig,
@@ -91,6 +136,10 @@ Result<CheckedSource> check_source(Source& source, const model::Pipeline& pipeli
                       ingested, model::kMaxPipelineTables);
   }
   check_patterns(checked, pipeline, rules);
+  check_excluded_tables(checked, pipeline, existing);
+  for (const model::TableRule& rule : rules.rules) {
+    if (excludes_from_unknown_table(rule, existing, stored)) check_exposed_column(checked, rule, rules);
+  }
   apply_column_rules(checked, rules, stored);
   if (!checked.problems.empty()) return checked;
   const bool confined = url.kind == model::PipelineSource::kMySql && !url.database.empty();

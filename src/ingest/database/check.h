@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 
 #include "ingest/source.h"
 #include "model/problem_list.h"
@@ -16,11 +17,14 @@ struct CheckedSource {
   std::map<SourceName, std::vector<std::string>> excluded_columns;
   model::ProblemList problems;  // besides each SourceTable::problem
   std::vector<model::SourceWarning> warnings;
+  std::vector<model::PipelineTable> known;  // the checkpoint's tables, under their present source names
 };
 
-// Fails if the catalog cannot be read, or if the source does not continue the checkpoint.
+// Fails if the catalog cannot be read, or if the source does not continue the checkpoint. The source must add
+// each table that it sees to `existing`, selected or not.
 Result<CheckedSource> check_source(Source& source, const model::Pipeline& pipeline,
-                                   const model::PipelineCheckpoint& checkpoint);
+                                   const model::PipelineCheckpoint& checkpoint,
+                                   const std::set<SourceName>& existing);
 
 model::SourceWarning skipped_warning(const SourceTable& table);
 

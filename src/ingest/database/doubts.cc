@@ -20,7 +20,8 @@ Doubts Doubts::of(const Doubt& doubt) {
                                                : excerpt(doubt.reason, kMaxReasonBytes),
                 .truncated = doubt.kind == kTruncated || doubt.kind == kMaybeTruncated,
                 .cascaded = doubt.kind == kCascade,
-                .redefined = doubt.kind == kDefinition || doubt.kind == kSwapped};
+                .redefined = doubt.kind == kDefinition || doubt.kind == kSwapped,
+                .swapped = doubt.kind == kSwapped};
   if (doubt.kind == kNewPartition && doubt.partition != 0) doubts.partitions = {doubt.partition};
   return doubts;
 }
@@ -32,6 +33,7 @@ void Doubts::add(const Doubts& other) {
   truncated = truncated || other.truncated;
   cascaded = cascaded || other.cascaded;
   redefined = redefined || other.redefined;
+  swapped = swapped || other.swapped;
   resumed = resumed || other.resumed;
   resynced = resynced || other.resynced;
   for (const uint32_t partition : other.partitions) {

@@ -17,6 +17,7 @@ struct Doubts {
   bool redefined = false;   // DDL may have changed the values of every row.
   bool resumed = false;     // A user has resumed the table, which allows a repair under --repair manual.
   bool resynced = false;    // A user has consented to any change of the target.
+  bool swapped = false;     // Another table has taken the name.
   std::vector<uint32_t> partitions = {};  // If there are any, only their rows are in doubt.
 
   static Doubts of(const Doubt& doubt);

@@ -140,8 +140,10 @@ void Driver::stop_until_resume(Table& table, std::string error) {
 void Driver::stop_until_resync(Table& table, const std::string& reason, Cause cause) {
   if (!table.state.broken.empty()) return;
   const model::Pipeline& pipeline = worker_.pipeline();
-  const std::string command = has_history_ ? resync_command(pipeline, table.state.target)
-                                           : fmt::format("`strom ingest resync {}`", pipeline.name);
+  const std::string command =
+      has_history_ ? resync_command(pipeline, table.state.target)
+                   : fmt::format("`strom ingest resync {}`, which deletes the rows that the source lacks",
+                                 pipeline.name);
   std::string error = fmt::format("{}; run {}", reason, command);
   stop_until_resume(table, error);
   table.state.broken = std::move(error);

@@ -108,7 +108,7 @@ void Driver::stop_if_all_are_lost(const std::vector<SourceTable>& described) {
     if (!table.listed || !table.state.needs_history()) continue;
     const std::string error = fmt::format(
         "the source has lost all its tables: each was dropped or renamed, or replaced by another; if it is "
-        "the right source, run `strom ingest resync {}`",
+        "the right source, run `strom ingest resync {}`, which deletes the rows that it lacks",
         worker_.pipeline().name);
     stop_until_resume(table, error);
     table.state.broken = error;

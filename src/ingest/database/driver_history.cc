@@ -16,7 +16,8 @@ constexpr Millis kLostLogRepairInterval = std::chrono::hours(24);
 async::Task<Status> Driver::load() {
   // The source must not wait for targets that fail to open.
   STROM_CO_TRY(co_await ask(&Source::unblock_writes));
-  const State stored = STROM_CO_TRY(State::parse_json(worker_.checkpoint().state));
+  State stored = STROM_CO_TRY(State::parse_json(worker_.checkpoint().state));
+  stored.follow_database(worker_.pipeline());
   bool resyncs = false;
   bool needs_history = false;
   for (const TableState& state : stored.tables) {

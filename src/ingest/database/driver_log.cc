@@ -89,6 +89,8 @@ async::Task<Status> Driver::advance_log_pass(Table& table) {
       co_await worker_.blocking([&log] { return log->tally.finish(kMaxAppendedRows); });
   if (!found.ok()) co_return absorb(table, found.error());
   co_await table.mirror.end_comparison();
+  if (found->missing == 0 && !table.state.held && !table.state.earlier_form)
+    table.state.first_new_column = table.mirror.next_column_id();
   // Only the catalog may show that a partition was removed, or that the table was replaced.
   if (found->missing + found->extra > 0) STROM_CO_TRY(co_await read_catalog());
   if (!table.in_pass()) co_return Status();
@@ -97,7 +99,8 @@ async::Task<Status> Driver::advance_log_pass(Table& table) {
     co_return Status();
   }
   // After a gap in the log, purged rows do not suggest a wrong source as long as others remain.
-  const bool purged = !table.state.doubts().redefined && found->extra < found->target_rows;
+  const bool purged = may_be_rotated(table.state.doubts(), worker_.rules()) ||
+                      (!table.state.doubts().redefined && found->extra < found->target_rows);
   table.pass->counted = KeyCount{found->target_rows, purged ? 0 : found->extra};
   STROM_CO_TRY(co_await check_absent_keys(table, *table.pass->counted));
   if (table.in_pass()) STROM_CO_TRY(co_await admit(table));
@@ -125,6 +128,10 @@ async::Task<Status> Driver::take_log_snapshot(Table& table) {
   table.mirror.begin_log_comparison(table.described, pass.position);
   if (table.mirror.log_comparison()->columns.empty())
     stop_until_resync(table, "the source table has none of the target's columns");
+  std::erase_if(table.mirror.log_comparison()->columns, [&](size_t column) {
+    return table.state.earlier_form &&
+           table.mirror.schema().columns()[column].id >= table.state.first_new_column;
+  });
   if (pass.kind != Pass::Kind::kRepair || std::exchange(pass.claimed, true)) co_return Status();
   co_return absorb(table, co_await table.mirror.begin_log_repair());
 }
@@ -156,7 +163,7 @@ void Driver::settle_log_pass(Table& table, RowTally::Totals found) {
   const model::PipelineRules& rules = worker_.rules();
   const Doubts doubts = state.doubts();
   if (rules.on_truncate == model::OnTruncate::kKeep && !doubts.resynced &&
-      found.extra > (doubts.truncated ? 0 : found.missing))
+      found.extra > (doubts.truncated || doubts.swapped ? 0 : found.missing))
     state.keeps_rows = true;
   // The source may purge old rows, so only those count as extra that may be earlier versions of missing ones.
   findings.extra = state.keeps_rows ? 0 : std::min(found.extra, found.missing);
@@ -167,7 +174,15 @@ void Driver::settle_log_pass(Table& table, RowTally::Totals found) {
       raise_doubt(table, {Doubt::Kind::kUnlogged, "a scheduled verification found differences"});
     return finish_pass(table);
   }
-  switch (choose_log_repair(found, doubts, rules, state.keeps_rows)) {
+  if (!state.earlier_form && state.first_new_column < table.mirror.next_column_id() &&
+      doubts.allow_writes(rules) && must_keep_earlier_form(found, doubts, state.keeps_rows)) {
+    state.earlier_form = true;
+    table.mirror.log_comparison() = std::make_unique<LogComparison>();
+    return;
+  }
+  const LogRepair repair = choose_log_repair(found, doubts, rules, state.keeps_rows);
+  // Of several rows that differ only in columns that are not compared, the wrong one might be appended.
+  switch (repair == LogRepair::kAppend && state.earlier_form && found.ambiguous ? LogRepair::kStop : repair) {
     case LogRepair::kNothing:
       return finish_pass(table);
     case LogRepair::kAppend:
@@ -184,7 +199,7 @@ void Driver::settle_log_pass(Table& table, RowTally::Totals found) {
       doubts.reason, found.missing, found.extra);
   if (!doubts.redefined) return stop_until_resync(table, reason);
   // The table keeps its position, so it can continue without the column.
-  stop_until_resume(table, fmt::format("{}; run {}, or keep them and leave a new column out with `strom "
+  stop_until_resume(table, fmt::format("{}; run {}, or keep them and erase the changed column with `strom "
                                        "ingest alter {} --exclude-columns {}`",
                                        reason, resync_command(worker_.pipeline(), state.target),
                                        worker_.pipeline().name, column_argument(state.name, "COLUMN")));

@@ -8,6 +8,9 @@ void Driver::publish() {
   model::PipelineReport& report = worker_.report();
   if (streaming_) report.position = source_.position_text(reached_);
   report.tables.clear();
+  const auto is_suspicion = [](const model::SourceWarning& warning) {
+    return warning.code == "withheld_column" && warning.urgent;
+  };
   const Table* copying = next_to_copy();
   for (const Table& table : tables_) {
     if (!table.listed && !table.stopped()) continue;
@@ -15,6 +18,8 @@ void Driver::publish() {
     model::IngestTableReport row = stored_report(state);
     row.changes = table.changes;
     row.nulled_values = table.mirror.nulled_values();
+    if (std::ranges::any_of(table.columns.warnings, is_suspicion))
+      row.notes.emplace_back("withheld_column: columns that may be excluded ones are null or absent");
     row.pass = pass_progress(table);
     if (state.phase == Phase::kCopied)
       row.state = has_reached(table, state.consistent_at) ? kStreaming : kCatchingUp;

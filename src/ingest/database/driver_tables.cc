@@ -82,6 +82,7 @@ async::Task<Status> Driver::start_target(Table& table, LogPosition position) {
   } else {
     era = STROM_CO_TRY(co_await table.mirror.create(state, table.described));
     STROM_CO_TRY(co_await start_columns(table));
+    if (table.mirror.is_log()) state.first_new_column = table.mirror.next_column_id();
     if (state.replace && worker_.can_repair() && co_await table.mirror.row_count() != 0)
       state.unverified = {.reason = "the table is being resynced", .resynced = true};
   }

@@ -16,8 +16,8 @@ struct LogComparison {
 
   // The rest is set with the snapshot.
   LogPosition position = 0;
-  SourceTable table = {};            // with the compared columns
-  std::vector<size_t> columns = {};  // the same, in the target
+  SourceTable table = {};            // with the columns that are read
+  std::vector<size_t> columns = {};  // the compared ones, in the target
   model::SchemaId schema{0};
   std::vector<RowHash> expected = {};  // rows of the source that are yet to be tallied
   RowTally tally{};

@@ -15,7 +15,16 @@ LogRepair choose_log_repair(const RowTally::Totals& found, const Doubts& doubts,
   // DDL can change every row, so only a lower count shows that rows would be lost.
   const KeyCount lost{found.target_rows, doubts.redefined ? found.extra - found.missing : found.extra};
   if (!keeps_rows && !lost.exceeds_deletion_limit()) return kRecreate;
-  return doubts.redefined ? kStop : kAppend;
+  return doubts.redefined && !may_be_rotated(doubts, rules) ? kStop : kAppend;
+}
+
+bool may_be_rotated(const Doubts& doubts, const model::PipelineRules& rules) {
+  return doubts.swapped && rules.on_truncate == model::OnTruncate::kKeep;
+}
+
+bool must_keep_earlier_form(const RowTally::Totals& found, const Doubts& doubts, bool keeps_rows) {
+  return doubts.redefined && !doubts.resynced && found.missing > 0 && found.extra > 0 &&
+         (keeps_rows || (found.extra > found.missing && !doubts.truncated));
 }
 
 }  // namespace strom::ingest::database

@@ -15,5 +15,9 @@ enum class LogRepair : uint8_t { kNothing, kAppend, kRecreate, kStop };
 // A changed row is both missing and extra. `keeps_rows` says that the target has extra rows on purpose.
 LogRepair choose_log_repair(const RowTally::Totals& found, const Doubts& doubts,
                             const model::PipelineRules& rules, bool keeps_rows);
+// Whether a swap counts as a truncation whose rows stay.
+bool may_be_rotated(const Doubts& doubts, const model::PipelineRules& rules);
+// Whether DDL has changed rows of a table that would lose others if it were recreated.
+bool must_keep_earlier_form(const RowTally::Totals& found, const Doubts& doubts, bool keeps_rows);
 
 }  // namespace strom::ingest::database

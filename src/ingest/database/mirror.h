@@ -70,6 +70,8 @@ class Mirror {
   std::unique_ptr<LogComparison>& log_comparison() { return log_; }
   void begin_log_comparison(const SourceTable& table, LogPosition position);
   async::Task<Status> begin_log_repair();
+  // Returns an ID above those of all the target's columns.
+  int32_t next_column_id() const;
   async::Task<Status> open_log_scan();
   // Appends those of the rows that are known to be missing, and returns their number.
   async::Task<Result<int64_t>> tally_source(std::vector<SourceRow> rows);

@@ -45,6 +45,10 @@ void Mirror::begin_log_comparison(const SourceTable& table, LogPosition position
   }
 }
 
+int32_t Mirror::next_column_id() const {
+  return std::ranges::max_element(schema().columns(), {}, &model::Column::id)->id + 1;
+}
+
 async::Task<Status> Mirror::open_log_scan() {
   STROM_CO_TRY(co_await writer_->flush(worker_.deadline()));
   client::ScanOptions options{.request_bytes = 256 << 10, .bucket_bytes = 256 << 10};

@@ -113,6 +113,7 @@ Result<RowTally::Totals> RowTally::finish(size_t max_missing_rows) {
       totals.target_rows += in_target;
       totals.missing += std::max<int64_t>(in_source - in_target, 0);
       totals.extra += std::max<int64_t>(in_target - in_source, 0);
+      totals.ambiguous = totals.ambiguous || (in_source > in_target && in_target > 0);
       if (in_source > in_target && totals.missing_rows.size() < max_missing_rows)
         totals.missing_rows[row] = in_source - in_target;
     }

@@ -23,6 +23,7 @@ class RowTally {
     int64_t missing = 0;                                     // rows that only the source has
     int64_t extra = 0;                                       // rows that only the target has
     std::unordered_map<RowHash, int64_t> missing_rows = {};  // how often each is missing, up to a limit
+    bool ambiguous = false;  // A missing row has the hash of one that the target has.
   };
 
   explicit RowTally(size_t block_rows = 2048) : block_rows_(block_rows) {}

@@ -4,6 +4,7 @@
 
 #include "auth/crypto.h"
 #include "base/bytes.h"
+#include "base/strings.h"
 #include "codec/compression.h"
 #include "model/json.h"
 
@@ -16,21 +17,24 @@ constexpr int32_t kCompressedStateVersion = 2;
 constexpr size_t kMaxExpandedStateBytes = 16 << 20;
 
 // Only the flags that are set are stored, as words, since a checkpoint of 1,000 tables must stay small.
-constexpr std::array<std::pair<const char*, bool Doubts::*>, 5> kDoubtFlags = {
+constexpr std::array<std::pair<const char*, bool Doubts::*>, 6> kDoubtFlags = {
     {{"truncated", &Doubts::truncated},
      {"cascaded", &Doubts::cascaded},
      {"redefined", &Doubts::redefined},
+     {"swapped", &Doubts::swapped},
      {"resumed", &Doubts::resumed},
      {"resynced", &Doubts::resynced}}};
-constexpr std::array<std::pair<const char*, bool TableState::*>, 6> kTableFlags = {
+constexpr std::array<std::pair<const char*, bool TableState::*>, 7> kTableFlags = {
     {{"held", &TableState::held},
      {"keeps_rows", &TableState::keeps_rows},
      {"recreates", &TableState::recreates},
      {"ignored_changes", &TableState::ignored_changes},
+     {"earlier_form", &TableState::earlier_form},
      {"rejoins", &TableState::rejoins},
      {"gone", &TableState::gone}}};
-constexpr std::array<std::pair<const char*, int64_t TableState::*>, 3> kTableNumbers = {
+constexpr std::array<std::pair<const char*, int64_t TableState::*>, 4> kTableNumbers = {
     {{"lost_log", &TableState::lost_log_repair_ms},
+     {"new_column", &TableState::first_new_column},
      {"verified", &TableState::verified_ms},
      {"repaired", &TableState::repaired_rows}}};
 
@@ -221,7 +225,23 @@ model::IngestTableReport stored_report(const TableState& state) {
   if (state.ignored_changes) row.notes.emplace_back("it is append-only, and has ignored updates or deletes");
   if (state.keeps_rows)
     row.notes.emplace_back("it keeps truncated rows, so repairs delete none until a resync");
+  if (state.earlier_form) {
+    row.notes.emplace_back(
+        "earlier_form: earlier rows are null in added or retyped columns, which comparisons leave out");
+  }
   return row;
+}
+
+void State::follow_database(const model::Pipeline& pipeline) {
+  const Result<model::SourceUrl> url = model::SourceUrl::parse(pipeline.from);
+  if (!url.ok() || url->kind != model::PipelineSource::kMySql || url->database.empty()) return;
+  const auto moves = [&](const TableState& table) {
+    return table.name.schema == tables.front().name.schema &&
+           !equal_ignoring_case(table.name.schema, url->database) &&
+           (!table.needs_history() || pipeline.resync_revision(table.target) > table.resync);
+  };
+  if (!std::ranges::all_of(tables, moves)) return;
+  for (TableState& table : tables) table.name.schema = url->database;
 }
 
 std::string State::to_json() const {

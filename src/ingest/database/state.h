@@ -46,6 +46,10 @@ struct TableState {
   std::optional<model::PassFindings> last_pass = {};
   std::optional<model::PassFindings> last_verify = {};
 
+  // A log table got its columns from this ID on after it last had all the source's rows.
+  int64_t first_new_column = 0;
+  bool earlier_form = false;  // Earlier rows lack their values in those columns, which no pass compares.
+
   // Whether the source must keep its log from `position` on.
   bool needs_log() const { return phase != Phase::kNew && broken.empty(); }
   // Whether the stream has passed every change that the copy has read.
@@ -72,6 +76,10 @@ struct State {
   std::string source;  // Source::state(), or empty without a history
   std::vector<TableState> tables;
   bool renewing = false;  // The history has lost its log, and Source::renew() may have been called.
+
+  // Renames the tables if a MySQL URL now names another database and none of them continues its history, so
+  // that they keep their targets.
+  void follow_database(const model::Pipeline& pipeline);
 
   std::string to_json() const;
   // Returns a much smaller form, which the first release with pipelines refuses.

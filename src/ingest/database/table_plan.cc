@@ -54,7 +54,7 @@ class TablePlanner {
   void refuse(model::PlannedTable& plan, model::ProblemList::Problem problem);
   void add_summaries();
   bool is_known(const model::PlannedTable& plan) const {
-    return contains(worker_.checkpoint().tables, model::PipelineTable{plan.source, plan.table});
+    return contains(source_.known, model::PipelineTable{plan.source, plan.table});
   }
 
   Worker& worker_;
@@ -72,7 +72,7 @@ async::Task<Result<model::IngestJobResult>> TablePlanner::run() {
   auto listed = co_await admin.list_tables(pipeline.database, worker_.deadline());
   if (listed.code() != ErrorCode::kDatabaseNotExist) existing_ = STROM_CO_TRY(std::move(listed));
   model::IngestJobResult result;
-  std::vector<model::PipelineTable> taken = worker_.checkpoint().tables;
+  std::vector<model::PipelineTable> taken = source_.known;
   for (const SourceTable& table : source_.tables) {
     model::PlannedTable& plan = result.plan.emplace_back();
     plan.source = table.name.to_string();

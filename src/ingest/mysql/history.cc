@@ -101,10 +101,10 @@ Status History::expect_ingested(const std::string& finding) {
     const bool related = executed.empty() || !executed.intersection(stored_.ingested).empty();
     if (!related || (replica.ok() && !*replica))
       return make_error(kHistoryLost, "{}, and lacks ingested transactions: {}", finding, sets);
-    return make_error(
-        kReplicaBehind,
-        "the source is a replica that is behind: {}; let it catch up, or run `strom ingest resync {}`", sets,
-        files_.settings.options.pipeline.name);
+    return make_error(kReplicaBehind,
+                      "the source is a replica that is behind: {}; let it catch up, or run `strom ingest "
+                      "resync {}`, which deletes the rows that it lacks",
+                      sets, files_.settings.options.pipeline.name);
   }
   if (!files_.settings.dialect.mariadb || stored_.sample.seconds == 0) return {};
   // With this setting, a replica logs its own time.

@@ -22,6 +22,10 @@ std::string table_trouble(const PipelineStatus& status, const IngestTableReport&
   if (status.lagging)
     return fmt::format("may be stale: its pipeline is {} s behind",
                        status.report.lag.value_or(Millis(0)).count() / 1000);
+  for (const std::string& note : table.notes) {
+    if (note.starts_with("withheld_column:"))
+      return "is incomplete: columns that may be excluded ones are null or absent";
+  }
   return {};
 }
 

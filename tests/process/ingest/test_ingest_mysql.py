@@ -264,7 +264,7 @@ def test_alter_refuses_another_database(site):
     site.add_table("t")
     site.add_table(f"{other}.t")
     site.start()
-    expect(site.failure("alter", *site.source.arguments(other)), f"its tables are in database {site.name}", "resync")
+    expect(site.failure("alter", *site.source.arguments(other)), f"its tables are in database {site.name}", "resync", "deletes")
 
 
 def test_compressed_events_and_columns_that_the_server_computes(site):

@@ -333,7 +333,10 @@ def test_a_truncation_keeps_the_rows_if_the_pipeline_says_so(mirror):
     mirror.sync()
     assert history(mirror) == [3, 3, 4]
     assert [(table["result"], table["kept"]) for table in mirror.run("verify")["tables"]] == [("equal", 1)]
-    mirror.execute("ALTER TABLE history ADD c int DEFAULT 7")
+    mirror.execute("ALTER TABLE history ADD c int")
+    mirror.sync()
+    mirror.run("verify")
+    mirror.execute("UPDATE history SET c = 7", mirror.retype("history", "c", "bigint"))
     assert "resync" in stop_reason(mirror)
     assert history(mirror) == [3, 3, 4]
     mirror.execute(insert([5]))
