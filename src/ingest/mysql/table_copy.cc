@@ -164,8 +164,11 @@ class PageReader {
       if (!fixed) order.push_back(name + (descending ? " DESC" : ""));
       if (i >= prefix.size()) continue;
       const char follows = descending ? '<' : '>';
-      condition += fmt::format(" AND {} {} {}", name, fixed ? '=' : follows,
-                               STROM_TRY(key_literal(present_.columns[index], prefix[i])));
+      // NULL comes last in a descending order, and check_named_key() must meet it.
+      const bool nulls_follow = !fixed && descending && present_.columns[index].nullable;
+      condition += fmt::format(" AND ({} {} {}{})", name, fixed ? '=' : follows,
+                               STROM_TRY(key_literal(present_.columns[index], prefix[i])),
+                               nulls_follow ? fmt::format(" OR {} IS NULL", name) : "");
     }
     const std::string sql =
         fmt::format("{} ORDER BY {} LIMIT {}", select(condition), fmt::join(order, ", "), limit_ - rows_);

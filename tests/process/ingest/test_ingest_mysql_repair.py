@@ -313,3 +313,12 @@ def test_the_check_sends_no_more_queries_for_more_tables(mirror):
 
     few = queries_with(range(2))
     assert queries_with(range(2, 60)) < few + 10
+
+
+@pytest.mark.full
+@on("mariadb")
+@pytest.mark.parametrize("order", ["ASC", "DESC"])
+def test_a_copy_does_not_skip_a_null_in_a_named_key(mirror, order):
+    mirror.execute(f"CREATE TABLE t (id INT, UNIQUE (id {order}))", "INSERT INTO t SELECT NULLIF(seq, 50) FROM seq_1_to_50")
+    mirror.create(*mirror.arguments, "--key", "t=id")
+    assert "have NULL or duplicate values" in mirror.failure("sync")
