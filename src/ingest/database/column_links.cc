@@ -246,6 +246,15 @@ std::vector<ColumnRoute> ColumnLinks::routes(const SourceTable& logged, const So
     routes[*index] = {.target = schema.index_of(column->name),
                       .outdated = !now || catalog.columns[*now].type != logged.columns[*index].type,
                       .nulls_bad_values = rules.nulls_bad_values(in_rules(catalog.name), name)};
+    if (!routes[*index].outdated || schema.has_primary_key()) continue;
+    // No repair can complete a row of a log table, so a value of an earlier type goes to that type's
+    // leftover.
+    for (const model::Column& old : schema.columns()) {
+      if (name_before_aside(old.name) == column->name &&
+          model::same_value_type(old.type, logged.columns[*index].type) &&
+          (&old == column || std::ranges::count(links, old.id, &ColumnLink::column) == 0))
+        routes[*index].target = schema.index_of(old.name);
+    }
   }
   return routes;
 }

@@ -25,9 +25,9 @@ def test_earlier_rows_keep_their_form(mirror, rule, purge):
     mirror.execute(purge, "INSERT INTO h VALUES (2, 2)", "ALTER TABLE h ADD z int DEFAULT 7", "INSERT INTO h VALUES (3, 3, 3)")
     assert synced_rows(mirror) == [(1, 1, None), (2, 2, None), (3, 3, 3)]
     mirror.pause()
-    mirror.execute(mirror.retype("h", "v", "text"), "INSERT INTO h VALUES (4, 'x', 4)")
+    mirror.execute("INSERT INTO h VALUES (4, 4, 4)", mirror.retype("h", "v", "text"), "INSERT INTO h VALUES (5, 'x', 5)")
     mirror.run("resume")
-    assert synced_rows(mirror) == [(1, 1, None, None), (2, 2, None, None), (3, 3, 3, None), (4, None, 4, "x")]
+    assert synced_rows(mirror) == [(1, 1, None, None), (2, 2, None, None), (3, 3, 3, None), (4, 4, 4, None), (5, None, 5, "x")]
     [found] = mirror.run("verify")["tables"]
     assert (found["result"], found["kept"]) == ("equal", 1)
     assert found["reason"].startswith("earlier_form")
