@@ -18,7 +18,8 @@ constexpr std::string_view kCatalogQuery = R"(
     SELECT 'table' AS part, c.oid AS id, n.nspname, c.relname, c.oid::regclass AS sql_name,
            quote_ident(n.nspname) AS sql_schema, quote_ident(current_user) AS sql_user,
            c.relowner::regrole AS sql_owner, (SELECT rolsuper FROM pg_roles WHERE oid = c.relowner) AS super_owner,
-           c.relkind = 'p' AS partitioned, c.relnatts, has_schema_privilege(n.oid, 'USAGE') AS may_use,
+           c.relkind = 'p' AS partitioned, c.relnatts,
+           has_schema_privilege(n.oid, 'USAGE') IS NOT FALSE AS may_use,
            pg_has_role(c.relowner, 'USAGE') AS owns, row_security_active(c.oid) AS row_security,
            coalesce(CASE WHEN p.puballtables THEN p.oid END, r.oid, s.oid) AS membership,
            p.xmin AS publication_version, p.pubviaroot, p.pubupdate OR p.pubdelete AS publishes_updates,
@@ -45,7 +46,8 @@ constexpr std::string_view kCatalogQuery = R"(
            coalesce(a.attnum <> ALL ({column_list}),
                     a.attgenerated <> '' AND NOT (a.attgenerated = 's' AND {publishes_stored})) AS omitted,
            {column_list} IS NOT NULL AS listed, format_type(a.atttypid, a.atttypmod) AS sql_type,
-           has_column_privilege(c.oid, a.attnum, 'SELECT') AS may_read,
+           -- Privilege functions ignore the snapshot, and return null for what was dropped since.
+           has_column_privilege(c.oid, a.attnum, 'SELECT') IS NOT FALSE AS may_read,
            (c.oid, a.attnum) IN (SELECT indrelid, indkey[0] FROM pg_index WHERE indisvalid AND indpred IS NULL) AS indexed
     FROM pg_class c {publication_join}
     JOIN pg_attribute a ON a.attrelid = c.oid
