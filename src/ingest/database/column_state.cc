@@ -25,7 +25,7 @@ model::Json links_json(const ColumnLinks& links) {
   for (size_t i = 0; i < links.links.size();) {
     const ColumnLink& first = links.links[i];
     int32_t length = 1;
-    while (++i < links.links.size() && links.links[i] == next_in_run(links.links[i - 1])) ++length;
+    for (++i; i < links.links.size() && links.links[i] == next_in_run(links.links[i - 1]); ++i) ++length;
     if (first.name.empty() && first.former.empty() && !first.pinned) {
       json.push_back({first.column, first.source_id, length});
     } else {

@@ -117,9 +117,9 @@ class PageReader {
 
   // The source need not enforce a key that the user has named, and rows that share one must not go unnoticed.
   Status check_named_key() {
-    const Error invalid = make_error(kTableBroken,
-                                     "the columns that --key names have NULL or duplicate values in the "
-                                     "source; correct the rows or the key");
+    Error invalid = make_error(kTableBroken,
+                               "the columns that --key names have NULL or duplicate values in the "
+                               "source; correct the rows or the key");
     std::set<std::vector<OwnedCell>> keys;
     for (size_t row = 0; row < rows_; ++row) {
       if (contains(key_of(row), OwnedCell()) || !keys.insert(key_of(row)).second) return invalid;

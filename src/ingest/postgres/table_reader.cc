@@ -68,7 +68,8 @@ Result<std::string> lookup_sql(const Relation& relation, const SourceTable& tabl
       return make_error(kTableBroken, "the primary key has changed in the source");
     std::string array = "{";
     for (const format::RowValue& key : keys) append_element(array, input_text(key.fields[i], type));
-    array = quote_text(array + "}");
+    array += '}';
+    array = quote_text(array);
     const std::string equals = fmt::format("t.{} OPERATOR({}.=)", column->name, column->operator_schema);
     // This is one ordered scan of the index. The subquery keeps the planner from estimating each element.
     if (uses_index && table.columns.size() == 1 && !type.is_nested() && !relation.footprint.partitioned)

@@ -41,7 +41,8 @@ std::string unquote_rule_name(std::string_view text) {
   text = text.substr(1, text.size() - 2);
   std::string name;
   for (size_t i = 0; i < text.size(); ++i) {
-    if (text[i] == '"' && (++i == text.size() || text[i] != '"')) return {};
+    if (text[i] == '"' && !text.substr(i + 1).starts_with('"')) return {};
+    if (text[i] == '"') ++i;
     name += text[i];
   }
   return name;
