@@ -7,8 +7,9 @@ from server import BINARY
 
 
 def run(target, *arguments, stdin="", binary=BINARY):
-    """Returns the completed process, whatever its exit status."""
-    command = [str(binary), *map(str, arguments), "--server", f"localhost:{target.port}"]
+    """Returns the completed process, whatever its exit status. A target may have several `bootstrap_ports`."""
+    servers = ",".join(f"localhost:{port}" for port in getattr(target, "bootstrap_ports", [target.port]))
+    command = [str(binary), *map(str, arguments), "--server", servers]
     return subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=120, check=False)
 
 

@@ -163,6 +163,8 @@ def run_model(make_cluster, directory, dialect, seed=SEED, rounds=0, large_rows=
 def run_events(make_cluster, directory, dialect, make_events, seed=SEED):
     """Runs each of the Events of ingest_events.py once, in a random order and up to three at a time."""
     with started_run(make_cluster, directory, dialect, seed, large_rows=5000) as (run, lake_reader):
+        # Lookups go on while the coordinator is down.
+        run.cluster.bootstrap_ports = [run.cluster.port_of(name) for name in ("coordinator", *run.cluster.tablet_servers())]
         events, chance = make_events(run), run.workload.chance
         run.verify()
         pending = chance.sample(events.ordinary(), len(events.ordinary()))
