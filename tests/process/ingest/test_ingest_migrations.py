@@ -43,17 +43,20 @@ def project(mirror, apps):
 def migrate(mirror, apps, after_change):
     """Creates the pipeline after the first migration, and passes the tables that each later one changes to `after_change`."""
     with project(mirror, apps) as django, contextlib.ExitStack() as traffic:
-        django.send("migrate")
-        django.send("fill")
+        django.send(["migrate"])
+        django.send(["fill"])
         mirror.start()
         idle = dict(BUSY)
-        while name := django.send("migrate"):
-            changed = django.send("fill")
+        while name := django.send(["migrate"]):
+            changed = django.send(["fill"])
             print(name, changed)
             for table in idle.keys() & changed:
+                # Even without a pipeline, MySQL lets an update of a referenced row time out while it rebuilds the child table.
+                written = django.send(["add_unreferenced_row", table])
                 keys = [key for (key,) in mirror.execute(f"SELECT id FROM {table}")]
+                assert written in keys
                 mirror.sync()
-                traffic.enter_context(mirror.writing(table, keys[1:], idle.pop(table), pause_s=0.1))
+                traffic.enter_context(mirror.writing(table, [written], idle.pop(table), pause_s=0.1))
                 traffic.enter_context(mirror.looking_up(table, keys, pause_s=0.5))
             if changed:
                 after_change(changed)

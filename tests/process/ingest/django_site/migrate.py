@@ -1,6 +1,6 @@
 """`migrate.py DATABASE_JSON APP...` applies a Django project's migrations one by one, and keeps rows in its tables.
 
-It is a JsonTool whose requests are the names of the methods of Project.
+It is a JsonTool whose requests are lists of a method of Project and its arguments.
 """
 
 import contextlib
@@ -16,7 +16,7 @@ from django.conf import settings
 from django.db import IntegrityError, connection
 from django.db.migrations.executor import MigrationExecutor
 
-ROWS = 4
+ROWS, UNREFERENCED = 4, -1
 
 
 def value_of(field, number):
@@ -27,6 +27,7 @@ def value_of(field, number):
         return expected[field.name]
     if field.is_relation:
         keys = list(field.related_model._base_manager.order_by("pk").values_list(field.target_field.attname, flat=True))
+        keys = [key for key in keys if key != UNREFERENCED]
         keys = keys[1:] or keys  # Data migrations attach rows of their own to the root page.
         return keys[number % len(keys)] if keys else None
     kind = field.get_internal_type()
@@ -71,17 +72,24 @@ class Project:
             if table == "wagtailsearch_indexentry" and not hasattr(model, "body"):
                 continue  # The migration that adds this column needs an empty table.
             if model._meta.can_migrate(connection) and self.filled.get(table) != columns:
-                self._insert(model, 1 if table in self.filled else ROWS)
+                self._insert(model, itertools.islice(self.numbers, 1 if table in self.filled else ROWS))
                 if model._base_manager.exists():
                     self.filled[table] = columns
                     changed.append(table)
         return changed
 
-    def _insert(self, model, rows):
+    def add_unreferenced_row(self, table):
+        """Returns the key of a new row that no foreign key will refer to."""
+        [model] = [model for model in self.state.apps.get_models() if model._meta.db_table == table and not model._meta.proxy]
+        self._insert(model, [9999], pk=UNREFERENCED)
+        return UNREFERENCED
+
+    def _insert(self, model, numbers, **key):
         fields = [field for field in model._meta.concrete_fields if field is not model._meta.auto_field]
-        for number in itertools.islice(self.numbers, rows):
+        for number in numbers:
             with contextlib.suppress(IntegrityError):
-                model(**{field.attname: value_of(field, number) for field in fields}).save_base(raw=True, force_insert=True)
+                values = {field.attname: value_of(field, number) for field in fields}
+                model(**values, **key).save_base(raw=True, force_insert=True)
 
 
 def main():
@@ -98,7 +106,8 @@ def main():
     django.setup()
     project = Project()
     for line in sys.stdin:
-        print(json.dumps({"result": getattr(project, json.loads(line))()}), file=responses, flush=True)
+        method, *arguments = json.loads(line)
+        print(json.dumps({"result": getattr(project, method)(*arguments)}), file=responses, flush=True)
 
 
 if __name__ == "__main__":
