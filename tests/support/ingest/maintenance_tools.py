@@ -39,4 +39,5 @@ def run_percona(source, program, *arguments, dsn=""):
     root = percona_toolkit()
     libraries = [f"-I{path}" for path in root.glob("usr/lib/*/perl5/*")]
     options = ["--no-version-check", "--recursion-method=none", *arguments, f"h=127.0.0.1,P={source.port},u=root{dsn}"]
-    return _output(["perl", *libraries, root / "usr/bin" / program, *options], {"PATH": "/usr/bin:/bin", "HOME": source.directory})
+    environment = {"PATH": "/usr/bin:/bin", "HOME": source.directory}
+    return _output(["perl", *libraries, root / "usr/bin" / program, *options], environment)
