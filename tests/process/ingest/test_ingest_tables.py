@@ -432,7 +432,9 @@ def test_the_snapshot_of_a_log_table_gives_way_to_ddl(mirror):
     mirror.execute("XA START 'x'", insert([1]), "XA END 'x'", "XA PREPARE 'x'", "XA COMMIT 'x'")
     mirror.wait_for(lambda status: (status["tables"][0].get("pass") or {}).get("rows"))
     mirror.execute("ALTER TABLE history ADD c int")
-    mirror.wait_for(lambda _: f"{mirror.name}.history was lost, or closed because DDL waited" in mirror.target.text())
+    # The comparison starts again without having finished, whether a page or a catalog reading closed its snapshot.
+    status = mirror.wait_for(lambda _: mirror.target.text().count(f"comparison started pipeline={mirror.name} ") > 1)
+    assert status["tables"][0]["last_pass"] is None
     mirror.run("alter", "--repair-load", "1")
     mirror.sync()
     assert sql.values(mirror.target, f"SELECT count(*), count(c) FROM {mirror.name}.history") == [(512_001, 0)]
