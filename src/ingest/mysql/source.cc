@@ -39,7 +39,8 @@ class MySqlSource final : public Source {
     if (!snapshot_) return {};
     const Status opened = connection_.with_fixed_definition(snapshot_->name(), [] { return Status(); });
     if (!opened.ok()) snapshot_.reset();
-    return {};
+    // DDL that arrives later would hold up the next query, while it and the writers wait for the snapshot.
+    return snapshot_ ? connection_.execute("SET SESSION lock_wait_timeout = 2") : Status();
   }
 
   Result<std::vector<SourceTable>> describe() override {
