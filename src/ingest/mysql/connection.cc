@@ -8,6 +8,7 @@
 #include <mariadb/mysql.h>
 #include <mariadb/mysqld_error.h>
 #include <poll.h>
+#include <sys/socket.h>
 // This header needs mysql.h before it.
 #include <mariadb/mariadb_rpl.h>
 
@@ -77,7 +78,12 @@ void guard_sha256_plugin(MYSQL* loader) {
 
 // The library would first read all remaining rows.
 void abandon_result(MYSQL_RES* result) {
-  if (result->handle != nullptr) mariadb_cancel(result->handle);
+  if (result->handle != nullptr) {
+    // A server that waits for room to send notices only a reset, and keeps its locks until then.
+    const linger reset{.l_onoff = 1, .l_linger = 0};
+    setsockopt(mysql_get_socket(result->handle), SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
+    mariadb_cancel(result->handle);
+  }
   mysql_free_result(result);
 }
 

@@ -53,7 +53,7 @@ def test_the_comparison_of_an_append_only_table_gives_way_to_ddl(mirror):
     mirror.execute("SET binlog_format = STATEMENT", "INSERT INTO t VALUES ('y')")
     reading = f"SELECT 1 FROM information_schema.processlist WHERE info = 'SELECT `s` FROM `{mirror.name}`.`t`'"
     poll(lambda: mirror.execute(reading), "the comparison does not start", LIMIT_S, 0.02)
-    mirror.execute("ALTER TABLE t COMMENT 'x'", "INSERT INTO t VALUES ('z')")
+    mirror.execute("SET lock_wait_timeout = 45", "ALTER TABLE t COMMENT 'x'", "INSERT INTO t VALUES ('z')")
     closed = f"{mirror.name}.t was lost, or closed because DDL waited"
     poll(lambda: closed in mirror.target.tail(200), "the snapshot was not closed", LIMIT_S, 0.1)
     mirror.run("alter", "--repair-load", 1)
