@@ -19,7 +19,8 @@ struct Instant {
   static constexpr Instant never() { return Instant{INT64_MAX}; }
   friend constexpr auto operator<=>(const Instant&, const Instant&) = default;
   friend constexpr Instant operator+(Instant t, Duration d) {
-    return t.ns > INT64_MAX - d.count() ? never() : Instant{t.ns + d.count()};
+    if (t.ns == INT64_MAX) return t;
+    return d.count() > 0 && t.ns > INT64_MAX - d.count() ? never() : Instant{t.ns + d.count()};
   }
   friend constexpr Duration operator-(Instant a, Instant b) { return Duration(a.ns - b.ns); }
 };
