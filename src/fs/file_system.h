@@ -74,7 +74,13 @@ class FileSystem {
   // Returns when the file is there as a whole and survives a power loss; nobody sees a part of it.
   virtual async::Task<Status> write(async::EventLoop& loop, std::string path, Buffer content,
                                     async::Deadline deadline = {}) = 0;
-  // The same unless the file exists. Of concurrent calls for one path, exactly one returns true.
+  // The same for a small file whose path never gets other content, so that a slow attempt can be repeated
+  // while it is still running.
+  virtual async::Task<Status> write_immutable(async::EventLoop& loop, std::string path, Buffer content,
+                                              async::Deadline deadline) {
+    return write(loop, std::move(path), std::move(content), deadline);
+  }
+  // Like write(), unless the file exists. Of concurrent calls for one path, exactly one returns true.
   virtual async::Task<Result<bool>> create(async::EventLoop& loop, std::string path, Buffer content,
                                            async::Deadline deadline = {}) = 0;
   // Like write(), with a local file's content.

@@ -217,6 +217,7 @@ class Exchange {
       done = std::exchange(done_, nullptr);
     }
     if (stream != nullptr) aws_http_stream_release(stream);
+    if (connection_ != nullptr && request_.new_connection) aws_http_connection_close(connection_);
     if (connection_ != nullptr) aws_http_connection_manager_release_connection(pool_.get(), connection_);
     if (done) done(error == 0 ? Result<Response>(std::move(response_)) : library_error(error));
   }
@@ -328,7 +329,7 @@ class AwsTransport final : public Transport {
   }
 
   Cancel send(Request request, Done<Response> done) override {
-    const Pool* pool = pool_for(request.endpoint);
+    const Pool* pool = pool_for(request.endpoint, request.new_connection);
     if (pool == nullptr) {
       done(library_error(aws_last_error()));
       return [] {};
@@ -368,9 +369,9 @@ class AwsTransport final : public Transport {
                       config_.ca_file.empty() ? "the system" : config_.ca_file, aws_error_str(error));
   }
 
-  const Pool* pool_for(const Endpoint& endpoint) {
+  const Pool* pool_for(const Endpoint& endpoint, bool single_use) {
     const std::scoped_lock lock(mutex_);
-    Pool& pool = pools_[endpoint.url()];
+    Pool& pool = pools_[{endpoint.url(), single_use}];
     if (pool.connections != nullptr) return &pool;
     pool.handshakes = new HandshakeWatch();
     const aws_socket_options socket{
@@ -390,7 +391,7 @@ class AwsTransport final : public Transport {
         .tls_connection_options = endpoint.tls ? &tls : nullptr,
         .host = host,
         .port = endpoint.port,
-        .max_connections = config_.max_connections,
+        .max_connections = single_use ? kMaxHedges : config_.max_connections,
         .shutdown_complete_user_data = pool.handshakes,
         .shutdown_complete_callback = HandshakeWatch::on_pool_closed,
         .max_connection_idle_in_milliseconds = kMaxIdleMs};
@@ -408,7 +409,7 @@ class AwsTransport final : public Transport {
   std::once_flag chain_created_;
   Owned<aws_credentials_provider, aws_credentials_provider_release> chain_;
   std::mutex mutex_;
-  std::map<std::string, Pool> pools_;
+  std::map<std::pair<std::string, bool>, Pool> pools_;
 };
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "s3/client.h"
 
 #include "async/backoff.h"
+#include "s3/hedge.h"
 #include "s3/responses.h"
 
 namespace strom::s3 {
@@ -67,10 +68,11 @@ void Client::fail_fast(Error outage, async::Instant until) {
 Task<std::optional<Result<Response>>> Client::attempt(EventLoop& loop, const Request& request,
                                                       Deadline deadline) {
   auto pending = std::make_shared<fs::Pending<Result<Response>>>(loop);
-  const Transport::Cancel cancel =
-      transport_->send(request, [pending](Result<Response> response) { pending->set(std::move(response)); });
+  const auto done = [pending](Result<Response> response) { pending->set(std::move(response)); };
+  const Transport::Cancel cancel = transport_->send(request, done);
+  const Hedge hedge(loop, *transport_, hedges_, request, done);
   auto result = co_await wait<Response>(pending, deadline.earlier(loop.now() + config_.request_timeout));
-  if (!result || !result->ok()) {
+  if (!result || !result->ok() || hedge.was_sent()) {
     cancel();
   } else if (failed_after_status(request, **result)) {
     (*result)->status = 400;

@@ -1,5 +1,5 @@
-// Client: adds timeouts, retries with exponential backoff, a bound on concurrent requests and cancellation
-// to a Transport. Any loop.
+// Client: adds timeouts, hedging, retries with exponential backoff, a bound on concurrent requests and
+// cancellation to a Transport. Any loop.
 #pragma once
 
 #include <atomic>
@@ -49,6 +49,7 @@ class Client {
   const Config& config_;
   const std::shared_ptr<Transport> transport_;
   Semaphore requests_;
+  std::atomic<size_t> hedges_ = 0;
 
   std::mutex mutex_;
   bool shut_down_ = false;

@@ -59,10 +59,58 @@ TEST_F(Faults, AnOutageDoesNotTimeOutEachQueuedRequest) {
   const auto read_one = [this](int) { return files_->read(loop(), path("f")); };
   for (const auto& result : run(async::for_each(loop(), std::vector<int>(500), 500, read_one)))
     EXPECT_EQ(result.code(), ErrorCode::kRequestTimeOut);
-  EXPECT_LE(store_->requests.size(), 2 * SimulatedStore::config().max_connections);
+  const auto hedges = static_cast<size_t>(std::ranges::count_if(store_->requests, &Request::new_connection));
+  EXPECT_LE(store_->requests.size() - hedges, 2 * SimulatedStore::config().max_connections);
   always(Fault::kNone);
   run(pause(loop(), 2s));
   EXPECT_TRUE(write("f", "x").ok());
+}
+
+class SlowRequests : public Faults {
+ protected:
+  SlowRequests() {
+    Config config = SimulatedStore::config();
+    config.request_timeout = 30s;
+    config.max_connections = 16;
+    open_simulated(config);
+  }
+  async::Deadline soon() { return async::Deadline::after(loop(), 3s); }
+  auto hedges() const { return std::ranges::count_if(store_->requests, &Request::new_connection); }
+};
+
+TEST_F(SlowRequests, SmallOnesAreRepeatedOnANewConnection) {
+  store_->faults = [](const Request& request) {
+    return request.new_connection ? Fault::kNone : Fault::kSlow;
+  };
+  EXPECT_TRUE(run(files_->write_immutable(loop(), path("d/f"), {1, 2}, soon())).ok());
+  EXPECT_EQ(run(files_->read(loop(), path("d/f"), soon())).value(), (Buffer{1, 2}));
+  EXPECT_EQ(run(files_->read(loop(), path("d/g"), soon())).value(), std::nullopt);
+  EXPECT_EQ(run(files_->read_range(loop(), path("d/f"), 1, 1, soon())).value(), Buffer{2});
+  EXPECT_EQ(run(files_->list(loop(), path("d"), soon())).value().size(), 1U);
+  EXPECT_EQ(hedges(), 5);
+}
+
+TEST_F(SlowRequests, OverwritesConditionalWritesAndDeletionsAreNotRepeated) {
+  always(Fault::kSlow);
+  EXPECT_FALSE(run(files_->write(loop(), path("f"), {1}, soon())).ok());
+  EXPECT_FALSE(run(files_->create(loop(), path("g"), {1}, soon())).ok());
+  EXPECT_FALSE(run(files_->remove(loop(), path("f"), soon())).ok());
+  EXPECT_EQ(store_->requests.size(), 3U);
+}
+
+TEST_F(SlowRequests, FourAreRepeatedAtOnce) {
+  always(Fault::kSlow);
+  const auto read_one = [this](int) { return files_->read(loop(), path("f"), soon()); };
+  run(async::for_each(loop(), std::vector<int>(12), 12, read_one));
+  EXPECT_EQ(hedges(), 4);
+}
+
+TEST_F(SlowRequests, AFailedRepetitionIsFollowedByAnother) {
+  store_->faults = [sent = size_t{0}](const Request&) mutable {
+    return std::array{Fault::kSlow, Fault::kThrottled, Fault::kNone}.at(sent++);
+  };
+  EXPECT_TRUE(run(files_->read(loop(), path("f"), async::Deadline::after(loop(), 7s))).ok());
+  EXPECT_EQ(hedges(), 2);
 }
 
 TEST_F(Faults, DeadlineAndShutdownEndAHangingRequest) {

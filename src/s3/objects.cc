@@ -65,7 +65,8 @@ Task<Result<Response>> Objects::send(const Location& object, Call call) {
                   .target = call.on_bucket ? "/" : "/" + encode_path(object.key),
                   .headers = std::move(call.headers),
                   .body = std::move(call.body),
-                  .credentials = *std::move(credentials)};
+                  .credentials = *std::move(credentials),
+                  .may_hedge = call.hedging == Hedging::kOn};
   // A wildcard certificate does not cover a bucket name with dots.
   if (context_.config.path_style || object.bucket.contains('.')) {
     request.target = "/" + object.bucket + request.target;
@@ -78,11 +79,12 @@ Task<Result<Response>> Objects::send(const Location& object, Call call) {
   co_return response;
 }
 
-Task<Status> Objects::put(Location object, Slice body, uint32_t crc32c) {
+Task<Status> Objects::put(Location object, Slice body, uint32_t crc32c, Hedging hedging) {
   Call call{.verb = "write",
             .method = "PUT",
             .headers = {{kChecksumHeader, checksum_header(crc32c)}},
-            .body = std::move(body)};
+            .body = std::move(body),
+            .hedging = hedging};
   const Response response = STROM_CO_TRY(co_await send(object, std::move(call)));
   if (!response.succeeded()) co_return rejected("write", object, response);
   co_return Status();
@@ -103,18 +105,20 @@ Task<Result<bool>> Objects::put_if_absent(Location object, Slice body, uint32_t 
 }
 
 Task<Result<bool>> Objects::is_written_by(const Location& object, std::string writer) {
-  const Response response = STROM_CO_TRY(co_await send(object, {.verb = "inspect", .method = "HEAD"}));
+  const Response response =
+      STROM_CO_TRY(co_await send(object, {.verb = "inspect", .method = "HEAD", .hedging = Hedging::kOn}));
   if (!response.succeeded() && response.status != 404) co_return rejected("inspect", object, response);
   co_return response.header(kWriterHeader) == writer;
 }
 
 Task<Result<std::optional<ObjectPart>>> Objects::get(Location object, uint64_t offset, uint64_t length,
-                                                     std::string etag) {
+                                                     std::string etag, Hedging hedging) {
   // Stores parse the range as signed numbers.
   offset = std::min<uint64_t>(offset, INT64_MAX - length);
   Call call{.verb = "read",
             .method = "GET",
-            .headers = {{"range", fmt::format("bytes={}-{}", offset, offset + length - 1)}}};
+            .headers = {{"range", fmt::format("bytes={}-{}", offset, offset + length - 1)}},
+            .hedging = hedging};
   if (!etag.empty()) call.headers["if-match"] = etag;
   Response response = STROM_CO_TRY(co_await send(object, std::move(call)));
   if (is_missing(response)) co_return std::optional<ObjectPart>();
@@ -142,8 +146,9 @@ Task<Result<Listing>> Objects::list(Location directory, bool recursive, std::str
   std::string query = "list-type=2&encoding-type=url&prefix=" + percent_encode(directory.prefix());
   if (!recursive) query += "&delimiter=%2F";
   if (!token.empty()) query += "&continuation-token=" + percent_encode(token);
-  const Response response = STROM_CO_TRY(
-      co_await send(directory, {.verb = "list", .method = "GET", .query = query, .on_bucket = true}));
+  const Response response = STROM_CO_TRY(co_await send(
+      directory,
+      {.verb = "list", .method = "GET", .query = query, .on_bucket = true, .hedging = Hedging::kOn}));
   if (!response.succeeded()) co_return rejected("list", directory, response);
   auto listing = parse_listing(as_text(response.body));
   if (!listing.ok()) co_return failed("list", directory, listing.error());

@@ -22,6 +22,9 @@ struct MultipartUpload {
   std::string manifest;  // the <Part> elements so far
 };
 
+// See Request::may_hedge.
+enum class Hedging : uint8_t { kOff, kOn };
+
 class Objects {
  public:
   // All outlive it.
@@ -35,12 +38,12 @@ class Objects {
       : context_(context), loop_(loop), deadline_(deadline) {}
 
   // `crc32c` is that of `body`; the store verifies it.
-  async::Task<Status> put(Location object, Slice body, uint32_t crc32c);
+  async::Task<Status> put(Location object, Slice body, uint32_t crc32c, Hedging hedging = Hedging::kOff);
   async::Task<Result<bool>> put_if_absent(Location object, Slice body, uint32_t crc32c);
   // 1 to Config::part_bytes bytes at `offset`. Nothing if there is no such object; an error if `etag` is set
   // and the object has another.
   async::Task<Result<std::optional<ObjectPart>>> get(Location object, uint64_t offset, uint64_t length,
-                                                     std::string etag);
+                                                     std::string etag, Hedging hedging = Hedging::kOff);
   async::Task<Status> remove(Location object);
   // One page of the keys below `directory`, after the page that returned `token`. Unless `recursive`, deeper
   // keys are grouped into prefixes.
@@ -60,6 +63,7 @@ class Objects {
     Headers headers;
     Slice body;
     bool on_bucket = false;
+    Hedging hedging = Hedging::kOff;
   };
   async::Task<Result<Response>> send(const Location& object, Call call);
   // Whether the object is the one that carried this writer ID: resolves a request whose response was lost.

@@ -13,6 +13,7 @@ using async::Task;
 namespace {
 
 constexpr uint64_t kMaxWholeReadBytes = uint64_t{64} << 20;
+constexpr uint64_t kMaxHedgedRangeBytes = uint64_t{4} << 20;
 constexpr size_t kConcurrentDeletes = 4;
 constexpr async::Duration kTokenTime = std::chrono::seconds(20);
 
@@ -72,6 +73,15 @@ Task<Status> S3FileSystem::write(EventLoop& loop, std::string path, Buffer conte
   co_return co_await objects(loop, deadline).put(std::move(object), Slice::own(std::move(content)), checksum);
 }
 
+Task<Status> S3FileSystem::write_immutable(EventLoop& loop, std::string path, Buffer content,
+                                           Deadline deadline) {
+  if (!is_s3_uri(path)) co_return co_await local_.write(loop, std::move(path), std::move(content), deadline);
+  Location object = STROM_CO_TRY(parse_location(path));
+  const uint32_t checksum = crc32c(content);
+  co_return co_await objects(loop, deadline)
+      .put(std::move(object), Slice::own(std::move(content)), checksum, Hedging::kOn);
+}
+
 Task<Result<bool>> S3FileSystem::create(EventLoop& loop, std::string path, Buffer content,
                                         Deadline deadline) {
   if (!is_s3_uri(path)) co_return co_await local_.create(loop, std::move(path), std::move(content), deadline);
@@ -85,7 +95,7 @@ Task<Result<std::optional<Buffer>>> S3FileSystem::read(EventLoop& loop, std::str
   if (!is_s3_uri(path)) co_return co_await local_.read(loop, std::move(path), deadline);
   const Location object = STROM_CO_TRY(parse_location(path));
   Objects store = objects(loop, deadline);
-  auto first = STROM_CO_TRY(co_await store.get(object, 0, config_.part_bytes, ""));
+  auto first = STROM_CO_TRY(co_await store.get(object, 0, config_.part_bytes, "", Hedging::kOn));
   if (!first) co_return std::optional<Buffer>();
   if (first->object_size > kMaxWholeReadBytes) {
     co_return make_error(ErrorCode::kStorage, "{} has {} bytes, expected at most {}", path,
@@ -101,8 +111,9 @@ Task<Result<Buffer>> S3FileSystem::read_range(EventLoop& loop, std::string path,
   if (!is_s3_uri(path)) co_return co_await local_.read_range(loop, std::move(path), offset, length, deadline);
   const Location object = STROM_CO_TRY(parse_location(path));
   Objects store = objects(loop, deadline);
-  auto first = STROM_CO_TRY(
-      co_await store.get(object, offset, std::clamp<uint64_t>(length, 1, config_.part_bytes), ""));
+  auto first =
+      STROM_CO_TRY(co_await store.get(object, offset, std::clamp<uint64_t>(length, 1, config_.part_bytes), "",
+                                      length <= kMaxHedgedRangeBytes ? Hedging::kOn : Hedging::kOff));
   if (!first)
     co_return make_error(ErrorCode::kStorage, Cause::kNotFound, "failed to read {}: not found", path);
   co_return co_await read_rest(store, object, *std::move(first), offset, length, config_.part_bytes);

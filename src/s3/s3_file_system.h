@@ -18,6 +18,8 @@ class S3FileSystem final : public fs::FileSystem {
   Result<std::string> resolve_root(const std::string& uri) const override;
   async::Task<Status> write(async::EventLoop& loop, std::string path, Buffer content,
                             async::Deadline deadline) override;
+  async::Task<Status> write_immutable(async::EventLoop& loop, std::string path, Buffer content,
+                                      async::Deadline deadline) override;
   async::Task<Result<bool>> create(async::EventLoop& loop, std::string path, Buffer content,
                                    async::Deadline deadline) override;
   async::Task<Result<std::optional<Buffer>>> read(async::EventLoop& loop, std::string path,

@@ -30,7 +30,13 @@ struct Request {
   Headers headers;
   Slice body;
   std::optional<Credentials> credentials;  // without them the request is not signed
+  // It is small, and two attempts at once do no harm. That rules out conditional writes and overwrites.
+  bool may_hedge = false;
+  // Idle connections may share the fault of a slow one. At most kMaxHedges such requests run at once.
+  bool new_connection = false;
 };
+
+inline constexpr size_t kMaxHedges = 4;
 
 struct Response {
   int status = 0;

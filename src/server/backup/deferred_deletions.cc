@@ -61,6 +61,12 @@ Task<Status> DeferredDeletions::write(async::EventLoop& loop, std::string path, 
   return files_->write(loop, std::move(path), std::move(content), deadline);
 }
 
+Task<Status> DeferredDeletions::write_immutable(async::EventLoop& loop, std::string path, Buffer content,
+                                                async::Deadline deadline) {
+  cancel(path);
+  return files_->write_immutable(loop, std::move(path), std::move(content), deadline);
+}
+
 Task<Result<bool>> DeferredDeletions::create(async::EventLoop& loop, std::string path, Buffer content,
                                              async::Deadline deadline) {
   cancel(path);

@@ -32,6 +32,8 @@ class DeferredDeletions final : public fs::FileSystem {
   // These cancel the queued deletion of the file, and of the directories above it.
   async::Task<Status> write(async::EventLoop& loop, std::string path, Buffer content,
                             async::Deadline deadline) override;
+  async::Task<Status> write_immutable(async::EventLoop& loop, std::string path, Buffer content,
+                                      async::Deadline deadline) override;
   async::Task<Result<bool>> create(async::EventLoop& loop, std::string path, Buffer content,
                                    async::Deadline deadline) override;
   async::Task<Result<fs::Content>> upload(async::EventLoop& loop, fs::Copy copy,

@@ -178,6 +178,13 @@ Task<Status> VerifiedRemote::write(EventLoop& loop, std::string path, Buffer con
   co_return co_await check_change(loop, path, deadline);
 }
 
+Task<Status> VerifiedRemote::write_immutable(EventLoop& loop, std::string path, Buffer content,
+                                             Deadline deadline) {
+  STROM_CO_TRY(co_await check_change(loop, path, deadline));
+  STROM_CO_TRY(co_await inner_->write_immutable(loop, path, std::move(content), deadline));
+  co_return co_await check_change(loop, path, deadline);
+}
+
 Task<Result<bool>> VerifiedRemote::create(EventLoop& loop, std::string path, Buffer content,
                                           Deadline deadline) {
   STROM_CO_TRY(co_await check_change(loop, path, deadline));

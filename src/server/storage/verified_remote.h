@@ -42,6 +42,8 @@ class VerifiedRemote final : public fs::FileSystem {
   }
   async::Task<Status> write(async::EventLoop& loop, std::string path, Buffer content,
                             async::Deadline deadline) override;
+  async::Task<Status> write_immutable(async::EventLoop& loop, std::string path, Buffer content,
+                                      async::Deadline deadline) override;
   async::Task<Result<bool>> create(async::EventLoop& loop, std::string path, Buffer content,
                                    async::Deadline deadline) override;
   async::Task<Result<fs::Content>> upload(async::EventLoop& loop, fs::Copy copy,
