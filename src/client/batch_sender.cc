@@ -119,8 +119,8 @@ Task<Status> BatchSender::room(Deadline deadline) {
     const async::WaitResult waited = co_await settled_.wait(deadline);
     if (waited != async::WaitResult::kReady) {
       co_return make_error(ErrorCode::kRequestTimeOut,
-                           "timed out waiting for write buffer space for {}: {} bytes are pending",
-                           table_.path, memory_);
+                           "timed out waiting for write buffer space for {}: {} bytes are pending{}",
+                           table_.path, memory_, trouble_note());
     }
   }
   if (failed_) co_return *failed_;
@@ -239,7 +239,8 @@ Task<Status> BatchSender::flush(Deadline deadline) {
     while (!failed_ && queue->first_open() < end) {
       if (co_await settled_.wait(deadline) != async::WaitResult::kReady) {
         co_return make_error(ErrorCode::kRequestTimeOut,
-                             "timed out waiting for rows of {} to be acknowledged", table_.path);
+                             "timed out waiting for rows of {} to be acknowledged{}", table_.path,
+                             trouble_note());
       }
     }
   }

@@ -101,6 +101,8 @@ class BatchSender {
   async::Task<Status> room(async::Deadline deadline);
   BatchQueue& queue(Target& target, model::BucketId bucket);
   void seal_all();
+  // Returns why the servers have not acknowledged a batch, as the end of a message, or nothing.
+  std::string trouble_note() const;
 
   async::Task<void> run();
   async::Instant send_what_is_ready();

@@ -104,6 +104,7 @@ Task<void> BatchSender::locate(Target* target) {
       if (needed && !target->placement->leader(model::BucketId(static_cast<int32_t>(i)))) complete = false;
     }
     if (complete) break;
+    target->troubled = nullptr;
     target->trouble =
         make_error(ErrorCode::kLeaderNotAvailable, "buckets of {} have no leader", target->path);
     co_await connection_.pause(backoff.next_during_failover(connection_.random()), deadline);
@@ -164,6 +165,7 @@ void BatchSender::settle(Target& target, BatchQueue& queue) {
     totals_.rows_written += static_cast<uint64_t>(batch->rows);
     totals_.bytes_written += batch->bytes.size();
     ++totals_.batches_written;
+    if (target.troubled == nullptr || target.troubled == &queue) target.trouble.reset();
     if (options_.on_batch) {
       options_.on_batch({.bucket = target.placement->bucket(bucket),
                          .offset = batch->offset,
@@ -184,6 +186,14 @@ void BatchSender::settle(Target& target, BatchQueue& queue) {
     scope_.spawn(locate(&target));
   }
   target.trouble = std::move(failure);
+  target.troubled = &queue;
+}
+
+std::string BatchSender::trouble_note() const {
+  for (const auto& [name, target] : targets_) {
+    if (target->trouble) return ": " + target->trouble->message;
+  }
+  return "";
 }
 
 void BatchSender::fail(const Error& error) {

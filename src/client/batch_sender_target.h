@@ -17,6 +17,8 @@ struct BatchSender::Target {
   std::optional<model::BucketId> chosen;            // by any_bucket()
   bool locating = false;                            // locate() runs
   std::optional<Error> trouble;                     // the last reason why something was not acknowledged
+  const BatchQueue* troubled =
+      nullptr;  // An acknowledgement of this queue, or of any if null, ends the trouble.
 };
 
 struct BatchSender::Request {

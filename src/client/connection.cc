@@ -88,6 +88,7 @@ Task<Result<std::shared_ptr<const Placement>>> Connection::placement(model::Phys
 Task<Result<Slice>> Connection::ask(bool coordinator, rpc::ApiKey key, rpc::Payload body, Repeat repeat,
                                     Deadline deadline) {
   Backoff backoff(options_.retry);
+  std::string earlier;
   while (true) {
     auto channel =
         co_await (coordinator ? metadata_.coordinator(deadline) : metadata_.any_tablet_server(deadline));
@@ -106,6 +107,10 @@ Task<Result<Slice>> Connection::ask(bool coordinator, rpc::ApiKey key, rpc::Payl
     } else {
       failure = std::move(channel).error();
     }
+    // The deadline cuts the last attempt short, before the server can give its reason.
+    if (deadline.passed(loop_) && !earlier.empty() && earlier != failure.message)
+      failure = reword(failure, "{}; the previous attempt failed: {}", failure.message, earlier);
+    earlier = failure.message;
     if (sent && repeat == Repeat::kUnlessSent) {
       co_return reword(failure, "{}; the request may or may not have been applied", failure.message);
     }

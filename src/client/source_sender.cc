@@ -158,12 +158,13 @@ Task<Status> SourceSender::deliver(Lane& lane) {
       co_return sent;
     }
     if (lane.queue.stored() != before) break;
-    retry_reason_ = sent.error().message;
+    // The deadline cuts the last attempt short, before the server can give its reason.
+    if (retry_reason_.empty() || !deadline.passed(scope_.loop())) retry_reason_ = sent.error().message;
     if (sent.code() != ErrorCode::kStorageBackpressure)
       connection_.metadata().forget({table_.path, std::nullopt});
     if (!co_await connection_.pause(pause_after(sent.code(), backoff, connection_.random()), deadline)) {
       co_return make_error(ErrorCode::kRequestTimeOut, "delivery to bucket {} timed out: {}", lane.bucket,
-                           sent.error().message);
+                           retry_reason_);
     }
   }
   if (backoff.attempts() > 0) retry_reason_.clear();

@@ -4,6 +4,7 @@
 #include "base/contains.h"
 #include "base/logging.h"
 #include "replica/replica.h"
+#include "replica/wal_port.h"
 
 namespace strom::replica {
 
@@ -91,10 +92,12 @@ Task<Status> Replica::wait_until_committed(Offset end, async::Instant deadline) 
   while (high_watermark_ < end) {
     STROM_CO_TRY(check_leads());
     if (co_await moved_.wait(async::Deadline{deadline}) == async::WaitResult::kTimeout) {
+      WalLoad* const wal = durability_->wal_load();
       co_return make_error(ErrorCode::kRequestTimeOut,
-                           "bucket {}: timed out waiting for {}; the batch is in the leader's log, "
+                           "bucket {}: timed out waiting for {}{}; the batch is in the leader's log, "
                            "the high watermark is {}, the batch ends at {}",
-                           bucket(), durability_->awaited(), high_watermark_, end);
+                           bucket(), durability_->awaited(), wal != nullptr ? wal->failure_note() : "",
+                           high_watermark_, end);
     }
   }
   co_return Status();

@@ -61,8 +61,8 @@ Status WalDurability::admit(Acks /*acks*/) const {
   if (!config_.wal->load().is_full() && !buffers_are_full) return {};
   return make_error(ErrorCode::kNotEnoughReplicas,
                     "bucket {}: the write-ahead buffer is full, because object storage is slow or "
-                    "unavailable; retry",
-                    replica_.bucket());
+                    "unavailable{}; retry",
+                    replica_.bucket(), config_.wal->load().failure_note());
 }
 
 Task<Error> WalDurability::refusal(Error error) const {

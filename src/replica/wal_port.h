@@ -3,6 +3,7 @@
 #pragma once
 
 #include <atomic>
+#include <mutex>
 
 #include "async/backoff.h"
 #include "async/wait_list.h"
@@ -16,8 +17,21 @@ struct WalLoad {
   std::atomic<size_t> requests = 0;     // of writes that have not returned
   std::atomic<size_t> uncommitted = 0;  // in the logs
   size_t limit = 0;                     // of each
+  std::mutex mutex = {};
+  std::string failure = {};
 
   bool is_full() const { return requests >= limit || uncommitted >= limit; }
+
+  // An empty reason ends the failure.
+  void set_failure(const std::string& reason) {
+    const std::scoped_lock lock(mutex);
+    failure = reason.empty() ? "" : " (" + reason + ")";
+  }
+  // Returns the store's error in parentheses, for a client's message, or nothing.
+  std::string failure_note() {
+    const std::scoped_lock lock(mutex);
+    return failure;
+  }
 };
 
 // Counts a write while it lives. `load` may be null.

@@ -60,7 +60,7 @@ Task<void> Writer::upload(uint64_t number, std::vector<Chunk> chunks) {
     Buffer object = co_await async::run_on(runtime_.pool(), loop, encode);
     const size_t bytes = object.size();
     const Status written =
-        co_await files.write(loop, stream_.object_path(number), std::move(object), deadline);
+        co_await files.write_immutable(loop, stream_.object_path(number), std::move(object), deadline);
     if (!written.ok()) {
       co_await pause_after(written.error());
       continue;
@@ -103,8 +103,10 @@ Task<void> Writer::commit_objects() {
       uploads_.pop_front();
     }
     STROM_CHECK(backlog_.open().end == committed_, "the backlog does not end at object {}", committed_);
-    if (stored > 0 && !std::exchange(last_error_, {}).empty())
+    if (stored > 0 && !std::exchange(last_error_, {}).empty()) {
       log_info("wal", "write-ahead log resumed stream={}", stream_.name());
+      config_.on_failure(last_error_);
+    }
     finished_checks_ = requested;
     changed_.notify_all();
     co_await source_.commit(std::move(entries), std::exchange(news, {}));
@@ -131,6 +133,7 @@ Task<void> Writer::pause_after(Error failure) {
   if (last_error_.empty() && !scope_.stopping())
     log_warn("wal", "write-ahead log request failed, retrying reason={}", failure.message);
   last_error_ = std::move(failure.message);
+  config_.on_failure(last_error_);
   co_await async::sleep_for(scope_.loop(), kPauseAfterFailure, &scope_.stop_source());
 }
 

@@ -38,6 +38,8 @@ class Writer {
     std::string stream;        // it has been created
     async::Duration interval;  // between objects that are not full
     WriterMetrics metrics = {};
+    // Gets the reason of each failed request, and an empty one when objects commit again.
+    std::function<void(const std::string&)> on_failure = [](const std::string&) {};
   };
   // The references outlive it.
   Writer(async::Runtime& runtime, async::EventLoop& loop, fs::FileSystem& files, Source& source,

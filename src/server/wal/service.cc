@@ -99,7 +99,8 @@ Task<Status> WalService::open_stream() {
   log_info("wal", "opened a write-ahead stream path={}", stream.directory());
   writer_ = std::make_shared<remote::wal::Writer>(
       around_.home.runtime(), loop(), *files_, logs_,
-      remote::wal::Writer::Config{stream.name(), around_.options.get(option::kWalFlushInterval), metrics_});
+      remote::wal::Writer::Config{stream.name(), around_.options.get(option::kWalFlushInterval), metrics_,
+                                  [this](const std::string& reason) { load_.set_failure(reason); }});
   consolidation_ = std::make_unique<Consolidation>(*writer_, logs_, around_.coordinator, around_.options,
                                                    around_.upload_soon);
   co_return Status();
@@ -110,6 +111,7 @@ Task<void> WalService::close_stream() {
   const auto consolidation = std::exchange(consolidation_, nullptr);
   if (writer == nullptr) co_return;
   co_await writer->stop();
+  load_.set_failure("");
   floors_.raise(writer->stream().name(), writer->committed_objects());
   co_await consolidation->stop();
   // Any server may recover the stream's buckets as soon as their terms have ended.
