@@ -183,9 +183,11 @@ void check_disk_space(const Evidence& evidence, Findings& findings) {
            fmt::format("the disk of {} on {} is {:.0f} % full, with {} free; writes {} at {:.0f} %",
                        directory.path, member_name(*server), used * 100, bytes_text(directory.free_bytes),
                        directory.write_locked ? "have stopped" : "stop", directory.write_limit_ratio * 100),
-           "Add disk space or servers, lower table.log.ttl, or set remote.data.dir so that old segments "
-           "leave the "
-           "disk."});
+           server->status->remote.state == "disabled"
+               ? "Add disk space or servers, lower table.log.ttl, or set remote.data.dir so that old "
+                 "segments leave the disk."
+               : "Add disk space or servers, or remove other files from the disk. Log segments leave it by "
+                 "themselves while remote storage works and is on another disk."});
     }
   }
 }

@@ -68,7 +68,7 @@ void Maintenance::start(rpc::Channel& coordinator, std::function<void()> checkpo
   scope_.spawn(follow_lake_offsets(services_, scope_));
   scope_.spawn(follow_ingest_holds(services_, options_, scope_));
   scope_.spawn(clear_lake_deletions(services_, coordinator, options_, scope_));
-  scope_.spawn(disks_.run(scope_.stop_source()));
+  scope_.spawn(disks_.run(scope_));
   scope_.spawn(scrubber_.run(scope_.stop_source()));
   scope_.spawn(repeat(kStateIsIdle, &Maintenance::flush_idle_states));
   scope_.spawn(repeat(kStateIsIdle, &Maintenance::rebalance_row_caches));

@@ -8,6 +8,7 @@
 #include "server/backup/backup.h"
 #include "server/convert/names.h"
 #include "server/core/handlers.h"
+#include "server/storage/disk_relief.h"
 #include "server/storage/log_tiering.h"
 
 namespace strom::server::backup {
@@ -73,6 +74,13 @@ Task<PbBackupBucket> flush_on_shard(TabletShard& shard, PbBackupBucket entry, mo
 // Does not wait for the uploads, which would hold up control requests on the same connection.
 Task<Result<proto::BackupFlushResponse>> flush_buckets(Services& services,
                                                        proto::BackupFlushRequest request) {
+  if (request.for_eviction()) {
+    EvictionTargets targets;
+    for (const PbBackupBucket& entry : request.buckets())
+      targets.emplace_back(table_bucket(entry.bucket()), Offset(entry.target()));
+    co_await prepare_eviction(services, std::move(targets));
+    co_return proto::BackupFlushResponse();
+  }
   if (services.facts().backup_dir.empty()) {
     co_return make_error(ErrorCode::kInvalidConfig, "strom.backup.dir is not set on tablet server {}",
                          services.facts().server);

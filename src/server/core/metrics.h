@@ -70,10 +70,14 @@ struct DiskMetrics {
   explicit DiskMetrics(const MetricScope& server)
       : used(server.gauge("diskUsageRatio", "Usage of the fullest data disk, 0 to 1.")),
         locked(server.gauge("diskWriteLocked",
-                            "1 while client writes are rejected because a disk is full, else 0.")) {}
+                            "1 while client writes are rejected because a disk is full, else 0.")),
+        evicted(server.counter(
+            "diskEvictedBytesTotal",
+            "Bytes of uploaded log segments that were deleted early, because a disk was filling up.")) {}
 
   Gauge used;
   Gauge locked;
+  Counter evicted;
 };
 
 // Of one data directory, which the label `directory` names.

@@ -28,7 +28,8 @@ DiskWatch::DiskWatch(const Services& services, const log::DataDirectories& direc
   }
 }
 
-Task<void> DiskWatch::run(async::StopSource& stop) {
+Task<void> DiskWatch::run(async::TaskScope& scope) {
+  relief_.emplace(services_, scope, metrics_.evicted, [this] { look(); });
   // Every shard asks by itself when it has taken much since the last look.
   for (size_t shard = 0; shard < services_.tablet_shards(); ++shard) {
     co_await services_.tablet(
@@ -43,8 +44,10 @@ Task<void> DiskWatch::run(async::StopSource& stop) {
   async::WaitResult woken = async::WaitResult::kReady;
   while (woken != async::WaitResult::kStopped) {
     co_await look_at_all();
-    woken = co_await due_.wait(
-        async::Deadline::after(services_.loop(), options_.get(option::kDiskCheckInterval), &stop));
+    async::Duration pause = options_.get(option::kDiskCheckInterval);
+    if (std::ranges::any_of(directories_, [](const Watched& one) { return one.pressure.is_near; }))
+      pause = std::min<async::Duration>(pause, std::chrono::seconds(1));
+    woken = co_await due_.wait(scope.deadline_after(pause));
   }
 }
 
@@ -72,8 +75,11 @@ Task<void> DiskWatch::look_at(Watched& watched) {
     co_return;
   }
   DiskGuard& guard = watched.guard;
-  const bool changed = space.ok() && guard.update(*space, {options_.get(option::kDiskWriteLimitRatio),
-                                                           options_.get(option::kDiskWriteRecoverRatio)});
+  const DiskGuard::Limits limits{options_.get(option::kDiskWriteLimitRatio),
+                                 options_.get(option::kDiskWriteRecoverRatio)};
+  const bool changed = space.ok() && guard.update(*space, limits);
+  watched.pressure = offline ? DiskPressure() : DiskPressure::of(*space, limits, guard.locked());
+  relief_->update(*watched.directory, watched.pressure);
   watched.metrics.used.set(guard.used());
   if (changed)
     log_warn("server", "disk write lock changed usage={:.3f} writes_rejected={} data={}", guard.used(),

@@ -9,6 +9,7 @@
 #include "server/core/context.h"
 #include "server/core/disk_guard.h"
 #include "server/core/metrics.h"
+#include "server/storage/disk_relief.h"
 
 namespace strom::server {
 
@@ -18,8 +19,8 @@ class DiskWatch {
   DiskWatch(const Services& services, const log::DataDirectories& directories, const Options& options,
             const MetricRegistry& metrics);
 
-  // Until `stop`.
-  async::Task<void> run(async::StopSource& stop);
+  // Until `scope` stops.
+  async::Task<void> run(async::TaskScope& scope);
   // Something has changed: looks at once.
   void look() { due_.notify_all(); }
 
@@ -28,6 +29,7 @@ class DiskWatch {
     const log::LogDirectory* directory;
     DirectoryMetrics metrics;
     DiskGuard guard = {};
+    DiskPressure pressure = {};
   };
   async::Task<void> look_at_all();
   async::Task<void> look_at(Watched& watched);
@@ -37,6 +39,7 @@ class DiskWatch {
   DiskMetrics metrics_;
   std::vector<Watched> directories_;
   std::vector<DirectoryMetrics> missing_;  // of those that the start was without
+  std::optional<DiskRelief> relief_;
   async::WaitList due_;
 };
 

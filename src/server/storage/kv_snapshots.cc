@@ -128,6 +128,20 @@ Task<Result<std::optional<int64_t>>> KvSnapshots::take_now(TableBucket id) {
   co_return bucket->base->id;
 }
 
+void KvSnapshots::release_changelog(const TableBucket& id, model::Offset offset) {
+  const auto found = buckets_.find(id);
+  if (found == buckets_.end() || found->second->busy ||
+      options_.get(option::kKvSnapshotInterval).count() <= 0)
+    return;
+  Bucket& bucket = *found->second;
+  // A lease may hold the changelog whatever is taken, so each offset gets a fixed number of snapshots.
+  if (offset > bucket.released_to) bucket.owed_snapshots = options_.get(option::kKvSnapshotsRetained);
+  bucket.released_to = std::max(bucket.released_to, offset);
+  if (bucket.owed_snapshots > 0 && running_ < kAtOnce &&
+      scope_.loop().now() >= std::max(bucket.widening_retry, bucket.not_before))
+    scope_.spawn(look_at_due(found->second, Occasion::kInterval));
+}
+
 Task<Status> KvSnapshots::look_at(BucketRef bucket, Occasion occasion) {
   bucket->busy = true;
   ++running_;

@@ -46,6 +46,9 @@ class KvSnapshots {
   // Takes one of this bucket at once, when something changed. Returns its id; nothing when nothing did, or
   // when the bucket is not ready. kNotLeaderOrFollower, and why it failed.
   async::Task<Result<std::optional<int64_t>>> take_now(model::TableBucket id);
+  // Replaces the retained snapshots ahead of their time, so that none needs the changelog before `offset`,
+  // which is committed. Each call starts at most one; the caller repeats it.
+  void release_changelog(const model::TableBucket& id, model::Offset offset);
 
   // A checkpoint that is not of the bucket's open store. The server is elected in `epoch`, and does not lead
   // yet.
@@ -91,6 +94,8 @@ class KvSnapshots {
     model::SchemaId widened_to{1};           // of the store
     model::SchemaId snapshot_widened_to{1};  // no snapshot needs replacing for a widening up to here
     async::Instant widening_retry{};
+    model::Offset released_to{0};
+    int32_t owed_snapshots = 0;  // to release_changelog(), even without a change
   };
   using BucketRef = std::shared_ptr<Bucket>;
   enum class Occasion : uint8_t { kInterval, kWidening };

@@ -156,7 +156,8 @@ Task<Status> KvSnapshots::take_if_changed(Bucket& bucket, Occasion occasion) {
   const bool swept = bucket.base && progress->swept_rows > swept_before;
   if (!narrow && !replace) {
     bucket.snapshot_widened_to = progress->widened_to;
-    if (occasion == Occasion::kWidening || (!changed && !swept)) co_return Status();
+    if (occasion == Occasion::kWidening || (!changed && !swept && bucket.owed_snapshots == 0))
+      co_return Status();
   }
   const std::string directory = async::join_path(progress->state, kCheckpointDir);
   co_await remove_local(directory);  // a crash may have left one
@@ -202,6 +203,7 @@ Task<Status> KvSnapshots::take(Bucket& bucket, std::string directory) {
   log_info("server", "took a snapshot bucket={} table={} snapshot={} offset={} bytes={} new_bytes={} ms={}",
            bucket.id, bucket.path, id, snapshot.log_offset, snapshot.total_bytes(),
            snapshot.incremental_bytes, (scope_.loop().now() - begin).count() / 1'000'000);
+  if (bucket.owed_snapshots > 0) --bucket.owed_snapshots;
   bucket.base = std::move(snapshot);
   bucket.store = checkpoint.store;
   bucket.swept_rows = checkpoint.swept_rows;
