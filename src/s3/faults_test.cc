@@ -59,8 +59,7 @@ TEST_F(Faults, AnOutageDoesNotTimeOutEachQueuedRequest) {
   const auto read_one = [this](int) { return files_->read(loop(), path("f")); };
   for (const auto& result : run(async::for_each(loop(), std::vector<int>(500), 500, read_one)))
     EXPECT_EQ(result.code(), ErrorCode::kRequestTimeOut);
-  const auto hedges = static_cast<size_t>(std::ranges::count_if(store_->requests, &Request::new_connection));
-  EXPECT_LE(store_->requests.size() - hedges, 2 * SimulatedStore::config().max_connections);
+  EXPECT_LE(store_->requests.size(), 2 * SimulatedStore::config().max_connections);
   always(Fault::kNone);
   run(pause(loop(), 2s));
   EXPECT_TRUE(write("f", "x").ok());

@@ -22,8 +22,8 @@ DiskPressure DiskPressure::of(const async::DiskSpace& space, const DiskGuard::Li
 std::vector<model::TableBucket> choose_uploads(std::vector<LocalLog> logs, const DiskPressure& pressure) {
   uint64_t rollable = 0;
   for (const LocalLog& log : logs) rollable += log.closed_bytes == 0 ? log.active_bytes : 0;
-  std::ranges::stable_sort(logs, std::greater(),
-                           [](const LocalLog& log) { return std::pair(log.closed_bytes, log.active_bytes); });
+  std::ranges::sort(logs, std::greater(),
+                    [](const LocalLog& log) { return std::pair(log.closed_bytes, log.active_bytes); });
   std::vector<model::TableBucket> chosen;
   uint64_t expected = 0;
   for (const LocalLog& log : logs) {

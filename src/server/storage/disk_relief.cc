@@ -177,7 +177,7 @@ Task<void> DiskRelief::run_round(const log::LogDirectory* directory, DiskPressur
 }
 
 Task<uint64_t> DiskRelief::evict(std::vector<LocalLog>& logs, uint64_t wanted) {
-  std::ranges::stable_sort(logs, std::greater(), &LocalLog::closed_bytes);
+  std::ranges::sort(logs, std::greater(), &LocalLog::closed_bytes);
   uint64_t freed = 0;
   for (size_t next = 0; freed < wanted && !scope_.stopping();) {
     std::vector<Task<uint64_t>> evictions;

@@ -1,0 +1,123 @@
+"""A filling disk gives up log segments, so that servers take several times what their disks hold."""
+
+import base64
+import os
+import pathlib
+import random
+import shlex
+
+import pytest
+
+from cli import failure, run, scan, strom, write
+from diskless_site import DISKLESS, LIMIT_S
+from harness import expect, poll
+from namespaces import AS_ROOT, available
+
+DISK_MB = 16
+# No segment fills, and no interval passes, so only the pressure moves anything.
+OPTIONS = {"server.data-disk.write-limit-ratio": "0.85", "remote.log.task-interval-duration": "1h", "kv.snapshot.interval": "1h"}
+COLUMNS = ["--column", "k INT", "--column", "v STRING"]
+
+
+def give_small_disk(server, megabytes=DISK_MB):
+    data = pathlib.Path(server.options["data.dir"])
+    data.mkdir(parents=True, exist_ok=True)
+    mount = f'mount -t tmpfs -o size={megabytes}m none {shlex.quote(str(data))} && exec "$@"'
+    words = [*available(*AS_ROOT, "--mount", "sh", "-c", mount, "sh"), str(server.binary)]
+    server.binary = server.directory / "on-small-disk"
+    server.binary.write_text(f'#!/bin/sh\nexec {shlex.join(words)} "$@"\n')
+    server.binary.chmod(0o755)
+
+
+def disk_of(server):
+    return pathlib.Path(f"/proc/{server.process.pid}/root{server.options['data.dir']}")
+
+
+def usage(server):
+    disk = os.statvfs(disk_of(server))
+    return 1 - disk.f_bavail / disk.f_blocks
+
+
+def half_megabyte(number, first_key=None):
+    source, first = random.Random(number), 64 * number if first_key is None else first_key
+    return [{"k": first + i, "v": base64.b64encode(source.randbytes(8192)).decode()} for i in range(64)]
+
+
+def stored(site):
+    return sorted(scan(site, "t"), key=lambda row: row["k"])
+
+
+def small_server(make_diskless, options=None, megabytes=DISK_MB):
+    site = make_diskless(OPTIONS | (options or {}), servers=0, latency_s=0, error_rate=0)
+    give_small_disk(site.coordinator, megabytes)
+    return site.start()
+
+
+def append_rounds(site, rounds, server=None):
+    """With `server`, each round waits until that server's disk has room for it."""
+    for number in range(rounds):
+        write(site, "append", "t", half_megabyte(number))
+        poll(lambda: server is None or usage(server) < 0.76, "the disk stays under pressure", LIMIT_S)
+    return [row for number in range(rounds) for row in half_megabyte(number)]
+
+
+@pytest.mark.parametrize(
+    ("options", "properties"),
+    [
+        pytest.param({}, [], id="active"),
+        pytest.param(
+            {"log.segment.file-size": "256kb"},
+            ["--set", "table.log.tiered.local-segments=100"],
+            id="kept",
+            marks=pytest.mark.full,
+        ),
+        pytest.param({}, DISKLESS, id="diskless", marks=pytest.mark.full),
+    ],
+)
+def test_server_takes_more_than_its_disk_holds(make_diskless, options, properties):
+    site = small_server(make_diskless, options)
+    strom(site, "table", "create", "t", *COLUMNS, "--buckets", 8, "--bucket-key", "k", *properties)
+    rows = append_rounds(site, 40)
+    assert stored(site) == rows
+
+
+@pytest.mark.full
+def test_follower_has_its_leader_upload_before_any_write_is_refused(make_diskless):
+    options = {"default.replication.factor": 2, "server.data-disk.check-interval": "200ms"}
+    cluster = make_diskless(OPTIONS | options, latency_s=0, error_rate=0)
+    small, large = cluster.tablets
+    give_small_disk(small)
+    give_small_disk(large, 256)
+    strom(cluster.start(), "table", "create", "t", *COLUMNS, "--buckets", 4, "--bucket-key", "k")
+    rows = append_rounds(cluster, 80, small)
+    assert "writes_rejected=true" not in small.text()
+    large.stop()
+    assert stored(cluster) == rows
+
+
+@pytest.mark.full
+def test_changelog_leaves_after_early_snapshots(make_diskless):
+    site = small_server(make_diskless, megabytes=48)
+    strom(site, "table", "create", "t", *COLUMNS, "--buckets", 2, "--primary-key", "k")
+    for number in range(100):
+        write(site, "upsert", "t", half_megabyte(number, first_key=0))
+    assert stored(site) == half_megabyte(99, first_key=0)
+    assert len(scan(site, "t", "--changes")) == 64 * 199
+
+
+@pytest.mark.full
+def test_segments_stay_until_the_store_has_them(make_diskless):
+    site = small_server(make_diskless, {"remote.log.task-interval-duration": "1s", "server.data-disk.check-interval": "200ms"})
+    server = site.coordinator
+    strom(site, "table", "create", "t", *COLUMNS, "--buckets", 4, "--bucket-key", "k")
+    rows = append_rounds(site, 16)
+    with site.cloud.answering(
+        lambda call: (403, "<Error><Code>AccessDenied</Code></Error>") if call.operation == "PUT" else None
+    ):
+        (disk_of(server) / "other").write_bytes(bytes(int((0.9 - usage(server)) * DISK_MB * 2**20)))
+        poll(lambda: "writes_rejected=true" in server.text(), "the disk is not locked")
+        expect(failure(site, "append", "t", "--format", "json", "--timeout", "3s", stdin='{"k": -1}'), "is nearly full")
+        assert "or set remote.data.dir" not in run(site, "doctor").stdout
+        assert stored(site) == rows
+    write(site, "append", "t", half_megabyte(16))
+    assert stored(site) == rows + half_megabyte(16)
