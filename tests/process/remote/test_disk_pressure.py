@@ -76,7 +76,7 @@ def append_rounds(site, rounds, server=None):
 )
 def test_server_takes_more_than_its_disk_holds(make_diskless, options, properties):
     site = small_server(make_diskless, options)
-    strom(site, "table", "create", "t", *COLUMNS, "--buckets", 8, "--bucket-key", "k", *properties)
+    strom(site, "table", "create", "t", *COLUMNS, "--buckets", 8, "--bucket-by", "k", *properties)
     rows = append_rounds(site, 40)
     assert stored(site) == rows
 
@@ -88,7 +88,7 @@ def test_follower_has_its_leader_upload_before_any_write_is_refused(make_diskles
     small, large = cluster.tablets
     give_small_disk(small)
     give_small_disk(large, 256)
-    strom(cluster.start(), "table", "create", "t", *COLUMNS, "--buckets", 4, "--bucket-key", "k")
+    strom(cluster.start(), "table", "create", "t", *COLUMNS, "--buckets", 4, "--bucket-by", "k")
     rows = append_rounds(cluster, 80, small)
     assert "writes_rejected=true" not in small.text()
     large.stop()
@@ -109,7 +109,7 @@ def test_changelog_leaves_after_early_snapshots(make_diskless):
 def test_segments_stay_until_the_store_has_them(make_diskless):
     site = small_server(make_diskless, {"remote.log.task-interval-duration": "1s", "server.data-disk.check-interval": "200ms"})
     server = site.coordinator
-    strom(site, "table", "create", "t", *COLUMNS, "--buckets", 4, "--bucket-key", "k")
+    strom(site, "table", "create", "t", *COLUMNS, "--buckets", 4, "--bucket-by", "k")
     rows = append_rounds(site, 16)
     with site.cloud.answering(
         lambda call: (403, "<Error><Code>AccessDenied</Code></Error>") if call.operation == "PUT" else None
