@@ -24,6 +24,11 @@ async::Duration session_timeout(const Options& options) {
   return options.get(names_etcd(options) ? option::kEtcdSessionTimeout : option::kZooKeeperSessionTimeout);
 }
 
+async::Duration stall_timeout(const Options& options) {
+  if (!options.is_set(option::kStallTimeout)) return session_timeout(options);
+  return options.get(option::kStallTimeout);
+}
+
 OpenClusterStore cluster_store(const Options& options, StoreUser user) {
   if (names_etcd(options)) {
     EtcdConfig config = EtcdConfig::from(options);

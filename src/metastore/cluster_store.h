@@ -14,6 +14,8 @@ namespace strom::metastore {
 Result<StoreKind> configured_store(const Options& options);
 
 async::Duration session_timeout(const Options& options);
+// Returns strom.stall.timeout, which defaults to the session timeout. Zero disables stall detection.
+async::Duration stall_timeout(const Options& options);
 
 enum class StoreUser : uint8_t { kReadingTool, kWritingTool, kTabletServer, kCoordinator };
 
