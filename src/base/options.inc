@@ -377,6 +377,10 @@ STROM_OPTION(
     kRemoteReadThrough, "strom.remote.read-through", std::string, "auto", kTablet, one_of("auto|true|false"),
     "Whether the server reads remote log segments for clients, which otherwise download them. `auto` "
     "is true if remote.data.dir is a file path, and while clients get no S3 token.")
+STROM_OPTION(
+    kRemoteMergeSize, "strom.remote.merge-size", MemorySize, "16mb", kTablet, between(0, 64 << 20),
+    "Maximum size of a merged remote log segment, unless log.segment.file-size is lower. Segments below an "
+    "eighth of it are merged, and clients read them through the server; 0 disables merging.")
 STROM_OPTION(kRemoteCacheSize, "strom.remote.cache-size", MemorySize, "64mb", kTablet, at_least(0),
              "Memory for cached blocks and indexes of remote log segments, divided among the shards.")
 STROM_OPTION(kCompactionMapSize, "strom.log.compaction.map-size", MemorySize, "32mb", kTablet, at_least(1024),
