@@ -101,6 +101,7 @@ class ServerConnection {
   void make_way();
 
   const ConnectionInfo& info() const { return *info_; }
+  bool awaits_write_memory() const { return writes_.bytes->waiting() > 0; }
   // Without sending the responses that are still to come.
   void close();
 

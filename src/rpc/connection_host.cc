@@ -65,6 +65,14 @@ bool ConnectionHost::is_removed(const ConnectionInfo& info) const {
 }
 
 // A connection that is logging in or moving between shards is checked in go_on().
+void ConnectionHost::close_if(const std::function<bool(const ServerConnection&)>& is_chosen) {
+  std::map<ConnectionId, ServerConnection*> chosen;  // The simulator needs a fixed order.
+  for (ServerConnection* connection : open_) {
+    if (is_chosen(*connection)) chosen.emplace(connection->info().id, connection);
+  }
+  for (const auto& [id, connection] : chosen) connection->close();
+}
+
 void ConnectionHost::close_removed_users() {
   loop().post([this] {
     for (ServerConnection* connection : std::vector(open_.begin(), open_.end())) {

@@ -42,6 +42,8 @@ class ConnectionHost {
   void protect(auth::AccessControl& access, async::Worker* worker, const LoginLimits& limits);
   // Soon closes the connections of users that no longer exist. Any thread, until the host has stopped.
   void close_removed_users();
+  // Closes the chosen connections without waiting for their requests.
+  void close_if(const std::function<bool(const ServerConnection&)>& is_chosen);
 
   // Serves the connection until it ends. Closes it at once when there are too many, or when stopping.
   // `info` needs no id: it gets one.
