@@ -22,7 +22,14 @@ class SimLoop final : public EventLoop {
   // Events that are left belong to nobody: a loop goes away after all that used it.
   ~SimLoop() override { *alive_ = false; }
 
-  void post(Callback work) override { schedule(world_.now(), std::move(work)); }
+  void post(Callback work) override {
+    if (machine_.call_hangs()) {
+      return machine_.wait_for_disk([this, alive = alive_, work = std::move(work)]() mutable {
+        if (*alive) post(std::move(work));
+      });
+    }
+    schedule(world_.now(), std::move(work));
+  }
   TimerId schedule(Instant when, Callback work) override {
     return world_.schedule(std::max(when, world_.now()),
                            [this, alive = alive_, work = std::move(work)]() mutable {
@@ -67,10 +74,13 @@ class SimWorker final : public Worker {
         world_.now() + std::chrono::microseconds(world_.random(1, static_cast<uint64_t>(longest.count())));
     if (ordered_) when = last_ = std::max(when, last_ + Duration(1));
     ++*pending_;
-    world_.schedule(when, [&machine = machine_, pending = pending_, work = std::move(work)]() mutable {
-      auto run = [pending = std::move(pending), work = std::move(work)]() mutable {
-        work();
-        --*pending;
+    auto call = [pending = pending_, work = std::move(work)]() mutable {
+      work();
+      --*pending;
+    };
+    world_.schedule(when, [&machine = machine_, ordered = ordered_, call = std::move(call)]() mutable {
+      auto run = [&machine, ordered, call = std::move(call)]() mutable {
+        machine.run_call(std::move(call), ordered);
       };
       if (!machine.holds()) return run();
       machine.hold(std::move(run));
@@ -102,6 +112,7 @@ std::unique_ptr<SimRuntime> SimMachine::boot() {
 void SimMachine::crash(Crash kind) {
   if (running_ != nullptr) *running_->crashed_ = true;
   resume();
+  release_disk();
   world_.fabric().cut_machine(name_);
   disk_->unlock_all();
   if (kind == Crash::kReboot) disk_->sync_all();
@@ -128,6 +139,23 @@ void SimMachine::hold(Callback work) {
 
 void SimMachine::cancel_held(TimerId event) {
   std::erase_if(held_, [event](const auto& held) { return held.first == event; });
+}
+
+void SimMachine::run_call(Callback call, bool of_writer) {
+  if (disk_hangs_ && of_writer) return wait_for_disk(std::move(call));
+  writes_before_call_ = disk_->writes();
+  call();
+  writes_before_call_.reset();
+}
+
+bool SimMachine::call_hangs() const {
+  return disk_hangs_ && writes_before_call_ && *writes_before_call_ != disk_->writes();
+}
+
+void SimMachine::release_disk() {
+  disk_hangs_ = false;
+  // These calls run at once, because they precede everything that their writers have scheduled.
+  for (Callback& work : std::exchange(waiting_for_disk_, {})) work();
 }
 
 void SimMachine::run_held() {

@@ -13,6 +13,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <random>
 #include <string>
 
@@ -56,6 +57,12 @@ class SimMachine {
   void set_longest_call(Duration longest) { longest_call_ = longest; }
   Duration longest_call() const { return longest_call_; }
 
+  // Until release_disk() or a crash, writers run nothing, and a call of the pool that writes or fsyncs does
+  // not return. Reads and the loops continue.
+  void hang_disk() { disk_hangs_ = true; }
+  void release_disk();
+  bool disk_hangs() const { return disk_hangs_; }
+
   const std::string& name() const { return name_; }
   SimDiskImage& disk_image() { return *disk_; }
 
@@ -64,6 +71,11 @@ class SimMachine {
   bool holds() const { return paused_ || !held_.empty(); }
   void hold(Callback work);
   void cancel_held(TimerId event);
+  // Runs a worker's call. One thread cannot suspend a call of the pool, so it runs to its end, and what it
+  // posts while call_hangs() is given to wait_for_disk().
+  void run_call(Callback call, bool of_writer);
+  bool call_hangs() const;
+  void wait_for_disk(Callback work) { waiting_for_disk_.push_back(std::move(work)); }
 
  private:
   friend class SimRuntime;
@@ -78,6 +90,9 @@ class SimMachine {
   bool paused_ = false;
   std::deque<std::pair<TimerId, Callback>> held_;  // in the order in which they were due
   Duration longest_call_ = kUsualCall;
+  bool disk_hangs_ = false;
+  std::optional<uint64_t> writes_before_call_;  // set while a call runs
+  std::deque<Callback> waiting_for_disk_;
 };
 
 class SimWorld {

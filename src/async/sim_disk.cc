@@ -46,6 +46,7 @@ class SimFile final : public File {
 
   Status write(uint64_t offset, std::span<const ByteView> parts) override {
     STROM_TRY(alive("failed to write"));
+    ++image_.writes_;
     SimDiskImage::Change change{.offset = offset};
     for (ByteView part : parts) append(change.bytes, part);
     if (image_.used_bytes() + change.bytes.size() > image_.capacity_) {
@@ -68,6 +69,7 @@ class SimFile final : public File {
 
   Status sync() override {
     STROM_TRY(alive("failed to fsync"));
+    ++image_.writes_;
     // As on Linux: what a failed sync did not write counts as written from then on. Readers see it, later
     // syncs succeed, and it is gone with the power.
     const std::vector<SimDiskImage::Change> changes = std::exchange(inode_->unsynced, {});
@@ -179,6 +181,7 @@ class SimDisk final : public Disk {
 
   Status sync_directory(const std::string& path) override {
     STROM_TRY(alive("failed to fsync", path));
+    ++image_.writes_;
     ++image_.directory_syncs_[path];
     image_.sync_names(path);
     return {};
@@ -210,7 +213,8 @@ class SimDisk final : public Disk {
   Result<DiskSpace> space(const std::string& path) override {
     STROM_TRY(alive("failed to get the free space of", path));
     uint64_t total = std::min<uint64_t>(image_.capacity_, uint64_t{1} << 40);
-    return DiskSpace{total, total - std::min(total, image_.used_bytes())};
+    const auto foreign = static_cast<uint64_t>(static_cast<double>(total) * image_.foreign_usage_);
+    return DiskSpace{total, total - std::min(total, foreign + image_.used_bytes())};
   }
 
   Result<std::unique_ptr<DirectoryLock>> lock(const std::string& path) override {

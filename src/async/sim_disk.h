@@ -26,6 +26,8 @@ class SimDiskImage {
 
   // Faults, in force until changed.
   void set_capacity(uint64_t bytes) { capacity_ = bytes; }
+  // Disk::space reports this share of the disk as used by other programs. Writes still succeed.
+  void set_foreign_usage(double ratio) { foreign_usage_ = ratio; }
   void fail_next_sync(bool fail = true) { fail_next_sync_ = fail; }
   // All calls for this directory and what lies below fail, as if it were on a disk of its own. Empty: none
   // does.
@@ -36,6 +38,7 @@ class SimDiskImage {
   uint64_t used_bytes() const;
   // By all processes that ever ran.
   uint64_t read_bytes() const { return read_bytes_; }
+  uint64_t writes() const { return writes_; }  // calls that write or fsync
   std::vector<std::string> files() const;
   // How often Disk::sync_directory was called for each directory.
   const std::map<std::string, int>& directory_syncs() const { return directory_syncs_; }
@@ -86,6 +89,8 @@ class SimDiskImage {
   std::map<std::string, int> directory_syncs_;
   uint64_t capacity_ = UINT64_MAX;
   uint64_t read_bytes_ = 0;
+  uint64_t writes_ = 0;
+  double foreign_usage_ = 0;
   bool fail_next_sync_ = false;
   std::string broken_;
   int boots_ = 1;  // of the machine, not of its processes: boot_id.h

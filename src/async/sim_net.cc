@@ -51,6 +51,7 @@ struct SimPipe {
   std::deque<uint8_t> arrived;
   std::vector<News> late;  // while the link is stalled
   size_t in_flight = 0;
+  bool from_client = false;
   bool ended = false;   // the writer has closed and all has arrived
   bool used = false;    // something was sent
   bool broken = false;  // lost: both ends get errors
@@ -168,6 +169,7 @@ class SimListener final : public Listener {
     queue_.pop_front();
     auto to_server = std::make_shared<SimPipe>(arrival.machine, local_.host, *arrival.loop, target);
     auto to_client = std::make_shared<SimPipe>(local_.host, arrival.machine, target, *arrival.loop);
+    to_server->from_client = true;
     fabric_.pipes_.push_back(to_server);
     fabric_.pipes_.push_back(to_client);
     arrival.connected(to_client, to_server);
@@ -216,7 +218,7 @@ class SimNetwork final : public Network {
     if (address.host == "localhost") address.host = machine_;
     const std::string name = address.to_string();
     co_await sleep_until(loop, Deadline::after(loop, fabric_.delay(), deadline.stop).earlier(deadline.at));
-    while (fabric_.is_stalled(machine_, address.host) && !deadline.stopped() && !*crashed_) {
+    while (drops_packets_to(address.host) && !deadline.stopped() && !*crashed_) {
       if (deadline.passed(loop)) co_return net_error("failed to connect to", name, "no answer");
       co_await sleep_until(loop, Deadline::after(loop, kAskAgainAfter, deadline.stop).earlier(deadline.at));
     }
@@ -246,6 +248,10 @@ class SimNetwork final : public Network {
   }
 
  private:
+  bool drops_packets_to(const std::string& host) const {
+    return fabric_.is_stalled(machine_, host) || fabric_.blocked_.contains({machine_, host});
+  }
+
   SimFabric& fabric_;
   std::string machine_;
   std::shared_ptr<bool> crashed_;
@@ -267,7 +273,7 @@ Duration SimFabric::delay() {
 
 void SimFabric::arrive(SimPipe& pipe, Buffer bytes, bool is_end) {
   SimPipe::News news{std::move(bytes), is_end};
-  if (!stalled_.contains({pipe.from, pipe.to})) return pipe.take(news);
+  if (!holds(pipe)) return pipe.take(news);
   pipe.late.push_back(std::move(news));
 }
 
@@ -304,8 +310,30 @@ void SimFabric::stall(const std::string& from, const std::string& to) { stalled_
 
 void SimFabric::release(const std::string& from, const std::string& to) {
   stalled_.erase({from, to});
+  deliver_late();
+}
+
+void SimFabric::block_ports(const std::string& client, const std::string& server) {
+  blocked_.emplace(client, server);
+}
+
+void SimFabric::unblock_ports(const std::string& client, const std::string& server) {
+  blocked_.erase({client, server});
+  deliver_late();
+}
+
+bool SimFabric::is_blocked(const SimPipe& pipe) const {
+  if (blocked_.empty()) return false;
+  return pipe.from_client ? blocked_.contains({pipe.from, pipe.to}) : blocked_.contains({pipe.to, pipe.from});
+}
+
+bool SimFabric::holds(const SimPipe& pipe) const {
+  return stalled_.contains({pipe.from, pipe.to}) || is_blocked(pipe);
+}
+
+void SimFabric::deliver_late() {
   for (const auto& pipe : pipes()) {
-    if (pipe->from != from || pipe->to != to) continue;
+    if (holds(*pipe)) continue;
     for (const SimPipe::News& news : std::exchange(pipe->late, {})) pipe->take(news);
   }
 }
@@ -317,7 +345,7 @@ bool SimFabric::is_stalled(const std::string& a, const std::string& b) const {
 void SimFabric::cut_machine(const std::string& machine) {
   for (const auto& pipe : pipes()) {
     if (pipe->from != machine && pipe->to != machine) continue;
-    if (is_stalled(pipe->from, pipe->to)) {
+    if (is_stalled(pipe->from, pipe->to) || is_blocked(*pipe)) {
       (pipe->to == machine ? pipe->readable : pipe->writable)->notify_all();
     } else {
       pipe->break_now();

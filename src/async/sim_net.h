@@ -37,6 +37,10 @@ class SimFabric {
   void stall(const std::string& from, const std::string& to);
   void release(const std::string& from, const std::string& to);
   bool is_stalled(const std::string& a, const std::string& b) const;  // in one direction at least
+  // Stalls the connections that `client` opens to `server`, as a firewall before the server's ports does.
+  // Connections that `server` opens are not affected.
+  void block_ports(const std::string& client, const std::string& server);
+  void unblock_ports(const std::string& client, const std::string& server);
   // Breaks all connections of a machine and forgets its listeners. Whoever is behind a stalled link does not
   // notice before that is released.
   void cut_machine(const std::string& machine);
@@ -50,12 +54,16 @@ class SimFabric {
   // After `bytes` the writer has closed the connection, if `is_end`.
   void arrive(SimPipe& pipe, Buffer bytes, bool is_end);
   std::vector<std::shared_ptr<SimPipe>> pipes();
+  bool is_blocked(const SimPipe& pipe) const;
+  bool holds(const SimPipe& pipe) const;
+  void deliver_late();
 
   SimWorld& world_;
   std::map<Address, SimListener*> listeners_;
   std::set<std::pair<std::string, std::string>> cuts_;
   std::set<std::pair<std::string, std::string>> stalled_;   // from, to
   std::set<std::pair<std::string, std::string>> refusing_;  // likewise
+  std::set<std::pair<std::string, std::string>> blocked_;   // client, server
   std::vector<std::weak_ptr<SimPipe>> pipes_;
   int next_port_ = 20000;
 };
