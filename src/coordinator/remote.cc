@@ -94,7 +94,7 @@ Task<Status> Remote::commit(model::KvSnapshot snapshot, LeaderEpoch leader_epoch
   const async::Instant latest = loop_.now() + std::chrono::minutes(1);
   STROM_CO_TRY(coordinator_.check(event));
   STROM_CO_TRY(check_location(snapshot));
-  STROM_CO_TRY(co_await coordinator_.permit_release(scope_.until_stopped()));
+  STROM_CO_TRY(co_await permits_.request());
   STROM_CO_TRY(co_await check_snapshot_files(files_, loop_, snapshot));
   const std::string document = snapshot.to_checksummed_json();
   STROM_CO_TRY(co_await files_.write(loop_, snapshot.document(), Buffer(document.begin(), document.end())));

@@ -7,6 +7,7 @@
 #include "coordinator/cleaner.h"
 #include "coordinator/leases.h"
 #include "coordinator/producers.h"
+#include "coordinator/shared_permits.h"
 #include "model/kv_snapshot.h"
 
 namespace strom::coordinator {
@@ -58,6 +59,7 @@ class Remote {
   Leases leases_;
   Producers producers_;
   async::TaskScope scope_;
+  SharedPermits permits_{loop_, [this] { return coordinator_.permit_release(scope_.until_stopped()); }};
 };
 
 }  // namespace strom::coordinator

@@ -35,7 +35,7 @@ Task<Status> Remote::check_manifest(const CommitRemoteLog& event) {
 Task<Result<std::optional<Error>>> Remote::commit_manifest(CommitRemoteLog event) {
   // After a commit the leader deletes the bucket's other manifests, from which a restore would take later
   // rows.
-  STROM_CO_TRY(co_await coordinator_.permit_release(scope_.until_stopped()));
+  STROM_CO_TRY(co_await permits_.request());
   if (const Status valid = co_await check_manifest(event); !valid.ok())
     co_return std::optional(valid.error());
   const Status committed = co_await coordinator_.submit(std::move(event));
