@@ -15,6 +15,7 @@ class RemoteStorage {
  public:
   explicit RemoteStorage(Connection& connection) : connection_(connection), opening_(connection.loop()) {}
 
+  async::EventLoop& loop() const { return connection_.loop(); }
   // Like fs::FileSystem::read_range(). kInvalidConfig: the connection has no file system for this URI.
   async::Task<Result<Buffer>> read_range(std::string uri, uint64_t offset, uint64_t length,
                                          async::Deadline deadline);

@@ -2,12 +2,25 @@
 
 #include <algorithm>
 
+#include "async/join.h"
 #include "format/log_batch.h"
 #include "model/local_paths.h"
 
 namespace strom::client {
 
 using async::Task;
+
+namespace {
+
+constexpr size_t kSegmentDownloadsAtOnce = 16;
+
+std::string downloaded_file(const rpc::RemoteLogFetchInfo& info, size_t index) {
+  const auto& segment = info.segments[index];
+  return fmt::format("{}/{}/{}", info.directory, segment.id,
+                     model::local_paths::log_file(model::local_paths::LogFileKind::kLog, segment.start));
+}
+
+}  // namespace
 
 Result<SegmentDownload> SegmentDownload::start(rpc::RemoteLogFetchInfo info, model::Offset from) {
   const int32_t position = info.first_start_position.value_or(0);
@@ -26,11 +39,7 @@ SegmentDownload::SegmentDownload(rpc::RemoteLogFetchInfo info, model::Offset fro
       position_(static_cast<uint64_t>(info_.first_start_position.value_or(0))),
       next_(from) {}
 
-std::string SegmentDownload::file() const {
-  const auto& segment = info_.segments[segment_];
-  return fmt::format("{}/{}/{}", info_.directory, segment.id,
-                     model::local_paths::log_file(model::local_paths::LogFileKind::kLog, segment.start));
-}
+std::string SegmentDownload::file() const { return downloaded_file(info_, segment_); }
 
 Error SegmentDownload::corrupt(std::string_view reason) const {
   return make_error(ErrorCode::kCorruptRecord, "remote segment {} is corrupt at byte {}: {}", file(),
@@ -41,7 +50,19 @@ Task<Result<Slice>> SegmentDownload::read(RemoteStorage& storage, uint64_t max_b
                                           async::Deadline deadline) {
   const uint64_t left = static_cast<uint64_t>(info_.segments[segment_].size) - position_;
   const uint64_t length = std::min(left, std::max<uint64_t>(max_bytes, format::kMaxLogBatchHeaderSize));
-  Buffer bytes = STROM_CO_TRY(co_await storage.read_range(file(), position_, length, deadline));
+  std::vector<Task<Result<Buffer>>> reads;
+  reads.push_back(storage.read_range(file(), position_, length, deadline));
+  // The following segments are requested at the same time, as far as they fit whole.
+  const size_t current = segment_;
+  uint64_t total = left;
+  for (size_t i = current + 1; i < info_.segments.size() && reads.size() < kSegmentDownloadsAtOnce; ++i) {
+    const auto size = static_cast<uint64_t>(info_.segments[i].size);
+    total += size;
+    if (total > max_bytes) break;
+    reads.push_back(storage.read_range(downloaded_file(info_, i), 0, size, deadline));
+  }
+  std::vector<Result<Buffer>> ranges = co_await async::when_all(storage.loop(), std::move(reads));
+  Buffer bytes = STROM_CO_TRY(std::move(ranges.front()));
   const auto first = format::LogBatchHeader::parse(bytes);
   if (!first.ok()) co_return corrupt(first.error().message);
   if (first->size > bytes.size() && first->size <= left) {
@@ -51,6 +72,14 @@ Task<Result<Slice>> SegmentDownload::read(RemoteStorage& storage, uint64_t max_b
   }
   if (first->size > bytes.size()) co_return corrupt("the file ends inside a batch");
   bytes.resize(STROM_CO_TRY(advance(bytes)));
+  // A segment that fails here is read again, and reported, by the next call.
+  for (size_t i = 1; i < ranges.size() && segment_ == current + i && ranges[i].ok(); ++i) {
+    SegmentDownload further = *this;
+    const Result<size_t> size = further.advance(*ranges[i]);
+    if (!size.ok()) break;
+    append(bytes, ByteView(*ranges[i]).first(*size));
+    *this = std::move(further);
+  }
   co_return Slice::own(std::move(bytes));
 }
 
