@@ -25,6 +25,8 @@ class LogStore {
   virtual async::Task<Result<std::string>> root_of(model::PhysicalTablePath) { co_return files().root(); }
   // Whether the server reads the segments in this directory for clients, which otherwise download them.
   virtual bool reads_through(const std::string&) const { return true; }
+  // The largest size of a merged segment; 0 if this server merges none.
+  virtual uint64_t merge_bytes() const { return 0; }
   // The bucket's `remote_logs` node as it is now, if there is one.
   virtual async::Task<Result<std::optional<model::RemoteLogNode>>> read_node(model::TableBucket bucket) = 0;
 };

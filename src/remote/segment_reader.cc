@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "async/join.h"
+
 namespace strom::remote {
 
 using async::Task;
@@ -13,11 +15,8 @@ using model::local_paths::LogFileKind;
 
 namespace {
 
-constexpr uint64_t kRemoteBlockBytes = 1 << 20;
 constexpr uint64_t kMaxRemoteIndexBytes = 16 << 20;
 constexpr size_t kMaxRemoteReadBytes = 4 << 20;
-
-std::string block_key(const std::string& file, uint64_t number) { return fmt::format("{}#{}", file, number); }
 
 // The last entry with a key of at most `key`. Preallocated index files end in zeros, which sort last.
 template <class Entry>
@@ -69,7 +68,9 @@ Task<Status> SegmentReader::load_block(uint64_t number) {
   if (!block) {
     const uint64_t position = number * kRemoteBlockBytes;
     const uint64_t size = std::min(kRemoteBlockBytes, segment_.bytes - position);
-    auto read = co_await files_.read_range(loop_, file, position, size);
+    auto reading = async::start(loop_, files_.read_range(loop_, file, position, size));
+    if (ahead_ != nullptr) co_await ahead_->load_after(segment_, number);
+    auto read = co_await reading.join();
     if (!read.ok())
       co_return make_error(ErrorCode::kStorage, "failed to read a remote segment: {}", read.error().message);
     // The batches before the end of a truncated file are still served.

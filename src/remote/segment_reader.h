@@ -9,7 +9,7 @@
 #include "log/log_reader.h"
 #include "model/local_paths.h"
 #include "model/remote_log.h"
-#include "remote/block_cache.h"
+#include "remote/read_ahead.h"
 
 namespace strom::remote {
 
@@ -24,6 +24,11 @@ class SegmentReader {
   SegmentReader(async::EventLoop& loop, fs::FileSystem& files, BlockCache* cache,
                 const std::string& directory, const model::RemoteSegment& segment)
       : loop_(loop), files_(files), cache_(cache), directory_(directory), segment_(segment) {}
+  // This reader also prefetches. `segment` is an element of `ahead.segments`.
+  SegmentReader(const ReadAhead& ahead, const model::RemoteSegment& segment)
+      : SegmentReader(ahead.store.loop(), ahead.store.files(), &ahead.cache, ahead.directory, segment) {
+    ahead_ = &ahead;
+  }
 
   // The batch that contains `offset`, which must be in the segment.
   async::Task<Result<log::BatchPosition>> locate(model::Offset offset);
@@ -70,6 +75,7 @@ class SegmentReader {
   BlockCache* cache_;
   const std::string& directory_;
   const model::RemoteSegment& segment_;
+  const ReadAhead* ahead_ = nullptr;
   Slice block_;  // the last one used, so that progress does not depend on the cache
   std::optional<uint64_t> block_number_;
   std::optional<Slice> offset_index_;

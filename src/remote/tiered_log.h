@@ -96,6 +96,8 @@ class TieredLog final : public kv::Changelog {
   // Asks the audit to look at the segment, and returns the error for the reader.
   Error read_failed(const model::RemoteSegment& segment, model::Offset offset, Error error);
   async::Task<Result<std::shared_ptr<const RemoteLog>>> remote_containing(model::Offset offset);
+  // After a failed read of `offset` in `used`, returns whether a later manifest has another segment for it.
+  async::Task<bool> was_replaced(const RemoteLog& used, model::Offset offset);
   async::Task<Result<bool>> is_in_base(model::Offset offset);
   async::Task<Result<bool>> verify_copy(const RemoteLog& remote, log::SegmentInfo segment);
   std::string directory_in(const std::string& root) const;

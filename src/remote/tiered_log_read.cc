@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "remote/log_audit.h"
+#include "remote/merge/plan.h"
 #include "remote/segment_reader.h"
 #include "remote/tiered_log.h"
 
@@ -43,6 +44,18 @@ Task<Result<std::shared_ptr<const RemoteLog>>> TieredLog::remote_containing(Offs
                        local_.bucket(), first, local_.end_offset(), offset);
 }
 
+// A follower learns of a merge or a compaction only after the files may have been deleted.
+Task<bool> TieredLog::was_replaced(const RemoteLog& used, Offset offset) {
+  if (current_ && remote_.get() == &used) {
+    const auto node = co_await store_->read_node(local_.bucket());
+    if (!node.ok() || !*node || (*node)->manifest_path == used.committed_path) co_return false;
+    invalidate();
+  }
+  const auto latest = co_await remote();
+  const RemoteSegment* successor = latest.ok() ? (*latest)->manifest.find(offset) : nullptr;
+  co_return successor != nullptr && successor->id != used.manifest.find(offset)->id;
+}
+
 // A former follower may still have records that left the base long ago. A reader who began with those, and
 // went on in the base, could miss their tombstones. The metadata node bounds the base, so reads of the tail
 // do not wait for remote storage.
@@ -76,12 +89,13 @@ Task<Result<log::ReadResult>> TieredLog::read(log::ReadRequest request) {
   while (true) {
     const auto committed = STROM_CO_TRY(co_await remote_containing(from));
     const RemoteSegment& segment = *committed->manifest.find(from);
-    SegmentReader reader(store_->loop(), store_->files(), &store_->cache(), committed->directory, segment);
+    const Offset remote_only = std::max(local_.start_offset(), base_end());
+    const ReadAhead ahead{*store_, store_->cache(), committed->directory, committed->manifest.segments,
+                          std::min(remote_only, request.upper_bound)};
+    SegmentReader reader(ahead, segment);
     auto read = co_await reader.read(request);
     if (read.ok()) co_return read;
-    // Compaction may have replaced the segment during the read.
-    const RemoteSegment* successor = current_ ? remote_->manifest.find(from) : nullptr;
-    if (successor == nullptr || successor->id == segment.id)
+    if (!co_await was_replaced(*committed, from))
       co_return read_failed(segment, from, std::move(read).error());
   }
 }
@@ -99,6 +113,8 @@ Task<Result<std::optional<Offset>>> TieredLog::offset_for_timestamp(model::Times
     if (segment.logical_start < first || segment.max_timestamp < timestamp) continue;
     SegmentReader reader(store_->loop(), store_->files(), &store_->cache(), committed->directory, segment);
     const auto found = co_await reader.find_timestamp(timestamp);
+    if (!found.ok() && co_await was_replaced(*committed, segment.logical_start))
+      co_return co_await offset_for_timestamp(timestamp);
     if (!found.ok()) co_return read_failed(segment, segment.logical_start, found.error());
     if (*found) co_return found;
   }
@@ -116,7 +132,8 @@ Task<Result<Download>> TieredLog::download(Offset from) {
   // Clients read every further file from its first byte, so the list ends before an overlap.
   for (const RemoteSegment& next : std::span(all).subspan(static_cast<size_t>(first - all.data()) + 1)) {
     if (download.segments.size() == kMaxDownloadSegments || next.start != download.segments.back().end ||
-        next.start >= local_.start_offset() || audit_->damage().contains(next.id)) {
+        next.start >= local_.start_offset() || audit_->damage().contains(next.id) ||
+        is_mergeable(next, store_->merge_bytes())) {
       break;
     }
     download.segments.push_back(next);

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "async/event_loop.h"
@@ -28,6 +29,10 @@ struct TieringActivity {
   bool failing = false;           // any other reason, such as an outage of the store
   std::string compaction_error;   // of the last compaction round; empty if it succeeded
   bool may_have_orphans = false;  // a compaction round or a deletion has failed since the last cleanup
+  // No merge starts before this time. It is unset until this server first leads the bucket.
+  std::optional<async::Instant> merges_from;
+  // The IDs of segments whose batches a merge has rejected. Later merges go around them.
+  std::set<std::string> unmergeable;
 };
 
 struct TieringStats : TieringActivity {

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "kafka/sparse_batch.h"
-#include "log/index_file.h"
 #include "model/topic.h"
 #include "remote/compaction/plan.h"
 
@@ -15,15 +14,8 @@ using model::Timestamp;
 
 namespace {
 
-constexpr size_t kBaseIndexIntervalBytes = 16 << 10;
 // A batch of the base has no writer. That field holds this value minus the time at which it entered the base.
 constexpr int64_t kEnteredAtZero = -2;
-
-template <class Entry>
-void append_index_entry(Buffer& index, const Entry& entry) {
-  index.resize(index.size() + Entry::kSize);
-  entry.encode(index.data() + index.size() - Entry::kSize);
-}
 
 }  // namespace
 
@@ -82,21 +74,14 @@ Status BaseWriter::add_batch(const format::LogBatchView& batch, Offset to) {
 void BaseWriter::seal_last_batch() {
   const MutableBytes batch = MutableBytes(output_.records).subspan(last_position_);
   kafka::seal_sparse_batch(batch, end_, model::WriterId(kEnteredAtZero - last_entered_.value));
-  const format::LogBatchHeader header = format::LogBatchHeader::parse(batch).value();
-  const bool is_newer = header.commit_timestamp > std::exchange(sealed_timestamp_, header.commit_timestamp);
-  if (last_position_ - indexed_position_ < kBaseIndexIntervalBytes) return;
-  indexed_position_ = last_position_;
-  append_index_entry(output_.offset_index,
-                     log::OffsetEntry{static_cast<int32_t>(header.last_offset() - start_),
-                                      static_cast<int32_t>(last_position_)});
-  if (!is_newer) return;
-  append_index_entry(output_.time_index, log::TimeEntry{header.commit_timestamp.value,
-                                                        static_cast<int32_t>(header.base_offset - start_)});
+  indexes_.add(format::LogBatchHeader::parse(batch).value(), start_, last_position_);
 }
 
 BaseWriter::Output BaseWriter::finish() && {
   STROM_CHECK(end_ > start_, "the compacted segment at offset {} is empty", start_);
   seal_last_batch();
+  output_.offset_index = indexes_.take_offset_index();
+  output_.time_index = indexes_.take_time_index();
   output_.segment = {.start = start_,
                      .end = end_,
                      .logical_start = start_,

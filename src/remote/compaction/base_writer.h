@@ -11,6 +11,7 @@
 #include "model/remote_log.h"
 #include "model/topic_options.h"
 #include "remote/compaction/key_map.h"
+#include "remote/index_builder.h"
 
 namespace strom::remote {
 
@@ -56,10 +57,9 @@ class BaseWriter {
   const model::Offset start_;
   model::Offset end_;
   Output output_;
-  size_t last_position_ = 0;                                 // of the last batch
-  model::Timestamp last_entered_;                            // when it entered the base
-  size_t indexed_position_ = 0;                              // of the last batch with an index entry
-  model::Timestamp sealed_timestamp_ = model::kNoTimestamp;  // of the batch before the last
+  size_t last_position_ = 0;       // of the last batch
+  model::Timestamp last_entered_;  // when it entered the base
+  IndexBuilder indexes_;
   model::Timestamp first_timestamp_ = model::kNoTimestamp;
   model::Timestamp max_timestamp_ = model::kNoTimestamp;
   model::Timestamp oldest_tombstone_ = model::kNoTimestamp;

@@ -84,9 +84,10 @@ Task<Result<Offset>> Compactor::map_keys(CompactionPlan plan) {
                                .secret = {runtime_.random(), runtime_.random()}});
   bool is_full = false;
   Offset next = plan.dirty_start;
+  const ReadAhead ahead{store_, blocks_, input_->directory, input_->manifest.segments, plan.dirty_end};
   while (!is_full && next < plan.dirty_end) {
     const RemoteSegment& segment = *input_->manifest.find(next);
-    SegmentReader reader(store_.loop(), store_.files(), nullptr, input_->directory, segment);
+    SegmentReader reader(ahead, segment);
     const Consumer add = [&](ByteView batches, Offset from) {
       return add_keys(*keys_, batches, {from, segment.logical_end}, is_full);
     };
@@ -117,8 +118,9 @@ Task<Result<Offset>> Compactor::rewrite(Offset from, Offset end) {
   // An index entry has 31 bits for an offset.
   end = from + std::min<int64_t>(end - from, INT32_MAX);
   BaseWriter writer(from, *keys_, config_.topic, model::Timestamp(runtime_.clock().wall_ms()));
+  const ReadAhead ahead{store_, blocks_, input_->directory, input_->manifest.segments, end};
   for (const RemoteSegment* segment = &first;; segment = input_->manifest.find(writer.end())) {
-    SegmentReader reader(store_.loop(), store_.files(), nullptr, input_->directory, *segment);
+    SegmentReader reader(ahead, *segment);
     const Offset until = std::min(segment->logical_end, end);
     const Consumer add = [&](ByteView batches, Offset) -> Result<Offset> {
       STROM_TRY(writer.add(batches, until));

@@ -64,6 +64,7 @@ class Compactor {
   const LogUploader::Round round_;
   const Config config_;
   std::shared_ptr<const RemoteLog> input_;  // as the round found it
+  BlockCache blocks_{16 << 20};  // A round would flush the consumers' blocks from the shard's cache.
   std::optional<KeyMap> keys_;
   bool superseded_ = false;  // the input has changed
   Totals totals_;

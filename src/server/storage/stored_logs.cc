@@ -1,5 +1,7 @@
 #include "server/storage/stored_logs.h"
 
+#include <algorithm>
+
 #include "fs/uri.h"
 #include "model/node_paths.h"
 #include "server/storage/remote_storage.h"
@@ -18,6 +20,8 @@ void StoredLogs::connect(const Services& services, const Options& options) {
   services_ = &services;
   const auto cache_bytes = static_cast<size_t>(options.get(option::kRemoteCacheSize).bytes);
   cache_ = remote::BlockCache(cache_bytes / services.runtime().shards());
+  merge_bytes_ = static_cast<uint64_t>(
+      std::min(options.get(option::kRemoteMergeSize).bytes, options.get(option::kLogSegmentFileSize).bytes));
   uploads_ = uploads_log_segments(options);
   compacts_ = options.get(option::kRemoteLogTaskInterval).count() > 0;
   const std::string& mode = options.get(option::kRemoteReadThrough);

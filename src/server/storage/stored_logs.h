@@ -25,6 +25,7 @@ class StoredLogs final : public remote::LogStore {
   remote::BlockCache& cache() override { return cache_; }
   bool uploads() const override { return uploads_; }
   bool compacts() const override { return compacts_; }
+  uint64_t merge_bytes() const override { return merge_bytes_; }
   async::Task<Result<std::string>> root_of(model::PhysicalTablePath path) override;
   bool reads_through(const std::string& directory) const override;
   async::Task<Result<std::optional<model::RemoteLogNode>>> read_node(model::TableBucket bucket) override;
@@ -32,6 +33,7 @@ class StoredLogs final : public remote::LogStore {
  private:
   const Services* services_ = nullptr;
   remote::BlockCache cache_{0};
+  uint64_t merge_bytes_ = 0;
   bool uploads_ = false;
   bool compacts_ = false;
   std::optional<bool> read_through_;  // unset: depends on the directory

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "remote/log_audit.h"
+#include "remote/merge/plan.h"
 
 namespace strom::server {
 
@@ -21,6 +22,8 @@ async::Task<Result<bool>> clients_download(remote::TieredLog& log, model::Offset
   const auto committed = STROM_CO_TRY(co_await log.remote());
   const model::RemoteSegment* segment = committed->manifest.find(from);
   if (segment != nullptr && may_predate(*segment, schema)) co_return false;
+  // A client may keep a list of files for any time, and does not ask again if a merge has deleted one.
+  if (segment != nullptr && remote::is_mergeable(*segment, log.store()->merge_bytes())) co_return false;
   // The server can name the lost offsets, and serve the intact batches.
   if (segment != nullptr && log.audit().damage().contains(segment->id)) co_return false;
   co_return !log.store()->reads_through(committed->directory);
