@@ -18,6 +18,8 @@
 
 namespace strom::fs {
 
+inline constexpr size_t kListingPageFiles = 1000;
+
 struct FileEntry {
   std::string name;
   uint64_t size = 0;  // of a file
@@ -100,11 +102,24 @@ class FileSystem {
   // directories.
   virtual async::Task<Result<std::vector<FileEntry>>> list(async::EventLoop& loop, std::string directory,
                                                            async::Deadline deadline = {}) = 0;
+  // The entries of list() that are files and whose names sort after `name`. An object store skips the earlier
+  // keys, including the delete markers of a versioned bucket.
+  virtual async::Task<Result<std::vector<FileEntry>>> list_after(async::EventLoop& loop,
+                                                                 std::string directory, std::string name,
+                                                                 async::Deadline deadline = {});
+  // The files at any depth below `directory`, named and sorted by their relative paths. An object store takes
+  // one request per kListingPageFiles.
+  virtual async::Task<Result<std::vector<FileEntry>>> list_tree(async::EventLoop& loop, std::string directory,
+                                                                async::Deadline deadline = {});
   // Fine when it is not there.
   virtual async::Task<Status> remove(async::EventLoop& loop, std::string path,
                                      async::Deadline deadline = {}) = 0;
   virtual async::Task<Status> remove_all(async::EventLoop& loop, std::string directory,
                                          async::Deadline deadline = {}) = 0;
+  // Like remove_all(), for a directory that should hold no files but `names`. An object store deletes those
+  // without a listing, and so may keep others.
+  virtual async::Task<Status> remove_known(async::EventLoop& loop, std::string directory,
+                                           std::vector<std::string> names, async::Deadline deadline = {});
   // Room for new files in `directory`, which need not exist yet; UINT64_MAX when there is no limit.
   virtual async::Task<Result<uint64_t>> free_bytes(async::EventLoop& loop, std::string directory) = 0;
 
