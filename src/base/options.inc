@@ -430,6 +430,13 @@ STROM_OPTION(kWriterIdExpirationTime, "server.writer-id.expiration-time", Durati
              at_least(1), "Idle time after which the ID of an idempotent writer expires.")
 STROM_OPTION(kWriterIdExpirationCheckInterval, "server.writer-id.expiration-check-interval", Duration,
              "10 min", kTablet, at_least(1), "Interval between checks for expired writer IDs.")
+STROM_OPTION(kMaxWriters, "strom.log.max-writer-ids", int32_t, "10000", kTablet, between(1, 50000),
+             "Number of idempotent writers and Kafka producers that a bucket tracks. Above it, the one that "
+             "has been idle longest is evicted. Use the same value on all servers.")
+STROM_OPTION(kMaxIdempotencyKeys, "strom.log.max-idempotency-keys", int32_t, "200000", kTablet,
+             between(1, 1000000),
+             "Number of batches with an Idempotency-Key that a bucket accepts within 24 hours. Above it, "
+             "requests with a new key are refused.")
 
 // State of primary-key tables. RocksDB's other options have no effect: docs/reference/compat.md.
 STROM_OPTION(kKvBlockCacheSize, "kv.rocksdb.shared-block-cache.size", MemorySize, "256mb", kTablet,
