@@ -59,7 +59,8 @@ Task<Status> LogUploader::run(bool remove_orphans) {
   std::vector<log::SegmentInfo> pending = pending_segments(log_, round_.retention, round_.high_watermark);
   pending.resize(std::min(pending.size(), round_.max_segments));
   const size_t expired = round_.retention.expired_count(base_->manifest);
-  const bool has_work = !pending.empty() || expired > 0;
+  Merger merger(runtime_, log_, round_.merge, *base_, expired);
+  const bool has_work = !pending.empty() || expired > 0 || merger.is_worth_a_commit();
   // The node must exist before the first segment does: it tells the coordinator to clean up after a drop.
   if (remove_orphans || base_->committed_path.empty()) STROM_CO_TRY(co_await clean_up(has_work));
   if (!has_work) co_return Status();
@@ -78,7 +79,6 @@ Task<Status> LogUploader::run(bool remove_orphans) {
       uploaded = std::move(segment).error();
     }
   }
-  if (added.empty() && expired == 0) co_return uploaded;
   if (round_.keeps_writers && !added.empty())
     next.writers = STROM_CO_TRY(co_await read_writers(next.copied_end));
   Listing obsolete;
@@ -86,10 +86,19 @@ Task<Status> LogUploader::run(bool remove_orphans) {
   next.segments.erase(next.segments.begin(), next.segments.begin() + static_cast<ptrdiff_t>(expired));
   STROM_CHECK(next.copied_end >= base_->manifest.copied_end, "the end of the remote log moves back");
   const size_t count = added.size();
+  if (uploaded.ok()) {
+    for (Merger::Merged& merged : co_await merger.run(round_.cancelled)) {
+      for (const RemoteSegment& source : merged.sources) obsolete.segments.push_back(source.id);
+      added.push_back(merged.segment.id);
+      next.replace(std::move(merged.segment));
+    }
+  }
+  if (added.empty() && expired == 0) co_return uploaded;
   const auto permit = STROM_CO_TRY(co_await commit(std::move(next), std::move(added)));
   changed_ = true;
-  log_info("remote", "committed remote log bucket={} table={} uploaded={} expired={} end={}",
-           base_->manifest.bucket, base_->manifest.path, count, expired, base_->manifest.copied_end);
+  log_info("remote", "committed remote log bucket={} table={} uploaded={} expired={} end={} merged={}",
+           base_->manifest.bucket, base_->manifest.path, count, expired, base_->manifest.copied_end,
+           obsolete.segments.size() - expired);
   STROM_CO_TRY(co_await release(permit, std::move(obsolete)));
   co_return uploaded;
 }

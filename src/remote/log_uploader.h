@@ -1,5 +1,5 @@
 // LogUploader: one tiering round of one bucket on its leader.
-//     fsync -> check CRCs -> upload segments -> write manifest -> commit -> delete expired files
+//     fsync -> check CRCs -> upload segments -> merge small ones -> write manifest -> commit -> delete files
 // A commit names the manifest that it replaces, so a delayed request cannot undo a later one. That also makes
 // orphan cleanup safe without clocks: files that were listed before a successful commit, and that its
 // manifest does not refer to, can never be committed. Lives on: the bucket's shard. Upstream counterpart:
@@ -12,6 +12,7 @@
 #include "base/metrics.h"
 #include "fs/release_permit.h"
 #include "remote/loss.h"
+#include "remote/merge/merger.h"
 #include "remote/tiered_log.h"
 
 namespace strom::remote {
@@ -49,6 +50,7 @@ class LogUploader {
     std::function<bool()> cancelled;  // the leader epoch has ended, or the server is stopping
     std::function<async::Task<CommitResult>(ManifestCommit)> commit;
     bool keeps_writers = false;  // in the manifest, where they outlive expiry and compaction
+    MergeConfig merge = {};
   };
   // `log` has a store. All references outlive the uploader.
   LogUploader(async::Runtime& runtime, TieredLog& log, const UploadMetrics& metrics, Round round)

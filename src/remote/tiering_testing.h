@@ -26,6 +26,7 @@ class Tiering : public LogStore {
   async::EventLoop& loop() const override { return site.runtime->loop(0); }
   fs::FileSystem& files() const override { return *files_; }
   BlockCache& cache() override { return cache_; }
+  uint64_t merge_bytes() const override { return merge.policy.max_bytes; }
   bool uploads() const override { return true; }
   async::Task<Result<std::optional<model::RemoteLogNode>>> read_node(model::TableBucket) override {
     co_return node;
@@ -59,7 +60,8 @@ class Tiering : public LogStore {
             .high_watermark = local->end_offset(),
             .max_segments = 100,
             .cancelled = [this] { return before_step(); },
-            .commit = [this](const ManifestCommit& one) { return async::ready(commit(one)); }};
+            .commit = [this](const ManifestCommit& one) { return async::ready(commit(one)); },
+            .merge = merge};
   }
   LogUploader uploader() { return {*site.runtime, *tiers, metrics_, leader_round()}; }
 
@@ -114,6 +116,7 @@ class Tiering : public LogStore {
   std::unique_ptr<log::Log> local;
   std::optional<TieredLog> tiers;
   std::optional<model::RemoteLogNode> node;
+  MergeConfig merge;
   Millis ttl{0};
   int32_t local_segments = 1;
   std::function<bool()> before_step = [] { return false; };  // true cancels the round

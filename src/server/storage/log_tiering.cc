@@ -135,6 +135,7 @@ Task<void> LogTiering::run() {
 }
 
 Task<bool> LogTiering::run_round() {
+  merge_budget_.start_round();
   std::vector<Bucket> buckets;
   const auto find_buckets = [this](TabletShard& shard) { return tiered_buckets(shard, stopping_); };
   for (size_t shard = 0; shard < services_.tablet_shards(); ++shard) {
@@ -269,7 +270,8 @@ remote::LogUploader::Round LogTiering::round_of(replica::Replica& replica) {
                     },
                     CommitResult{CommitResult::Outcome::kRejected, "the server is shutting down"});
               },
-          .keeps_writers = replica.is_diskless()};
+          .keeps_writers = replica.is_diskless(),
+          .merge = merge_config_of(replica)};
 }
 
 Task<Status> LogTiering::upload(std::shared_ptr<replica::Replica> replica, Bucket& bucket) {

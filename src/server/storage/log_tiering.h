@@ -149,6 +149,7 @@ class LogTiering {
   void start_compaction();
   async::Task<void> compact(std::vector<model::TableBucket> buckets);
   // These run on the bucket's shard.
+  remote::MergeConfig merge_config_of(replica::Replica& replica);
   void plan_compaction(replica::Replica& replica, Bucket& bucket) const;
   async::Task<bool> compact_on_owner(TabletShard& shard, model::TableBucket bucket);
 
@@ -165,6 +166,7 @@ class LogTiering {
   std::map<model::TableBucket, Bucket> buckets_;
   std::map<std::string, std::string> root_errors_;  // the last one logged
   RootHealth root_health_;
+  remote::MergeBudget merge_budget_;
   std::atomic<bool> stopping_ = false;
   std::atomic<bool> refused_ = false;  // The release guard has refused a commit.
   bool wanted_ = false;

@@ -39,6 +39,20 @@ std::optional<std::string> describe_compaction_failure(replica::Replica& replica
                      reason);
 }
 
+// A compaction round joins small segments too, and would have to start again after a merge.
+remote::MergeConfig LogTiering::merge_config_of(replica::Replica& replica) {
+  const remote::TieredLog& log = replica.tiers();
+  const model::TableOptions& options = replica.table().options;
+  if (log.last_remote() == nullptr ||
+      remote::plan_compaction(log.last_remote()->manifest, replica.log().start_offset(), options.topic,
+                              replica.retention(services_.now()))) {
+    return {};
+  }
+  return {.policy = remote::MergePolicy::of(options, log.store()->merge_bytes()),
+          .budget = &merge_budget_,
+          .round_interval = interval_};
+}
+
 void LogTiering::plan_compaction(replica::Replica& replica, Bucket& bucket) const {
   const auto& committed = replica.tiers().last_remote();
   const model::TopicOptions& topic = replica.table().options.topic;
