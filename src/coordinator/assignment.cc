@@ -85,6 +85,9 @@ Servers servers_for_replicas(const State& state, int32_t wanted, size_t min_in_s
   }
   Servers reachable = servers;
   for (const ServerId server : state.crashed) reachable.erase(server);
+  Servers sound = reachable;
+  for (const auto& [server, stall] : state.stalls) sound.erase(server);
+  if (std::ssize(sound) >= wanted) return sound;
   if (std::ssize(reachable) >= wanted) return reachable;
   if (std::ssize(servers) >= wanted || reachable.size() < std::max<size_t>(min_in_sync, 1)) return servers;
   // Their racks do not matter: every bucket gets all of these servers.

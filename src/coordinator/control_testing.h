@@ -67,6 +67,11 @@ class RecordingControl final : public ControlClient {
                                                       async::Deadline) override {
     co_return reports[to.server];
   }
+  async::Task<Result<std::optional<Findings>>> poll_findings(Receiver to, CoordinatorEpoch, StallPoll,
+                                                             async::Deadline) override {
+    if (silent.contains(to.server)) co_return make_error(ErrorCode::kNetwork, "no answer");
+    co_return findings[to.server];
+  }
   async::Task<Status> notify_snapshot(Receiver to, CoordinatorEpoch epoch, TableBucket bucket,
                                       model::Offset min_retained, async::Deadline deadline) override {
     co_return co_await arrive(to.server, epoch, fmt::format("snapshot {}:{}", bucket, min_retained),
@@ -89,6 +94,7 @@ class RecordingControl final : public ControlClient {
   std::set<Replica> damaged;                          // can't lead or follow
   std::map<ServerId, LogEnd> ends;                    // of all logs of a server
   std::map<ServerId, ReplicaReports> reports;
+  std::map<ServerId, std::optional<Findings>> findings;
   std::set<Replica> ahead;  // have changed their ISR before a notice arrives
 
  private:

@@ -63,6 +63,15 @@ bool may_change_layout(const Event& event) {
          std::ranges::any_of(alter->columns.add, positioned);
 }
 
+// Such a leader may still serve clients, although it gets no control requests.
+bool has_silent_leader(const State& state, const TablePath& path) {
+  bool found = false;
+  state.each_bucket([&](const BucketPlace& place, const TableBucket&) {
+    found = found || (state.is_silent(place.bucket->leadership.leader) && place.table->path == path);
+  });
+  return found;
+}
+
 // The operator must hear of it: rows that were acknowledged may be gone. INV-12.
 void log_loss(const State& before, const Change& change) {
   const auto* news = std::get_if<PutLeadership>(&change);
@@ -207,12 +216,13 @@ Task<Status> Coordinator::outcome_of(std::shared_ptr<Pending> pending) {
 }
 
 Task<Result<Answer>> Coordinator::answer_of(std::shared_ptr<Pending> pending) {
-  const bool adjusts_isr = std::holds_alternative<AdjustIsr>(pending->event);
+  const bool adjusts_isr = is_one_of<AdjustIsr, StallVerdicts>(pending->event);
   STROM_CO_TRY(co_await outcome_of(pending));
   if (pending->awaits_copies) co_await config_.await_copies();
   if (may_change_layout(pending->event)) {
     co_await pending->told->wait(scope_.deadline_after(kLayoutConfirmedWithin));
-    if (pending->told->finished()) co_return std::move(pending->answer);
+    if (pending->told->finished() && !has_silent_leader(state_, std::get<AlterTable>(pending->event).path))
+      co_return std::move(pending->answer);
     co_return make_error(ErrorCode::kUnknownServerError,
                          "the new schema of table {} is committed, but a tablet server has not confirmed it; "
                          "restart readers once `strom doctor` shows that all servers respond",
@@ -278,6 +288,8 @@ Task<void> Coordinator::handle(std::shared_ptr<Pending> pending) {
     co_return;
   }
   const Timestamp now(runtime_.clock().wall_ms());
+  if (auto* adjust = std::get_if<AdjustIsr>(&pending->event); adjust != nullptr && defers_shrinks_)
+    adjust->defer_shrinks = defers_shrinks_(adjust->leader);
   Plan made = plan(state_, config_.settings, {pending->event, now, runtime_.random()});
   // A write would show whether another coordinator leads by now. One that stood still for a while does not
   // know it, and would answer from what was true then.
@@ -319,7 +331,9 @@ Task<void> Coordinator::handle(std::shared_ptr<Pending> pending) {
     }
   }
   sender_.keep_only(state_.servers);
-  for (const ServerId server : state_.crashed) sender_.forget(server);
+  for (const auto& [server, registration] : state_.servers) {
+    if (state_.is_cut_off(server)) sender_.forget(server);
+  }
   if (const auto* servers = std::get_if<ServersChanged>(&pending->event)) {
     for (const auto& [server, registration] : servers->joined) sender_.forget(server);
   }

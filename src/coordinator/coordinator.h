@@ -60,6 +60,9 @@ class Coordinator {
   // Sends the table's metadata to all live servers; kRequestTimeOut unless each confirms it in time.
   async::Task<Status> announce_table(TablePath path);
 
+  // Sets the test for leaders whose ISR shrinks are refused for now. It may be null.
+  void defer_shrinks_if(std::function<bool(ServerId)> test) { defers_shrinks_ = std::move(test); }
+
   // Leads no more: somebody else may. Answers those that wait with kNotCoordinatorLeader.
   void resign(const std::string& reason);
   // Returns when it does not lead any more, or `stop` ends the wait.
@@ -141,6 +144,7 @@ class Coordinator {
   State state_;
   PendingLeaders pending_leaders_;
   Servers departed_;
+  std::function<bool(ServerId)> defers_shrinks_;
   bool leads_ = false;
   bool took_part_ = false;  // leads, or never will
   async::WaitList took_part_signal_;

@@ -31,6 +31,13 @@ void move_to_front(std::vector<ServerId>& servers, ServerId server) {
   if (found != servers.end()) std::rotate(servers.begin(), found, found + 1);
 }
 
+std::vector<ServerId> moved_to_back(std::vector<ServerId> servers, const std::vector<ServerId>& last) {
+  const std::vector<ServerId> back = among(servers, last);
+  std::erase_if(servers, [&last](ServerId one) { return contains(last, one); });
+  servers.insert(servers.end(), back.begin(), back.end());
+  return servers;
+}
+
 // The replicas that may lead, the best first.
 std::vector<ServerId> candidates(const BucketState& bucket, const LeaderAndIsr& state,
                                  const Electorate& replicas) {
@@ -39,11 +46,12 @@ std::vector<ServerId> candidates(const BucketState& bucket, const LeaderAndIsr& 
     move_to_front(usable, replicas.in_leader_rack[i - 1]);
   std::vector<ServerId> in_sync = among(usable, state.isr);
   if (contains(in_sync, state.leader) && !contains(replicas.restarted, state.leader)) return {state.leader};
-  if (in_sync.empty()) return among(usable, state.eligible);
+  if (in_sync.empty()) return moved_to_back(among(usable, state.eligible), replicas.last_resort);
   if (!state.standby_replicas.empty()) {
     move_to_front(in_sync, state.standby_replicas.front());
     move_to_front(in_sync, state.leader);
   }
+  in_sync = moved_to_back(std::move(in_sync), replicas.last_resort);
   // A restarted server cannot detect a rollback of the rows since its last inventory record.
   const auto kept_running =
       std::ranges::find_if(in_sync, [&](ServerId one) { return !contains(replicas.restarted, one); });
@@ -53,13 +61,19 @@ std::vector<ServerId> candidates(const BucketState& bucket, const LeaderAndIsr& 
 
 }  // namespace
 
-LeaderAndIsr elect_first(const std::vector<ServerId>& replicas,
-                         const std::map<ServerId, model::TabletServerRegistration>& servers,
-                         CoordinatorEpoch epoch) {
-  LeaderAndIsr elected{.coordinator_epoch = epoch};
+size_t min_in_sync_of(const BucketPlace& place, size_t of_cluster) {
+  const auto options = model::TableOptions::parse(place.table->registration.properties);
+  const size_t of_topic = options.ok() ? static_cast<size_t>(options->topic.min_in_sync) : 0;
+  return std::max(of_cluster, std::min(of_topic, place.bucket->replicas.size()));
+}
+
+LeaderAndIsr elect_first(const State& state, const TableState& table, const std::vector<ServerId>& replicas) {
+  LeaderAndIsr elected{.coordinator_epoch = state.epoch};
   for (ServerId replica : replicas) {
-    if (servers.contains(replica)) elected.isr.push_back(replica);
+    if (state.is_reachable(replica)) elected.isr.push_back(replica);
   }
+  const auto is_stalled = [&](ServerId replica) { return state.is_stalled(replica, table); };
+  if (!std::ranges::all_of(elected.isr, is_stalled)) std::erase_if(elected.isr, is_stalled);
   if (!elected.isr.empty()) elected.leader = elected.isr.front();
   if (elected.isr.empty()) elected.isr = replicas;
   return elected;

@@ -11,9 +11,11 @@
 namespace strom::coordinator {
 
 // Leader and in-sync replicas of a new bucket: the first live replica leads, all live ones are in sync.
-LeaderAndIsr elect_first(const std::vector<ServerId>& replicas,
-                         const std::map<ServerId, model::TabletServerRegistration>& servers,
-                         CoordinatorEpoch epoch);
+// Stalled replicas count only if there are no others.
+LeaderAndIsr elect_first(const State& state, const TableState& table, const std::vector<ServerId>& replicas);
+
+// Returns how many in-sync replicas a write to the bucket needs. A topic may ask for more than the cluster.
+size_t min_in_sync_of(const BucketPlace& place, size_t of_cluster);
 
 // The same with the standby of a primary-key table that wants one: the replica that leads next. It stays as
 // long as it is in sync.
@@ -36,11 +38,12 @@ struct Electorate {
   std::vector<ServerId> restarted;   // may not lead on in the epoch in which they led. INV-4
   std::vector<ServerId> unclean;     // came back without all that they had. INV-12
   std::vector<ServerId> incomplete;  // reported a log that lacks committed rows. INV-13
-  std::vector<ServerId> crashed;     // of the unfit: registered, but refusing connections
+  std::vector<ServerId> crashed;     // of the unfit: registered, but refusing connections or stalled
   bool needs_store = false;          // a new leader must open a KV store first
   size_t min_in_sync = 1;
   CoordinatorEpoch epoch;
   std::vector<ServerId> in_leader_rack = {};  // see table.leader.rack
+  std::vector<ServerId> last_resort = {};     // These are elected only if no other candidate is as safe.
 };
 
 // The bucket as it is to be from now on; the same as before when nothing has to change.

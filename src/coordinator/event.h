@@ -108,11 +108,16 @@ struct CrashVerdict {
   model::Incarnation incarnation = model::kNoIncarnation;
   bool crashed = true;
 };
+// These verdicts replace all earlier ones.
+struct StallVerdicts {
+  Stalls stalls;
+};
 // A leader wants other in-sync replicas. The answer has an entry for each change, in their order.
 struct AdjustIsr {
   using Answer = std::vector<model::IsrAnswer>;
   ServerId leader;
   std::vector<model::IsrChange> changes;
+  bool defer_shrinks = false;  // The Coordinator sets this while the leader itself may be stalled.
 };
 // Leaders that are named instead of elected; kNoServer for the best replica there is. All or none.
 struct ElectLeaders {
@@ -257,13 +262,13 @@ struct ReturnBuckets {
   std::set<ServerId> servers;
 };
 
-using Event =
-    std::variant<CreateDatabase, AlterDatabase, DropDatabase, CreateTable, AlterTable, DropTable,
-                 CreatePartition, DropPartition, AlterClusterConfigs, AdjustIsr, ElectLeaders,
-                 CommitKvSnapshot, CommitRemoteLog, CommitLakeSnapshot, EndKvSnapshots, SaveLease, DropLease,
-                 RegisterProducer, DropProducer, GarbageDeleted, ServersChanged, StartRebalance,
-                 CancelRebalance, ContinueRebalance, TagServers, StopServer, CrashVerdict, MoveLeaders,
-                 ReplicasFailed, RetryReplicas, ReplicasStopped, DeleteRecords, AttachSpans, ReturnBuckets>;
+using Event = std::variant<CreateDatabase, AlterDatabase, DropDatabase, CreateTable, AlterTable, DropTable,
+                           CreatePartition, DropPartition, AlterClusterConfigs, AdjustIsr, ElectLeaders,
+                           CommitKvSnapshot, CommitRemoteLog, CommitLakeSnapshot, EndKvSnapshots, SaveLease,
+                           DropLease, RegisterProducer, DropProducer, GarbageDeleted, ServersChanged,
+                           StartRebalance, CancelRebalance, ContinueRebalance, TagServers, StopServer,
+                           CrashVerdict, MoveLeaders, ReplicasFailed, RetryReplicas, ReplicasStopped,
+                           DeleteRecords, AttachSpans, ReturnBuckets, StallVerdicts>;
 
 // What an event that has an `Answer` is answered with, besides that it took place.
 using Answer =

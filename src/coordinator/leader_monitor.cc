@@ -109,7 +109,7 @@ LeaderMonitor::Survey LeaderMonitor::survey() {
 bool LeaderMonitor::is_due(const TableBucket& bucket, const BucketState& now, ServerId preferred,
                            std::map<TableBucket, InSyncSince>& timers) {
   const State& state = coordinator_.state();
-  if (!contains(now.leadership.isr, preferred) || !state.is_usable(preferred, bucket) ||
+  if (!contains(now.leadership.isr, preferred) || !state.is_sound(preferred, bucket) ||
       state.server_tags.tags.contains(preferred) || state.is_rebalancing())
     return false;
   InSyncSince since{scope_.loop().now(), state.servers.at(preferred).life.incarnation,

@@ -53,7 +53,7 @@ ServerId preferred_leader(const State& state, const BucketPlace& place) {
   const std::vector<ServerId>& replicas = place.bucket->replicas;
   if (const std::string_view rack = leader_rack_of(*place.table); !rack.empty()) {
     for (const ServerId server : replicas) {
-      if (is_in_service_in(state, server, rack)) return server;
+      if (is_in_service_in(state, server, rack) && !state.is_stalled(server, *place.table)) return server;
     }
   }
   return replicas.empty() ? model::kNoServer : replicas.front();
@@ -65,8 +65,9 @@ bool needs_replica_in_leader_rack(const State& state, const BucketPlace& place) 
   for (const ServerId server : place.bucket->replicas) {
     if (!is_in_service(state, server) || is_in_service_in(state, server, rack)) return false;
   }
-  return std::ranges::any_of(state.servers,
-                             [&](const auto& entry) { return is_in_service_in(state, entry.first, rack); });
+  return std::ranges::any_of(state.servers, [&](const auto& entry) {
+    return is_in_service_in(state, entry.first, rack) && !state.stalls.contains(entry.first);
+  });
 }
 
 }  // namespace strom::coordinator

@@ -59,6 +59,7 @@ struct Planner {
   Plan operator()(const TagServers& event) const { return plan_tag_servers(state, event); }
   Plan operator()(const StopServer& event) const { return plan_stop_server(state, settings, event); }
   Plan operator()(const CrashVerdict& event) const { return plan_crash_verdict(state, settings, event); }
+  Plan operator()(const StallVerdicts& event) const { return plan_stall_verdicts(state, settings, event); }
   Plan operator()(const ReplicasFailed& event) const {
     return plan_replicas_failed(state, settings, event, input.now);
   }
@@ -98,6 +99,7 @@ struct Name {
   std::string_view operator()(const TagServers&) const { return "tag servers"; }
   std::string_view operator()(const StopServer&) const { return "stop server"; }
   std::string_view operator()(const CrashVerdict&) const { return "crash verdict"; }
+  std::string_view operator()(const StallVerdicts&) const { return "stall verdicts"; }
   std::string_view operator()(const ReplicasFailed&) const { return "replicas failed"; }
   std::string_view operator()(const RetryReplicas&) const { return "retry replicas"; }
   std::string_view operator()(const ReplicasStopped&) const { return "replicas stopped"; }

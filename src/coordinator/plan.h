@@ -97,6 +97,7 @@ Plan plan_continue_rebalance(const State& state, const Settings& settings, const
 Plan plan_tag_servers(const State& state, const TagServers& event);
 Plan plan_stop_server(const State& state, const Settings& settings, const StopServer& event);
 Plan plan_crash_verdict(const State& state, const Settings& settings, const CrashVerdict& event);
+Plan plan_stall_verdicts(const State& state, const Settings& settings, const StallVerdicts& event);
 Plan plan_replicas_failed(const State& state, const Settings& settings, const ReplicasFailed& event,
                           Timestamp now);
 Plan plan_retry_replicas(const State& state, const Settings& settings, Timestamp now);

@@ -7,6 +7,7 @@
 
 #include "async/deadline.h"
 #include "async/task.h"
+#include "coordinator/stall/findings.h"
 #include "coordinator/state.h"
 
 namespace strom::coordinator {
@@ -115,6 +116,10 @@ class ControlClient {
   // Replicas that the server has not opened yet are missing. Without buckets, it checks the connection.
   virtual async::Task<Result<ReplicaReports>> report_replicas(Receiver to, std::vector<TableBucket> buckets,
                                                               async::Deadline deadline) = 0;
+  // Returns nothing if the server's release reports no findings.
+  virtual async::Task<Result<std::optional<Findings>>> poll_findings(Receiver to, CoordinatorEpoch epoch,
+                                                                     StallPoll poll,
+                                                                     async::Deadline deadline) = 0;
   // All snapshots of a bucket have what its changelog says before `min_retained`.
   virtual async::Task<Status> notify_snapshot(Receiver to, CoordinatorEpoch epoch, TableBucket bucket,
                                               model::Offset min_retained, async::Deadline deadline) = 0;

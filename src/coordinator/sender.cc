@@ -75,14 +75,14 @@ void add_bucket_counts(const State& state, MetadataUpdate& update) {
   }
 }
 
-// The servers that clients are told of. A crashed one is among them while it has no successor for a bucket:
-// the verdict may be wrong.
+// The servers that clients are told of. A crashed or silent one is among them while it has no successor for a
+// bucket: the verdict may be wrong.
 std::map<ServerId, model::TabletServerRegistration> published_servers(const State& state) {
   auto published = state.reachable_servers();
-  if (state.crashed.empty()) return published;
+  if (published.size() == state.servers.size()) return published;
   state.each_bucket([&](const BucketPlace& place, const TableBucket&) {
     const ServerId leader = place.bucket->leadership.leader;
-    if (state.crashed.contains(leader)) published.try_emplace(leader, state.servers.at(leader));
+    if (state.is_cut_off(leader)) published.try_emplace(leader, state.servers.at(leader));
   });
   return published;
 }
@@ -110,21 +110,25 @@ std::shared_ptr<Delivery> Sender::send(const State& state, std::vector<Send> sen
       add_bucket_counts(state, news->update);
       const auto published = published_servers(state);
       for (ServerId server : news->servers) {
-        if (!state.crashed.contains(server))
-          enqueue(receiver(server), {*news, state.epoch, published, delivery});
+        if (!state.is_cut_off(server)) enqueue(receiver(server), {*news, state.epoch, published, delivery});
       }
       continue;
     }
     const Receiver to = receiver(std::visit(ReceiverOf(), send));
-    if (state.crashed.contains(to.server)) continue;
+    if (state.is_cut_off(to.server)) continue;
+    // A stalled server may never finish work on its replicas, so nothing waits for that.
+    const auto stall = state.stalls.find(to.server);
+    const bool stalled =
+        stall != state.stalls.end() && !stall->second.recovering && stall->second.covers_replicated_tables();
+    const auto awaited = stalled ? std::make_shared<Delivery>(loop_) : delivery;
     if (auto* notice = std::get_if<NotifyLeaders>(&send)) {
       add_snapshot_offsets(state, *notice);
       if (NotifyLeaders diskless = take_diskless(*notice); !diskless.buckets.empty()) {
-        enqueue(to, {std::move(diskless), state.epoch, {}, delivery});
+        enqueue(to, {std::move(diskless), state.epoch, {}, awaited, stalled});
         if (notice->buckets.empty()) continue;
       }
     }
-    enqueue(to, {std::move(send), state.epoch, {}, delivery});
+    enqueue(to, {std::move(send), state.epoch, {}, awaited, stalled});
   }
   return delivery;
 }
@@ -197,7 +201,7 @@ async::Task<void> Sender::send_notice(std::shared_ptr<Queue> queue) {
   if (holds_queue) ++queue->notices;
   scope_.spawn(insist(queue, notice));
   const async::Deadline patience = scope_.deadline_after(kNoticePatience);
-  while (holds_queue && !notice->done && !queue->gone) {
+  while (holds_queue && !notice->to_stalled && !notice->done && !queue->gone) {
     if (co_await queue->changed.wait(patience) != async::WaitResult::kReady) break;
   }
 }

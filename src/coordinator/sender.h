@@ -55,6 +55,7 @@ class Sender {
     CoordinatorEpoch epoch;
     std::map<ServerId, model::TabletServerRegistration> live_servers;
     std::shared_ptr<Delivery> delivery;
+    bool to_stalled = false;
     bool done = false;
   };
   struct Queue {

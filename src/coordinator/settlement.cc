@@ -26,7 +26,12 @@ MetadataUpdate all_tables(const State& state) {
 }  // namespace
 
 Settlement::Settlement(const State& state, size_t min_in_sync, Plan& plan)
-    : state_(state), plan_(plan), min_in_sync_(min_in_sync), live_(state.servers), crashed_(state.crashed) {}
+    : state_(state),
+      plan_(plan),
+      min_in_sync_(min_in_sync),
+      live_(state.servers),
+      crashed_(state.crashed),
+      stalls_(state.stalls) {}
 
 void Settlement::leave(ServerId server) {
   other_servers_ = true;
@@ -50,6 +55,7 @@ void Settlement::join(ServerId server, const model::TabletServerRegistration& re
   joined_.insert(server);
   uninformed_.insert(server);
   crashed_.erase(server);
+  stalls_.erase(server);
   const model::ServerLife& life = registration.life;
   const auto& known = state_.known_servers.incarnations;
   const auto before = known.find(server);
@@ -87,6 +93,7 @@ Electorate Settlement::electorate(const BucketPlace& place, const TableBucket& b
     if (incomplete_.contains(replica) || (!joined_.contains(server) && state_.is_incomplete(server, bucket)))
       replicas.incomplete.push_back(server);
   }
+  exclude_stalled(place, replicas);
   return replicas;
 }
 

@@ -26,6 +26,8 @@ class Settlement {
   void crash(ServerId server);
   // That verdict was wrong. The server learns all its roles, since it got no control requests meanwhile.
   void reconnect(ServerId server);
+  // Replaces the stall verdicts. A server that is no longer silent learns all its roles.
+  void set_stalls(Stalls stalls);
   // A server can't serve its replica of a bucket; or it may try again, as leader in a new epoch only.
   void fail(const Replica& replica, bool incomplete) {
     failed_.insert(replica);
@@ -41,10 +43,13 @@ class Settlement {
  private:
   bool is_usable(const Replica& replica) const;
   Electorate electorate(const BucketPlace& place, const TableBucket& bucket) const;
+  // stall/failover.cc
+  void exclude_stalled(const BucketPlace& place, Electorate& replicas) const;
   // wal/failover.cc
   BucketLeadership settle_diskless(const BucketPlace& place, const TableBucket& bucket);
   ServerId last_cache(const BucketPlace& place, const TableBucket& bucket) const;
   bool must_leave(const Replica& replica) const;
+  bool may_relieve(ServerId owner, const Replica& successor) const;
   ServerId choose_successor(const BucketPlace& place, const TableBucket& bucket);
 
   const State& state_;
@@ -55,6 +60,7 @@ class Settlement {
   std::set<ServerId> joined_;
   std::set<ServerId> uninformed_;  // those that joined or reconnected
   std::set<ServerId> crashed_;
+  Stalls stalls_;
   std::set<ServerId> restarted_;
   std::set<ServerId> unclean_;
   std::set<ServerId> stopping_;

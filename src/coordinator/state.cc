@@ -1,5 +1,7 @@
 #include "coordinator/state.h"
 
+#include "coordinator/wal/rules.h"
+
 namespace strom::coordinator {
 
 const TableState* State::find_table(const TablePath& path) const {
@@ -37,7 +39,7 @@ bool State::has_tables(const std::string& database) const {
 
 std::map<ServerId, model::TabletServerRegistration> State::reachable_servers() const {
   auto reachable = servers;
-  for (const ServerId server : crashed) reachable.erase(server);
+  std::erase_if(reachable, [this](const auto& entry) { return is_cut_off(entry.first); });
   return reachable;
 }
 
@@ -49,6 +51,16 @@ bool State::serves(ServerId server, const TableBucket& bucket) const {
 
 bool State::is_usable(ServerId server, const TableBucket& bucket) const {
   return serves(server, bucket) && !stopping.contains(server) && !crashed.contains(server);
+}
+
+bool State::is_stalled(ServerId server, const TableState& table) const {
+  const auto stall = stalls.find(server);
+  return stall != stalls.end() && (stall->second.covers_replicated_tables() || is_diskless(table));
+}
+
+bool State::is_sound(ServerId server, const TableBucket& bucket) const {
+  const TableState* table = stalls.contains(server) ? find_table(bucket.table) : nullptr;
+  return is_usable(server, bucket) && (table == nullptr || !is_stalled(server, *table));
 }
 
 bool State::is_incomplete(ServerId server, const TableBucket& bucket) const {
@@ -121,6 +133,7 @@ struct Apply {
   void forget_process(ServerId server) const {
     state.stopping.erase(server);
     state.crashed.erase(server);
+    state.stalls.erase(server);
     std::erase_if(state.failures, [server](const auto& entry) { return entry.first.first == server; });
   }
   void operator()(const PutServer& change) const {
@@ -153,6 +166,7 @@ struct Apply {
       state.crashed.erase(change.server);
     }
   }
+  void operator()(const PutStalls& change) const { state.stalls = change.stalls; }
   void operator()(const PutFailure& change) const { state.failures[change.replica] = change.failure; }
   void operator()(const EraseFailure& change) const { state.failures.erase(change.replica); }
   void operator()(const PutKnownServers& change) const { state.known_servers = change.known; }

@@ -9,6 +9,7 @@
 #include <string>
 #include <variant>
 
+#include "coordinator/stall/verdict.h"
 #include "model/assignment.h"
 #include "model/garbage.h"
 #include "model/kv_snapshot_node.h"
@@ -134,6 +135,7 @@ struct State {
   model::ServerTags server_tags;                                // likewise
   std::set<ServerId> stopping;                                  // alive, but about to stop
   std::set<ServerId> crashed;                                   // registered, but refusing connections
+  Stalls stalls;                                                // registered, but making no progress
   std::map<Replica, Failure> failures;                          // on servers that are alive
   std::map<DeletionKey, Deletion> deletions;
   model::DynamicConfig config;  // options that were altered while the servers run
@@ -148,12 +150,18 @@ struct State {
   std::optional<BucketPlace> find_bucket(const TableBucket& bucket) const;
   bool has_tables(const std::string& database) const;
   bool is_rebalancing() const { return rebalance && rebalance->task.is_running(); }
-  // Registered, and not considered crashed.
-  bool is_reachable(ServerId server) const { return servers.contains(server) && !crashed.contains(server); }
+  bool is_silent(ServerId server) const { return stalls.contains(server) && stalls.at(server).silent; }
+  // Returns whether a verdict says that control requests do not arrive.
+  bool is_cut_off(ServerId server) const { return crashed.contains(server) || is_silent(server); }
+  bool is_reachable(ServerId server) const { return servers.contains(server) && !is_cut_off(server); }
+  // Returns whether a stall verdict covers the server's replicas of the table.
+  bool is_stalled(ServerId server, const TableState& table) const;
   std::map<ServerId, model::TabletServerRegistration> reachable_servers() const;
   // Whether the server can serve its replica of the bucket now, and may be relied on.
   bool serves(ServerId server, const TableBucket& bucket) const;
   bool is_usable(ServerId server, const TableBucket& bucket) const;
+  // Returns whether it is usable and not stalled. A stalled replica is used only for lack of others.
+  bool is_sound(ServerId server, const TableBucket& bucket) const;
   // Whether its last failure was an incomplete log.
   bool is_incomplete(ServerId server, const TableBucket& bucket) const;
   // Calls `visit(const BucketPlace&, const TableBucket&)` for each bucket there is.
@@ -271,6 +279,9 @@ struct PutCrashed {
   ServerId server;
   bool crashed = true;
 };
+struct PutStalls {
+  Stalls stalls;
+};
 struct PutFailure {
   Replica replica;
   Failure failure;
@@ -301,7 +312,7 @@ using Change =
     std::variant<PutDatabase, EraseDatabase, PutTable, EraseTable, PutPartition, ErasePartition,
                  PutLeadership, PutReplicas, PutSnapshots, PutRemoteLog, PutLakeTable, PutLease, EraseLease,
                  PutProducer, EraseProducer, PutGarbage, EraseGarbage, PutServer, EraseServer, PutRebalance,
-                 PutProgress, PutServerTags, PutStopping, PutCrashed, PutFailure, EraseFailure,
+                 PutProgress, PutServerTags, PutStopping, PutCrashed, PutStalls, PutFailure, EraseFailure,
                  PutKnownServers, PutDeletion, EraseDeletion, PutConfig, PutRemoteDirCredits, SetNextIds>;
 
 void apply(State& state, const Change& change);

@@ -179,6 +179,9 @@ struct PrintChange {
   std::string operator()(const PutStopping& change) const {
     return fmt::format("stopping server {}", change.server);
   }
+  std::string operator()(const PutStalls& change) const {
+    return fmt::format("{} stalled servers", change.stalls.size());
+  }
   std::string operator()(const PutCrashed& change) const {
     return fmt::format("{} server {}", change.crashed ? "crashed" : "reachable", change.server);
   }

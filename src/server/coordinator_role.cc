@@ -8,6 +8,8 @@
 #include "coordinator/lake/lake.h"
 #include "coordinator/leader_monitor.h"
 #include "coordinator/plan.h"
+#include "coordinator/stall/detector.h"
+#include "metastore/cluster_store.h"
 #include "model/features.h"
 #include "model/node_paths.h"
 #include "server/access/own_login.h"
@@ -95,6 +97,7 @@ struct CoordinatorRole::Term {
                  [&place](model::ServerId server) { return read_sealed_ends(place.metastore, server); }}),
         crashes(home.runtime().network(), home.loop(), coordinator, control,
                 options.get(option::kInternalListenerName)),
+        stalls(home.loop(), coordinator, control, metastore::stall_timeout(options), metrics),
         lake(home.runtime(), home.loop(),
              {*home.facts().remote, coordinator, control, home.facts().lake,
               own_address(options, address.endpoints)}),
@@ -125,6 +128,7 @@ struct CoordinatorRole::Term {
     co_await remote.stop();
     co_await coordinator.stop();
     co_await crashes.stop();
+    co_await stalls.stop();
     co_await peers.close();
   }
 
@@ -135,6 +139,7 @@ struct CoordinatorRole::Term {
   coordinator::Salvage salvage;
   coordinator::LeaderMonitor leaders;
   coordinator::CrashDetector crashes;
+  coordinator::StallDetector stalls;
   coordinator::Lake lake;
   server::backup::Backup backup;
   coordinator::Pipelines pipelines;
@@ -244,6 +249,7 @@ Task<Status> CoordinatorRole::lead() {
   place_.wal = {term, &term->wal};
   term->backup.start_descriptors();
   if (own_ == nullptr && options_.get(option::kFastFailover)) term->crashes.start();
+  if (own_ == nullptr) term->stalls.start();
   const Status began = co_await term->coordinator.start();
   if (began.ok()) {
     monitor_.recheck();  // it may have been evicted before it was active

@@ -1,4 +1,5 @@
 // Leaders that want other in-sync replicas.
+#include <algorithm>
 #include <map>
 
 #include "base/contains.h"
@@ -84,13 +85,44 @@ IsrChange without_lost_joiners(const State& state, size_t minimum, ServerId lead
   return reduced.isr.size() >= minimum ? reduced : change;
 }
 
+// A stalled server joins only an ISR that is too small without it. The rest of the change is still made,
+// because the leader proposes that server for as long as it keeps up.
+Result<std::vector<ServerId>> without_stalled_joiners(const State& state, size_t minimum,
+                                                      const BucketPlace& place,
+                                                      std::vector<ServerId> proposed) {
+  const LeaderAndIsr& now = place.bucket->leadership;
+  std::vector<ServerId> isr = proposed;
+  std::erase_if(isr,
+                [&](ServerId one) { return !contains(now.isr, one) && state.is_stalled(one, *place.table); });
+  if (isr == proposed || isr.size() < min_in_sync_of(place, minimum)) return proposed;
+  if (!now.eligible.empty() || !std::ranges::is_permutation(isr, now.isr)) return isr;
+  return make_error(ErrorCode::kIneligibleReplica, "a stalled server cannot join an ISR of {}", place.path());
+}
+
+// Followers lag behind a stalled leader through no fault of theirs, and they are its only successors.
+Status check_keeps_successors(const State& state, const TableBucket& bucket, const LeaderAndIsr& now,
+                              const std::vector<ServerId>& isr) {
+  for (const ServerId member : now.isr) {
+    if (contains(isr, member) || !state.is_sound(member, bucket)) continue;
+    return make_error(ErrorCode::kIneligibleReplica,
+                      "bucket {}: server {} stays in the ISR while its leader {} may be stalled", bucket,
+                      member, now.leader);
+  }
+  return {};
+}
+
 // The bucket as its leader wants it.
-Result<LeaderAndIsr> adjust(const State& state, size_t minimum, ServerId leader, const IsrChange& change,
-                            const BucketState& bucket) {
+Result<LeaderAndIsr> adjust(const State& state, size_t minimum, const AdjustIsr& event,
+                            const IsrChange& change, const BucketPlace& place) {
+  const BucketState& bucket = *place.bucket;
+  const ServerId leader = event.leader;
   LeaderAndIsr next = bucket.leadership;
   STROM_TRY(check_epochs(state, leader, change, next));
   const IsrChange possible = without_lost_joiners(state, minimum, leader, change, next);
-  set_in_sync(next, STROM_TRY(members(state, leader, possible, bucket)), minimum);
+  auto proposed = STROM_TRY(members(state, leader, possible, bucket));
+  auto isr = STROM_TRY(without_stalled_joiners(state, minimum, place, std::move(proposed)));
+  if (event.defer_shrinks) STROM_TRY(check_keeps_successors(state, change.bucket, next, isr));
+  set_in_sync(next, std::move(isr), minimum);
   next.bucket_epoch = next.bucket_epoch.next();
   next.coordinator_epoch = state.epoch;
   return next;
@@ -112,7 +144,7 @@ Plan plan_adjust_isr(const State& state, const Settings& settings, const AdjustI
       continue;
     }
     BucketState& bucket = buckets.try_emplace(change.bucket, *place->bucket).first->second;
-    auto next = adjust(state, minimum, event.leader, change, bucket);
+    auto next = adjust(state, minimum, event, change, {place->table, place->partition, &bucket});
     if (next.ok()) {
       const LeaderAndIsr before =
           std::exchange(bucket.leadership, with_standby(*place->table, bucket.replicas, std::move(*next)));

@@ -16,6 +16,7 @@ bool may_move(const State& state, const TableBucket& bucket, const BucketState& 
   if (!contains(now.replicas, move.server) || move.server == now.leadership.leader ||
       !state.is_usable(move.server, bucket) || state.is_incomplete(move.server, bucket))
     return false;
+  if (move.kind != MoveKind::kComplete && !state.is_sound(move.server, bucket)) return false;
   const bool in_sync = contains(now.leadership.isr, move.server);
   if (move.kind == MoveKind::kPreferred)
     return in_sync && !state.is_rebalancing() && !state.server_tags.tags.contains(move.server);

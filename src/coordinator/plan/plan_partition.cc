@@ -111,8 +111,7 @@ Plan plan_create_partition(const State& state, const Settings& settings, const C
   std::vector<BucketLeadership> leaders;
   for (auto& [bucket_id, replicas] : made->assignment) {
     const TableBucket bucket{table_id, id, bucket_id};
-    LeaderAndIsr elected =
-        with_standby(**table, replicas, elect_first(replicas, state.reachable_servers(), state.epoch));
+    LeaderAndIsr elected = with_standby(**table, replicas, elect_first(state, **table, replicas));
     plan.writes.push_back(Operation::put(node_paths::leader_and_isr(bucket), to_buffer(elected.to_json())));
     leaders.push_back({{event.path, made->name}, bucket, replicas, elected});
     partition.buckets[bucket_id] = {replicas, std::move(elected)};

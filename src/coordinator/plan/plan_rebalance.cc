@@ -28,8 +28,12 @@ Layout layout_of(const State& state) {
   for (const auto& [path, table] : state.tables) {
     if (const auto rack = leader_rack_of(table); !rack.empty()) layout.leader_racks[table.id()] = rack;
   }
-  for (const auto& [server, registration] : state.reachable_servers())
-    layout.servers[server] = {registration.rack.value_or(""), state.server_tags.tags.contains(server)};
+  for (const auto& [server, registration] : state.reachable_servers()) {
+    // A stalled server gets nothing new, but a tag still drains it.
+    const bool tagged = state.server_tags.tags.contains(server);
+    if (tagged || !state.stalls.contains(server))
+      layout.servers[server] = {registration.rack.value_or(""), tagged};
+  }
   for (const auto& [server, tag] : state.server_tags.tags) {
     // Its replicas are made anew elsewhere.
     if (!state.is_reachable(server) && tag == model::ServerTag::kPermanentOffline)
@@ -38,7 +42,8 @@ Layout layout_of(const State& state) {
   state.each_bucket([&](const BucketPlace& place, const TableBucket& bucket) {
     const ServerId leader = place.bucket->leadership.leader;
     // A crashed server stays the leader of a bucket that has no other replica, but cannot hand it over.
-    if (state.is_reachable(leader)) layout.buckets[bucket] = {place.bucket->replicas, leader};
+    if (state.is_reachable(leader) && layout.servers.contains(leader))
+      layout.buckets[bucket] = {place.bucket->replicas, leader};
   });
   return layout;
 }
@@ -83,14 +88,14 @@ bool awaits_added_replicas(const BucketState& bucket, const BucketMove& move) {
 bool is_done(const State& state, const TableBucket& name, const BucketState& bucket, const BucketMove& move) {
   // Another may lead since the one that was meant has gone.
   return bucket.replicas == move.new_replicas && !awaits_added_replicas(bucket, move) &&
-         (bucket.leadership.leader == move.new_leader || !state.is_usable(move.new_leader, name));
+         (bucket.leadership.leader == move.new_leader || !state.is_sound(move.new_leader, name));
 }
 
 bool is_ready(const State& state, const TableBucket& name, const BucketState& bucket,
               const BucketMove& move) {
   if (awaits_added_replicas(bucket, move)) return false;
   const bool only_leader = has_all(move.new_replicas, bucket.replicas);
-  return state.is_usable(move.new_leader, name) && contains(bucket.leadership.isr, move.new_leader) &&
+  return state.is_sound(move.new_leader, name) && contains(bucket.leadership.isr, move.new_leader) &&
          (only_leader || has_all(bucket.leadership.isr, move.new_replicas));
 }
 
@@ -125,7 +130,7 @@ Progress advance(const State& state, const TableBucket& name, const BucketMove& 
   if (is_done(state, name, bucket, move)) return {RebalanceStatus::kCompleted, now};
   if (progress.status == RebalanceStatus::kNotStarted) progress = {RebalanceStatus::kRunning, now};
   if (is_diskless(*place->table)) {
-    if (!state.is_usable(move.new_leader, name)) return {RebalanceStatus::kFailed, now};
+    if (!state.is_sound(move.new_leader, name)) return {RebalanceStatus::kFailed, now};
     moves.hand_over(*place, name, move.new_leader);
   } else if (!has_all(bucket.replicas, move.new_replicas)) {
     moves.add(*place, name, move.new_replicas);
@@ -137,8 +142,8 @@ Progress advance(const State& state, const TableBucket& name, const BucketMove& 
       if (now - progress.since >= kMoveTimeoutMs) progress.status = RebalanceStatus::kTimedOut;
     }
   } else if (now - progress.since >= kMoveTimeoutMs) {
-    const bool may_come = std::ranges::all_of(move.new_replicas,
-                                              [&](ServerId server) { return state.is_usable(server, name); });
+    const bool may_come =
+        std::ranges::all_of(move.new_replicas, [&](ServerId server) { return state.is_sound(server, name); });
     // Added replicas stay, and catch up when their server returns.
     if (!may_come && (only_adds(move) || undo(state, *place, name, move, min_in_sync, moves)))
       return {RebalanceStatus::kFailed, now};
@@ -173,7 +178,7 @@ Status check_resizable(const State& state, const Settings& settings, const Table
   const size_t before = replication_factor_of(*state.find_table(altered.id()));
   const auto available =
       static_cast<size_t>(std::ranges::count_if(state.reachable_servers(), [&state](const auto& server) {
-        return !state.server_tags.tags.contains(server.first);
+        return !state.server_tags.tags.contains(server.first) && !state.stalls.contains(server.first);
       }));
   std::string obstacle;
   if (factor > before && factor > available)
@@ -187,6 +192,9 @@ Status check_resizable(const State& state, const Settings& settings, const Table
     if (factor != before && !state.is_reachable(place.bucket->leadership.leader)) {
       obstacle =
           fmt::format("bucket {} of {} has no leader; retry when it has one", bucket.bucket, place.path());
+    } else if (factor != before && state.stalls.contains(place.bucket->leadership.leader)) {
+      obstacle = fmt::format("the leader of bucket {} of {} is stalled; retry when it has recovered",
+                             bucket.bucket, place.path());
     } else if (state.is_rebalancing() && state.rebalance->progress.contains(bucket) &&
                is_open(state.rebalance->progress.at(bucket).status)) {
       obstacle = "its buckets are being moved; wait with `strom cluster rebalance status --follow`";

@@ -1,4 +1,6 @@
 // Tablet servers that come and go, and replicas that are gone.
+#include <algorithm>
+
 #include "base/contains.h"
 #include "coordinator/plan.h"
 #include "coordinator/settlement.h"
@@ -120,6 +122,30 @@ Plan plan_crash_verdict(const State& state, const Settings& settings, const Cras
       [&](const BucketPlace& place, const TableBucket& bucket) { settlement.decide(place, bucket); });
   settlement.tell_servers();
   if (!event.crashed) stop_left_over(state, event.server, plan);
+  return plan;
+}
+
+Plan plan_stall_verdicts(const State& state, const Settings& settings, const StallVerdicts& event) {
+  Plan plan{.in_parts = true};
+  Stalls stalls = event.stalls;
+  std::erase_if(stalls, [&state](const auto& entry) {
+    const auto server = state.servers.find(entry.first);
+    return server == state.servers.end() || server->second.life.incarnation != entry.second.incarnation;
+  });
+  const bool changed = stalls != state.stalls;
+  if (changed) plan.changes.emplace_back(PutStalls{stalls});
+  Settlement settlement(state, min_in_sync(state, settings), plan);
+  settlement.set_stalls(stalls);
+  state.each_bucket([&](const BucketPlace& place, const TableBucket& bucket) {
+    const auto is_stalled = [&](ServerId server) { return state.is_stalled(server, *place.table); };
+    if (changed || std::ranges::any_of(place.bucket->leadership.isr, is_stalled))
+      settlement.decide(place, bucket);
+  });
+  settlement.tell_servers();
+  for (const auto& [server, before] : state.stalls) {
+    if (before.silent && !(stalls.contains(server) && stalls.at(server).silent))
+      stop_left_over(state, server, plan);
+  }
   return plan;
 }
 

@@ -55,8 +55,7 @@ void add_buckets(const State& state, TableState& table, std::map<BucketId, std::
   plan.writes.push_back(
       Operation::put(node_paths::table_assignment(table.id()), to_buffer(document.to_json())));
   for (auto& [id, replicas] : assignment) {
-    BucketState bucket{replicas, with_standby(table, replicas,
-                                              elect_first(replicas, state.reachable_servers(), state.epoch))};
+    BucketState bucket{replicas, with_standby(table, replicas, elect_first(state, table, replicas))};
     plan.writes.push_back(Operation::put(node_paths::leader_and_isr({table.id(), std::nullopt, id}),
                                          to_buffer(bucket.leadership.to_json())));
     table.buckets[id] = std::move(bucket);

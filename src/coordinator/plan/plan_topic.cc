@@ -38,7 +38,7 @@ Status assign_added_buckets(const State& state, const Settings& settings, int32_
       STROM_TRY(assign_replicas(count - first, factor, servers, random, leader_rack_of(table)));
   for (const auto& [index, replicas] : assigned) {
     const BucketId id(first + index.value);
-    const BucketState bucket{replicas, elect_first(replicas, state.reachable_servers(), state.epoch)};
+    const BucketState bucket{replicas, elect_first(state, table, replicas)};
     plan.writes.push_back(
         metastore::Operation::put(model::node_paths::leader_and_isr({table.id(), std::nullopt, id}),
                                   to_buffer(bucket.leadership.to_json())));

@@ -1,4 +1,5 @@
 // The part of a Settlement that fails diskless buckets over to servers that have no replica of them.
+#include <algorithm>
 #include <tuple>
 
 #include "coordinator/leader_rack.h"
@@ -16,20 +17,30 @@ ServerId Settlement::last_cache(const BucketPlace& place, const TableBucket& buc
   if (!is_incomplete || now.wal.spans.empty() || now.loss_epoch > now.wal.last_epoch())
     return model::kNoServer;
   const ServerId last = model::wal_stream_owner(now.wal.spans.back().stream).value_or(owner);
-  return last != owner && is_usable({last, bucket}) ? last : model::kNoServer;
+  return last != owner && is_usable({last, bucket}) && !stalls_.contains(last) ? last : model::kNoServer;
+}
+
+// Returns whether the owner is stalled, and the successor healthy.
+bool Settlement::may_relieve(ServerId owner, const Replica& successor) const {
+  const auto stall = stalls_.find(owner);
+  return stall != stalls_.end() && stall->second.diskless_successors.contains(successor.first) &&
+         !stalls_.contains(successor.first) && is_usable(successor);
 }
 
 // A replica that fails gets one more try. If remote files are lost, another server would fail too.
 bool Settlement::must_leave(const Replica& replica) const {
-  if (is_usable(replica)) return false;
   const ServerId server = replica.first;
+  const auto relieves = [&](const auto& other) { return may_relieve(server, {other.first, replica.second}); };
+  if (stalls_.contains(server) && std::ranges::any_of(live_, relieves)) return true;
+  if (is_usable(replica)) return false;
   if (!live_.contains(server) || crashed_.contains(server) || stopping_.contains(server) ||
       state_.stopping.contains(server))
     return true;
   return failed_.contains(replica) && state_.failures.contains(replica) && !incomplete_.contains(replica);
 }
 
-// Prefers an untagged server, then the leader rack, then the bucket's home, then the fewest diskless buckets.
+// Prefers a healthy server, then an untagged one, then the leader rack, then the bucket's home, then the
+// fewest diskless buckets.
 ServerId Settlement::choose_successor(const BucketPlace& place, const TableBucket& bucket) {
   if (diskless_load_.empty()) {
     state_.each_bucket([this](const BucketPlace& other, const TableBucket&) {
@@ -38,7 +49,8 @@ ServerId Settlement::choose_successor(const BucketPlace& place, const TableBucke
   }
   const std::string_view rack = leader_rack_of(*place.table);
   const auto rank = [&](ServerId server) {
-    return std::tuple(state_.server_tags.tags.contains(server),
+    return std::tuple(!may_relieve(place.bucket->replicas.front(), {server, bucket}),
+                      stalls_.contains(server), state_.server_tags.tags.contains(server),
                       !rack.empty() && live_.at(server).rack != rack,
                       server != place.bucket->leadership.wal.home, diskless_load_[server]);
   };

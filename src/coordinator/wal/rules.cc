@@ -78,7 +78,7 @@ Plan plan_attach_spans(const State& state, const AttachSpans& event) {
 bool returns_home(const State& state, const BucketPlace& place, const TableBucket& bucket,
                   const ReturnBuckets& event) {
   const ServerId home = place.bucket->leadership.wal.home;
-  if (!event.servers.contains(home) || !state.is_usable(home, bucket) || state.is_rebalancing() ||
+  if (!event.servers.contains(home) || !state.is_sound(home, bucket) || state.is_rebalancing() ||
       state.server_tags.tags.contains(home) || state.is_incomplete(place.bucket->leadership.leader, bucket))
     return false;
   const std::string_view rack = leader_rack_of(*place.table);

@@ -41,6 +41,10 @@ class RpcControlClient final : public coordinator::ControlClient {
   async::Task<Result<coordinator::ReplicaReports>> report_replicas(coordinator::Receiver to,
                                                                    std::vector<model::TableBucket> buckets,
                                                                    async::Deadline deadline) override;
+  async::Task<Result<std::optional<coordinator::Findings>>> poll_findings(coordinator::Receiver to,
+                                                                          model::CoordinatorEpoch epoch,
+                                                                          coordinator::StallPoll poll,
+                                                                          async::Deadline deadline) override;
   // In lake/notify_lake_table_offset.cc.
   async::Task<Result<std::vector<model::TableBucket>>> notify_lake(coordinator::Receiver to,
                                                                    model::CoordinatorEpoch epoch,

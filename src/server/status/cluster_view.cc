@@ -106,9 +106,9 @@ void write_cluster_server(const Coordinator& coordinator, model::ServerId id, Se
   const bool live = state.servers.contains(id);
   server.set_id(id.value);
   server.set_state(!live ? "missing" : state.stopping.contains(id) ? "stopping" : "live");
-  if (state.crashed.contains(id)) {
+  if (state.is_cut_off(id)) {
     server.set_state("unreachable");
-    server.set_error("it refuses connections");
+    server.set_error(state.crashed.contains(id) ? "it refuses connections" : "its polls time out");
   }
   server.set_replicas(load.replicas);
   server.set_leaders(load.leaders);
@@ -121,6 +121,29 @@ void write_cluster_server(const Coordinator& coordinator, model::ServerId id, Se
   if (found->second.rack) server.set_rack(*found->second.rack);
   if (live && found->second.registered != model::kNoTimestamp)
     server.set_registered_ms(found->second.registered.value);
+}
+
+void add_stall_issue(const coordinator::State& state, model::ServerId server, const coordinator::Stall& stall,
+                     proto::GetClusterStatusResponse& response) {
+  std::vector<std::string> reasons;
+  reasons.reserve(stall.reasons.size());
+  for (const auto& [cause, reason] : stall.reasons) reasons.push_back(reason);
+  int64_t kept = 0;
+  state.each_bucket([&](const BucketPlace& place, const model::TableBucket&) {
+    if (place.bucket->leadership.leader == server && state.is_stalled(server, *place.table)) ++kept;
+  });
+  std::string outcome =
+      fmt::format("other servers lead its {}buckets", stall.covers_replicated_tables() ? "" : "diskless ");
+  if (kept > 0)
+    outcome = fmt::format("it still leads {} {} for lack of healthy replicas", kept,
+                          kept == 1 ? "bucket" : "buckets");
+  if (stall.recovering) outcome = "it has recovered, and returns to service after 1 to 30 healthy minutes";
+  proto::PbHealthIssue& issue =
+      add_issue(response, Severity::kYellow, "server_stalled",
+                fmt::format("tablet server {} {} stalled: {}; {}", server, stall.recovering ? "was" : "is",
+                            fmt::join(reasons, ", and "), outcome));
+  issue.set_server_id(server.value);
+  if (kept > 0) issue.set_count(kept);
 }
 
 template <class Request>
@@ -215,6 +238,7 @@ proto::GetClusterStatusResponse view_cluster(const Coordinator& coordinator) {
                           response);
   without_rack.report(Severity::kYellow, "leader_rack_unavailable",
                       "a table.leader.rack without a live server", response);
+  for (const auto& [id, stall] : state.stalls) add_stall_issue(state, id, stall, response);
   for (const auto& [id, load] : loads) write_cluster_server(coordinator, id, load, *response.add_servers());
   size_t partitions = 0;
   for (const auto& [path, table] : state.tables) partitions += table.partitions.size();

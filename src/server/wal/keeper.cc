@@ -219,6 +219,7 @@ Task<void> WalKeeper::return_buckets() {
     const coordinator::State& state = coordinator_.state();
     auto sound = state.reachable_servers();
     for (const auto& [replica, failure] : state.failures) sound.erase(replica.first);
+    for (const auto& [server, stall] : state.stalls) sound.erase(server);
     auto before = std::exchange(sound_since, {});
     coordinator::ReturnBuckets event;
     for (const auto& [server, registration] : sound) {
