@@ -142,7 +142,16 @@ Task<Result<LogBatchHeader>> SegmentReader::header_at(BatchPosition at) {
 }
 
 Task<Result<BatchPosition>> SegmentReader::locate(Offset offset) {
-  BatchPosition at = STROM_CO_TRY(co_await indexed_position(offset));
+  // Within one block an index saves no request. It is needed only to get past a corrupt batch.
+  if (segment_.bytes <= kRemoteBlockBytes && !offset_index_) {
+    auto found = co_await walk_to({segment_.start, 0}, offset);
+    if (found.code() != ErrorCode::kCorruptRecord) co_return found;
+  }
+  const BatchPosition indexed = STROM_CO_TRY(co_await indexed_position(offset));
+  co_return co_await walk_to(indexed, offset);
+}
+
+Task<Result<BatchPosition>> SegmentReader::walk_to(BatchPosition at, Offset offset) {
   while (at.offset < offset) {
     const LogBatchHeader header = STROM_CO_TRY(co_await header_at(at));
     if (header.next_offset() > offset) break;

@@ -59,6 +59,7 @@ class SegmentReader {
   async::Task<Result<End>> find_end();
 
  private:
+  async::Task<Result<log::BatchPosition>> walk_to(log::BatchPosition at, model::Offset offset);
   async::Task<Result<End>> walk_to_end(log::BatchPosition from);
   std::string log_file() const;
   Error corrupt(uint64_t position, std::string_view reason);

@@ -195,6 +195,26 @@ void run_faulty_compactions(CompactedTopic& topic) {
   topic.commit = reliable;
 }
 
+TEST(Compactor, AlternatesWithMergesOfDirtySegments) {
+  for (uint64_t seed = 1; seed <= 3 && !HasFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    CompactedTopic topic(seed);
+    MergeBudget budget;
+    topic.merge = {{.max_bytes = 1 << 20}, &budget};
+    topic.config.map_bytes = 300;  // A round ends inside a batch.
+    for (int step = 1; step <= 75; ++step) {
+      topic.produce_random(1, 30);
+      topic.site.run(topic.local->roll()).value();
+      topic.round().value();
+      if (step % 25 != 0) continue;
+      topic.compact().value();
+      topic.check_against_model();
+    }
+    EXPECT_LE(topic.committed()->manifest.segments.size(), 25u);
+    EXPECT_EQ(topic.tiers->activity().errors, 0u);
+  }
+}
+
 TEST(Compactor, KeepsTheLatestRecordOfEachKeyThroughFaults) {
   for (uint64_t seed = 1; seed <= 20 && !HasFailure(); ++seed) {
     SCOPED_TRACE(seed);
