@@ -33,6 +33,7 @@ std::string auto_increment_counter(const TablePath& path, int32_t column_id);
 // --- servers
 inline constexpr std::string_view kCoordinatorIds = "/coordinators/ids";
 inline constexpr std::string_view kCoordinatorElection = "/coordinators/election";
+inline constexpr std::string_view kCoordinatorProbes = "/strom/coordinator_probes";
 inline constexpr std::string_view kActiveCoordinator = "/coordinators/active";
 inline constexpr std::string_view kCoordinatorEpoch = "/coordinators/epoch";
 inline constexpr std::string_view kTabletServerIds = "/tabletservers/ids";
