@@ -22,6 +22,15 @@ bool is_probed_on_request(StallCause cause) {
   return cause == StallCause::kStore || cause == StallCause::kUnreachable;
 }
 
+// After an outage, the write-ahead log may wait for a retry although the store works again. So its finding
+// counts from when the server's own probe began to pass.
+ProbeResult store_result(const Findings& findings) {
+  if (!findings.wal.failing) return findings.store;
+  ProbeResult result = findings.wal;
+  if (findings.store.passing) result.failing = std::min(result.failing, findings.store.passing);
+  return result;
+}
+
 std::string stall_reason(StallCause cause, const std::string& detail) {
   constexpr std::array kTexts = {"its disk completes no writes", "its disk is above the write limit",
                                  "it cannot write to object storage", "it does not answer the coordinator",
@@ -78,7 +87,7 @@ void StallJudge::evaluate_probes(async::Instant now) {
       server.results[StallCause::kSilent].passing = now - *server.answering_since;
       server.results[StallCause::kDisk] = findings.disk;
       server.results[StallCause::kSpace] = findings.space;
-      server.results[StallCause::kStore] = findings.wal.failing ? findings.wal : findings.store;
+      server.results[StallCause::kStore] = store_result(findings);
     }
   }
   for (auto& [id, server] : servers_) server.results[StallCause::kUnreachable] = reachability(id);

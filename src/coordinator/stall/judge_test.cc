@@ -181,6 +181,18 @@ TEST(StallJudgeTest, AnObserverThatIsCutOffConvictsNobody) {
   EXPECT_TRUE(coordinator.stalls.empty());
 }
 
+TEST(StallJudgeTest, AWriteAheadLogGetsOneTimeoutToResumeAfterAnOutage) {
+  StallJudge judge(kJudgedTimeout);
+  const model::Incarnation first(1);
+  judge.track({{ServerId(0), first}, {ServerId(1), first}}, {});
+  for (async::Duration since = 1s; since <= kJudgedTimeout; since += 1s) {
+    const async::Instant now = async::Instant() + since;
+    judge.hear(ServerId(0), first, Findings{.wal = {.failing = 1h}, .store = {.passing = since}}, now);
+    judge.hear(ServerId(1), first, Findings{.store = {.passing = since}}, now);
+    EXPECT_EQ(judge.judge(now).contains(ServerId(0)), since == kJudgedTimeout);
+  }
+}
+
 TEST(StallJudgeTest, AHealthyClusterProbesNothing) {
   const StallPoll poll = JudgedCluster(3).judge->poll_for(ServerId(0));
   EXPECT_FALSE(poll.probe_store);
