@@ -146,6 +146,7 @@ std::string RemoteLogManifest::to_json() const {
   for (const RemoteSegment& segment : segments) list.push_back(remote_segment_to_json(segment));
   json["remote_log_segments"] = std::move(list);
   if (!writers.empty()) json["strom_writers"] = writers;
+  if (!inline_writers.empty()) json["strom_inline_writers"] = inline_writers;
   return dump_json(json);
 }
 
@@ -175,6 +176,7 @@ Result<RemoteLogManifest> RemoteLogManifest::parse_json(std::string_view text) {
   const auto copied = STROM_TRY(object.optional_int64("highest_copied_end_offset"));
   manifest.copied_end = std::max(manifest.copied_end, Offset(copied.value_or(kNoEnd.value)));
   manifest.writers = STROM_TRY(object.optional_text("strom_writers")).value_or("");
+  manifest.inline_writers = STROM_TRY(object.optional_text("strom_inline_writers")).value_or("");
   return manifest;
 }
 

@@ -52,6 +52,9 @@ struct RemoteLogManifest {
   std::vector<RemoteSegment> segments = {};  // sorted by logical range
   Offset copied_end = kNoEnd;                // where uploads resume; at least end(), even after expiry
   std::string writers = {};                  // of a diskless bucket: the writer snapshot at `copied_end`
+  // Of another bucket: the writer snapshot at `copied_end`, if it was not uploaded as a file. Earlier
+  // releases drop it from their manifests, whereas they would carry `writers` on to later offsets.
+  std::string inline_writers = {};
 
   Offset start() const { return segments.empty() ? kNoStart : segments.front().logical_start; }
   Offset end() const { return segments.empty() ? kNoEnd : segments.back().logical_end; }
