@@ -1,6 +1,6 @@
-// strom metadata serve: turns server.yaml into etcd's flags, and replaces this process with etcd.
+// strom metadata serve: turns server.yaml into etcd's flags, and runs etcd.
 #include <array>
-#include <cstring>
+#include <csignal>
 
 #include <netdb.h>
 #include <unistd.h>
@@ -8,6 +8,7 @@
 #include "async/posix_disk.h"
 #include "base/logging.h"
 #include "cli/session.h"
+#include "process/foreground.h"
 #include "strom/metadata/commands.h"
 #include "strom/metadata/first_start.h"
 #include "strom/metadata/member_version.h"
@@ -15,6 +16,9 @@
 namespace strom::app {
 
 namespace {
+
+// This is EX_CONFIG. packaging/strom-metadata.service does not restart after it.
+constexpr int kRemovedMemberStatus = 78;
 
 struct ServeArguments {
   StoreSettings settings;
@@ -107,7 +111,20 @@ Status record_member_name(const MemberLaunch& launch) {
                     launch.data_dir.string(), as_text(*recorded), launch.member.name);
 }
 
-Status serve_member(const ServeArguments& arguments) {
+// etcd exits with status 0 when it has been removed, which a service manager would take for a clean stop.
+int member_exit_status(const process::ForegroundExit& exit, const MemberLaunch& launch) {
+  if (exit.stopped) return exit.status == 128 + SIGTERM || exit.status == 128 + SIGINT ? 0 : exit.status;
+  if (exit.status != 0) return exit.status;
+  fmt::print(
+      stderr,
+      "strom metadata serve: etcd stopped by itself, as it does when member {0} has been removed from "
+      "the store. If `strom metadata member list` lacks it and it should return, move {1} aside, start "
+      "this member again, and run `strom metadata member add {0}`\n",
+      launch.member.name, launch.data_dir.string());
+  return kRemovedMemberStatus;
+}
+
+Status serve_member(const ServeArguments& arguments, int& exit_status) {
   const Options options = STROM_TRY(read_store_options(arguments.settings));
   set_log_level(options.get(option::kLoggingLevel));
   for (const std::string& key : options.unknown_keys())
@@ -120,10 +137,8 @@ Status serve_member(const ServeArguments& arguments) {
            launch.member.name, member_url(options, launch.member.client), launch.data_dir.string(),
            launch.is_new_store, command[0]);
   flush_log();
-  std::vector<char*> words(command.size() + 1);
-  std::ranges::transform(command, words.begin(), [](std::string& word) { return word.data(); });
-  ::execv(command[0].c_str(), words.data());
-  return make_error(ErrorCode::kInvalidConfig, "failed to execute {}: {}", command[0], std::strerror(errno));
+  exit_status = member_exit_status(STROM_TRY(process::run_in_foreground(std::move(command))), launch);
+  return {};
 }
 
 }  // namespace
@@ -136,7 +151,11 @@ std::pair<CLI::App*, Command> add_serve_command(CLI::App& metadata) {
       "--bootstrap", arguments->bootstrap,
       "Create an empty store once most members are waiting, instead of all. A store of one member needs this "
       "at its first start.");
-  return {command, [=] { return run_command(*command, [&] { return serve_member(*arguments); }); }};
+  return {command, [=] {
+            int of_etcd = 0;
+            const int own = run_command(*command, [&] { return serve_member(*arguments, of_etcd); });
+            return own != 0 ? own : of_etcd;
+          }};
 }
 
 }  // namespace strom::app
