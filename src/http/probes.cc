@@ -1,7 +1,9 @@
 #include "http/probes.h"
 
+#include "base/quantity.h"
 #include "http/api/call.h"
 #include "http/gate.h"
+#include "http/isr_wait.h"
 #include "http/session.h"
 
 namespace strom::http {
@@ -32,10 +34,13 @@ Task<Status> check_ready(const Host& host, async::EventLoop& loop, Session& sess
                        *host.tablet_server);
 }
 
-Task<Response> get_ready(const Host& host, async::EventLoop& loop, async::StopSource& stop) {
+Task<Response> get_ready(const Host& host, async::EventLoop& loop, IsrWait& isr, Result<Millis> isr_limit,
+                         async::StopSource& stop) {
+  if (!isr_limit.ok()) co_return error_response(400, "invalid isr_wait; expected a duration, such as 30min");
   Session session(host, loop, host.login);
-  const Status ready =
-      co_await check_ready(host, loop, session, async::Deadline::after(loop, kReadinessTimeout, &stop));
+  const auto deadline = async::Deadline::after(loop, kReadinessTimeout, &stop);
+  Status ready = co_await check_ready(host, loop, session, deadline);
+  if (ready.ok() && !host.coordinator) ready = co_await isr.check(session, *isr_limit, deadline);
   co_await session.close();
   co_return probe_response(host, ready, "ready");
 }
@@ -49,8 +54,12 @@ void add_probe_routes(Router& router, const Host& host, async::EventLoop& loop) 
   router.add("GET", "/health", Access::kOpen, [&host](const Request&, async::StopSource&) {
     return async::ready(probe_response(host, host.health(), "up"));
   });
+  const auto isr = std::make_shared<IsrWait>(host.tablet_server.value_or(model::kNoServer), loop.now());
   router.add("GET", "/ready", Access::kOpen,
-             [&host, &loop](const Request&, async::StopSource& stop) { return get_ready(host, loop, stop); });
+             [&host, &loop, isr](const Request& request, async::StopSource& stop) {
+               return get_ready(host, loop, *isr,
+                                parse_duration(request.parameter("isr_wait").value_or("0s")), stop);
+             });
 }
 
 }  // namespace strom::http
