@@ -137,6 +137,7 @@ Task<Status> Server::start(Backends backends) {
   facts_.access = &access_->control();
   tls_ = STROM_CO_TRY(ServerTls::open(options_, metric_scope()));
   facts_.tls = tls_.get();
+  const bool exports_health = backends.exports_health;
   STROM_CO_TRY(co_await open_storage(std::move(backends)));
   STROM_CO_TRY(listen());
   make_shards();
@@ -148,7 +149,9 @@ Task<Status> Server::start(Backends backends) {
   if (facts_.s3 != nullptr) shards_[0]->scope.spawn(watch_s3(*facts_.s3, shards_[0]->scope));
   if (facts_.deletions != nullptr)
     shards_[0]->scope.spawn(facts_.deletions->run(*metastore_, shards_[0]->scope));
-  co_return co_await start_roles();
+  STROM_CO_TRY(co_await start_roles());
+  if (exports_health) shards_[0]->scope.spawn(status_->export_health(HealthMetrics(metrics_, options_)));
+  co_return Status();
 }
 
 Result<std::unique_ptr<fs::FileSystem>> Server::open_remote(std::optional<size_t> connections) {

@@ -52,6 +52,7 @@ struct Backends {
   bool writes_descriptors = false;        // the coordinator keeps table descriptors in the remote directory
   coordinator::IngestPort* ingest = nullptr;  // outlives the server; without it, no pipeline runs
   const CatalogListener* catalog = nullptr;   // It outlives the server, and may be null.
+  bool exports_health = false;                // Health is checked periodically, for its metrics.
 };
 
 class Server {

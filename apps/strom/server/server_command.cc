@@ -229,7 +229,8 @@ int run_server(const Arguments& arguments) {
                                   .lake = &lake,
                                   .writes_descriptors = true,
                                   .ingest = &lake,
-                                  .catalog = &catalog};
+                                  .catalog = &catalog,
+                                  .exports_health = true};
   auto server = async::run_blocking(
       home, [&] { return server::Server::start(runtime, *options, metrics, backends, arguments.roles); });
   if (!server.ok()) return fail(arguments, server.error());

@@ -102,6 +102,18 @@ void LakeRegistry::forget_dropped() {
 }
 
 Task<Result<std::optional<LakeSnapshot>>> LakeRegistry::tiered(TableId table) {
+  auto snapshot = co_await read_tiered(table);
+  if (find(table).ok() && (!snapshot.ok() || cache_.contains(table)))
+    cache_[table].read_error = snapshot.ok() ? std::string() : snapshot.error().message;
+  co_return snapshot;
+}
+
+std::string LakeRegistry::read_error(TableId table) const {
+  const auto cached = cache_.find(table);
+  return cached == cache_.end() ? std::string() : cached->second.read_error;
+}
+
+Task<Result<std::optional<LakeSnapshot>>> LakeRegistry::read_tiered(TableId table) {
   const LakeOffsetsFiles files = STROM_CO_TRY(files_of(table));
   std::string missing;
   while (true) {  // a commit may replace the file during the read

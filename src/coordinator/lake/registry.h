@@ -38,6 +38,8 @@ class LakeRegistry {
 
   // The latest registered snapshot; nothing before the first commit.
   async::Task<Result<std::optional<model::LakeSnapshot>>> tiered(TableId table);
+  // Returns why the last call of tiered() for this table failed, or an empty string.
+  std::string read_error(TableId table) const;
   // Without the offsets.
   async::Task<Result<model::LakeRecord>> record(TableId table);
   // Makes the table's leaders refuse or accept writes. A repair's commit also ends the hold.
@@ -49,8 +51,10 @@ class LakeRegistry {
   struct Cached {
     std::string uri;
     model::LakeOffsets offsets;
+    std::string read_error = {};
   };
 
+  async::Task<Result<std::optional<model::LakeSnapshot>>> read_tiered(TableId table);
   Result<const TableState*> find(TableId table) const;
   Result<LakeOffsetsFiles> files_of(TableId table) const;
   Status check_not_lower(TableId table, const std::optional<model::LakeSnapshot>& registered,

@@ -1,6 +1,7 @@
 // STROM_LAKE_STATUS and STROM_LAKE_SYNC: the state of each table's tiering, and a round on demand.
+#include "server/lake/lake_status.h"
+
 #include "coordinator/lake/config.h"
-#include "rpc/proto/lake.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/core/handlers.h"
@@ -87,6 +88,19 @@ Result<proto::LakeSyncResponse> start_lake_sync(coordinator::Lake& lake, const m
 }
 
 }  // namespace
+
+proto::LakeStatusResponse known_lake_status(const Home& home) {
+  proto::LakeStatusResponse response;
+  if (home.lake == nullptr) return response;
+  auto status = home.lake->overview(std::nullopt);
+  if (!status.ok()) return response;
+  response.set_worker_error(status->worker_error);
+  for (LakeOverview::Table& table : status->tables) {
+    if (table.unverified.empty()) table.unverified = home.lake->registry().read_error(table.id);
+    write_lake_table(table, *response.add_tables());
+  }
+  return response;
+}
 
 void serve_lake_status(rpc::Dispatcher& dispatcher, Services& services) {
   rpc::serve<rpc::ApiKey::kLakeStatus>(

@@ -7,6 +7,7 @@
 #include "server/cluster/server_tls.h"
 #include "server/convert/names.h"
 #include "server/coordinator/submit.h"
+#include "server/lake/lake_status.h"
 #include "server/metadata/dynamic_options.h"
 #include "server/metadata/metadata_reader.h"
 #include "server/status/cluster_view.h"
@@ -22,6 +23,7 @@ namespace {
 
 constexpr async::Duration kServerStatusTimeout = std::chrono::seconds(2);
 constexpr async::Duration kForwardedStatusTimeout = 2 * kServerStatusTimeout;
+constexpr async::Duration kHealthCheckInterval = std::chrono::seconds(10);
 
 void merge_table_usage(const proto::PbTableUsage& part, proto::PbTableUsage& sum) {
   sum.set_table_id(part.table_id());
@@ -169,7 +171,7 @@ Task<std::vector<proto::GetReplicaStatusResponse>> StatusService::ask_replicas(
   co_return responses;
 }
 
-Task<proto::GetClusterStatusResponse> StatusService::coordinator_view() {
+Task<proto::GetClusterStatusResponse> StatusService::coordinator_view(bool may_read_lake) {
   proto::GetClusterStatusResponse response = view_cluster(*active_coordinator());
   response.set_standalone(services_.tablet_shards() > 0);
   proto::PbClusterServer& coordinator = *response.mutable_coordinator();
@@ -180,8 +182,9 @@ Task<proto::GetClusterStatusResponse> StatusService::coordinator_view() {
     if (auto status = co_await local_.read(false); status.ok())
       *coordinator.mutable_status() = *std::move(status);
   }
-  const auto lake = co_await ask_server<ApiKey::kLakeStatus>(services_.facts().server, {});
-  if (lake.ok()) add_lake_issues(*lake, response);
+  // This request reads the offsets files that are not cached, and so refreshes their errors.
+  if (may_read_lake) (void)co_await ask_server<ApiKey::kLakeStatus>(services_.facts().server, {});
+  add_lake_issues(known_lake_status(home_), response);
   if (home_.backup != nullptr) home_.backup->report(response);
   if (const Status copied = schemas::copy_status(*registry_); !copied.ok()) {
     add_issue(response, Severity::kYellow, "registry_copy_failing",
@@ -199,7 +202,7 @@ Task<proto::GetClusterStatusResponse> StatusService::coordinator_view() {
 }
 
 // The servers that were live when the coordinator last spoke to this one.
-proto::GetClusterStatusResponse StatusService::view_without_coordinator(const Error& reason) const {
+Task<proto::GetClusterStatusResponse> StatusService::view_without_coordinator(Error reason) const {
   proto::GetClusterStatusResponse response;
   const std::string cause =
       reason.code == ErrorCode::kNotCoordinatorLeader ? "no coordinator is active" : reason.message;
@@ -215,7 +218,11 @@ proto::GetClusterStatusResponse StatusService::view_without_coordinator(const Er
     server.set_listeners(model::to_string(address.endpoints));
     if (address.rack) server.set_rack(*address.rack);
   }
-  return response;
+  // A tablet server is among the listed servers, unless it has never heard from a coordinator.
+  if (!services_.metadata().servers().contains(services_.facts().server)) {
+    if (const auto own = co_await local_.read(false); own.ok()) add_identity_issues(*own, response);
+  }
+  co_return response;
 }
 
 Task<void> StatusService::add_server_statuses(proto::GetClusterStatusResponse& response) {
@@ -238,25 +245,55 @@ Task<void> StatusService::add_server_statuses(proto::GetClusterStatusResponse& r
   }
 }
 
-Task<Result<proto::GetClusterStatusResponse>> StatusService::answer(proto::GetClusterStatusRequest request) {
-  proto::GetClusterStatusResponse response;
-  if (active_coordinator() != nullptr) {
-    response = co_await coordinator_view();
-  } else {
-    auto forwarded = co_await forward<ApiKey::kGetClusterStatus>(request);
-    if (forwarded.ok() || request.forwarded() || forwarded.code() == ErrorCode::kUnsupportedVersion)
-      co_return forwarded;
-    response = view_without_coordinator(forwarded.error());
-    // A tablet server is among the listed servers, unless it has never heard from a coordinator.
-    if (!services_.metadata().servers().contains(services_.facts().server)) {
-      if (const auto own = co_await local_.read(false); own.ok()) add_identity_issues(*own, response);
-    }
-  }
+Task<void> StatusService::complete_health(proto::GetClusterStatusResponse& response) {
   co_await add_server_statuses(response);
   add_server_issues(response);
   *response.mutable_metadata_store() = describe_store(home_.metastore);
   add_store_issues(response);
   conclude_health(response);
+}
+
+Task<void> StatusService::export_health(HealthMetrics metrics) {
+  while (true) {
+    co_await async::sleep_for(services_.loop(), kHealthCheckInterval, &stop_);
+    if (stop_.stop_requested()) co_return;
+    co_await check_health(metrics);
+  }
+}
+
+Task<void> StatusService::check_health(HealthMetrics& metrics) {
+  proto::GetClusterStatusResponse response;
+  if (active_coordinator() != nullptr) {
+    response = co_await coordinator_view(false);
+  } else {
+    proto::GetTableStatusRequest probe;
+    probe.set_limit(0);
+    const auto answered = co_await forward<ApiKey::kGetTableStatus>(std::move(probe));
+    if (answered.ok() || stop_.stop_requested()) {
+      metrics.withdraw();
+      co_return;
+    }
+    response = co_await view_without_coordinator(answered.error());
+    // Every server gets here, so each asks only itself.
+    auto& servers = *response.mutable_servers();
+    const auto is_other = [this](const auto& one) { return one.id() != services_.facts().server.value; };
+    servers.erase(std::remove_if(servers.begin(), servers.end(), is_other), servers.end());
+  }
+  co_await complete_health(response);
+  if (!stop_.stop_requested()) metrics.publish(response, services_.now());
+}
+
+Task<Result<proto::GetClusterStatusResponse>> StatusService::answer(proto::GetClusterStatusRequest request) {
+  proto::GetClusterStatusResponse response;
+  if (active_coordinator() != nullptr) {
+    response = co_await coordinator_view(true);
+  } else {
+    auto forwarded = co_await forward<ApiKey::kGetClusterStatus>(request);
+    if (forwarded.ok() || request.forwarded() || forwarded.code() == ErrorCode::kUnsupportedVersion)
+      co_return forwarded;
+    response = co_await view_without_coordinator(forwarded.error());
+  }
+  co_await complete_health(response);
   if (request.with_server_status()) co_return response;
   for (proto::PbClusterServer& server : *response.mutable_servers()) server.clear_status();
   if (response.has_coordinator()) response.mutable_coordinator()->clear_status();

@@ -8,6 +8,7 @@
 #include "server/cluster/peers.h"
 #include "server/schemas/apis.h"
 #include "server/status/client_connections.h"
+#include "server/status/health_metrics.h"
 #include "server/status/local_status.h"
 
 namespace strom::server {
@@ -22,6 +23,9 @@ class StatusService {
   // These two must be called before the first request.
   void set_connection_hosts(ConnectionHosts hosts) { hosts_ = std::move(hosts); }
   void set_registry(std::shared_ptr<const schemas::Registry> registry) { registry_ = std::move(registry); }
+  // Checks health periodically until request_stop(), without requests to remote storage. The active
+  // coordinator reports for the cluster. Another server reports its own view while no coordinator responds.
+  async::Task<void> export_health(HealthMetrics metrics);
   // Ends all waits for other servers.
   void request_stop() { stop_.request_stop(); }
   // After the last request.
@@ -53,8 +57,10 @@ class StatusService {
   async::Task<std::vector<proto::GetReplicaStatusResponse>> ask_replicas(
       ReplicaRequests requests, google::protobuf::RepeatedField<int32_t>& unreachable);
 
-  async::Task<proto::GetClusterStatusResponse> coordinator_view();
-  proto::GetClusterStatusResponse view_without_coordinator(const Error& reason) const;
+  async::Task<void> check_health(HealthMetrics& metrics);
+  async::Task<void> complete_health(proto::GetClusterStatusResponse& response);
+  async::Task<proto::GetClusterStatusResponse> coordinator_view(bool may_read_lake);
+  async::Task<proto::GetClusterStatusResponse> view_without_coordinator(Error reason) const;
   async::Task<void> add_server_statuses(proto::GetClusterStatusResponse& response);
 
   const Services& services_;
