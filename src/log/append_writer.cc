@@ -198,9 +198,11 @@ class AppendWriter::Round {
     };
     // In the order of the tasks, not of addresses: the simulator repeats a run.
     std::vector<std::pair<async::EventLoop*, std::vector<Done>>> by_loop;
+    bool has_appends = false;
     for (size_t i = 0; i < tasks_.size(); ++i) {
       if (const SegmentAppend* append = append_of(i)) {
         writer_.pending_bytes_.fetch_sub(append->records.size(), std::memory_order_relaxed);
+        has_appends = true;
       }
       async::EventLoop* loop = tasks_[i].loop;
       auto found = std::ranges::find(by_loop, loop, [](const auto& entry) { return entry.first; });
@@ -210,6 +212,7 @@ class AppendWriter::Round {
       }
       found->second.push_back({std::move(tasks_[i].done), std::move(results_[i])});
     }
+    if (has_appends) writer_.completed_rounds_.fetch_add(1, std::memory_order_relaxed);
     tasks_.clear();
     for (auto& [loop, done] : by_loop) {
       loop->post([done = std::move(done)]() mutable {

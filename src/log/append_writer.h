@@ -74,6 +74,8 @@ class AppendWriter {
 
   void submit(WriterTask task);
   uint64_t pending_bytes() const { return pending_bytes_.load(std::memory_order_relaxed); }
+  // Counts only the rounds that had appends.
+  uint64_t completed_rounds() const { return completed_rounds_.load(std::memory_order_relaxed); }
 
  private:
   class Round;
@@ -89,6 +91,7 @@ class AppendWriter {
   GroupSync* const sync_;
   Journal* const journal_;
   std::atomic<uint64_t> pending_bytes_ = 0;
+  std::atomic<uint64_t> completed_rounds_ = 0;
   std::mutex mutex_;
   std::vector<WriterTask> queue_;
   size_t queued_bytes_ = 0;

@@ -88,6 +88,12 @@ uint64_t LogDirectory::pending_bytes() const {
   return bytes;
 }
 
+uint64_t LogDirectory::completed_rounds() const {
+  uint64_t rounds = 0;
+  for (const auto& writer : writers_) rounds += writer->completed_rounds();
+  return rounds;
+}
+
 Status LogDirectory::load_identity() {
   const std::string file = join_path(path(), paths::kDiskProperties);
   if (runtime_.disk().exists(file)) {

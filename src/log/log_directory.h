@@ -95,6 +95,8 @@ class LogDirectory {
   void take_offline(const Error& reason);
   // Bytes of appends that wait to be written.
   uint64_t pending_bytes() const;
+  // It grows whenever appends complete.
+  uint64_t completed_rounds() const;
 
   // Logs keep their recovery points here; a log that is flushed moves its own.
   OffsetCheckpoint& recovery_points() { return recovery_points_; }

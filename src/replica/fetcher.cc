@@ -18,6 +18,7 @@ namespace {
 constexpr async::Duration kFirstPause = std::chrono::milliseconds(50);
 // A leader that has not answered so long after the end of its wait is asked again.
 constexpr async::Duration kAnswerTime = std::chrono::seconds(10);
+constexpr async::Duration kHoldCheckInterval = std::chrono::seconds(1);
 // Elections pass sooner; what lasts longer is worth a line.
 constexpr int kQuietAttempts = 6;
 
@@ -75,6 +76,16 @@ void Fetcher::ask_now() {
   }
 }
 
+std::map<model::ServerId, std::optional<async::Instant>> Fetcher::silent_since(
+    async::Duration patience) const {
+  std::map<model::ServerId, std::optional<async::Instant>> leaders;
+  for (const auto& [server, leader] : leaders_) {
+    const bool is_silent = leader->response_due && loop_.now() - *leader->response_due > patience;
+    if (leader->is_followed) leaders[server] = is_silent ? leader->response_due : std::nullopt;
+  }
+  return leaders;
+}
+
 Task<void> Fetcher::stop() {
   scope_.request_stop();
   for (const auto& [server, leader] : leaders_) {
@@ -92,12 +103,14 @@ Task<void> Fetcher::run(std::shared_ptr<Leader> leader) {
     }
     leader->has_new = false;
     async::StopSource& stop = leader->poll.emplace();
-    const async::Instant until = loop_.now() + async::Duration(*round.request.max_wait) + kAnswerTime;
+    const async::Instant due = loop_.now() + async::Duration(*round.request.max_wait);
+    if (!leader->response_due) leader->response_due = due;
     auto response =
         co_await rpc::call_as<FetchLogResponse>(peers_.tablet_server(leader->server), rpc::ApiKey::kFetchLog,
-                                                std::move(round.request), {until, &stop});
+                                                std::move(round.request), {due + kAnswerTime, &stop});
     const bool interrupted = stop.stop_requested();
     leader->poll.reset();
+    if (response.ok() || (interrupted && loop_.now() < leader->response_due)) leader->response_due.reset();
     if (response.ok()) {
       leader->backoff.reset();
       co_await take(*leader, std::move(round), std::move(*response));
@@ -113,11 +126,17 @@ Fetcher::Round Fetcher::next_round(Leader& leader) const {
                           .min_bytes = config_.min_bytes,
                           .follower_incarnation = config_.incarnation}};
   const async::Instant now = loop_.now();
+  leader.is_followed = false;
   std::erase_if(leader.copies, [&](const auto& entry) {
     const auto& [bucket, copy] = entry;
     auto replica = copy.replica.lock();
     const auto next = replica == nullptr ? std::nullopt : replica->next_copy();
     if (!next || next->leader != leader.server) return true;
+    if (is_held_ && is_held_(*replica)) {
+      round.next = std::min(round.next, now + kHoldCheckInterval);
+      return false;
+    }
+    leader.is_followed = true;
     const async::Instant not_before = std::max(copy.not_before, leader.not_before);
     if (not_before > now) {
       round.next = std::min(round.next, not_before);
@@ -127,6 +146,7 @@ Fetcher::Round Fetcher::next_round(Leader& leader) const {
     round.parts.emplace(bucket, Round::Part{std::move(replica), next->epoch});
     return false;
   });
+  if (!leader.is_followed) leader.response_due.reset();
   // The answer comes in time for those that pause.
   const auto wait = std::chrono::ceil<Millis>(std::min(async::Duration(config_.max_wait), round.next - now));
   round.request.max_wait = wait;

@@ -33,6 +33,11 @@ class Fetcher {
 
   void add(const std::shared_ptr<Replica>& replica);
   void ask_now();
+  // Replicas do not fetch while `is_held`, which may be null, says so.
+  void hold_if(std::function<bool(const Replica&)> is_held) { is_held_ = std::move(is_held); }
+  // Has an entry for each leader that it fetches from: when its response was due, if that is more than
+  // `patience` ago.
+  std::map<model::ServerId, std::optional<async::Instant>> silent_since(async::Duration patience) const;
   // Ends all polls, and takes nothing more from any leader.
   async::Task<void> stop();
 
@@ -49,8 +54,10 @@ class Fetcher {
     std::map<model::TableBucket, Copy> copies;
     async::Backoff backoff;
     async::Instant not_before = {};
-    std::optional<async::StopSource> poll;  // of the one that is open
-    bool has_new = false;                   // copies that the open poll does not ask for
+    std::optional<async::StopSource> poll;       // of the one that is open
+    bool has_new = false;                        // copies that the open poll does not ask for
+    bool is_followed = false;                    // by a replica that is not held
+    std::optional<async::Instant> response_due;  // of the first poll since the last response
     async::WaitList changed;
   };
   // What one poll asks for.
@@ -77,6 +84,7 @@ class Fetcher {
   Peers& peers_;
   const Config config_;
   std::function<void(std::shared_ptr<Replica>, Error)> failed_;
+  std::function<bool(const Replica&)> is_held_;
   std::map<model::ServerId, std::shared_ptr<Leader>> leaders_;
   async::TaskScope scope_;
 };

@@ -99,6 +99,11 @@ Task<Status> Replica::lead_or_follow(Leadership leadership, async::StopSource& s
   co_return Status();
 }
 
+void Replica::step_down(model::LeaderEpoch successor) {
+  deposed_in_ = std::max(deposed_in_, successor);
+  wake();
+}
+
 // What this leader has appended is in the log when it returns, to be compared with what the next one has.
 Task<Status> Replica::stop_leading() {
   durability_->stop_leading();
@@ -161,7 +166,7 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
                                               std::optional<model::Timestamp> max_record_time,
                                               std::optional<model::SourceCondition> source) {
   WriteTimer timer(loop_, writes_, table_traffic().writes, records.size());
-  if (log_->outruns_disk(records.size())) co_await log_->wait_for_disk(records.size());
+  if (is_leader() && log_->outruns_disk(records.size())) co_await log_->wait_for_disk(records.size());
   STROM_CO_TRY(check_leads());
   if (table_->has_primary_key()) {
     co_return make_error(ErrorCode::kInvalidTable,

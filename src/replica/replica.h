@@ -115,7 +115,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
 
   const model::TableBucket& bucket() const { return log_->bucket(); }
   const model::PhysicalTablePath& path() const { return path_; }
-  bool is_leader() const { return leads_ && !closed_; }
+  bool is_leader() const { return leads_ && !closed_ && state_.leader_epoch >= deposed_in_; }
   bool is_closed() const { return closed_; }
   model::LeaderEpoch leader_epoch() const { return state_.leader_epoch; }
   model::Offset high_watermark() const { return high_watermark_; }
@@ -161,6 +161,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // long and ends early with `stop`. kFencedLeaderEpoch, kInvalidUpdateVersion: the order is older than what
   // the replica knows. Other errors: the replica can't take the role and must be closed.
   async::Task<Status> lead_or_follow(Leadership leadership, async::StopSource& stop);
+  // Stops serving as the leader of any epoch before this one, without waiting for the disk.
+  void step_down(model::LeaderEpoch successor);
 
   // Appends as leader and waits as `acks` says. Errors: kNotLeaderOrFollower, kNotEnoughReplicas, those of
   // the log, kRequestTimeOut (the batch is in the log, but not known to be on all replicas).
@@ -325,6 +327,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   int32_t bucket_count_ = 0;
   model::LeaderAndIsr state_;
   bool leads_ = false;
+  model::LeaderEpoch deposed_in_{-1};
   std::optional<LogMatch> match_;  // while it follows, until its log is the leader's
   bool copying_ = false;           // follow() runs
   bool changes_role_ = false;      // lead_or_follow() runs

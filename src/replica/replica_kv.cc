@@ -133,7 +133,8 @@ Task<Result<kv::PutResult>> Replica::put(kv::PutRequest request, Acks acks, asyn
   auto self = shared_from_this();
   WriteTimer timer(loop_, writes_, table_traffic().writes, request.records.size());
   const int64_t rows = rows_in_put(request);
-  if (log_->outruns_disk(request.records.size())) co_await log_->wait_for_disk(request.records.size());
+  if (is_leader() && log_->outruns_disk(request.records.size()))
+    co_await log_->wait_for_disk(request.records.size());
   auto kv = STROM_CO_TRY(open_kv());
   STROM_CO_TRY(admit_write(acks, request.source));
   const LakeState::RunningWrite running(lake_);

@@ -154,6 +154,11 @@ class ReplicaSet {
   void set_ingest_holds(IngestHolds holds) { ingest_holds_ = std::move(holds); }
   // Closes a diskless leader soon. The coordinator then starts a new leader epoch, unless it already has.
   void end_term(const model::TableBucket& bucket, Error reason);
+  // Another server was elected in that epoch. The replica refuses clients until an order gives it a new role.
+  void step_down(const model::TableBucket& bucket, model::LeaderEpoch successor);
+  // Whether a diskless bucket is being recovered.
+  bool opens_diskless() const;
+  Fetcher& fetcher() { return fetcher_; }
 
  private:
   // Orders of one bucket are carried out one after the other: a coordinator that got no answer sends an order

@@ -47,6 +47,21 @@ Task<Status> ReplicaSet::activate(Leadership order, Activation& activation) {
   co_return done;
 }
 
+void ReplicaSet::step_down(const TableBucket& bucket, model::LeaderEpoch successor) {
+  const auto found = replicas_.find(bucket);
+  if (found == replicas_.end() || found->second->leader_epoch() >= successor) return;
+  if (found->second->is_diskless()) {
+    end_term(bucket, {ErrorCode::kFencedLeaderEpoch, "another server was elected"});
+  } else {
+    found->second->step_down(successor);
+  }
+}
+
+bool ReplicaSet::opens_diskless() const {
+  return std::ranges::any_of(
+      activations_, [](const auto& entry) { return entry.second.diskless && entry.second.stop != nullptr; });
+}
+
 // The coordinator may elect a replica outside the ISR on the strength of a refusal. A repeated order of the
 // same epoch must then fail too, even if the log's files are back by then (INV-2).
 Task<Status> ReplicaSet::open_unless_refused(const Leadership& order, async::StopSource& stop) {

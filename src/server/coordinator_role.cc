@@ -17,6 +17,7 @@
 #include "server/backup/deferred_deletions.h"
 #include "server/cluster/peers.h"
 #include "server/coordinator/control_client.h"
+#include "server/stall/coordinator_monitor.h"
 #include "server/storage/sealed_logs.h"
 #include "server/wal/keeper.h"
 
@@ -171,7 +172,11 @@ CoordinatorRole::CoordinatorRole(const Services& home, Home& place, const Option
       scope_(home.loop()) {}
 
 Task<Status> CoordinatorRole::start() {
-  if (own_ == nullptr) monitor_.start();
+  if (own_ == nullptr) {
+    monitor_.start();
+    own_stalls_ = std::make_shared<CoordinatorMonitor>(home_, place_, options_, election_, address_.id);
+    own_stalls_->start();
+  }
   scope_.spawn(stand());
   scope_.spawn(keep_metrics());
   while (!first_outcome_) co_await settled_.wait(async::Deadline{});
@@ -192,6 +197,7 @@ void CoordinatorRole::session_expired() {
 Task<void> CoordinatorRole::stop() {
   scope_.request_stop();
   co_await monitor_.stop();
+  if (own_stalls_ != nullptr) co_await own_stalls_->stop();
   co_await scope_.stop();
 }
 

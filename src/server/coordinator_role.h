@@ -14,6 +14,8 @@
 
 namespace strom::server {
 
+class CoordinatorMonitor;
+
 class CoordinatorRole {
  public:
   // All outlive it. `own`: the way to this process, if it is a tablet server, too, else null. `place` has the
@@ -48,6 +50,7 @@ class CoordinatorRole {
   CoordinatorMetrics metrics_;
   Election election_;
   ElectionMonitor monitor_;
+  std::shared_ptr<CoordinatorMonitor> own_stalls_;  // null on a standalone server
   uint64_t lost_sessions_ = 0;
   std::optional<Status> first_outcome_;  // of start()
   async::WaitList settled_;

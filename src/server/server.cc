@@ -30,6 +30,7 @@
 #include "server/metadata/metadata_reader.h"
 #include "server/metadata/server_list.h"
 #include "server/schemas/apis.h"
+#include "server/stall/stall_monitor.h"
 #include "server/status/status_service.h"
 #include "server/status/store_health.h"
 #include "server/storage/remote_storage.h"
@@ -172,6 +173,7 @@ Task<Status> Server::open_storage(Backends backends) {
   if (uses_s3(options_)) facts_.s3 = &dynamic_cast<s3::S3FileSystem&>(*remote_);
   auto verified = std::make_unique<VerifiedRemote>(std::move(remote_), identity_);
   verified_remote_ = verified.get();
+  facts_.store_activity = &verified->activity();
   remote_ = std::move(verified);
   STROM_CO_TRY(prepare_backup());
   STROM_CO_TRY(co_await verified_remote_->load_original_roots(*metastore_, facts_.backup_dir));
@@ -348,6 +350,7 @@ Task<Status> Server::start_roles() {
   if (tablet_ != nullptr) {
     tablet_->add_wal(shards_, *metastore_, coordinator, std::bind_front(&Server::open_remote, this));
     home_->wal_service = tablet_->wal();
+    if (!roles_.both()) tablet_->monitor_stalls(shards_, *home_);
   }
   // Orders of a coordinator elsewhere come through the door; alone, it opens when the replicas have their
   // roles.
@@ -410,6 +413,8 @@ void Server::watch_cluster() {
 
 Task<Status> Server::check_ready(async::EventLoop& caller) const {
   if (readiness_ == nullptr) co_return Status();
+  STROM_CO_TRY(co_await services().home_from(
+      caller, [](Home& home) { return home.stalls != nullptr ? home.stalls->check_ready() : Status(); }));
   co_return co_await services().home_from(caller, [](Home& home) { return home.readiness->check(); });
 }
 

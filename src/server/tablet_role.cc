@@ -5,6 +5,7 @@
 #include "metastore/cluster_store.h"
 #include "rpc/proto/replication.pb.h"
 #include "rpc/typed.h"
+#include "server/stall/stall_monitor.h"
 #include "server/storage/orphans.h"
 #include "server/wal/service.h"
 
@@ -139,6 +140,13 @@ void TabletRole::add_wal(std::span<const std::unique_ptr<Shard>> shards, metasto
   for (const auto& shard : shards) shard->tablet->wal.connect(*shard->services, *wal_);
 }
 
+void TabletRole::monitor_stalls(std::span<const std::unique_ptr<Shard>> shards, Home& place) {
+  std::vector<rpc::ConnectionHost*> hosts;
+  for (const auto& shard : shards) hosts.push_back(shard->host.get());
+  stalls_ = std::make_shared<StallMonitor>(*shards.front()->services, place, std::move(hosts));
+  place.stalls = stalls_.get();
+}
+
 Task<Status> TabletRole::enter_cluster(metastore::Metastore& metastore, const ServerFacts& facts) {
   model::TabletServerRegistration registration{.endpoints = facts.endpoints, .life = facts.life};
   if (options_.is_set(option::kTabletServerRack)) registration.rack = options_.get(option::kTabletServerRack);
@@ -191,6 +199,7 @@ Task<void> TabletRole::stop_work() {
   if (maintenance_ != nullptr) co_await maintenance_->stop();
   if (failures_ != nullptr) co_await failures_->stop();
   if (membership_ != nullptr) co_await membership_->stop();
+  if (stalls_ != nullptr) co_await stalls_->stop();
 }
 
 Task<Status> TabletRole::close_directories() {

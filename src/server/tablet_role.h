@@ -46,6 +46,8 @@ class TabletRole {
                std::function<Result<std::unique_ptr<fs::FileSystem>>(size_t)> open_files);
   // Null before that.
   WalService* wal() const { return wal_.get(); }
+  // To be called after add_wal(), before a coordinator elsewhere can poll the server.
+  void monitor_stalls(std::span<const std::unique_ptr<Shard>> shards, Home& place);
 
   // From here on the coordinator knows the server, and gives it replicas.
   async::Task<Status> enter_cluster(metastore::Metastore& metastore, const ServerFacts& facts);
@@ -89,6 +91,7 @@ class TabletRole {
   std::unique_ptr<KvSnapshots> kv_snapshots_;
   std::unique_ptr<LogTiering> tiering_;
   std::shared_ptr<WalService> wal_;
+  std::shared_ptr<StallMonitor> stalls_;
   std::unique_ptr<TableMetrics> table_metrics_;
   Peers* home_peers_ = nullptr;
   rpc::Channel* coordinator_ = nullptr;  // since start_work()

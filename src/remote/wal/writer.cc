@@ -101,6 +101,7 @@ Task<void> Writer::commit_objects() {
                            [this](const Entry& entry) { return !sealed_.covers(entry.term); });
       sizes_[committed_++] = uploads_.front().bytes;
       uploads_.pop_front();
+      last_commit_ = scope_.loop().now();
     }
     STROM_CHECK(backlog_.open().end == committed_, "the backlog does not end at object {}", committed_);
     if (stored > 0 && !std::exchange(last_error_, {}).empty()) {
@@ -168,6 +169,11 @@ Task<Status> Writer::audit() {
 void Writer::end(std::string reason) {
   if (end_reason_.empty()) end_reason_ = std::move(reason);
   scope_.request_stop();
+}
+
+std::optional<async::Instant> Writer::waiting_since() const {
+  if (uploads_.empty()) return std::nullopt;
+  return std::max(uploads_.front().began, last_commit_);
 }
 
 Status Writer::check_progress(async::Duration patience) const {

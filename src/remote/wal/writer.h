@@ -61,6 +61,8 @@ class Writer {
   const std::string& end_reason() const { return end_reason_; }
   // Fails if an object has not committed within `patience`.
   Status check_progress(async::Duration patience) const;
+  // Since when objects have been waiting without any commit.
+  std::optional<async::Instant> waiting_since() const;
 
  private:
   struct Upload {
@@ -85,6 +87,7 @@ class Writer {
   const Stream stream_;
   std::deque<Upload> uploads_;  // the first has the number `committed_`
   uint64_t committed_ = 0;
+  async::Instant last_commit_;
   Backlog backlog_;
   std::map<uint64_t, uint64_t> sizes_;  // of the committed objects that the last audit did not find trimmed
   Seal sealed_;

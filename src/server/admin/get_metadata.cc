@@ -142,6 +142,14 @@ Task<Result<proto::MetadataResponse>> get_metadata(Services& services, rpc::Requ
                                                    async::Instant hold_until) {
   co_await wait_for_cluster(services, context.deadline.earlier(hold_until));
   proto::MetadataResponse response;
+  const bool is_stale = services.tablet_shards() > 0 && services.tablet().has_stale_metadata;
+  if (request.for_readiness()) {
+    const bool connected = STROM_CO_TRY(
+        co_await services.home([](Home& home) { return Result<bool>(home.metastore.connected()); }));
+    response.set_has_session(connected);
+  } else if (is_stale) {
+    co_return stale_metadata();
+  }
   std::vector<TablePath> tables;
   for (const auto& message : request.table_path()) tables.push_back(table_path(message));
   for (const TablePath& path : tables) STROM_CO_TRY(co_await add_table(services, path, response));

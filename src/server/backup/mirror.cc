@@ -91,7 +91,8 @@ Task<Result<Nodes>> Mirror::capture() {
   std::vector<std::string> skipped = mirrored_roots();
   for (const std::string_view transient :
        {node_paths::kCoordinatorIds, node_paths::kCoordinatorElection, node_paths::kActiveCoordinator,
-        node_paths::kTabletServerIds, std::string_view("/strom/inventory"), std::string_view("/zookeeper")}) {
+        node_paths::kCoordinatorProbes, node_paths::kTabletServerIds, std::string_view("/strom/inventory"),
+        std::string_view("/zookeeper")}) {
     skipped.emplace_back(transient);
   }
   Nodes nodes = *nodes_;

@@ -21,12 +21,14 @@ constexpr size_t kMaxPolledServers = 5;
 
 }  // namespace
 
-// A tablet server asks whether the others list it; a coordinator, whether they have the metadata store.
+// A tablet server asks whether the others list it, and only those with a session vote. A coordinator asks
+// whether they have the metadata store.
 struct Readiness::Poll {
   explicit Poll(async::EventLoop& loop) : answered(loop) {}
   size_t open = 0;
   size_t yes = 0;
   size_t no = 0;
+  size_t reached_tablet_servers = 0;
   async::WaitList answered;
 };
 
@@ -61,8 +63,7 @@ std::vector<rpc::Channel*> Readiness::other_tablet_servers() {
   std::vector<rpc::Channel*> channels;
   const auto add = [&](const auto& servers) {
     for (const auto& [id, address] : servers) {
-      if (id != services_.facts().server && channels.size() < kMaxPolledServers)
-        channels.push_back(&peers_.tablet_server(id));
+      if (id != services_.facts().server) channels.push_back(&peers_.tablet_server(id));
     }
   };
   add(services_.metadata().servers());
@@ -91,21 +92,23 @@ Task<void> Readiness::refresh() {
 }
 
 // With the metadata store, one server that lists this one is enough: the others may be the dropped ones.
-// Without it, one that does not is enough: those that do may have been dropped too.
+// Without it, one that does not is enough. Without any vote, the store may be down for all, but a minority
+// must assume that the others have gone on.
 Task<Status> Readiness::check_tablet_server() {
   const bool connected = home_.metastore.connected();
   std::vector<rpc::Channel*> servers = other_tablet_servers();
-  const bool alone = servers.empty();
-  if (alone || !connected) servers.push_back(&peers_.coordinator());
+  const size_t all = servers.size() + 1;
+  if (connected && servers.size() > kMaxPolledServers) servers.resize(kMaxPolledServers);
+  if (servers.empty() || !connected) servers.push_back(&peers_.coordinator());
   const auto votes = co_await poll(std::move(servers), connected);
   if (votes->no > 0 && (!connected || votes->yes == 0)) {
     co_return make_error(
         ErrorCode::kServerNotExist, "the cluster has dropped tablet server {}, {}", services_.facts().server,
         connected ? "which the coordinator cannot reach" : "which cannot reach the metadata store");
   }
-  if (connected || alone || votes->yes > 0) co_return Status();
+  if (connected || votes->yes > 0 || 2 * (votes->reached_tablet_servers + 1) >= all) co_return Status();
   co_return make_error(ErrorCode::kServerNotExist,
-                       "tablet server {} can reach neither the metadata store nor another server",
+                       "tablet server {} can reach neither the metadata store nor half of the tablet servers",
                        services_.facts().server);
 }
 
@@ -113,8 +116,9 @@ Task<Status> Readiness::check_tablet_server() {
 Task<Status> Readiness::check_coordinator() {
   if (home_.metastore.connected()) expired_ = false;
   if (!expired_) co_return Status();
-  const auto votes = co_await poll(other_tablet_servers(), true);
-  if (votes->yes == 0 && votes->no > 0) co_return Status();
+  const std::vector<rpc::Channel*> servers = other_tablet_servers();
+  const auto votes = co_await poll(servers, true);
+  if (votes->yes == 0 && votes->no > 0 && 2 * votes->no >= servers.size()) co_return Status();
   co_return make_error(ErrorCode::kServerNotExist, "this coordinator is cut off from the metadata store");
 }
 
@@ -132,12 +136,16 @@ Task<void> Readiness::ask(rpc::Channel* server, std::shared_ptr<Poll> poll) {
   const async::Deadline deadline = scope_.deadline_after(kReadinessPollTimeout);
   std::optional<bool> vote;
   if (services_.tablet_shards() > 0) {
-    const auto answer =
-        co_await rpc::call<rpc::ApiKey::kGetMetadata>(*server, proto::MetadataRequest(), deadline);
+    proto::MetadataRequest request;
+    request.set_for_readiness(true);
+    const auto answer = co_await rpc::call<rpc::ApiKey::kGetMetadata>(*server, std::move(request), deadline);
     const auto is_this = [own = services_.facts().server](const auto& node) {
       return node.node_id() == own.value;
     };
-    if (answer.ok()) vote = std::ranges::any_of(answer->tablet_servers(), is_this);
+    if (answer.ok() && server != &peers_.coordinator()) ++poll->reached_tablet_servers;
+    // Earlier releases do not say whether they have a session.
+    if (answer.ok() && (!answer->has_has_session() || answer->has_session()))
+      vote = std::ranges::any_of(answer->tablet_servers(), is_this);
   } else {
     proto::GetReplicaStatusRequest request;
     request.set_readiness(true);

@@ -64,6 +64,8 @@ class Readiness;
 class Scanners;
 class ServerList;
 class ServerTls;
+class StallMonitor;
+class StoreActivity;
 class WalKeeper;
 class WalService;
 
@@ -90,11 +92,19 @@ struct Home {
   WalService* wal_service = nullptr;
   LogTiering* log_tiering = nullptr;
   KvSnapshots* kv_snapshots = nullptr;
+  StallMonitor* stalls = nullptr;  // null on a standalone server
 };
 
 inline Error no_coordinator() {
   return make_error(ErrorCode::kNotCoordinatorLeader,
                     "this is not the active coordinator; refresh the metadata and retry");
+}
+
+// With this code, clients of all protocols ask another server.
+inline Error stale_metadata() {
+  return make_error(ErrorCode::kNetwork,
+                    "this server has lost its buckets to other leaders, and the coordinator's updates do not "
+                    "reach it; connect to another");
 }
 
 struct TabletShard {
@@ -113,9 +123,10 @@ struct TabletShard {
   StaleWrites stale_writes = {};
   bool read_through = true;                                 // strom.remote.read-through
   std::shared_ptr<HistoricalBuckets> historical = nullptr;  // created by the first request for one
-  bool has_roles = false;        // a coordinator has sent this process its roles and all metadata
-  KafkaShard* kafka = nullptr;   // null without a Kafka listener
-  GroupShard* groups = nullptr;  // set before requests come
+  bool has_roles = false;           // a coordinator has sent this process its roles and all metadata
+  KafkaShard* kafka = nullptr;      // null without a Kafka listener
+  GroupShard* groups = nullptr;     // set before requests come
+  bool has_stale_metadata = false;  // see LeadershipCheck
 };
 
 // Facts about this process that don't change while it runs.
@@ -139,6 +150,7 @@ struct ServerFacts {
   backup::DeferredDeletions* deletions = nullptr;
   bool writes_descriptors = false;            // see Backends
   coordinator::IngestPort* ingest = nullptr;  // home shard; may be null
+  StoreActivity* store_activity = nullptr;    // of `remote`
 };
 
 class Services {

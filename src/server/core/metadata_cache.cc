@@ -166,14 +166,18 @@ std::optional<std::pair<model::TableId, std::string>> MetadataCache::find_partit
   return found->second;
 }
 
-bool MetadataCache::knows(const model::TableBucket& bucket) const {
+const BucketMetadata* MetadataCache::find_bucket(const model::TableBucket& bucket) const {
+  const auto among = [&bucket](const Buckets& buckets) {
+    const auto found = buckets.find(bucket.bucket);
+    return found == buckets.end() ? nullptr : &found->second;
+  };
   const Table* table = find(bucket.table);
-  if (table == nullptr) return false;
-  if (!bucket.partition) return table->buckets.contains(bucket.bucket);
+  if (table == nullptr) return nullptr;
+  if (!bucket.partition) return among(table->buckets);
   auto name = partitions_.find(*bucket.partition);
-  if (name == partitions_.end()) return false;
+  if (name == partitions_.end()) return nullptr;
   auto partition = table->partitions.find(name->second.second);
-  return partition != table->partitions.end() && partition->second.buckets.contains(bucket.bucket);
+  return partition == table->partitions.end() ? nullptr : among(partition->second.buckets);
 }
 
 }  // namespace strom::server

@@ -98,7 +98,8 @@ class MetadataCache {
   bool was_recreated(model::TableId table, model::PartitionId partition) const;
   // The error with names for the IDs of this table, also if it was dropped recently.
   Error with_table_name(Error error, model::TableId table) const;
-  bool knows(const model::TableBucket& bucket) const;
+  const BucketMetadata* find_bucket(const model::TableBucket& bucket) const;
+  bool knows(const model::TableBucket& bucket) const { return find_bucket(bucket) != nullptr; }
 
  private:
   void drop(model::TableId id);

@@ -36,6 +36,7 @@ Status fill_in_coordinator(const KafkaCall& call, kafka::FindCoordinatorResponse
 
 Task<Result<kafka::FindCoordinatorResponse>> handle_find_coordinator(KafkaCall call,
                                                                      kafka::FindCoordinatorRequest request) {
+  if (call.services().tablet().has_stale_metadata) co_return stale_metadata();
   kafka::FindCoordinatorResponse response;
   std::optional<Status> table;
   for (std::string& key : request.keys) {

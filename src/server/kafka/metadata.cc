@@ -67,6 +67,7 @@ class MetadataHandler {
     // An empty cache would tell clients that their topics were deleted.
     if (!call.services().tablet().has_roles)
       co_return make_error(ErrorCode::kNetwork, "this server has not received the cluster's metadata yet");
+    if (call.services().tablet().has_stale_metadata) co_return stale_metadata();
     MetadataResponse response;
     if (!request.topics || (request.topics->empty() && call.header.version == 0)) {
       for (const Topic& topic : call.topics(call.rule.operation))

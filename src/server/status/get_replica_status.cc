@@ -2,6 +2,7 @@
 #include "rpc/proto/status.pb.h"
 #include "server/convert/names.h"
 #include "server/core/handlers.h"
+#include "server/stall/stall_monitor.h"
 #include "server/status/cluster_view.h"
 #include "server/status/replica_readiness.h"
 #include "server/status/sample.h"
@@ -78,7 +79,7 @@ void write_table_usage(model::TableId id, const TableSample& table, proto::PbTab
 }
 
 async::Task<Result<proto::GetReplicaStatusResponse>> get_replica_status(
-    Services& services, proto::GetReplicaStatusRequest request) {
+    Services& services, rpc::RequestContext context, proto::GetReplicaStatusRequest request) {
   if (request.buckets_size() > kMaxStatusPage) {
     co_return make_error(ErrorCode::kInvalidConfig, "the request names {} buckets, the limit is {}; split it",
                          request.buckets_size(), kMaxStatusPage);
@@ -92,6 +93,13 @@ async::Task<Result<proto::GetReplicaStatusResponse>> get_replica_status(
   if (request.readiness()) {
     proto::PbServerReadiness readiness =
         STROM_CO_TRY(co_await report_readiness(services, std::move(by_shard)));
+    if (request.has_poll() && context.connection->session.internal) {
+      const auto answer = [poll = request.poll()](Home& home) -> Result<proto::PbFindings> {
+        return home.stalls != nullptr ? home.stalls->answer(poll) : proto::PbFindings();
+      };
+      proto::PbFindings findings = STROM_CO_TRY(co_await services.home(answer));
+      *readiness.mutable_findings() = std::move(findings);
+    }
     *response.mutable_readiness() = std::move(readiness);
     co_return response;
   }

@@ -12,6 +12,7 @@
 #include "server/core/costs.h"
 #include "server/lake/catalog_listener.h"
 #include "server/metadata/dynamic_options.h"
+#include "server/stall/stall_monitor.h"
 #include "server/status/remote_loss.h"
 #include "server/status/sample.h"
 #include "server/status/store_health.h"
@@ -169,14 +170,18 @@ proto::PbServerStatus process_status() {
   return status;
 }
 
+// A stalled disk may hold every thread of the I/O pool, and the status is needed most then.
+bool may_use_pool(const Home& home) { return home.stalls == nullptr || !home.stalls->is_disk_stalled(); }
+
 }  // namespace
 
 async::Task<Result<proto::PbServerStatus>> LocalStatus::read(bool with_config) const {
-  proto::PbServerStatus status =
-      co_await async::run_on(services_.runtime().pool(), services_.loop(), [] { return process_status(); });
+  proto::PbServerStatus status = co_await (
+      may_use_pool(home_) ? async::run_on(services_.runtime().pool(), services_.loop(), process_status)
+                          : async::ready(process_status()));
   if (home_.directories != nullptr) STROM_CO_TRY(co_await add_storage(status));
   if (const s3::S3FileSystem* store = services_.facts().s3) write_s3_checks(*store, status);
-  if (with_config) {
+  if (with_config && may_use_pool(home_)) {
     const tls::Settings etcd = metastore::EtcdConfig::from(home_.options->current()).tls;
     const auto expiries = co_await async::run_on(
         services_.runtime().pool(), services_.loop(),
@@ -212,13 +217,14 @@ async::Task<Result<proto::PbServerStatus>> LocalStatus::read(bool with_config) c
 async::Task<Status> LocalStatus::add_storage(proto::PbServerStatus& status) const {
   async::Disk& disk = services_.runtime().disk();
   for (const auto& directory : home_.directories->all()) {
-    const auto space = co_await async::run_on(services_.runtime().pool(), services_.loop(),
-                                              [&disk, path = directory->path()] { return disk.space(path); });
     proto::PbDataDirectory& message = *status.add_directories();
     message.set_path(directory->path());
     message.set_write_limit_ratio(home_.options->current().get(option::kDiskWriteLimitRatio));
     message.set_write_locked(services_.tablet().disks[directory.get()].locked());
     if (const auto reason = directory->offline()) message.set_offline_reason(reason->message);
+    if (!may_use_pool(home_)) continue;
+    const auto space = co_await async::run_on(services_.runtime().pool(), services_.loop(),
+                                              [&disk, path = directory->path()] { return disk.space(path); });
     if (!space.ok()) continue;
     message.set_total_bytes(static_cast<int64_t>(space->total_bytes));
     message.set_free_bytes(static_cast<int64_t>(space->free_bytes));

@@ -130,7 +130,7 @@ Task<Result<VerifiedRemote::Finding>> VerifiedRemote::inspect(EventLoop& loop, s
     const std::scoped_lock lock(mutex_);
     was_marked = roots_.at(root).marked;
   }
-  const auto content = STROM_CO_TRY(co_await inner_->read(loop, path, deadline));
+  const auto content = STROM_CO_TRY(co_await activity_.count(inner_->read(loop, path, deadline)));
   const std::scoped_lock lock(mutex_);
   Root& state = roots_.at(root);
   Finding finding;
@@ -174,7 +174,7 @@ Task<Status> VerifiedRemote::check_change(EventLoop& loop, std::string path, Dea
 // keeps that commit from naming files in a root that was replaced during the write.
 Task<Status> VerifiedRemote::write(EventLoop& loop, std::string path, Buffer content, Deadline deadline) {
   STROM_CO_TRY(co_await check_change(loop, path, deadline));
-  STROM_CO_TRY(co_await inner_->write(loop, path, std::move(content), deadline));
+  STROM_CO_TRY(co_await activity_.count(inner_->write(loop, path, std::move(content), deadline)));
   co_return co_await check_change(loop, path, deadline);
 }
 
@@ -188,7 +188,8 @@ Task<Status> VerifiedRemote::write_immutable(EventLoop& loop, std::string path, 
 Task<Result<bool>> VerifiedRemote::create(EventLoop& loop, std::string path, Buffer content,
                                           Deadline deadline) {
   STROM_CO_TRY(co_await check_change(loop, path, deadline));
-  const bool created = STROM_CO_TRY(co_await inner_->create(loop, path, std::move(content), deadline));
+  const bool created =
+      STROM_CO_TRY(co_await activity_.count(inner_->create(loop, path, std::move(content), deadline)));
   STROM_CO_TRY(co_await check_change(loop, path, deadline));
   co_return created;
 }
@@ -224,14 +225,14 @@ Task<Status> VerifiedRemote::check_read(EventLoop& loop, std::string path, Deadl
 
 Task<Result<std::optional<Buffer>>> VerifiedRemote::read(EventLoop& loop, std::string path,
                                                          Deadline deadline) {
-  auto content = STROM_CO_TRY(co_await inner_->read(loop, path, deadline));
+  auto content = STROM_CO_TRY(co_await activity_.count(inner_->read(loop, path, deadline)));
   STROM_CO_TRY(co_await check_read(loop, path, deadline));
   co_return content;
 }
 
 Task<Result<std::vector<fs::FileEntry>>> VerifiedRemote::list(EventLoop& loop, std::string directory,
                                                               Deadline deadline) {
-  auto entries = STROM_CO_TRY(co_await inner_->list(loop, directory, deadline));
+  auto entries = STROM_CO_TRY(co_await activity_.count(inner_->list(loop, directory, deadline)));
   STROM_CO_TRY(co_await check_read(loop, directory, deadline));
   co_return entries;
 }

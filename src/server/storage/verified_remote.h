@@ -15,6 +15,7 @@
 #include "fs/file_system.h"
 #include "metastore/metastore.h"
 #include "server/cluster/identity.h"
+#include "server/core/store_activity.h"
 
 namespace strom::server {
 
@@ -35,6 +36,7 @@ class VerifiedRemote final : public fs::FileSystem {
   async::Task<Status> refresh(metastore::Metastore& store, async::TaskScope& scope);
   // Checks the configured roots until `scope` stops, so that health is current without any change.
   async::Task<void> keep_checking(async::TaskScope& scope);
+  StoreActivity& activity() { return activity_; }
 
   const std::string& root() const override { return inner_->root(); }
   Result<std::string> resolve_root(const std::string& uri) const override {
@@ -100,6 +102,7 @@ class VerifiedRemote final : public fs::FileSystem {
 
   const std::unique_ptr<fs::FileSystem> inner_;
   Identity& identity_;
+  StoreActivity activity_;
   std::vector<std::string> original_roots_;
   std::string backup_root_;
   mutable std::mutex mutex_;

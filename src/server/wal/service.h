@@ -33,6 +33,9 @@ class WalService {
   async::Task<void> stop();
   // Adds the health issues.
   void report(proto::PbServerStatus& status) const;
+  std::optional<async::Instant> waiting_since() const {
+    return writer_ != nullptr ? writer_->waiting_since() : std::nullopt;
+  }
 
   // These are replica::WalPort's calls. The first two are for any thread.
   replica::WalLoad& load() { return load_; }
