@@ -80,7 +80,7 @@ Result<bool> create_file(Disk& disk, const std::string& uri, const Buffer& conte
 Result<std::optional<Buffer>> read_file(Disk& disk, const std::string& uri) {
   const std::string path = STROM_TRY(local_path(uri));
   if (!disk.exists(path)) return std::optional<Buffer>();
-  return std::optional<Buffer>(STROM_TRY(disk.read_file(path)));
+  return std::optional<Buffer>(STROM_TRY(disk.read_file(path, kMaxWholeReadBytes)));
 }
 
 Result<Buffer> read_file_range(Disk& disk, const std::string& uri, uint64_t offset, uint64_t length) {

@@ -12,7 +12,6 @@ using async::Task;
 
 namespace {
 
-constexpr uint64_t kMaxWholeReadBytes = uint64_t{64} << 20;
 constexpr uint64_t kMaxHedgedRangeBytes = uint64_t{4} << 20;
 constexpr size_t kConcurrentDeletes = 4;
 constexpr async::Duration kTokenTime = std::chrono::seconds(20);
@@ -97,9 +96,9 @@ Task<Result<std::optional<Buffer>>> S3FileSystem::read(EventLoop& loop, std::str
   Objects store = objects(loop, deadline);
   auto first = STROM_CO_TRY(co_await store.get(object, 0, config_.part_bytes, "", Hedging::kOn));
   if (!first) co_return std::optional<Buffer>();
-  if (first->object_size > kMaxWholeReadBytes) {
+  if (first->object_size > fs::kMaxWholeReadBytes) {
     co_return make_error(ErrorCode::kStorage, "{} has {} bytes, expected at most {}", path,
-                         first->object_size, kMaxWholeReadBytes);
+                         first->object_size, fs::kMaxWholeReadBytes);
   }
   Buffer bytes =
       STROM_CO_TRY(co_await read_rest(store, object, *std::move(first), 0, UINT64_MAX, config_.part_bytes));
