@@ -1,4 +1,5 @@
 // strom cluster drill: kills a leader of a local cluster under writes, restarts it, and verifies the rows.
+// With --stall it also freezes that server while it holds its session.
 #include <atomic>
 #include <csignal>
 #include <thread>
@@ -7,9 +8,12 @@
 #include "cli/output/report.h"
 #include "client/append_writer.h"
 #include "client/log_scanner.h"
+#include "metastore/cluster_store.h"
 #include "model/type_text.h"
 #include "strom/cluster/drill_audit.h"
 #include "strom/cluster/local_cluster.h"
+#include "strom/cluster/local_options.h"
+#include "strom/cluster/local_store.h"
 #include "strom/commands.h"
 
 namespace strom::app {
@@ -22,6 +26,7 @@ namespace {
 
 constexpr int64_t kDrillRowsPerStep = 20;
 constexpr std::chrono::milliseconds kDrillStep{10};
+constexpr std::chrono::milliseconds kDrillFreezeDelay{500};
 constexpr int64_t kDrillRowsBeforeKill = 1000;
 constexpr int kDrillStepsPerHealthCheck = 5;
 
@@ -29,6 +34,7 @@ struct DrillArguments {
   std::string directory;
   std::string timeout = "2 min";
   Output output = Output::kTable;
+  bool stall = false;
 };
 
 // An interrupted drill still restarts the server that it killed.
@@ -59,6 +65,25 @@ Result<int32_t> check_drill_cluster(Session& session) {
       min_isr, min_isr + 1, usable);
 }
 
+// Returns the option that lets a frozen server's session outlast the drill's timeout.
+Result<std::string> long_session_option(const DrillArguments& arguments, Millis timeout) {
+  const std::filesystem::path directory = arguments.directory;
+  auto settings = STROM_TRY(read_option_file(directory / "coordinator/server.yaml"));
+  auto kept = STROM_TRY(read_option_file(kept_options_file(directory)));
+  std::ranges::move(kept, std::back_inserter(settings));
+  const async::Duration stall = metastore::stall_timeout(STROM_TRY(Options::from_settings(settings)));
+  if (stall == async::Duration(0) || stall >= timeout) {
+    return make_error(
+        ErrorCode::kInvalidConfig,
+        "strom.stall.timeout is {} ms, expected more than 0 and less than --timeout ({}); restart "
+        "the cluster with another value, such as -D strom.stall.timeout=10s",
+        std::chrono::duration_cast<Millis>(stall).count(), arguments.timeout);
+  }
+  return fmt::format("{}.session-timeout={}ms",
+                     store_of_directory(directory) == "etcd" ? "strom.etcd" : "zookeeper.client",
+                     std::min<Millis>(3 * timeout, std::chrono::hours(24)).count());
+}
+
 class Drill {
  public:
   Drill(Session& session, const DrillArguments& arguments, Millis timeout)
@@ -66,6 +91,7 @@ class Drill {
 
   Status run() {
     const int32_t replicas = STROM_TRY(check_drill_cluster(session_));
+    if (arguments_.stall) long_session_ = STROM_TRY(long_session_option(arguments_, timeout_));
     path_.database = session_.run([&](Deadline) {
       return async::ready(fmt::format("strom_drill_{:012x}", session_.connection().random() >> 16));
     });
@@ -154,15 +180,63 @@ class Drill {
     const async::Instant kill_time = now();
     const KilledServer victim = STROM_TRY(kill_tablet_server(arguments_.directory, killed_.value));
     dead_since_ns_ = now().ns;
-    Status failed_over = write_until("the failover", [&] { return resumed_ns_ != 0; });
+    Status done = write_until("the failover", [&] { return resumed_ns_ != 0; });
+    failover_time_ = async::Instant{resumed_ns_} - kill_time;
+    if (done.ok() && arguments_.stall) done = rehearse_stall(victim);
     say(fmt::format("restarting tablet server {}", killed_));
     const async::Instant restart_time = now();
     STROM_TRY(restart_tablet_server(victim));
-    if (!failed_over.ok()) return failed_over;
-    failover_time_ = async::Instant{resumed_ns_} - kill_time;
+    if (!done.ok()) return done;
     STROM_TRY(write_until("the cluster to turn green", [&] { return is_green(); }));
     heal_time_ = now() - restart_time;
     return session_.run([&](Deadline until) { return writer_->flush(until); });
+  }
+
+  // Runs the victim with a long session, so that only a stall verdict can depose it, and kills it again.
+  Status rehearse_stall(KilledServer victim) {
+    say(fmt::format("starting tablet server {} with {}", killed_, long_session_));
+    victim.command.insert(victim.command.end(), {"-D", long_session_});
+    STROM_TRY(restart_tablet_server(victim));
+    Status done = stall_leader(victim);
+    const auto killed = kill_tablet_server(std::filesystem::path(victim.home).parent_path(), killed_.value);
+    return done.ok() && !killed.ok() ? Status(killed.error()) : done;
+  }
+
+  Status stall_leader(const KilledServer& victim) {
+    STROM_TRY(write_until("the cluster to turn green", [&] { return is_green(); }));
+    STROM_TRY(elect_victim());
+    STROM_TRY(write_more());
+    say(fmt::format("freezing the leader, tablet server {}, which keeps its session", killed_));
+    const async::Instant freeze_time = now();
+    STROM_TRY(set_frozen(victim, true));
+    // A thread may still acknowledge a batch just after the signal.
+    dead_since_ns_ = (now() + kDrillFreezeDelay).ns;
+    resumed_ns_ = 0;
+    STROM_TRY(write_until("the stalled leader to be replaced", [&] { return resumed_ns_ != 0; }));
+    stall_time_ = async::Instant{resumed_ns_} - freeze_time;
+    STROM_TRY(write_until("health to report server_stalled", [&] { return reports_stall(); }));
+    say(fmt::format("resuming tablet server {}", killed_));
+    STROM_TRY(set_frozen(victim, false));
+    return write_more();
+  }
+
+  Status write_more() {
+    const int64_t wanted = written_ + kDrillRowsBeforeKill;
+    return write_until("further rows to be acknowledged", [&] { return acknowledged_ >= wanted; });
+  }
+
+  bool reports_stall() {
+    const auto cluster = cluster_overview(session_);
+    return cluster.ok() &&
+           std::ranges::count(cluster->issues, "server_stalled", &client::HealthIssue::code) > 0;
+  }
+
+  Status elect_victim() {
+    const model::TableBucket bucket{writer_->table().table_id, std::nullopt, model::BucketId(0)};
+    STROM_TRY(session_.ask([&](Admin& admin, Deadline until) {
+      return admin.elect_leader(bucket, {.leader = killed_}, until);
+    }));
+    return {};
   }
 
   Status read_rows(client::LogScanner& scanner, DrillAudit& audit) {
@@ -196,10 +270,7 @@ class Drill {
     const auto new_leader = healthy_leader();
     DrillAudit audit = STROM_TRY(audit_leader());
     if (audit.passed()) {
-      const model::TableBucket bucket{writer_->table().table_id, std::nullopt, model::BucketId(0)};
-      STROM_TRY(session_.ask([&](Admin& admin, Deadline until) {
-        return admin.elect_leader(bucket, {.leader = killed_}, until);
-      }));
+      STROM_TRY(elect_victim());
       audit = STROM_TRY(audit_leader());
     }
     print(audit, new_leader);
@@ -222,6 +293,7 @@ class Drill {
     report.fact("duplicated", audit.duplicated());
     report.fact("reordered", audit.reordered());
     report.fact("corrupt", audit.corrupt());
+    if (arguments_.stall) report.fact("stall_ms", ms(stall_time_));
     report.finish();
   }
 
@@ -235,11 +307,13 @@ class Drill {
   model::ServerId killed_ = model::kNoServer;
   async::Duration failover_time_{0};
   async::Duration heal_time_{0};
+  async::Duration stall_time_{0};
+  std::string long_session_;
   bool keeps_table_ = false;
   // Shared with the writer's loop.
   std::atomic<int64_t> acknowledged_ = 0;
   std::atomic<int64_t> dead_since_ns_ = INT64_MAX;
-  std::atomic<int64_t> resumed_ns_ = 0;  // the first acknowledgment of a batch that was sent after the kill
+  std::atomic<int64_t> resumed_ns_ = 0;  // the first acknowledgment of a batch that was sent after the fault
 };
 
 Status run_drill(const DrillArguments& arguments) {
@@ -262,6 +336,9 @@ std::pair<CLI::App*, Command> add_drill_command(CLI::App& cluster) {
       ->required();
   command->add_option("--timeout", arguments->timeout, "Time limit of each phase, such as 30s.")
       ->capture_default_str();
+  command->add_flag(
+      "--stall", arguments->stall,
+      "Also rehearse a stalled server: freeze a leader that keeps its session, until it is replaced.");
   add_output_option(*command, arguments->output);
   return {command, [=] { return run_command(*command, [&] { return run_drill(*arguments); }); }};
 }

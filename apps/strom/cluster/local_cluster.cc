@@ -450,4 +450,10 @@ Status restart_tablet_server(const KilledServer& server) {
   return start_process(server.home, server.command);
 }
 
+Status set_frozen(const KilledServer& server, bool frozen) {
+  const auto process = process_in(server.home);
+  if (process && ::kill(*process, frozen ? SIGSTOP : SIGCONT) == 0) return {};
+  return failure("has exited", server.home);
+}
+
 }  // namespace strom::app

@@ -46,5 +46,7 @@ struct KilledServer {
 Result<KilledServer> kill_tablet_server(const std::string& directory, int id);
 // Runs its command again, after changing to its working directory. Does not wait for its startup.
 Status restart_tablet_server(const KilledServer& server);
+// Sends SIGSTOP or SIGCONT to a server that was restarted.
+Status set_frozen(const KilledServer& server, bool frozen);
 
 }  // namespace strom::app
