@@ -4,6 +4,7 @@
 #include "async/sim_net.h"
 #include "base/contains.h"
 #include "tests/sim/object_store.h"
+#include "tests/sim/stall_faults.h"
 
 namespace strom::sim {
 
@@ -20,7 +21,7 @@ constexpr Duration kStartAgainAfter = 500ms;
 
 ClusterFaults::ClusterFaults(async::SimWorld& world, History& history, SimCluster& cluster, Auditor& auditor,
                              bool all_may_lose)
-    : world_(world), history_(history), auditor_(auditor), all_may_lose_(all_may_lose) {
+    : world_(world), history_(history), cluster_(cluster), auditor_(auditor), all_may_lose_(all_may_lose) {
   processes_ = {{&cluster.coordinator()}, {&cluster.standby()}};
   for (int32_t id = 0; id < cluster.size(); ++id) processes_.push_back({&cluster.tablet_server(id)});
 }
@@ -78,6 +79,8 @@ void ClusterFaults::begin(ClusterFault fault) {
       world_.fabric().cut(machine, SimObjectStore::kMachine);
       return after(200ms, 8s, [this, machine] { world_.fabric().heal(machine, SimObjectStore::kMachine); });
     }
+    case ClusterFault::kStall:
+      return stall();
     case ClusterFault::kEmptiedDisk:
       return empty_disk(any_tablet_server());
     case ClusterFault::kCrashAtStoreRequest: {
@@ -208,6 +211,13 @@ void ClusterFaults::break_disk(Process& process) {
     lost_ = true;
     kill(process, world_.chance(0.5) ? Crash::kProcess : Crash::kPowerLoss);
   });
+}
+
+void ClusterFaults::stall() {
+  const int32_t host = any_tablet_server().server->id();
+  const StallFault fault = kStallFaults[world_.random(0, kStallFaults.size() - 1)];
+  set_stall_fault(world_, cluster_, host, fault, true);
+  after(1s, 10s, [this, host, fault] { set_stall_fault(world_, cluster_, host, fault, false); });
 }
 
 void ClusterFaults::tend() {

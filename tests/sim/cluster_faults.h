@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/contains.h"
 #include "tests/sim/auditor.h"
 #include "tests/sim/file_faults.h"
 
@@ -33,7 +34,13 @@ enum class ClusterFault {
   kCrashAtStoreRequest,  // of the server that sends it
   kStoreUnreachable,     // from one server
   kEmptiedDisk,          // of a tablet server
+  kStall,                // any fault of stall_faults.h
 };
+
+// Returns a strom.stall.timeout that most faults outlast if kStall is among them, and none otherwise.
+inline std::string stall_timeout_for(const std::vector<ClusterFault>& faults) {
+  return contains(faults, ClusterFault::kStall) ? "2 s" : "60 s";
+}
 
 class ClusterFaults {
  public:
@@ -79,6 +86,7 @@ class ClusterFaults {
   void refuse_probes(const std::string& machine);
   void slow_disk(async::SimMachine& machine);
   void break_disk(Process& process);
+  void stall();
   void start(Process& process);
   // cluster_file_faults.cc
   bool begin_file_loss();
@@ -100,6 +108,7 @@ class ClusterFaults {
   static constexpr size_t kCoordinators = 2;
   async::SimWorld& world_;
   History& history_;
+  SimCluster& cluster_;
   Auditor& auditor_;
   const bool all_may_lose_;
   SimObjectStore* store_ = nullptr;

@@ -29,7 +29,8 @@ ServerSettings server_settings(const ClusterSettings& settings, SimObjectStore* 
           .fetch_bytes = settings.seed % 5 == 0 ? "200b" : "1mb",
           .object_store = store,
           .fast_failover = settings.session_time > 2s || settings.seed % 7 != 0,
-          .preferred_leader_delay = settings.seed % 2 == 0 ? "1 s" : "0 s"};
+          .preferred_leader_delay = settings.seed % 2 == 0 ? "1 s" : "0 s",
+          .options = {{"strom.stall.timeout", stall_timeout_for(settings.faults)}}};
 }
 
 }  // namespace

@@ -79,6 +79,18 @@ TEST_F(ClusterSimulation, WrongVerdictsAmongCrashes) {
        .min_in_sync = 1});
 }
 
+// No session expires, and servers crash while others are under a stall verdict.
+TEST_F(ClusterSimulation, StallVerdictsLoseNothing) {
+  for (const uint64_t seed : seeds(1, 60)) {
+    run({.faults = {ClusterFault::kStall, ClusterFault::kStall, ClusterFault::kStall, ClusterFault::kKill,
+                    ClusterFault::kPause},
+         .session_time = 10min,
+         .min_in_sync = seed % 4 < 2 ? 1 : 2},
+        seed);
+    if (HasFailure()) break;
+  }
+}
+
 // While one replica is intact, all rows return without an operator (INV-13).
 TEST_F(ClusterSimulation, LostFilesAreReplicatedAgain) {
   const Outcome sum =
@@ -102,8 +114,10 @@ TEST_F(ClusterSimulation, ManySeeds) {
                  ClusterFault::kCutLink, ClusterFault::kLateLink, ClusterFault::kIsolation,
                  ClusterFault::kWrongVerdict, ClusterFault::kSlowDisk, ClusterFault::kBrokenDisk},
       .schema_changes = true};
+  ClusterSettings with_stalls = settings;
+  with_stalls.faults.insert(with_stalls.faults.end(), 4, ClusterFault::kStall);
   for (SeedsFor seeds(10s, 20min); const auto seed = seeds.next();) {
-    run(settings, *seed);
+    run(*seed % 11 < 4 ? with_stalls : settings, *seed);
     if (HasFailure()) break;
   }
 }

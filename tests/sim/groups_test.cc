@@ -13,7 +13,7 @@ using namespace std::chrono_literals;
 
 class GroupWorld {
  public:
-  explicit GroupWorld(uint64_t seed)
+  explicit GroupWorld(uint64_t seed, const std::vector<ClusterFault>& kinds = {})
       : world(seed),
         history(world),
         cluster(world, 3,
@@ -21,7 +21,8 @@ class GroupWorld {
                  .min_in_sync = 2,
                  .replication_factor = 3,
                  .max_lag = "3 s",
-                 .kafka = true}),
+                 .kafka = true,
+                 .options = {{"strom.stall.timeout", stall_timeout_for(kinds)}}}),
         auditor(world, history, cluster),
         faults(world, history, cluster, auditor, false) {
     set_up_logging();
@@ -95,13 +96,14 @@ TEST(GroupSimulation, AFailoverCausesNoRebalance) {
 
 TEST(GroupSimulation, NoOffsetGoesBackUnderFaults) {
   using enum ClusterFault;
-  constexpr ClusterFault kFaults[] = {kKill, kRestart, kPause, kCutLink, kLateLink, kIsolation, kSlowDisk};
-  for (const uint64_t seed : seeds(4, 400)) {
+  for (const uint64_t seed : seeds(5, 500)) {
     SCOPED_TRACE(run_again(seed));
-    GroupWorld groups(seed);
+    std::vector kinds = {kKill, kRestart, kPause, kCutLink, kLateLink, kIsolation, kSlowDisk};
+    if (seed % 5 == 0) kinds.insert(kinds.end(), 4, kStall);
+    GroupWorld groups(seed, kinds);
     for (int storm = 0; storm < 5; ++storm) {
       for (uint64_t count = groups.world.random(1, 4); count > 0; --count)
-        groups.faults.add(kFaults[groups.world.random(0, std::size(kFaults) - 1)], 5s);
+        groups.faults.add(kinds[groups.world.random(0, kinds.size() - 1)], 5s);
       for (int step = 0; step < 60; ++step) {
         groups.world.run_for(100ms);
         groups.faults.tend();

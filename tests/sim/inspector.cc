@@ -53,8 +53,9 @@ std::vector<TableBucket> Inspector::create(const model::TablePath& path, int32_t
 
 std::vector<TableBucket> Inspector::create_keyed(const model::TablePath& path, int32_t buckets) {
   (void)insist([&] { return client_.create_keyed_table(path, buckets); });
-  keyed_ = watch({{path, std::nullopt}});
-  return keyed_;
+  std::vector<TableBucket> made = watch({{path, std::nullopt}});
+  keyed_.insert(keyed_.end(), made.begin(), made.end());
+  return made;
 }
 
 std::vector<TableBucket> Inspector::watch(const std::vector<model::PhysicalTablePath>& tables) {

@@ -20,7 +20,7 @@ class Inspector {
   // Makes the database and the table; the buckets that it has, each of which has a leader.
   std::vector<model::TableBucket> create(const model::TablePath& path, int32_t buckets,
                                          const std::vector<std::string>& partitions = {});
-  // The same for the table of keyed_table.h, of which there is one.
+  // The same for a table of keyed_table.h.
   std::vector<model::TableBucket> create_keyed(const model::TablePath& path, int32_t buckets);
   // The server was started again: epochs have grown, the logs hold what they must.
   void after_restart(Loss loss);

@@ -51,6 +51,9 @@ class SimClient {
   const std::string& name() const { return name_; }
   async::SimWorld& world() { return world_; }
   async::EventLoop& loop() { return runtime_->loop(0); }
+  async::Network& network() { return runtime_->network(); }
+  // Limits each connection attempt and each request.
+  void set_timeout(async::Duration timeout) { timeout_ = timeout; }
   bool in_cluster() const { return cluster_ != nullptr; }
   // Those of the buckets that one request can be about: the leader of `one` of them leads them, too.
   std::vector<model::TableBucket> with_one_leader(std::vector<model::TableBucket> buckets, size_t one = 0);
@@ -107,7 +110,7 @@ class SimClient {
   void look_again() { known_ = {}; }
 
   async::Task<Result<Channel>> channel(std::string server);
-  async::Deadline deadline() { return async::Deadline::after(loop(), std::chrono::seconds(10)); }
+  async::Deadline deadline() { return async::Deadline::after(loop(), timeout_); }
   template <rpc::ApiKey kKey>
   async::Task<Result<typename rpc::ApiMessages<kKey>::Response>> call(
       std::string server, typename rpc::ApiMessages<kKey>::Request request);
@@ -121,6 +124,7 @@ class SimClient {
   Whereabouts* cluster_ = nullptr;
   std::unique_ptr<async::SimRuntime> runtime_;
   std::map<std::string, std::string> table_properties_;
+  async::Duration timeout_ = std::chrono::seconds(10);
   Known known_;
   std::map<std::string, Line> lines_;  // by server
   async::WaitList connected_;

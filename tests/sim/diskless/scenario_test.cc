@@ -11,7 +11,7 @@ namespace {
 using namespace std::chrono_literals;
 using enum ClusterFault;
 
-DisklessSettings varied_settings(uint64_t seed) {
+DisklessSettings varied_settings(uint64_t seed, const std::vector<ClusterFault>& faults) {
   std::mt19937_64 random(seed);
   const auto one_of = [&](const std::vector<std::string>& values) {
     return values[random() % values.size()];
@@ -24,14 +24,15 @@ DisklessSettings varied_settings(uint64_t seed) {
                      .fast_failover = random() % 5 != 0,
                      .preferred_leader_delay = one_of({"0 s", "1 s"}),
                      .options = {{"strom.wal.flush-interval", one_of({"20 ms", "100 ms", "250 ms"})},
-                                 {"strom.wal.max-backlog", one_of({"32kb", "4gb"})}}}};
+                                 {"strom.wal.max-backlog", one_of({"32kb", "4gb"})},
+                                 {"strom.stall.timeout", stall_timeout_for(faults)}}}};
 }
 
 // Odd seeds have a replicated table too. With even ones, all servers may lose their power at once.
 class DisklessScenario {
  public:
   DisklessScenario(uint64_t seed, std::vector<ClusterFault> faults)
-      : cluster_(seed, varied_settings(seed)), faults_(std::move(faults)) {}
+      : cluster_(seed, varied_settings(seed, faults)), faults_(std::move(faults)) {}
 
   void run() {
     start_clients();
@@ -117,12 +118,19 @@ TEST(DisklessSimulation, DisksAreOnlyACache) {
   run_diskless_seeds({kPowerLoss, kPowerLoss, kEmptiedDisk, kRemovedFiles, kBrokenDisk, kRestart, kKill});
 }
 
+TEST(DisklessSimulation, StallVerdictsLoseNothing) {
+  run_diskless_seeds({kStall, kStall, kStall, kStoreErrors, kKill});
+}
+
 TEST(DisklessSimulation, ManySeeds) {
   for (SeedsFor seeds(3s, 5min); const auto seed = seeds.next();) {
-    DisklessScenario(*seed, {kKill, kPowerLoss, kRestart, kPause, kCutLink, kLateLink, kIsolation,
-                             kWrongVerdict, kSlowDisk, kBrokenDisk, kEmptiedDisk, kStoreErrors, kStoreOutage,
-                             kStoreUnreachable, kCrashAtStoreRequest})
-        .run();
+    std::vector faults = {kKill,        kPowerLoss,        kRestart,
+                          kPause,       kCutLink,          kLateLink,
+                          kIsolation,   kWrongVerdict,     kSlowDisk,
+                          kBrokenDisk,  kEmptiedDisk,      kStoreErrors,
+                          kStoreOutage, kStoreUnreachable, kCrashAtStoreRequest};
+    if (*seed % 5 < 2) faults.insert(faults.end(), 5, kStall);
+    DisklessScenario(*seed, faults).run();
     if (HasFailure()) break;
   }
 }
