@@ -22,7 +22,10 @@ using model::local_paths::LogFileKind;
 namespace {
 
 constexpr size_t kMergeReadsAtOnce = 16;
-constexpr size_t kSegmentsWorthACommit = 7;
+// A bucket that is being written leaves its merges to the next upload, unless it has a backlog.
+constexpr size_t kSegmentsWorthACommit = 32;
+constexpr size_t kIdleSegmentsWorthACommit = 7;
+constexpr int kRoundsUntilIdle = 20;
 constexpr int kRoundsBeforeFirstMerge = 60;
 constexpr int kRoundsAfterFailedMerge = 10;
 // The round's uploads are not committed until its merges have ended.
@@ -86,7 +89,10 @@ Merger::Merger(async::Runtime& runtime, TieredLog& log, const MergeConfig& confi
     }
   }
   excluded = std::move(still_excluded);
-  runs_ = plan_merges(candidates_, config.policy, model::Timestamp(runtime.clock().wall_ms()));
+  const model::Timestamp now(runtime.clock().wall_ms());
+  runs_ = plan_merges(candidates_, config.policy, now);
+  const Millis idle_after = std::chrono::duration_cast<Millis>(config.round_interval) * kRoundsUntilIdle;
+  is_idle_ = !segments.empty() && segments.back().max_timestamp <= now - idle_after.count();
 }
 
 // A server of an earlier version, or with other options, may have told clients to download small segments.
@@ -104,7 +110,7 @@ bool Merger::is_paused(const RemoteLog& committed) {
 bool Merger::is_worth_a_commit() const {
   size_t saved = 0;
   for (const SegmentRun run : runs_) saved += run.size() - 1;
-  return saved >= kSegmentsWorthACommit;
+  return saved >= (is_idle_ ? kIdleSegmentsWorthACommit : kSegmentsWorthACommit);
 }
 
 Task<std::vector<Merger::Merged>> Merger::run(std::function<bool()> cancelled) {

@@ -67,6 +67,7 @@ class Merger {
   const std::string directory_;
   std::vector<model::RemoteSegment> candidates_;
   std::vector<SegmentRun> runs_;  // These refer to `candidates_`.
+  bool is_idle_ = false;          // No upload is expected soon.
   std::function<bool()> cancelled_;
   async::Deadline deadline_;
 };

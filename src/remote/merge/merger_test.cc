@@ -87,6 +87,7 @@ TEST(Merger, KeepsEveryBatchThroughFaultsAndLeavesNoOrphan) {
     MergedLog log(seed);
     log.enable_merges();
     run_faulty_merges(log, random);
+    log.site.world.run_for(1min);
     (void)log.round();  // It may learn of a late commit.
     for (int i = 0; i < 2; ++i) log.round().value();
     log.check_rows();
@@ -95,6 +96,20 @@ TEST(Merger, KeepsEveryBatchThroughFaultsAndLeavesNoOrphan) {
     EXPECT_LE(log.segments(), 22u);
     EXPECT_EQ(log.count_entries(log.committed()->directory), log.segments() + 1);
   }
+}
+
+TEST(Merger, TrickleNeedsNoCommitBesideThoseOfItsUploads) {
+  MergedLog log(1);
+  log.enable_merges();
+  for (int upload = 0; upload < 40; ++upload) {
+    log.trickle(1);
+    log.round().value();
+    const std::string manifest = log.node->manifest_path;
+    log.site.world.run_for(5s);
+    log.round().value();
+    ASSERT_EQ(log.node->manifest_path, manifest);
+  }
+  EXPECT_EQ(log.segments(), 10u);
 }
 
 TEST(Merger, SeeksInALargeMergedSegment) {

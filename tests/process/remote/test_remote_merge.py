@@ -115,7 +115,7 @@ def test_consumer_has_several_segment_reads_in_flight(make_diskless, consumer):
 
     with site.cloud.answering(answer_three_together):
         if consumer == "kafka":
-            assert [json.loads(value) for value in site.kafka().values("t")] == rows(0, 8)
+            assert [json.loads(value) for value in site.kafka().values("fluss.t")] == rows(0, 8)
         else:
             assert scan(site, "t") == rows(0, 8)
     assert next(reads) >= 8
