@@ -19,7 +19,6 @@
 namespace strom::fs {
 
 inline constexpr size_t kListingPageFiles = 1000;
-inline constexpr uint64_t kMaxWholeReadBytes = uint64_t{1} << 30;
 
 struct FileEntry {
   std::string name;
@@ -92,7 +91,7 @@ class FileSystem {
   // Makes a local file, which survives a power loss.
   virtual async::Task<Result<Content>> download(async::EventLoop& loop, Copy copy,
                                                 async::Deadline deadline = {}) = 0;
-  // Reads a whole file of at most kMaxWholeReadBytes; nullopt if it does not exist.
+  // Reads a whole file of at most 64 MiB; nullopt if it does not exist.
   virtual async::Task<Result<std::optional<Buffer>>> read(async::EventLoop& loop, std::string path,
                                                           async::Deadline deadline = {}) = 0;
   // `length` bytes at `offset`; fewer only at the end of the file, none beyond it. A missing file is an

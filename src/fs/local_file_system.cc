@@ -1,6 +1,7 @@
 #include "fs/local_file_system.h"
 
 #include "base/crc32c.h"
+#include "fs/limits.h"
 #include "fs/pending.h"
 #include "fs/uri.h"
 

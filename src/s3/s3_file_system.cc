@@ -2,6 +2,7 @@
 
 #include "async/join.h"
 #include "base/crc32c.h"
+#include "fs/limits.h"
 #include "s3/session_policy.h"
 
 namespace strom::s3 {
