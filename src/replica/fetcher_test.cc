@@ -99,6 +99,24 @@ class FetcherTest : public ::testing::Test {
   FakeLeader leader_{site_};
 };
 
+TEST_F(FetcherTest, ReportsALeaderThatDoesNotRespond) {
+  const auto silent_since = [this] { return site_.set->fetcher().silent_since(1s); };
+  const model::ServerId leader(1);
+  follow({0});
+  pass(5s);
+  EXPECT_FALSE(silent_since().at(leader)) << "an idle poll is answered";
+  const async::Instant latest = site_.in(1s);
+  leader_.go();
+  pass(20s);
+  EXPECT_LE(silent_since().at(leader).value().ns, latest.ns) << "retries do not restart the period";
+  leader_.come();
+  pass(3s);
+  EXPECT_FALSE(silent_since().at(leader));
+  follow({0}, 1, 0);
+  pass(1s);
+  EXPECT_TRUE(silent_since().empty());
+}
+
 // One request for all buckets waits at the leader until one of them has something.
 TEST_F(FetcherTest, OnePollForAllBuckets) {
   follow({0, 1, 2});

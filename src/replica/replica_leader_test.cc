@@ -60,6 +60,23 @@ TEST_F(Leader, FollowersMoveTheWatermark) {
   EXPECT_EQ((*written)->base_offset, Offset(2));
 }
 
+TEST_F(Leader, StepsDownUntilALaterEpoch) {
+  std::optional<Result<AppendAnswer>> written;
+  async::TaskScope scope(site_.site.loop());
+  scope.spawn(log::testing::keep_result(
+      replica_->append(log::testing::batch({.records = 1}), Acks::kAll, site_.in(10s)), &written));
+  site_.set->step_down(bucket(), model::LeaderEpoch(3));
+  site_.site.world.run_for(100ms);
+  EXPECT_FALSE(written.has_value());
+  site_.set->step_down(bucket(), model::LeaderEpoch(4));
+  site_.site.world.run_for(1ms);
+  EXPECT_EQ(written.value().code(), ErrorCode::kNotLeaderOrFollower);
+  EXPECT_EQ(site_.lead(ReplicaSite::order(bucket(), 3, {0, 1})), ErrorCode::kNone);
+  EXPECT_EQ(site_.append(*replica_, 1).code(), ErrorCode::kNotLeaderOrFollower) << "after a late order";
+  EXPECT_EQ(site_.lead(ReplicaSite::order(bucket(), 5, {0, 1})), ErrorCode::kNone);
+  EXPECT_EQ(site_.append(*replica_, 1).value(), Offset(1));
+}
+
 // Who follows in another epoch, or has no replica, gets nothing, and moves nothing.
 TEST_F(Leader, RefusesOthers) {
   site_.append(*replica_, 2).value();
