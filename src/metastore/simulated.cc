@@ -58,6 +58,8 @@ class SimMetastore final : public Metastore {
     co_return outcome;
   }
 
+  bool connected() const override { return service_.hears(session_); }
+
   std::unique_ptr<Watch> watch(std::string path, std::function<void()> changed) override {
     auto alive = std::make_shared<bool>(true);
     auto call = [&service = service_, session = session_, &loop = loop_, alive,
