@@ -220,6 +220,18 @@ void ClusterFaults::stall() {
   after(1s, 10s, [this, host, fault] { set_stall_fault(world_, cluster_, host, fault, false); });
 }
 
+void ClusterFaults::end_stall_verdicts() {
+  for (SimServer* active : {&cluster_.coordinator(), &cluster_.standby()}) {
+    if (!active->responds() || !active->server().leads()) continue;
+    const coordinator::Stalls stalls = active->server().coordinator().state().stalls;
+    for (const auto& [id, stall] : stalls) {
+      if (!stall.recovering || !cluster_.is_known(id.value)) continue;
+      processes_.at(kCoordinators + static_cast<size_t>(id.value)).stops = true;
+      tend();
+    }
+  }
+}
+
 void ClusterFaults::tend() {
   for (Process& process : processes_) {
     SimServer& server = *process.server;

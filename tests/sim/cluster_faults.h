@@ -59,6 +59,8 @@ class ClusterFaults {
   void tend();
   // Returns when the last fault has ended, and all servers run.
   void finish();
+  // Restarts the servers that have recovered from a stall, which saves simulating minutes of backoff.
+  void end_stall_verdicts();
 
   // --- mistakes that must prevent a startup, and are then undone. After finish().
   void swap_directories();

@@ -109,6 +109,7 @@ void ClusterScenario::recover() {
   for (std::string reason = auditor_.out_of_sync(); history_.ok() && !reason.empty();
        reason = auditor_.out_of_sync()) {
     if (world_.now() > end) return history_.violated("too long after the last fault {}", reason);
+    faults_.end_stall_verdicts();
     world_.run_for(100ms);
     auditor_.look();
   }

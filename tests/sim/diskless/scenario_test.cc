@@ -45,7 +45,10 @@ class DisklessScenario {
     for (int i = 0; i < 3 && cluster_.history.ok(); ++i) storm();
     cluster_.faults.finish();
     doomed.stop();
-    cluster_.wait_for("the replicas", [this] { return cluster_.replicas.out_of_sync().empty(); });
+    cluster_.wait_for("the replicas", [this] {
+      cluster_.faults.end_stall_verdicts();
+      return cluster_.replicas.out_of_sync().empty();
+    });
     cluster_.check_rows();
     cluster_.wait_until_trimmed();
     if (cluster_.history.ok()) EXPECT_GT(cluster_.wal->deletions(), 0u);
