@@ -73,6 +73,39 @@ def exchange_addresses(run):
         name.target = port
 
 
+def stall(run, fault, candidates=(0, 1, 2), expects_verdict=lambda _: True):
+    """All writers must make progress while the fault lasts. A restart then ends the verdict without its backoff."""
+    victim = run.random.choice(candidates)
+    with fault(victim):
+        if expects_verdict(victim):
+            run.cluster.await_issue("server_stalled")
+        run.await_writes()
+    run.await_writes()
+    run.cluster.tablets[victim].stop()
+
+
+def fill_disk(run):
+    stall(run, run.machines.full_disk)
+
+
+def hang_disk(run):
+    stall(run, run.machines.hanging_disk)
+
+
+def cut_off_from_object_store(run):
+    """Machine 0 has the only coordinator. A server notices this fault only if it leads a diskless bucket with writes."""
+    leaders = run.cluster.leaders_of("state_object", "clicks_object") - {0}
+    stall(run, run.machines.no_object_store, sorted(leaders) or (1, 2), lambda victim: victim in leaders)
+
+
+def cut_off_from_coordinator(run):
+    stall(run, run.machines.no_coordinator_link, (1, 2))
+
+
+def close_firewall(run):
+    stall(run, run.machines.firewall)
+
+
 def change_tables(run):
     admin, name = run.cluster.admin, f"extra{run.step}"
     admin.strom("table", "alter", run.random.choice(run.table_writers).table, "--add-column", f"{name} STRING")
@@ -119,6 +152,7 @@ def restore_without_disks(cluster):
     cluster.restore_into_empty_store()
 
 
+STALLS = [fill_disk, hang_disk, cut_off_from_object_store, cut_off_from_coordinator, close_firewall]
 ALL = [
     kill_tablet_server,
     stop_tablet_server,

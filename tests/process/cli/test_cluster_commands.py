@@ -1,6 +1,7 @@
 """What the command line says in an outage, the failure drill, and shell completion."""
 
 import json
+import pathlib
 import shutil
 import signal
 import socket
@@ -89,6 +90,39 @@ def test_drill_verifies_every_row_and_leaves_the_cluster_green(make_cluster):
     assert strom(cluster, "database", "list") == "fluss\n"
     cluster.stop()
     assert "no running cluster found" in drill(cluster).communicate(timeout=60)[1]
+
+
+def command_lines(cluster):
+    return [pathlib.Path(f"/proc/{cluster.pid(name)}/cmdline").read_text() for name in cluster.tablet_servers()]
+
+
+@pytest.mark.full
+@pytest.mark.timeout(300)
+def test_drill_replaces_a_stalled_leader_and_restores_its_options(make_cluster):
+    cluster = make_cluster(SAFE | {SESSION_TIMEOUT: "10s", "strom.stall.timeout": "0s"})
+    expect(drill(cluster, "--stall").communicate(timeout=60)[1], "strom.stall.timeout is 0 ms", "-D strom.stall.timeout=10s")
+    cluster.stop()
+    cluster.options["strom.stall.timeout"] = "10s"
+    cluster.start()
+    poll(lambda: is_green(cluster), "the cluster is not green")
+    before = command_lines(cluster)
+    output, errors = drill(cluster, "--stall", "--output", "json").communicate(timeout=200)
+    print(output)
+    assert errors == ""
+    report = json.loads(output)
+    assert (report["result"], report["lost"], report["duplicated"]) == ("passed", 0, 0)
+    assert report["stall_ms"] > 0
+    assert "tablet server is stalled" in cluster.log("coordinator")
+    assert command_lines(cluster) == before
+    strom(cluster, "cluster", "health", "--check")
+
+    interrupted = drill(cluster, "--stall")
+    assert any(line.startswith("freezing") for line in interrupted.stderr)
+    interrupted.send_signal(signal.SIGINT)
+    expect(interrupted.communicate(timeout=100)[1], "restarting tablet server", "interrupted")
+    poll(lambda: is_green(cluster), "the cluster is not green", 60)
+    assert command_lines(cluster) == before
+    assert strom(cluster, "database", "list") == "fluss\n"
 
 
 @pytest.mark.full

@@ -113,6 +113,10 @@ class ChaosCluster(RoleCluster):
             poll(lambda: attempts.append(self.admin.run(*arguments)) or attempts[-1].returncode == 0, "", PATIENCE_S, 0.3)
         assert attempts[-1].returncode == 0, attempts[-1].stderr
 
+    def leaders_of(self, *tables):
+        listings = [json.loads(self.admin.strom("table", "info", table, "--buckets", "--output", "json")) for table in tables]
+        return {bucket["leader"] for buckets in listings for bucket in buckets}
+
     def issues(self):
         """Returns the messages of health, by their codes."""
         done = self.admin.run("cluster", "health", "--output", "json", "--timeout", "5s")

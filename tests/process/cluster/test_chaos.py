@@ -1,4 +1,4 @@
-"""A whole system under seeded faults keeps every acknowledged row, and returns to green without an operator.
+"""A whole system under seeded faults keeps taking writes, keeps every acknowledged row, and returns to green without an operator.
 
 STROM_SEED selects other faults. The seed fixes their order and victims, but not how they interleave with the writes.
 """
@@ -19,6 +19,7 @@ from chaos_schemas import Schemas
 from chaos_topics import TypedTopic
 from harness import poll
 from lake import FORMATS
+from machines import Machines
 from secured import password
 from stores import Store
 
@@ -31,7 +32,7 @@ class Run(contextlib.ExitStack):
         self.directory, self.minio, self.seed = directory, minio, seed
         self.random, self.step, self.extra_tables = random.Random(seed), 0, []
 
-    def start(self, backup_lag, pipelines=True):
+    def start(self, backup_lag, pipelines=True, stalls=False):
         """The writers log in as a user whom only the metadata knows."""
         print(f"STROM_SEED={self.seed}")
         lake_format = FORMATS[self.seed % len(FORMATS)]
@@ -40,6 +41,10 @@ class Run(contextlib.ExitStack):
         self.store = self.enter_context(Store(self.directory / "store"))
         options = {"strom.backup.max-lag": backup_lag}
         self.cluster = self.enter_context(ChaosCluster(self.directory, self.store, self.minio, lake_format, options))
+        if stalls:
+            machines = [[tablet] for tablet in self.cluster.tablets]
+            machines[0].append(self.cluster.coordinator)
+            self.machines = self.enter_context(Machines(self.directory, machines, self.minio.port, self.store.port))
         self.schemas = Schemas(self.cluster)
         self.cluster.start_missing()
         self.cluster.await_green()
@@ -156,4 +161,16 @@ def test_every_fault_loses_nothing(tmp_path, minio, seed):
             run.inject(fault)
             if run.random.random() < 0.25:
                 run.verify()
+        run.verify()
+
+
+@pytest.mark.full
+@pytest.mark.timeout(1800)
+@pytest.mark.parametrize("seed", range(SEED, SEED + 2))
+def test_writes_continue_beside_stalled_servers(tmp_path, minio, seed):
+    with Run(tmp_path, minio, seed) as run:
+        run.start(backup_lag="3s", pipelines=seed % 2 == 0, stalls=True)
+        chosen = faults.STALLS + run.random.sample(faults.ALL, 2)
+        for fault in run.random.sample(chosen, len(chosen)):
+            run.inject(fault)
         run.verify()
