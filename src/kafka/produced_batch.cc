@@ -85,10 +85,7 @@ Result<ProducedBatch> accept_batch(const Slice& records, size_t headroom, const 
   if (std::exchange(batch.header.max_timestamp, max_timestamp) != max_timestamp)
     write_batch_header(records.writable(), batch.header);
   const StoredFields fields = producer_fields(batch.header);
-  ProducedBatch produced{
-      .max_timestamp = model::Timestamp(max_timestamp),
-      .writer = fields.writer,
-      .starts_sequence = fields.writer != model::kNoWriter && batch.header.base_sequence == 0};
+  ProducedBatch produced{.max_timestamp = model::Timestamp(max_timestamp), .writer = fields.writer};
   if (headroom < kStoredOverhead) {
     produced.stored = Slice::own(to_stored(batch, fields));
   } else {

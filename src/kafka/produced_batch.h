@@ -20,7 +20,6 @@ struct ProducedBatch {
   Slice stored;
   model::Timestamp max_timestamp;
   model::WriterId writer = model::kNoWriter;
-  bool starts_sequence = false;  // it is the first batch of its producer's epoch
 };
 
 // Returns kNoWriter unless the header has a valid producer ID and epoch.

@@ -91,7 +91,6 @@ TEST(RecordBatch, StoresTheSequenceOfTheLastRecord) {
   const auto stored = format::LogBatchView::parse(produced.stored.view()).value();
   EXPECT_EQ(stored.writer().value, INT64_MAX);
   EXPECT_EQ(stored.sequence().value, 1);
-  EXPECT_FALSE(produced.starts_sequence);
   EXPECT_EQ(accept_bytes(make_batch({{0}}, {.producer_epoch = 0, .base_sequence = 0}))->writer,
             model::kNoWriter);
 }

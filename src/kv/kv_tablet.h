@@ -40,6 +40,7 @@ struct PutRequest {
   bool overwrite = false;
   KeyRouting routing = {};
   std::optional<model::SourceCondition> source = std::nullopt;  // The caller checks the loss epoch.
+  bool may_resume = false;                                      // See log::AppendOptions.
 };
 
 struct PutResult {

@@ -95,6 +95,7 @@ struct KvTablet::Write {
   int64_t added_rows;
   async::Turns::Turn turn;
   std::optional<model::SourcePosition> follows = std::nullopt;
+  bool may_resume = false;
 };
 
 Result<KvTablet::Write> KvTablet::written(const PutMerge& merge, ChangelogBuilder changelog,
@@ -121,7 +122,8 @@ Task<Result<log::AppendResult>> KvTablet::append(Write write) {
     write.turn.end();
   };
   co_return co_await log_.append_as_leader(
-      std::move(batch), {.check_crc = false, .planned = planned, .follows = write.follows});
+      std::move(batch),
+      {.check_crc = false, .planned = planned, .follows = write.follows, .may_resume = write.may_resume});
 }
 
 Task<Result<KvTablet::Write>> KvTablet::merge(PutRequest request) {
@@ -148,6 +150,7 @@ Task<Result<KvTablet::Write>> KvTablet::merge(PutRequest request) {
   STROM_CO_TRY(not_retriable(merge.run(old, ids_, changelog)));
   Result<Write> write = written(merge, std::move(changelog), std::move(turn));
   if (write.ok() && request.source) write->follows = request.source->follows;
+  if (write.ok()) write->may_resume = request.may_resume;
   co_return write;
 }
 

@@ -15,6 +15,11 @@ struct WriterThreads {
   size_t syncs = 32;   // strom.log.sync-threads
 };
 
+struct WriterLimits {
+  size_t writers = 10'000;  // strom.log.max-writer-ids
+  size_t keys = 200'000;    // strom.log.max-idempotency-keys
+};
+
 struct LogConfig {
   uint64_t segment_bytes = 1 << 30;         // log.segment.file-size; at most 2 GiB - 1 is used
   uint64_t index_file_bytes = 10 << 20;     // log.index.file-size: a full index ends its segment
@@ -23,6 +28,7 @@ struct LogConfig {
   int64_t flush_interval_messages = std::numeric_limits<int64_t>::max();
   // server.writer-id.expiration-time: a writer that was silent for longer is forgotten.
   std::chrono::milliseconds writer_expiration = std::chrono::hours(24 * 7);
+  WriterLimits writer_limits = {};
 };
 
 }  // namespace strom::log

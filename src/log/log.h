@@ -51,6 +51,8 @@ struct AppendOptions {
   model::Timestamp min_timestamp = model::kNoTimestamp;
   // Required for the batch of a source, which must come alone. See SourceState::admit().
   std::optional<model::SourcePosition> follows = std::nullopt;
+  // The writer has no earlier batch that it will send again. See WriterStateUpdate.
+  bool may_resume = false;
 };
 
 struct AppendResult {
@@ -146,6 +148,8 @@ class Log {
   // The state of the writers where the log begins, for a copy that has to begin there; no text when it is not
   // known.
   async::Task<Result<WriterSnapshot>> writers_at_start();
+  // Returns the text of the snapshot at a segment's base offset, as read_writer_snapshot() does.
+  async::Task<Result<std::string>> writers_at(model::Offset offset);
   // Base offset of the first batch with a commit timestamp of at least `timestamp`; nothing when all are
   // older.
   async::Task<Result<std::optional<model::Offset>>> offset_for_timestamp(model::Timestamp timestamp);

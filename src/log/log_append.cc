@@ -73,7 +73,7 @@ Result<AppendResult> Log::begin_append(Slice records, AppendOrigin origin, Appen
 Result<Log::AppendPlan> Log::plan_append(ByteView records, AppendOrigin origin,
                                          const AppendOptions& options) {
   const model::Timestamp now(clock_.wall_ms());
-  AppendPlan plan(writers_, origin, now - spec_.config.writer_expiration.count());
+  AppendPlan plan(writers_, origin, options.may_resume);
   plan.base = plan.next = next_;
   plan.timestamp = std::max({next_min_timestamp_, now, options.min_timestamp});
   plan.bytes = records.size();

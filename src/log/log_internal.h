@@ -47,8 +47,8 @@ struct Log::AppendEffect {
 };
 
 struct Log::AppendPlan {
-  AppendPlan(WriterState& writers, AppendOrigin origin, model::Timestamp expired_before)
-      : update(writers, origin, expired_before) {}
+  AppendPlan(WriterState& writers, AppendOrigin origin, bool may_resume)
+      : update(writers, origin, may_resume) {}
 
   std::vector<format::LogBatchHeader> batches;  // as they will be in the log
   model::Offset base;

@@ -82,7 +82,7 @@ class Loader {
       const Offset offset = snapshots_[i];
       const std::string path = path_of(paths::log_file(paths::LogFileKind::kWriterSnapshot, offset));
       if (offset <= loaded_.end && !found) {
-        auto content = disk_.read_file(path);
+        auto content = disk_.read_file(path, SIZE_MAX);
         auto parsed = content.ok() ? parse_writer_snapshot(as_text(*content), offset) : content.error();
         if (parsed.ok()) {
           writers_ = *std::move(parsed);
@@ -98,6 +98,8 @@ class Loader {
       }
     }
     if (!found) writers_.sources().restart_at(start);
+    if (writers_.limit(request_.config.writer_limits) > 0)
+      missing_snapshots_.push_back(make_writer_snapshot(writers_, from));
     STROM_TRY(replay_from(from));
     writers_.expire(request_.now - request_.config.writer_expiration.count());
     return {};
@@ -191,6 +193,7 @@ class Loader {
   LoadedSegments loaded_;
   WriterState writers_;
   // A crash after a roll leaves a segment without one, and retention would then lose source positions.
+  // A snapshot above the limits is replaced too.
   std::vector<WriterSnapshot> missing_snapshots_;
 };
 

@@ -142,22 +142,25 @@ async::Task<Result<ReadResult>> Log::read(ReadRequest request) {
 
 async::Task<Result<WriterSnapshot>> Log::writers_at_start() {
   Operation operation(*this);
-  async::Disk& disk = directory_.files().disk();
   while (true) {
-    while (maintenance_ && !closing_) co_await changed_.wait(async::Deadline{});  // a flush writes snapshots
-    if (closing_)
-      co_return make_error(ErrorCode::kLogStorage, "the log of bucket {} is closed", spec_.bucket);
     const Offset start = start_offset();
-    const auto due = std::ranges::find(due_snapshots_, start, &WriterSnapshot::offset);
-    if (due != due_snapshots_.end()) co_return *due;
-    auto read = [&disk, path = snapshot_path(spec_.path, start)]() -> Result<Buffer> {
-      return disk.exists(path) ? disk.read_file(path) : Buffer();
-    };
-    auto found = co_await async::run_on(directory_.runtime().pool(), loop_, std::move(read));
-    if (start != start_offset()) continue;  // it went with its segment
-    const Buffer json = STROM_CO_TRY(std::move(found));
-    co_return WriterSnapshot{start, to_string(json)};
+    std::string json = STROM_CO_TRY(co_await writers_at(start));
+    // Otherwise the snapshot was deleted with its segment.
+    if (start == start_offset()) co_return WriterSnapshot{start, std::move(json)};
   }
+}
+
+async::Task<Result<std::string>> Log::writers_at(Offset offset) {
+  Operation operation(*this);
+  STROM_CO_TRY(co_await begin_maintenance());
+  Maintenance maintenance(*this);
+  const auto due = std::ranges::find(due_snapshots_, offset, &WriterSnapshot::offset);
+  if (due != due_snapshots_.end()) co_return due->json;
+  auto read = [&disk = directory_.files().disk(), path = snapshot_path(spec_.path, offset), offset,
+               limits = spec_.config.writer_limits] {
+    return read_writer_snapshot(disk, path, offset, limits);
+  };
+  co_return co_await async::run_on(directory_.runtime().pool(), loop_, std::move(read));
 }
 
 async::Task<Result<std::optional<Offset>>> Log::offset_for_timestamp(model::Timestamp timestamp) {

@@ -22,7 +22,7 @@ struct SentBatch {
 struct ProducerLog {
   // Returns the offset of the batch, or of its original.
   Result<int64_t> add(const SentBatch& sent, AppendOrigin origin = AppendOrigin::kLeader) {
-    WriterStateUpdate update(state, origin, expired_before);
+    WriterStateUpdate update(state, origin, may_resume);
     const model::BatchSequence last(static_cast<int32_t>((int64_t{sent.first} + sent.count - 1) & INT32_MAX));
     const auto original = STROM_TRY(
         update.add(sent.producer.writer(), {last, end + (sent.count - 1), sent.count - 1, kIssuedAt}));
@@ -35,7 +35,7 @@ struct ProducerLog {
 
   WriterState state;
   model::Offset end{0};
-  model::Timestamp expired_before{0};
+  bool may_resume = false;
 };
 
 // A follower that takes over, also after a restart, finds each of the last five batches as its leader would.
@@ -76,13 +76,13 @@ TEST(ProducerState, ANewEpochStartsAtZeroAndFencesTheOldOne) {
   }
 }
 
-TEST(ProducerState, OnlyAProducerThatMayHaveExpiredContinuesAnywhere) {
+TEST(ProducerState, OnlyAnUnknownProducerResumesAnywhere) {
   ProducerLog log;
   EXPECT_EQ(log.add({kProducer, 7}).code(), ErrorCode::kUnknownWriterId);
   ASSERT_TRUE(log.add({kProducer, 0, 7}).ok());
-  log.expired_before = kIssuedAt + 1;
+  log.may_resume = true;
   EXPECT_EQ(log.add({kProducer, 9}).code(), ErrorCode::kOutOfOrderSequence);
-  EXPECT_EQ(log.state.expire(log.expired_before), 1u);
+  EXPECT_EQ(log.state.expire(kIssuedAt + 1), 1u);
   EXPECT_EQ(log.add({kProducer, 7}).value(), 7);
 }
 

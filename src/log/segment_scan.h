@@ -37,7 +37,7 @@ template <class Entry>
 Result<std::vector<Entry>> read_index(async::Disk& disk, const std::string& path) {
   std::vector<Entry> entries;
   if (!disk.exists(path)) return entries;
-  Buffer bytes = STROM_TRY(disk.read_file(path));
+  Buffer bytes = STROM_TRY(disk.read_file(path, SIZE_MAX));
   for (size_t at = 0; at + Entry::kSize <= bytes.size(); at += Entry::kSize) {
     Entry entry = Entry::decode(bytes.data() + at);
     if (!entries.empty() && entry.key() <= entries.back().key()) break;

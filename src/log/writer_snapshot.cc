@@ -2,6 +2,8 @@
 
 #include <map>
 
+#include <fmt/ranges.h>
+
 #include "base/crc32c.h"
 #include "json/json.h"
 
@@ -17,6 +19,9 @@ constexpr std::string_view kLastOffset = "last_batch_base_offset";
 constexpr std::string_view kEarlier = "earlier_batches";
 // Ours: SourceState::known_from(), which is left out if it is 0.
 constexpr std::string_view kSourcesFrom = "sources_known_from";
+// Ours: WriterState::highest_evicted(), which is left out if it is empty.
+constexpr std::string_view kEvicted = "highest_evicted";
+constexpr std::string_view kEntriesStart = R"({"version":1,"writer_id_entries":[)";
 // Ours: of the text before the member, which is the last one.
 constexpr std::string_view kChecksum = R"(,"crc32c":)";
 
@@ -70,6 +75,29 @@ Status restore(WriterState& writers, const Json& entry, model::Offset offset) {
   return {};
 }
 
+// A parsed document takes seven times the memory of its text. So this splits all entries but the last off a
+// document with our layout, and returns the document without them.
+std::string split_entries(std::string_view json, std::vector<std::string_view>& entries) {
+  constexpr std::string_view kNextEntry = R"(,{"writer_id":)";
+  if (!json.starts_with(kEntriesStart)) return std::string(json);
+  json.remove_prefix(kEntriesStart.size());
+  for (size_t end = json.find(kNextEntry); end != std::string_view::npos; end = json.find(kNextEntry)) {
+    entries.push_back(json.substr(0, end));
+    json.remove_prefix(end + 1);
+  }
+  return fmt::format("{}{}", kEntriesStart, json);
+}
+
+Status restore_evicted(WriterState& writers, const Json& document) {
+  const auto evicted = document.find(kEvicted);
+  if (evicted == document.end()) return {};
+  for (const Json& writer : *evicted) {
+    if (!writer.is_number_integer()) return malformed("expected writer IDs in '{}'", kEvicted);
+    writers.note_evicted(model::WriterId(writer.get<int64_t>()));
+  }
+  return {};
+}
+
 // A flipped bit may leave a document that says something else. One without a checksum is Fluss's.
 Status check_crc(const Json& document, std::string_view json) {
   const size_t end = json.rfind(kChecksum);
@@ -106,7 +134,7 @@ WriterSnapshot make_writer_snapshot(const WriterState& writers, model::Offset of
     const model::SourcePoint end{source, entry.position};
     sorted[end.writer()].push_back({end.sequence(), entry.last_offset, 0, entry.timestamp});
   }
-  std::string json = fmt::format(R"({{"version":{},"writer_id_entries":[)", kVersion);
+  std::string json(kEntriesStart);
   const char* separator = "";
   for (auto& [writer, batches] : sorted) {
     json += separator + entry_of(writer, std::move(batches));
@@ -115,12 +143,15 @@ WriterSnapshot make_writer_snapshot(const WriterState& writers, model::Offset of
   json += "]";
   if (const model::Offset from = writers.sources().known_from(); from.value > 0)
     json += fmt::format(R"(,"{}":{})", kSourcesFrom, from);
+  if (const auto evicted = writers.highest_evicted(); !evicted.empty())
+    json += fmt::format(R"(,"{}":[{}])", kEvicted, fmt::join(evicted, ","));
   json += fmt::format("{}{}}}", kChecksum, crc32c(as_bytes(json)));
   return {offset, std::move(json)};
 }
 
 Result<WriterState> parse_writer_snapshot(std::string_view json, model::Offset offset) {
-  Json document = json::parse_or_null(json);
+  std::vector<std::string_view> first_entries;
+  Json document = json::parse_or_null(split_entries(json, first_entries));
   if (!document.is_object()) return malformed("expected a JSON object");
   STROM_TRY(check_crc(document, json));
   STROM_TRY(number(document, "version", kVersion, kVersion));
@@ -130,8 +161,24 @@ Result<WriterState> parse_writer_snapshot(std::string_view json, model::Offset o
   WriterState writers;
   if (document.contains(kSourcesFrom))
     writers.sources().restart_at(model::Offset(STROM_TRY(number(document, kSourcesFrom, 0, offset.value))));
+  STROM_TRY(restore_evicted(writers, document));
+  for (const std::string_view entry : first_entries)
+    STROM_TRY(restore(writers, json::parse_or_null(entry), offset));
   for (const Json& entry : *entries) STROM_TRY(restore(writers, entry, offset));
   return writers;
+}
+
+Result<std::string> read_writer_snapshot(async::Disk& disk, const std::string& path, model::Offset offset,
+                                         const WriterLimits& limits) {
+  constexpr size_t kMinEntryBytes = 100;
+  if (!disk.exists(path)) return std::string();
+  std::string json = to_string(STROM_TRY(disk.read_file(path, SIZE_MAX)));
+  if (json.size() <= limits.writers * kMinEntryBytes) return json;
+  auto writers = parse_writer_snapshot(json, offset);
+  if (!writers.ok() || writers->limit(limits) == 0) return json;
+  json = make_writer_snapshot(*writers, offset).json;
+  (void)disk.replace_file(path, as_bytes(json));  // On a full disk, the larger file stays valid.
+  return json;
 }
 
 }  // namespace strom::log

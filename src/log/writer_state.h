@@ -1,16 +1,19 @@
 // WriterState: what a log remembers of each idempotent writer: its last five batches. It finds batches that
 // were sent twice and gaps in a writer's sequence (INV-5). A Kafka producer (model::Producer) numbers records
-// instead of batches, and a batch has the sequence of its last record.
+// instead of batches, and a batch has the sequence of its last record. Eviction depends only on the log's
+// batches, so replicas and recovery agree. Rationale: docs/decisions/0086-bounded-state.md.
 // Lives on: the bucket's shard (and on a worker while the log is loaded). Upstream counterparts:
 // server/log/{WriterStateManager,WriterStateEntry,WriterAppendInfo}.
 #pragma once
 
 #include <array>
 #include <optional>
+#include <queue>
 #include <unordered_map>
 #include <vector>
 
 #include "format/log_batch.h"
+#include "log/config.h"
 #include "log/source_state.h"
 #include "model/topic.h"
 
@@ -50,12 +53,23 @@ class WriterState {
  public:
   using Windows = std::unordered_map<model::WriterId, WriterWindow>;
 
+  // A writer may retry a batch for this long, so it is evicted sooner only above kBurstFactor times the
+  // limit.
+  static constexpr std::chrono::milliseconds kRetryTime = std::chrono::minutes(5);
+  static constexpr size_t kBurstFactor = 5;
+
+  // Sets the limits, and returns how many writers that has evicted.
+  size_t limit(const WriterLimits& limits);
   // Takes a batch that is in the log already, in any order of sequences (recovery).
   void replay(const format::LogBatchHeader& batch);
-  // The next batch of a writer, from a snapshot.
+  // Takes the next batch of a writer from a snapshot, and evicts nothing.
   void restore(model::WriterId writer, const WrittenBatch& batch);
   // Forgets writers that wrote nothing since `before`; returns how many.
   size_t expire(model::Timestamp before);
+
+  // Returns the highest evicted ID of each kind of writer. A writer with a higher ID was never evicted.
+  std::vector<model::WriterId> highest_evicted() const;
+  void note_evicted(model::WriterId writer);
 
   const Windows& windows() const { return windows_; }
   const SourceState& sources() const { return sources_; }
@@ -64,9 +78,30 @@ class WriterState {
 
  private:
   friend class WriterStateUpdate;
-  void note_epoch(model::WriterId writer);
 
+  // The writers of one kind, which evict only each other.
+  struct Pool {
+    // Each writer has one entry. Appends do not update its offset; longest_idle() does.
+    using Entry = std::pair<model::Offset, model::WriterId>;
+    std::priority_queue<Entry, std::vector<Entry>, std::greater<>> by_offset;
+    model::Timestamp newest{0};
+    model::WriterId highest_evicted = model::kNoWriter;
+  };
+
+  Pool& pool_of(model::WriterId writer);
+  WriterWindow& window_for(model::WriterId writer, const WrittenBatch& batch);
+  void append(model::WriterId writer, const WrittenBatch& batch);
+  Windows::iterator longest_idle(Pool& pool);
+  void forget_longest_idle(Pool& pool);
+  void forget_before(Pool& pool, model::Timestamp before);
+  void evict(Pool& pool);
+  Status admit_key(model::Timestamp now);
+
+  WriterLimits limits_;
   Windows windows_;
+  Pool issued_;       // IDs from INIT_WRITER, and Kafka producers
+  Pool short_lived_;  // model::kShortLivedWriters
+  Pool keys_;         // model::kSingleBatchWriters, which only expire
   SourceState sources_;
   std::unordered_map<int64_t, int16_t> epochs_;  // the newest of each Kafka producer in windows_
 };
@@ -78,30 +113,34 @@ enum class AppendOrigin { kLeader, kFollower };
 // The effect of one append with all its batches, which happens as a whole or not at all.
 class WriterStateUpdate {
  public:
-  // A Kafka producer whose ID was issued before `expired_before` may have been forgotten, so it can continue
-  // at any sequence.
-  WriterStateUpdate(WriterState& state, AppendOrigin origin,
-                    model::Timestamp expired_before = model::Timestamp(0))
-      : state_(state), origin_(origin), expired_before_(expired_before) {}
+  // With `may_resume`, a writer that the log may have forgotten can continue at any sequence.
+  WriterStateUpdate(WriterState& state, AppendOrigin origin, bool may_resume = false)
+      : state_(state), origin_(origin), may_resume_(may_resume) {}
 
-  // Looks at the next batch. Returns the original when the leader has it already. kOutOfOrderSequence: a gap,
-  // or a batch older than the window. For a Kafka producer also kInvalidProducerId (an old epoch) and
-  // kUnknownWriterId. All on a leader only. The batch of a source is not checked: see SourceState::admit().
+  // Looks at the next batch. Returns the original when the leader has it already. Only a leader fails:
+  // - kOutOfOrderSequence: a gap, or a batch older than the window.
+  // - kUnknownWriterId: the batch needs `may_resume`.
+  // - kInvalidProducerId: an old epoch of a Kafka producer.
+  // - kOperationNotAttempted: the bucket has its limit of idempotency keys.
+  // The batch of a source is not checked: see SourceState::admit().
   Result<std::optional<WrittenBatch>> add(model::WriterId writer, const WrittenBatch& batch);
   void commit();
 
  private:
   void turn_to(model::WriterId writer);
-  Status check_producer(model::Producer producer, model::BatchSequence first) const;
+  Status check_epoch(model::Producer producer, model::BatchSequence first) const;
+  Status check_unknown(model::BatchSequence first) const;
+  Result<std::optional<WrittenBatch>> check(const WrittenBatch& batch) const;
 
   WriterState& state_;
   AppendOrigin origin_;
-  model::Timestamp expired_before_;
-  // Most appends are of one writer, who needs no place in a table.
+  bool may_resume_;
+  // Most appends have one batch, which needs no allocation.
   model::WriterId writer_ = model::kNoWriter;  // of the last batch
   WriterWindow window_;                        // this writer's
   WriterState::Windows others_;
-  std::vector<std::pair<model::WriterId, WrittenBatch>> source_batches_;
+  std::vector<std::pair<model::WriterId, WrittenBatch>> earlier_batches_;
+  std::optional<std::pair<model::WriterId, WrittenBatch>> last_batch_;
 };
 
 }  // namespace strom::log

@@ -150,21 +150,22 @@ void Replica::wake() {
 }
 
 Task<Result<AppendAnswer>> Replica::append(Slice records, Acks acks, async::Instant deadline,
-                                           std::optional<model::SourceCondition> source) {
-  return append_as(shared_from_this(), std::move(records), acks, deadline, std::nullopt, source);
+                                           std::optional<model::SourceCondition> source, bool may_resume) {
+  return append_as(shared_from_this(), std::move(records), acks, deadline, std::nullopt, source, may_resume);
 }
 
 Task<Result<AppendAnswer>> Replica::append_to_topic(Slice stored, model::Timestamp max_record_time, Acks acks,
-                                                    async::Instant deadline) {
+                                                    async::Instant deadline, bool may_resume) {
   STROM_CHECK(table_->is_topic(), "table {} is not a topic", path_);
-  return append_as(shared_from_this(), std::move(stored), acks, deadline, max_record_time, std::nullopt);
+  return append_as(shared_from_this(), std::move(stored), acks, deadline, max_record_time, std::nullopt,
+                   may_resume);
 }
 
 // `self` keeps it until the end. Only Kafka batches have a `max_record_time`.
 Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/, Slice records, Acks acks,
                                               async::Instant deadline,
                                               std::optional<model::Timestamp> max_record_time,
-                                              std::optional<model::SourceCondition> source) {
+                                              std::optional<model::SourceCondition> source, bool may_resume) {
   WriteTimer timer(loop_, writes_, table_traffic().writes, records.size());
   if (is_leader() && log_->outruns_disk(records.size())) co_await log_->wait_for_disk(records.size());
   STROM_CO_TRY(check_leads());
@@ -190,7 +191,8 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
   auto append = log_->append_as_leader(std::move(records),
                                        {.check_crc = !max_record_time,
                                         .min_timestamp = max_record_time.value_or(model::kNoTimestamp),
-                                        .follows = source ? std::optional(source->follows) : std::nullopt});
+                                        .follows = source ? std::optional(source->follows) : std::nullopt,
+                                        .may_resume = may_resume});
   auto appended = co_await std::move(append);
   if (!appended.ok()) co_return co_await durability_->refusal(std::move(appended).error());
   if (is_leader()) durability_->note_append();

@@ -167,12 +167,14 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // Appends as leader and waits as `acks` says. Errors: kNotLeaderOrFollower, kNotEnoughReplicas, those of
   // the log, kRequestTimeOut (the batch is in the log, but not known to be on all replicas).
   // kOutOfOrderSequence if the bucket does not meet the condition of a source's batch.
+  // For `may_resume`, see log::AppendOptions.
   async::Task<Result<AppendAnswer>> append(Slice records, Acks acks, async::Instant deadline,
-                                           std::optional<model::SourceCondition> source = std::nullopt);
+                                           std::optional<model::SourceCondition> source = std::nullopt,
+                                           bool may_resume = false);
   // The same for a topic, which takes only stored Kafka batches whose CRC is known to be right. They are
   // committed no earlier than `max_record_time`, so that a search by commit time passes no later record.
   async::Task<Result<AppendAnswer>> append_to_topic(Slice stored, model::Timestamp max_record_time, Acks acks,
-                                                    async::Instant deadline);
+                                                    async::Instant deadline, bool may_resume = false);
   // Whole batches below the high watermark. Errors: kNotLeaderOrFollower, kLogOffsetOutOfRange,
   // kInvalidColumnProjection, kCorruptRecord.
   async::Task<Result<FetchAnswer>> fetch(FetchSpec spec);
@@ -279,7 +281,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   async::Task<Result<AppendAnswer>> append_as(std::shared_ptr<Replica> self, Slice records, Acks acks,
                                               async::Instant deadline,
                                               std::optional<model::Timestamp> max_record_time,
-                                              std::optional<model::SourceCondition> source);
+                                              std::optional<model::SourceCondition> source, bool may_resume);
   // replica_topic.cc
   async::Task<Result<log::ReadResult>> read_topic(log::ReadRequest request, ReadSchema target,
                                                   bool kafka_batches, rpc::Payload& records);

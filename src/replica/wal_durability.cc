@@ -43,7 +43,8 @@ Task<Status> WalDurability::prepare_term(const model::LeaderAndIsr& role, async:
 // INV-15: a successor continues at the remote log's end, so even expired rows must get there.
 Offset WalDurability::retain_from() const {
   const auto& copy = replica_.tiers().last_remote();
-  return copy != nullptr ? copy->manifest.copied_end : Offset(0);
+  const Offset uploaded = copy != nullptr ? copy->manifest.copied_end : Offset(0);
+  return term_ != nullptr ? std::min(uploaded, term_->copy_from.value_or(uploaded)) : uploaded;
 }
 
 bool WalDurability::has_only_copy() const {
@@ -88,6 +89,7 @@ Task<Result<std::optional<Chunk>>> WalDurability::read(size_t max_bytes) {
   auto self = replica_.shared_from_this();
   if (!has_batches()) co_return std::optional<Chunk>();
   note_append();
+  if (term_->copy_from) co_return co_await read_copy(max_bytes);
   log::ReadResult read = STROM_CO_TRY(co_await log_.read(
       {.from = term_->sent, .upper_bound = log_.end_offset(), .max_bytes = max_bytes, .check_crc = true}));
   if (!replica_.is_leader()) co_return std::optional<Chunk>();
@@ -103,16 +105,39 @@ Task<Result<std::optional<Chunk>>> WalDurability::read(size_t max_bytes) {
     scope_.spawn(persist_schemas());
     co_return std::optional<Chunk>();
   }
+  term_->sent = read.next_offset;
+  term_->unsent_bytes -= read.records.size();
+  term_->waiting_since = replica_.loop().now();
+  co_return std::optional(chunk_of(std::move(read)));
+}
+
+Chunk WalDurability::chunk_of(log::ReadResult read) const {
   const remote::wal::Entry entry{.term = {replica_.bucket(), term_->span.epoch},
                                  .term_start = term_->span.start,
-                                 .base = term_->sent,
+                                 .base = read.base_offset,
                                  .end = read.next_offset,
                                  .bytes = static_cast<uint32_t>(read.records.size()),
                                  .crc = crc32c(read.records.view())};
-  term_->sent = entry.end;
-  term_->unsent_bytes -= entry.bytes;
+  return {entry, std::move(read.records)};
+}
+
+bool WalDurability::rewind(Offset from) {
+  from = std::max(from, term_->span.start);
+  if (from < log_.start_offset() || from >= term_->sent) return false;
+  term_->copy_from = from;
+  config_.wal->announce(remote::wal::kObjectBytes);
+  return true;
+}
+
+Task<Result<std::optional<Chunk>>> WalDurability::read_copy(size_t max_bytes) {
+  log::ReadResult read = STROM_CO_TRY(co_await log_.read({.from = term_->copy_from.value_or(term_->sent),
+                                                          .upper_bound = term_->sent,
+                                                          .max_bytes = max_bytes,
+                                                          .check_crc = true}));
+  if (!replica_.is_leader()) co_return std::optional<Chunk>();
+  term_->copy_from = read.next_offset < term_->sent ? std::optional(read.next_offset) : std::nullopt;
   term_->waiting_since = replica_.loop().now();
-  co_return std::optional(Chunk{entry, std::move(read.records)});
+  co_return std::optional(chunk_of(std::move(read)));
 }
 
 // A restore could not decode a batch whose schema only the metadata store has.
@@ -131,6 +156,7 @@ Task<void> WalDurability::persist_schemas() {
 
 void WalDurability::commit(const remote::wal::Entry& entry) {
   if (!replica_.is_leader() || term_ == nullptr || term_->span.epoch != entry.term.epoch) return;
+  if (entry.end <= term_->committed) return;  // It is a copy.
   STROM_CHECK(entry.base == term_->committed && entry.end <= term_->sent,
               "INV-15: bucket {} is committed up to offset {}, but the write-ahead log continues at {}",
               replica_.bucket(), term_->committed, entry.base);

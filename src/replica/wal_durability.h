@@ -25,6 +25,8 @@ struct WalTerm {
   uint64_t unsent_bytes = 0;
   uint64_t uncommitted_bytes = 0;
   async::Instant waiting_since = {};
+  // The batches from here to `sent` go into the stream again, before any new one.
+  std::optional<model::Offset> copy_from = std::nullopt;
 };
 
 class WalDurability final : public Durability {
@@ -49,14 +51,19 @@ class WalDurability final : public Durability {
   // Returns null unless the replica leads.
   const WalTerm* term() const { return replica_.is_leader() ? term_.get() : nullptr; }
   bool has_batches() const {
-    return term() != nullptr && !term_->awaits_schema && term_->sent < log_.end_offset();
+    return term() != nullptr && !term_->awaits_schema &&
+           term_->copy_from.value_or(term_->sent) < log_.end_offset();
   }
   // Returns the next batches, which the caller must bring into the term's stream. One call at a time.
   async::Task<Result<std::optional<remote::wal::Chunk>>> read(size_t max_bytes);
+  // Makes read() repeat the term's batches from that offset on. Returns false if the log lacks them.
+  bool rewind(model::Offset from);
   // Those batches are durable, and no successor can miss them.
   void commit(const remote::wal::Entry& entry);
 
  private:
+  async::Task<Result<std::optional<remote::wal::Chunk>>> read_copy(size_t max_bytes);
+  remote::wal::Chunk chunk_of(log::ReadResult read) const;
   async::Task<void> persist_schemas();
 
   Replica& replica_;

@@ -21,6 +21,7 @@
 #include "server/cluster/readiness.h"
 #include "server/cluster/server_tls.h"
 #include "server/cluster/store_moves.h"
+#include "server/core/batch_order.h"
 #include "server/core/costs.h"
 #include "server/core/handlers.h"
 #include "server/core/id_ranges.h"
@@ -127,6 +128,7 @@ Task<Result<std::unique_ptr<Server>>> Server::start(async::Runtime& runtime, con
 
 Task<Status> Server::start(Backends backends) {
   facts_.standalone = roles_.both();
+  facts_.batch_order = std::make_shared<BatchOrder>(facts_.standalone);
   facts_.lake = backends.lake;
   facts_.catalog = backends.catalog;
   facts_.rack = options_.get(option::kTabletServerRack);

@@ -24,7 +24,9 @@ log::LogConfig log_config(const Options& options) {
           .index_file_bytes = static_cast<uint64_t>(options.get(option::kLogIndexFileSize).bytes),
           .index_interval_bytes = static_cast<uint64_t>(options.get(option::kLogIndexIntervalSize).bytes),
           .flush_interval_messages = options.get(option::kLogFlushIntervalMessages),
-          .writer_expiration = options.get(option::kWriterIdExpirationTime)};
+          .writer_expiration = options.get(option::kWriterIdExpirationTime),
+          .writer_limits = {.writers = static_cast<size_t>(options.get(option::kMaxWriters)),
+                            .keys = static_cast<size_t>(options.get(option::kMaxIdempotencyKeys))}};
 }
 
 replica::ReplicaSet::Config replica_config(const Options& options, model::ServerId server,

@@ -54,6 +54,7 @@ Result<std::string> load_upload(const UploadJob& job, load::LoadHook& hook) {
 
 int upload_status(ErrorCode code, const load::LoadHook& hook) {
   if (code == ErrorCode::kOutOfOrderSequence) return hook.writer.repeatable ? 409 : 503;
+  if (code == ErrorCode::kOperationNotAttempted && hook.writer.repeatable) return 429;
   // The readers use these two codes as well.
   if (code == ErrorCode::kStorage || code == ErrorCode::kUnknownServerError)
     return hook.write_failed ? 500 : 400;

@@ -11,7 +11,7 @@ namespace {
 
 // What follows the entries: nothing, or the zeros of a file that was made in full size.
 Result<bool> only_zeros_behind(const Source& source, uint64_t position) {
-  const Buffer bytes = STROM_TRY(source.disk.read_file(source.path));
+  const Buffer bytes = STROM_TRY(source.disk.read_file(source.path, SIZE_MAX));
   return std::ranges::all_of(ByteView(bytes).subspan(position), [](uint8_t byte) { return byte == 0; });
 }
 

@@ -25,7 +25,7 @@ Error in_file(const Source& source, const Error& error) {
 }  // namespace
 
 Result<bool> writer_snapshot(const Source& source, Report& report) {
-  const Buffer json = STROM_TRY(source.disk.read_file(source.path));
+  const Buffer json = STROM_TRY(source.disk.read_file(source.path, SIZE_MAX));
   const model::Offset offset = source.log_file ? source.log_file->offset : model::Offset(INT64_MAX);
   const auto writers = log::parse_writer_snapshot(as_text(json), offset);
   if (!writers.ok()) return in_file(source, writers.error());

@@ -40,6 +40,7 @@ Task<void> Writer::make_objects() {
     } else if (waiting < kObjectBytes && scope_.loop().now() < due) {
       co_await changed_.wait(scope_.until_stopped().earlier(due));
     } else {
+      const auto turn = co_await collecting_.next();
       Upload next{.entries = {}, .began = scope_.loop().now()};
       std::vector<Chunk> chunks = co_await source_.collect(stream_.name());
       if (chunks.empty()) continue;
@@ -103,6 +104,7 @@ Task<void> Writer::commit_objects() {
       uploads_.pop_front();
       last_commit_ = scope_.loop().now();
     }
+    for (const Entry& entry : entries) backlog_.note_committed(entry);
     STROM_CHECK(backlog_.open().end == committed_, "the backlog does not end at object {}", committed_);
     if (stored > 0 && !std::exchange(last_error_, {}).empty()) {
       log_info("wal", "write-ahead log resumed stream={}", stream_.name());
@@ -164,6 +166,15 @@ Task<Status> Writer::audit() {
   if (listing.seals > next_seal_) ++requested_checks_;
   changed_.notify_all();
   co_return Status();
+}
+
+Task<bool> Writer::copy_forward(Backlog::Ends from) {
+  const auto turn = co_await collecting_.next();
+  while (!uploads_.empty() && !scope_.stopping()) co_await changed_.wait(scope_.until_stopped());
+  if (scope_.stopping()) co_return false;
+  const Backlog::Ends rewound = co_await source_.rewind(from);
+  backlog_.begin_copies(rewound);
+  co_return rewound == from;
 }
 
 void Writer::end(std::string reason) {

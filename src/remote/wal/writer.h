@@ -6,6 +6,7 @@
 
 #include "async/runtime.h"
 #include "async/scope.h"
+#include "async/turns.h"
 #include "base/metrics.h"
 #include "remote/wal/backlog.h"
 #include "remote/wal/stream.h"
@@ -24,6 +25,8 @@ class Source {
   virtual async::Task<std::vector<Chunk>> collect(std::string stream) = 0;
   // The batches of `committed` may be acknowledged, and the terms that `sealed` covers have ended.
   virtual async::Task<void> commit(std::vector<Entry> committed, Seal sealed) = 0;
+  // Makes collect() repeat the batches of these terms from these offsets on. Returns the terms that will.
+  virtual async::Task<Backlog::Ends> rewind(Backlog::Ends from) = 0;
 };
 
 struct WriterMetrics {
@@ -53,6 +56,11 @@ class Writer {
   async::Task<bool> is_current(Term term, async::Instant until);
   // Ends the stream if the store has lost or truncated any of its files.
   async::Task<Status> audit();
+  // Starts to write the batches of these terms again, from these offsets on, so that they no longer need the
+  // existing objects. Returns whether all of them can be copied. No round may be released during the call.
+  async::Task<bool> copy_forward(Backlog::Ends from);
+  // Gives up the stream.
+  void end(std::string reason);
 
   const Stream& stream() const { return stream_; }
   Backlog& backlog() { return backlog_; }
@@ -78,7 +86,6 @@ class Writer {
   async::Task<Status> read_seals(Seal& news);
   async::Task<void> pause_after(Error failure);
   size_t stored_prefix() const;
-  void end(std::string reason);
 
   async::Runtime& runtime_;
   Source& source_;
@@ -97,6 +104,7 @@ class Writer {
   std::string last_error_;
   std::string end_reason_;
   async::WaitList changed_;
+  async::Turns collecting_{scope_.loop()};
 };
 
 }  // namespace strom::remote::wal

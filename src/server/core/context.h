@@ -46,6 +46,7 @@ class S3FileSystem;
 
 namespace strom::server {
 
+class BatchOrder;
 namespace backup {
 class Backup;
 class DeferredDeletions;
@@ -148,9 +149,10 @@ struct ServerFacts {
   // With strom.backup.dir: that directory, and `remote` as what it then is.
   std::string backup_dir = {};
   backup::DeferredDeletions* deletions = nullptr;
-  bool writes_descriptors = false;            // see Backends
-  coordinator::IngestPort* ingest = nullptr;  // home shard; may be null
-  StoreActivity* store_activity = nullptr;    // of `remote`
+  bool writes_descriptors = false;                    // see Backends
+  coordinator::IngestPort* ingest = nullptr;          // home shard; may be null
+  std::shared_ptr<BatchOrder> batch_order = nullptr;  // never null in a started server
+  StoreActivity* store_activity = nullptr;            // of `remote`
 };
 
 class Services {

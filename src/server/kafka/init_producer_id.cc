@@ -30,7 +30,7 @@ async::Task<Result<kafka::InitProducerIdResponse>> init_producer_id(WriterIds& i
 }  // namespace
 
 void serve_kafka_init_producer_id(KafkaShard& shard) {
-  // A log judges from an ID's age whether it may have forgotten the producer, so new IDs must look new.
+  // Earlier releases judge from an ID's age whether its producer has expired, so new IDs must look new.
   const WriterIds::Counter counter{.node = model::node_paths::kProducerIdCounter,
                                    .ids_per_ms = model::Producer::kIdsPerMillisecond,
                                    .max_age = shard.options.get(option::kWriterIdExpirationTime) / 8};

@@ -4,10 +4,10 @@
 
 #include <map>
 
+#include "server/core/batch_order.h"
 #include "server/kafka/batch_checks.h"
 #include "server/kafka/kafka_shard.h"
 #include "server/kafka/partition_errors.h"
-#include "server/kafka/refused_starts.h"
 #include "server/kafka/requests.h"
 #include "server/tablet/buckets.h"
 #include "server/tablet/writes.h"
@@ -29,6 +29,7 @@ struct TopicAppend {
   Slice stored;
   model::Timestamp max_timestamp;
   WriteTerms terms;
+  BatchRank rank;
 };
 
 Task<Result<replica::AppendAnswer>> append_to_topic(TabletShard& shard, TopicAppend part) {
@@ -36,7 +37,7 @@ Task<Result<replica::AppendAnswer>> append_to_topic(TabletShard& shard, TopicApp
   const Status accepted = replica.ok() ? take_room(shard, **replica, part.stored.size()) : replica.error();
   if (!accepted.ok()) return async::ready<Result<replica::AppendAnswer>>(accepted.error());
   return (*replica)->append_to_topic(std::move(part.stored), part.max_timestamp, part.terms.acks,
-                                     part.terms.deadline);
+                                     part.terms.deadline, may_resume(part.rank, (*replica)->leader_epoch()));
 }
 
 // A batch on its way to the log.
@@ -44,9 +45,18 @@ struct ProduceTarget {
   size_t topic = 0;  // its place in the response
   size_t partition = 0;
   model::TableBucket bucket;
-  model::WriterId writer = model::kNoWriter;
-  bool starts_sequence = false;
+  size_t ordinal = 0;  // its place in the BatchOrder::Request
+  BatchRank rank = BatchRank::kUnknown;
 };
+
+// A producer's sequence belongs to the topic's name, which need not exist yet.
+BatchOrder::Batch sequenced_batch(std::string_view topic, const ProduceRequest::Partition& partition) {
+  const auto batch = kafka::RecordBatch::parse(partition.records.bytes.view());
+  if (!batch.ok()) return {};
+  return {kafka::writer_of(batch->header),
+          std::hash<std::string_view>{}(topic) + static_cast<size_t>(partition.index),
+          model::BatchSequence(batch->header.base_sequence)};
+}
 
 struct KafkaProduce {
   ProduceResponse response;
@@ -91,12 +101,14 @@ class ProduceHandler {
     auto request = kafka::decode<ProduceRequest>(call.header.key, call.header.version, message);
     if (!request.ok()) co_return KafkaDispatcher::invalid(call.header, request.error());
     const bool wants_response = request->acks != 0;
+    BatchOrder::Request order(*services_.facts().batch_order, services_.loop());
     // `message` keeps the request's memory reserved, also for batches that are copied.
-    KafkaProduce produce = plan(call, *std::move(request), message.data() - call.header.client_id.size());
+    KafkaProduce produce =
+        plan(call, *std::move(request), message.data() - call.header.client_id.size(), order);
     produce.checks.run_within(kBytesCheckedAtOnce, scratch_);
     const bool must_queue = !produce.checks.done() || queues_.contains(call.context.connection->id);
     auto appending = must_queue ? append_in_turn(call, produce) : append(call, produce);
-    record(call, produce, co_await std::move(appending));
+    record(call, produce, co_await std::move(appending), order);
     if (wants_response) co_return kafka::encode_response(call.header, std::move(produce.response));
     // Only a closed connection makes such a producer refresh its metadata.
     if (produce.first_error)
@@ -108,7 +120,8 @@ class ProduceHandler {
   using Appended = std::vector<Result<replica::AppendAnswer>>;
 
   // The request's bytes from `unused` on have been decoded, so all but the batches may be overwritten.
-  KafkaProduce plan(const KafkaCall& call, ProduceRequest request, const uint8_t* unused) {
+  KafkaProduce plan(const KafkaCall& call, ProduceRequest request, const uint8_t* unused,
+                    BatchOrder::Request& order) {
     KafkaProduce produce;
     const Status valid = check_produce_request(call, request, produce.terms);
     for (ProduceRequest::Topic& sent : request.topics) {
@@ -117,16 +130,13 @@ class ProduceHandler {
           produce.response.topics.emplace_back(ProduceResponse::Topic{std::move(sent.name)}).partitions;
       for (ProduceRequest::Partition& partition : sent.partitions) {
         ProduceTarget target{produce.response.topics.size() - 1, partitions.size()};
+        target.ordinal = order.size();
+        target.rank = order.add(sequenced_batch(produce.response.topics.back().name, partition));
         partitions.push_back({partition.index});
         const Slice& records = partition.records.bytes;
         const Result<model::TableBucket> bucket =
             topic.ok() ? topic->partition(partition.index) : topic.error();
         if (!bucket.ok()) {
-          const auto batch = kafka::RecordBatch::parse(records.view());
-          if (batch.ok() && batch->header.base_sequence == 0 &&
-              kafka::code_of(bucket.error()) == kafka::Code::kUnknownTopicOrPartition)
-            refused_starts_.add(
-                {kafka::writer_of(batch->header), produce.response.topics.back().name, partition.index});
           fail(call, produce, target, bucket.error());
           continue;
         }
@@ -153,10 +163,9 @@ class ProduceHandler {
         fail(call, produce, target, batch.error());
         continue;
       }
-      target.writer = batch->writer;
-      target.starts_sequence = batch->starts_sequence;
       valid.push_back(target);
-      parts.push_back({target.bucket, std::move(batch->stored), batch->max_timestamp, produce.terms});
+      parts.push_back(
+          {target.bucket, std::move(batch->stored), batch->max_timestamp, produce.terms, target.rank});
     }
     produce.targets = std::move(valid);
     return on_owners(services_, call.context, std::move(parts), append_to_topic);
@@ -189,23 +198,18 @@ class ProduceHandler {
     co_return co_await appending.join();
   }
 
-  void record(const KafkaCall& call, KafkaProduce& produce, const Appended& appended) {
+  void record(const KafkaCall& call, KafkaProduce& produce, Appended appended, BatchOrder::Request& order) {
     for (size_t i = 0; i < appended.size(); ++i) {
       const ProduceTarget& target = produce.targets[i];
       ProduceResponse::Topic& topic = produce.response.topics[target.topic];
       ProduceResponse::Partition& partition = topic.partitions[target.partition];
-      const RefusedStarts::Sequence sequence{target.writer, topic.name, partition.index};
+      order.settle(target.ordinal, appended[i]);
       if (appended[i].ok()) {
         partition.base_offset = appended[i]->base_offset.value;
-        if (target.starts_sequence) refused_starts_.remove(sequence);
         continue;
       }
-      Error error = appended[i].error();
-      if (target.starts_sequence) refused_starts_.add(sequence);
-      if (error.code == ErrorCode::kUnknownWriterId && refused_starts_.contains(sequence))
-        error.code = ErrorCode::kOutOfOrderSequence;
       fail(call, produce, target,
-           services_.metadata().with_table_name(std::move(error), target.bucket.table));
+           services_.metadata().with_table_name(appended[i].error(), target.bucket.table));
     }
   }
 
@@ -228,7 +232,6 @@ class ProduceHandler {
   RawBuffer scratch_;
   async::Turns pool_turns_;
   std::map<rpc::ConnectionId, Queue> queues_;  // of connections with a request on the pool
-  RefusedStarts refused_starts_;
 };
 
 }  // namespace

@@ -212,7 +212,7 @@ Status check_historical_write(const TabletShard& shard, const replica::Replica& 
 
 Task<Result<replica::AppendAnswer>> append_historical(std::shared_ptr<replica::Replica> replica,
                                                       std::shared_ptr<const HistoricalTarget> target,
-                                                      Slice records, WriteTerms terms) {
+                                                      Slice records, WriteTerms terms, bool may_resume) {
   format::LogBatchIterator batches(records.view(), format::PartialTail::kError);
   while (STROM_CO_TRY(batches.next())) {
     const format::LogBatchView& batch = batches.batch();
@@ -225,7 +225,8 @@ Task<Result<replica::AppendAnswer>> append_historical(std::shared_ptr<replica::R
     STROM_CO_TRY(kv::not_retriable(
         check_appended_rows(batch, table, other ? *other : table.schema, target->partition)));
   }
-  co_return co_await replica->append(std::move(records), terms.acks, terms.deadline);
+  co_return co_await replica->append(std::move(records), terms.acks, terms.deadline, std::nullopt,
+                                     may_resume);
 }
 
 Task<Result<kv::PutResult>> put_historical(TabletShard& shard, std::shared_ptr<replica::Replica> replica,
@@ -252,8 +253,8 @@ Task<Result<kv::PutResult>> put_historical(TabletShard& shard, std::shared_ptr<r
   Buffer changes = STROM_CO_TRY(std::move(changelog).finish());
   STROM_CO_TRY(kv::not_retriable(check_rows_partition(table, changes, target->partition)));
   STROM_CO_TRY(turn.check_still_leads());
-  const auto appended =
-      STROM_CO_TRY(co_await replica->append(Slice::own(std::move(changes)), terms.acks, terms.deadline));
+  const auto appended = STROM_CO_TRY(co_await replica->append(
+      Slice::own(std::move(changes)), terms.acks, terms.deadline, std::nullopt, request.may_resume));
   co_return kv::PutResult{std::min(appended.base_offset + offsets, replica->log().end_offset())};
 }
 

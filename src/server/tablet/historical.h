@@ -32,7 +32,8 @@ Status check_historical_write(const TabletShard& shard, const replica::Replica& 
 // After check_historical_write(). kPartitionSpecInvalid if a row's partition is not the target's.
 async::Task<Result<replica::AppendAnswer>> append_historical(std::shared_ptr<replica::Replica> replica,
                                                              std::shared_ptr<const HistoricalTarget> target,
-                                                             Slice records, WriteTerms terms);
+                                                             Slice records, WriteTerms terms,
+                                                             bool may_resume);
 
 // After check_historical_write(). Puts of one bucket are merged in the order of these calls.
 async::Task<Result<kv::PutResult>> put_historical(TabletShard& shard,

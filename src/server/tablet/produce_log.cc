@@ -3,6 +3,7 @@
 
 #include "format/log_batch.h"
 #include "rpc/typed.h"
+#include "server/core/batch_order.h"
 #include "server/core/client_errors.h"
 #include "server/core/handlers.h"
 #include "server/tablet/buckets.h"
@@ -27,7 +28,14 @@ struct AppendPart {
   RoutingCount routing;
   std::shared_ptr<const HistoricalTarget> historical;
   std::optional<model::SourceCondition> source;
+  BatchRank rank = BatchRank::kUnknown;
 };
+
+BatchOrder::Batch sequenced_batch(const AppendPart& part) {
+  const auto batch = format::LogBatchHeader::parse(part.records.view());
+  if (!batch.ok() || part.source) return {};
+  return {batch->writer, std::hash<model::TableBucket>{}(part.bucket), batch->sequence};
+}
 
 Error not_appended(Error error, TabletShard& shard, const AppendPart& part) {
   StaleWrites::Write write{.bucket = part.bucket, .client = part.client};
@@ -48,9 +56,12 @@ Task<Result<replica::AppendAnswer>> append(TabletShard& shard, AppendPart part) 
   if (accepted.ok()) accepted = check_historical_write(shard, **replica, part.historical.get(), false);
   if (accepted.ok()) accepted = take_room(shard, **replica, part.records.size());
   if (!accepted.ok()) return async::ready<Result<replica::AppendAnswer>>(std::move(accepted).error());
+  const bool resumes = may_resume(part.rank, (*replica)->leader_epoch());
   if (part.historical != nullptr)
-    return append_historical(*replica, std::move(part.historical), std::move(part.records), part.terms);
-  return (*replica)->append(std::move(part.records), part.terms.acks, part.terms.deadline, part.source);
+    return append_historical(*replica, std::move(part.historical), std::move(part.records), part.terms,
+                             resumes);
+  return (*replica)->append(std::move(part.records), part.terms.acks, part.terms.deadline, part.source,
+                            resumes);
 }
 
 Task<Result<ProduceLogResponse>> produce_log(Services& services, rpc::RequestContext context,
@@ -58,6 +69,7 @@ Task<Result<ProduceLogResponse>> produce_log(Services& services, rpc::RequestCon
   const WriteTerms terms = STROM_CO_TRY(accept_write(services, context, request.acks, request.timeout));
   ProduceLogResponse response;
   std::vector<AppendPart> parts;
+  BatchOrder::Request order(*services.facts().batch_order, services.loop());
   const ClientKind client = client_kind(context, request.buckets);
   for (auto& bucket : request.buckets) {
     if (bucket.source) STROM_CO_TRY(authorize_source_write(services, context));
@@ -71,9 +83,11 @@ Task<Result<ProduceLogResponse>> produce_log(Services& services, rpc::RequestCon
                      bucket.routing_bucket_count,
                      historical_target(services, context, bucket.original_partition_name),
                      bucket.source});
+    parts.back().rank = order.add(sequenced_batch(parts.back()));
   }
   auto answers = co_await on_owners(services, context, std::move(parts), append);
   for (size_t i = 0; i < answers.size(); ++i) {
+    order.settle(i, answers[i]);
     if (answers[i].ok()) {
       response.buckets[i].base_offset = answers[i]->base_offset;
     } else {

@@ -6,6 +6,7 @@
 
 #include "format/kv_batch.h"
 #include "rpc/typed.h"
+#include "server/core/batch_order.h"
 #include "server/core/client_errors.h"
 #include "server/core/handlers.h"
 #include "server/tablet/buckets.h"
@@ -34,7 +35,14 @@ struct PutPart {
   ClientKind client;
   RoutingCount routing;
   std::shared_ptr<const HistoricalTarget> historical;
+  BatchRank rank = BatchRank::kUnknown;
 };
+
+BatchOrder::Batch sequenced_batch(const PutPart& part) {
+  const auto batch = format::KvBatchView::parse(part.rows.records.view());
+  if (!batch.ok() || part.rows.source) return {};
+  return {batch->writer(), std::hash<model::TableBucket>{}(part.bucket), batch->sequence()};
+}
 
 Error not_put(Error error, TabletShard& shard, const PutPart& part) {
   StaleWrites::Write write{.bucket = part.bucket, .client = part.client};
@@ -51,6 +59,7 @@ Task<Result<kv::PutResult>> put_rows(TabletShard& shard, PutPart part) {
   const auto replica = std::move(found).value();
   STROM_CO_TRY(check_historical_write(shard, *replica, part.historical.get(), true));
   STROM_CO_TRY(take_room(shard, *replica, part.rows.records.size()));
+  part.rows.may_resume = may_resume(part.rank, replica->leader_epoch());
   if (part.historical)
     co_return co_await put_historical(shard, replica, part.historical, std::move(part.rows), part.terms);
   co_return co_await replica->put(std::move(part.rows), part.terms.acks, part.terms.deadline);
@@ -81,6 +90,7 @@ Task<Result<PutKvResponse>> put_kv(Services& services, rpc::RequestContext conte
   const WriteTerms terms = STROM_CO_TRY(accept_write(services, context, request.acks, request.timeout));
   PutKvResponse response;
   std::vector<PutPart> parts;
+  BatchOrder::Request order(*services.facts().batch_order, services.loop());
   const ClientKind client = client_kind(context, request.buckets);
   for (auto& bucket : request.buckets) {
     if (bucket.source) STROM_CO_TRY(authorize_source_write(services, context));
@@ -94,10 +104,12 @@ Task<Result<PutKvResponse>> put_kv(Services& services, rpc::RequestContext conte
                      client,
                      bucket.routing_bucket_count,
                      historical_target(services, context, bucket.original_partition_name)});
+    parts.back().rank = order.add(sequenced_batch(parts.back()));
   }
   auto outcomes = co_await on_owners(services, context, std::move(parts), put_rows);
   services.tablet().requests.put_kv.count(outcomes);
   for (size_t i = 0; i < outcomes.size(); ++i) {
+    order.settle(i, outcomes[i]);
     if (!outcomes[i].ok())
       outcomes[i] = services.metadata().with_table_name(outcomes[i].error(), request.table);
     write_outcome(std::move(outcomes[i]), context.version, client, response.buckets[i]);

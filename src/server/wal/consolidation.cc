@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/logging.h"
+
 namespace strom::server {
 
 using async::Task;
@@ -14,6 +16,7 @@ constexpr async::Duration kLongestTrimPause = std::chrono::seconds(15);
 constexpr async::Duration kReleaseTimeout = std::chrono::minutes(1);
 constexpr async::Duration kLongestAuditInterval = std::chrono::minutes(1);
 constexpr async::Duration kConsolidationGrace = std::chrono::minutes(1);
+constexpr async::Duration kShortestHold = std::chrono::seconds(5);
 
 }  // namespace
 
@@ -56,23 +59,47 @@ Task<void> Consolidation::trim() {
     if (writer_.backlog().closed().empty()) continue;
     last_trim_ = co_await trim_oldest_round();
     wait = last_trim_.ok() ? kBacklogCheckInterval : std::min({2 * wait, kLongestTrimPause, interval_});
+    if (last_trim_.ok()) continue;
     // A segment that had uncommitted batches when it rolled has missed that upload.
-    if (!last_trim_.ok()) upload_soon_();
+    if (const async::Instant now = scope_.loop().now(); now >= next_upload_) {
+      next_upload_ = now + std::min((now - last_progress_) / 2, interval_);
+      upload_soon_();
+    }
+    co_await bypass_holders();
   }
+}
+
+Task<void> Consolidation::bypass_holders() {
+  const Backlog& backlog = writer_.backlog();
+  const async::Duration patience =
+      backlog.bytes() > max_backlog_ ? std::min(interval_, kConsolidationGrace) : interval_;
+  if (holders_.empty() || scope_.loop().now() < last_progress_ + std::max(patience, kShortestHold) ||
+      !backlog.has_others(holders_) || !backlog.is_worth_copying(holders_))
+    co_return;
+  log_warn("wal", "consolidation is stuck, copying batches forward buckets={} reason={}", holders_.size(),
+           last_trim_.error().message);
+  const bool is_copied = co_await writer_.copy_forward(holders_);
+  last_progress_ = scope_.loop().now();
+  // Only its leader can copy a term. Without one, the other buckets leave, and this stream stops growing.
+  if (!is_copied && !health().ok()) co_return writer_.end(last_trim_.error().message);
+  co_await logs_.roll(backlog.closed().front().ends);
+  upload_soon_();
 }
 
 Task<Status> Consolidation::trim_oldest_round() {
   const Backlog::Round round = writer_.backlog().closed().front();
   // The first check spares the coordinator from writing descriptors at each poll.
-  STROM_CO_TRY(co_await check_released(round.ends, false));
-  const auto permit = STROM_CO_TRY(co_await check_released(round.ends, true));
+  STROM_CO_TRY(co_await check_released(round, false));
+  const auto permit = STROM_CO_TRY(co_await check_released(round, true));
   STROM_CO_TRY(co_await writer_.stream().trim(permit, round.end));
   STROM_CHECK(writer_.backlog().closed().front().end == round.end, "the round changed while it was trimmed");
   writer_.backlog().release();
   co_return Status();
 }
 
-Task<Result<fs::ReleasePermit>> Consolidation::check_released(Backlog::Ends ends, bool persist) {
+Task<Result<fs::ReleasePermit>> Consolidation::check_released(Backlog::Round round, bool persist) {
+  const Backlog::Ends& ends = round.ends;
+  const Backlog::Ends earlier_holders = std::exchange(holders_, {});
   STROM_CHECK(!ends.empty(), "INV-15: an empty round would be released without asking the coordinator");
   std::vector<TailUpdate> questions;
   questions.reserve(ends.size());
@@ -80,14 +107,20 @@ Task<Result<fs::ReleasePermit>> Consolidation::check_released(Backlog::Ends ends
   const auto states = STROM_CO_TRY(
       co_await update_tails(coordinator_, std::move(questions), scope_.deadline_after(kReleaseTimeout)));
   STROM_CHECK(states.size() == ends.size(), "{} terms got {} tails", ends.size(), states.size());
-  auto state = states.begin();
+  auto next = states.begin();
+  Status released;
   for (const auto& [term, end] : ends) {
-    if (state->exists && state->tail.needs(term.epoch, end)) {
-      co_return make_error(ErrorCode::kRequestTimeOut, "the remote log of bucket {} ends at offset {} of {}",
-                           term.bucket, state->tail.consolidated, end);
+    const TailState& state = *next++;
+    if (!state.exists || !state.tail.needs(term.epoch, end)) continue;
+    holders_[term] = state.tail.consolidated;
+    const auto copy = round.copied.find(term);
+    if (released.ok() && (copy == round.copied.end() || state.tail.needs(term.epoch, copy->second))) {
+      released = make_error(ErrorCode::kRequestTimeOut, "the remote log of bucket {} ends at offset {} of {}",
+                            term.bucket, state.tail.consolidated, end);
     }
-    ++state;
   }
+  if (holders_ != earlier_holders) next_upload_ = last_progress_ = scope_.loop().now();
+  STROM_CO_TRY(released);
   co_return fs::ReleasePermit::from_coordinator();
 }
 

@@ -1,5 +1,6 @@
 // Consolidation: keeps one stream short, which bounds the work of a failover.
 //     close a round -> roll its buckets -> log tiering uploads them -> the tails release the round -> trim
+// The batches of a bucket that fails to upload are copied forward, so that it holds no other bucket's.
 // It also audits the stream. Lives on: the home shard.
 #pragma once
 
@@ -24,7 +25,8 @@ class Consolidation {
   async::Task<void> trim();
   async::Task<void> audit();
   async::Task<Status> trim_oldest_round();
-  async::Task<Result<fs::ReleasePermit>> check_released(remote::wal::Backlog::Ends ends, bool persist);
+  async::Task<Result<fs::ReleasePermit>> check_released(remote::wal::Backlog::Round round, bool persist);
+  async::Task<void> bypass_holders();
   async::Task<bool> pause(async::Duration duration);
 
   remote::wal::Writer& writer_;
@@ -34,6 +36,10 @@ class Consolidation {
   const uint64_t max_backlog_;
   const std::function<void()> upload_soon_;
   Status last_trim_;
+  // The terms of the oldest round that are not consolidated, and how far they are.
+  remote::wal::Backlog::Ends holders_;
+  async::Instant last_progress_;  // when they last changed or were copied
+  async::Instant next_upload_;
   async::TaskScope scope_;
 };
 

@@ -55,7 +55,8 @@ Task<Collected> collect_on_shard(TabletShard& shard, std::string stream, size_t 
       if (collected.chunks.back().entry.end >= end) break;
     }
     if (collected.budget <= kChunkOverhead && replica->wal()->has_batches())
-      collected.left_bytes += replica->wal_term()->unsent_bytes;
+      collected.left_bytes +=
+          replica->wal_term()->copy_from ? kObjectBytes : replica->wal_term()->unsent_bytes;
   }
   co_return collected;
 }
@@ -124,6 +125,19 @@ Task<void> LocalLogs::commit(std::vector<remote::wal::Entry> committed, remote::
     calls.push_back(home_.tablet(i, on_shard, false));
   }
   co_await async::when_all(home_.loop(), std::move(calls));
+}
+
+Task<remote::wal::Backlog::Ends> LocalLogs::rewind(remote::wal::Backlog::Ends from) {
+  remote::wal::Backlog::Ends rewound;
+  for (const auto& start : from) {
+    const auto on_shard = [term = start.first, offset = start.second](TabletShard& shard) {
+      const ReplicaRef replica = diskless_leader(shard, term.bucket);
+      return replica != nullptr && replica->wal_term()->span.epoch == term.epoch &&
+             replica->wal()->rewind(offset);
+    };
+    if (co_await home_.tablet(home_.owner(start.first.bucket), on_shard, false)) rewound.insert(start);
+  }
+  co_return rewound;
 }
 
 Task<void> LocalLogs::roll(remote::wal::Backlog::Ends ends) {

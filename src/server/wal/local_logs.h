@@ -20,6 +20,7 @@ class LocalLogs final : public remote::wal::Source {
   size_t waiting_bytes() const override { return waiting_; }
   async::Task<std::vector<remote::wal::Chunk>> collect(std::string stream) override;
   async::Task<void> commit(std::vector<remote::wal::Entry> committed, remote::wal::Seal sealed) override;
+  async::Task<remote::wal::Backlog::Ends> rewind(remote::wal::Backlog::Ends from) override;
 
   // Closes the active segments that have batches before these offsets.
   async::Task<void> roll(remote::wal::Backlog::Ends ends);
