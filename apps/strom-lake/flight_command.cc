@@ -5,6 +5,7 @@
 
 #include "async/posix_disk.h"
 #include "async/resource_limits.h"
+#include "auth/loopback.h"
 #include "base/options_value.h"
 #include "process/memory_shares.h"
 #include "query_source.h"
@@ -143,7 +144,7 @@ Status choose_login(const FlightArguments& arguments, sql::FlightOptions& option
 }
 
 void warn_if_exposed(const FlightArguments& arguments, const sql::FlightOptions& options) {
-  if (options.host.starts_with("127.") || options.host == "localhost" || options.host == "::1") return;
+  if (auth::is_loopback_host(options.host)) return;
   if (!options.verify_login) {
     fmt::print(stderr,
                "warning: Flight SQL has no authentication; anyone who can reach {} can {} all tables\n",

@@ -63,6 +63,7 @@ void check_metadata_store(const Evidence& evidence, Findings& findings);
 // table_rules.cc
 void check_replication(const Evidence& evidence, Findings& findings);
 void check_bucket_counts(const Evidence& evidence, const Thresholds& limits, Findings& findings);
+bool is_diskless(const Evidence& evidence, const client::TableStatus& table);
 bool may_be_skewed(const client::TableStatus& table);
 bool needs_table_options(const Evidence& evidence, const client::TableStatus& table);
 void check_skew(const Evidence& evidence, Findings& findings);

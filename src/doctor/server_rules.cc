@@ -3,11 +3,14 @@
 
 #include <fmt/ranges.h>
 
+#include "auth/loopback.h"
 #include "base/options_value.h"
 #include "doctor/rules.h"
 #include "model/endpoint.h"
 
 namespace strom::doctor {
+
+using auth::is_loopback_host;
 
 namespace {
 
@@ -83,15 +86,15 @@ constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
     {"descriptors_failing", "Give the coordinators access to remote.data.dir."},
     {"registry_copy_failing", "Give the coordinators access to remote.data.dir. The copy is retried."},
     {"metadata_outdated", "Stop the servers and run `strom cluster restore`."},
+    {"cluster_fenced",
+     "Stop these servers, and point their clients to the restored cluster. Only if that cluster is gone, or "
+     "its restore has failed, run `strom cluster restore` here."},
+    {"deletions_failing", "Allow the servers to delete in remote storage. Deletions resume by themselves."},
     {"lake_tiering_failing",
      "Correct the cause; tiering resumes by itself. `strom lake status` shows each table."},
     {"lake_unverified", "Make the lake reachable, or run `strom lake repair TABLE` for a diagnosis."},
     {"lake_worker_missing", "Start `strom tier`, or set strom.lake.tiering=builtin."},
 });
-
-bool is_loopback_host(std::string_view host) {
-  return host == "localhost" || host == "::1" || host.starts_with("127.");
-}
 
 std::string remote_storage_remedy(const client::RemoteStorageStatus& remote) {
   if (remote.state == "misconfigured")
@@ -163,8 +166,17 @@ bool is_wildcard_host(std::string_view host) {
 }
 
 void check_health(const Evidence& evidence, Findings& findings) {
+  // These make all work in remote storage fail, and none of it resumes by itself.
+  std::string_view cause;
+  for (const std::string_view code : {"metadata_outdated", "cluster_fenced"}) {
+    if (std::ranges::count(evidence.cluster.issues, code, &client::HealthIssue::code) > 0) cause = code;
+  }
   for (const client::HealthIssue& issue : evidence.cluster.issues) {
-    const auto* known = std::ranges::find(kIssueRemedies, issue.code, &IssueRemedy::code);
+    const bool follows =
+        !cause.empty() && (issue.code.ends_with("_failing") || issue.code.ends_with("_lost") ||
+                           issue.code == "metadata_outdated");
+    const auto* known =
+        std::ranges::find(kIssueRemedies, follows ? cause : std::string_view(issue.code), &IssueRemedy::code);
     if (known == kIssueRemedies.end()) continue;
     findings.push_back({issue.severity == "red" ? Level::kError : Level::kWarning, "health", issue.message,
                         std::string(known->remedy)});
@@ -243,6 +255,17 @@ void check_backup(const Evidence& evidence, Findings& findings) {
     findings.push_back({Level::kWarning, "backup",
                         fmt::format("strom.backup.dir is not set on {}", fmt::join(without, ", ")),
                         "Set it on all servers; the others may delete files that the backup needs."});
+    return;
+  }
+  const auto needs_no_disk = [&](const client::TableStatus& table) {
+    return table.path.database == model::kSystemDatabase || is_diskless(evidence, table);
+  };
+  if (std::ranges::any_of(evidence.tables, std::bind_front(is_diskless, std::cref(evidence))) &&
+      std::ranges::all_of(evidence.tables, needs_no_disk)) {
+    findings.push_back({Level::kNote, "backup",
+                        "there is no backup; all tables are diskless, but users, ACLs and the offsets of "
+                        "consumer groups could not be restored",
+                        "Set strom.backup.dir on all servers."});
     return;
   }
   findings.push_back(

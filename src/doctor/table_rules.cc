@@ -38,11 +38,6 @@ void report_tables(const Evidence& evidence, Finding finding, Predicate holds, F
   findings.push_back(std::move(finding));
 }
 
-bool is_diskless(const Evidence& evidence, const TableStatus& table) {
-  const auto options = evidence.table_options.find(table.path);
-  return options != evidence.table_options.end() && options->second.storage == model::TableStorage::kObject;
-}
-
 void check_min_isr(const Evidence& evidence, int32_t lowest, int32_t highest, Findings& findings) {
   if (lowest == 1) {
     report_tables(
@@ -233,6 +228,11 @@ void check_tiering_lag(const Evidence& evidence, const Thresholds& limits, Findi
                      bytes_text(table.usage.upload_backlog_bytes)),
          "Check the store's availability and bandwidth, or lower remote.log.task-interval-duration."});
   }
+}
+
+bool is_diskless(const Evidence& evidence, const TableStatus& table) {
+  const auto options = evidence.table_options.find(table.path);
+  return options != evidence.table_options.end() && options->second.storage == model::TableStorage::kObject;
 }
 
 bool needs_table_options(const Evidence& evidence, const TableStatus& table) {

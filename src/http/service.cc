@@ -2,6 +2,7 @@
 
 #include "async/asio_loop.h"
 #include "async/run_blocking.h"
+#include "auth/loopback.h"
 #include "base/logging.h"
 #include "http/api/routes.h"
 #include "http/api/write_rows.h"
@@ -57,9 +58,7 @@ Result<std::shared_ptr<tls::Context>> https_context(const Host& host) {
                     "strom.http.tls is true, but security.ssl.certificate.path is not set");
 }
 
-bool is_loopback_listener(const async::Address& address) {
-  return address.host == "localhost" || address.host == "::1" || address.host.starts_with("127.");
-}
+bool is_loopback_listener(const async::Address& address) { return auth::is_loopback_host(address.host); }
 
 void log_registry(const Host& host, const async::Address& address, bool encrypted) {
   log_info("registry", "schema registry started url={}://{}", encrypted ? "https" : "http",
