@@ -291,6 +291,8 @@ Task<void> Coordinator::handle(std::shared_ptr<Pending> pending) {
   if (auto* adjust = std::get_if<AdjustIsr>(&pending->event); adjust != nullptr && defers_shrinks_)
     adjust->defer_shrinks = defers_shrinks_(adjust->leader);
   Plan made = plan(state_, config_.settings, {pending->event, now, runtime_.random()});
+  if (made.reply.ok() && !made.writes.empty() && is_one_of<CreateTable, CreatePartition>(pending->event))
+    made.reply = creation_refusal_;
   // A write would show whether another coordinator leads by now. One that stood still for a while does not
   // know it, and would answer from what was true then.
   if (made.writes.empty() && asks_for_metadata(pending->event)) {

@@ -63,6 +63,9 @@ class Coordinator {
   // Sets the test for leaders whose ISR shrinks are refused for now. It may be null.
   void defer_shrinks_if(std::function<bool(ServerId)> test) { defers_shrinks_ = std::move(test); }
 
+  // Unless `reason` is ok, new tables and partitions fail with it: their IDs may belong to others already.
+  void refuse_creation(Status reason) { creation_refusal_ = std::move(reason); }
+
   // Leads no more: somebody else may. Answers those that wait with kNotCoordinatorLeader.
   void resign(const std::string& reason);
   // Returns when it does not lead any more, or `stop` ends the wait.
@@ -145,6 +148,7 @@ class Coordinator {
   PendingLeaders pending_leaders_;
   Servers departed_;
   std::function<bool(ServerId)> defers_shrinks_;
+  Status creation_refusal_;
   bool leads_ = false;
   bool took_part_ = false;  // leads, or never will
   async::WaitList took_part_signal_;

@@ -14,14 +14,16 @@ std::string restore_file_name(int32_t epoch) { return fmt::format("{:012}", epoc
 
 }  // namespace
 
+Error ReleaseGuard::superseded() const {
+  return make_error(ErrorCode::kStorage,
+                    "`strom cluster restore` has given {} to a newer copy of this cluster; stop this "
+                    "one, and repeat the restore if it has failed",
+                    files.root());
+}
+
 // The fence is reported first: after a restore, the remedy for outdated metadata would fence the new cluster.
 Task<Result<fs::ReleasePermit>> ReleaseGuard::check(model::CoordinatorEpoch epoch, Status metadata) const {
-  if (STROM_CO_TRY(co_await last_restore()) > epoch) {
-    co_return make_error(ErrorCode::kStorage,
-                         "`strom cluster restore` has given {} to a newer copy of this cluster; stop this "
-                         "one, and repeat the restore if it has failed",
-                         files.root());
-  }
+  if (STROM_CO_TRY(co_await last_restore()) > epoch) co_return superseded();
   if (!metadata.ok()) co_return Error{ErrorCode::kStorage, metadata.error().message};
   co_return fs::ReleasePermit();
 }

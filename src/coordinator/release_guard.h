@@ -19,6 +19,8 @@ struct ReleaseGuard {
   async::Task<Result<fs::ReleasePermit>> check(model::CoordinatorEpoch epoch, Status metadata) const;
   // Returns the coordinator epoch of the latest restore, or -1.
   async::Task<Result<model::CoordinatorEpoch>> last_restore() const;
+  // Returns the error for a cluster whose epoch is below that.
+  Error superseded() const;
   // Supersedes all coordinators with a lower epoch.
   async::Task<Status> record_restore(model::CoordinatorEpoch epoch) const;
 };

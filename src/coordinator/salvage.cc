@@ -5,6 +5,7 @@
 #include "async/join.h"
 #include "base/logging.h"
 #include "coordinator/restore_election.h"
+#include "coordinator/restored_ends.h"
 
 namespace strom::coordinator {
 
@@ -70,6 +71,7 @@ Task<void> Salvage::run() {
 Task<bool> Salvage::elect_longest(std::vector<TableBucket> buckets, bool automatic) {
   Ends ends = co_await ask_ends(std::move(buckets));
   ElectLeaders event{.accept_loss = true, .automatic = automatic};
+  std::vector<std::pair<TableBucket, model::Offset>> restored;
   for (auto& [bucket, of_servers] : ends) {
     const auto place = coordinator_.state().find_bucket(bucket);
     if (automatic && place && awaits_restore_election(place->bucket->leadership)) {
@@ -77,7 +79,9 @@ Task<bool> Salvage::elect_longest(std::vector<TableBucket> buckets, bool automat
       if (elect_after_restore(*place->bucket, of_servers, true) == model::kNoServer) continue;
       const ServerId leader =
           elect_after_restore(*place->bucket, of_servers, ++rounds_[bucket] > kRestoreRounds);
-      if (leader != model::kNoServer) event.leaders[bucket] = leader;
+      if (leader == model::kNoServer) continue;
+      event.leaders[bucket] = leader;
+      restored.emplace_back(bucket, of_servers.at(leader).offset);
       continue;
     }
     if (automatic) {
@@ -91,7 +95,8 @@ Task<bool> Salvage::elect_longest(std::vector<TableBucket> buckets, bool automat
                             })->first;
   }
   if (event.leaders.empty()) co_return false;
-  const Status elected = co_await coordinator_.submit(std::move(event));
+  Status elected = co_await settle_restored_ends(coordinator_.store(), loop_, std::move(restored));
+  if (elected.ok()) elected = co_await coordinator_.submit(std::move(event));
   if (!elected.ok() && coordinator_.leads())
     log_warn("coordinator", "unclean leader election postponed reason={}", elected.error().message);
   co_return elected.ok();
@@ -126,6 +131,9 @@ Task<Salvage::Ends> Salvage::ask_ends(std::vector<TableBucket> buckets) {
 }
 
 Task<Result<ServerId>> Salvage::elect(TableBucket bucket, ServerId leader, bool accept_loss) {
+  const auto before = coordinator_.state().find_bucket(bucket);
+  Ends ends;
+  if (before && awaits_restore_election(before->bucket->leadership)) ends = co_await ask_ends({bucket});
   Status done = co_await coordinator_.submit(ElectLeaders{{{bucket, leader}}, accept_loss});
   if (done.code() == ErrorCode::kIneligibleReplica && leader == model::kNoServer && accept_loss) {
     const bool elected = co_await elect_longest({bucket}, false);
@@ -134,8 +142,15 @@ Task<Result<ServerId>> Salvage::elect(TableBucket bucket, ServerId leader, bool 
   }
   if (!done.ok()) co_return done.error();
   const auto place = coordinator_.state().find_bucket(bucket);
-  if (place) co_return place->bucket->leadership.leader;
-  co_return make_error(ErrorCode::kUnknownTableOrBucket, "bucket {} was dropped concurrently", bucket);
+  if (!place)
+    co_return make_error(ErrorCode::kUnknownTableOrBucket, "bucket {} was dropped concurrently", bucket);
+  const ServerId elected = place->bucket->leadership.leader;
+  if (!ends.empty()) {
+    const LogEnd end = ends[bucket][elected];
+    std::vector restored{std::pair(bucket, end.incomplete ? model::Offset(0) : end.offset)};
+    STROM_CO_TRY(co_await settle_restored_ends(coordinator_.store(), loop_, std::move(restored)));
+  }
+  co_return elected;
 }
 
 }  // namespace strom::coordinator

@@ -85,6 +85,7 @@ Task<Status> LogOpener::verify() {
     if (!directories_.missing().empty()) STROM_CO_TRY(place());
     verify_missing();
   } else if (const Status opened = co_await open_log(); opened.ok()) {
+    STROM_CO_TRY(co_await set_aside_if_forked());
     end_ = log_->end_offset();
     loss_ = request_.damage;
     if (!loss_) loss_ = STROM_CO_TRY(co_await shortfall());

@@ -3,6 +3,7 @@
 //     not in the ISR or eligible, another server leads     moved aside, then replicated again
 //     sole replica, a KV snapshot has every recorded row   continues at the snapshot's offset
 //     leader, the operator accepted the loss               keeps what is valid, or continues at a snapshot
+// After a restore, a log with other rows than the remote log is moved aside.
 // One object per attempt. Lives on: the bucket's shard. Rationale: docs/decisions/0017-log-inventory.md.
 // Fluss has no counterpart.
 #pragma once
@@ -65,6 +66,7 @@ class LogOpener {
   async::Task<Result<bool>> continue_at_snapshot(model::Offset least);
   async::Task<Status> replace_with_empty_log();
   std::string staging_directory(const std::string& root) const;
+  async::Task<Status> set_aside_if_forked();  // log_opener_fork.cc
   // log_opener_lake.cc
   async::Task<Status> skip_to(LakeEnd lake, std::shared_ptr<kv::Table> table, async::StopSource& stop);
   async::Task<Status> continue_at_remote_end();

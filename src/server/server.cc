@@ -14,8 +14,10 @@
 #include "server/access/server_access.h"
 #include "server/access/server_addresses.h"
 #include "server/backup/apis.h"
+#include "server/backup/backup.h"
 #include "server/backup/deferred_deletions.h"
 #include "server/backup/directory.h"
+#include "server/backup/spool_adoption.h"
 #include "server/cluster/callers.h"
 #include "server/cluster/cluster_id.h"
 #include "server/cluster/readiness.h"
@@ -25,6 +27,7 @@
 #include "server/core/costs.h"
 #include "server/core/handlers.h"
 #include "server/core/id_ranges.h"
+#include "server/groups/restored_offsets.h"
 #include "server/groups_lifecycle.h"
 #include "server/ingest/pipeline_apis.h"
 #include "server/kafka_lifecycle.h"
@@ -34,6 +37,7 @@
 #include "server/stall/stall_monitor.h"
 #include "server/status/status_service.h"
 #include "server/status/store_health.h"
+#include "server/storage/new_root.h"
 #include "server/storage/remote_storage.h"
 #include "server/wal/keeper.h"
 
@@ -152,6 +156,12 @@ Task<Status> Server::start(Backends backends) {
   if (facts_.s3 != nullptr) shards_[0]->scope.spawn(watch_s3(*facts_.s3, shards_[0]->scope));
   if (facts_.deletions != nullptr)
     shards_[0]->scope.spawn(facts_.deletions->run(*metastore_, shards_[0]->scope));
+  shards_[0]->scope.spawn(facts_.failed_deletions->run(*verified_remote_, *metastore_, shards_[0]->scope));
+  if (tablet_ != nullptr && facts_.writes_descriptors) {
+    write_fence_ = std::make_unique<backup::WriteFence>(facts_, *metastore_, shards_[0]->scope);
+    STROM_CO_TRY(co_await write_fence_->start());
+    shards_[0]->groups->scope.spawn(clamp_restored_groups(*shards_[0]->groups));
+  }
   STROM_CO_TRY(co_await start_roles());
   if (exports_health) shards_[0]->scope.spawn(status_->export_health(HealthMetrics(metrics_, options_)));
   co_return Status();
@@ -175,6 +185,7 @@ Task<Status> Server::open_storage(Backends backends) {
   if (uses_s3(options_)) facts_.s3 = &dynamic_cast<s3::S3FileSystem&>(*remote_);
   auto verified = std::make_unique<VerifiedRemote>(std::move(remote_), identity_);
   verified_remote_ = verified.get();
+  facts_.failed_deletions = &verified->failed_deletions();
   facts_.store_activity = &verified->activity();
   remote_ = std::move(verified);
   STROM_CO_TRY(prepare_backup());
@@ -184,6 +195,8 @@ Task<Status> Server::open_storage(Backends backends) {
     tablet_ = std::make_unique<TabletRole>(runtime_, options_, metrics_);
     STROM_CO_TRY(co_await tablet_->open_directories(facts_.server, handles.files));
     facts_.life = tablet_->life();
+    STROM_CO_TRY(
+        co_await backup::adopt_spool(storage, tablet_->directories(), *metastore_, identity_.cluster_id()));
     STROM_CO_TRY(co_await tablet_->open_stores(*metastore_, std::move(backends.make_stores)));
     co_await record_cluster_id(storage, *metastore_, identity_.cluster_id());
   }
@@ -235,6 +248,7 @@ Task<Status> Server::join_cluster(const ClusterStorage& storage, metastore::Meta
   STROM_CO_TRY(co_await check_used_features(store, identity_));
   STROM_CO_TRY(co_await verify_s3(storage.remote, options_, store, runtime_.loop(0)));
   identity_.set_cluster_id(STROM_CO_TRY(co_await check_cluster_id(storage, store)));
+  STROM_CO_TRY(co_await check_new_root(storage.remote, store, runtime_.loop(0)));
   store_generation_ = STROM_CO_TRY(co_await check_store_generation(storage, store));
   if (store_check_ != nullptr) store_check_->note_generation(store_generation_);
   co_return Status();
@@ -276,6 +290,7 @@ void Server::make_shards() {
     tablet_->add_parts(*shards_.back(), i, facts_.server);
     tablets.push_back(&shards_.back()->tablet->shared);
     if (!roles_.coordinator) tablets.back()->coordinator = &shards_.back()->peers.coordinator();
+    tablets.back()->write_gate = facts_.write_gate.get();
     tablet_scopes.push_back(&shards_.back()->scope);
   }
   home_ = std::make_unique<Home>(Home{*metastore_, runtime_.loop(0)});
@@ -368,13 +383,20 @@ Task<Status> Server::start_roles() {
     test_port_ = STROM_CO_TRY(TestPort::open(home, home_->kv_snapshots, port));
     test_port_->start();
   }
-  if (roles_.both()) {
-    // After a restore, no write may take an offset that the lake already covers.
-    constexpr auto kLakeCheckPatience = std::chrono::seconds(5);
-    if (const auto lake = home_->lake)
-      co_await lake->verifier().await_first_pass(async::Deadline::after(home.loop(), kLakeCheckPatience));
-    accept();
+  if (roles_.both()) STROM_CO_TRY(co_await accept_standalone());
+  co_return Status();
+}
+
+Task<Status> Server::accept_standalone() {
+  if (const auto backup = home_->backup; backup != nullptr && write_fence_ != nullptr) {
+    co_await backup->await_descriptors();
+    STROM_CO_TRY(co_await write_fence_->read_verdict());
   }
+  // After a restore, no write may take an offset that the lake already covers.
+  constexpr auto kLakeCheckPatience = std::chrono::seconds(5);
+  if (const auto lake = home_->lake)
+    co_await lake->verifier().await_first_pass(async::Deadline::after(home_->loop, kLakeCheckPatience));
+  accept();
   co_return Status();
 }
 

@@ -13,6 +13,7 @@
 #include "base/metrics.h"
 #include "base/options.h"
 #include "rpc/channel.h"
+#include "server/backup/write_fence.h"
 #include "server/cluster/store_check.h"
 #include "server/coordinator_role.h"
 #include "server/metadata/dynamic_options.h"
@@ -97,6 +98,7 @@ class Server {
   MetricScope metric_scope() const;
   void make_shards();
   async::Task<Status> start_roles();
+  async::Task<Status> accept_standalone();
   // What a process does that is one of several.
   void watch_cluster();
   // Reads what stands at `path` now and whenever it changes.
@@ -129,10 +131,11 @@ class Server {
   std::unique_ptr<async::Sharded<Home>> homes_;
   std::unique_ptr<DynamicOptions> dynamic_options_;
   std::unique_ptr<StatusService> status_;
-  std::unique_ptr<ServerList> server_list_;       // of a pure coordinator
-  std::unique_ptr<Readiness> readiness_;          // null on a standalone server
-  std::unique_ptr<rpc::Channel> own_channel_;     // from this process to itself
-  std::unique_ptr<CoordinatorRole> coordinator_;  // null on a pure tablet server
+  std::unique_ptr<backup::WriteFence> write_fence_;  // of a tablet server
+  std::unique_ptr<ServerList> server_list_;          // of a pure coordinator
+  std::unique_ptr<Readiness> readiness_;             // null on a standalone server
+  std::unique_ptr<rpc::Channel> own_channel_;        // from this process to itself
+  std::unique_ptr<CoordinatorRole> coordinator_;     // null on a pure tablet server
   std::vector<std::unique_ptr<rpc::Acceptor>> acceptors_;
   std::unique_ptr<TestPort> test_port_;  // null unless it is configured
 };

@@ -115,6 +115,7 @@ Result<backup::RestorePlan> RestoreRun::make_plan() {
 // A forgotten address of the store must not turn a cluster's backup into a standalone server.
 Result<backup::RestorePlan> RestoreRun::make_standalone_plan() {
   const std::vector own{model::ServerId(options_.get(option::kTabletServerId))};
+  request_.standalone = own[0];
   if (request_.servers == own) return make_plan();
   if (!request_.servers.empty()) {
     return make_error(
@@ -232,8 +233,9 @@ Status restore_from_backup(const RestoreArguments& arguments) {
   for (const backup::RestoredTable& table : plan.tables) {
     const bool is_known = table.recovery_point != model::kNoTimestamp;
     const Json point = is_known ? Json(time_text(table.recovery_point)) : Json();
-    report.entry({fmt::format("{}", table.path), table.buckets, table.is_whole ? Json("all rows") : point,
-                  table.remote_offsets});
+    const Json rows = table.is_proven ? "all rows" : "last stored write";
+    report.entry(
+        {fmt::format("{}", table.path), table.buckets, table.is_whole ? rows : point, table.remote_offsets});
   }
   report.end_list();
   report.finish();

@@ -6,6 +6,7 @@
 #include "rpc/proto/backup.pb.h"
 #include "rpc/typed.h"
 #include "server/backup/backup.h"
+#include "server/backup/spool_file.h"
 #include "server/convert/names.h"
 #include "server/core/handlers.h"
 #include "server/storage/disk_relief.h"
@@ -71,9 +72,28 @@ Task<PbBackupBucket> flush_on_shard(TabletShard& shard, PbBackupBucket entry, mo
   co_return entry;
 }
 
+Task<Result<proto::BackupFlushResponse>> keep_spool(async::Runtime& runtime, Home& home,
+                                                    std::string content) {
+  if (!content.empty()) STROM_CO_TRY(parse_archive(as_bytes(content)));
+  std::vector<std::string> directories;
+  for (const auto& directory : home.directories->all()) directories.push_back(directory->path());
+  const auto write = [&] { return write_spool(runtime.disk(), directories, as_bytes(content)); };
+  // A request that has timed out may still be writing.
+  if (std::exchange(home.writes_spool, true))
+    co_return make_error(ErrorCode::kRequestTimeOut, "{} is being written; retry", kSpoolFile);
+  const Status written = co_await async::run_on(runtime.pool(), home.loop, write);
+  home.writes_spool = false;
+  STROM_CO_TRY(written);
+  co_return proto::BackupFlushResponse();
+}
+
 // Does not wait for the uploads, which would hold up control requests on the same connection.
 Task<Result<proto::BackupFlushResponse>> flush_buckets(Services& services,
                                                        proto::BackupFlushRequest request) {
+  if (request.has_spooled_descriptors()) {
+    co_return co_await services.home([&runtime = services.runtime(), content = request.spooled_descriptors()](
+                                         Home& home) { return keep_spool(runtime, home, content); });
+  }
   if (request.for_eviction()) {
     EvictionTargets targets;
     for (const PbBackupBucket& entry : request.buckets())

@@ -48,12 +48,14 @@ Backup::Backup(const Services& home, coordinator::Coordinator& coordinator, Chan
       scope_(home.loop()) {
   const ServerFacts& facts = home.facts();
   if (facts.writes_descriptors) descriptors_.emplace(home.loop(), coordinator, direct_files(facts));
+  if (descriptors_) spooler_.emplace(home.loop(), coordinator, *descriptors_, channels_);
   if (!facts.backup_dir.empty())
     checkpoints_.emplace(home.runtime(), home.loop(), coordinator, direct_files(facts), facts.backup_dir);
 }
 
 void Backup::start_descriptors() {
   if (descriptors_) descriptors_->start();
+  if (spooler_) spooler_->start();
 }
 
 void Backup::start() {
@@ -66,12 +68,14 @@ Task<void> Backup::stop() {
   scope_.request_stop();
   if (checkpoints_) co_await checkpoints_->stop();
   if (descriptors_) co_await descriptors_->stop();
+  if (spooler_) co_await spooler_->stop();
   co_await scope_.stop();
 }
 
 bool Backup::on_commit(const std::vector<metastore::Operation>& writes) {
   const bool urgent = descriptors_ && descriptors_->on_commit(writes);
   if (checkpoints_) checkpoints_->on_commit(writes, urgent);
+  if (urgent) spooler_->request();
   return urgent;
 }
 
@@ -80,7 +84,9 @@ void Backup::checkpoint_soon() {
 }
 
 Task<void> Backup::await_descriptors() {
-  if (descriptors_) co_await descriptors_->until_written();
+  if (!descriptors_) co_return;
+  co_await descriptors_->until_written();
+  if (descriptors_->is_behind()) co_await spooler_->until_sent();
 }
 
 Task<Status> Backup::persist_descriptors(std::vector<TableBucket> buckets) {
@@ -268,7 +274,8 @@ void Backup::report(proto::GetClusterStatusResponse& response) const {
               "the backup fails: " + response.backup().error());
   const Status described = descriptors_ ? descriptors_->health() : Status();
   if (described.code() == Descriptors::kOutdated) {
-    add_issue(response, Severity::kYellow, "metadata_outdated", described.error().message);
+    add_issue(response, Severity::kRed, "metadata_outdated",
+              "writes are refused: " + described.error().message);
   } else if (!described.ok()) {
     add_issue(response, Severity::kYellow, "descriptors_failing",
               "failed to write table descriptors to remote storage: " + described.error().message);

@@ -8,6 +8,7 @@
 #include "rpc/channel.h"
 #include "server/backup/checkpoints.h"
 #include "server/backup/descriptors.h"
+#include "server/backup/spooler.h"
 #include "server/core/context.h"
 
 namespace strom::proto {
@@ -22,7 +23,7 @@ namespace strom::server::backup {
 
 class Backup {
  public:
-  using Channels = std::function<rpc::Channel&(model::ServerId)>;
+  using Channels = Spooler::Channels;
 
   // All outlive it.
   Backup(const Services& home, coordinator::Coordinator& coordinator, Channels channels,
@@ -71,6 +72,7 @@ class Backup {
   const Gauge recovery_point_;
   const Gauge failing_;
   std::optional<Descriptors> descriptors_;
+  std::optional<Spooler> spooler_;          // with descriptors_
   std::optional<Checkpoints> checkpoints_;  // with strom.backup.dir
   int64_t requested_round_ = 1;
   int64_t round_ = 0;

@@ -120,21 +120,9 @@ Task<Status> DeferredDeletions::release(metastore::Metastore& store, async::Task
   const uint64_t released = std::prev(unconfirmed)->second;
   STROM_CHECK(released <= queued, "deletion {} is released, but only {} were queued", released, queued);
   released_by_.erase(released_by_.begin(), unconfirmed);
-  std::vector<std::string> paths;
-  {
-    const std::scoped_lock lock(mutex_);
-    for (const auto& [path, deletion] : queue_) {
-      if (deletion.sequence <= released) paths.push_back(path);
-    }
-  }
   const uint64_t failures = failures_;
-  const auto delete_one = [this, &scope](std::string path) { return delete_now(std::move(path), scope); };
-  for (Status& done :
-       co_await async::for_each(scope.loop(), std::move(paths), kConcurrentDeletions, delete_one)) {
-    if (done.ok()) continue;
-    ++failures_;
-    last_failure_ = std::move(done);
-  }
+  incomplete_.clear();
+  for (const bool directories : {false, true}) co_await delete_released(released, directories, scope);
   if (failures_ > failures && !scope.stopping()) {
     log_warn("backup", "failed to delete remote files count={} reason={}", failures_ - failures,
              last_failure_.error().message);
@@ -144,6 +132,25 @@ Task<Status> DeferredDeletions::release(metastore::Metastore& store, async::Task
   co_return Status();
 }
 
+Task<void> DeferredDeletions::delete_released(uint64_t released, bool directories, async::TaskScope& scope) {
+  std::vector<std::string> paths;
+  {
+    const std::scoped_lock lock(mutex_);
+    for (const auto& [path, deletion] : queue_) {
+      if (deletion.sequence <= released && deletion.is_directory == directories) paths.push_back(path);
+    }
+  }
+  const auto delete_one = [this, &scope](std::string path) { return delete_now(std::move(path), scope); };
+  const auto outcomes = co_await async::for_each(scope.loop(), paths, kConcurrentDeletions, delete_one);
+  for (size_t i = 0; i < paths.size(); ++i) {
+    if (outcomes[i].ok()) continue;
+    ++failures_;
+    last_failure_ = outcomes[i];
+    incomplete_.insert(async::parent_path(paths[i]));
+  }
+}
+
+// After a failure, the file's owner decides again; see storage/failed_deletions.h.
 Task<Status> DeferredDeletions::delete_now(std::string path, async::TaskScope& scope) {
   bool is_directory = false;
   {
@@ -152,6 +159,8 @@ Task<Status> DeferredDeletions::delete_now(std::string path, async::TaskScope& s
     if (entry.empty()) co_return Status();
     is_directory = entry.mapped().is_directory;
   }
+  // The retry finds the shared files of a KV snapshot only through its directory.
+  if (is_directory && incomplete_.contains(async::parent_path(path) + "/shared")) co_return last_failure_;
   if (is_directory) co_return co_await files_->remove_all(scope.loop(), path, scope.until_stopped());
   co_return co_await files_->remove(scope.loop(), path, scope.until_stopped());
 }

@@ -6,6 +6,7 @@
 
 #include <map>
 #include <mutex>
+#include <set>
 
 #include "async/scope.h"
 #include "fs/file_system.h"
@@ -83,6 +84,7 @@ class DeferredDeletions final : public fs::FileSystem {
   void cancel(std::string_view path);
   uint64_t last_queued();
   async::Task<Status> release(metastore::Metastore& store, async::TaskScope& scope);
+  async::Task<void> delete_released(uint64_t released, bool directories, async::TaskScope& scope);
   async::Task<Status> delete_now(std::string path, async::TaskScope& scope);
 
   const std::unique_ptr<fs::FileSystem> files_;
@@ -96,6 +98,7 @@ class DeferredDeletions final : public fs::FileSystem {
   uint64_t last_deleted_ = 0;
   uint64_t failures_ = 0;
   Status last_failure_;
+  std::set<std::string> incomplete_;  // the directories in which a deletion of this round has failed
   async::WaitList deleted_;
 };
 

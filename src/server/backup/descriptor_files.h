@@ -18,6 +18,8 @@ inline constexpr std::string_view kLiveNode = "/strom/live";
 // Counts the versions of the index, which has a copy. Unlike an epoch, it does not grow when a server
 // restarts on older metadata.
 inline constexpr std::string_view kIndexVersionNode = "/strom/index_version";
+// Only in the store: why the coordinator has found that tablet servers must refuse writes.
+inline constexpr std::string_view kWriteRefusalNode = "/strom/write_refusal";
 // Only in descriptors: the keys of the properties that were left out as secrets.
 inline constexpr std::string_view kOmittedNode = "/strom/omitted";
 

@@ -92,14 +92,15 @@ std::string Descriptors::path_of(std::string_view name) const {
   return fmt::format("{}/{}/{}", files_.root(), kDescriptorDir, name);
 }
 
-Error Descriptors::outdated(std::string_view finding) const {
-  return make_error(kOutdated,
+Error outdated_metadata(const std::string& root, std::string_view finding) {
+  return make_error(Descriptors::kOutdated,
                     "the metadata store is older than remote storage, which has {}. Stop the servers and run "
                     "`strom cluster restore`, or delete {}/{} to keep the older metadata",
-                    finding, files_.root(), kDescriptorDir);
+                    finding, root, kDescriptorDir);
 }
 
 void Descriptors::mark(Subject subject, bool urgent) {
+  ++marks_;
   if (urgent || deferred_.empty()) wake_.notify_all();
   (urgent ? urgent_ : deferred_).insert(subject);
 }
@@ -135,6 +136,7 @@ bool Descriptors::on_commit(const std::vector<Operation>& writes) {
   bool urgent = false;
   for (const Operation& write : writes) urgent |= note_write(write);
   if (!urgent) return false;
+  ++marks_;
   ++requested_;
   wake_.notify_all();
   return true;
@@ -166,6 +168,7 @@ Task<Status> Descriptors::persist(std::vector<model::TableBucket> buckets) {
 }
 
 Status Descriptors::health() const {
+  if (is_fenced_) return {};
   const bool lasts = scope_.loop().now() >= failing_since_ + kDescriptorGrace;
   return lasts || last_attempt_.code() == kOutdated ? last_attempt_ : Status();
 }
@@ -189,6 +192,7 @@ Task<void> Descriptors::run() {
   while (!scope_.stopping() && coordinator_.leads()) {
     const uint64_t requested = requested_;
     Status done = co_await write_changes();
+    const bool published = (co_await publish_verdict(done)).ok();
     if (!done.ok() && done.code() != last_attempt_.code() && !scope_.stopping()) {
       log_at(done.code() == kOutdated ? LogLevel::kError : LogLevel::kInfo, "backup",
              "table descriptors are not written yet, retrying reason={}", done.error().message);
@@ -200,7 +204,7 @@ Task<void> Descriptors::run() {
     attempted_ = requested;
     attempt_ended_.notify_all();
     if (requested_ > requested) continue;
-    if (!last_attempt_.ok()) {
+    if (!last_attempt_.ok() || (deferred_.empty() && (!published || !dropped_.empty()))) {
       (void)co_await wake_.wait(scope_.deadline_after(kDescriptorRetry));
     } else if (deferred_.empty()) {
       (void)co_await wake_.wait(has_uploads_ ? scope_.deadline_after(renewal_due_ - scope_.loop().now())
@@ -232,15 +236,18 @@ Task<Status> Descriptors::write_changes() {
   for (size_t i = 0; i < kConcurrentDescriptors && !deferred_.empty(); ++i)
     batch.insert(deferred_.extract(deferred_.begin()));
   for (const Subject& subject : batch) deferred_.erase(subject);
+  writing_ = batch;
   const Status written =
       co_await for_each_subject(scope_.loop(), std::vector(batch.begin(), batch.end()),
                                 [&](Subject one) { return write_descriptor(permit, one); });
+  writing_.clear();
   if (!written.ok()) urgent_.merge(batch);
   STROM_CO_TRY(written);
   index_changed_ |= has_uploads_ && scope_.loop().now() >= renewal_due_;
-  if (!std::exchange(index_changed_, false)) co_return Status();
-  Status indexed = co_await write_index(permit);
+  Status indexed;
+  if (std::exchange(index_changed_, false)) indexed = co_await write_index(permit);
   index_changed_ |= !indexed.ok();
+  if (indexed.ok()) co_await delete_dropped(permit);
   co_return indexed;
 }
 
@@ -267,6 +274,7 @@ Task<Status> Descriptors::compare_with_files(std::optional<Nodes> index) {
       co_return outdated("a later index of the tables");
   }
   stored_.clear();
+  dropped_.clear();
   const std::string directory = async::join_path(files_.root(), kDescriptorDir);
   for (const fs::FileEntry& entry : STROM_CO_TRY(co_await files_.list(scope_.loop(), directory, deadline))) {
     const auto subject = Subject::parse_file_name(entry.name);
@@ -352,32 +360,42 @@ Task<Status> Descriptors::write_index(fs::ReleasePermit permit) {
   for (const Subject& subject : live) index[fmt::format("{}/{}", kLiveNode, subject.file_name())] = "";
   STROM_CO_TRY(co_await files_.write(scope_.loop(), path_of(kIndexFile), encode_archive(index),
                                      scope_.deadline_after(kDescriptorTimeout)));
-  std::vector<Subject> dropped;
-  std::ranges::set_difference(stored_, live, std::back_inserter(dropped));
-  STROM_CO_TRY(co_await for_each_subject(scope_.loop(), dropped, [&](Subject subject) {
-    return fs::release(permit, files_, scope_.loop(), path_of(subject.file_name()),
-                       scope_.deadline_after(kDescriptorTimeout));
-  }));
-  for (const Subject& subject : dropped) {
-    stored_.erase(subject);
-    if (!subject.is_partition) counter_watches_.erase(model::TableId(subject.id));
-  }
+  std::ranges::set_difference(stored_, live, std::inserter(dropped_, dropped_.end()));
+  std::erase_if(counter_watches_,
+                [&](const auto& watch) { return dropped_.contains({.id = watch.first.value}); });
   co_return Status();
+}
+
+// A failure leaves the files complete, so it must not hold up the diskless buckets that wait for them.
+Task<void> Descriptors::delete_dropped(fs::ReleasePermit permit) {
+  const auto remove = [&](Subject subject) {
+    return fs::release(permit, files_, scope_.loop(), path_of(subject.file_name()),
+                       scope_.deadline_after(kDescriptorWait));
+  };
+  while (!dropped_.empty()) {
+    const std::vector batch(dropped_.begin(),
+                            std::ranges::next(dropped_.begin(), kConcurrentDescriptors, dropped_.end()));
+    if (!(co_await for_each_subject(scope_.loop(), batch, remove)).ok()) co_return;
+    for (const Subject& subject : batch) {
+      stored_.erase(subject);
+      dropped_.erase(subject);
+    }
+  }
 }
 
 Task<Status> Descriptors::write_descriptor(fs::ReleasePermit, Subject subject) {
   STROM_CHECK(compared_, "{} is replaced before it was compared with the metadata", subject.file_name());
-  Nodes nodes;
-  if (subject.is_partition) {
-    nodes = describe_partition(model::PartitionId(subject.id));
-  } else {
-    nodes = STROM_CO_TRY(co_await describe_table(model::TableId(subject.id)));
-  }
+  Nodes nodes = STROM_CO_TRY(co_await describe(subject));
   if (nodes.empty()) co_return Status();  // it was dropped
   nodes.merge(identity());
   stored_.insert(subject);
   co_return co_await files_.write(scope_.loop(), path_of(subject.file_name()), encode_archive(nodes),
                                   scope_.deadline_after(kDescriptorTimeout));
+}
+
+Task<Result<Nodes>> Descriptors::describe(Subject subject) {
+  if (subject.is_partition) co_return describe_partition(model::PartitionId(subject.id));
+  co_return co_await describe_table(model::TableId(subject.id));
 }
 
 Task<Result<Nodes>> Descriptors::describe_table(model::TableId id) {

@@ -11,6 +11,9 @@
 
 namespace strom::server::backup {
 
+// Returns Descriptors::kOutdated with the remedy. `finding` is what remote storage has.
+Error outdated_metadata(const std::string& root, std::string_view finding);
+
 class Descriptors {
  public:
   // The files are newer than the metadata store, so none is overwritten.
@@ -31,26 +34,36 @@ class Descriptors {
   // Succeeds only when the files are no newer than the metadata, and have the present state of the tables and
   // partitions of `buckets`.
   async::Task<Status> persist(std::vector<model::TableBucket> buckets);
-  // Returns kOutdated, or why writes have failed for a minute.
+  // Returns kOutdated, or why writes have failed for a minute. Tablet servers report a fence.
   Status health() const;
   // Waits for a running comparison, and fails unless the files are known to be no newer than the metadata.
   async::Task<Status> check_compared();
+
+  // Returns whether writes fail or are slow, so that the files may lack changes.
+  bool is_behind() const { return !is_private_ && (stalled_ || !last_attempt_.ok()); }
+  // Returns a number that grows whenever describe_unwritten() may return something else.
+  uint64_t changes() const { return marks_; }
+  // Returns the content of a spool with the descriptors that the files may lack, or nothing if there is none.
+  async::Task<Result<Buffer>> describe_unwritten();
 
  private:
   bool note_write(const metastore::Operation& write);
   void mark(Subject subject, bool urgent);
   async::Task<void> run();
   async::Task<Status> write_changes();
+  async::Task<Status> publish_verdict(Status attempt);
+  async::Task<Result<Nodes>> describe(Subject subject);
   async::Task<Status> compare_with_files(std::optional<Nodes> index);
   async::Task<Status> check_not_newer(Subject subject);
   async::Task<Status> write_index(fs::ReleasePermit permit);
+  async::Task<void> delete_dropped(fs::ReleasePermit permit);
   async::Task<Status> write_descriptor(fs::ReleasePermit permit, Subject subject);
   async::Task<Result<Nodes>> describe_table(model::TableId id);
   Nodes describe_partition(model::PartitionId id) const;
   Nodes identity() const;
   std::set<Subject> live_subjects() const;
   std::string path_of(std::string_view name) const;
-  Error outdated(std::string_view finding) const;
+  Error outdated(std::string_view finding) const { return outdated_metadata(files_.root(), finding); }
 
   coordinator::Coordinator& coordinator_;
   fs::FileSystem& files_;
@@ -60,6 +73,11 @@ class Descriptors {
   std::set<Subject> stored_;  // that have a file
   std::set<Subject> urgent_;  // these and the following have changed since their file was written
   std::set<Subject> deferred_;
+  std::set<Subject> writing_;
+  uint64_t marks_ = 0;
+  bool is_fenced_ = false;
+  std::set<Subject> dropped_;           // They have a file, and the index says that they were dropped.
+  std::optional<std::string> verdict_;  // what kWriteRefusalNode is known to hold
   bool index_changed_ = false;
   bool has_uploads_ = false;  // since the index was written
   async::Instant renewal_due_;

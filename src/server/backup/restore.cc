@@ -8,16 +8,19 @@
 #include "base/contains.h"
 #include "coordinator/ingest/store.h"
 #include "coordinator/release_guard.h"
+#include "coordinator/restored_ends.h"
 #include "coordinator/wal/rules.h"
 #include "metastore/tree.h"
 #include "model/bucket_numbers.h"
 #include "model/cluster_marker.h"
 #include "model/features.h"
+#include "model/group_table.h"
 #include "model/node_paths.h"
 #include "model/store_generation.h"
 #include "model/topic_options.h"
 #include "server/backup/descriptor_files.h"
 #include "server/backup/restore_copy.h"
+#include "server/backup/restore_local.h"
 #include "server/backup/restore_schemas.h"
 #include "server/backup/restore_tables.h"
 #include "server/backup/restore_wal.h"
@@ -239,23 +242,6 @@ Task<Status> Planner::drop_incomplete(model::NumbersKind kind, std::string_view 
   co_return Status();
 }
 
-// Descriptors bring tables back without the features that they use, and older releases must stay out.
-Status restore_features(Nodes& nodes, const std::string& cluster) {
-  const std::string prefix = fmt::format("{}/", model::kFeaturesNode);
-  for (const auto& [path, table] : STROM_TRY(tables_in(nodes))) {
-    if (table.properties.contains(model::kKafkaTopicKey))
-      nodes.try_emplace(prefix + std::string(model::feature::kKafkaTopics));
-    if (coordinator::is_diskless(table.properties))
-      nodes.try_emplace(prefix + std::string(model::feature::kDisklessTables));
-    if (path.database == model::kSystemDatabase)
-      nodes.try_emplace(prefix + std::string(model::feature::kConsumerGroups));
-  }
-  const auto used = nodes.lower_bound(prefix);
-  if (used != nodes.end() && used->first.starts_with(prefix))
-    nodes[std::string(ClusterMarker::kNode)] = ClusterMarker{cluster}.to_gated_json();
-  return {};
-}
-
 // The original cluster may still run, and a second reader of its slot would take changes away from it.
 Status pause_pipelines(Nodes& nodes, Findings& findings) {
   for (const auto& [path, data] : subtree(nodes, std::string(model::kPipelinesNode))) {
@@ -279,17 +265,37 @@ Status pause_pipelines(Nodes& nodes, Findings& findings) {
   return {};
 }
 
+// The servers clamp the positions, because only they know whose disks have survived.
+Status mark_stored_positions(Nodes& nodes, Findings& findings) {
+  erase_subtree(nodes, std::string(coordinator::kRestoreNode));
+  for (const auto& [path, data] : subtree(nodes, std::string(node_paths::kProducers))) {
+    if (data.empty()) continue;
+    nodes[std::string(coordinator::kRestoredProducersNode) + path.substr(node_paths::kProducers.size())] =
+        data;
+  }
+  const std::string_view groups = data_of(nodes, node_paths::table(model::group_table_path()));
+  if (groups.empty()) return {};
+  const int32_t buckets = STROM_TRY(model::TableRegistration::parse_json(groups)).bucket_count;
+  for (int32_t bucket = 0; bucket < buckets; ++bucket)
+    nodes[fmt::format("{}/{}", coordinator::kRestoredGroupsNode, bucket)] = "";
+  findings.warnings.emplace_back(
+      "offsets of consumer groups that are past the end of a restored log are moved back to it when the "
+      "servers start; they log each as `clamped a group's offset`");
+  return {};
+}
+
 Status Planner::finish_nodes() {
   Nodes& nodes = plan_.nodes;
   STROM_TRY(restore_features(nodes, plan_.cluster));
   STROM_TRY(pause_pipelines(nodes, findings_));
+  STROM_TRY(mark_stored_positions(nodes, findings_));
   // The original cluster may write further indexes until this one starts.
   set_counter(nodes, kIndexVersionNode, STROM_TRY(counter_of(nodes, kIndexVersionNode)) + kEpochMargin);
   // The inventory describes logs that have since grown, or are gone.
   for (const std::string_view stale :
        {node_paths::kCoordinatorIds, node_paths::kCoordinatorElection, node_paths::kActiveCoordinator,
         node_paths::kTabletServerIds, node_paths::kKnownServers, node_paths::kRebalance, kRestoringNode,
-        std::string_view("/strom/inventory")}) {
+        kInventoryRoot, kWriteRefusalNode}) {
     erase_subtree(nodes, std::string(stale));
   }
   if (plan_.generation > 0) {
@@ -332,7 +338,9 @@ Task<Result<RestorePlan>> Planner::run() {
   STROM_CO_TRY(co_await choose_base());
   Nodes& nodes = plan_.nodes;
   const std::string root = request_.remote_roots.front();
-  const bool described = STROM_CO_TRY(co_await merge_descriptors(files_, loop_, root, nodes, findings_));
+  const Spool spool = co_await read_spool(files_, loop_, request_.data_dirs, plan_.cluster);
+  const bool described =
+      STROM_CO_TRY(co_await merge_descriptors(files_, loop_, root, spool, nodes, findings_));
   if (!has_base_ && !described && findings_.damage.empty()) {
     co_return make_error(ErrorCode::kInvalidConfig,
                          "nothing to restore from: the metadata store is empty, strom.backup.dir is not set, "
@@ -343,7 +351,13 @@ Task<Result<RestorePlan>> Planner::run() {
     findings_.warnings.emplace_back(
         "without a checkpoint, users, ACLs and dynamic configuration are not restored");
   }
+  STROM_CO_TRY(co_await adopt_local_logs(files_, loop_, request_, nodes, findings_));
   const int32_t epoch = coordinator_epoch_of(nodes);
+  if (cluster_of(existing_) == plan_.cluster && has_restore_between(coordinator_epoch_of(existing_), epoch)) {
+    findings_.warnings.emplace_back(
+        "another restore has superseded this metadata, and its cluster is fenced in turn. Where it has "
+        "uploaded other rows than these servers have, their logs move to orphaned.logs");
+  }
   if (epoch > INT32_MAX - 2 * kEpochMargin)
     co_return make_error(ErrorCode::kCorruptRecord, "the coordinator epoch {} would overflow", epoch);
   const remote::wal::Store wal{files_, loop_};
@@ -375,6 +389,22 @@ Task<Result<RestorePlan>> Planner::run() {
 }
 
 }  // namespace
+
+Status restore_features(Nodes& nodes, const std::string& cluster) {
+  const std::string prefix = fmt::format("{}/", model::kFeaturesNode);
+  for (const auto& [path, table] : STROM_TRY(tables_in(nodes))) {
+    if (table.properties.contains(model::kKafkaTopicKey))
+      nodes.try_emplace(prefix + std::string(model::feature::kKafkaTopics));
+    if (coordinator::is_diskless(table.properties))
+      nodes.try_emplace(prefix + std::string(model::feature::kDisklessTables));
+    if (path.database == model::kSystemDatabase)
+      nodes.try_emplace(prefix + std::string(model::feature::kConsumerGroups));
+  }
+  const auto used = nodes.lower_bound(prefix);
+  if (used != nodes.end() && used->first.starts_with(prefix))
+    nodes[std::string(ClusterMarker::kNode)] = ClusterMarker{cluster}.to_gated_json();
+  return {};
+}
 
 Task<Result<RestorePlan>> plan_restore(fs::FileSystem& files, async::EventLoop& loop, RestoreRequest request,
                                        const Nodes& existing) {

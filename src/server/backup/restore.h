@@ -9,6 +9,7 @@
 #include "metastore/metastore.h"
 #include "model/table_path.h"
 #include "server/backup/directory.h"
+#include "server/backup/spool_file.h"
 
 namespace strom::server::backup {
 
@@ -21,6 +22,7 @@ struct RestoreRequest {
   bool accept_loss = false;                 // missing and corrupt files become warnings
   std::vector<std::string> locations = {};  // These are the written_locations() of the configuration.
   bool take_over = false;  // A copy may change the original's files outside its remote.data.dir.
+  std::optional<model::ServerId> standalone = std::nullopt;  // the server, if `data_dirs` has all logs
 };
 
 struct RestoredTable {
@@ -28,7 +30,8 @@ struct RestoredTable {
   int64_t buckets = 0;
   model::Timestamp recovery_point = model::kNoTimestamp;  // unknown without a checkpoint of the table
   int64_t remote_offsets = 0;  // the sum of the offsets at which its buckets end in remote storage
-  bool is_whole = false;       // it is diskless, and has every acknowledged row
+  bool is_whole = false;       // It is diskless, and no row is known to be missing.
+  bool is_proven = true;  // Its write-ahead streams say where they end, so none can be missing unnoticed.
 };
 
 struct RestorePlan {
@@ -63,6 +66,8 @@ async::Task<Status> import_nodes(metastore::Metastore& store, const Nodes& exist
 // Holds the cluster ID while an import is under way.
 inline constexpr std::string_view kRestoringNode = "/strom/restoring";
 
+inline constexpr std::string_view kInventoryRoot = "/strom/inventory";
+
 // What is wrong with a backup. Any of `damage` stops a restore that does not accept loss.
 struct Findings {
   std::vector<std::string> damage;
@@ -70,9 +75,15 @@ struct Findings {
   bool has_wal_damage = false;
 };
 
-// Brings `nodes` up to date with the descriptors below `root`, and raises its ID counters and coordinator
-// epoch to theirs. An ISR that no descriptor confirms is emptied. Returns whether there are descriptors.
+// Brings `nodes` up to date with the descriptors below `root` and in `spool`, and raises its ID counters and
+// coordinator epoch to theirs. An ISR that no descriptor confirms is emptied. Returns whether there are
+// descriptors.
 async::Task<Result<bool>> merge_descriptors(fs::FileSystem& files, async::EventLoop& loop, std::string root,
-                                            Nodes& nodes, Findings& findings);
+                                            const Spool& spool, Nodes& nodes, Findings& findings);
+// Returns the later registration, with the secrets that only `base` can have.
+Result<model::TableRegistration> merge_registrations(const model::TableRegistration& base,
+                                                     model::TableRegistration described);
+// Descriptors bring tables back without the features that they use, and older releases must stay out.
+Status restore_features(Nodes& nodes, const std::string& cluster);
 
 }  // namespace strom::server::backup

@@ -56,6 +56,7 @@ class Merge {
   Status read_base();
   Status apply_index(const Nodes& index);
   Status add(Subject subject, const Nodes& file);
+  Status add_spool(const Spool& spool, const Nodes& index);
   Status finish(const Nodes& index);
 
  private:
@@ -146,10 +147,7 @@ Status Merge::add_table(Subject subject, const Nodes& file) {
   nodes_.try_emplace(node_paths::database(path.database), data_of(file, node_paths::database(path.database)));
   if (const std::string_view known = data_of(nodes_, node); !known.empty()) {
     const TableRegistration base = STROM_TRY(TableRegistration::parse_json(known));
-    copy_secrets(base.properties, table.properties);
-    copy_secrets(base.custom_properties, table.custom_properties);
-    STROM_TRY(copy_start_offsets(base.properties, table.properties));
-    if (base.modified > table.modified) table = base;
+    table = STROM_TRY(merge_registrations(base, std::move(table)));
   } else if (const std::string_view omitted = data_of(file, kOmittedNode); !omitted.empty()) {
     findings_.warnings.push_back(fmt::format(
         "table {} lacks the secret properties {}; set them with `strom table alter`", path, omitted));
@@ -250,10 +248,33 @@ Task<Result<Nodes>> read_descriptor(fs::FileSystem& files, async::EventLoop& loo
   co_return Nodes();
 }
 
+Result<bool> is_live_in(const Nodes& index, Subject subject) {
+  return subject.id >= STROM_TRY(counter_of(index, subject.counter_node())) ||
+         index.contains(fmt::format("{}/{}", kLiveNode, subject.file_name()));
+}
+
+Status Merge::add_spool(const Spool& spool, const Nodes& index) {
+  if (spool.epoch < coordinator_epoch_of(index)) return {};  // A later coordinator has reached the store.
+  const std::map<Subject, std::string> known = registration_nodes(nodes_);
+  for (const auto& [subject, file] : spool.descriptors) {
+    // A server on outdated metadata may have issued the ID again.
+    if (known.contains(subject) && !file.contains(known.at(subject))) continue;
+    if (STROM_TRY(is_live_in(index, subject))) STROM_TRY(add(subject, file));
+  }
+  return {};
+}
+
 }  // namespace
 
+Result<TableRegistration> merge_registrations(const TableRegistration& base, TableRegistration described) {
+  copy_secrets(base.properties, described.properties);
+  copy_secrets(base.custom_properties, described.custom_properties);
+  STROM_TRY(copy_start_offsets(base.properties, described.properties));
+  return base.modified > described.modified ? base : described;
+}
+
 Task<Result<bool>> merge_descriptors(fs::FileSystem& files, async::EventLoop& loop, std::string root,
-                                     Nodes& nodes, Findings& findings) {
+                                     const Spool& spool, Nodes& nodes, Findings& findings) {
   const std::string directory = async::join_path(root, kDescriptorDir);
   const auto read = [&, cluster = cluster_of(nodes)](std::string_view name) {
     return read_descriptor(files, loop, async::join_path(directory, name), cluster, findings);
@@ -262,9 +283,7 @@ Task<Result<bool>> merge_descriptors(fs::FileSystem& files, async::EventLoop& lo
   std::vector<Subject> subjects;
   for (const fs::FileEntry& entry : STROM_CO_TRY(co_await files.list(loop, directory))) {
     const auto subject = Subject::parse_file_name(entry.name);
-    if (subject && (subject->id >= STROM_CO_TRY(counter_of(index, subject->counter_node())) ||
-                    index.contains(fmt::format("{}/{}", kLiveNode, entry.name))))
-      subjects.push_back(*subject);
+    if (subject && STROM_CO_TRY(is_live_in(index, *subject))) subjects.push_back(*subject);
   }
   std::ranges::sort(subjects);  // tables come before their partitions
   auto descriptors = co_await async::for_each(loop, subjects, kConcurrentDescriptorReads,
@@ -279,8 +298,9 @@ Task<Result<bool>> merge_descriptors(fs::FileSystem& files, async::EventLoop& lo
     co_return make_error(ErrorCode::kCorruptRecord, "{}/{} is invalid: {}", directory,
                          subjects[i].file_name(), added.error().message);
   }
+  STROM_CO_TRY(merge.add_spool(spool, index));
   STROM_CO_TRY(merge.finish(index));
-  co_return !index.empty() || !subjects.empty();
+  co_return !index.empty() || !subjects.empty() || !spool.descriptors.empty();
 }
 
 }  // namespace strom::server::backup

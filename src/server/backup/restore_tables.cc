@@ -5,6 +5,7 @@
 #include "async/join.h"
 #include "base/contains.h"
 #include "coordinator/lake/snapshot_reader.h"
+#include "coordinator/restored_ends.h"
 #include "model/garbage.h"
 #include "model/lake_lineage.h"
 #include "model/node_paths.h"
@@ -73,6 +74,7 @@ class TableRestore {
   Status add_query(BucketQuery query);
   Status raise_auto_increment(const model::TableInfo& table, int64_t buckets);
   Status adopt(const TableBucket& bucket, BucketFiles found);
+  Status raise_restored_end(const TableBucket& bucket, model::Offset end);
   Status adopt_tail(const BucketQuery& query, const BucketFiles& found);
 
   fs::FileSystem& files_;
@@ -176,6 +178,10 @@ Status TableRestore::add_buckets(const model::TableInfo& table, const model::Phy
     if (table.is_diskless()) diskless_[query.bucket] = old;
     const auto tiered = lake.find(query.bucket);
     if (table.options.lake_enabled) query.lake_end = tiered != lake.end() ? tiered->second : model::Offset(0);
+    // A leader continues after the rows of the lake, and after deleted records.
+    STROM_TRY(raise_restored_end(query.bucket, std::max(query.lake_end.value_or(model::Offset(0)),
+                                                        table.options.topic.start_offset(id))));
+    if (!table.is_diskless()) nodes_[coordinator::pending_end_node(query.bucket)] = "";
     STROM_TRY(add_query(std::move(query)));
   }
   tables_.at(table.table_id).buckets += static_cast<int64_t>(buckets.size());
@@ -216,7 +222,15 @@ Task<Status> TableRestore::add_table(TablePath path, model::TableRegistration re
   co_return raise_auto_increment(table, tables_.at(table.table_id).buckets);
 }
 
+Status TableRestore::raise_restored_end(const TableBucket& bucket, model::Offset end) {
+  const std::string node = coordinator::restored_end_node(bucket);
+  const int64_t known = STROM_TRY(counter_of(nodes_, node));
+  set_counter(nodes_, node, std::max(known, end.value));
+  return {};
+}
+
 Status TableRestore::adopt(const TableBucket& bucket, BucketFiles found) {
+  STROM_TRY(raise_restored_end(bucket, found.end()));
   if (found.log) nodes_[node_paths::remote_logs(bucket)] = found.log->to_json();
   for (const model::KvSnapshotNode& snapshot : found.snapshots)
     nodes_[node_paths::snapshot(bucket, snapshot.id)] = snapshot.to_json();
@@ -234,7 +248,7 @@ Status TableRestore::adopt_tail(const BucketQuery& query, const BucketFiles& fou
   std::string& node = nodes_[node_paths::leader_and_isr(query.bucket)];
   LeaderAndIsr state = STROM_TRY(LeaderAndIsr::parse_json(node));
   const model::Offset remote_end = std::max(model::Offset(0), found.log ? found.log->end : model::Offset(0));
-  auto [tail, damage] = wal_.restore(query.bucket, old, remote_end, state.leader_epoch);
+  auto [tail, damage, is_proven] = wal_.restore(query.bucket, old, remote_end, state.leader_epoch);
   const model::Offset end = tail.spans.back().start;
   const model::Offset known = std::max(found.end(), query.lake_end.value_or(end));
   if (damage.empty() && end < known)
@@ -246,6 +260,8 @@ Status TableRestore::adopt_tail(const BucketQuery& query, const BucketFiles& fou
   state.leader = state.isr.front();
   RestoredTable& table = tables_.at(query.bucket.table);
   table.remote_offsets += std::max(end, found.end()) - found.end();
+  table.is_proven &= is_proven;
+  STROM_TRY(raise_restored_end(query.bucket, end));
   if (damage.empty() && found.damage.empty()) {
     state.loss_epoch = old.loss_epoch;
   } else {

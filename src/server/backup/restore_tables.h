@@ -10,6 +10,11 @@ namespace strom::server::backup {
 // Epochs jump by this much, past those that were issued after the sources were written.
 inline constexpr int32_t kEpochMargin = 10'000;
 
+// The restore may have counted from an epoch before `earlier`.
+inline bool has_restore_between(int32_t earlier, int32_t later) {
+  return later - earlier >= kEpochMargin / 2;
+}
+
 // Returns the replicas of each bucket on `servers`. Replicas that are there already stay, and each of the
 // others moves to the least loaded server that has none, if there is one. `load` counts replicas by server.
 model::BucketAssignments reassign(model::BucketAssignments buckets,

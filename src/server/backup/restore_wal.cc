@@ -15,11 +15,21 @@ namespace {
 
 constexpr size_t kConcurrentSeals = 16;
 
+std::string closed_marker_of(const remote::wal::Stream& stream) { return stream.directory() + "/closed"; }
+
 Task<Status> seal_whole_stream(remote::wal::Stream stream) {
   co_return co_await stream.seal({.whole_stream = true});
 }
 
 }  // namespace
+
+Task<Status> mark_stream_closed(remote::wal::Stream stream, uint64_t objects) {
+  const auto& [files, loop, deadline] = stream.store();
+  Nodes marker;
+  set_counter(marker, fmt::format("{}/{}", model::kWalFloorsNode, stream.name()),
+              static_cast<int64_t>(objects));
+  return files.write(loop, closed_marker_of(stream), encode_archive(marker), deadline);
+}
 
 Task<Status> seal_all_streams(remote::wal::Store store) {
   std::vector<std::string> names = STROM_CO_TRY(co_await store.streams());
@@ -32,7 +42,12 @@ Task<Status> seal_all_streams(remote::wal::Store store) {
 Task<Status> WalSurvey::read(remote::wal::Store store, const Nodes& nodes) {
   directory_ = store.directory();
   for (const std::string& name : STROM_CO_TRY(co_await store.streams())) {
-    const int64_t floor = STROM_CO_TRY(counter_of(nodes, fmt::format("{}/{}", model::kWalFloorsNode, name)));
+    auto file = co_await read_archive(store.files, store.loop, closed_marker_of({store, name}));
+    if (file.code() == ErrorCode::kCorruptRecord) file = std::optional<Nodes>();
+    const Nodes marker = STROM_CO_TRY(std::move(file)).value_or(Nodes());
+    const std::string node = fmt::format("{}/{}", model::kWalFloorsNode, name);
+    if (marker.contains(node)) closed_.insert(name);
+    const int64_t floor = STROM_CO_TRY(counter_of(marker.contains(node) ? marker : nodes, node));
     remote::wal::Scanner scanner({store, name}, static_cast<uint64_t>(floor),
                                  [](const remote::wal::Entry&) { return false; });
     while (true) {
@@ -102,6 +117,7 @@ WalSurvey::RestoredTail WalSurvey::restore(const model::TableBucket& bucket, con
     }
   }
   STROM_CHECK(end >= remote_end, "INV-15: bucket {} would reuse the offsets from {}", bucket, end);
+  restored.is_proven = !tail.spans.empty() && closed_.contains(tail.spans.back().stream);
   tail.attach({"", epoch, end});
   return restored;
 }

@@ -2,11 +2,16 @@
 // write-ahead streams, whatever the old metadata knows. Lives on: one loop. Format: docs/formats/wal.md.
 #pragma once
 
+#include <set>
+
 #include "model/assignment.h"
 #include "remote/wal/stream.h"
 #include "server/storage/archive.h"
 
 namespace strom::server::backup {
+
+// Records how many objects a stream has committed, after its writer has stopped.
+async::Task<Status> mark_stream_closed(remote::wal::Stream stream, uint64_t objects);
 
 // Ends all writes to diskless tables. The restore must have been recorded, so that no new stream is used.
 async::Task<Status> seal_all_streams(remote::wal::Store store);
@@ -14,8 +19,9 @@ async::Task<Status> seal_all_streams(remote::wal::Store store);
 class WalSurvey {
  public:
   struct RestoredTail {
-    model::WalTail tail;  // its last span has no stream, and starts after the restored rows
-    std::string damage;   // why acknowledged rows may be lost; empty if none is
+    model::WalTail tail;     // its last span has no stream, and starts after the restored rows
+    std::string damage;      // why acknowledged rows may be lost; empty if none is known to be
+    bool is_proven = false;  // The last stream was closed, so the loss of its newest objects would show.
   };
 
   // Only reads. `nodes` has the floors of the streams.
@@ -43,6 +49,7 @@ class WalSurvey {
   std::string directory_;
   std::map<model::TableBucket, Spans> spans_;
   std::map<std::string, std::string> damage_;  // has every stream
+  std::set<std::string> closed_;
 };
 
 }  // namespace strom::server::backup

@@ -19,6 +19,7 @@ inline constexpr std::string_view kPeer = "peer_mismatch";
 inline constexpr std::string_view kRefusedServer = "server_refused";
 inline constexpr std::string_view kMetadataStore = "metadata_store_mismatch";
 inline constexpr std::string_view kRemoteStorage = "remote_storage_mismatch";
+inline constexpr std::string_view kFenced = "cluster_fenced";
 }  // namespace identity_issue
 
 // A peer that is no longer contacted, or no longer calls, stops counting after this time.

@@ -1,4 +1,5 @@
 // REGISTER_PRODUCER_OFFSETS, GET_PRODUCER_OFFSETS, DELETE_PRODUCER_OFFSETS: where the writing of a job began.
+#include "coordinator/restored_ends.h"
 #include "rpc/proto/producer.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
@@ -38,6 +39,28 @@ Task<Result<proto::RegisterProducerOffsetsResponse>> add(Services& services,
   co_return response;
 }
 
+// What a job writes after a restore begins at the restored end, and it must be able to undo that too.
+Task<Result<BucketNumbers>> clamp_if_restored(Home& home, std::string id, Producers::Offsets found) {
+  const auto node = STROM_CO_TRY(
+      co_await home.metastore.get(fmt::format("{}/{}", coordinator::kRestoredProducersNode, id)));
+  if (!node) co_return found.offsets;
+  const auto restored =
+      STROM_CO_TRY(model::NumbersNode::parse_json(model::NumbersKind::kProducer, as_text(node->data)));
+  if (restored.expires != found.expires) co_return found.offsets;  // It has registered again.
+  std::vector<model::TableBucket> buckets;
+  buckets.reserve(found.offsets.size());
+  for (const auto& [bucket, offset] : found.offsets) buckets.push_back(bucket);
+  for (const auto& [bucket, end] : STROM_CO_TRY(
+           co_await coordinator::read_restored_ends(home.metastore, home.loop, std::move(buckets)))) {
+    if (found.offsets.at(bucket) <= end.offset.value) continue;
+    if (!end.is_final)
+      co_return make_error(ErrorCode::kLeaderNotAvailable,
+                           "bucket {} has had no leader since the restore; retry", bucket);
+    found.offsets[bucket] = end.offset.value;
+  }
+  co_return found.offsets;
+}
+
 Task<Result<proto::GetProducerOffsetsResponse>> get(Services& services, std::string id) {
   const auto found = STROM_CO_TRY(co_await on_coordinator(
       services, [id](coordinator::Remote& remote) { return remote.producers().get(id); }));
@@ -45,7 +68,8 @@ Task<Result<proto::GetProducerOffsetsResponse>> get(Services& services, std::str
   if (!found) co_return response;
   response.set_producer_id(id);
   response.set_expiration_time(found->expires.value);
-  for (const auto& [bucket, offset] : found->offsets) {
+  const auto clamp = [id, stored = *found](Home& home) { return clamp_if_restored(home, id, stored); };
+  for (const auto& [bucket, offset] : STROM_CO_TRY(co_await services.home(clamp))) {
     auto& table = rpc::table_entry(*response.mutable_table_offsets(), bucket.table);
     proto::PbBucketOffset& entry = *table.add_bucket_offsets();
     rpc::set_bucket(entry, bucket);

@@ -28,6 +28,7 @@
 #include "server/core/metrics.h"
 #include "server/core/placement.h"
 #include "server/core/stale_writes.h"
+#include "server/core/write_gate.h"
 
 namespace strom::auth {
 class AccessControl;
@@ -54,6 +55,7 @@ class DeferredDeletions;
 
 class AccessStore;
 class DynamicOptions;
+class FailedDeletions;
 class GroupShard;
 class HistoricalBuckets;
 class CatalogListener;
@@ -88,6 +90,7 @@ struct Home {
   Readiness* readiness = nullptr;                                    // null on a standalone server
   std::map<std::string_view, std::pair<int64_t, int64_t>> spare_ids = {};  // see keep_spare_ids()
   LastLakeRegistrations lake_registrations = {};
+  bool writes_spool = false;
   // These belong to a tablet server. All but the first are null during startup.
   const log::DataDirectories* directories = nullptr;
   WalService* wal_service = nullptr;
@@ -126,6 +129,7 @@ struct TabletShard {
   std::shared_ptr<HistoricalBuckets> historical = nullptr;  // created by the first request for one
   bool has_roles = false;           // a coordinator has sent this process its roles and all metadata
   KafkaShard* kafka = nullptr;      // null without a Kafka listener
+  WriteGate* write_gate = nullptr;  // null only in tests
   GroupShard* groups = nullptr;     // set before requests come
   bool has_stale_metadata = false;  // see LeadershipCheck
 };
@@ -149,6 +153,8 @@ struct ServerFacts {
   // With strom.backup.dir: that directory, and `remote` as what it then is.
   std::string backup_dir = {};
   backup::DeferredDeletions* deletions = nullptr;
+  FailedDeletions* failed_deletions = nullptr;  // any thread
+  std::shared_ptr<WriteGate> write_gate = std::make_shared<WriteGate>();
   bool writes_descriptors = false;                    // see Backends
   coordinator::IngestPort* ingest = nullptr;          // home shard; may be null
   std::shared_ptr<BatchOrder> batch_order = nullptr;  // never null in a started server

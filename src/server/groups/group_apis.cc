@@ -174,6 +174,7 @@ Task<Result<proto::CommitOffsetsResponse>> commit_any_offsets(GroupShard& shard,
                                                               proto::CommitOffsetsRequest request,
                                                               Deadline deadline) {
   STROM_CO_TRY(check_offset_commit(shard.services.metadata(), request));
+  STROM_CO_TRY(shard.services.facts().write_gate->admit());
   STROM_CO_TRY(co_await shard.ensure_table(deadline));
   co_return co_await route_group_request<ApiKey::kCommitOffsets>(shard, std::move(request), deadline,
                                                                  commit_own_offsets);

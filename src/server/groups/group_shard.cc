@@ -9,6 +9,7 @@
 #include "rpc/typed.h"
 #include "server/cluster/peers.h"
 #include "server/groups/replica_store.h"
+#include "server/groups/restored_offsets.h"
 
 namespace strom::server {
 
@@ -130,10 +131,12 @@ void GroupShard::submit(const model::TableBucket& bucket, GroupRequest request) 
   const auto may_exist = [&tablet](const model::TableBucket& committed) {
     return !tablet.has_roles || tablet.metadata.knows(committed);
   };
+  auto store = make_replica_store(*replica, may_exist);
+  if ((*replica)->state().loss_epoch >= model::LeaderEpoch(0))  // Every restore begins a loss epoch.
+    store = with_clamped_offsets(std::move(store), *this, bucket.bucket);
   auto& coordinator = coordinators_[bucket];
-  coordinator =
-      std::make_unique<GroupCoordinator>(scope, services.runtime().clock(), bucket.bucket,
-                                         make_replica_store(*std::move(replica), may_exist), limits_);
+  coordinator = std::make_unique<GroupCoordinator>(scope, services.runtime().clock(), bucket.bucket,
+                                                   std::move(store), limits_);
   scope.spawn(coordinator->run());
   coordinator->submit(std::move(request));
 }

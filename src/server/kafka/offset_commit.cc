@@ -43,7 +43,9 @@ Task<Result<kafka::OffsetCommitResponse>> handle_offset_commit(KafkaCall call,
                                                                              kafka::GroupTime now) mutable {
     return groups.commit(group, claim, std::move(updates), now);
   };
-  const Result<Code> committed = co_await on_groups(*target, std::move(commit));
+  Result<Code> committed = Code::kCoordinatorNotAvailable;
+  if (target->services.facts().write_gate->admit().ok())
+    committed = co_await on_groups(*target, std::move(commit));
   for (kafka::TopicOutcome& topic : response.topics) {
     for (auto& partition : topic.partitions) {
       if (partition.error == Code::kNone) partition.error = group_code(committed);

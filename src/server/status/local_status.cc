@@ -16,6 +16,7 @@
 #include "server/status/remote_loss.h"
 #include "server/status/sample.h"
 #include "server/status/store_health.h"
+#include "server/storage/failed_deletions.h"
 #include "server/storage/log_tiering.h"
 #include "server/storage/remote_storage.h"
 #include "server/wal/service.h"
@@ -125,9 +126,16 @@ void write_identity_issues(const Services& services, proto::PbServerStatus& stat
   for (const Identity::Issue& found : services.facts().identity->issues(services.loop().now())) {
     proto::PbHealthIssue& issue = *status.add_identity_issues();
     issue.set_code(std::string(found.code));
-    issue.set_severity(found.code == identity_issue::kMetadataStore ? "red" : "yellow");
+    const bool is_red = found.code == identity_issue::kMetadataStore || found.code == identity_issue::kFenced;
+    issue.set_severity(is_red ? "red" : "yellow");
     issue.set_message(found.message);
   }
+  const FailedDeletions* deletions = services.facts().failed_deletions;
+  if (deletions == nullptr || deletions->issue().empty()) return;
+  proto::PbHealthIssue& issue = *status.add_identity_issues();
+  issue.set_code("deletions_failing");
+  issue.set_severity("yellow");
+  issue.set_message(deletions->issue());
 }
 
 void write_catalog_issue(const Services& services, proto::PbServerStatus& status) {

@@ -18,6 +18,7 @@
 #include "rpc/typed.h"
 #include "server/cluster/cluster_id.h"
 #include "server/core/id_ranges.h"
+#include "server/storage/failed_deletions.h"
 #include "server/storage/kv_snapshots.h"
 #include "server/storage/remote_storage.h"
 
@@ -147,6 +148,8 @@ Task<Status> KvSnapshots::take_if_changed(Bucket& bucket, Occasion occasion) {
   if (!progress.ok()) co_return Status();  // it is not led any more, or not ready yet
   // Clients could not read it, and it might replace one that an earlier leader has already widened.
   if (progress->is_widening) co_return Status();
+  if (services_.facts().failed_deletions->take_retry(remote_dir(bucket)) == FailedDeletions::Retry::kDue)
+    bucket.tidy_in.reset();
   STROM_CO_TRY(co_await tidy(bucket, progress->epoch));
   const bool replace = STROM_CO_TRY(co_await base_needs_replacing(bucket, progress->epoch));
   const bool changed = progress->applied > (bucket.base ? bucket.base->log_offset : model::Offset(0));

@@ -9,6 +9,7 @@
 #include "rpc/proto/remote_log.pb.h"
 #include "rpc/proto/wal.pb.h"
 #include "rpc/typed.h"
+#include "server/storage/failed_deletions.h"
 #include "server/storage/shared_roots.h"
 #include "server/storage/stored_logs.h"
 
@@ -285,8 +286,13 @@ Task<Status> LogTiering::upload(std::shared_ptr<replica::Replica> replica, Bucke
     STROM_CO_TRY(co_await home_.on(
         replica->loop(), 0, [](LogTiering& home) { return home.check_permitted(); }, Services::stopping));
   const model::LeaderEpoch epoch = replica->leader_epoch();
+  const auto remote = replica->tiers().last_remote();
+  const auto retry = remote != nullptr ? services_.facts().failed_deletions->take_retry(remote->directory)
+                                       : FailedDeletions::Retry::kNone;
+  if (retry == FailedDeletions::Retry::kDue) bucket.clean_in.reset();
   // What looks like an orphan may be needed for a repair.
-  const bool may_clean = audited.ok() && !replica->tiers().audit().has_damage();
+  const bool may_clean =
+      audited.ok() && retry != FailedDeletions::Retry::kWait && !replica->tiers().audit().has_damage();
   remote::LogUploader uploader(services_.runtime(), replica->tiers(), metrics_.upload, round_of(*replica));
   const Status done = co_await uploader.run(may_clean && bucket.clean_in != epoch);
   bucket.clean_in = done.ok() && may_clean ? std::optional(epoch) : std::nullopt;

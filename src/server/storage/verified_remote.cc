@@ -201,8 +201,9 @@ Task<Result<fs::Content>> VerifiedRemote::upload(EventLoop& loop, fs::Copy copy,
 
 Task<Status> VerifiedRemote::remove(EventLoop& loop, std::string path, Deadline deadline) {
   if (belongs_to_original(path)) co_return Status();
-  STROM_CO_TRY(co_await check_change(loop, path, deadline));
-  co_return co_await inner_->remove(loop, std::move(path), deadline);
+  Status done = co_await check_change(loop, path, deadline);
+  if (done.ok()) done = co_await inner_->remove(loop, path, deadline);
+  co_return failed_deletions_.record(path, false, std::move(done));
 }
 
 Task<Status> VerifiedRemote::remove_all(EventLoop& loop, std::string directory, Deadline deadline) {
@@ -210,8 +211,9 @@ Task<Status> VerifiedRemote::remove_all(EventLoop& loop, std::string directory, 
     log_info("server", "keeping remote files of the original cluster directory={}", directory);
     co_return Status();
   }
-  STROM_CO_TRY(co_await check_change(loop, directory, deadline));
-  co_return co_await inner_->remove_all(loop, std::move(directory), deadline);
+  Status done = co_await check_change(loop, directory, deadline);
+  if (done.ok()) done = co_await inner_->remove_all(loop, directory, deadline);
+  co_return failed_deletions_.record(directory, true, std::move(done));
 }
 
 // The error is transient so that callers wait for the right root, and do not take their file for corrupt.

@@ -16,6 +16,7 @@
 #include "metastore/metastore.h"
 #include "server/cluster/identity.h"
 #include "server/core/store_activity.h"
+#include "server/storage/failed_deletions.h"
 
 namespace strom::server {
 
@@ -37,6 +38,8 @@ class VerifiedRemote final : public fs::FileSystem {
   // Checks the configured roots until `scope` stops, so that health is current without any change.
   async::Task<void> keep_checking(async::TaskScope& scope);
   StoreActivity& activity() { return activity_; }
+  // Has the outcome of every deletion.
+  FailedDeletions& failed_deletions() { return failed_deletions_; }
 
   const std::string& root() const override { return inner_->root(); }
   Result<std::string> resolve_root(const std::string& uri) const override {
@@ -105,6 +108,7 @@ class VerifiedRemote final : public fs::FileSystem {
   StoreActivity activity_;
   std::vector<std::string> original_roots_;
   std::string backup_root_;
+  FailedDeletions failed_deletions_;
   mutable std::mutex mutex_;
   std::map<std::string, Root> roots_;
 };

@@ -16,6 +16,7 @@ Status take_room(TabletShard& shard, const replica::Replica& replica, uint64_t b
     return make_error(ErrorCode::kInvalidTable, "table {} is internal, so only the servers can write to it",
                       replica.path());
   }
+  if (shard.write_gate != nullptr) STROM_TRY(shard.write_gate->admit());
   if (!replica.is_leader() || shard.disks[&replica.log().directory()].take(bytes)) return {};
   ++replica.table_traffic().writes.failures;
   return make_error(ErrorCode::kDiskWriteLocked,

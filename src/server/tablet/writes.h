@@ -20,7 +20,7 @@ Result<WriteTerms> accept_write(const Services& services, const rpc::RequestCont
 
 // To be asked before a client's rows go to a replica. kDiskWriteLocked: the disk is nearly full. A replica
 // that does not lead has room for all, and refuses them itself: then clients ask who does.
-// kInvalidTable for an internal table.
+// kInvalidTable for an internal table, and kStorage from a closed WriteGate.
 Status take_room(TabletShard& shard, const replica::Replica& replica, uint64_t bytes);
 
 }  // namespace strom::server

@@ -4,6 +4,7 @@
 
 #include "base/logging.h"
 #include "remote/wal/scanner.h"
+#include "server/backup/restore_wal.h"
 #include "server/core/costs.h"
 #include "server/core/status_messages.h"
 
@@ -20,6 +21,7 @@ constexpr async::Duration kReplayLinger = std::chrono::milliseconds(40);
 constexpr async::Duration kTailRequestTimeout = std::chrono::seconds(30);
 constexpr async::Duration kSealCheckTimeout = std::chrono::seconds(5);
 constexpr async::Duration kStreamWatchInterval = std::chrono::milliseconds(250);
+constexpr async::Duration kClosingTimeout = std::chrono::seconds(2);
 constexpr async::Duration kFloorInterval = std::chrono::seconds(5);
 constexpr async::Duration kOnlyCopyRetryInterval = std::chrono::seconds(5);
 // Health reports a failure once it has lasted this long, and a replaced stream for that long.
@@ -65,7 +67,14 @@ WalService::WalService(Surroundings around)
 Task<void> WalService::stop() {
   stop_recoveries();
   co_await scope_.stop();
+  const auto writer = writer_;
   co_await close_stream();
+  if (writer != nullptr && writer->end_reason().empty()) {
+    // Without the marker, a restore only cannot prove that it has all rows.
+    const remote::wal::Store store{*around_.home.facts().remote, loop(),
+                                   async::Deadline::after(loop(), kClosingTimeout)};
+    (void)co_await backup::mark_stream_closed({store, writer->stream().name()}, writer->committed_objects());
+  }
   if (files_ != nullptr) files_->shutdown();
 }
 

@@ -1,0 +1,56 @@
+// How a LogOpener notices that two copies of a cluster have written different rows at the same offsets.
+#include "base/logging.h"
+#include "remote/segment_reader.h"
+#include "remote/tiered_log.h"
+#include "replica/log_opener.h"
+
+namespace strom::replica {
+
+using async::Task;
+using model::Offset;
+
+namespace {
+
+// Logs that have diverged never have an equal batch again, so the last offset that both have decides.
+Task<Result<bool>> differs_from_remote(remote::TieredLog& tiers) {
+  const auto remote = STROM_CO_TRY(co_await tiers.remote());
+  const Offset last = std::min(tiers.local().end_offset(), remote->manifest.end()) - 1;
+  const model::RemoteSegment* copy = remote->manifest.find(last);
+  if (last < tiers.local().start_offset() || copy == nullptr || copy->compacted) co_return false;
+  const log::ReadRequest batch{
+      .from = last, .upper_bound = Offset(INT64_MAX), .max_bytes = 1, .check_crc = true};
+  remote::SegmentReader reader(tiers.store()->loop(), tiers.store()->files(), nullptr, remote->directory,
+                               *copy);
+  const auto theirs = STROM_CO_TRY(co_await reader.read(batch));
+  const auto ours = STROM_CO_TRY(co_await tiers.local().read(batch));
+  co_return !theirs.records.empty() && !ours.records.empty() &&
+      !std::ranges::equal(ours.records.view(), theirs.records.view());
+}
+
+}  // namespace
+
+// Remote storage takes precedence, because the next restore, the lake and the KV snapshots have its rows.
+Task<Status> LogOpener::set_aside_if_forked() {
+  const model::LeaderAndIsr& state = order_.state;
+  const bool is_restored =
+      state.leader == model::kNoServer && state.isr.empty() && state.loss_epoch == state.leader_epoch;
+  if (!is_restored || request_.remote_logs == nullptr || log_->start_offset() == log_->end_offset())
+    co_return Status();
+  Result<bool> differs = false;
+  {
+    remote::TieredLog tiers(states_.loop, request_.remote_logs, order_.path, *log_);
+    differs = co_await differs_from_remote(tiers);
+  }
+  if (!differs.ok()) {
+    log_warn("replica", "failed to compare a restored log with remote storage bucket={} reason={}",
+             order_.bucket, differs.error().message);
+  }
+  if (!differs.ok() || !*differs) co_return Status();
+  log_error("replica",
+            "local log has other rows than remote storage, moving it aside bucket={} table={} end={} to={}",
+            order_.bucket, order_.path, log_->end_offset(),
+            log_->directory().aside_path(order_.path, order_.bucket, now()));
+  co_return co_await replace_with_empty_log();
+}
+
+}  // namespace strom::replica

@@ -1,0 +1,140 @@
+#include "server/groups/restored_offsets.h"
+
+#include <set>
+
+#include "base/contains.h"
+#include "base/display_text.h"
+#include "base/logging.h"
+#include "server/groups/coordinate.h"
+
+namespace strom::server {
+
+using async::Task;
+using coordinator::RestoredEnds;
+using kafka::GroupRow;
+
+namespace {
+
+constexpr async::Duration kClampPause = std::chrono::milliseconds(200);
+// A log without a leader holds up the groups for this long. Its offsets then return to its remote end.
+constexpr async::Duration kClampPatience = std::chrono::minutes(1);
+
+class ClampingGroupStore final : public GroupStore {
+ public:
+  ClampingGroupStore(std::unique_ptr<GroupStore> store, GroupShard& shard, model::BucketId bucket)
+      : store_(std::move(store)),
+        shard_(shard),
+        node_(fmt::format("{}/{}", coordinator::kRestoredGroupsNode, bucket)) {}
+
+  bool is_leader() const override { return store_->is_leader(); }
+  bool is_replicated() const override { return store_->is_replicated(); }
+  bool may_exist(const model::TableBucket& bucket) const override { return store_->may_exist(bucket); }
+  Task<Status> write(std::span<const GroupRow> rows) override { return store_->write(rows); }
+
+  Task<Status> load(std::function<void(GroupRow)> restore) override {
+    const Services& services = shard_.services;
+    const auto read = [node = node_](Home& home) { return home.metastore.get(node); };
+    if (!STROM_CO_TRY(co_await services.home(read))) co_return co_await store_->load(std::move(restore));
+    std::vector<GroupRow> rows;
+    STROM_CO_TRY(co_await store_->load([&rows](GroupRow row) { rows.push_back(std::move(row)); }));
+    const RestoredEnds ends = STROM_CO_TRY(co_await await_ends(rows));
+    const std::vector<GroupRow> changed = clamp_group_rows(rows, ends, services.now());
+    if (!changed.empty()) STROM_CO_TRY(co_await store_->write(changed));
+    const auto remove = [node = node_](Home& home) {
+      return home.metastore.commit({metastore::Operation::remove(node)});
+    };
+    STROM_CO_TRY(co_await services.home(remove));  // It is rejected only if the node is gone.
+    for (GroupRow& row : rows) restore(std::move(row));
+    co_return Status();
+  }
+
+ private:
+  Task<Result<RestoredEnds>> await_ends(const std::vector<GroupRow>& rows) {
+    std::map<model::TableBucket, model::Offset> highest;
+    std::vector<model::TableBucket> open;
+    for (const GroupRow& row : rows) {
+      if (!row.bucket || !row.offset) continue;
+      const auto [entry, added] = highest.try_emplace(*row.bucket, row.offset->offset);
+      entry->second = std::max(entry->second, row.offset->offset);
+      if (added) open.push_back(*row.bucket);
+    }
+    async::EventLoop& loop = shard_.scope.loop();
+    const async::Instant until = loop.now() + kClampPatience;
+    RestoredEnds ends;
+    while (!shard_.scope.stopping() && is_leader()) {
+      const auto read = [buckets = std::exchange(open, {})](Home& home) {
+        return coordinator::read_restored_ends(home.metastore, home.loop, buckets);
+      };
+      for (const auto& [bucket, end] : STROM_CO_TRY(co_await shard_.services.home(read))) {
+        ends[bucket] = end;
+        if (!end.is_final && highest.at(bucket) > end.offset) open.push_back(bucket);
+      }
+      if (open.empty() || loop.now() >= until) co_return ends;
+      co_await async::sleep_for(loop, kClampPause, &shard_.scope.stop_source());
+    }
+    co_return make_error(ErrorCode::kNotLeaderOrFollower, "the group's coordinator has changed; retry");
+  }
+
+  const std::unique_ptr<GroupStore> store_;
+  GroupShard& shard_;
+  const std::string node_;
+};
+
+}  // namespace
+
+std::vector<GroupRow> clamp_group_rows(std::vector<GroupRow>& rows, const RestoredEnds& ends,
+                                       model::Timestamp now) {
+  std::vector<GroupRow> changed;
+  std::set<std::string> groups;
+  for (GroupRow& row : rows) {
+    if (!row.bucket || !row.offset) continue;
+    // The ID of a bucket that was not restored may be issued again.
+    const auto found = ends.find(*row.bucket);
+    const model::Offset end = found != ends.end() ? found->second.offset : model::Offset(0);
+    if (row.offset->offset <= end) continue;
+    if (found != ends.end()) {
+      log_warn("groups",
+               "clamped a group's offset to the end of the restored log group={} bucket={} from={} to={}",
+               printable(row.group), *row.bucket, row.offset->offset, end);
+      groups.insert(row.group);
+    }
+    row.offset->offset = end;
+    row.offset->leader_epoch = model::LeaderEpoch(-1);
+    changed.push_back(row);
+  }
+  for (GroupRow& row : rows) {
+    if (!row.membership || row.membership->members.empty() || !groups.contains(row.group)) continue;
+    kafka::Membership empty;
+    empty.generation = row.membership->generation;
+    empty.protocol_type = row.membership->protocol_type;
+    empty.emptied = now;
+    row.membership = std::move(empty);
+    changed.push_back(row);
+  }
+  // A write may take partial effect, and its repetition finds a group only by an offset that is still high.
+  std::ranges::reverse(changed);
+  return changed;
+}
+
+std::unique_ptr<GroupStore> with_clamped_offsets(std::unique_ptr<GroupStore> store, GroupShard& shard,
+                                                 model::BucketId bucket) {
+  return std::make_unique<ClampingGroupStore>(std::move(store), shard, bucket);
+}
+
+Task<void> clamp_restored_groups(GroupShard& shard) {
+  while (co_await async::sleep_for(shard.scope.loop(), kClampPause, &shard.scope.stop_source()) ==
+         async::WaitResult::kTimeout) {
+    const auto left = co_await shard.services.home(
+        [](Home& home) { return home.metastore.children(std::string(coordinator::kRestoredGroupsNode)); });
+    if (!left.ok()) continue;
+    if (left->empty()) break;
+    for (const model::TableBucket& bucket : shard.led_buckets()) {
+      if (!contains(*left, fmt::to_string(bucket.bucket.value))) continue;
+      const GroupCall call{shard.services, bucket, GroupConsistency::kImmediate,
+                           shard.scope.deadline_after(kClampPause)};
+      (void)co_await on_groups(call, [](kafka::GroupSet&, kafka::GroupTime) { return true; });
+    }
+  }
+}
+
+}  // namespace strom::server

@@ -1,0 +1,37 @@
+#include "server/groups/restored_offsets.h"
+
+#include <random>
+
+#include <gtest/gtest.h>
+
+namespace strom::server {
+namespace {
+
+TEST(RestoredOffsets, OnlyOffsetsPastTheEndMoveAndOnlyTheirGroupsLoseMembers) {
+  const model::TableBucket bucket{model::TableId(1), std::nullopt, model::BucketId(0)};
+  const model::Offset end(10);
+  const coordinator::RestoredEnds ends{{bucket, {end, true}}};
+  std::mt19937 random(1);
+  kafka::Membership active;
+  active.state = kafka::GroupState::kStable;
+  active.members.emplace_back();
+  std::vector<kafka::GroupRow> rows;
+  for (int group = 0; group < 40; ++group) {
+    const kafka::CommittedOffset offset{model::Offset(static_cast<int64_t>(8 + random() % 5))};
+    rows.push_back({fmt::to_string(group), bucket, std::nullopt, offset});
+    rows.push_back({fmt::to_string(group), std::nullopt, active, std::nullopt});
+  }
+  const std::vector<kafka::GroupRow> before = rows;
+  const auto changed = clamp_group_rows(rows, ends, model::Timestamp(5));
+  for (size_t i = 0; i < rows.size(); i += 2) {
+    const bool was_past = before[i].offset->offset > end;
+    EXPECT_EQ(rows[i].offset->offset, std::min(before[i].offset->offset, end));
+    EXPECT_EQ(rows[i + 1].membership->members.empty(), was_past);
+    EXPECT_EQ(std::ranges::count(changed, rows[i]) + std::ranges::count(changed, rows[i + 1]),
+              was_past ? 2 : 0);
+  }
+  EXPECT_TRUE(clamp_group_rows(rows, ends, model::Timestamp(6)).empty());
+}
+
+}  // namespace
+}  // namespace strom::server
