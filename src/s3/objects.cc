@@ -142,10 +142,12 @@ Task<Status> Objects::remove(Location object) {
   co_return Status();
 }
 
-Task<Result<Listing>> Objects::list(Location directory, bool recursive, std::string token) {
+Task<Result<Listing>> Objects::list(Location directory, bool recursive, std::string token,
+                                    std::string after) {
   std::string query = "list-type=2&encoding-type=url&prefix=" + percent_encode(directory.prefix());
   if (!recursive) query += "&delimiter=%2F";
   if (!token.empty()) query += "&continuation-token=" + percent_encode(token);
+  if (token.empty() && !after.empty()) query += "&start-after=" + percent_encode(directory.prefix() + after);
   const Response response = STROM_CO_TRY(co_await send(
       directory,
       {.verb = "list", .method = "GET", .query = query, .on_bucket = true, .hedging = Hedging::kOn}));

@@ -46,8 +46,9 @@ class Objects {
                                                      std::string etag, Hedging hedging = Hedging::kOff);
   async::Task<Status> remove(Location object);
   // One page of the keys below `directory`, after the page that returned `token`. Unless `recursive`, deeper
-  // keys are grouped into prefixes.
-  async::Task<Result<Listing>> list(Location directory, bool recursive, std::string token);
+  // keys are grouped into prefixes. The first page starts after the relative key `after`, if that is set.
+  async::Task<Result<Listing>> list(Location directory, bool recursive, std::string token,
+                                    std::string after = {});
 
   async::Task<Result<MultipartUpload>> begin_upload(Location object);
   async::Task<Status> upload_part(MultipartUpload& upload, Slice body, uint32_t crc32c);

@@ -41,6 +41,39 @@ Task<Result<Buffer>> read_rest(Objects& objects, Location object, ObjectPart fir
   co_return bytes;
 }
 
+Task<Result<std::vector<fs::FileEntry>>> list_entries(Objects store, std::string directory, bool recursive,
+                                                      std::string after) {
+  const Location parent = STROM_CO_TRY(parse_location(directory));
+  const size_t skipped = parent.prefix().size();
+  std::vector<fs::FileEntry> entries;
+  Listing page;
+  do {
+    page = STROM_CO_TRY(co_await store.list(parent, recursive, page.next_token, after));
+    for (const ListedObject& object : page.objects)
+      entries.push_back(
+          {.name = object.key.substr(skipped), .size = object.size, .modified_ms = object.modified_ms});
+    for (const std::string& prefix : page.prefixes)
+      entries.push_back(
+          {.name = prefix.substr(skipped, prefix.find('/', skipped) - skipped), .is_directory = true});
+  } while (!page.next_token.empty());
+  // Hadoop marks a directory with an object that is named like its prefix.
+  std::erase_if(entries,
+                [](const fs::FileEntry& entry) { return entry.name.empty() || entry.name.ends_with('/'); });
+  std::ranges::sort(entries, {}, &fs::FileEntry::name);
+  co_return entries;
+}
+
+Task<Status> remove_objects(Objects& store, EventLoop& loop, std::vector<Location> objects) {
+  for (size_t next = 0; next < objects.size();) {
+    std::vector<Task<Status>> deletes;
+    while (next < objects.size() && deletes.size() < kConcurrentDeletes)
+      deletes.push_back(store.remove(objects[next++]));
+    std::vector<Status> results = co_await async::when_all(loop, std::move(deletes));
+    for (Status& result : results) STROM_CO_TRY(std::move(result));
+  }
+  co_return Status();
+}
+
 }  // namespace
 
 S3FileSystem::S3FileSystem(async::Runtime& runtime, std::string root, Config config,
@@ -122,24 +155,25 @@ Task<Result<Buffer>> S3FileSystem::read_range(EventLoop& loop, std::string path,
 Task<Result<std::vector<fs::FileEntry>>> S3FileSystem::list(EventLoop& loop, std::string directory,
                                                             Deadline deadline) {
   if (!is_s3_uri(directory)) co_return co_await local_.list(loop, std::move(directory), deadline);
-  const Location parent = STROM_CO_TRY(parse_location(directory));
-  const size_t skipped = parent.prefix().size();
-  Objects store = objects(loop, deadline);
-  std::vector<fs::FileEntry> entries;
-  Listing page;
-  do {
-    page = STROM_CO_TRY(co_await store.list(parent, false, page.next_token));
-    for (const ListedObject& object : page.objects)
-      entries.push_back(
-          {.name = object.key.substr(skipped), .size = object.size, .modified_ms = object.modified_ms});
-    for (const std::string& prefix : page.prefixes)
-      entries.push_back(
-          {.name = prefix.substr(skipped, prefix.find('/', skipped) - skipped), .is_directory = true});
-  } while (!page.next_token.empty());
-  // Hadoop marks a directory with an object that is named like its prefix.
-  std::erase_if(entries, [](const fs::FileEntry& entry) { return entry.name.empty(); });
-  std::ranges::sort(entries, {}, &fs::FileEntry::name);
+  co_return co_await list_entries(objects(loop, deadline), std::move(directory), false, "");
+}
+
+Task<Result<std::vector<fs::FileEntry>>> S3FileSystem::list_after(EventLoop& loop, std::string directory,
+                                                                  std::string name, Deadline deadline) {
+  if (!is_s3_uri(directory))
+    co_return co_await local_.list_after(loop, std::move(directory), std::move(name), deadline);
+  auto entries =
+      STROM_CO_TRY(co_await list_entries(objects(loop, deadline), std::move(directory), false, name));
+  // A store may ignore `start-after`.
+  std::erase_if(entries,
+                [&](const fs::FileEntry& entry) { return entry.is_directory || entry.name <= name; });
   co_return entries;
+}
+
+Task<Result<std::vector<fs::FileEntry>>> S3FileSystem::list_tree(EventLoop& loop, std::string directory,
+                                                                 Deadline deadline) {
+  if (!is_s3_uri(directory)) co_return co_await local_.list_tree(loop, std::move(directory), deadline);
+  co_return co_await list_entries(objects(loop, deadline), std::move(directory), true, "");
 }
 
 Task<Status> S3FileSystem::remove(EventLoop& loop, std::string path, Deadline deadline) {
@@ -157,15 +191,23 @@ Task<Status> S3FileSystem::remove_all(EventLoop& loop, std::string directory, De
   Listing page;
   do {
     page = STROM_CO_TRY(co_await store.list(parent, true, page.next_token));
-    for (size_t next = 0; next < page.objects.size();) {
-      std::vector<Task<Status>> deletes;
-      while (next < page.objects.size() && deletes.size() < kConcurrentDeletes)
-        deletes.push_back(store.remove(parent.with_key(page.objects[next++].key)));
-      std::vector<Status> results = co_await async::when_all(loop, std::move(deletes));
-      for (Status& result : results) STROM_CO_TRY(std::move(result));
-    }
+    std::vector<Location> listed;
+    listed.reserve(page.objects.size());
+    for (const ListedObject& object : page.objects) listed.push_back(parent.with_key(object.key));
+    STROM_CO_TRY(co_await remove_objects(store, loop, std::move(listed)));
   } while (!page.next_token.empty());
   co_return Status();
+}
+
+Task<Status> S3FileSystem::remove_known(EventLoop& loop, std::string directory,
+                                        std::vector<std::string> names, Deadline deadline) {
+  if (!is_s3_uri(directory)) co_return co_await local_.remove_all(loop, std::move(directory), deadline);
+  const Location parent = STROM_CO_TRY(parse_location(directory));
+  std::vector<Location> known;
+  known.reserve(names.size());
+  for (const std::string& name : names) known.push_back(parent.with_key(parent.prefix() + name));
+  Objects store = objects(loop, deadline);
+  co_return co_await remove_objects(store, loop, std::move(known));
 }
 
 Task<Result<uint64_t>> S3FileSystem::free_bytes(EventLoop& loop, std::string directory) {

@@ -28,6 +28,13 @@ class S3FileSystem final : public fs::FileSystem {
                                          uint64_t length, async::Deadline deadline) override;
   async::Task<Result<std::vector<fs::FileEntry>>> list(async::EventLoop& loop, std::string directory,
                                                        async::Deadline deadline) override;
+  async::Task<Result<std::vector<fs::FileEntry>>> list_after(async::EventLoop& loop, std::string directory,
+                                                             std::string name,
+                                                             async::Deadline deadline) override;
+  async::Task<Result<std::vector<fs::FileEntry>>> list_tree(async::EventLoop& loop, std::string directory,
+                                                            async::Deadline deadline) override;
+  async::Task<Status> remove_known(async::EventLoop& loop, std::string directory,
+                                   std::vector<std::string> names, async::Deadline deadline) override;
   async::Task<Status> remove(async::EventLoop& loop, std::string path, async::Deadline deadline) override;
   async::Task<Status> remove_all(async::EventLoop& loop, std::string directory,
                                  async::Deadline deadline) override;

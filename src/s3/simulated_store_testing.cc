@@ -144,6 +144,7 @@ Response SimulatedStore::list(Query query) const {
   auto object = objects_.lower_bound(std::max(prefix, form_decode(query["continuation-token"])));
   for (; object != objects_.end() && object->first.starts_with(prefix); ++object) {
     const std::string& key = object->first;
+    if (key <= query["start-after"]) continue;
     const size_t slash = query.contains("delimiter") ? key.find('/', prefix.size()) : std::string::npos;
     if (!last_group.empty() && key.starts_with(last_group)) continue;
     if (count++ == kPageSize) {
