@@ -5,7 +5,9 @@
 
 #include "base/logging.h"
 #include "base/remote_dirs.h"
+#include "fs/uri.h"
 #include "model/cluster_marker.h"
+#include "model/store_generation.h"
 #include "server/storage/original_roots.h"
 
 namespace strom::server {
@@ -19,6 +21,10 @@ namespace {
 constexpr async::Duration kMatchingRootInterval = std::chrono::seconds(10);
 constexpr async::Duration kMismatchedRootInterval = std::chrono::seconds(1);
 constexpr async::Duration kRootInspectionTimeout = std::chrono::seconds(30);
+// On an object store, a matching marker stands this long for the routine check, and for the one before an
+// upload.
+constexpr async::Duration kRoutineMarkerAge = std::chrono::minutes(1);
+constexpr async::Duration kUploadMarkerAge = std::chrono::seconds(1);
 
 bool is_below_root(std::string_view path, std::string_view root) {
   return path.starts_with(root) && (path.size() == root.size() || path[root.size()] == '/');
@@ -102,6 +108,7 @@ Task<bool> VerifiedRemote::inspect_configured(async::TaskScope& scope) {
   }
   bool mismatched = false;
   for (const std::string& path : configured) {
+    if (has_matched_within(path, kRoutineMarkerAge, scope.loop().now())) continue;
     // Log tiering reports a store that cannot be read.
     const auto finding = co_await inspect(scope.loop(), path, scope.deadline_after(kRootInspectionTimeout));
     mismatched |= finding.ok() && finding->has_value();
@@ -130,14 +137,17 @@ Task<Result<VerifiedRemote::Finding>> VerifiedRemote::inspect(EventLoop& loop, s
     const std::scoped_lock lock(mutex_);
     was_marked = roots_.at(root).marked;
   }
+  const async::Instant began = loop.now();
   const auto content = STROM_CO_TRY(co_await activity_.count(inner_->read(loop, path, deadline)));
   const std::scoped_lock lock(mutex_);
   Root& state = roots_.at(root);
   Finding finding;
+  state.matched_at.reset();
   if (content) {
     // A corrupt marker identifies no cluster, and a tablet server rewrites it.
     const auto marker = model::ClusterMarker::parse_json(as_text(*content));
-    state.marked |= marker.ok() && marker->id == identity_.cluster_id();
+    if (marker.ok() && marker->id == identity_.cluster_id()) state.matched_at = began;
+    state.marked |= state.matched_at.has_value();
     if (marker.ok() && marker->id != identity_.cluster_id()) {
       finding = Mismatch{true, fmt::format("the remote directory {} belongs to cluster {:.64}, expected "
                                            "cluster {}; bring back the original directory",
@@ -170,10 +180,27 @@ Task<Status> VerifiedRemote::check_change(EventLoop& loop, std::string path, Dea
   co_return finding ? Status(Error{ErrorCode::kStorage, finding->message}) : Status();
 }
 
+bool VerifiedRemote::has_matched_within(const std::string& root, async::Duration age,
+                                        async::Instant now) const {
+  if (fs::local_path(root).ok()) return false;
+  const std::scoped_lock lock(mutex_);
+  const std::optional<async::Instant>& matched_at = roots_.at(root).matched_at;
+  return matched_at && now < *matched_at + age;
+}
+
+// The files of remote logs have random names, so writing one cannot replace another cluster's file.
+Task<Status> VerifiedRemote::check_upload(EventLoop& loop, std::string path, Deadline deadline) {
+  const std::optional<std::string> found = root_of(path);
+  if (found && path.starts_with(*found + "/log/") && !belongs_to_original(path) &&
+      has_matched_within(*found, kUploadMarkerAge, loop.now()))
+    co_return Status();
+  co_return co_await check_change(loop, std::move(path), deadline);
+}
+
 // Manifests and other documents are written last, and then committed to the metadata store. The second check
 // keeps that commit from naming files in a root that was replaced during the write.
 Task<Status> VerifiedRemote::write(EventLoop& loop, std::string path, Buffer content, Deadline deadline) {
-  STROM_CO_TRY(co_await check_change(loop, path, deadline));
+  STROM_CO_TRY(co_await check_upload(loop, path, deadline));
   STROM_CO_TRY(co_await activity_.count(inner_->write(loop, path, std::move(content), deadline)));
   co_return co_await check_change(loop, path, deadline);
 }
@@ -195,7 +222,7 @@ Task<Result<bool>> VerifiedRemote::create(EventLoop& loop, std::string path, Buf
 }
 
 Task<Result<fs::Content>> VerifiedRemote::upload(EventLoop& loop, fs::Copy copy, Deadline deadline) {
-  STROM_CO_TRY(co_await check_change(loop, copy.to, deadline));
+  STROM_CO_TRY(co_await check_upload(loop, copy.to, deadline));
   co_return co_await inner_->upload(loop, std::move(copy), deadline);
 }
 
@@ -216,6 +243,13 @@ Task<Status> VerifiedRemote::remove_all(EventLoop& loop, std::string directory, 
   co_return failed_deletions_.record(directory, true, std::move(done));
 }
 
+Task<Status> VerifiedRemote::remove_known(EventLoop& loop, std::string directory,
+                                          std::vector<std::string> names, Deadline deadline) {
+  if (belongs_to_original(directory)) co_return Status();
+  STROM_CO_TRY(co_await check_change(loop, directory, deadline));
+  co_return co_await inner_->remove_known(loop, std::move(directory), std::move(names), deadline);
+}
+
 // The error is transient so that callers wait for the right root, and do not take their file for corrupt.
 Task<Status> VerifiedRemote::check_read(EventLoop& loop, std::string path, Deadline deadline) {
   const std::optional<std::string> found = root_of(path);
@@ -228,6 +262,8 @@ Task<Status> VerifiedRemote::check_read(EventLoop& loop, std::string path, Deadl
 Task<Result<std::optional<Buffer>>> VerifiedRemote::read(EventLoop& loop, std::string path,
                                                          Deadline deadline) {
   auto content = STROM_CO_TRY(co_await activity_.count(inner_->read(loop, path, deadline)));
+  // Servers poll this file, and treat its absence like a failed read.
+  if (!content && path.ends_with(model::StoreGeneration::kFile)) co_return content;
   STROM_CO_TRY(co_await check_read(loop, path, deadline));
   co_return content;
 }
@@ -235,6 +271,21 @@ Task<Result<std::optional<Buffer>>> VerifiedRemote::read(EventLoop& loop, std::s
 Task<Result<std::vector<fs::FileEntry>>> VerifiedRemote::list(EventLoop& loop, std::string directory,
                                                               Deadline deadline) {
   auto entries = STROM_CO_TRY(co_await activity_.count(inner_->list(loop, directory, deadline)));
+  STROM_CO_TRY(co_await check_read(loop, directory, deadline));
+  co_return entries;
+}
+
+Task<Result<std::vector<fs::FileEntry>>> VerifiedRemote::list_after(EventLoop& loop, std::string directory,
+                                                                    std::string name, Deadline deadline) {
+  auto entries =
+      STROM_CO_TRY(co_await activity_.count(inner_->list_after(loop, directory, std::move(name), deadline)));
+  STROM_CO_TRY(co_await check_read(loop, directory, deadline));
+  co_return entries;
+}
+
+Task<Result<std::vector<fs::FileEntry>>> VerifiedRemote::list_tree(EventLoop& loop, std::string directory,
+                                                                   Deadline deadline) {
+  auto entries = STROM_CO_TRY(co_await inner_->list_tree(loop, directory, deadline));
   STROM_CO_TRY(co_await check_read(loop, directory, deadline));
   co_return entries;
 }

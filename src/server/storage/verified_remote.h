@@ -60,6 +60,13 @@ class VerifiedRemote final : public fs::FileSystem {
                                                   async::Deadline deadline) override;
   async::Task<Result<std::vector<fs::FileEntry>>> list(async::EventLoop& loop, std::string directory,
                                                        async::Deadline deadline) override;
+  async::Task<Result<std::vector<fs::FileEntry>>> list_after(async::EventLoop& loop, std::string directory,
+                                                             std::string name,
+                                                             async::Deadline deadline) override;
+  async::Task<Result<std::vector<fs::FileEntry>>> list_tree(async::EventLoop& loop, std::string directory,
+                                                            async::Deadline deadline) override;
+  async::Task<Status> remove_known(async::EventLoop& loop, std::string directory,
+                                   std::vector<std::string> names, async::Deadline deadline) override;
 
   // Data files have random names or checksums, which come from documents that read() has returned.
   async::Task<Result<fs::Content>> download(async::EventLoop& loop, fs::Copy copy,
@@ -88,6 +95,8 @@ class VerifiedRemote final : public fs::FileSystem {
   struct Root {
     bool configured = false;
     bool marked = false;  // this process has seen the cluster's marker there
+    std::optional<async::Instant> matched_at =
+        std::nullopt;  // when the last read began, if it found that marker
   };
   struct Mismatch {
     bool foreign = false;  // otherwise the marker has disappeared
@@ -99,6 +108,8 @@ class VerifiedRemote final : public fs::FileSystem {
   std::optional<std::string> root_of(const std::string& path) const;
   async::Task<Result<Finding>> inspect(async::EventLoop& loop, std::string root, async::Deadline deadline);
   async::Task<Status> check_change(async::EventLoop& loop, std::string path, async::Deadline deadline);
+  bool has_matched_within(const std::string& root, async::Duration age, async::Instant now) const;
+  async::Task<Status> check_upload(async::EventLoop& loop, std::string path, async::Deadline deadline);
   async::Task<Status> check_read(async::EventLoop& loop, std::string path, async::Deadline deadline);
   // Returns whether a configured root has a mismatch.
   async::Task<bool> inspect_configured(async::TaskScope& scope);
