@@ -18,7 +18,7 @@ constexpr uint64_t kFirstReadBytes = 256 << 10;
 }  // namespace
 
 Task<Status> Scanner::open() {
-  listing_ = STROM_CO_TRY(co_await stream_.list());
+  listing_ = STROM_CO_TRY(co_await stream_.list_live());
   if (listing_.seals == 0) damage_ = fmt::format("{} is missing", stream_.seal_path(0));
   gap_ = listing_.first_gap();
   next_ = listing_.start;
@@ -101,7 +101,7 @@ Task<Status> Scanner::read(ScannedObject& object) {
 // A listing is not atomic, so it may lack an object that was written while it ran, and show later ones.
 Task<Status> Scanner::check_gap() {
   if (gap_ >= floor_ || !damage_.empty()) co_return Status();
-  if (STROM_CO_TRY(co_await stream_.list()).first_gap() != gap_)
+  if (STROM_CO_TRY(co_await stream_.list(listing_.start)).first_gap() != gap_)
     co_return make_error(ErrorCode::kStorage, "{} changed while it was listed", stream_.directory());
   damage_ = fmt::format("{} is missing", stream_.object_path(gap_));
   co_return Status();

@@ -16,6 +16,7 @@ namespace {
 constexpr std::string_view kStartPrefix = "start-";
 constexpr std::string_view kSealPrefix = "seal-";
 constexpr size_t kNumberDigits = 12;
+constexpr uint64_t kPastAllObjects = 1'000'000'000'000;
 constexpr size_t kConcurrentTrims = 8;
 
 std::string numbered_name(std::string_view prefix, uint64_t number) {
@@ -83,10 +84,12 @@ Task<Status> Stream::create() const {
   return store_.files.write(store_.loop, seal_path(0), Seal().encode(), store_.deadline);
 }
 
-Task<Result<StreamListing>> Stream::list() const {
+Task<Result<StreamListing>> Stream::list(uint64_t from) const {
+  const std::string after = from == 0 ? "" : numbered_name("", from - 1);
+  const auto files =
+      STROM_CO_TRY(co_await store_.files.list_after(store_.loop, directory(), after, store_.deadline));
   StreamListing listing;
-  for (const auto& file :
-       STROM_CO_TRY(co_await store_.files.list(store_.loop, directory(), store_.deadline))) {
+  for (const fs::FileEntry& file : files) {
     if (const auto object = number_in_name("", file)) listing.objects[*object] = file.size;
     if (const auto number = number_in_name(kSealPrefix, file))
       listing.seals = std::max(listing.seals, *number + 1);
@@ -96,6 +99,11 @@ Task<Result<StreamListing>> Stream::list() const {
     }
   }
   co_return listing;
+}
+
+Task<Result<StreamListing>> Stream::list_live() const {
+  const uint64_t start = STROM_CO_TRY(co_await list(kPastAllObjects)).start;
+  co_return co_await list(start);
 }
 
 Task<Result<std::optional<Seal>>> Stream::read_seal(uint64_t number) const {
@@ -108,7 +116,7 @@ Task<Result<std::optional<Seal>>> Stream::read_seal(uint64_t number) const {
 }
 
 Task<Status> Stream::seal(Seal seal) const {
-  uint64_t number = STROM_CO_TRY(co_await list()).seals;
+  uint64_t number = STROM_CO_TRY(co_await list(kPastAllObjects)).seals;
   if (number == 0) co_return Status();
   const Buffer bytes = seal.encode();
   while (!STROM_CO_TRY(co_await store_.files.create(store_.loop, seal_path(number), bytes, store_.deadline)))
@@ -116,8 +124,8 @@ Task<Status> Stream::seal(Seal seal) const {
   co_return Status();
 }
 
-Task<Status> Stream::trim(fs::ReleasePermit permit, uint64_t start) const {
-  const StreamListing listing = STROM_CO_TRY(co_await list());
+Task<Status> Stream::trim(fs::ReleasePermit permit, uint64_t start, uint64_t from) const {
+  const StreamListing listing = STROM_CO_TRY(co_await list(from));
   if (start > listing.start)
     STROM_CO_TRY(co_await store_.files.write(store_.loop, path(kStartPrefix, start), {}, store_.deadline));
   start = std::max(start, listing.start);

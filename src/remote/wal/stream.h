@@ -46,14 +46,18 @@ class Stream {
   std::string seal_path(uint64_t number) const;
 
   async::Task<Status> create() const;
-  async::Task<Result<StreamListing>> list() const;
+  // Leaves out the objects before `from`. In a versioned bucket, each trimmed object leaves a delete marker,
+  // which slows down the listings that pass it.
+  async::Task<Result<StreamListing>> list(uint64_t from = 0) const;
+  // Leaves out the objects that are no longer needed, at the cost of a second request.
+  async::Task<Result<StreamListing>> list_live() const;
   // Returns nothing if that seal does not exist, and kCorruptRecord if it is corrupt.
   async::Task<Result<std::optional<Seal>>> read_seal(uint64_t number) const;
   // Adds a seal. A later listing has every object for which the writer acknowledges a covered batch. Does
   // nothing if the stream does not exist, since its writer then acknowledges nothing.
   async::Task<Status> seal(Seal seal) const;
-  // Deletes the objects before `start`.
-  async::Task<Status> trim(fs::ReleasePermit permit, uint64_t start) const;
+  // Deletes the objects before `start`, but does not look for any before `from`.
+  async::Task<Status> trim(fs::ReleasePermit permit, uint64_t start, uint64_t from = 0) const;
 
  private:
   std::string path(std::string_view prefix, uint64_t number) const;

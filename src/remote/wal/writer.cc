@@ -153,7 +153,8 @@ Task<bool> Writer::is_current(Term term, async::Instant until) {
 Task<Status> Writer::audit() {
   const uint64_t objects = committed_;
   const uint64_t seals = next_seal_;
-  const StreamListing listing = STROM_CO_TRY(co_await stream_.list());
+  const uint64_t known_start = sizes_.empty() ? objects : sizes_.begin()->first;
+  const StreamListing listing = STROM_CO_TRY(co_await stream_.list(known_start));
   if (listing.seals < seals) end(fmt::format("{} is missing", stream_.seal_path(seals - 1)));
   if (listing.first_gap() < objects)
     end(fmt::format("{} is missing", stream_.object_path(listing.first_gap())));

@@ -91,7 +91,8 @@ Task<Status> Consolidation::trim_oldest_round() {
   // The first check spares the coordinator from writing descriptors at each poll.
   STROM_CO_TRY(co_await check_released(round, false));
   const auto permit = STROM_CO_TRY(co_await check_released(round, true));
-  STROM_CO_TRY(co_await writer_.stream().trim(permit, round.end));
+  STROM_CO_TRY(co_await writer_.stream().trim(permit, round.end, trimmed_round_start_));
+  trimmed_round_start_ = std::exchange(trimmed_round_end_, round.end);
   STROM_CHECK(writer_.backlog().closed().front().end == round.end, "the round changed while it was trimmed");
   writer_.backlog().release();
   co_return Status();

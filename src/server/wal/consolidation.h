@@ -35,6 +35,9 @@ class Consolidation {
   const async::Duration interval_;
   const uint64_t max_backlog_;
   const std::function<void()> upload_soon_;
+  // A trim also lists the objects of the previous one, which a late request may have written again.
+  uint64_t trimmed_round_start_ = 0;
+  uint64_t trimmed_round_end_ = 0;
   Status last_trim_;
   // The terms of the oldest round that are not consolidated, and how far they are.
   remote::wal::Backlog::Ends holders_;
