@@ -23,6 +23,9 @@ struct Written {
 class TableTiering {
  public:
   virtual ~TableTiering() = default;
+  // Whether the last round committed nothing, and no rows have arrived since. It does not read the lake
+  // table.
+  virtual async::Task<bool> is_idle() { co_return false; }
   // Reloads the lake table. Later commits carry `owner`.
   virtual async::Task<Result<model::LakeSighting>> refresh(std::string owner) = 0;
   // Whether the lake table, whose history has expired, has the rows that were registered. May read them all.

@@ -16,6 +16,16 @@ namespace {
 constexpr async::Duration kHeartbeatInterval = std::chrono::milliseconds(250);
 constexpr async::Duration kHeartbeatTimeout = std::chrono::seconds(10);
 constexpr async::Duration kLastHeartbeatTimeout = std::chrono::seconds(1);
+constexpr int64_t kIdleTablesReadPerRound = 10;
+
+// A sync, another worker's round and a new coordinator each break the sequence of epochs.
+bool may_skip_idle_round(const client::TieringClaim& claim, const client::TieringClaim& previous,
+                         int64_t tables) {
+  const int64_t period = (tables + kIdleTablesReadPerRound - 1) / kIdleTablesReadPerRound;
+  return claim.coordinator_epoch == previous.coordinator_epoch &&
+         claim.tiering_epoch == previous.tiering_epoch + 1 &&
+         (claim.tiering_epoch + claim.table.value) % period != 0;
+}
 
 }  // namespace
 
@@ -127,7 +137,11 @@ Task<Result<bool>> Worker::open_and_run(client::TieringClaim claim) {
   if (table.lake == nullptr || info.schema_id != table.info.schema_id ||
       info.descriptor() != table.info.descriptor())
     table.lake = open_table_(info);
+  const bool may_skip =
+      info.modified == table.info.modified && may_skip_idle_round(claim, table.previous, std::ssize(tables_));
   table.info = std::move(info);
+  table.previous = std::move(claim);
+  if (may_skip && co_await table.lake->is_idle()) co_return false;
   co_return co_await run_round(connection_, table.info, *table.lake, scope_.stop_source());
 }
 

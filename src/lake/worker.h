@@ -36,6 +36,7 @@ class Worker {
     std::unique_ptr<TableTiering> lake;
     std::optional<client::TieringClaim> claim;  // while a round runs
     bool cancelled = false;
+    client::TieringClaim previous;
     async::Instant last_used;
     size_t bytes = 0;  // as of its last round
   };

@@ -97,6 +97,15 @@ Status LakeTiering::open() {
   return {};
 }
 
+// The round that follows reports an error.
+Task<bool> LakeTiering::is_idle() {
+  return blocking([this] {
+    if (!idle_at_) return false;
+    const auto plans = plan(*idle_at_);
+    return plans.ok() && plans->empty();
+  });
+}
+
 Task<Result<model::LakeSighting>> LakeTiering::refresh(std::string owner) {
   return blocking([this, owner = std::move(owner)]() -> Result<model::LakeSighting> {
     STROM_CHECK(transaction_ == nullptr, "LAKE-2: {} is reloaded under a transaction", table_.path);
@@ -221,6 +230,7 @@ Result<lake::Written> LakeTiering::copy(const model::LakeRecord& record,
 Task<Result<lake::Written>> LakeTiering::write(model::LakeRecord record, bool always) {
   return blocking([this, record = std::move(record), always]() -> Result<lake::Written> {
     const std::vector<BucketPlan> plans = STROM_TRY(plan(record.offsets));
+    idle_at_ = plans.empty() ? std::optional(record.offsets) : std::nullopt;
     // An empty lake table belongs to nobody until somebody has rows for it.
     if (!plans.empty() || lake_->head().has_snapshots) STROM_TRY(claim(record.owner));
     if (plans.empty() && !always && !STROM_TRY(lake_->evolved_since_snapshot())) return lake::Written();
@@ -249,6 +259,7 @@ Task<Result<int64_t>> LakeTiering::commit(std::string offsets_path) {
   return blocking([this, path = std::move(offsets_path)]() -> Result<int64_t> {
     STROM_CHECK(transaction_ != nullptr, "LAKE-1: {} commits offsets without a transaction", table_.path);
     const std::unique_ptr<columnar::Transaction> transaction = std::move(transaction_);
+    idle_at_.reset();
     if (cancelled_) return make_error(ErrorCode::kFencedTieringEpoch, "the round was cancelled");
     return transaction->commit(path);
   });

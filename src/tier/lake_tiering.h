@@ -54,6 +54,7 @@ class LakeTiering final : public lake::TableTiering {
  public:
   LakeTiering(TieringResources& resources, model::TableInfo table);
 
+  async::Task<bool> is_idle() override;
   async::Task<Result<model::LakeSighting>> refresh(std::string owner) override;
   async::Task<Result<bool>> has_rows_of(model::LakeRecord record) override;
   async::Task<Result<lake::Written>> write(model::LakeRecord record, bool always) override;
@@ -82,6 +83,7 @@ class LakeTiering final : public lake::TableTiering {
   std::unique_ptr<columnar::LakeTable> lake_;
   std::unique_ptr<columnar::Transaction> transaction_;
   bool is_claimed_ = false;
+  std::optional<model::LakeOffsets> idle_at_;       // if the last round committed nothing
   std::optional<lake::TieringSnapshot> compacted_;  // the policy found nothing to do in it
   int64_t next_orphan_cleanup_ms_;
   std::atomic<bool> cancelled_ = false;

@@ -73,6 +73,8 @@ std::optional<TieringRound> TieringSchedule::assign(const TieringWorker& worker,
   table.state = TieringState::kTiering;
   table.worker = worker;
   table.reported = false;
+  // A Strom worker may leave an idle table alone only in consecutive epochs.
+  if (table.rerun && worker.is_strom) ++table.epoch;
   table.rerun = false;
   table.started = now.instant;
   table.due = now.instant + timeout_of(worker);
@@ -149,10 +151,8 @@ void TieringSchedule::request_sync(model::TableId id, TieringTime now) {
   const auto found = tables_.find(id);
   if (found == tables_.end()) return;
   Table& table = found->second;
-  if (table.state == TieringState::kTiering) {
-    table.rerun = true;
-    return;
-  }
+  table.rerun = true;
+  if (table.state == TieringState::kTiering) return;
   table.due = std::min(table.due, now.instant);
   table.state = TieringState::kPending;
 }

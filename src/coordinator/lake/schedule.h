@@ -53,7 +53,7 @@ class TieringSchedule {
     model::TieringState state = model::TieringState::kScheduled;
     int64_t epoch = 0;
     bool reported = false;   // the round of this epoch was ended by its worker, which may repeat the report
-    bool rerun = false;      // a sync was requested during the round
+    bool rerun = false;      // a sync was requested since the last round began
     async::Instant due;      // while tiering: when the worker times out
     async::Instant started;  // the current or last round
     async::Duration took{};  // the last round

@@ -2,6 +2,7 @@
 
 #include "base/logging.h"
 #include "coordinator/lake/snapshot_reader.h"
+#include "model/node_paths.h"
 #include "server/tablet/historical_buckets.h"
 
 namespace strom::server {
@@ -16,12 +17,26 @@ constexpr int64_t kRoundsPerLakeReload = 30;
 
 using LakeTablePaths = std::map<model::TableId, model::TablePath>;
 
-Task<Result<LakeRegistration>> read_readable_registration(Home& home, fs::FileSystem& remote,
-                                                          model::TablePath path, model::TableId table) {
-  const coordinator::LakeOffsetsFiles files(home.loop, remote, path, table);
-  auto read = co_await files.read_registration(home.metastore, {.readable = true});
-  if (read.ok()) home.lake_registrations.note_read(table, read->node);
-  co_return read;
+// Offsets files never change, so a registration is current for as long as its node is.
+struct LoadedRegistration {
+  metastore::Node node;
+  LakeRegistration registration;
+};
+using LoadedRegistrationRef = std::shared_ptr<const LoadedRegistration>;
+
+Task<Result<LoadedRegistrationRef>> read_readable_registration(Home& home, fs::FileSystem& remote,
+                                                               model::TablePath path, model::TableId table,
+                                                               LoadedRegistrationRef last) {
+  metastore::Node node = STROM_CO_TRY(co_await home.metastore.get(model::node_paths::lake_table(table)))
+                             .value_or(metastore::Node());
+  if (last == nullptr || last->node.version != node.version || last->node.data != node.data) {
+    const coordinator::LakeOffsetsFiles files(home.loop, remote, path, table);
+    LakeRegistration read =
+        STROM_CO_TRY(co_await files.read_registration(home.metastore, {.readable = true}));
+    last = std::make_shared<const LoadedRegistration>(LoadedRegistration{std::move(node), std::move(read)});
+  }
+  home.lake_registrations.note_read(table, last->registration.node);
+  co_return last;
 }
 
 bool apply_lake_registration(TabletShard& shard, model::TableId table, const LakeRegistration& read,
@@ -69,23 +84,32 @@ Task<Result<LakeLagOrTable>> read_lake_lag(TabletShard& shard, model::TableBucke
                        replica->table().path, model::kLakeEnabledKey);
 }
 
-}  // namespace
-
-Task<Status> load_lake_offsets(const Services& services, model::TablePath path, model::TableId table) {
-  const auto read = std::make_shared<const LakeRegistration>(
-      STROM_CO_TRY(co_await services.home([path, table, remote = services.facts().remote](Home& home) {
-        return read_readable_registration(home, *remote, path, table);
-      })));
-  const model::Timestamp since = std::min(read->node.commit_time.value_or(services.now()), services.now());
+// `last` is the result of an earlier call, or null.
+Task<Result<LoadedRegistrationRef>> reload_lake_offsets(const Services& services, model::TablePath path,
+                                                        model::TableId table, LoadedRegistrationRef last) {
+  const LoadedRegistrationRef loaded =
+      STROM_CO_TRY(co_await services.home([path, table, last, remote = services.facts().remote](Home& home) {
+        return read_readable_registration(home, *remote, path, table, last);
+      }));
+  const LakeRegistration& read = loaded->registration;
+  const model::Timestamp since = std::min(read.node.commit_time.value_or(services.now()), services.now());
   for (size_t shard = 0; shard < services.tablet_shards(); ++shard) {
     co_await services.tablet(
         shard,
-        [table, read, since](TabletShard& tablet) {
-          return apply_lake_registration(tablet, table, *read, since);
+        [table, loaded, since](TabletShard& tablet) {
+          return apply_lake_registration(tablet, table, loaded->registration, since);
         },
         false);
   }
-  co_return read->offsets.ok() ? Status() : Status(read->offsets.error());
+  if (!read.offsets.ok()) co_return read.offsets.error();
+  co_return loaded;
+}
+
+}  // namespace
+
+Task<Status> load_lake_offsets(const Services& services, model::TablePath path, model::TableId table) {
+  STROM_CO_TRY(co_await reload_lake_offsets(services, std::move(path), table, nullptr));
+  co_return Status();
 }
 
 Task<Result<replica::LakeLag>> lake_lag_of(const Services& services, model::TableBucket bucket) {
@@ -102,6 +126,7 @@ Task<Result<replica::LakeLag>> lake_lag_of(const Services& services, model::Tabl
 
 Task<void> follow_lake_offsets(const Services& services, async::TaskScope& scope) {
   std::map<model::TableId, std::string> errors;
+  std::map<model::TableId, LoadedRegistrationRef> known;
   for (int64_t round = 1; !scope.stopping(); ++round) {
     LakeTablePaths tables;
     for (size_t shard = 0; shard < services.tablet_shards(); ++shard) {
@@ -112,10 +137,13 @@ Task<void> follow_lake_offsets(const Services& services, async::TaskScope& scope
           },
           LakeTablePaths()));
     }
+    if (round % kRoundsPerLakeReload == 0)
+      std::erase_if(known, [&](const auto& entry) { return !tables.contains(entry.first); });
     auto logged = std::exchange(errors, {});
     for (const auto& [table, path] : tables) {
       if (scope.stopping()) co_return;
-      const Status loaded = co_await load_lake_offsets(services, path, table);
+      const auto loaded = co_await reload_lake_offsets(services, path, table, known[table]);
+      known[table] = loaded.ok() ? *loaded : nullptr;
       if (loaded.ok()) continue;
       errors[table] = loaded.error().message;
       if (logged[table] == errors[table]) continue;
