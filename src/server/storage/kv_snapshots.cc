@@ -75,9 +75,11 @@ Task<void> KvSnapshots::find_buckets() {
   std::map<TableBucket, BucketRef> led;
   for (auto& [id, path, widened_to] : found) {
     const auto known = buckets_.find(id);
-    led[id] = known != buckets_.end() ? known->second
-                                      : std::make_shared<Bucket>(Bucket{
-                                            .id = id, .path = std::move(path), .last = scope_.loop().now()});
+    led[id] =
+        known != buckets_.end()
+            ? known->second
+            : std::make_shared<Bucket>(Bucket{
+                  .id = id, .path = std::move(path), .last = scope_.loop().now(), .idle_looks = led.size()});
     led[id]->widened_to = widened_to;
   }
   // Others are forgotten, but not while a snapshot is made: the bucket could come back meanwhile.
@@ -123,7 +125,7 @@ Task<Result<std::optional<int64_t>>> KvSnapshots::take_now(TableBucket id) {
   while (bucket->busy && !scope_.stopping()) co_await finished_.wait(scope_.until_stopped());
   if (scope_.stopping()) co_return Services::stopping();
   const int64_t before = bucket->base ? bucket->base->id : -1;
-  STROM_CO_TRY(co_await look_at(bucket, Occasion::kInterval));
+  STROM_CO_TRY(co_await look_at(bucket, Occasion::kRequest));
   if (!bucket->base || bucket->base->id == before) co_return std::nullopt;
   co_return bucket->base->id;
 }
@@ -156,7 +158,7 @@ Task<Status> KvSnapshots::look_at(BucketRef bucket, Occasion occasion) {
   if (is_lost) is_lost = (co_await check_root(bucket->root)).ok();
   bucket->error = is_lost ? done.error().message : "";
   if (bucket->failing) bucket->widening_retry = scope_.loop().now() + kWideningRetry;
-  if (occasion == Occasion::kInterval) {
+  if (occasion != Occasion::kWidening) {
     bucket->last = scope_.loop().now();
     bucket->looked_at = true;
   }

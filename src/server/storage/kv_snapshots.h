@@ -96,9 +96,10 @@ class KvSnapshots {
     async::Instant widening_retry{};
     model::Offset released_to{0};
     int32_t owed_snapshots = 0;  // to release_changelog(), even without a change
+    size_t idle_looks = 0;       // It starts at a different number for each bucket.
   };
   using BucketRef = std::shared_ptr<Bucket>;
-  enum class Occasion : uint8_t { kInterval, kWidening };
+  enum class Occasion : uint8_t { kInterval, kRequest, kWidening };
 
   async::Task<void> run();
   async::Task<void> find_buckets();
@@ -119,6 +120,8 @@ class KvSnapshots {
   std::string remote_dir(const Bucket& bucket) const;
   async::Task<Status> verify_local(model::TableBucket id, std::string path);
   // kv_snapshots_verify.cc
+  // Counts a look that takes no snapshot, and returns whether it checks the latest one.
+  bool is_idle_check_due(Bucket& bucket) const;
   async::Task<Status> check_base(const Bucket& bucket);
   // Whether the latest snapshot can't be restored; `base` then keeps only the files that can be reused.
   async::Task<Result<bool>> base_needs_replacing(Bucket& bucket, model::LeaderEpoch epoch);

@@ -150,17 +150,21 @@ Task<Status> KvSnapshots::take_if_changed(Bucket& bucket, Occasion occasion) {
   if (progress->is_widening) co_return Status();
   if (services_.facts().failed_deletions->take_retry(remote_dir(bucket)) == FailedDeletions::Retry::kDue)
     bucket.tidy_in.reset();
+  const bool is_routine = occasion == Occasion::kInterval && bucket.tidy_in == progress->epoch;
   STROM_CO_TRY(co_await tidy(bucket, progress->epoch));
-  const bool replace = STROM_CO_TRY(co_await base_needs_replacing(bucket, progress->epoch));
-  const bool changed = progress->applied > (bucket.base ? bucket.base->log_offset : model::Offset(0));
-  const bool narrow = bucket.base && bucket.base->widened_to < progress->widened_to;
-  // Clients that read a snapshot see its expired rows.
-  const uint64_t swept_before = same(bucket.store, progress->store) ? bucket.swept_rows : 0;
-  const bool swept = bucket.base && progress->swept_rows > swept_before;
-  if (!narrow && !replace) {
+  const auto is_narrow = [&] { return bucket.base && bucket.base->widened_to < progress->widened_to; };
+  const auto is_outdated = [&] {
+    const bool changed = progress->applied > (bucket.base ? bucket.base->log_offset : model::Offset(0));
+    // Clients that read a snapshot see its expired rows.
+    const uint64_t swept_before = same(bucket.store, progress->store) ? bucket.swept_rows : 0;
+    return changed || (bucket.base && progress->swept_rows > swept_before) || bucket.owed_snapshots > 0;
+  };
+  bool replace = false;
+  if (!is_routine || is_narrow() || is_outdated() || is_idle_check_due(bucket))
+    replace = STROM_CO_TRY(co_await base_needs_replacing(bucket, progress->epoch));
+  if (!is_narrow() && !replace) {
     bucket.snapshot_widened_to = progress->widened_to;
-    if (occasion == Occasion::kWidening || (!changed && !swept && bucket.owed_snapshots == 0))
-      co_return Status();
+    if (occasion == Occasion::kWidening || !is_outdated()) co_return Status();
   }
   const std::string directory = async::join_path(progress->state, kCheckpointDir);
   co_await remove_local(directory);  // a crash may have left one

@@ -12,6 +12,7 @@ using async::Task;
 
 namespace {
 
+constexpr size_t kIdleSnapshotChecksPerInterval = 10;
 // In the bucket's data directory.
 constexpr std::string_view kScrubDownload = ".strom_scrub";
 
@@ -20,6 +21,13 @@ Result<std::string> scrub_download_path(TabletShard& shard, const model::TableBu
 }
 
 }  // namespace
+
+bool KvSnapshots::is_idle_check_due(Bucket& bucket) const {
+  if (bucket.failing || bucket.latest_is_lost || !bucket.corrupt_files.empty()) return true;
+  const size_t period =
+      (buckets_.size() + kIdleSnapshotChecksPerInterval - 1) / kIdleSnapshotChecksPerInterval;
+  return period <= 1 || ++bucket.idle_looks % period == 0;
+}
 
 Task<Status> KvSnapshots::check_base(const Bucket& bucket) {
   fs::FileSystem& files = *services_.facts().remote;
