@@ -100,6 +100,7 @@ Offset RemoteLogManifest::contiguous_start(Offset offset) const {
 void RemoteLogManifest::append(RemoteSegment segment) {
   segment.logical_start = std::max(segment.logical_start, end());
   if (segment.logical_start >= segment.logical_end) return;
+  if (segment.logical_end > copied_end) inline_writers.clear();
   copied_end = std::max(copied_end, segment.logical_end);
   segments.push_back(std::move(segment));
 }

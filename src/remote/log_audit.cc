@@ -1,4 +1,4 @@
-// The schedule of an audit, and its checks of the manifest and of the bucket's directory.
+// An audit's checks of the manifest and of the bucket's directory.
 #include "remote/log_audit.h"
 
 #include <algorithm>
@@ -17,52 +17,32 @@ using model::RemoteSegment;
 
 namespace {
 
-constexpr int64_t kRoundsBetweenListings = 10;
-constexpr size_t kExaminedSegmentsPerRound = 64;
 constexpr uint64_t kFullCheckScrubBytes = 256 << 20;
 
 }  // namespace
 
 Task<Status> LogAudit::check(model::LeaderEpoch epoch, Depth depth) {
-  if (std::exchange(epoch_, epoch) != epoch || depth == Depth::kFull) {
-    rounds_to_listing_ = rounds_to_pass_ = 0;
-    pass_next_ = Offset(0);
-  } else if (depth == Depth::kRound) {
-    --rounds_to_listing_;
-    --rounds_to_pass_;
-  }
-  auto loaded = co_await load(depth);
+  if (std::exchange(epoch_, epoch) != epoch || depth != Depth::kRequested)
+    needs_listing_ = needs_rebuild_ = true;
+  auto loaded = co_await load();
   if (requested_) defer_request();
   const RemoteLogRef remote = STROM_CO_TRY(std::move(loaded));
   if (remote->committed_path.empty()) co_return Status();
   prune();
-  if (rounds_to_listing_ <= 0 || has_damage()) {
-    STROM_CO_TRY(co_await check_directory(*remote));
-    rounds_to_listing_ = kRoundsBetweenListings;
-  }
-  Status done;
-  for (const RemoteSegment& segment : due_segments(*remote, depth)) {
-    Concern concern;
-    if (auto suspect = suspects_.extract(segment.id)) concern.failed_read = suspect.mapped();
-    Status examined = co_await examine(*remote, segment, concern);
-    if (!examined.ok() && fs::is_transient(examined.error())) {
-      pass_next_ = Offset(0);
-      rounds_to_pass_ = 0;
-      co_return examined;
-    }
-    if (done.ok()) done = std::move(examined);
-  }
+  if (!needs_listing_ && !has_damage()) co_return Status();
+  const Status done = co_await check_files(*remote);
+  if (needs_listing_) co_return done;
   for (uint64_t bytes = 0; depth == Depth::kFull && is_scrubbing() && bytes < kFullCheckScrubBytes;)
     bytes += STROM_CO_TRY(co_await scrub_step());
   co_return done;
 }
 
 // While the manifest in memory is a rebuilt one, each check looks for the real one again.
-Task<Result<LogAudit::RemoteLogRef>> LogAudit::load(Depth depth) {
+Task<Result<LogAudit::RemoteLogRef>> LogAudit::load() {
   if (log_.last_remote() != nullptr && log_.last_remote()->rebuilt) log_.invalidate();
   auto remote = co_await log_.remote();
   if (!lost_manifest_) co_return remote;
-  if (remote.ok() && depth != Depth::kFull && rounds_to_pass_ > 0 &&
+  if (remote.ok() && !needs_rebuild_ &&
       STROM_CO_TRY(co_await list_segments(*log_.store(), (*remote)->directory)) == listed_) {
     co_return remote;
   }
@@ -102,7 +82,7 @@ Task<Status> LogAudit::rebuild(LostManifest lost) {
   co_return Status();
 }
 
-Task<Status> LogAudit::check_directory(const RemoteLog& remote) {
+Task<Result<BucketListing>> LogAudit::check_directory(const RemoteLog& remote) {
   LogStore& store = *log_.store();
   bool has_manifest = true;
   if (!remote.rebuilt) {
@@ -112,7 +92,19 @@ Task<Status> LogAudit::check_directory(const RemoteLog& remote) {
     const auto stored = model::RemoteLogManifest::parse_json(text ? as_text(*text) : std::string_view());
     has_manifest = stored.ok() && stored->segments == remote.manifest.segments;
   }
-  listed_ = STROM_CO_TRY(co_await list_segments(store, remote.directory));
+  BucketListing listing =
+      STROM_CO_TRY(co_await list_bucket_files(store.files(), store.loop(), remote.directory));
+  size_t files = 0;
+  listed_.clear();
+  for (const auto& [name, entries] : listing) {
+    files += entries.size();
+    if (name != model::remote_paths::kManifestDir) listed_.push_back(name);
+  }
+  listing_pages_ = files / fs::kListingPageFiles + 1;
+  // A mounted directory whose files cannot be opened is not in that listing, although it exists.
+  const auto has_files = [&](const RemoteSegment& segment) { return listing.contains(segment.id); };
+  if (remote.rebuilt || !std::ranges::all_of(served_segments(remote), has_files))
+    listed_ = STROM_CO_TRY(co_await list_segments(store, remote.directory));
   std::vector<RemoteSegment> absent;
   for (const RemoteSegment& segment : served_segments(remote)) {
     if (!std::ranges::binary_search(listed_, segment.id)) absent.push_back(segment);
@@ -125,32 +117,24 @@ Task<Status> LogAudit::check_directory(const RemoteLog& remote) {
   }
   damaged_manifest_ = has_manifest ? "" : remote.committed_path;
   for (const RemoteSegment& segment : absent) record(segment, missing(remote, segment));
-  co_return Status();
+  co_return listing;
 }
 
-// A pass examines every segment. The pause after it grows with their number, which keeps its average cost
-// below one request per round.
-std::vector<RemoteSegment> LogAudit::due_segments(const RemoteLog& remote, Depth depth) {
-  const std::span<const RemoteSegment> served = served_segments(remote);
-  const bool in_pass = rounds_to_pass_ <= 0;
-  size_t budget = depth == Depth::kFull ? SIZE_MAX : kExaminedSegmentsPerRound;
-  std::vector<RemoteSegment> due;
-  for (const RemoteSegment& segment : served) {
-    const auto damage = damage_.find(segment.id);
-    const bool is_damaged = damage != damage_.end();
-    if (is_damaged && !std::ranges::binary_search(listed_, segment.id)) continue;
-    const bool is_next = in_pass && budget > 0 && segment.logical_end > pass_next_;
-    if (is_next) {
-      --budget;
-      pass_next_ = segment.logical_end;
-    }
-    if (is_next || is_damaged || suspects_.contains(segment.id)) due.push_back(segment);
+// The next check repeats this one unless it has reached every segment.
+Task<Status> LogAudit::check_files(const RemoteLog& remote) {
+  needs_listing_ = true;
+  BucketListing listing = STROM_CO_TRY(co_await check_directory(remote));
+  Status done;
+  for (const RemoteSegment& segment : served_segments(remote)) {
+    if (!std::ranges::binary_search(listed_, segment.id)) continue;
+    Concern concern;
+    if (auto suspect = suspects_.extract(segment.id)) concern.failed_read = suspect.mapped();
+    Status examined = co_await examine_listed(remote, segment, listing[segment.id], concern);
+    if (!examined.ok() && fs::is_transient(examined.error())) co_return examined;
+    if (done.ok()) done = std::move(examined);
   }
-  if (in_pass && budget > 0) {
-    pass_next_ = Offset(0);
-    rounds_to_pass_ = kRoundsBetweenListings + std::ssize(served);
-  }
-  return due;
+  needs_listing_ = needs_rebuild_ = false;
+  co_return done;
 }
 
 // Segments before a gap have been given up, or are about to expire.

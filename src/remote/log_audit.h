@@ -16,6 +16,7 @@
 
 #include "async/turns.h"
 #include "remote/loss.h"
+#include "remote/segment_files.h"
 #include "remote/tiered_log.h"
 
 namespace strom::remote {
@@ -31,9 +32,9 @@ struct LostManifest {
 class LogAudit {
  public:
   enum class Depth : uint8_t {
-    kRequested,  // only what reads have run into, and the list of segments
-    kRound,      // what is due in this tiering round
-    kFull,       // the files of every segment
+    kRequested,  // nothing, except in a new leader epoch, after a request, and while there is damage
+    kRoutine,    // the manifest, and the files of every segment
+    kFull,       // those, and what the scrub has queued
   };
 
   LogAudit(async::EventLoop& loop, TieredLog& log) : log_(log), turns_(loop) {}
@@ -48,8 +49,10 @@ class LogAudit {
   // Leaves the requested check to the next round.
   void defer_request() {
     requested_ = false;
-    rounds_to_listing_ = 0;
+    needs_listing_ = true;
   }
+  // The number of requests that the last listing of the bucket took on an object store.
+  size_t listing_pages() const { return listing_pages_; }
   // A read of this offset has failed.
   void suspect(const model::RemoteSegment& segment, model::Offset offset);
   // Records the outcome of loading the manifest.
@@ -82,7 +85,7 @@ class LogAudit {
   // A commit is about to repair the segment. In case it fails, the next check starts over.
   void forget_damage(const std::string& segment) {
     damage_.erase(segment);
-    rounds_to_listing_ = rounds_to_pass_ = 0;
+    needs_listing_ = needs_rebuild_ = true;
   }
   // Forgets the damage of offsets that are no longer in the manifest.
   void prune();
@@ -103,16 +106,18 @@ class LogAudit {
   };
 
   // log_audit.cc
-  async::Task<Result<RemoteLogRef>> load(Depth depth);
+  async::Task<Result<RemoteLogRef>> load();
   async::Task<Status> rebuild(LostManifest lost);
-  async::Task<Status> check_directory(const RemoteLog& remote);
-  std::vector<model::RemoteSegment> due_segments(const RemoteLog& remote, Depth depth);
+  async::Task<Result<BucketListing>> check_directory(const RemoteLog& remote);
+  async::Task<Status> check_files(const RemoteLog& remote);
   std::span<const model::RemoteSegment> served_segments(const RemoteLog& remote) const;
   async::Task<Status> confirm_damage(const RemoteLog& remote);
   void record(const model::RemoteSegment& segment, std::optional<SegmentDamage> found);
   SegmentDamage missing(const RemoteLog& remote, const model::RemoteSegment& segment) const;
   // log_audit_segment.cc
   async::Task<Status> examine(const RemoteLog& remote, model::RemoteSegment segment, Concern concern);
+  async::Task<Status> examine_listed(const RemoteLog& remote, const model::RemoteSegment& segment,
+                                     const std::vector<fs::FileEntry>& entries, Concern concern);
   async::Task<Result<bool>> is_corrupt_at(const RemoteLog& remote, const model::RemoteSegment& segment,
                                           model::Offset offset);
   async::Task<Status> scan(const RemoteLog& remote, const model::RemoteSegment& segment, int64_t modified_ms,
@@ -134,9 +139,9 @@ class LogAudit {
   std::optional<Accepted> accepted_;
   std::string logged_loss_;
   model::LeaderEpoch epoch_{-1};
-  int64_t rounds_to_listing_ = 0;
-  int64_t rounds_to_pass_ = 0;
-  model::Offset pass_next_{0};  // where the pass over all segments continues
+  size_t listing_pages_ = 1;
+  bool needs_listing_ = true;
+  bool needs_rebuild_ = true;  // if the manifest is lost, even though the segment directories are unchanged
   bool requested_ = false;
   bool has_news_ = false;
 };

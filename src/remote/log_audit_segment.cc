@@ -32,11 +32,17 @@ std::string corrupt_marker_of(const RemoteLog& remote, const RemoteSegment& segm
 
 }  // namespace
 
-// Costs one listing, unless something is wrong.
 Task<Status> LogAudit::examine(const RemoteLog& remote, RemoteSegment segment, Concern concern) {
   LogStore& store = *log_.store();
   const auto entries =
       STROM_CO_TRY(co_await store.files().list(store.loop(), remote.directory + "/" + segment.id));
+  co_return co_await examine_listed(remote, segment, entries, concern);
+}
+
+// This sends no request, unless something is wrong.
+Task<Status> LogAudit::examine_listed(const RemoteLog& remote, const RemoteSegment& segment,
+                                      const std::vector<fs::FileEntry>& entries, Concern concern) {
+  LogStore& store = *log_.store();
   const fs::FileEntry* records = find_entry(entries, log_file(LogFileKind::kLog, segment.start));
   std::optional<SegmentDamage> known;
   if (const auto found = damage_.find(segment.id); found != damage_.end()) known = found->second;
@@ -51,7 +57,9 @@ Task<Status> LogAudit::examine(const RemoteLog& remote, RemoteSegment segment, C
   }
   const bool is_marked = find_entry(entries, kCorruptMarker) != nullptr;
   const bool was_corrupt = known && known->modified_ms;
-  bool must_scan = is_marked || was_corrupt;
+  // The caller has failed to verify a small object, unless it knew of damage.
+  bool must_scan =
+      is_marked || was_corrupt || (concern.scan_if_rewritten && is_small_object(remote.directory, segment));
   if (was_corrupt && known->modified_ms == records->modified_ms) {
     const Offset first = std::max(known->ranges.front().from, segment.logical_start);
     must_scan = !STROM_CO_TRY(co_await is_corrupt_at(remote, segment, first));
@@ -60,7 +68,9 @@ Task<Status> LogAudit::examine(const RemoteLog& remote, RemoteSegment segment, C
     must_scan = STROM_CO_TRY(co_await is_corrupt_at(remote, segment, *concern.failed_read));
   if (was_corrupt && !must_scan) co_return Status();
   const bool has_other_size = records->size != segment.bytes;
-  if (has_other_size || looks_rewritten(entries, *records)) {
+  // A lone object has no other file to compare its time with, so it counts as rewritten if it was missing.
+  const bool is_lone = entries.size() == 1 && is_small_object(remote.directory, segment);
+  if (has_other_size || (is_lone ? known.has_value() : looks_rewritten(entries, *records))) {
     const auto seen = rewritten_.find(segment.id);
     const bool is_new = known || seen == rewritten_.end() || seen->second != records->modified_ms;
     must_scan = must_scan || concern.scan_if_rewritten || (is_new && has_other_size);
@@ -104,6 +114,7 @@ Task<Status> LogAudit::scan(const RemoteLog& remote, const RemoteSegment& segmen
 // Indexes and writer snapshots hold no rows, so their loss is only logged.
 Task<Status> LogAudit::check_hints(const RemoteLog& remote, const RemoteSegment& segment,
                                    const std::vector<fs::FileEntry>& entries) {
+  if (is_small_object(remote.directory, segment)) co_return Status();
   std::string absent;
   for (const std::string& name :
        {log_file(LogFileKind::kWriterSnapshot, segment.end), log_file(LogFileKind::kTimeIndex, segment.start),

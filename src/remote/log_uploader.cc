@@ -21,6 +21,7 @@ using model::local_paths::LogFileKind;
 namespace {
 
 constexpr size_t kUploadCheckBytes = 4 << 20;
+constexpr size_t kMaxInlineWritersBytes = 16 << 10;
 
 std::string file_name_of(const std::string& path) { return path.substr(path.rfind('/') + 1); }
 
@@ -71,10 +72,12 @@ Task<Status> LogUploader::run(bool remove_orphans) {
   Status uploaded = pending.empty() ? Status() : co_await log_.local().flush();
   for (size_t i = 0; uploaded.ok() && i < pending.size(); ++i) {
     STROM_CHECK(pending[i].end_offset <= round_.high_watermark, "an upload passes the high watermark");
-    auto segment = co_await upload(pending[i]);
+    std::string writers = co_await writers_to_inline(pending[i]);
+    auto segment = co_await upload(pending[i], writers.empty());
     if (segment.ok()) {
       added.push_back(segment->id);
       next.append(std::move(*segment));
+      if (next.copied_end == pending[i].end_offset) next.inline_writers = std::move(writers);
     } else if (pending[i].end_offset > log_.local().start_offset()) {  // Otherwise retention has deleted it.
       uploaded = std::move(segment).error();
     }
@@ -82,13 +85,13 @@ Task<Status> LogUploader::run(bool remove_orphans) {
   if (round_.keeps_writers && !added.empty())
     next.writers = STROM_CO_TRY(co_await read_writers(next.copied_end));
   Listing obsolete;
-  for (size_t i = 0; i < expired; ++i) obsolete.segments.push_back(next.segments[i].id);
+  for (size_t i = 0; i < expired; ++i) obsolete.replaced.push_back(next.segments[i]);
   next.segments.erase(next.segments.begin(), next.segments.begin() + static_cast<ptrdiff_t>(expired));
   STROM_CHECK(next.copied_end >= base_->manifest.copied_end, "the end of the remote log moves back");
   const size_t count = added.size();
   if (uploaded.ok()) {
     for (Merger::Merged& merged : co_await merger.run(round_.cancelled)) {
-      for (const RemoteSegment& source : merged.sources) obsolete.segments.push_back(source.id);
+      for (const RemoteSegment& source : merged.sources) obsolete.replaced.push_back(source);
       added.push_back(merged.segment.id);
       next.replace(std::move(merged.segment));
     }
@@ -98,7 +101,7 @@ Task<Status> LogUploader::run(bool remove_orphans) {
   changed_ = true;
   log_info("remote", "committed remote log bucket={} table={} uploaded={} expired={} end={} merged={}",
            base_->manifest.bucket, base_->manifest.path, count, expired, base_->manifest.copied_end,
-           obsolete.segments.size() - expired);
+           obsolete.replaced.size() - expired);
   STROM_CO_TRY(co_await release(permit, std::move(obsolete)));
   co_return uploaded;
 }
@@ -176,15 +179,16 @@ Task<Result<std::optional<model::SchemaId>>> LogUploader::check_segment(log::Seg
   co_return make_error(ErrorCode::kLogStorage, "segment {} is not fsynced yet", segment.base_offset);
 }
 
-Task<Status> LogUploader::upload_files(const RemoteSegment& segment) {
+Task<Status> LogUploader::upload_files(const RemoteSegment& segment, bool with_writers) {
   const auto local = log::segment_paths(log_.local().path(), segment.start);
   std::vector<std::pair<std::string, LogFileKind>> files{{local->log, LogFileKind::kLog},
                                                          {local->offset_index, LogFileKind::kIndex},
                                                          {local->time_index, LogFileKind::kTimeIndex}};
+  if (is_small_object(base_->directory, segment)) files.resize(1);
   // A crash right after a roll leaves no writer snapshot.
   const std::string writers = log::snapshot_path(log_.local().path(), segment.end);
   auto has_writers = [&disk = runtime_.disk(), writers] { return disk.exists(writers); };
-  if (co_await async::run_on(runtime_.pool(), store_.loop(), std::move(has_writers)))
+  if (with_writers && co_await async::run_on(runtime_.pool(), store_.loop(), std::move(has_writers)))
     files.emplace_back(writers, LogFileKind::kWriterSnapshot);
   for (const auto& [path, kind] : files) {
     if (round_.cancelled()) co_return cancelled_error();
@@ -200,7 +204,7 @@ Task<Status> LogUploader::upload_files(const RemoteSegment& segment) {
   co_return Status();
 }
 
-Task<Result<RemoteSegment>> LogUploader::upload(log::SegmentInfo segment) {
+Task<Result<RemoteSegment>> LogUploader::upload(log::SegmentInfo segment, bool with_writers) {
   STROM_CHECK(!segment.active, "the active segment {} is uploaded", segment.base_offset);
   const auto min_schema = STROM_CO_TRY(co_await check_segment(segment));
   const async::Instant begin = store_.loop().now();
@@ -212,7 +216,7 @@ Task<Result<RemoteSegment>> LogUploader::upload(log::SegmentInfo segment) {
                      .max_timestamp = segment.max_timestamp,
                      .bytes = segment.bytes,
                      .min_schema = min_schema};
-  const Status uploaded = co_await upload_files(copy);
+  const Status uploaded = co_await upload_files(copy, with_writers);
   if (!uploaded.ok()) {
     (void)co_await discard({.segments = {copy.id}});  // otherwise the next round's cleanup does it
     co_return uploaded.error();
@@ -231,6 +235,20 @@ Task<Result<std::string>> LogUploader::read_writers(Offset end) {
   std::string writers = to_string(STROM_CO_TRY(co_await async::run_on(runtime_.pool(), store_.loop(), read)));
   STROM_CO_TRY(log::parse_writer_snapshot(writers, end));
   co_return writers;
+}
+
+// A rebuilt manifest has no writers, and earlier releases read only the file. Ordinary writers then start a
+// new sequence, but source positions and the writers of a diskless bucket must survive both.
+Task<std::string> LogUploader::writers_to_inline(log::SegmentInfo segment) {
+  if (round_.keeps_writers || !is_small_object(base_->directory, {.bytes = segment.bytes}))
+    co_return std::string();
+  auto read = [&disk = runtime_.disk(), path = log::snapshot_path(log_.local().path(), segment.end_offset)] {
+    return disk.read_file(path, kMaxInlineWritersBytes);
+  };
+  const auto content = co_await async::run_on(runtime_.pool(), store_.loop(), std::move(read));
+  if (!content.ok()) co_return std::string();
+  const auto writers = log::parse_writer_snapshot(as_text(*content), segment.end_offset);
+  co_return writers.ok() && writers->sources().entries().empty() ? to_string(*content) : std::string();
 }
 
 Task<Result<fs::ReleasePermit>> LogUploader::commit(RemoteLogManifest manifest,
@@ -266,6 +284,14 @@ Task<Result<fs::ReleasePermit>> LogUploader::commit(RemoteLogManifest manifest,
 }
 
 Task<Status> LogUploader::discard(Listing files) {
+  for (const RemoteSegment& segment : files.replaced) {
+    if (log_.audit().damage().contains(segment.id)) {  // It may have a marker.
+      files.segments.push_back(segment.id);
+      continue;
+    }
+    STROM_CO_TRY(co_await store_.files().remove_known(store_.loop(), base_->directory + "/" + segment.id,
+                                                      segment_file_names(segment)));
+  }
   for (const std::string& id : files.segments)
     STROM_CO_TRY(co_await store_.files().remove_all(store_.loop(), base_->directory + "/" + id));
   for (const std::string& name : files.manifests)

@@ -78,6 +78,7 @@ class LogUploader {
   struct Listing {
     std::vector<std::string> segments;
     std::vector<std::string> manifests;
+    std::vector<model::RemoteSegment> replaced = {};  // These were committed, so their file names are known.
   };
   struct Repair {
     model::RemoteLogManifest manifest;
@@ -87,8 +88,10 @@ class LogUploader {
   async::Task<Result<Listing>> list_orphans();
   async::Task<Status> clean_up(bool has_work);
   async::Task<Result<std::optional<model::SchemaId>>> check_segment(log::SegmentInfo segment);
-  async::Task<Status> upload_files(const model::RemoteSegment& segment);
-  async::Task<Result<model::RemoteSegment>> upload(log::SegmentInfo segment);
+  async::Task<Status> upload_files(const model::RemoteSegment& segment, bool with_writers);
+  async::Task<Result<model::RemoteSegment>> upload(log::SegmentInfo segment, bool with_writers = true);
+  // Returns the writer snapshot at the segment's end if the manifest may hold it instead of a file, else "".
+  async::Task<std::string> writers_to_inline(log::SegmentInfo segment);
   async::Task<Result<std::string>> read_writers(model::Offset end);
   // On rejection, deletes the manifest and the segments in `added`.
   async::Task<Result<fs::ReleasePermit>> commit(model::RemoteLogManifest manifest,

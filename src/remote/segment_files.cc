@@ -32,6 +32,31 @@ Task<Status> check_local_records(log::Log& local, OffsetRange range) {
 
 }  // namespace
 
+bool is_small_object(const std::string& directory, const RemoteSegment& segment) {
+  return segment.bytes <= kRemoteBlockBytes && !fs::local_path(directory).ok();
+}
+
+std::vector<std::string> segment_file_names(const RemoteSegment& segment) {
+  using model::local_paths::log_file;
+  return {log_file(LogFileKind::kLog, segment.start), log_file(LogFileKind::kIndex, segment.start),
+          log_file(LogFileKind::kTimeIndex, segment.start),
+          log_file(LogFileKind::kWriterSnapshot, segment.end)};
+}
+
+Task<Result<BucketListing>> list_bucket_files(fs::FileSystem& files, async::EventLoop& loop,
+                                              std::string directory) {
+  std::vector<fs::FileEntry> entries = STROM_CO_TRY(co_await files.list_tree(loop, std::move(directory)));
+  BucketListing listing;
+  for (fs::FileEntry& entry : entries) {
+    const size_t slash = entry.name.find('/');
+    if (slash == std::string::npos) continue;
+    std::vector<fs::FileEntry>& siblings = listing[entry.name.substr(0, slash)];
+    entry.name.erase(0, slash + 1);
+    siblings.push_back(std::move(entry));
+  }
+  co_return listing;
+}
+
 const fs::FileEntry* find_entry(const std::vector<fs::FileEntry>& entries, std::string_view name) {
   const auto found = std::ranges::find(entries, name, &fs::FileEntry::name);
   return found == entries.end() ? nullptr : &*found;
@@ -72,6 +97,18 @@ Task<Result<std::optional<SegmentDamage>>> scan_segment(LogStore& store, std::st
     from = next;
   }
   co_return damage;
+}
+
+Task<Result<bool>> load_if_intact(LogStore& store, BlockCache& cache, std::string directory,
+                                  RemoteSegment segment) {
+  const std::string path = segment_file(directory, segment, LogFileKind::kLog);
+  auto content = co_await store.files().read(store.loop(), path);
+  if (!content.ok() && fs::is_transient(content.error())) co_return content.error();
+  if (!content.ok() || !*content || (*content)->size() != segment.bytes) co_return false;
+  cache.add(block_key(path, 0), Slice::own(std::move(**content)));
+  SegmentReader reader(store.loop(), store.files(), &cache, directory, segment);
+  const auto checked = co_await reader.check(segment.logical_start, kScanReadBytes);
+  co_return checked.ok() && checked->next >= segment.logical_end;
 }
 
 Task<Result<bool>> restore_segment(LogStore& store, log::Log& local, std::string directory,

@@ -2,6 +2,7 @@
 // Format: docs/formats/remote-log.md.
 #pragma once
 
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,6 +18,17 @@ inline constexpr std::string_view kCorruptMarker = "corrupt";
 // An empty file beside a segment that a rebuilt manifest does not use. Orphan cleanup leaves it alone.
 inline constexpr std::string_view kKeepMarker = "keep";
 
+// Returns whether the segment is uploaded without indexes: it is in an object store, which charges for each
+// file, and one request reads all of it.
+bool is_small_object(const std::string& directory, const model::RemoteSegment& segment);
+// Returns the names of the segment's records, indexes and writer snapshot.
+std::vector<std::string> segment_file_names(const model::RemoteSegment& segment);
+
+// The files in each subdirectory of a bucket's directory. Subdirectories without files are left out.
+using BucketListing = std::map<std::string, std::vector<fs::FileEntry>, std::less<>>;
+async::Task<Result<BucketListing>> list_bucket_files(fs::FileSystem& files, async::EventLoop& loop,
+                                                     std::string directory);
+
 // Returns the entry of this name, or null.
 const fs::FileEntry* find_entry(const std::vector<fs::FileEntry>& entries, std::string_view name);
 
@@ -27,6 +39,11 @@ async::Task<Status> check_reachable(LogStore& store, std::string directory);
 // Reads the segment's logical range and returns what is corrupt. Fails if the store does.
 async::Task<Result<std::optional<SegmentDamage>>> scan_segment(LogStore& store, std::string directory,
                                                                model::RemoteSegment segment);
+
+// Reads a small object into `cache` with one request, and returns whether its size and all CRCs are correct.
+// Fails only if the store is unavailable.
+async::Task<Result<bool>> load_if_intact(LogStore& store, BlockCache& cache, std::string directory,
+                                         model::RemoteSegment segment);
 
 // Uploads the files of the local segment that equals `segment` to their old places; the records only if
 // `with_records` is set. Returns false if the local log has no such segment. The content is unchanged, so

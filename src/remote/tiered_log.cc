@@ -8,6 +8,7 @@
 #include "log/writer_snapshot.h"
 #include "model/remote_log_paths.h"
 #include "remote/log_audit.h"
+#include "remote/segment_files.h"
 #include "remote/segment_reader.h"
 
 namespace strom::remote {
@@ -180,9 +181,15 @@ Task<Result<bool>> TieredLog::verify_copy(const RemoteLog& remote, log::SegmentI
   for (Offset from = segment.base_offset; from < segment.end_offset;) {
     const model::RemoteSegment& copy = *remote.manifest.find(from);
     const Offset end = std::min(copy.logical_end, segment.end_offset);
-    if (!STROM_CO_TRY(co_await audit_->confirm_copy(remote, copy, {from, end}))) co_return false;
+    // Reading all of a small copy proves more than the audit's listing, and costs less.
+    BlockCache cache(2 * kRemoteBlockBytes);
+    bool is_intact = is_small_object(remote.directory, copy) && !audit_->damage().contains(copy.id);
+    if (is_intact) is_intact = STROM_CO_TRY(co_await load_if_intact(*store_, cache, remote.directory, copy));
+    if (!is_intact && !STROM_CO_TRY(co_await audit_->confirm_copy(remote, copy, {from, end})))
+      co_return false;
     const log::ReadRequest last{.from = end - 1, .upper_bound = Offset(INT64_MAX), .max_bytes = 1};
-    SegmentReader reader(store_->loop(), store_->files(), nullptr, remote.directory, copy);
+    SegmentReader reader(store_->loop(), store_->files(), is_intact ? &cache : nullptr, remote.directory,
+                         copy);
     const auto theirs = co_await reader.read(last);
     if (!theirs.ok()) co_return read_failed(copy, last.from, theirs.error());
     const auto ours = co_await local_.read(last);
@@ -228,6 +235,9 @@ Task<Status> TieredLog::restart_at(Offset remote_end) {
     if (text.ok() && *text && log::parse_writer_snapshot(as_text(**text), remote_end).ok())
       writers = to_string(**text);
   }
+  if (writers.empty() && committed.ok() && (*committed)->manifest.copied_end == remote_end &&
+      log::parse_writer_snapshot((*committed)->manifest.inline_writers, remote_end).ok())
+    writers = (*committed)->manifest.inline_writers;
   co_return co_await local_.truncate_fully_and_start_at(remote_end, std::move(writers));
 }
 

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "async/join.h"
 #include "coordinator/snapshot_files.h"
 #include "model/remote_log_paths.h"
 #include "model/remote_paths.h"
+#include "remote/segment_files.h"
 #include "remote/segment_reader.h"
 #include "remote/snapshot_restore.h"
 
@@ -16,8 +16,6 @@ using model::Offset;
 namespace remote_paths = model::remote_paths;
 
 namespace {
-
-constexpr size_t kConcurrentSegmentChecks = 8;
 
 struct FoundManifest {
   std::string directory;  // of the bucket
@@ -43,9 +41,8 @@ class BucketSearch {
 
  private:
   Task<Status> read_manifests(std::string directory);
-  Task<Status> check_segment(const std::string& directory, model::RemoteSegment segment);
-  Task<Status> check_segments(const FoundManifest& candidate);
-  Task<Result<const FoundManifest*>> choose_manifest();
+  Status check_segments(const FoundManifest& candidate);
+  const FoundManifest& choose_manifest();
   Task<Status> find_log();
   Task<Result<model::KvSnapshotNode>> check_snapshot(std::string directory, int64_t id);
   Task<Status> find_snapshots();
@@ -59,19 +56,18 @@ class BucketSearch {
   const std::vector<std::string>& roots_;
   const BucketQuery query_;
   std::vector<FoundManifest> manifests_;
+  std::map<std::string, remote::BucketListing> listings_;  // by bucket directory
   bool has_segments_ = false;
   Offset log_start_{0};  // from where the adopted manifest has no gap
   BucketFiles found_;
 };
 
 Task<Status> BucketSearch::read_manifests(std::string directory) {
-  const std::vector<fs::FileEntry> entries = STROM_CO_TRY(co_await files_.list(loop_, directory));
-  if (entries.empty()) co_return Status();
-  has_segments_ |= std::ranges::any_of(entries, [](const fs::FileEntry& entry) {
-    return entry.is_directory && entry.name != remote_paths::kManifestDir;
-  });
+  remote::BucketListing& listing = listings_[directory];
+  listing = STROM_CO_TRY(co_await remote::list_bucket_files(files_, loop_, directory));
+  has_segments_ |= listing.size() > listing.count(remote_paths::kManifestDir);
   const std::string parent = async::join_path(directory, remote_paths::kManifestDir);
-  for (const fs::FileEntry& entry : STROM_CO_TRY(co_await files_.list(loop_, parent))) {
+  for (const fs::FileEntry& entry : listing[std::string(remote_paths::kManifestDir)]) {
     if (!entry.name.ends_with(remote_paths::kManifestSuffix)) continue;
     const std::string path = async::join_path(parent, entry.name);
     const auto text = STROM_CO_TRY(co_await files_.read(loop_, path));
@@ -86,39 +82,29 @@ Task<Status> BucketSearch::read_manifests(std::string directory) {
   co_return Status();
 }
 
-Task<Status> BucketSearch::check_segment(const std::string& directory, model::RemoteSegment segment) {
-  const std::string path = remote::segment_file(directory, segment, model::local_paths::LogFileKind::kLog);
-  const std::vector<fs::FileEntry> entries =
-      STROM_CO_TRY(co_await files_.list(loop_, async::parent_path(path)));
-  const auto file = std::ranges::find(entries, path.substr(path.rfind('/') + 1), &fs::FileEntry::name);
-  if (file == entries.end()) co_return make_error(ErrorCode::kCorruptRecord, "{} is missing", path);
-  if (file->size == segment.bytes) co_return Status();
-  co_return make_error(ErrorCode::kCorruptRecord, "{} has {} bytes, expected {}", path, file->size,
-                       segment.bytes);
-}
-
-Task<Status> BucketSearch::check_segments(const FoundManifest& candidate) {
-  const auto check = [&](model::RemoteSegment segment) {
-    return check_segment(candidate.directory, std::move(segment));
-  };
-  for (Status& checked :
-       co_await async::for_each(loop_, candidate.manifest.segments, kConcurrentSegmentChecks, check))
-    STROM_CO_TRY(std::move(checked));
-  co_return Status();
+Status BucketSearch::check_segments(const FoundManifest& candidate) {
+  remote::BucketListing& listing = listings_.at(candidate.directory);
+  for (const model::RemoteSegment& segment : candidate.manifest.segments) {
+    const std::string path =
+        remote::segment_file(candidate.directory, segment, model::local_paths::LogFileKind::kLog);
+    const fs::FileEntry* file = remote::find_entry(listing[segment.id], path.substr(path.rfind('/') + 1));
+    if (file == nullptr) return make_error(ErrorCode::kCorruptRecord, "{} is missing", path);
+    if (file->size != segment.bytes) {
+      return make_error(ErrorCode::kCorruptRecord, "{} has {} bytes, expected {}", path, file->size,
+                        segment.bytes);
+    }
+  }
+  return {};
 }
 
 // Returns the first complete one of those that reach furthest. A rejected manifest may outlast its segments.
-Task<Result<const FoundManifest*>> BucketSearch::choose_manifest() {
-  Status first_failure;
+const FoundManifest& BucketSearch::choose_manifest() {
   for (const FoundManifest& candidate : manifests_) {
     if (candidate.manifest.copied_end < manifests_.front().manifest.copied_end) break;
-    Status checked = co_await check_segments(candidate);
-    if (checked.ok()) co_return &candidate;
-    if (checked.code() != ErrorCode::kCorruptRecord) co_return checked.error();
-    if (first_failure.ok()) first_failure = std::move(checked);
+    if (check_segments(candidate).ok()) return candidate;
   }
-  note_damage(first_failure.error().message);
-  co_return &manifests_.front();
+  note_damage(check_segments(manifests_.front()).error().message);
+  return manifests_.front();
 }
 
 Task<Status> BucketSearch::find_log() {
@@ -142,7 +128,11 @@ Task<Status> BucketSearch::find_log() {
     if (has_segments_) note_damage(fmt::format("{} has segments, but no manifest", relative));
     co_return Status();
   }
-  const FoundManifest& adopted = *STROM_CO_TRY(co_await choose_manifest());
+  // A listing is not atomic: while the old cluster runs, it may show a manifest but miss its last segment.
+  if (const FoundManifest& first = manifests_.front(); !check_segments(first).ok())
+    listings_[first.directory] =
+        STROM_CO_TRY(co_await remote::list_bucket_files(files_, loop_, first.directory));
+  const FoundManifest& adopted = choose_manifest();
   const model::RemoteLogManifest& manifest = adopted.manifest;
   // A leader continues at the node's end, which must not fall back when all segments have expired.
   const Offset end = manifest.segments.empty() ? manifest.copied_end : manifest.end();

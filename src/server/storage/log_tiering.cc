@@ -6,6 +6,7 @@
 
 #include "async/join.h"
 #include "base/logging.h"
+#include "fs/uri.h"
 #include "rpc/proto/remote_log.pb.h"
 #include "rpc/proto/wal.pb.h"
 #include "rpc/typed.h"
@@ -24,7 +25,9 @@ namespace {
 
 // With a directory as the store, each upload occupies an I/O thread.
 constexpr size_t kTieredBucketsAtOnce = 2;
-// Diskless tables upload many small segments, whose time is the latency of the store.
+// Backups upload many small segments, whose time is the latency of the store.
+constexpr size_t kObjectStoreBucketsAtOnce = 16;
+// This leaves connections to the write-ahead log.
 constexpr size_t kConsolidatedBucketsAtOnce = 8;
 constexpr async::Duration kManifestCommitTimeout = std::chrono::seconds(30);
 constexpr async::Duration kRemoteNotifyTimeout = std::chrono::seconds(10);
@@ -162,10 +165,12 @@ Task<bool> LogTiering::run_round() {
         [this, bucket, roots](TabletShard& shard) { return tier(shard, bucket, roots); },
         Bucket{.id = bucket.id});
   };
-  const bool consolidates = consolidates_ && services_.facts().s3 != nullptr;
-  buckets =
-      co_await async::for_each(scope_.loop(), std::move(buckets),
-                               consolidates ? kConsolidatedBucketsAtOnce : kTieredBucketsAtOnce, on_owner);
+  size_t at_once = kTieredBucketsAtOnce;
+  if (std::ranges::none_of(*roots, [](const auto& root) { return fs::local_path(root.first).ok(); }))
+    at_once = kObjectStoreBucketsAtOnce;
+  if (consolidates_ && services_.facts().s3 != nullptr) at_once = kConsolidatedBucketsAtOnce;
+  choose_routine_audit(buckets);
+  buckets = co_await async::for_each(scope_.loop(), std::move(buckets), at_once, on_owner);
   buckets_.clear();
   uint64_t backlog = 0;
   uint64_t size = 0;
@@ -222,7 +227,7 @@ Task<LogTiering::Bucket> LogTiering::tier(TabletShard& shard, Bucket bucket,
   const auto found = shard.replicas.find(bucket.id);
   if (!found.ok() || stopping_) co_return Bucket{.id = bucket.id};
   const std::shared_ptr<replica::Replica>& replica = *found;
-  bucket = {.id = bucket.id, .clean_in = bucket.clean_in};
+  bucket = {.id = bucket.id, .clean_in = bucket.clean_in, .is_audit_due = bucket.is_audit_due};
   Status done = co_await check_root_of(replica->tiers(), *roots);
   const bool usable = done.ok() && replica->tiers().uploads();
   if (usable && replica->tiers().kind() != remote::TieredLog::Kind::kTable)
@@ -237,6 +242,7 @@ Task<LogTiering::Bucket> LogTiering::tier(TabletShard& shard, Bucket bucket,
       replica->tiers().stats(replica->retention(services_.now()), replica->high_watermark());
   bucket.backlog_bytes = replica->is_leader() ? stats.backlog_bytes : 0;
   bucket.remote_bytes = replica->is_leader() ? stats.remote_bytes : 0;
+  bucket.listing_pages = replica->is_leader() ? replica->tiers().audit().listing_pages() : 0;
   bucket.has_more = bucket.has_more && bucket.backlog_bytes > 0;
   bucket.has_loss = replica->is_leader() && replica->tiers().audit().loss();
   if (usable) plan_compaction(*replica, bucket);
@@ -277,7 +283,8 @@ remote::LogUploader::Round LogTiering::round_of(replica::Replica& replica) {
 
 Task<Status> LogTiering::upload(std::shared_ptr<replica::Replica> replica, Bucket& bucket) {
   const auto turn = co_await replica->tiers().audit().take_turn();
-  const Status audited = co_await audit(*replica, remote::LogAudit::Depth::kRound);
+  using Depth = remote::LogAudit::Depth;
+  const Status audited = co_await audit(*replica, bucket.is_audit_due ? Depth::kRoutine : Depth::kRequested);
   if (std::exchange(replica->tiers().activity().may_have_orphans, false) || !audited.ok())
     bucket.clean_in.reset();
   if (!replica->is_leader() || (!audited.ok() && fs::is_transient(audited.error()))) co_return audited;

@@ -10,6 +10,7 @@
 
 #include "base/metrics.h"
 #include "base/options.h"
+#include "remote/audit_schedule.h"
 #include "remote/log_audit.h"
 #include "remote/log_uploader.h"
 #include "server/core/context.h"
@@ -107,6 +108,8 @@ class LogTiering {
     model::TableBucket id;
     // The leader epoch in which orphans were removed, unless something has failed since.
     std::optional<model::LeaderEpoch> clean_in;
+    bool is_audit_due = false;
+    size_t listing_pages = 0;  // 0 unless this server leads it
     uint64_t backlog_bytes = 0;
     uint64_t remote_bytes = 0;
     uint64_t dirty_bytes = 0;
@@ -136,6 +139,7 @@ class LogTiering {
   remote::LogUploader::Round round_of(replica::Replica& replica);
 
   // log_tiering_audit.cc
+  void choose_routine_audit(std::vector<Bucket>& buckets);
   async::Task<void> watch();
   async::Task<void> scrub(std::vector<model::TableBucket> buckets, async::Instant until);
   // These run on the bucket's shard.
@@ -166,6 +170,7 @@ class LogTiering {
   std::map<model::TableBucket, Bucket> buckets_;
   std::map<std::string, std::string> root_errors_;  // the last one logged
   RootHealth root_health_;
+  remote::AuditSchedule audits_{interval_};
   remote::MergeBudget merge_budget_;
   std::atomic<bool> stopping_ = false;
   std::atomic<bool> refused_ = false;  // The release guard has refused a commit.

@@ -76,6 +76,15 @@ std::optional<std::string> describe_remote_loss(replica::Replica& replica) {
       intact);
 }
 
+void LogTiering::choose_routine_audit(std::vector<Bucket>& buckets) {
+  remote::AuditSchedule::Pages led;
+  for (const Bucket& bucket : buckets) {
+    if (bucket.listing_pages > 0) led.emplace(bucket.id, bucket.listing_pages);
+  }
+  const std::optional<TableBucket> chosen = audits_.take(led, scope_.loop().now());
+  for (Bucket& bucket : buckets) bucket.is_audit_due = bucket.id == chosen;
+}
+
 Task<void> LogTiering::watch() {
   async::EventLoop& loop = scope_.loop();
   ScrubWindow window{.to_ms = services_.now().value,
