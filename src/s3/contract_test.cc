@@ -91,6 +91,17 @@ TEST_P(Contract, ListsOneLevelByName) {
   EXPECT_THAT(list(""), ElementsAre(FileEntry{"d2", 0, true}));
 }
 
+TEST_P(Contract, ListsATreeAndTheFilesAfterAName) {
+  for (const char* name : {"d/b/deep/x", "d/b-1", "d/a +", "d2/other"}) write(name, "12345").value();
+  EXPECT_THAT(run(files_->list_tree(loop(), path("d"))).value(),
+              ElementsAre(FileEntry{"a +", 5}, FileEntry{"b-1", 5}, FileEntry{"b/deep/x", 5}));
+  EXPECT_THAT(run(files_->list_tree(loop(), path("missing"))).value(), IsEmpty());
+  EXPECT_THAT(run(files_->list_after(loop(), path("d"), "a +")).value(), ElementsAre(FileEntry{"b-1", 5}));
+  EXPECT_THAT(run(files_->list_after(loop(), path("d"), "c")).value(), IsEmpty());
+  run(files_->remove_known(loop(), path("d2"), {"absent", "other"})).value();
+  EXPECT_THAT(list(""), ElementsAre(FileEntry{"d", 0, true}));
+}
+
 TEST_P(Contract, KeepsSpecialCharactersInNames) {
   for (const std::string name : {"dt=1$eu", "a b+c", "100%25", "<&>\"'", "?#", "größe"}) {
     const std::string nested = fmt::format("{0}/{0}", name);
@@ -112,6 +123,8 @@ TEST_P(Contract, ListsAndRemovesMoreThanOnePage) {
   std::vector<std::string> listed;
   for (const FileEntry& entry : list("many")) listed.push_back(entry.name);
   EXPECT_EQ(listed, names);
+  EXPECT_EQ(run(files_->list_tree(loop(), path("many"))).value().size(), names.size());
+  EXPECT_EQ(run(files_->list_after(loop(), path("many"), "0009")).value().size(), names.size() - 10);
   run(files_->remove_all(loop(), path("many"))).value();
   EXPECT_THAT(list("many"), IsEmpty());
 }

@@ -66,6 +66,18 @@ TEST_F(ScheduleTest, BackoffDoublesUpToAMinuteAndASyncSkipsIt) {
   EXPECT_EQ(await_round(strom_).first, 0s);
 }
 
+TEST_F(ScheduleTest, OnlyASyncBreaksTheSequenceOfEpochs) {
+  schedule_.set_tables({{TableId(1), {.freshness = 1s}}}, now());
+  int64_t previous = 0;
+  for (const bool syncs : {false, false, true, false, true, true}) {
+    if (syncs) schedule_.request_sync(TableId(1), now());
+    const TieringRound round = await_round(strom_).second;
+    EXPECT_EQ(round.epoch == previous + 1, !syncs);
+    previous = round.epoch;
+    ASSERT_TRUE(schedule_.finish(round, false, std::nullopt, now()).ok());
+  }
+}
+
 TEST_F(ScheduleTest, StromWorkersTimeOutSoonerThanTheFlinkJob) {
   schedule_.set_tables({{TableId(1), {.freshness = 1s}}}, now());
   const TieringRound first = await_round(flink_).second;
