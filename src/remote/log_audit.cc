@@ -82,7 +82,7 @@ Task<Status> LogAudit::rebuild(LostManifest lost) {
   co_return Status();
 }
 
-Task<Result<BucketListing>> LogAudit::check_directory(const RemoteLog& remote) {
+Task<Result<FilesBySegment>> LogAudit::check_directory(const RemoteLog& remote) {
   LogStore& store = *log_.store();
   bool has_manifest = true;
   if (!remote.rebuilt) {
@@ -92,7 +92,7 @@ Task<Result<BucketListing>> LogAudit::check_directory(const RemoteLog& remote) {
     const auto stored = model::RemoteLogManifest::parse_json(text ? as_text(*text) : std::string_view());
     has_manifest = stored.ok() && stored->segments == remote.manifest.segments;
   }
-  BucketListing listing =
+  FilesBySegment listing =
       STROM_CO_TRY(co_await list_bucket_files(store.files(), store.loop(), remote.directory));
   size_t files = 0;
   listed_.clear();
@@ -123,7 +123,7 @@ Task<Result<BucketListing>> LogAudit::check_directory(const RemoteLog& remote) {
 // The next check repeats this one unless it has reached every segment.
 Task<Status> LogAudit::check_files(const RemoteLog& remote) {
   needs_listing_ = true;
-  BucketListing listing = STROM_CO_TRY(co_await check_directory(remote));
+  FilesBySegment listing = STROM_CO_TRY(co_await check_directory(remote));
   Status done;
   for (const RemoteSegment& segment : served_segments(remote)) {
     if (!std::ranges::binary_search(listed_, segment.id)) continue;

@@ -108,7 +108,7 @@ class LogAudit {
   // log_audit.cc
   async::Task<Result<RemoteLogRef>> load();
   async::Task<Status> rebuild(LostManifest lost);
-  async::Task<Result<BucketListing>> check_directory(const RemoteLog& remote);
+  async::Task<Result<FilesBySegment>> check_directory(const RemoteLog& remote);
   async::Task<Status> check_files(const RemoteLog& remote);
   std::span<const model::RemoteSegment> served_segments(const RemoteLog& remote) const;
   async::Task<Status> confirm_damage(const RemoteLog& remote);

@@ -43,10 +43,10 @@ std::vector<std::string> segment_file_names(const RemoteSegment& segment) {
           log_file(LogFileKind::kWriterSnapshot, segment.end)};
 }
 
-Task<Result<BucketListing>> list_bucket_files(fs::FileSystem& files, async::EventLoop& loop,
-                                              std::string directory) {
+Task<Result<FilesBySegment>> list_bucket_files(fs::FileSystem& files, async::EventLoop& loop,
+                                               std::string directory) {
   std::vector<fs::FileEntry> entries = STROM_CO_TRY(co_await files.list_tree(loop, std::move(directory)));
-  BucketListing listing;
+  FilesBySegment listing;
   for (fs::FileEntry& entry : entries) {
     const size_t slash = entry.name.find('/');
     if (slash == std::string::npos) continue;

@@ -25,9 +25,9 @@ bool is_small_object(const std::string& directory, const model::RemoteSegment& s
 std::vector<std::string> segment_file_names(const model::RemoteSegment& segment);
 
 // The files in each subdirectory of a bucket's directory. Subdirectories without files are left out.
-using BucketListing = std::map<std::string, std::vector<fs::FileEntry>, std::less<>>;
-async::Task<Result<BucketListing>> list_bucket_files(fs::FileSystem& files, async::EventLoop& loop,
-                                                     std::string directory);
+using FilesBySegment = std::map<std::string, std::vector<fs::FileEntry>, std::less<>>;
+async::Task<Result<FilesBySegment>> list_bucket_files(fs::FileSystem& files, async::EventLoop& loop,
+                                                      std::string directory);
 
 // Returns the entry of this name, or null.
 const fs::FileEntry* find_entry(const std::vector<fs::FileEntry>& entries, std::string_view name);

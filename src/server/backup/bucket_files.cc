@@ -56,14 +56,14 @@ class BucketSearch {
   const std::vector<std::string>& roots_;
   const BucketQuery query_;
   std::vector<FoundManifest> manifests_;
-  std::map<std::string, remote::BucketListing> listings_;  // by bucket directory
+  std::map<std::string, remote::FilesBySegment> listings_;  // by bucket directory
   bool has_segments_ = false;
   Offset log_start_{0};  // from where the adopted manifest has no gap
   BucketFiles found_;
 };
 
 Task<Status> BucketSearch::read_manifests(std::string directory) {
-  remote::BucketListing& listing = listings_[directory];
+  remote::FilesBySegment& listing = listings_[directory];
   listing = STROM_CO_TRY(co_await remote::list_bucket_files(files_, loop_, directory));
   has_segments_ |= listing.size() > listing.count(remote_paths::kManifestDir);
   const std::string parent = async::join_path(directory, remote_paths::kManifestDir);
@@ -83,7 +83,7 @@ Task<Status> BucketSearch::read_manifests(std::string directory) {
 }
 
 Status BucketSearch::check_segments(const FoundManifest& candidate) {
-  remote::BucketListing& listing = listings_.at(candidate.directory);
+  remote::FilesBySegment& listing = listings_.at(candidate.directory);
   for (const model::RemoteSegment& segment : candidate.manifest.segments) {
     const std::string path =
         remote::segment_file(candidate.directory, segment, model::local_paths::LogFileKind::kLog);

@@ -21,14 +21,14 @@ bool DeferredDeletions::is_named_by_checkpoints(const std::string& path) const {
   return !path.starts_with(root() + "/lease/") && !path.starts_with(root() + "/producers/");
 }
 
-Status DeferredDeletions::enqueue(std::string path, bool is_directory) {
+Status DeferredDeletions::enqueue(std::string path, bool is_directory, std::vector<std::string> names) {
   const std::scoped_lock lock(mutex_);
   if (queue_.size() >= kMaxQueuedDeletions) {
     return make_error(ErrorCode::kStorage,
                       "failed to delete {}: {} deletions wait for a checkpoint; see `strom backup status`",
                       path, queue_.size());
   }
-  queue_.try_emplace(std::move(path), Deletion{++last_queued_, is_directory});
+  queue_.try_emplace(std::move(path), Deletion{++last_queued_, is_directory, std::move(names)});
   return {};
 }
 
@@ -53,6 +53,12 @@ Task<Status> DeferredDeletions::remove_all(async::EventLoop& loop, std::string d
                                            async::Deadline deadline) {
   if (is_named_by_checkpoints(directory)) co_return enqueue(std::move(directory), true);
   co_return co_await files_->remove_all(loop, std::move(directory), deadline);
+}
+
+Task<Status> DeferredDeletions::remove_known(async::EventLoop& loop, std::string directory,
+                                             std::vector<std::string> names, async::Deadline deadline) {
+  if (is_named_by_checkpoints(directory)) co_return enqueue(std::move(directory), true, std::move(names));
+  co_return co_await files_->remove_known(loop, std::move(directory), std::move(names), deadline);
 }
 
 Task<Status> DeferredDeletions::write(async::EventLoop& loop, std::string path, Buffer content,
@@ -83,13 +89,35 @@ Task<Result<std::vector<fs::FileEntry>>> DeferredDeletions::list(async::EventLoo
                                                                  std::string directory,
                                                                  async::Deadline deadline) {
   std::vector<fs::FileEntry> entries = STROM_CO_TRY(co_await files_->list(loop, directory, deadline));
-  {
-    const std::scoped_lock lock(mutex_);
-    std::erase_if(entries, [&](const fs::FileEntry& entry) {
-      return queue_.contains(async::join_path(directory, entry.name));
-    });
-  }
-  co_return entries;
+  co_return without_queued(directory, std::move(entries));
+}
+
+Task<Result<std::vector<fs::FileEntry>>> DeferredDeletions::list_after(async::EventLoop& loop,
+                                                                       std::string directory,
+                                                                       std::string name,
+                                                                       async::Deadline deadline) {
+  auto entries = STROM_CO_TRY(co_await files_->list_after(loop, directory, std::move(name), deadline));
+  co_return without_queued(directory, std::move(entries));
+}
+
+Task<Result<std::vector<fs::FileEntry>>> DeferredDeletions::list_tree(async::EventLoop& loop,
+                                                                      std::string directory,
+                                                                      async::Deadline deadline) {
+  auto entries = STROM_CO_TRY(co_await files_->list_tree(loop, directory, deadline));
+  co_return without_queued(directory, std::move(entries));
+}
+
+std::vector<fs::FileEntry> DeferredDeletions::without_queued(const std::string& directory,
+                                                             std::vector<fs::FileEntry> entries) {
+  const std::scoped_lock lock(mutex_);
+  std::erase_if(entries, [&](const fs::FileEntry& entry) {
+    const std::string& name = entry.name;
+    for (size_t end = name.size(); end != 0 && end != std::string::npos; end = name.rfind('/', end - 1)) {
+      if (queue_.contains(async::join_path(directory, name.substr(0, end)))) return true;
+    }
+    return false;
+  });
+  return entries;
 }
 
 Task<void> DeferredDeletions::run(metastore::Metastore& store, async::TaskScope& scope) {
@@ -153,14 +181,18 @@ Task<void> DeferredDeletions::delete_released(uint64_t released, bool directorie
 // After a failure, the file's owner decides again; see storage/failed_deletions.h.
 Task<Status> DeferredDeletions::delete_now(std::string path, async::TaskScope& scope) {
   bool is_directory = false;
+  std::vector<std::string> names;
   {
     const std::scoped_lock lock(mutex_);
     const auto entry = queue_.extract(path);
     if (entry.empty()) co_return Status();
     is_directory = entry.mapped().is_directory;
+    names = std::move(entry.mapped().names);
   }
   // The retry finds the shared files of a KV snapshot only through its directory.
   if (is_directory && incomplete_.contains(async::parent_path(path) + "/shared")) co_return last_failure_;
+  if (!names.empty())
+    co_return co_await files_->remove_known(scope.loop(), path, std::move(names), scope.until_stopped());
   if (is_directory) co_return co_await files_->remove_all(scope.loop(), path, scope.until_stopped());
   co_return co_await files_->remove(scope.loop(), path, scope.until_stopped());
 }

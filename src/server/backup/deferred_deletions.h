@@ -30,6 +30,8 @@ class DeferredDeletions final : public fs::FileSystem {
   async::Task<Status> remove(async::EventLoop& loop, std::string path, async::Deadline deadline) override;
   async::Task<Status> remove_all(async::EventLoop& loop, std::string directory,
                                  async::Deadline deadline) override;
+  async::Task<Status> remove_known(async::EventLoop& loop, std::string directory,
+                                   std::vector<std::string> names, async::Deadline deadline) override;
   // These cancel the queued deletion of the file, and of the directories above it.
   async::Task<Status> write(async::EventLoop& loop, std::string path, Buffer content,
                             async::Deadline deadline) override;
@@ -39,9 +41,14 @@ class DeferredDeletions final : public fs::FileSystem {
                                    async::Deadline deadline) override;
   async::Task<Result<fs::Content>> upload(async::EventLoop& loop, fs::Copy copy,
                                           async::Deadline deadline) override;
-  // Leaves out what is queued, so that no repair adopts it.
+  // These leave out what is queued, so that no repair adopts it.
   async::Task<Result<std::vector<fs::FileEntry>>> list(async::EventLoop& loop, std::string directory,
                                                        async::Deadline deadline) override;
+  async::Task<Result<std::vector<fs::FileEntry>>> list_after(async::EventLoop& loop, std::string directory,
+                                                             std::string name,
+                                                             async::Deadline deadline) override;
+  async::Task<Result<std::vector<fs::FileEntry>>> list_tree(async::EventLoop& loop, std::string directory,
+                                                            async::Deadline deadline) override;
 
   const std::string& root() const override { return files_->root(); }
   Result<std::string> resolve_root(const std::string& uri) const override {
@@ -77,10 +84,12 @@ class DeferredDeletions final : public fs::FileSystem {
   struct Deletion {
     uint64_t sequence = 0;
     bool is_directory = false;
+    std::vector<std::string> names = {};  // of the files in the directory, if they are known
   };
 
   bool is_named_by_checkpoints(const std::string& path) const;
-  Status enqueue(std::string path, bool is_directory);
+  Status enqueue(std::string path, bool is_directory, std::vector<std::string> names = {});
+  std::vector<fs::FileEntry> without_queued(const std::string& directory, std::vector<fs::FileEntry> entries);
   void cancel(std::string_view path);
   uint64_t last_queued();
   async::Task<Status> release(metastore::Metastore& store, async::TaskScope& scope);

@@ -246,8 +246,9 @@ Task<Status> VerifiedRemote::remove_all(EventLoop& loop, std::string directory, 
 Task<Status> VerifiedRemote::remove_known(EventLoop& loop, std::string directory,
                                           std::vector<std::string> names, Deadline deadline) {
   if (belongs_to_original(directory)) co_return Status();
-  STROM_CO_TRY(co_await check_change(loop, directory, deadline));
-  co_return co_await inner_->remove_known(loop, std::move(directory), std::move(names), deadline);
+  Status done = co_await check_change(loop, directory, deadline);
+  if (done.ok()) done = co_await inner_->remove_known(loop, directory, std::move(names), deadline);
+  co_return failed_deletions_.record(directory, true, std::move(done));
 }
 
 // The error is transient so that callers wait for the right root, and do not take their file for corrupt.
