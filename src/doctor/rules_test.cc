@@ -63,6 +63,8 @@ TEST(DoctorRules, SettingsOfOtherMachines) {
   auto& servers = evidence.cluster.tablet_servers;
   servers[0].status->config["s3.endpoint"] = {"http://127.0.0.1:9000", "file"};
   EXPECT_EQ(summary(evidence), "");
+  servers[0].status->config["s3.endpoint"] = {"http://127.example.com:9000", "file"};
+  EXPECT_EQ(summary(evidence), "note remote-storage;");
   servers[0].status->config["s3.endpoint"] = {"http://store:9000", "file"};
   servers[0].status->advertised_listeners = "FLUSS://localhost:9123";
   servers[1].status->advertised_listeners = "FLUSS://0.0.0.0:9123";
