@@ -1,10 +1,11 @@
 """Tables, options and commands that the tests of online backup and restore share."""
 
+import contextlib
 import hashlib
 import json
 import subprocess
 
-from cli import scan, strom, write
+from cli import failure, scan, strom, write
 from harness import find, poll
 from server import BINARY
 from status_api import health_issues
@@ -90,3 +91,51 @@ def fingerprint(*directories):
     """The checksum of every file, by path."""
     files = [path for directory in directories for path in find(directory, "**/*") if path.is_file()]
     return {path: hashlib.sha256(path.read_bytes()).hexdigest() for path in files}
+
+
+def keys(target, table, *arguments):
+    return sorted(row["k"] for row in scan(target, table, *arguments))
+
+
+def refused_write(target, command, table):
+    """Returns the error of a write of the key -1."""
+    return failure(target, command, table, "--format", "json", "--timeout", "3s", stdin='{"k": -1, "v": ""}\n')
+
+
+@contextlib.contextmanager
+def unmounted(directory):
+    """Makes every access below a directory fail."""
+    aside = directory.rename(directory.with_suffix(".aside"))
+    directory.touch()
+    yield
+    directory.unlink()
+    aside.rename(directory)
+
+
+@contextlib.contextmanager
+def change_tables(target, remote, *flags):
+    """Runs each kind of DDL in an outage that lasts for the block. Yields a function that checks the acknowledged rows."""
+
+    def create(table, *more):
+        strom(target, "table", "create", table, *COLUMNS, "--buckets", 2, *flags, *more)
+
+    def check():
+        assert {table: by_key(scan(target, table)) for table in expected} == expected
+
+    create("daily", "--partition-by", "v")
+    create("widened")
+    create("replaced")
+    write(target, "append", "replaced", rows(0, 1))
+    strom(target, "backup", "now")
+    expected = {"daily": [{"k": 1, "v": "a"}, {"k": 2, "v": "b"}], "widened": [{"k": 1, "v": "a", "w": 2}],
+                "replaced": rows(5, 7), "later.orders": rows(0, 9), "later.daily": [{"k": 3, "v": "c"}]}
+    with unmounted(remote):
+        strom(target, "table", "alter", "widened", "--add-column", "w INT")
+        strom(target, "table", "drop", "replaced")
+        create("replaced")
+        strom(target, "database", "create", "later")
+        create("later.orders", "--primary-key", "k")
+        create("later.daily", "--partition-by", "v")
+        for table, written in expected.items():
+            write(target, "upsert" if table == "later.orders" else "append", table, written)
+        yield check

@@ -40,7 +40,19 @@ KINDS = {
 # Each background task logs its refusal after one of these.
 ATTEMPTS = [r"committing \S+/events-", r"snapshot failed .*orders", r"snapshot failed .*idle",
             "failed to delete unused write-ahead", "checkpoint failed"]
+LOCAL_ONLY = {"strom.backup.dir": "", "remote.log.task-interval-duration": "0s", "kv.snapshot.interval": "1h",
+              "strom.lake.tiering": "external"}
 GARBAGE_NODES = 4  # They are for a table, a partition, a producer and a lease.
+
+
+def write_without_uploads(server, writes):
+    """Starts and stops the server, so that the rows are only on its disk."""
+    options = dict(server.options)
+    server.with_options(LOCAL_ONLY).start()
+    for arguments in writes:
+        write(server, *arguments)
+    server.stop()
+    server.options = options
 
 
 class Scene:
@@ -60,6 +72,8 @@ class Scene:
         Registry(server).register("s", record("a"))
         poll(self.has_one_manifest, "replaced manifests stay")
         server.stop()
+        # A disowned server refuses writes, so the rows that cause a snapshot and a lake commit are written here.
+        write_without_uploads(server, [("upsert", "orders", rows(0, 2)), ("append", "tiered", rows(1, 2))])
 
     def create_tables(self):
         keyed = ["--primary-key", "k"]
@@ -103,7 +117,6 @@ class Scene:
     def release_in_background(self):
         server = self.server
         strom(server, "table", "alter", "events", "--set", "table.log.ttl=1ms")
-        write(server, "upsert", "orders", rows(0, 2))
         strom(server, "table", "drop", "dropped")
         strom(server, "table", "drop", "diskless")
         strom(server, "partition", "drop", "daily", "v=a")
@@ -113,7 +126,6 @@ class Scene:
 
     def release_on_request(self):
         """Returns the responses as text."""
-        write(self.server, "append", "tiered", rows(1, 2))
         registry = Registry(self.server)
         deletions = [registry.call("DELETE", "/subjects/s" + query) for query in ("", "?permanent=true")]
         return [run(self.server, "lake", "sync", "tiered").stderr, str(deletions)]
@@ -136,12 +148,13 @@ def outdate(scene, _make_server):
     """The index of a later start is newer than the copied metadata, which still names the same files."""
     data = scene.server.directory / "data"
     copy = shutil.copytree(data, scene.directory / "copy")
-    scene.server.with_options({"strom.backup.dir": "", "remote.log.task-interval-duration": "1h"}).start()
+    options = dict(scene.server.options)
+    scene.server.with_options(LOCAL_ONLY).start()
     strom(scene.server, "database", "create", "later")
     scene.server.stop()
     shutil.rmtree(data)
     copy.rename(data)
-    scene.server.with_options(scene.options | BUSY)
+    scene.server.options = options
     return "older than remote storage"
 
 
@@ -211,9 +224,10 @@ def test_a_running_original_takes_no_checkpoint_that_could_release_queued_deleti
 def test_refused_commits_do_not_fill_the_store_with_manifests(make_server, tmp_path):
     http = free_port()
     old = start_with_uploads(make_server({"strom.http.listen": f"localhost:{http}"}), tmp_path)
+    old.stop()
+    write_without_uploads(old, [("append", "t", rows(first, first + 100)) for first in (200, 300)])
     restore(make_server(storage(tmp_path, backup=False)))
-    for first in (200, 300):
-        write(old, "append", "t", rows(first, first + 100))
+    old.start()
     poll(lambda: metric(http, "remoteLogErrorCount") > 10, "no upload fails")
     assert len(find(tmp_path, "remote/log/fluss/t-*/0/metadata/*")) == 2  # the committed one and the refused one
 

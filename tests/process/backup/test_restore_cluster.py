@@ -3,13 +3,29 @@
 import contextlib
 import itertools
 import json
+import re
 import shutil
 
 import pytest
 
-from cli import run, strom
+import wire
+from cli import run, strom, write
 from harness import expect, find, poll
-from restoring import BUSY, ON_DEMAND, Tables, refused_restore, restore, storage, wait_until_green
+from restoring import (
+    BUSY,
+    COLUMNS,
+    ON_DEMAND,
+    Tables,
+    change_tables,
+    keys,
+    refused_restore,
+    refused_write,
+    restore,
+    rows,
+    storage,
+    unmounted,
+    wait_until_green,
+)
 from roles import Role
 from stores import DEFAULT_ROOT, SESSION_TIMEOUT, STORE_ADDRESS, Store
 
@@ -144,6 +160,7 @@ def test_old_copy_of_store(deployment, tmp_path, backup, cold_disks):
         shutil.rmtree(tablet.directory / "data")
         shutil.copytree(tmp_path / f"cold-{number}", tablet.directory / "data")
     deployment.start(0, 1, 2)
+    refused_write(deployment, "append", tables.log)
     if cold_disks and not backup:  # A leader tries to replace the manifest that the copy names.
         phrases = ("committed a repaired remote log", "older than remote storage")
         poll(lambda: any(phrase in one.text() for one in deployment.tablets.values() for phrase in phrases), "no repair")
@@ -189,3 +206,55 @@ def test_backup_fails_while_a_bucket_has_no_leader(deployment, tmp_path):
     deployment.start(1)
     wait_until_green(deployment)
     strom(deployment, "backup", "now")
+
+
+@pytest.mark.full
+def test_tablet_servers_add_the_tables_of_an_outage_that_the_restore_cannot_see(deployment, tmp_path):
+    deployment.configure({**storage(tmp_path), **ON_DEMAND})
+    deployment.start(0, 1, 2)
+    with change_tables(deployment, tmp_path / "remote", "--set", "table.replication.factor=2") as check:
+        deployment.kill()
+    deployment.start_store()
+    restore(deployment.coordinator)
+    deployment.start(0, 1, 2)
+    check()
+    Tables(deployment).check_and_continue()
+    strom(deployment, "backup", "now")
+    wait_until_green(deployment)
+
+
+@pytest.mark.full
+def test_a_late_server_never_serves_its_log_as_the_table_that_took_its_id(deployment, tmp_path):
+    deployment.configure(storage(tmp_path, backup=False))
+    deployment.start(0)
+    tables = Tables(deployment)
+    tables.fill()
+    with unmounted(tmp_path / "remote"):
+        strom(deployment, "table", "create", "lost", *COLUMNS)
+        write(deployment, "append", "lost", rows(0, 1))
+        deployment.kill()
+    deployment.start_store()
+    restore(deployment.coordinator)
+    deployment.start(1)
+    strom(deployment, "table", "create", "other", *COLUMNS)
+    [directory] = re.findall(r"Move (\S+) out of the data directory", deployment.tablets[0].refusal())
+    shutil.move(directory, tmp_path / "aside")
+    deployment.start(0)
+    tables.check()
+    assert keys(deployment, "other") == []
+
+
+@pytest.mark.full
+def test_a_leader_without_coordinator_and_metadata_notices_the_fence(deployment, make_server, tmp_path):
+    deployment.configure(storage(tmp_path, backup=False))
+    deployment.start(0)
+    tablet = deployment.tablets[0]
+    strom(deployment, "table", "create", "t", *COLUMNS, "--buckets", 1, "--set", "table.log.format=indexed")
+    with tablet.client() as client:
+        body = wire.produce_body(client.table_id("fluss.t"), wire.indexed_batch([(1, "a")]))
+        deployment.coordinator.kill()
+        deployment.store.__exit__()
+        assert wire.base_offset(client.call(wire.PRODUCE_LOG, body)) == 0
+        restore(make_server(storage(tmp_path, backup=False)))
+        poll(lambda: "refusing all writes" in tablet.text(), "the fence is not noticed")
+        assert b"a newer copy of this cluster" in client.call(wire.PRODUCE_LOG, body)[1][0]

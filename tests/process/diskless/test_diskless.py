@@ -40,7 +40,7 @@ def pause_leader(cluster, table):
 
 def destroy_and_restore(cluster, table):
     cluster.destroy()
-    assert cluster.restore()[f"fluss.{table}"]["recovery_point"] == "all rows"
+    assert cluster.restore()[f"fluss.{table}"]["recovery_point"] == "last stored write"
 
 
 FAULTS = [lose_leader_and_disk, pause_leader, destroy_and_restore]

@@ -5,9 +5,13 @@ import subprocess
 
 import pytest
 
+from cli import strom
 from harness import expect
+from ingest_fixtures import INGEST_OPTIONS
 from postgres import Postgres
 from postgres_site import Site, table
+from restoring import restore, storage
+from status_api import await_issue
 
 pytestmark = pytest.mark.full
 
@@ -180,3 +184,22 @@ def test_tls_verifies_the_server(ingest_server):
             site.execute("INSERT INTO t SELECT n, n FROM generate_series(1, 3000) n")
             site.sync()
             site.assert_mirrors("t")
+
+
+def test_a_fenced_server_leaves_new_changes_in_the_slot(make_server, tmp_path):
+    old, new = (make_server(INGEST_OPTIONS | storage(tmp_path)) for _ in range(2))
+    with Postgres() as postgres, Site(old.start(), postgres.start()) as site:
+        site.execute(table("t"), "INSERT INTO t VALUES (1, 1)")
+        site.start()
+        strom(old, "backup", "now")
+        restore(new)
+        await_issue(old, "cluster_fenced")
+        site.execute("INSERT INTO t VALUES (2, 2)")
+        [(written,)] = site.administer("SELECT pg_current_wal_lsn()")
+        site.failure("sync", "--timeout", "15s")
+        assert site.rows("t") == [{"id": 1, "v": 1}]
+        old.stop()
+        assert site.slot(f"confirmed_flush_lsn < '{written}'")
+        site.target = new.start()
+        strom(new, "ingest", "resume", site.name, "--force")
+        site.sync().assert_mirrors("t")
