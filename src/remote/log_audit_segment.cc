@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/logging.h"
+#include "fs/uri.h"
 #include "remote/log_audit.h"
 #include "remote/segment_files.h"
 #include "remote/segment_reader.h"
@@ -115,12 +116,14 @@ Task<Status> LogAudit::scan(const RemoteLog& remote, const RemoteSegment& segmen
 Task<Status> LogAudit::check_hints(const RemoteLog& remote, const RemoteSegment& segment,
                                    const std::vector<fs::FileEntry>& entries) {
   if (is_small_object(remote.directory, segment)) co_return Status();
+  // Compaction and merges may end a segment where no writer snapshot was stored. A merged one is never last.
+  const bool may_lack_writers = segment.compacted || (!fs::local_path(remote.directory).ok() &&
+                                                      segment.logical_end < remote.manifest.end());
   std::string absent;
   for (const std::string& name :
        {log_file(LogFileKind::kWriterSnapshot, segment.end), log_file(LogFileKind::kTimeIndex, segment.start),
         log_file(LogFileKind::kIndex, segment.start)}) {
-    // Compaction may end a segment where no writer snapshot was taken.
-    if (segment.compacted && name == log_file(LogFileKind::kWriterSnapshot, segment.end)) continue;
+    if (may_lack_writers && name == log_file(LogFileKind::kWriterSnapshot, segment.end)) continue;
     if (find_entry(entries, name) == nullptr) absent = name;
   }
   if (absent.empty()) without_hints_.erase(segment.id);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "async/join.h"
 #include "base/logging.h"
 #include "base/uuid.h"
 #include "model/remote_log_paths.h"
@@ -284,13 +285,19 @@ Task<Result<fs::ReleasePermit>> LogUploader::commit(RemoteLogManifest manifest,
 }
 
 Task<Status> LogUploader::discard(Listing files) {
+  // A merge replaces hundreds of segments, and the round waits for their deletion.
+  constexpr size_t kDeletionsAtOnce = 8;
+  std::vector<Task<Status>> deletions;
   for (const RemoteSegment& segment : files.replaced) {
     if (log_.audit().damage().contains(segment.id)) {  // It may have a marker.
       files.segments.push_back(segment.id);
-      continue;
-    }
-    STROM_CO_TRY(co_await store_.files().remove_known(store_.loop(), base_->directory + "/" + segment.id,
+    } else {
+      deletions.push_back(store_.files().remove_known(store_.loop(), base_->directory + "/" + segment.id,
                                                       segment_file_names(segment)));
+    }
+    if (deletions.size() < kDeletionsAtOnce && &segment != &files.replaced.back()) continue;
+    for (Status& deleted : co_await async::when_all(store_.loop(), std::exchange(deletions, {})))
+      STROM_CO_TRY(std::move(deleted));
   }
   for (const std::string& id : files.segments)
     STROM_CO_TRY(co_await store_.files().remove_all(store_.loop(), base_->directory + "/" + id));

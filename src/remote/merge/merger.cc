@@ -33,6 +33,12 @@ constexpr async::Duration kMergeTimeout = std::chrono::minutes(1);
 
 }  // namespace
 
+// At this rate, deletions that wait two hours for a checkpoint still fit their queue.
+void MergeBudget::start_round() {
+  constexpr int64_t kSegmentsPerRound = 1024;
+  segments_ = std::min(segments_ + kSegmentsPerRound, kMaxSegments);
+}
+
 bool MergeBudget::acquire(SegmentRun run) {
   if (segments_ <= 0) return false;
   if ((bytes_ -= static_cast<int64_t>(bytes_of(run))) < 0) {
@@ -189,8 +195,10 @@ Task<Status> Merger::write_files(Output& output, const RemoteSegment& last) {
   };
   const uint32_t checksum = co_await checksum_of(output.records);
   STROM_CO_TRY(co_await write(LogFileKind::kLog, std::move(output.records)));
-  STROM_CO_TRY(co_await write(LogFileKind::kIndex, output.indexes.take_offset_index()));
-  STROM_CO_TRY(co_await write(LogFileKind::kTimeIndex, output.indexes.take_time_index()));
+  if (!is_small_object(directory_, segment)) {
+    STROM_CO_TRY(co_await write(LogFileKind::kIndex, output.indexes.take_offset_index()));
+    STROM_CO_TRY(co_await write(LogFileKind::kTimeIndex, output.indexes.take_time_index()));
+  }
   if (last.end == segment.end) {
     auto writers = STROM_CO_TRY(
         co_await files.read(loop, segment_file(directory_, last, LogFileKind::kWriterSnapshot), deadline_));

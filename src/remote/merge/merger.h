@@ -17,14 +17,15 @@ namespace strom::remote {
 // Any thread.
 class MergeBudget {
  public:
-  void start_round() { segments_ = kSegmentsPerRound; }
+  // No merge may run during this call.
+  void start_round();
   // Returns false if the merge has to wait for a later round.
   bool acquire(SegmentRun run);
   void release(SegmentRun run) { bytes_ += static_cast<int64_t>(bytes_of(run)); }
 
  private:
-  static constexpr int64_t kSegmentsPerRound = 4096;
-  std::atomic<int64_t> segments_ = kSegmentsPerRound;
+  static constexpr int64_t kMaxSegments = 8192;  // Rounds save up what they do not use.
+  std::atomic<int64_t> segments_ = kMaxSegments;
   std::atomic<int64_t> bytes_ = 64 << 20;
 };
 

@@ -194,7 +194,7 @@ TEST(Merger, WaitsForDownloadsThatAnEarlierServerMayHaveBegun) {
 TEST(MergeBudget, LimitsBytesAtOnceAndSegmentsPerRound) {
   MergeBudget budget;
   const std::vector<model::RemoteSegment> run(256, {.bytes = 64 << 10});
-  for (int group = 0; group < 4; ++group) {
+  for (int group = 0; group < 8; ++group) {
     for (int i = 0; i < 4; ++i) EXPECT_TRUE(budget.acquire(run));
     EXPECT_FALSE(budget.acquire(run));
     for (int i = 0; i < 4; ++i) budget.release(run);
