@@ -63,6 +63,9 @@ int64_t Quotas::charge(const Session& session, Direction direction, size_t bytes
   const int64_t rate = limit.rates.of(session.principal_name);
   if (rate == 0) return 0;
   const int64_t full_bucket = now_ns - kQuotaBurstNs;
+  // A principal with a full bucket needs no entry.
+  if (!limit.paid_until_ns.contains(session.principal_name))
+    std::erase_if(limit.paid_until_ns, [&](const auto& entry) { return entry.second <= full_bucket; });
   int64_t& paid_until = limit.paid_until_ns.try_emplace(session.principal_name, full_bucket).first->second;
   const auto cost = static_cast<int64_t>(static_cast<double>(bytes) * 1e9 / static_cast<double>(rate));
   paid_until = std::min(std::max(paid_until, full_bucket) + cost, now_ns + kMaxQuotaDebtNs);

@@ -77,6 +77,7 @@ constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
     {"wal_damaged",
      "Check that remote.data.dir has not changed, and put the file back. `strom scan` names the command that "
      "accepts the loss instead; it keeps the rows that the last leader has on disk."},
+    {"timestamps_ahead", "Synchronize the clocks of all servers. The issue ends when they reach that time."},
     {"wal_backlog", "Check that the bucket has a leader, and that its uploads to remote storage succeed."},
     {"wal_replaced", "Remove any lifecycle rule on remote.data.dir. After a restore, stop the old servers."},
     {"wal_only_copy",

@@ -6,6 +6,7 @@
 #include "async/join.h"
 #include "base/logging.h"
 #include "base/uuid.h"
+#include "fs/limits.h"
 #include "model/remote_log_paths.h"
 #include "remote/log_audit.h"
 #include "remote/segment_files.h"
@@ -188,6 +189,8 @@ Task<Status> LogUploader::upload_files(const RemoteSegment& segment, bool with_w
   if (is_small_object(base_->directory, segment)) files.resize(1);
   // A crash right after a roll leaves no writer snapshot.
   const std::string writers = log::snapshot_path(log_.local().path(), segment.end);
+  // Reading it shrinks one that is above the limits.
+  if (with_writers) STROM_CO_TRY(co_await log_.local().writers_at(segment.end));
   auto has_writers = [&disk = runtime_.disk(), writers] { return disk.exists(writers); };
   if (with_writers && co_await async::run_on(runtime_.pool(), store_.loop(), std::move(has_writers)))
     files.emplace_back(writers, LogFileKind::kWriterSnapshot);
@@ -230,11 +233,13 @@ Task<Result<RemoteSegment>> LogUploader::upload(log::SegmentInfo segment, bool w
 }
 
 Task<Result<std::string>> LogUploader::read_writers(Offset end) {
-  auto read = [&disk = runtime_.disk(), path = log::snapshot_path(log_.local().path(), end)] {
-    return disk.read_file(path);
+  std::string writers = STROM_CO_TRY(co_await log_.local().writers_at(end));
+  auto check = [&writers, end]() -> Status {
+    STROM_TRY(log::parse_writer_snapshot(writers, end));
+    return {};
   };
-  std::string writers = to_string(STROM_CO_TRY(co_await async::run_on(runtime_.pool(), store_.loop(), read)));
-  STROM_CO_TRY(log::parse_writer_snapshot(writers, end));
+  const Status valid = co_await async::run_on(runtime_.pool(), store_.loop(), check);
+  if (!valid.ok()) co_return in_context(valid.error(), "{}", log::snapshot_path(log_.local().path(), end));
   co_return writers;
 }
 
@@ -258,6 +263,11 @@ Task<Result<fs::ReleasePermit>> LogUploader::commit(RemoteLogManifest manifest,
   const std::string path = manifest_dir_of(*base_) + "/" + name;
   const std::string json = manifest.to_json();
   Status done = round_.cancelled() ? Status(cancelled_error()) : Status();
+  if (json.size() > fs::kMaxWholeReadBytes) {
+    done = make_error(ErrorCode::kStorage,
+                      "the manifest would have {} bytes, the limit is {}; lower table.log.ttl", json.size(),
+                      fs::kMaxWholeReadBytes);
+  }
   if (done.ok()) done = co_await store_.files().write(store_.loop(), path, Buffer(json.begin(), json.end()));
   if (done.ok()) {
     const CommitResult result = co_await round_.commit(

@@ -13,6 +13,7 @@
 #include "async/event_loop.h"
 #include "base/result.h"
 #include "model/ids.h"
+#include "remote/upload_backoff.h"
 
 namespace strom::remote {
 
@@ -33,6 +34,7 @@ struct TieringActivity {
   std::optional<async::Instant> merges_from;
   // The IDs of segments whose batches a merge has rejected. Later merges go around them.
   std::set<std::string> unmergeable;
+  UploadBackoff backoff;
 };
 
 struct TieringStats : TieringActivity {

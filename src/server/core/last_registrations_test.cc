@@ -24,5 +24,15 @@ TEST(LastLakeRegistrations, NeverFallBehindACommit) {
   EXPECT_EQ(*last.find(table), second);
 }
 
+TEST(LastLakeRegistrations, ForgetTheTableThatWasUsedLongestAgo) {
+  LastLakeRegistrations last;
+  for (size_t id = 1; id <= LastLakeRegistrations::kMaxTables; ++id) {
+    last.note_read(model::TableId(0), {});
+    last.note_read(model::TableId(static_cast<int64_t>(id)), {});
+  }
+  EXPECT_NE(last.find(model::TableId(0)), nullptr);
+  EXPECT_EQ(last.find(model::TableId(1)), nullptr);
+}
+
 }  // namespace
 }  // namespace strom::server

@@ -13,6 +13,7 @@
 #include "server/lake/catalog_listener.h"
 #include "server/metadata/dynamic_options.h"
 #include "server/stall/stall_monitor.h"
+#include "server/status/future_timestamps.h"
 #include "server/status/remote_loss.h"
 #include "server/status/sample.h"
 #include "server/status/store_health.h"
@@ -260,6 +261,7 @@ async::Task<Status> LocalStatus::add_storage(proto::PbServerStatus& status) cons
   std::vector<KvSnapshots::Lost> lost;
   if (home_.kv_snapshots != nullptr) lost = home_.kv_snapshots->lost();
   co_await add_remote_loss_issues(services_, std::move(lost), status);
+  add_future_timestamps_issue(services_, sample, status);
   if (home_.wal_service != nullptr) home_.wal_service->report(status);
   co_return Status();
 }

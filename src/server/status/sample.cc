@@ -71,6 +71,7 @@ ReplicaSample sample_replica(replica::Replica& replica, model::Timestamp now) {
                        .high_watermark = replica.high_watermark(),
                        .log_end = log.end_offset(),
                        .last_write = log.max_timestamp(),
+                       .is_topic = replica.table().is_topic(),
                        .log_bytes = static_cast<int64_t>(log.size_bytes()),
                        .segments = static_cast<int32_t>(log.segments().size()),
                        .remote = replica.tiers().stats(replica.retention(now), replica.high_watermark()),

@@ -19,6 +19,7 @@ struct ReplicaSample {
   model::Offset high_watermark;
   model::Offset log_end;
   model::Timestamp last_write;
+  bool is_topic = false;
   int64_t log_bytes = 0;
   int32_t segments = 0;
   std::optional<int64_t> kv_bytes;  // while the KV store is open

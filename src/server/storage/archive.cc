@@ -5,6 +5,7 @@
 #include "base/crc32c.h"
 #include "base/endian.h"
 #include "base/parse_integer.h"
+#include "fs/limits.h"
 #include "metastore/tree.h"
 #include "model/server_registration.h"
 
@@ -66,11 +67,8 @@ Result<Nodes> parse_archive(ByteView bytes) {
 
 async::Task<Result<std::optional<Nodes>>> read_archive(fs::FileSystem& files, async::EventLoop& loop,
                                                        std::string path, async::Deadline deadline) {
-  auto whole = co_await files.read(loop, path, deadline);
-  // FileSystem::read() has a lower size limit than archives.
-  if (!whole.ok() && !fs::is_transient(whole.error()))
-    whole = std::optional(STROM_CO_TRY(co_await files.read_range(loop, path, 0, kMaxArchiveBytes, deadline)));
-  const auto bytes = STROM_CO_TRY(std::move(whole));
+  static_assert(kMaxArchiveBytes <= fs::kMaxWholeReadBytes);
+  const auto bytes = STROM_CO_TRY(co_await files.read(loop, path, deadline));
   if (!bytes) co_return std::optional<Nodes>();
   auto nodes = parse_archive(*bytes);
   if (!nodes.ok()) co_return in_context(nodes.error(), "{} is corrupt", path);

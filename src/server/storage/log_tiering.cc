@@ -297,11 +297,15 @@ Task<Status> LogTiering::upload(std::shared_ptr<replica::Replica> replica, Bucke
   const auto retry = remote != nullptr ? services_.facts().failed_deletions->take_retry(remote->directory)
                                        : FailedDeletions::Retry::kNone;
   if (retry == FailedDeletions::Retry::kDue) bucket.clean_in.reset();
+  remote::UploadBackoff& backoff = replica->tiers().activity().backoff;
+  // A bucket with the only copy refuses writes until it has uploaded.
+  if (audited.ok() && !replica->has_only_copy()) STROM_CO_TRY(backoff.check(replica->loop().now()));
   // What looks like an orphan may be needed for a repair.
   const bool may_clean =
       audited.ok() && retry != FailedDeletions::Retry::kWait && !replica->tiers().audit().has_damage();
   remote::LogUploader uploader(services_.runtime(), replica->tiers(), metrics_.upload, round_of(*replica));
   const Status done = co_await uploader.run(may_clean && bucket.clean_in != epoch);
+  backoff.record(done, replica->loop().now(), interval_);
   bucket.clean_in = done.ok() && may_clean ? std::optional(epoch) : std::nullopt;
   bucket.has_more = done.ok() && uploader.changed();
   co_return audited.ok() ? done : audited;

@@ -199,6 +199,7 @@ Task<Status> WalKeeper::sweep_stream(std::string name) {
     swept_.erase(name);
     co_return Status();
   }
+  shared_.erase(name);
   if (!listing.objects.empty()) {
     STROM_CO_TRY(co_await backup_.persist_descriptors({}));
     const auto permit = STROM_CO_TRY(co_await coordinator_.permit_release(scope_.until_stopped()));

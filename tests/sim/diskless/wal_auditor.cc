@@ -64,14 +64,23 @@ void WalAuditor::check_deletion(const std::string& uri) {
     if (!contains(buckets_, bucket) || entry.end <= remote_.readable_end(bucket)) continue;
     const model::WalTail tail = cluster_.leadership(bucket).value().wal;
     for (size_t i = 0; i < tail.spans.size(); ++i) {
-      if (tail.spans[i].epoch == entry.term.epoch && entry.base < span_end(tail, i))
+      if (tail.spans[i].epoch == entry.term.epoch && entry.base < span_end(tail, i) && !has_copy(uri, entry))
         history_.violated("{} is deleted, but bucket {} needs its offset {}", uri, bucket, entry.end - 1);
     }
   }
 }
 
+bool WalAuditor::has_copy(const std::string& uri, const remote::wal::Entry& original) const {
+  Streams streams = read_streams(uri);
+  Offset end = original.base;
+  for (const auto& [entry, batches] : streams[std::string(wal_object_name(uri).value().stream)]) {
+    if (entry.term == original.term && entry.base <= end) end = std::max(end, entry.end);
+  }
+  return end >= original.end;
+}
+
 // An object before its stream's start marker counts as deleted.
-WalAuditor::Streams WalAuditor::read_streams() const {
+WalAuditor::Streams WalAuditor::read_streams(std::string_view except) const {
   const std::vector<std::string> uris = store_.uris_under(kWalDirectory);
   std::map<std::string, uint64_t> starts;
   for (const std::string& uri : uris) {
@@ -81,7 +90,7 @@ WalAuditor::Streams WalAuditor::read_streams() const {
   Streams streams;
   for (const std::string& uri : uris) {
     const auto name = wal_object_name(uri);
-    if (name && name->number >= starts[async::parent_path(uri)])
+    if (name && uri != except && name->number >= starts[async::parent_path(uri)])
       std::ranges::move(chunks_of(uri), std::back_inserter(streams[std::string(name->stream)]));
   }
   return streams;

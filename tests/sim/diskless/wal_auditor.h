@@ -26,7 +26,8 @@ class WalAuditor {
   using Streams = std::map<std::string, std::vector<remote::wal::Chunk>>;
 
   std::vector<remote::wal::Chunk> chunks_of(const std::string& uri) const;
-  Streams read_streams() const;
+  Streams read_streams(std::string_view except = "") const;
+  bool has_copy(const std::string& uri, const remote::wal::Entry& original) const;
   void check_bucket(const model::TableBucket& bucket, Streams& streams);
   void check_deletion(const std::string& uri);
 
