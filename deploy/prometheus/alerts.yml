@@ -1,5 +1,47 @@
 # Alerts for Strom. They expect one scrape job per cluster, with "strom" in its name. alerts_test.yml tests each one.
 groups:
+  # These cover every red and yellow issue of `strom cluster health`. The ranges bridge a change of coordinator.
+  - name: strom-health
+    rules:
+      - alert: StromHealthRed
+        expr: max by (job, code) (max_over_time(strom_health_issues{severity="red"}[1m])) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Health is red because of {{ $labels.code }}; run `strom cluster health`."
+          manual: docs/operations/monitoring.md#health
+
+      # wal_replaced reports an event, and lasts for only a minute.
+      - alert: StromHealthYellow
+        expr: |
+          max by (job, code) (max_over_time(strom_health_issues{severity="yellow"}[1m])) > 0
+            or max by (job, code) (max_over_time(strom_health_issues{severity="yellow", code="wal_replaced"}[15m])) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Health is yellow because of {{ $labels.code }}; run `strom cluster health`."
+          manual: docs/operations/monitoring.md#health
+
+      - alert: StromHealthUnknown
+        expr: |
+          (count by (job) (up{job=~".*strom.*"}) unless on (job) (time() - strom_health_check_time_seconds < 180))
+            or absent(up{job=~".*strom.*"})
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "No server reports the cluster's health. Check that the coordinators run and are scraped."
+          manual: docs/operations/monitoring.md#prometheus-and-grafana
+
+      - alert: StromRecoveryPointOld
+        expr: |
+          time() - max by (job) (fluss_coordinator_backupRecoveryPointSeconds)
+            > 2 * max by (job) (strom_backup_max_lag_seconds > 0) + 300
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "The backup's recovery point is missing, or older than twice strom.backup.max-lag."
+          manual: docs/operations/backup.md
+
   - name: strom-availability
     rules:
       - alert: StromServerDown

@@ -500,3 +500,115 @@ tests:
             exp_annotations:
               summary: "Pipeline shop makes its source retain more than 10 GB of log."
               manual: docs/reference/ingest.md#monitoring
+
+  - name: StromHealthRed across a change of coordinator
+    interval: 1m
+    input_series:
+      - series: 'strom_health_issues{job="strom", instance="a", code="wal_failing", severity="red"}'
+        values: 0x29 1 0x59
+      - series: 'strom_health_issues{job="strom", instance="b", code="wal_failing", severity="red"}'
+        values: 0x30 1x59
+    alert_rule_test:
+      - { alertname: StromHealthRed, eval_time: 31m, exp_alerts: [] }
+      - alertname: StromHealthRed
+        eval_time: 32m
+        exp_alerts:
+          - exp_labels: { job: strom, code: wal_failing, severity: critical }
+            exp_annotations:
+              summary: "Health is red because of wal_failing; run `strom cluster health`."
+              manual: docs/operations/monitoring.md#health
+
+  - name: StromHealthYellow for an event, but not for a restart or a notice
+    interval: 1m
+    input_series:
+      - series: 'strom_health_issues{job="strom", instance="a", code="wal_replaced", severity="yellow"}'
+        values: 0x29 1 0x59
+      - series: 'strom_health_issues{job="strom", instance="a", code="server_missing", severity="yellow"}'
+        values: 0x29 1 1 0x59
+      - series: 'strom_health_issues{job="strom", instance="a", code="ingest_verifying", severity="green"}'
+        values: 1x89
+    alert_rule_test:
+      - { alertname: StromHealthYellow, eval_time: 34m, exp_alerts: [] }
+      - alertname: StromHealthYellow
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { job: strom, code: wal_replaced, severity: warning }
+            exp_annotations:
+              summary: "Health is yellow because of wal_replaced; run `strom cluster health`."
+              manual: docs/operations/monitoring.md#health
+
+  - name: StromHealthUnknown when the checks hang
+    interval: 1m
+    input_series:
+      - series: 'up{job="strom"}'
+        values: 1x89
+      - series: 'strom_health_check_time_seconds{job="strom"}'
+        values: 0+60x29 1800x59
+    alert_rule_test:
+      - { alertname: StromHealthUnknown, eval_time: 36m, exp_alerts: [] }
+      - alertname: StromHealthUnknown
+        eval_time: 39m
+        exp_alerts:
+          - exp_labels: { job: strom, severity: critical }
+            exp_annotations:
+              summary: "No server reports the cluster's health. Check that the coordinators run and are scraped."
+              manual: docs/operations/monitoring.md#prometheus-and-grafana
+
+  - name: StromHealthUnknown without the metric
+    interval: 1m
+    input_series:
+      - series: 'up{job="strom"}'
+        values: 1x89
+      - series: 'strom_health_check_time_seconds{job="strom"}'
+        values: 0+60x29 stale
+    alert_rule_test:
+      - { alertname: StromHealthUnknown, eval_time: 34m, exp_alerts: [] }
+      - alertname: StromHealthUnknown
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { job: strom, severity: critical }
+            exp_annotations:
+              summary: "No server reports the cluster's health. Check that the coordinators run and are scraped."
+              manual: docs/operations/monitoring.md#prometheus-and-grafana
+
+  - name: StromHealthUnknown without targets
+    interval: 1m
+    input_series:
+      - series: 'up{job="strom"}'
+        values: 1x29 stale
+      - series: 'strom_health_check_time_seconds{job="strom"}'
+        values: 0+60x29 stale
+    alert_rule_test:
+      - { alertname: StromHealthUnknown, eval_time: 34m, exp_alerts: [] }
+      - alertname: StromHealthUnknown
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "No server reports the cluster's health. Check that the coordinators run and are scraped."
+              manual: docs/operations/monitoring.md#prometheus-and-grafana
+
+  - name: StromRecoveryPointOld
+    interval: 1m
+    input_series:
+      - series: 'fluss_coordinator_backupRecoveryPointSeconds{job="strom"}'
+        values: 0+60x29 1800x59
+      - series: 'strom_backup_max_lag_seconds{job="strom"}'
+        values: 300x89
+      - series: 'fluss_coordinator_backupRecoveryPointSeconds{job="strom-hourly"}'
+        values: 60x89
+      - series: 'strom_backup_max_lag_seconds{job="strom-hourly"}'
+        values: 3600x89
+      - series: 'fluss_coordinator_backupRecoveryPointSeconds{job="strom-without-backup"}'
+        values: 0x89
+      - series: 'strom_backup_max_lag_seconds{job="strom-without-backup"}'
+        values: 0x89
+    alert_rule_test:
+      - { alertname: StromRecoveryPointOld, eval_time: 49m, exp_alerts: [] }
+      - alertname: StromRecoveryPointOld
+        eval_time: 52m
+        exp_alerts:
+          - exp_labels: { job: strom, severity: critical }
+            exp_annotations:
+              summary: "The backup's recovery point is missing, or older than twice strom.backup.max-lag."
+              manual: docs/operations/backup.md
