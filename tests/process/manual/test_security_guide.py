@@ -39,12 +39,10 @@ class Machine:
     def __init__(self, reader, name, server_id):
         self.reader, self.root, self.services = reader, reader.directory / name, {}
         self.variables = dict(reader.variables)
-        for directory in ("etc/strom", "etc/default", "etc/systemd/system"):
-            (self.root / directory).mkdir(parents=True)
+        (self.root / "etc/strom").mkdir(parents=True)
         self.replacements = {path: f"{self.root}{path}" for path in ("/etc/", "/etc/strom/", "/var/lib/")} | {
             "NAME=a HOST=a.example.com ID=0": f"NAME={name} HOST={HOSTS[name]} ID={server_id}",
             "root:strom": f"{os.getuid()}:{os.getgid()}",
-            "/lib/systemd/system/": f"{ROOT}/packaging/",
             "systemctl ": "echo ",
         }
         defaults = (ROOT / "packaging/metadata.yaml").read_text()
@@ -64,11 +62,11 @@ class Machine:
                 raise AssertionError(f"unexpected output: {printed}")
 
     def start(self, unit):
-        [file] = [*self.root.glob(f"etc/systemd/system/{unit}.service"), *ROOT.glob(f"packaging/{unit}.service")]
+        file = ROOT / f"packaging/{unit}.service"
         command = re.search("^ExecStart=/usr/bin/(.*)", file.read_text(), re.M)[1]
         command = command.replace(" /etc/", f" {self.root}/etc/").replace(" /usr/share/strom/", f" {self.root}/")
         with open(f"{self.root}-{unit}.log", "a") as log:
-            arguments = ["sh", "-c", f". etc/default/strom; exec {command}"]
+            arguments = ["sh", "-c", f"exec {command}"]
             process = subprocess.Popen(arguments, cwd=self.root, env=self.variables, stderr=log, start_new_session=True)
         self.reader.processes.append(process)
         return process
@@ -112,5 +110,6 @@ def test_a_production_cluster(minio, reader):
     assert not is_green()
     machines[-1].run(start)
     poll(is_green, "the cluster has not recovered", limit_s=90, pause_s=0.5)
+    assert reader.shell("strom lookup invoices 2 --output json").strip() == '{"id":2,"state":"open"}'
     assert "starting etcd member=a url=https://" in checked_logs(reader)
     assert all(service.poll() is None for machine in machines for service in machine.services.values())

@@ -1,4 +1,4 @@
-"""dpkg installs and upgrades a package with Strom's maintainer script, in a mount namespace with an empty /etc, /var and /run."""
+"""dpkg installs and upgrades a package with Strom's maintainer script, in a mount namespace with empty system directories."""
 
 import os
 import shutil
@@ -12,6 +12,8 @@ from server import ROOT
 CONFIG, STATE = "/etc/strom/server.yaml", "/var/lib/strom"
 EMPTY_SYSTEM = """
 for directory in /etc /var /run; do mount -t tmpfs -o mode=755 none $directory; done
+mount -t tmpfs -o mode=755 none /usr/share
+cp -r dpkg-tables /usr/share/dpkg
 mkdir -p /var/lib/dpkg/info /var/lib/dpkg/updates
 echo root:x:0:0::/:/bin/sh >/etc/passwd
 echo root:x:0: >/etc/group
@@ -37,6 +39,7 @@ def debs(tmp_path_factory):
     if os.geteuid() != 0:
         pytest.skip("creating the user strom needs root")
     directory = tmp_path_factory.mktemp("debs")
+    shutil.copytree("/usr/share/dpkg", directory / "dpkg-tables")
     for version, (name, mode) in enumerate([("first", 0o644), ("current", 0o640)]):
         root = directory / name
         (root / "DEBIAN").mkdir(parents=True, mode=0o755)
@@ -49,6 +52,8 @@ def debs(tmp_path_factory):
         (root / "DEBIAN/conffiles").write_text(CONFIG + "\n")
         if name == "current":
             shutil.copy(ROOT / "packaging/postinst", root / "DEBIAN")
+            (root / "usr/share/strom").mkdir(parents=True)
+            shutil.copy(ROOT / "packaging/coordinator.yaml", root / "usr/share/strom")
         output_of("dpkg-deb", "--root-owner-group", "-Znone", "--build", root)
     return directory
 
@@ -61,6 +66,18 @@ def modes_after(debs, before):
     first, repeated = (line.removeprefix("result: ") for line in output.splitlines() if line.startswith("result: "))
     assert first == repeated
     return first
+
+
+def test_the_coordinator_gets_a_configuration_unless_it_has_one(debs):
+    checks = """
+    install_package current.deb
+    test "$(stat --format '%a %U:%G' /etc/strom/coordinator.yaml)" = '640 root:strom'
+    grep -q ^bind.listeners /etc/strom/coordinator.yaml
+    echo edited >/etc/strom/coordinator.yaml
+    install_package current.deb
+    grep -qx edited /etc/strom/coordinator.yaml
+    """
+    assert modes_after(debs, checks) == PRIVATE
 
 
 def test_a_new_installation_is_private(debs):
