@@ -1,11 +1,13 @@
 """etcd members that run through `strom metadata serve`. STROM_TEST_ETCD=PATH selects the etcd."""
 
+import contextlib
 import json
 import os
+import select
 import shutil
 import subprocess
 
-from harness import poll
+from harness import find, poll
 from ports import free_port
 from server import BINARY
 
@@ -73,8 +75,16 @@ class Members:
 
     def kill(self, *names):
         for name in names:
-            self.processes[name].kill()
-            self.processes.pop(name).wait()
+            process = self.processes.pop(name)
+            children = find(f"/proc/{process.pid}", "task/*/children") if process.poll() is None else []
+            etcd = []
+            with contextlib.suppress(OSError):
+                etcd = [os.pidfd_open(int(pid)) for file in children for pid in file.read_text().split()]
+            process.kill()
+            process.wait()
+            for descriptor in etcd:
+                assert select.select([descriptor], [], [], 60)[0], "etcd has outlived `strom metadata serve`"
+                os.close(descriptor)
 
     def empty(self, name):
         self.kill(name)

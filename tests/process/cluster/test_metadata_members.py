@@ -202,6 +202,22 @@ def test_one_member_grows_and_a_member_that_never_starts_costs_no_quorum(tmp_pat
         assert set(members.listed()) == {"b"}
 
 
+def test_a_removed_member_fails_and_says_how_it_can_return(tmp_path):
+    unit = (ROOT / "packaging/strom-metadata.service").read_text()
+    with Members(tmp_path / "etcd") as members:
+        members.start().run("member", "remove", "c")
+        assert f"RestartPreventExitStatus={members.processes['c'].wait(60)}\n" in unit
+        members.launch("c")
+        assert members.processes["c"].wait(60) == 78
+        expect(members.log("c"), "has been removed", f"move {members.directory / 'c'} aside", "`strom metadata member add c`")
+        (members.directory / "c").rename(tmp_path / "aside")
+        members.launch("c")
+        members.run("member", "add", "c")
+        assert set(members.start().listed()) == set("abc")
+        members.processes["c"].terminate()
+        assert members.processes["c"].wait(60) == 0
+
+
 @pytest.mark.full
 def test_a_lost_quorum_is_reported_without_a_coordinator(tmp_path):
     with Members(tmp_path / "etcd") as members, servers_on(members.start(), tmp_path) as (coordinator, tablet):
