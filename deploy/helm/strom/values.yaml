@@ -33,6 +33,33 @@ remoteStorage:
   # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Omit it if the service account has an IAM role.
   credentialsSecret: ""
 
+backup:
+  # Turns on backups; see docs/operations/backup.md. Set one: s3://bucket/prefix, or a claim with the access mode ReadWriteMany.
+  # It holds secrets, so it must be outside remoteStorage.
+  url: ""
+  existingClaim: ""
+
+restore:
+  # STOPS ALL SERVERS, and runs `strom cluster restore` as a Job; see docs/operations/containers.md.
+  enabled: false
+  # The Job changes nothing unless this is false.
+  dryRun: true
+  # Further arguments, such as --accept-loss.
+  args: []
+
+lake:
+  # With builtin, the coordinator writes the lake tables; with external, your own workers do. If this is empty, an upgrade keeps
+  # the installed mode, and a new release is builtin unless config has datalake.format.
+  tiering: ""
+
+zones:
+  # Each role's pods are spread over this node label, whose value becomes a tablet server's rack.
+  label: topology.kubernetes.io/zone
+  # Leaves a pod pending rather than spreading unevenly. Set it at installation, because a volume stays in its zone.
+  required: false
+  # Reads the label from the node, which takes a ClusterRole. Racks need this before Kubernetes 1.35, and for other labels.
+  readNodes: false
+
 security:
   # A Secret with the key secrets.yaml, which deploy/make_secrets writes. Turns on logins and ACLs; see docs/operations/security.md.
   secret: ""
@@ -48,11 +75,18 @@ kafka:
   # With security.tlsSecret: whether this listener uses TLS.
   tls: true
 
-# Options of all servers; see docs/reference/config.md.
+# Options of all servers; see docs/reference/config.md. Nested keys are joined with dots, and lists with commas.
 config:
   default.replication.factor: 3
   log.replica.min-in-sync-replicas-number: 2
   zookeeper.client.session-timeout: 10 s
+
+# These are added to the servers and the restore Job, in Kubernetes's syntax. The same four lists under coordinator, tablet or
+# metadata apply to that role alone. The Job also gets the coordinator's.
+extraEnv: []
+extraEnvFrom: []
+extraVolumes: []
+extraVolumeMounts: []
 
 coordinator:
   replicas: 2
@@ -65,6 +99,8 @@ coordinator:
 tablet:
   # Before lowering this, move the buckets off the last servers; see docs/operations/deployment.md.
   replicas: 3
+  # A started pod is not ready until its replicas are in their ISRs, or for this long. Upgrades and node drains wait for it.
+  isrWait: 30min
   # The server sizes its memory budgets and queries by the memory limit, which defaults to the request. Without a CPU limit,
   # it runs one shard per requested core.
   resources:

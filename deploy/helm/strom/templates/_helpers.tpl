@@ -68,6 +68,66 @@ strom.etcd.data.dir: /var/lib/strom/etcd
 {{ regexFindAll "(?m)^strom[.]etcd[.].*$" (include "strom.config" .) -1 | join "\n" }}
 {{- end -}}
 
+{{/* Takes the result, a prefix and a map. Helm nests the key of --set config.a.b=c, which the server would not know. */}}
+{{- define "strom.flatten" -}}
+{{- $flat := first . -}}
+{{- $prefix := index . 1 -}}
+{{- range $name, $value := last . -}}
+{{- $key := print $prefix $name -}}
+{{- if kindIs "map" $value -}}
+{{- include "strom.flatten" (list $flat (print $key ".") $value) -}}
+{{- else if not (kindIs "invalid" $value) -}}
+{{- $items := list -}}
+{{- range ternary $value (list $value) (kindIs "slice" $value) -}}
+{{- /* toJson keeps Helm from writing a large integer as 1e+06. */ -}}
+{{- $items = append $items (ternary . (toJson .) (kindIs "string" .)) -}}
+{{- end -}}
+{{- $text := join "," $items | trim -}}
+{{- /* The nested spelling sorts first, and so takes precedence over the defaults in values.yaml. */ -}}
+{{- $defaults := dict "default.replication.factor" "3" "log.replica.min-in-sync-replicas-number" "2" "zookeeper.client.session-timeout" "10 s" -}}
+{{- if not (hasKey $flat $key) -}}
+{{- $_ := set $flat $key $text -}}
+{{- else if not (has $text (list (get $flat $key) (index $defaults $name))) -}}
+{{- fail (printf "config has two values for %s, one of them with nested keys; remove one" $key) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The options in `config`, as JSON with dotted keys and string values. */}}
+{{- define "strom.givenOptions" -}}
+{{- $flat := dict -}}
+{{- include "strom.flatten" (list $flat "" .Values.config) -}}
+{{- toJson $flat -}}
+{{- end -}}
+
+{{/* The built-in worker would take the tables away from a Flink tiering job, so an upgrade does not turn it on. */}}
+{{- define "strom.lakeTiering" -}}
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "strom.name" .) }}
+{{- if (.Values.lake).tiering -}}
+{{- if not (has .Values.lake.tiering (list "builtin" "external")) }}{{ fail "invalid lake.tiering; valid values: builtin, external" }}{{ end -}}
+{{- .Values.lake.tiering -}}
+{{- else if $installed -}}
+{{- if contains "strom.lake.tiering: builtin" (dig "data" "server.yaml" "" $installed) }}builtin{{ end -}}
+{{- else if not (hasKey (include "strom.givenOptions" . | fromJson) "datalake.format") -}}
+builtin
+{{- end -}}
+{{- end -}}
+
+{{- define "strom.backupDir" -}}
+{{- $backup := .Values.backup | default dict -}}
+{{- $remote := .Values.remoteStorage -}}
+{{- if and $backup.url $backup.existingClaim -}}
+{{- fail "set at most one of backup.url and backup.existingClaim" -}}
+{{- else if and $backup.url (not (regexMatch "^s3a?://." $backup.url)) -}}
+{{- fail "invalid backup.url; expected s3://bucket/prefix" -}}
+{{- else if or (and $backup.url $remote.url (hasPrefix (print (trimSuffix "/" $remote.url) "/") (print $backup.url "/")))
+               (and $backup.existingClaim (eq $backup.existingClaim (toString $remote.existingClaim))) -}}
+{{- fail "the backup holds secrets, so it must be outside remoteStorage, which clients can read" -}}
+{{- end -}}
+{{- if $backup.existingClaim }}/var/lib/strom-backup{{ else }}{{ $backup.url | default "" }}{{ end -}}
+{{- end -}}
+
 {{- define "strom.config" -}}
 {{- $remote := .Values.remoteStorage -}}
 {{- if eq (empty $remote.url) (empty $remote.existingClaim) -}}
@@ -100,9 +160,10 @@ strom.etcd.data.dir: /var/lib/strom/etcd
       "security.ssl.ca.path" "/etc/strom-tls/ca.crt"
       "strom.http.tls" "true") -}}
 {{- end -}}
-{{- range $key, $value := .Values.config }}{{ $_ := set $options $key $value }}{{ end -}}
+{{- with include "strom.backupDir" . }}{{ $_ := set $options "strom.backup.dir" . }}{{ end -}}
+{{- with include "strom.lakeTiering" . }}{{ $_ := set $options "strom.lake.tiering" . }}{{ end -}}
+{{- range $key, $value := include "strom.givenOptions" . | fromJson }}{{ $_ := set $options $key $value }}{{ end -}}
 {{- range $key, $value := $options -}}
-{{/* toJson keeps Helm from writing a large integer as 1e+06. */ -}}
-{{ $key }}: {{ ternary $value (toJson $value) (kindIs "string" $value) }}
+{{ $key }}: {{ $value }}
 {{ end -}}
 {{- end -}}

@@ -32,33 +32,17 @@ spec:
         checksum/config: {{ include "strom.memberConfig" . | sha256sum }}
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 9123
-        runAsGroup: 9123
-        fsGroup: 9123
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
-      imagePullSecrets: {{- toYaml .Values.image.pullSecrets | nindent 8 }}
-      nodeSelector: {{- toYaml $values.nodeSelector | nindent 8 }}
-      tolerations: {{- toYaml $values.tolerations | nindent 8 }}
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels: {{- include "strom.memberSelector" . | nindent 20 }}
+      {{- include "strom.pod" (list . "metadata") | nindent 6 }}
+      {{- include "strom.spread" (list . "metadata") | nindent 6 }}
       containers:
         - name: etcd
-          image: {{ printf "%s:%s" .Values.image.repository (toString (.Values.image.tag | default .Chart.AppVersion)) | quote }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "strom.image" . | nindent 10 }}
           # The member's name is the pod's host name.
           command: [strom, metadata, serve, --config, /etc/strom/server.yaml]
           env:
             - { name: ETCD_LISTEN_METRICS_URLS, value: "http://0.0.0.0:2381" }
+            {{- include "strom.extra" (list . "metadata" "extraEnv") | nindent 12 }}
+          envFrom: {{- include "strom.extra" (list . "metadata" "extraEnvFrom") | nindent 12 }}
           ports:
             - { name: etcd-client, containerPort: 2379 }
             - { name: etcd-peer, containerPort: 2380 }
@@ -69,21 +53,19 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
           resources: {{- toYaml $values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: config, mountPath: /etc/strom }
             - { name: data, mountPath: /var/lib/strom }
             {{- if $values.tlsSecret }}
             - { name: etcd-tls, mountPath: /etc/strom-etcd-tls, readOnly: true }
             {{- end }}
+            {{- include "strom.extra" (list . "metadata" "extraVolumeMounts") | nindent 12 }}
       volumes:
         - { name: config, configMap: { name: {{ $name }} } }
         {{- with $values.tlsSecret }}
         - { name: etcd-tls, secret: { secretName: {{ quote . }}, defaultMode: 0440 } }
         {{- end }}
+        {{- include "strom.extra" (list . "metadata" "extraVolumes") | nindent 8 }}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -17,7 +17,7 @@ spec:
         ca: { secret: { name: {{ quote . }}, key: ca.crt } }
         serverName: {{ include "strom.name" $ }}
       {{- end }}
-      {{- if and .Values.security.secret (ne (toString (get .Values.config "strom.http.metrics.public")) "true") }}
+      {{- if and .Values.security.secret (ne (get (include "strom.givenOptions" . | fromJson) "strom.http.metrics.public") "true") }}
       {{- $login := required "set podMonitor.loginSecret: /metrics of a secured server needs a login" .Values.podMonitor.loginSecret }}
       basicAuth:
         username: { name: {{ quote $login }}, key: username }

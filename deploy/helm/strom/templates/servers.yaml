@@ -1,5 +1,12 @@
 {{- $name := include "strom.name" . }}
-{{- $remote := .Values.remoteStorage }}
+{{- $given := include "strom.givenOptions" . | fromJson }}
+{{- $zoneLabel := include "strom.zoneLabel" . }}
+{{- $isrWait := ternary "30min" (toString .Values.tablet.isrWait | nospace) (kindIs "invalid" .Values.tablet.isrWait) }}
+{{- if not (regexMatch "^(0|[0-9]{1,6}(s|m|min|h|d))$" $isrWait) }}
+{{- fail "invalid tablet.isrWait; expected a duration, such as 90s, 30min or 2h" }}
+{{- end }}
+{{- $restoring := (.Values.restore).enabled | default false }}
+{{- if not (kindIs "bool" $restoring) }}{{ fail "invalid restore.enabled; expected true or false, without quotes" }}{{ end }}
 {{- $security := .Values.security }}
 {{- $scheme := ternary "HTTP" "HTTPS" (empty $security.tlsSecret) }}
 {{- range $role := list "coordinator" "tablet" }}
@@ -12,7 +19,9 @@
 {{- if and $requests.memory (not $limits.memory) }}
 {{- $_ := set $resources "limits" (set $limits "memory" $requests.memory) }}
 {{- end }}
-{{- $shardsFromRequest := and $requests.cpu (not $limits.cpu) (not (hasKey ($.Values.config | default dict) "strom.shards")) }}
+{{- $shardsFromRequest := and $requests.cpu (not $limits.cpu) (not (hasKey $given "strom.shards")) }}
+{{- $rackFromZone := and (eq $role "tablet") (not (hasKey $given "tablet-server.rack")) }}
+{{- $readsNode := and $rackFromZone ($.Values.zones).readNodes }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -21,7 +30,7 @@ metadata:
   labels: {{- include "strom.labels" $ | nindent 4 }}
 spec:
   serviceName: {{ $name }}-headless
-  replicas: {{ $values.replicas }}
+  replicas: {{ ternary 0 $values.replicas $restoring }}
   podManagementPolicy: Parallel
   minReadySeconds: 10
   selector:
@@ -37,44 +46,55 @@ spec:
         checksum/config: {{ include "strom.config" $ | sha256sum }}
     spec:
       serviceAccountName: {{ $name }}
-      enableServiceLinks: false
       # A graceful shutdown fsyncs every modified log.
       terminationGracePeriodSeconds: 120
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 9123
-        runAsGroup: 9123
-        fsGroup: 9123
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
-      imagePullSecrets: {{- toYaml $.Values.image.pullSecrets | nindent 8 }}
-      nodeSelector: {{- toYaml $values.nodeSelector | nindent 8 }}
-      tolerations: {{- toYaml $values.tolerations | nindent 8 }}
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels:
-                    {{- include "strom.selector" $ | nindent 20 }}
-                    app.kubernetes.io/component: {{ $role }}
+      {{- include "strom.pod" (list $ $role) | nindent 6 }}
+      {{- include "strom.spread" (list $ $role) | nindent 6 }}
+      {{- if $readsNode }}
+      # Only this container gets the service account's token.
+      initContainers:
+        - name: zone
+          {{- include "strom.image" $ | nindent 10 }}
+          command:
+            - sh
+            - -ec
+            - |
+              node=$(sed 's/^/Authorization: Bearer /' /etc/strom-api/token |
+                curl --silent --show-error --fail --max-time 30 --header @- --cacert /etc/strom-api/ca.crt \
+                  "https://kubernetes.default.svc/api/v1/nodes/$NODE_NAME")
+              printf %s "$node" | grep -o "\"$ZONE_LABEL\": *\"[^\"]*" | head -n 1 | cut -d '"' -f 4 | grep . >/tmp/zone || {
+                echo "node $NODE_NAME has no label $ZONE_LABEL; add it, or change zones.label" >&2
+                exit 1
+              }
+          env:
+            - { name: ZONE_LABEL, value: {{ quote $zoneLabel }} }
+            - name: NODE_NAME
+              valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
+          resources: {{- toYaml $resources | nindent 12 }}
+          volumeMounts:
+            - { name: tmp, mountPath: /tmp }
+            - { name: kubernetes-api, mountPath: /etc/strom-api, readOnly: true }
+      {{- end }}
       containers:
         - name: strom
-          image: {{ printf "%s:%s" $.Values.image.repository (toString ($.Values.image.tag | default $.Chart.AppVersion)) | quote }}
-          imagePullPolicy: {{ $.Values.image.pullPolicy }}
+          {{- include "strom.image" $ | nindent 10 }}
           command:
             - sh
             - -c
             - |
               host=$POD_NAME.{{ $name }}-headless.{{ $.Release.Namespace }}.svc.{{ $.Values.clusterDomain }}
+              {{- if $readsNode }}
+              read -r ZONE </tmp/zone
+              {{- end }}
               exec strom {{ $role }} --config /etc/strom/server.yaml \
               {{- if $security.secret }}
                 --config /etc/strom-secrets/secrets.yaml \
               {{- end }}
               {{- if eq $role "tablet" }}
                 -D "tablet-server.id=${POD_NAME##*-}" \
+              {{- end }}
+              {{- if $rackFromZone }}
+                ${ZONE:+-D "tablet-server.rack=$ZONE"} \
               {{- end }}
               {{- if $shardsFromRequest }}
                 -D "strom.shards=$REQUESTED_CORES" \
@@ -88,10 +108,12 @@ spec:
             - name: REQUESTED_CORES
               valueFrom: { resourceFieldRef: { resource: requests.cpu, divisor: "1" } }
             {{- end }}
-          {{- with $remote.credentialsSecret }}
-          envFrom:
-            - secretRef: { name: {{ quote . }} }
-          {{- end }}
+            {{- if and $rackFromZone (not $readsNode) }}
+            # Since version 1.35, Kubernetes copies the node's zone to the pod. Without the label, this is empty.
+            - name: ZONE
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['{{ $zoneLabel }}']" } }
+            {{- end }}
+            {{- include "strom.extra" (list $ $role "extraEnv") | nindent 12 }}
           ports:
             - { name: internal, containerPort: 9122 }
             - { name: client, containerPort: 9123 }
@@ -109,48 +131,21 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /ready, port: http, scheme: {{ $scheme }} }
+            httpGet: { path: "/ready{{ if eq $role "tablet" }}?isr_wait={{ $isrWait }}{{ end }}", port: http, scheme: {{ $scheme }} }
             periodSeconds: 5
             timeoutSeconds: 5
           resources: {{- toYaml $resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
-          volumeMounts:
-            - { name: config, mountPath: /etc/strom }
-            - { name: data, mountPath: /var/lib/strom }
-            - { name: tmp, mountPath: /tmp }
-            {{- if $security.secret }}
-            - { name: secrets, mountPath: /etc/strom-secrets, readOnly: true }
-            {{- end }}
-            {{- if $security.tlsSecret }}
-            - { name: tls, mountPath: /etc/strom-tls, readOnly: true }
-            {{- end }}
-            {{- if ($.Values.metadata).tlsSecret }}
-            - { name: etcd-tls, mountPath: /etc/strom-etcd-tls, readOnly: true }
-            {{- end }}
-            {{- if $remote.existingClaim }}
-            - { name: remote, mountPath: /var/lib/strom-remote }
-            {{- end }}
+          {{- include "strom.serverInputs" (list $ $role) | nindent 10 }}
       volumes:
-        - { name: config, configMap: { name: {{ $name }} } }
-        - { name: tmp, emptyDir: {} }
-        {{- with $security.secret }}
-        - { name: secrets, secret: { secretName: {{ quote . }}, defaultMode: 0440 } }
+        {{- include "strom.serverVolumes" (list $ $role) | nindent 8 }}
+        {{- if $readsNode }}
+        - name: kubernetes-api
+          projected:
+            sources:
+              - serviceAccountToken: { path: token }
+              - configMap: { name: kube-root-ca.crt }
         {{- end }}
-        {{- with $security.tlsSecret }}
-        - { name: tls, secret: { secretName: {{ quote . }}, defaultMode: 0440 } }
-        {{- end }}
-        {{- with ($.Values.metadata).tlsSecret }}
-        - { name: etcd-tls, secret: { secretName: {{ quote . }}, defaultMode: 0440 } }
-        {{- end }}
-        {{- with $remote.existingClaim }}
-        - { name: remote, persistentVolumeClaim: { claimName: {{ quote . }} } }
-        {{- end }}
-  {{- if eq $role "coordinator" }}
-        - { name: data, emptyDir: {} }
-  {{- else }}
+  {{- if eq $role "tablet" }}
   volumeClaimTemplates:
     - metadata:
         name: data
