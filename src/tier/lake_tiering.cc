@@ -97,10 +97,11 @@ Status LakeTiering::open() {
   return {};
 }
 
+// A Paimon table needs every round, to renew the consumer that protects its snapshot from other engines.
 // The round that follows reports an error.
 Task<bool> LakeTiering::is_idle() {
   return blocking([this] {
-    if (!idle_at_) return false;
+    if (!idle_at_ || table_.options.lake_format == model::LakeFormat::kPaimon) return false;
     const auto plans = plan(*idle_at_);
     return plans.ok() && plans->empty();
   });
