@@ -1,27 +1,36 @@
 """Counts the requests of a cluster with backups to its object store, idle and with a trickle of writes. Prints Markdown."""
 
 import argparse
+import functools
 import pathlib
 import tempfile
+import time
 
 import search_path  # noqa: F401
 
-from cli import strom
 from diskless_site import Site
-from store_cost import FILE_KINDS, TABLE_KINDS, CountedCluster, Counts, monthly_dollars
+from store_cost import FILE_KINDS, TABLE_KINDS, CountedCluster, Rates, monthly_dollars
 
 OPERATIONS = ("GET", "LIST", "PUT", "DELETE")
 WRITE_EVERY_S = 150
 # The first KV snapshots, lake commits and deletions are over by then, and written buckets delete local segments.
-SETTLING_MINUTES = 10
+SETTLING_MINUTES = 15
 
 
-def report(state: str, counts: Counts, minutes: float) -> None:
+def spend(cluster: CountedCluster, state: str, minutes: int) -> None:
+    began = time.monotonic()
+    for elapsed_s in range(WRITE_EVERY_S, minutes * 60 + 1, WRITE_EVERY_S):
+        if state == "trickle":
+            cluster.trickle()
+        time.sleep(max(began + elapsed_s / cluster.speed - time.monotonic(), 0))
+
+
+def report(state: str, rates: Rates) -> None:
     print(f"\n| {state}, per minute | {' | '.join(OPERATIONS)} | Per month |\n|---|{'--:|' * (len(OPERATIONS) + 1)}")
     for kind in [*FILE_KINDS, "total"]:
-        if part := Counts({key: number for key, number in counts.items() if kind in (key[1], "total")}):
-            rates = [sum(number for key, number in part.items() if key[0] == operation) / minutes for operation in OPERATIONS]
-            print(f"| {kind} | {' | '.join(f'{rate:.1f}' for rate in rates)} | ${monthly_dollars(part, minutes):.2f} |", flush=True)
+        if part := {key: rate for key, rate in rates.items() if kind in (key[1], "total")}:
+            cells = [f"{sum(rate for key, rate in part.items() if key[0] == operation):.1f}" for operation in OPERATIONS]
+            print(f"| {kind} | {' | '.join(cells)} | ${monthly_dollars(part):.2f} |", flush=True)
 
 
 def main() -> None:
@@ -41,11 +50,9 @@ def main() -> None:
         for kind in arguments.tables:
             cluster.create(kind, arguments.buckets)
         cluster.trickle()
-        strom(cluster, "backup", "now")
         for state in arguments.only:
-            write_every_s = WRITE_EVERY_S if state == "trickle" else None
-            cluster.measure(SETTLING_MINUTES, write_every_s)
-            report(state.capitalize(), cluster.measure(arguments.minutes, write_every_s), arguments.minutes)
+            spend(cluster, state, SETTLING_MINUTES)
+            report(state.capitalize(), cluster.rates_during(functools.partial(spend, cluster, state, arguments.minutes)))
         cluster.check_rows()
 
 

@@ -25,13 +25,14 @@ class Call(NamedTuple):
     operation: str  # the HTTP method, or LIST
     key: str  # the prefix of a listing
     is_conditional: bool
+    start_after: str = ""
 
     @classmethod
     def parse(cls, head):
         method, target = head.decode().split()[:2]
         path, _, query = target.partition("?")
         if "list-type" in (parameters := dict(urllib.parse.parse_qsl(query))):
-            return cls("LIST", parameters.get("prefix", ""), False)
+            return cls("LIST", parameters.get("prefix", ""), False, parameters.get("start-after", ""))
         return cls(method, urllib.parse.unquote(path[1:].partition("/")[2]), b"\nif-none-match:" in head.lower())
 
     def subject(self):

@@ -3,6 +3,7 @@
 import collections
 import re
 import time
+from collections.abc import Callable
 
 from cli import scan, strom, write
 from diskless_site import Deployment, Site
@@ -27,6 +28,7 @@ DEFAULT_FRESHNESS_S = 180
 # The first pattern that a key matches gives its kind.
 FILE_KINDS = {
     "cluster marker": r"\.strom_cluster$",
+    "store generation": r"\.strom_store_generation$",
     "restore fence": r"/wal/restores",
     "lake": r"/warehouse/|/remote/lake/",
     "checkpoint": r"/backup/",
@@ -39,19 +41,19 @@ FILE_KINDS = {
 DOLLARS_PER_1000 = {"GET": 0.0004, "HEAD": 0.0004, "LIST": 0.005, "PUT": 0.005, "POST": 0.005, "DELETE": 0.0}
 MINUTES_PER_MONTH = 30 * 24 * 60
 
-Counts = collections.Counter[tuple[str, str]]
+# Requests per minute, by operation and kind of file.
+Rates = dict[tuple[str, str], float]
 
 
-def count(calls: list[Call]) -> Counts:
+def count(calls: list[Call]) -> collections.Counter[tuple[str, str]]:
     """Returns the number of requests by operation and kind of file."""
     return collections.Counter(
         (call.operation, next(kind for kind, pattern in FILE_KINDS.items() if re.search(pattern, call.key))) for call in calls
     )
 
 
-def monthly_dollars(counts: Counts, minutes: float) -> float:
-    spent = sum(number * DOLLARS_PER_1000[operation] / 1000 for (operation, _), number in counts.items())
-    return spent / minutes * MINUTES_PER_MONTH
+def monthly_dollars(rates: Rates) -> float:
+    return sum(rate * DOLLARS_PER_1000[operation] / 1000 for (operation, _), rate in rates.items()) * MINUTES_PER_MONTH
 
 
 class CountedCluster(Deployment):
@@ -66,7 +68,7 @@ class CountedCluster(Deployment):
         self.speed = speed
         self.calls: list[Call] = []
         self.written: dict[str, int] = {}
-        self.cloud.latency_s, self.cloud.rule = 0, self.calls.append
+        self.cloud.rule = self.calls.append
 
     def create(self, kind: str, buckets: int) -> None:
         freshness = f"table.datalake.freshness={DEFAULT_FRESHNESS_S * 1000 / self.speed:.0f}ms"
@@ -86,22 +88,16 @@ class CountedCluster(Deployment):
         for table, end in self.written.items():
             assert by_key(scan(self, table)) == rows(0, end), table
 
-    def await_rounds(self, rounds: int) -> Counts:
-        """Returns the requests of that many tiering rounds, each of which lists the server markers once per server."""
-        first = len(self.calls)
-
-        def finished() -> int:
-            return sum(call.operation == "LIST" and "/strom/servers/" in call.key for call in self.calls[first:])
-
-        poll(lambda: finished() >= rounds * len(self.tablets), "the tiering rounds stall", 300 + rounds * 120 / self.speed, 0.2)
-        return count(self.calls[first:])
-
-    def measure(self, minutes: float, write_every_s: float | None = None) -> Counts:
-        """Returns the requests of that many minutes at the default intervals."""
+    def rates_during(self, activity: Callable[[], object]) -> Rates:
+        """Returns the requests per minute at the default intervals. The store generation is read on a fixed timer."""
         first, began = len(self.calls), time.monotonic()
-        step_s = write_every_s or minutes * 60
-        for step in range(round(minutes * 60 / step_s)):
-            if write_every_s:
-                self.trickle()
-            time.sleep(max(began + (step + 1) * step_s / self.speed - time.monotonic(), 0))
-        return count(self.calls[first:])
+        activity()
+        counts, minutes = count(self.calls[first:]), (time.monotonic() - began) / 60
+        return {key: number / minutes / (1 if key[1] == "store generation" else self.speed) for key, number in counts.items()}
+
+
+def await_rounds(calls: list[Call], rounds: int) -> list[Call]:
+    """Returns the requests of that many tiering rounds of any tablet servers. Each round lists the server markers."""
+    first = len(calls)
+    poll(lambda: sum(call.key.endswith("/strom/servers/") for call in calls[first:]) >= rounds, "the rounds stall", 300, 0.1)
+    return calls[first:]

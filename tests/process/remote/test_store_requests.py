@@ -1,0 +1,161 @@
+"""Requests to the object store follow the data, not the number of buckets or segments."""
+
+import re
+
+import pytest
+
+from cli import run, scan, strom, write
+from diskless_site import CONSOLIDATING, DISKLESS, wipe
+from harness import poll
+from restoring import COLUMNS, ON_DEMAND, by_key, rows
+from status_api import health_issues
+from store_cost import CountedCluster, await_rounds, count
+from tiering import ONE_LOCAL, append, assert_whole, batch, local_bases, wait_until_tiered
+
+UNMERGED = {"strom.remote.merge-size": "0b", "strom.remote.read-through": "true"}
+# A tenth of the requests per minute that 1,000 idle buckets took while each had checks of its own.
+IDLE_LIMIT = 130
+
+
+@pytest.fixture
+def start(make_diskless):
+    """Returns a function that starts a Deployment, whose `calls` are its requests to the store."""
+
+    def started(options, servers=0, backup=False):
+        site = make_diskless(UNMERGED | options, servers, backup, latency_s=0, error_rate=0)
+        site.calls = []
+        site.cloud.rule = site.calls.append
+        return site.start()
+
+    return started
+
+
+def segment_listings(calls):
+    return [call.key for call in calls if call.operation == "LIST" and re.search(r"/log/.*/[0-9a-f-]{36}/$", call.key)]
+
+
+def test_a_backup_takes_two_writes_per_bucket_and_restores_its_writers(start):
+    site = start(ON_DEMAND, backup=True)
+    with site.coordinator.client() as client:
+        table = client.new_table("fluss.t", properties=ONE_LOCAL)
+        writer = client.init_writer("fluss.t")
+        for number in range(5):
+            site.calls.clear()
+            offset = client.produce(table, batch(number, writer, number))
+            strom(site, "backup", "now")
+            wait_until_tiered(site.coordinator.data)
+    counts = count(site.calls)
+    assert (counts["PUT", "segment"], counts["PUT", "manifest"], counts["LIST", "segment"]) == (1, 1, 0)
+    site.destroy()
+    site.restore()
+    assert segment_listings(site.calls) == []
+    with site.coordinator.client() as client:
+        client.wait_until_served(table)
+        assert client.produce(table, batch(4, writer, 4)) == offset
+        client.produce(table, batch(5, writer, 5))
+        assert [one.checked for one in client.read(table)] == [batch(number, writer, number)[25:] for number in range(6)]
+
+
+def test_a_small_copy_that_is_corrupt_before_its_last_batch_is_replaced(start):
+    site, corrupted = start(ON_DEMAND, backup=True), []
+
+    def corrupt_before_the_first_read(call):
+        if call.operation == "GET" and call.key.endswith(".log") and not corrupted:
+            corrupted.append(call.key)
+            content = bytearray(site.access("GET", call.key))
+            content[len(batch(0)) - 1] ^= 1
+            site.access("PUT", call.key, bytes(content))
+
+    with site.cloud.answering(corrupt_before_the_first_read), site.coordinator.client() as client:
+        table = client.new_table("fluss.t", properties=ONE_LOCAL)
+        append(client, table, range(3))
+        poll(lambda: run(site, "backup", "now").returncode == 0, "the backup fails")
+        wait_until_tiered(site.coordinator.data)
+        assert corrupted
+        assert_whole(client.read(table), 3)
+
+
+def test_an_audit_lists_a_bucket_once_and_finds_a_truncated_segment(start):
+    site = start({"log.segment.file-size": "1kb", "remote.log.task-interval-duration": "30ms"}, servers=1)
+    [tablet] = site.tablets
+    with site.coordinator.client() as client:
+        client.create_table("fluss.old", properties=ONE_LOCAL)
+        table = client.table_id("fluss.old")
+    with tablet.client() as client:
+        client.wait_until_served(table)
+        append(client, table, range(40))
+    wait_until_tiered(tablet.directory / "data", table="old")
+    records = [key for key in site.files("log/") if key.endswith(".log")]
+    assert len(records) >= 10
+    idle = await_rounds(site.calls, 20 + len(records))
+    assert count(idle)["LIST", "segment"] > 0
+    assert [call for call in idle if re.search(r"/log/.*/[0-9a-f-]{36}/", call.key)] == []
+    site.access("PUT", records[0], b"truncated")
+    poll(lambda: "remote_log_lost" in health_issues(site.port), "the audit misses the loss", 60)
+
+
+def test_expired_segments_are_deleted_without_a_listing(start):
+    site = start({"log.segment.file-size": "1kb", "remote.log.task-interval-duration": "50ms"})
+    with site.coordinator.client() as client:
+        append(client, client.new_table("fluss.t", properties=ONE_LOCAL), range(12))
+    wait_until_tiered(site.coordinator.data)
+    assert local_bases(site.coordinator.data)[0] > 0
+    strom(site, "table", "alter", "t", "--set", "table.log.ttl=1ms")
+    poll(lambda: all(key.endswith(".manifest") for key in site.files("log/")), "expired segments are left")
+    assert segment_listings(site.calls) == []
+
+
+def test_a_recovery_does_not_list_the_trimmed_write_ahead_objects(start):
+    site = start(CONSOLIDATING, servers=1)
+    strom(site, "table", "create", "t", *COLUMNS, "--buckets", 1, *DISKLESS)
+    write(site, "append", "t", rows(0, 10))
+    site.await_consolidation()
+    [stream] = {key.rpartition("/")[0] + "/" for key in site.files("wal/") if "/start-" in key}
+    write(site, "append", "t", rows(10, 20))
+    wipe(site.tablets[0])
+    site.calls.clear()
+    assert by_key(scan(site.start(), "t")) == rows(0, 20)
+    # The replay lists twice after it has written its seal. The sweep of the unused stream comes later.
+    calls = [call for call in site.calls if call.key.startswith(stream)]
+    sealed = next(index for index, call in enumerate(calls) if call.operation == "PUT" and "/seal-" in call.key)
+    replay = [call for call in calls[sealed:] if call.operation == "LIST"][:2]
+    assert [call.start_after.startswith(stream) for call in replay] == [True, True]
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(("kind", "buckets"), [("iceberg", 1000), ("primary-key", 200)])
+def test_an_idle_cluster_stays_within_its_budget(diskless_site, kind, buckets):
+    """Timers cause all of these requests, so a slow machine only lowers the rate."""
+    with CountedCluster(diskless_site, speed=15) as cluster:
+        cluster.cloud.latency_s = 0
+        cluster.start().create(kind, buckets)
+        cluster.trickle()
+
+        def has_settled():
+            return all(call.operation in ("GET", "LIST") or "/backup/" in call.key for call in await_rounds(cluster.calls, 3 * 6))
+
+        def has_all_snapshots():
+            documents = {call.key.partition("/snap-")[0] for call in cluster.calls if call.key.endswith("/_METADATA")}
+            return kind != "primary-key" or len(documents) == buckets
+
+        poll(lambda: has_all_snapshots() and has_settled(), "the cluster keeps writing", 900, 1)
+        rates = cluster.rates_during(lambda: await_rounds(cluster.calls, 3 * 15))
+        print(rates)
+        assert sum(rates.values()) <= IDLE_LIMIT, rates
+        assert rates.get(("GET", "lake"), 0) <= 20, rates
+        if kind == "iceberg":
+            check_that_idle_lake_tables_wake_up(cluster)
+        cluster.check_rows()
+
+
+def check_that_idle_lake_tables_wake_up(cluster):
+    def has_seen(operation, table):
+        return any(call.operation == operation and f"/warehouse/fluss/{table}/metadata/" in call.key for call in cluster.calls)
+
+    for _ in range(3):
+        cluster.calls.clear()
+        strom(cluster, "lake", "sync", "iceberg_0")
+        assert has_seen("GET", "iceberg_0")
+    write(cluster, "append", "iceberg_1", rows(cluster.written["iceberg_1"], cluster.written["iceberg_1"] + 1))
+    cluster.written["iceberg_1"] += 1
+    poll(lambda: has_seen("PUT", "iceberg_1"), "the new row is not tiered", 60)
