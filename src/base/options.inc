@@ -431,8 +431,8 @@ STROM_OPTION(kWriterIdExpirationTime, "server.writer-id.expiration-time", Durati
 STROM_OPTION(kWriterIdExpirationCheckInterval, "server.writer-id.expiration-check-interval", Duration,
              "10 min", kTablet, at_least(1), "Interval between checks for expired writer IDs.")
 STROM_OPTION(kMaxWriters, "strom.log.max-writer-ids", int32_t, "10000", kTablet, between(1, 50000),
-             "Number of idempotent writers and Kafka producers that a bucket tracks. Above it, the one that "
-             "has been idle longest is evicted. Use the same value on all servers.")
+             "Number of idempotent writers or Kafka producers above which a bucket evicts the longest idle. "
+             "Writers of the last 5 minutes stay, up to five times this number.")
 STROM_OPTION(kMaxIdempotencyKeys, "strom.log.max-idempotency-keys", int32_t, "200000", kTablet,
              between(1, 1000000),
              "Number of batches with an Idempotency-Key that a bucket accepts within 24 hours. Above it, "

@@ -91,7 +91,7 @@ class FileSystem {
   // Makes a local file, which survives a power loss.
   virtual async::Task<Result<Content>> download(async::EventLoop& loop, Copy copy,
                                                 async::Deadline deadline = {}) = 0;
-  // Reads a whole file of at most 64 MiB; nullopt if it does not exist.
+  // Reads a whole file of at most 1 GiB; nullopt if it does not exist.
   virtual async::Task<Result<std::optional<Buffer>>> read(async::EventLoop& loop, std::string path,
                                                           async::Deadline deadline = {}) = 0;
   // `length` bytes at `offset`; fewer only at the end of the file, none beyond it. A missing file is an
