@@ -11,6 +11,7 @@ using async::Task;
 namespace {
 
 constexpr async::Duration kStallCheckInterval = std::chrono::seconds(2);
+constexpr size_t kMaxCheckedPlacements = 16;
 
 }  // namespace
 
@@ -47,13 +48,29 @@ Task<void> Metadata::check_membership(std::vector<Address> silent) {
   if (others.empty()) co_return;
   const async::Deadline deadline = scope_.deadline_after(kStallCheckInterval);
   auto channel = co_await first_of(std::move(others), deadline);
-  if (!channel.ok() || !(co_await ask_on(*std::move(channel), std::nullopt, deadline)).ok()) co_return;
+  if (!channel.ok() || !(co_await ask_on(*channel, std::nullopt, deadline)).ok()) co_return;
   const std::vector<Address> members = servers();
   for (const Address& address : silent) {
     const Channel stalled = channels_.find(address);
     if (members.empty() || contains(members, address) || stalled == nullptr) continue;
     stalled->fail(
         make_error(ErrorCode::kNetwork, "{} does not respond and has left the cluster", address.to_string()));
+  }
+  // A stalled server may stay a member, while others lead its buckets.
+  std::map<model::ServerId, Address> suspects = servers_;
+  std::erase_if(suspects, [&](const auto& server) { return !contains(silent, server.second); });
+  const auto known = placements_;
+  size_t checked = 0;
+  for (const auto& [id, address] : suspects) {
+    for (const auto& [path, before] : known) {
+      if (!contains(before->leaders, id) || ++checked > kMaxCheckedPlacements) continue;
+      if (!(co_await ask_on(*channel, path, deadline)).ok() || contains(placements_.at(path)->leaders, id))
+        continue;
+      if (const Channel stalled = channels_.find(address))
+        stalled->fail(make_error(ErrorCode::kNetwork, "{} does not respond and has lost its buckets",
+                                 address.to_string()));
+      break;
+    }
   }
 }
 
