@@ -101,9 +101,9 @@ Task<Status> LogUploader::run(bool remove_orphans) {
   if (added.empty() && expired == 0) co_return uploaded;
   const auto permit = STROM_CO_TRY(co_await commit(std::move(next), std::move(added)));
   changed_ = true;
-  log_info("remote", "committed remote log bucket={} table={} uploaded={} expired={} end={} merged={}",
-           base_->manifest.bucket, base_->manifest.path, count, expired, base_->manifest.copied_end,
-           obsolete.replaced.size() - expired);
+  log_info("remote", "committed remote log bucket={} table={} uploaded={} expired={} merged={} end={}",
+           base_->manifest.bucket, base_->manifest.path, count, expired, obsolete.replaced.size() - expired,
+           base_->manifest.copied_end);
   STROM_CO_TRY(co_await release(permit, std::move(obsolete)));
   co_return uploaded;
 }
