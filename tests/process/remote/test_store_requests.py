@@ -43,7 +43,7 @@ def test_a_backup_takes_two_writes_per_bucket_and_restores_its_writers(start):
             site.calls.clear()
             offset = client.produce(table, batch(number, writer, number))
             strom(site, "backup", "now")
-            wait_until_tiered(site.coordinator.data)
+            wait_until_tiered(site.directory / "data")
     counts = count(site.calls)
     assert (counts["PUT", "segment"], counts["PUT", "manifest"], counts["LIST", "segment"]) == (1, 1, 0)
     site.destroy()
@@ -70,7 +70,7 @@ def test_a_small_copy_that_is_corrupt_before_its_last_batch_is_replaced(start):
         table = client.new_table("fluss.t", properties=ONE_LOCAL)
         append(client, table, range(3))
         poll(lambda: run(site, "backup", "now").returncode == 0, "the backup fails")
-        wait_until_tiered(site.coordinator.data)
+        wait_until_tiered(site.directory / "data")
         assert corrupted
         assert_whole(client.read(table), 3)
 
@@ -98,8 +98,8 @@ def test_expired_segments_are_deleted_without_a_listing(start):
     site = start({"log.segment.file-size": "1kb", "remote.log.task-interval-duration": "50ms"})
     with site.coordinator.client() as client:
         append(client, client.new_table("fluss.t", properties=ONE_LOCAL), range(12))
-    wait_until_tiered(site.coordinator.data)
-    assert local_bases(site.coordinator.data)[0] > 0
+    wait_until_tiered(site.directory / "data")
+    assert local_bases(site.directory / "data")[0] > 0
     strom(site, "table", "alter", "t", "--set", "table.log.ttl=1ms")
     poll(lambda: all(key.endswith(".manifest") for key in site.files("log/")), "expired segments are left")
     assert segment_listings(site.calls) == []
