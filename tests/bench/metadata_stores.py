@@ -1,6 +1,7 @@
 """`./dev bench --cluster --stores`: a Strom cluster on etcd against one on ZooKeeper. Memory includes the metadata store."""
 
 import signal
+import statistics
 import time
 
 import cluster_loads
@@ -22,6 +23,7 @@ FIGURES = [
 ]
 GROUPS = {"etcd, against ZooKeeper": FIGURES}
 TARGETS = {"fail_over_s": 1, "many_fail_over_s": 0.5}
+TARGET_FAILOVER_S = 3
 
 
 class OnEtcd(clusters.Strom):
@@ -63,6 +65,18 @@ def fail_over_many(cluster):
     await_health(cluster, lambda health: health.in_sync == health.replicas)
     cluster.drain()
     return {"many_fail_over_s": seconds}
+
+
+def fail_over_on_etcd(options):
+    """Measures the absolute time with one cluster, since the idle clusters of a comparison take CPU time too."""
+    with servers.running(OnEtcd) as cluster:
+        create_many(cluster, options.buckets)
+        cluster.drain()
+        times = [fail_over_many(cluster)["many_fail_over_s"] for _ in range(options.rounds)]
+    print(
+        f"Failover time with {options.buckets:,} buckets on etcd: median {statistics.median(times):.2f} s",
+        f"({min(times):.2f} to {max(times):.2f} s in {len(times)} rounds; target: under {TARGET_FAILOVER_S} s)",
+    )
 
 
 def compare(options):
