@@ -14,6 +14,7 @@ using async::Task;
 
 namespace {
 
+constexpr size_t kMaxServedMetadataBytes = 64 << 20;
 constexpr int kMaxListings = 3;
 // Engines retry a server error, ClickHouse for a minute and also while it lists the other tables.
 constexpr ErrorCode kNotServed = ErrorCode::kLakeStorageNotConfigured;
@@ -40,6 +41,10 @@ struct VersionReader {
 
   Found read(int64_t version) const {
     auto content = STROM_CO_TRY(co_await files.read(loop, path(version), deadline));
+    if (content && content->size() > kMaxServedMetadataBytes) {
+      co_return make_error(ErrorCode::kStorage, "{} has {} bytes, expected at most {}", path(version),
+                           content->size(), kMaxServedMetadataBytes);
+    }
     if (!content) co_return std::optional<LoadedTable>();
     const auto job = std::make_shared<fs::Pending<Result<TableMetadata>>>(loop);
     worker.submit([job, text = *std::move(content), wanted = snapshots] {

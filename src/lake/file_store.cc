@@ -1,6 +1,7 @@
 #include "lake/file_store.h"
 
 #include "async/run_blocking.h"
+#include "fs/limits.h"
 #include "fs/uri.h"
 
 namespace strom::lake {
@@ -49,6 +50,10 @@ Status FileStore::write(const std::string& path, Buffer content) {
 }
 
 Result<bool> FileStore::create_unchecked(const std::string& path, Buffer content) {
+  if (content.size() > fs::kMaxWholeReadBytes) {
+    return make_error(ErrorCode::kStorage, "{} would have {} bytes, the limit is {}", path, content.size(),
+                      fs::kMaxWholeReadBytes);
+  }
   return call<bool>(path, [&](fs::FileSystem& files, auto& loop, const std::string& file) {
     return files.create(loop, file, std::move(content));
   });

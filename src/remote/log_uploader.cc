@@ -264,8 +264,7 @@ Task<Result<fs::ReleasePermit>> LogUploader::commit(RemoteLogManifest manifest,
   const std::string json = manifest.to_json();
   Status done = round_.cancelled() ? Status(cancelled_error()) : Status();
   if (json.size() > fs::kMaxWholeReadBytes) {
-    done = make_error(ErrorCode::kStorage,
-                      "the manifest would have {} bytes, the limit is {}; lower table.log.ttl", json.size(),
+    done = make_error(ErrorCode::kStorage, "the manifest would have {} bytes, the limit is {}", json.size(),
                       fs::kMaxWholeReadBytes);
   }
   if (done.ok()) done = co_await store_.files().write(store_.loop(), path, Buffer(json.begin(), json.end()));
