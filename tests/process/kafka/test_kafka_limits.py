@@ -94,11 +94,11 @@ def test_batches_that_wait_for_validation_do_not_delay_a_shutdown(listener, topi
         listener.server.stop()
 
 
-def test_an_unknown_producer_cannot_skip_its_first_batch(listener, topic):
+def test_an_unknown_producer_cannot_skip_a_refused_batch(listener, topic):
     listener.create(topic)
     with kw.Connection(listener.address) as client:
         producer = client.new_producer()
-        assert client.produce(topic, kw.batch([b"b"], producer=(producer, 0, 1)))[0] == kw.UNKNOWN_PRODUCER
+        assert client.produce(topic, kw.batch([b"b"], producer=(producer, 0, 1))) == (0, 0)
         assert client.produce("later", kw.batch([b"a"], producer=(producer, 0, 0)))[0] == kw.UNKNOWN_TOPIC
         listener.create("later")
         assert client.produce("later", kw.batch([b"b"], producer=(producer, 0, 1)))[0] == kw.OUT_OF_ORDER

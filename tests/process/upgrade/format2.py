@@ -3,8 +3,6 @@
 Played without a server, it yields the expected contents. It describes stored bytes, so its commands and values must not change.
 """
 
-import struct
-
 from table_model import TableModel
 from upgrade_archive import FIXTURES, REMOTE
 
@@ -36,15 +34,6 @@ COLUMNS = {"id": "BIGINT", "name": "STRING", "legacy": "STRING", "amount": "INT"
 EVOLVING = {"strom.schema.layout-changes": "true", "table.log.tiered.local-segments": 1, "table.log.ttl": "36500d"}
 LAKE = {"table.datalake.enabled": "true", "table.datalake.freshness": "1d", "table.datalake.release-log-after": "1h"}
 ROW_TTL_MS = 3 * DAY_MS
-
-
-def set_clock(directory, now_ms):
-    """Returns the server option that reads this clock. A running server has the file mapped, so it is written in place."""
-    file = directory / "clock"
-    file.touch()
-    with file.open("r+b") as clock:
-        clock.write(struct.pack("<qq", now_ms, 0))
-    return {"strom.test.clock-file": file}
 
 
 def rows(table, ids, label, **fixed):

@@ -17,6 +17,7 @@ import secured
 from cli import scan, strom
 from harness import find, poll
 from server import Server
+from short_writers import set_clock
 from upgrade_archive import pack, refuse_to_overwrite
 
 BUSY = {"kv.snapshot.interval": "200ms", "log.retention.check-interval": "200ms", "remote.log.task-interval-duration": "200ms"}
@@ -57,7 +58,7 @@ def settle(server, tables, now_ms):
     for table in tables.values():
         if table.keyed:
             poll(functools.partial(has_current_snapshots, server, table), f"{table.name} has no current snapshots", LIMIT_S)
-    format2.set_clock(server.directory, now_ms)
+    set_clock(server.directory, now_ms)
     for table in tables.values():
         if table.lake_only and not table.keyed:
             released = lambda table=table: len(scan(server, table.name, "--no-lake")) == len(table.held)  # noqa: E731
@@ -71,7 +72,7 @@ def main():
     refuse_to_overwrite(format2.FIXTURE)
     os.environ.update(format2.ADMIN)
     with tempfile.TemporaryDirectory() as directory, contextlib.chdir(directory), Server(directory) as server:
-        clock = format2.set_clock(pathlib.Path(directory), format2.FIRST_DAY_MS)
+        clock = set_clock(pathlib.Path(directory), format2.FIRST_DAY_MS)
         secured.start(server.with_options(format2.OPTIONS | IDLE | clock | {"kv.snapshot.num-retained": 1}))
         for database in ("shop", "lake"):
             strom(server, "database", "create", database)

@@ -16,10 +16,11 @@ import paimon_readers
 import secured
 import sql
 from cli import failure, scan, strom
-from format2 import FIRST_DAY_MS, LAST_DAY_MS, PASSWORDS, ROW_TTL_MS, change, rows, set_clock
+from format2 import FIRST_DAY_MS, LAST_DAY_MS, PASSWORDS, ROW_TTL_MS, change, rows
 from harness import find, poll
 from lake import FORMATS, table_location
 from lost_logs import refusal
+from short_writers import set_clock
 from upgrade_archive import REMOTE, unpack
 
 MECHANISMS = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")

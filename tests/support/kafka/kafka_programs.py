@@ -1,4 +1,4 @@
-"""Kafka clients that are programs of their own: kcat, and one that uses franz-go."""
+"""Kafka clients that are programs of their own: kcat, franz-go, Sarama, aiokafka and KafkaJS."""
 
 import hashlib
 import os
@@ -8,6 +8,9 @@ import subprocess
 
 from deploy_tools import conda_program
 from installs import debian_prefix, installed
+from server import ROOT
+
+LINE_PRODUCERS = pathlib.Path(__file__).with_name("line_producers")
 
 
 def kcat_command():
@@ -18,12 +21,31 @@ def kcat_command():
     return ["env", f"LD_LIBRARY_PATH={next(prefix.glob('usr/lib/*-linux-gnu'))}", prefix / "usr/bin/kcat"]
 
 
-def franz_program():
-    source = pathlib.Path(__file__).with_name("kafka_franz")
+def _go_program(name):
+    source = pathlib.Path(__file__).with_name(f"kafka_{name}")
     digest = hashlib.sha256(b"".join(file.read_bytes() for file in sorted(source.iterdir()))).hexdigest()[:12]
 
     def build(prefix):
-        command = [conda_program("go"), "-C", source, "build", "-buildvcs=false", "-o", prefix / "franz", "."]
+        command = [conda_program("go"), "-C", source, "build", "-buildvcs=false", "-o", prefix / name, "."]
         subprocess.run(command, env=os.environ | {"CGO_ENABLED": "0"}, check=True)
 
-    return installed(f"franz-{digest}", build) / "franz"
+    return installed(f"{name}-{digest}", build) / name
+
+
+def franz_program():
+    return _go_program("franz")
+
+
+def sarama_command():
+    return [_go_program("sarama")]
+
+
+def aiokafka_command():
+    prefix = subprocess.check_output([ROOT / "tools/python_env", LINE_PRODUCERS / "requirements.txt"], text=True).strip()
+    return [f"{prefix}/bin/python", LINE_PRODUCERS / "aiokafka_producer.py"]
+
+
+def kafkajs_command():
+    install = ["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier", "kafkajs@2.2.4"]
+    prefix = installed("kafkajs-2.2.4", lambda prefix: subprocess.run([*install, "--prefix", prefix], check=True))
+    return ["env", f"NODE_PATH={prefix}/node_modules", "node", LINE_PRODUCERS / "kafkajs_producer.cjs"]
