@@ -3,7 +3,9 @@
 Nothing is retained for more than a week, so the month must end with no more than the second week had.
 """
 
+import base64
 import contextlib
+import json
 import os
 import time
 
@@ -27,10 +29,11 @@ PERIODIC = [
     "remote.log.task-interval-duration",
     "kv.snapshot.interval",
     "server.writer-id.expiration-check-interval",
-    "strom.group.offset-retention",  # Expiry is checked at this interval, too.
     "strom.wal.consolidation-interval",
 ]
 OPTIONS = dict.fromkeys(PERIODIC, "300ms") | {"strom.wal.flush-interval": "10ms", "default.replication.factor": 2}
+OPTIONS["strom.group.offset-retention"] = "1s"  # Otherwise expiry is checked only once per minute of real time.
+OPTIONS["strom.group.buckets"] = 1
 REPLICATED = {"table.replication.factor": "2", "table.log.ttl": "2d"}
 DISKLESS = {"table.storage": "object", "table.log.ttl": "2d"}
 # Sizes also vary with the length of numbers, and with the allocator.
@@ -49,6 +52,9 @@ def retry(call):
 def entry_sizes(directory):
     sizes = []
     for parent, directories, files in os.walk(directory):
+        if "consumer_groups" in parent and parent.endswith(("/db", "/shared")):
+            assert len(files) < 40  # The number of SST files rises and falls with compactions.
+            continue
         sizes += [0] * len(directories)
         for name in files:
             with contextlib.suppress(FileNotFoundError):
@@ -122,13 +128,19 @@ class Churn(contextlib.ExitStack):
         for name in names:
             self.drop(name)
 
+    def metadata_records(self):
+        """A server has up to 32 inventory pages, which stay when they are empty, so their entries count instead."""
+        nodes = self.etcd.call("kv/range", key="AA==", range_end="AA==")["kvs"]
+        values = [base64.b64decode(node.get("value", "")) for node in nodes]
+        return sum(len(json.loads(value)["logs"]) if b'"logs":[' in value else 1 for value in values)
+
     def usage(self):
         pages, remote = [Metrics(port) for port in self.http_ports], entry_sizes(self.remote)
         return {
             "writers": sum(page.sum("writerIdCount") for page in pages),
             "metric series": sum(len(page.series) for page in pages),
             "resident bytes": sum(status(role.port, "Server")["status"]["resident_bytes"] for role in self.cluster.roles),
-            "metadata keys": int(self.etcd.call("kv/range", key="AA==", range_end="AA==", count_only=True)["count"]),
+            "metadata records": self.metadata_records(),
             "groups": len(self.kafka.admin.list_consumer_groups().result(LIMIT_S).valid),
             "remote files": len(remote),
             "remote bytes": sum(remote),
