@@ -7,6 +7,7 @@
 #include <rocksdb/sst_file_writer.h>
 #include <rocksdb/utilities/checkpoint.h>
 
+#include "kv/rocks_small_files.h"
 #include "kv/rocks_verify.h"
 
 namespace strom::kv {
@@ -323,6 +324,7 @@ std::unique_ptr<StoreCursor> RocksStore::cursor(CursorUse use) {
 Result<StateMark> RocksStore::checkpoint(const std::string& directory) {
   std::lock_guard flushing(flushing_);
   STROM_TRY(flush_all());
+  STROM_TRY(compact_small_files(*db_, *marks_));
   rocksdb::Checkpoint* made = nullptr;
   rocksdb::Status status = rocksdb::Checkpoint::Create(db_.get(), &made);
   const std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
