@@ -2,6 +2,7 @@
 
 #include "base/crc32c.h"
 #include "base/logging.h"
+#include "remote/wal/writer.h"
 #include "replica/wal_recovery.h"
 
 namespace strom::replica {
