@@ -88,7 +88,8 @@ def test_the_built_in_worker_does_not_displace_a_tiering_job(tmp_path):
     chart = shutil.copytree(CHART, tmp_path / "strom")
     file = chart / "templates/_helpers.tpl"  # Without Kubernetes, a value stands in for the installed ConfigMap.
     file.write_text(re.sub(r"lookup .* }}", 'dict "data" (dict "server.yaml" .Values.installed) }}', file.read_text()))
-    for installed, mode in {"a: b": None, "a: b,lake.tiering=builtin": "builtin", "strom.lake.tiering: builtin": "builtin"}.items():
+    modes = {"a: b": None, "a: b,lake.tiering=builtin": "builtin", "strom.lake.tiering: builtin": "builtin"}
+    for installed, mode in modes.items():
         assert options_of(render(ON_S3, f"installed={installed}", chart=chart)).get("strom.lake.tiering") == mode
 
 
