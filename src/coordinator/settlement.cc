@@ -120,7 +120,11 @@ ServerId Settlement::decide(const BucketPlace& place, const TableBucket& bucket)
       notices_[server].push_back(now);
   }
   if (!uninformed_.empty()) all_.push_back(now);
-  if (new_epoch) new_ones_.push_back(now);
+  // A follower with a full disk decides by the ISR in its metadata cache whether it fetches.
+  const auto is_full = [this](ServerId server) {
+    return stalls_.contains(server) && stalls_.at(server).reasons.contains(StallCause::kSpace);
+  };
+  if (new_epoch || (changed && std::ranges::any_of(now.replicas, is_full))) new_ones_.push_back(now);
   return now.leadership.leader;
 }
 

@@ -17,11 +17,13 @@ namespace {
 constexpr Millis kLongestStallTimeout = std::chrono::hours(24);
 
 // A replica that its bucket needs goes on fetching, or the high watermark would stand still, and no segment
-// could be uploaded and evicted. Only the metadata cache tells a follower of all changes of the ISR.
+// could be uploaded and evicted. The cached ISR may name a server that left before the verdict.
 bool is_full_and_dispensable(TabletShard& shard, model::ServerId server, const replica::Replica& replica) {
   const BucketMetadata* bucket = shard.metadata.find_bucket(replica.bucket());
+  const auto is_live = [&shard](model::ServerId member) { return shard.metadata.servers().contains(member); };
   return shard.disks[&replica.log().directory()].locked() && bucket != nullptr &&
-         !contains(bucket->isr, server) && bucket->isr.size() >= replica.min_in_sync();
+         !contains(bucket->isr, server) &&
+         std::cmp_greater_equal(std::ranges::count_if(bucket->isr, is_live), replica.min_in_sync());
 }
 
 }  // namespace
@@ -141,8 +143,7 @@ Task<void> StallMonitor::probe_storage() {
       disk.tick(locked, place_.options->current().get(option::kDiskWriteRecoverRatio));
       is_full = is_full || locked;
     }
-    // The hold outlasts the verdict, which a new coordinator does not know.
-    const bool holds = is_full && (holds_fetches_ || has_verdict("space"));
+    const bool holds = is_full && has_verdict("space");
     if (std::exchange(holds_fetches_, holds) != holds)
       log_warn("server", "replication to a full disk changed paused={}", holds);
     if (has_verdict("disk") && is_disk_stalled()) disconnect_clients(true);

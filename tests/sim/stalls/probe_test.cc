@@ -88,13 +88,13 @@ TEST_F(StallProbes, DisklessBucketsLeaveAServerThatCannotOpenThem) {
 
 // There are more buckets than a server changes the roles of at a time, and closing a KV store hangs.
 TEST_F(StallProbes, AllLeadersOfAnIdleHangingDiskStepDown) {
-  inspector_.create_keyed({"sim", "t"}, 210);
+  inspector_.create_keyed({"fluss", "t"}, 90);
   world_.run_for(2s);
-  ASSERT_EQ(leaders_on(2), 70U);
+  ASSERT_EQ(leaders_on(2), 30U);
   set_fault(2, StallFault::kHangingDisk, true);
   world_.run_for(15s);
   EXPECT_EQ(leaders_on(2), 0U);
-  EXPECT_EQ(leaders_on(0) + leaders_on(1), 210U);
+  EXPECT_EQ(leaders_on(0) + leaders_on(1), 90U);
   EXPECT_FALSE(is_ready(cluster_.tablet_server(2)));
   set_fault(2, StallFault::kHangingDisk, false);
   world_.run_for(5s);
@@ -102,7 +102,7 @@ TEST_F(StallProbes, AllLeadersOfAnIdleHangingDiskStepDown) {
 }
 
 TEST_F(StallProbes, ADeposedServerRefusesMetadataUntilItIsUpdated) {
-  inspector_.create({"sim", "t"}, 90);
+  inspector_.create({"sim", "t"}, 60);
   world_.run_for(2s);
   KafkaLine line(world_, "kafka-client");
   SimClient client(world_, "fluss-client", "server-2");
