@@ -102,7 +102,7 @@ def test_changelog_leaves_after_early_snapshots(make_diskless):
     for number in range(100):
         write(site, "upsert", "t", half_megabyte(number, first_key=0))
     assert stored(site) == half_megabyte(99, first_key=0)
-    assert len(scan(site, "t", "--changes")) == 64 * 199
+    assert len(scan(site, "t", "--changelog")) == 64 * 199
 
 
 @pytest.mark.full
