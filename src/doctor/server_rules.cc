@@ -167,17 +167,14 @@ bool is_wildcard_host(std::string_view host) {
 }
 
 void check_health(const Evidence& evidence, Findings& findings) {
-  // These make all work in remote storage fail, and none of it resumes by itself.
-  std::string_view cause;
-  for (const std::string_view code : {"metadata_outdated", "cluster_fenced"}) {
-    if (std::ranges::count(evidence.cluster.issues, code, &client::HealthIssue::code) > 0) cause = code;
-  }
+  const bool is_fenced = std::ranges::count(evidence.cluster.issues, std::string("cluster_fenced"),
+                                            &client::HealthIssue::code) > 0;
   for (const client::HealthIssue& issue : evidence.cluster.issues) {
-    const bool follows =
-        !cause.empty() && (issue.code.ends_with("_failing") || issue.code.ends_with("_lost") ||
-                           issue.code == "metadata_outdated");
-    const auto* known =
-        std::ranges::find(kIssueRemedies, follows ? cause : std::string_view(issue.code), &IssueRemedy::code);
+    // These follow from a fence, and their advice would harm the restored cluster.
+    if (is_fenced && (issue.code.ends_with("_failing") || issue.code.ends_with("_lost") ||
+                      issue.code == "metadata_outdated"))
+      continue;
+    const auto* known = std::ranges::find(kIssueRemedies, issue.code, &IssueRemedy::code);
     if (known == kIssueRemedies.end()) continue;
     findings.push_back({issue.severity == "red" ? Level::kError : Level::kWarning, "health", issue.message,
                         std::string(known->remedy)});
