@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/contains.h"
+#include "coordinator/restore_election.h"
 #include "model/names.h"
 #include "model/table_options.h"
 
@@ -128,7 +129,8 @@ LeaderAndIsr settle(const BucketState& bucket, const Electorate& replicas) {
   LeaderAndIsr next = before;
   leave_out_unclean(next, replicas.unclean);
   const bool nobody_has_more = next.isr.empty() && next.eligible.empty() && bucket.replicas.size() == 1;
-  if (nobody_has_more && replicas.usable == bucket.replicas)
+  // After a restore, even a sole replica first checks its log and reports where it ends.
+  if (nobody_has_more && replicas.usable == bucket.replicas && !awaits_restore_election(before))
     return lead({bucket.replicas, next}, bucket.replicas.front(), replicas.min_in_sync, replicas.epoch);
 
   const std::vector<ServerId> able = candidates(bucket, next, replicas);

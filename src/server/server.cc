@@ -3,6 +3,7 @@
 #include "base/data_dirs.h"
 #include "base/logging.h"
 #include "coordinator/lake/lake.h"
+#include "coordinator/restore_election.h"
 #include "metastore/follow.h"
 #include "metastore/lasting.h"
 #include "model/cluster_marker.h"
@@ -108,6 +109,22 @@ Task<Status> learn_coordinator(const Services& services) {
         false);
   }
   co_return Status();
+}
+
+// The first requests after a restore find leaders, as after any other start.
+Task<void> await_restored_leaders(const coordinator::Coordinator& coordinator, async::EventLoop& loop) {
+  constexpr auto kElectionPatience = std::chrono::seconds(5);
+  constexpr auto kElectionPoll = std::chrono::milliseconds(10);
+  bool was_restored = false;
+  for (const async::Instant until = loop.now() + kElectionPatience; loop.now() < until;) {
+    bool waits = false;
+    coordinator.state().each_bucket([&](const coordinator::BucketPlace& place, const model::TableBucket&) {
+      waits |= coordinator::awaits_restore_election(place.bucket->leadership);
+    });
+    was_restored |= waits;
+    if (!waits && (!was_restored || coordinator.pending_leaders() == 0)) break;
+    co_await async::sleep_for(loop, kElectionPoll);
+  }
 }
 
 }  // namespace
@@ -388,6 +405,7 @@ Task<Status> Server::start_roles() {
 }
 
 Task<Status> Server::accept_standalone() {
+  if (const auto active = home_->coordinator) co_await await_restored_leaders(*active, home_->loop);
   if (const auto backup = home_->backup; backup != nullptr && write_fence_ != nullptr) {
     co_await backup->await_descriptors();
     STROM_CO_TRY(co_await write_fence_->read_verdict());
