@@ -22,7 +22,7 @@ def segment_keys(deployment, table):
 
 
 def test_merged_segments_keep_their_batches_and_can_be_restored(make_server, tmp_path):
-    server = make_server({**storage(tmp_path), **ROUNDS, "strom.remote.read-through": "false", MERGE_SIZE: "0"})
+    server = make_server({**storage(tmp_path), **ROUNDS, "strom.remote.read-through": "false", MERGE_SIZE: "0b"})
     create(server.start(), "t")
     trickle(server, 0, 36)
     assert len(remote_files(tmp_path / "remote", "log")) == 36
@@ -66,7 +66,7 @@ def test_java_client_reads_merged_segments(make_server, tmp_path):
 @pytest.mark.full
 @pytest.mark.parametrize("kind", [["--set", "table.replication.factor=2"], DISKLESS], ids=["replicated", "diskless"])
 def test_leader_dies_in_a_merge(make_diskless, kind):
-    options = {"strom.wal.consolidation-interval": "100ms", MERGE_SIZE: "0"}
+    options = {"strom.wal.consolidation-interval": "100ms", MERGE_SIZE: "0b"}
     cluster = make_diskless(ROUNDS | options, backup=True, latency_s=0, error_rate=0).start()
     create(cluster, "t", *kind)
     create(cluster, "keyed", "--primary-key", "k", *kind)
@@ -101,7 +101,7 @@ def test_leader_dies_in_a_merge(make_diskless, kind):
 
 @pytest.mark.parametrize("consumer", ["kafka", "download"])
 def test_consumer_has_several_segment_reads_in_flight(make_diskless, consumer):
-    options = {MERGE_SIZE: "0", "strom.s3.client-tokens": "true"}
+    options = {MERGE_SIZE: "0b", "strom.s3.client-tokens": "true"}
     site = make_diskless(ROUNDS | options, servers=0, backup=True, latency_s=0, error_rate=0).start()
     create(site, "t")
     trickle(site, 0, 8)
