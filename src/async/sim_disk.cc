@@ -49,7 +49,7 @@ class SimFile final : public File {
     ++image_.writes_;
     SimDiskImage::Change change{.offset = offset};
     for (ByteView part : parts) append(change.bytes, part);
-    if (image_.used_bytes() + change.bytes.size() > image_.capacity_) {
+    if (image_.capacity_ != UINT64_MAX && image_.used_bytes() + change.bytes.size() > image_.capacity_) {
       return disk_error("failed to write", path_, "No space left on device");
     }
     SimDiskImage::apply(inode_->current, change);

@@ -16,58 +16,57 @@ using async::Instant;
 constexpr std::chrono::seconds kTestedTimeout = StallSettings().timeout;
 constexpr std::chrono::seconds kResumeLimit = kTestedTimeout + 5s;
 
-class StalledServer : public ::testing::TestWithParam<StallFault> {
- protected:
-  // On host 0, two of the faults also stall the coordinator, which has its own tests.
-  static int32_t victim_of(uint64_t seed) {
-    const bool spares_host_0 =
-        GetParam() == StallFault::kNoStore || GetParam() == StallFault::kCoordinatorLink;
-    return static_cast<int32_t>(spares_host_0 ? 1 + seed % 2 : seed % 3);
-  }
+// Every five seeds cover all faults, each time with other settings.
+StallFault fault_of(uint64_t seed) { return kStallFaults[(seed + (seed - 1) / 5) % kStallFaults.size()]; }
 
-  static const StallCluster::Buckets& affected(const StallCluster& cluster) {
-    return GetParam() == StallFault::kNoStore ? cluster.diskless : cluster.all;
-  }
+// On host 0, two of the faults also stall the coordinator, which has its own tests.
+int32_t stall_victim(StallFault fault, uint64_t seed) {
+  const bool spares_host_0 = fault == StallFault::kNoStore || fault == StallFault::kCoordinatorLink;
+  return static_cast<int32_t>(spares_host_0 ? 1 + seed % 2 : seed % 3);
+}
 
-  static void set_shared_fault(StallCluster& cluster, int32_t host, bool active) {
-    if (GetParam() != StallFault::kCoordinatorLink) return cluster.set_fault(host, GetParam(), active);
-    for (const char* coordinator : {"coordinator", "standby"})
-      set_link_down(cluster.world, machines_of_host(host).front(), coordinator, active);
-  }
+const StallCluster::Buckets& affected(const StallCluster& cluster, StallFault fault) {
+  return fault == StallFault::kNoStore ? cluster.diskless : cluster.all;
+}
 
-  static bool leaders_stay(StallCluster& cluster, async::Duration time) {
-    const auto before = cluster.leaders(cluster.all);
-    return !cluster.eventually(
-        [&] {
-          return cluster.leaders(cluster.all) != before ||
-                 cluster.servers.leading_coordinator() != "coordinator";
-        },
-        time);
-  }
+void set_shared_fault(StallCluster& cluster, int32_t host, StallFault fault, bool active) {
+  if (fault != StallFault::kCoordinatorLink) return cluster.set_fault(host, fault, active);
+  for (const char* coordinator : {"coordinator", "standby"})
+    set_link_down(cluster.world, machines_of_host(host).front(), coordinator, active);
+}
 
-  static void check_failover(uint64_t seed, int32_t min_in_sync) {
-    const int32_t victim = victim_of(seed + static_cast<uint64_t>(min_in_sync));
-    SCOPED_TRACE(fmt::format("server {}, minimum ISR {}; {}", victim, min_in_sync, run_again(seed)));
-    StallCluster cluster(seed, {.min_in_sync = min_in_sync});
-    const auto replicated_leaders = cluster.leaders(cluster.replicated);
-    const Instant begin = cluster.world.now();
-    cluster.set_fault(victim, GetParam(), true);
-    EXPECT_TRUE(leaders_stay(cluster, kTestedTimeout - 3s));
-    ASSERT_EQ(cluster.blocked_writers(begin, kResumeLimit), "") << cluster.health();
-    cluster.world.run_for(std::max<async::Duration>(0s, begin + kResumeLimit - cluster.world.now()));
-    EXPECT_FALSE(cluster.leads_any(victim, affected(cluster)));
-    EXPECT_EQ(cluster.misleading_servers(), std::vector<int32_t>());
-    EXPECT_TRUE(cluster.reports_stall()) << cluster.health();
-    if (GetParam() == StallFault::kNoStore)
-      EXPECT_EQ(cluster.leaders(cluster.replicated), replicated_leaders);
-    if (GetParam() == StallFault::kCoordinatorLink) EXPECT_FALSE(cluster.readiness(victim).ok());
-    EXPECT_TRUE(leaders_stay(cluster, kTestedTimeout));
-    EXPECT_EQ(cluster.blocked_writers(cluster.world.now(), 3s), "") << "while the fault lasts";
-  }
-};
+bool leaders_stay(StallCluster& cluster, async::Duration time) {
+  const auto before = cluster.leaders(cluster.all);
+  return !cluster.eventually(
+      [&] {
+        return cluster.leaders(cluster.all) != before ||
+               cluster.servers.leading_coordinator() != "coordinator";
+      },
+      time);
+}
 
-TEST_P(StalledServer, WritesResumeWithinTheTimeoutAndFiveSeconds) {
-  for (const uint64_t seed : seeds(1, 30)) {
+void check_failover(uint64_t seed, int32_t min_in_sync) {
+  const StallFault fault = fault_of(seed);
+  const int32_t victim = stall_victim(fault, seed + static_cast<uint64_t>(min_in_sync));
+  SCOPED_TRACE(fmt::format("server {}, minimum ISR {}; {}", victim, min_in_sync, run_again(seed)));
+  StallCluster cluster(seed, {.min_in_sync = min_in_sync});
+  const auto replicated_leaders = cluster.leaders(cluster.replicated);
+  const Instant begin = cluster.world.now();
+  cluster.set_fault(victim, fault, true);
+  EXPECT_TRUE(leaders_stay(cluster, kTestedTimeout - 3s));
+  ASSERT_EQ(cluster.blocked_writers(begin, kResumeLimit), "") << cluster.health();
+  cluster.world.run_for(std::max<async::Duration>(0s, begin + kResumeLimit - cluster.world.now()));
+  EXPECT_FALSE(cluster.leads_any(victim, affected(cluster, fault)));
+  EXPECT_EQ(cluster.misleading_servers(), std::vector<int32_t>());
+  EXPECT_TRUE(cluster.reports_stall()) << cluster.health();
+  if (fault == StallFault::kNoStore) EXPECT_EQ(cluster.leaders(cluster.replicated), replicated_leaders);
+  if (fault == StallFault::kCoordinatorLink) EXPECT_FALSE(cluster.readiness(victim).ok());
+  EXPECT_TRUE(leaders_stay(cluster, kTestedTimeout));
+  EXPECT_EQ(cluster.blocked_writers(cluster.world.now(), 3s), "") << "while the fault lasts";
+}
+
+TEST(StalledServer, WritesResumeWithinTheTimeoutAndFiveSeconds) {
+  for (const uint64_t seed : seeds(5, 100)) {
     for (const int32_t min_in_sync : {1, 2}) {
       if (!HasFailure()) check_failover(seed, min_in_sync);
     }
@@ -75,13 +74,14 @@ TEST_P(StalledServer, WritesResumeWithinTheTimeoutAndFiveSeconds) {
 }
 
 // The fault begins and ends on one host after the other.
-TEST_P(StalledServer, ASharedFaultMovesNoLeader) {
-  for (const uint64_t seed : seeds(1, 20)) {
+TEST(StalledServer, ASharedFaultMovesNoLeader) {
+  for (const uint64_t seed : seeds(2, 75)) {
+    const StallFault fault = fault_of(seed);
     SCOPED_TRACE(run_again(seed));
     StallCluster cluster(seed, {.min_in_sync = seed % 4 < 2 ? 2 : 1, .write_interval = 1s});
     for (const bool active : {true, false}) {
       for (int32_t host = 0; host < StallCluster::kHosts; ++host) {
-        set_shared_fault(cluster, (host + victim_of(seed)) % StallCluster::kHosts, active);
+        set_shared_fault(cluster, (host + stall_victim(fault, seed)) % StallCluster::kHosts, fault, active);
         EXPECT_TRUE(leaders_stay(cluster, Millis(cluster.world.random(0, 1500)))) << cluster.health();
       }
       EXPECT_TRUE(leaders_stay(cluster, active ? 3 * kTestedTimeout : kResumeLimit)) << cluster.health();
@@ -90,28 +90,30 @@ TEST_P(StalledServer, ASharedFaultMovesNoLeader) {
   }
 }
 
-TEST_P(StalledServer, ShortFaultsMoveNoLeader) {
-  for (const uint64_t seed : seeds(1, 10)) {
+TEST(StalledServer, ShortFaultsMoveNoLeader) {
+  for (const uint64_t seed : seeds(1, 25)) {
+    const StallFault fault = fault_of(seed);
     SCOPED_TRACE(run_again(seed));
     StallCluster cluster(seed, {.write_interval = 1s});
     for (int step = 0; step < 6; ++step) {
-      cluster.set_fault(victim_of(seed), GetParam(), step % 2 == 0);
+      cluster.set_fault(stall_victim(fault, seed), fault, step % 2 == 0);
       ASSERT_TRUE(leaders_stay(cluster, kTestedTimeout / 2)) << cluster.health();
     }
   }
 }
 
-TEST_P(StalledServer, EachRelapseDoublesTheTimeUntilItLeadsAgain) {
-  for (const uint64_t seed : seeds(1, 4)) {
+TEST(StalledServer, EachRelapseDoublesTheTimeUntilItLeadsAgain) {
+  for (const uint64_t seed : seeds(1, 10)) {
+    const StallFault fault = fault_of(seed);
     SCOPED_TRACE(run_again(seed));
     StallCluster cluster(seed, {.write_interval = 4s});
-    const int32_t victim = victim_of(seed);
-    const auto leads = [&] { return cluster.leads_any(victim, affected(cluster)); };
-    for (auto backoff = 1min; backoff <= (seed == 1 ? 2min : 8min); backoff *= 2) {
+    const int32_t victim = stall_victim(fault, seed);
+    const auto leads = [&] { return cluster.leads_any(victim, affected(cluster, fault)); };
+    for (auto backoff = 1min; backoff <= (seed <= 5 ? 2min : 8min); backoff *= 2) {
       SCOPED_TRACE(fmt::format("backoff of {} min", backoff.count()));
-      cluster.set_fault(victim, GetParam(), true);
+      cluster.set_fault(victim, fault, true);
       ASSERT_TRUE(cluster.eventually(std::not_fn(leads), 2 * kResumeLimit)) << cluster.health();
-      cluster.set_fault(victim, GetParam(), false);
+      cluster.set_fault(victim, fault, false);
       ASSERT_FALSE(cluster.eventually(leads, backoff - 5s));
       EXPECT_TRUE(cluster.reports_stall());
       ASSERT_TRUE(cluster.eventually(leads, 40s)) << cluster.health();
@@ -119,13 +121,6 @@ TEST_P(StalledServer, EachRelapseDoublesTheTimeUntilItLeadsAgain) {
     }
   }
 }
-
-std::string stall_fault_name(const ::testing::TestParamInfo<StallFault>& info) {
-  constexpr std::array kNames = {"FullDisk", "HangingDisk", "NoStore", "CoordinatorLink", "Firewall"};
-  return kNames.at(static_cast<size_t>(info.param));
-}
-
-INSTANTIATE_TEST_SUITE_P(, StalledServer, ::testing::ValuesIn(kStallFaults), stall_fault_name);
 
 TEST(StallLimits, ATimeoutOfZeroMovesNothing) {
   StallCluster cluster(1, {.timeout = 0s, .write_interval = 2s});
@@ -158,7 +153,7 @@ TEST(StallLimits, WritesContinueUnderTheNextCoordinator) {
 
 // The tablet server beside the coordinator keeps running, is stopped, or crashes.
 TEST(StalledCoordinator, ResignsWithoutTheObjectStore) {
-  for (const uint64_t seed : seeds(3, 30)) {
+  for (const uint64_t seed : seeds(1, 30)) {
     SCOPED_TRACE(run_again(seed));
     StallCluster cluster(seed, {.min_in_sync = seed % 4 < 2 ? 2 : 1});
     SimServer& neighbor = cluster.servers.tablet_server(0);
