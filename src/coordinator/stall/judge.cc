@@ -31,6 +31,12 @@ ProbeResult store_result(const Findings& findings) {
   return result;
 }
 
+void add_unanswering(const Findings& findings, ServerId receiver, StallPoll& poll) {
+  for (const auto& [peer, result] : findings.peers) {
+    if (result.failing && peer != receiver) poll.probe_peers.insert(peer);
+  }
+}
+
 std::string stall_reason(StallCause cause, const std::string& detail) {
   constexpr std::array kTexts = {"its disk completes no writes", "its disk is above the write limit",
                                  "it cannot write to object storage", "it does not answer the coordinator",
@@ -94,16 +100,17 @@ void StallJudge::evaluate_probes(async::Instant now) {
 }
 
 // One peer that gets answers clears the server, since the fault may lie with those that do not.
+// For the same reason, a finding does not mature until every peer has probed the server.
 ProbeResult StallJudge::reachability(ServerId server) const {
   ProbeResult longest;
   async::Duration shortest = async::Duration::max();
   for (const auto& [id, witness] : servers_) {
     if (id == server || !witness.findings || witness.fails(StallCause::kSilent)) continue;
     const auto report = witness.findings->peers.find(server);
-    if (report == witness.findings->peers.end()) continue;
-    longest.passing = std::max(longest.passing, report->second.passing);
-    longest.failing = std::max(longest.failing, report->second.failing);
-    shortest = std::min(shortest, report->second.failing.value_or(shortest));
+    const ProbeResult seen = report == witness.findings->peers.end() ? ProbeResult() : report->second;
+    longest.passing = std::max(longest.passing, seen.passing);
+    longest.failing = std::max(longest.failing, seen.failing);
+    shortest = std::min(shortest, seen.failing.value_or(async::Duration(0)));
   }
   if (longest.passing || !longest.failing) return {.passing = longest.passing};
   return {.failing = std::min(*longest.failing, shortest + (timeout_ - requested_probe_time()))};
@@ -228,6 +235,9 @@ StallPoll StallJudge::poll_for(ServerId receiver) const {
         server.fails(StallCause::kStore) && server.findings && server.findings->wal.failing;
     if (wal_fails || server.verdict.contains(StallCause::kStore)) poll.probe_store = true;
     if (id != receiver) {
+      // The receiver keeps vouching for those that this server cannot reach.
+      if (server.findings && !server.fails(StallCause::kSilent))
+        add_unanswering(*server.findings, receiver, poll);
       if (probes_all || server.verdict.contains(StallCause::kUnreachable)) poll.probe_peers.insert(id);
       continue;
     }
@@ -236,6 +246,7 @@ StallPoll StallJudge::poll_for(ServerId receiver) const {
       if (cause != StallCause::kSpace || !charge.passing_since) poll.verdict.insert(cause);
     }
   }
+  std::erase_if(poll.probe_peers, [this](ServerId peer) { return !servers_.contains(peer); });
   return poll;
 }
 

@@ -174,6 +174,10 @@ TEST(StallJudgeTest, AnObserverThatIsCutOffConvictsNobody) {
   JudgedCluster follower(3);
   follower.blind = {ServerId(1)};
   EXPECT_EQ(follower.time_until_stalled(0), 1h);
+  for (int second = 0; second < 5; ++second) {
+    follower.run(1s);
+    EXPECT_FALSE(follower.judge->defers_shrinks(ServerId(0)));
+  }
   JudgedCluster coordinator(3);
   coordinator.set_fault(1, StallCause::kSilent);
   coordinator.set_fault(2, StallCause::kSilent);
