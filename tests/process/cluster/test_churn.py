@@ -5,7 +5,6 @@ Nothing is retained for more than a week, so the month must end with no more tha
 
 import base64
 import contextlib
-import json
 import os
 import time
 
@@ -132,7 +131,7 @@ class Churn(contextlib.ExitStack):
         """A server has up to 32 inventory pages, which stay when they are empty, so their entries count instead."""
         nodes = self.etcd.call("kv/range", key="AA==", range_end="AA==")["kvs"]
         values = [base64.b64decode(node.get("value", "")) for node in nodes]
-        return sum(len(json.loads(value)["logs"]) if b'"logs":[' in value else 1 for value in values)
+        return sum(value.count(b"[") - 1 if b'"logs":[' in value else 1 for value in values)
 
     def usage(self):
         pages, remote = [Metrics(port) for port in self.http_ports], entry_sizes(self.remote)

@@ -21,7 +21,7 @@ def largest(directory, pattern):
 
 
 @pytest.mark.full
-@pytest.mark.parametrize(("writers", "oversized"), [(500_000, "writer_snapshot"), (440_000, "manifest")])
+@pytest.mark.parametrize(("writers", "oversized"), [(500_000, "writer_snapshot"), (460_000, "manifest")])
 def test_oversized_writer_state_is_read_and_reduced(make_server, tmp_path, writers, oversized):
     remote = tmp_path / "remote"
     server = make_server({"remote.data.dir": remote, "strom.wal.consolidation-interval": "1s"})
