@@ -126,7 +126,13 @@ class Pod:
             return None
 
     def await_ready(self):
-        poll(lambda: self.probe() == 200, f"{self.name} is not ready", 120, 0.2)
+        def is_ready():
+            # The kubelet restarts a server that has given up on a slow etcd.
+            if self.process.poll() == 1 and "is unavailable" in self.log.read_text():
+                self.process = self.launch(self.container)
+            return self.probe() == 200
+
+        poll(is_ready, f"{self.name} is not ready", 180, 0.2)
 
 
 class Release(contextlib.ExitStack):

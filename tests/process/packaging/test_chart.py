@@ -15,7 +15,7 @@ from harness import poll
 from helm_release import ADDRESSES, CHART, Pod, Release, render
 from server import BINARY, ROOT
 
-pytestmark = pytest.mark.full
+pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]
 
 ON_S3 = {"remoteStorage": {"url": "s3://bucket/data"}}
 ROLES = ("metadata", "coordinator", "tablet")
