@@ -72,7 +72,11 @@ void StallJudge::hear(ServerId id, model::Incarnation incarnation, std::optional
   Server& server = found->second;
   // One late answer does not disqualify a successor, unless the timeout is that short.
   const async::Duration tolerated = kStallPollInterval + std::min(kAnswerLifetime, timeout_ / 2);
-  if (!server.answering_since || now - server.last_answer > tolerated) server.answering_since = now;
+  const bool missed_polls = now - server.last_answer > tolerated;
+  if (!server.answering_since || missed_polls) {
+    server.answering_since = now;
+    server.was_silent = missed_polls;
+  }
   server.last_answer = now;
   server.findings = std::move(findings);
 }
@@ -126,8 +130,11 @@ bool StallJudge::is_due(const Server& server, StallCause cause) const {
 
 // A server must have passed for the whole timeout, or the first to recover from a shared fault would get the
 // buckets of the others.
-std::set<ServerId> StallJudge::healthy_servers(StallCause cause) const {
-  const async::Duration needed = is_probed_on_request(cause) ? requested_probe_time() : timeout_;
+std::set<ServerId> StallJudge::healthy_servers(const Server& stalled, StallCause cause) const {
+  async::Duration needed = timeout_;
+  if (is_probed_on_request(cause))
+    needed =
+        std::clamp(*stalled.results.at(cause).failing - kProbeStartDelay, requested_probe_time(), timeout_);
   std::set<ServerId> healthy;
   for (const auto& [id, server] : servers_) {
     const bool impaired = std::ranges::any_of(
@@ -172,11 +179,14 @@ void StallJudge::review(Server& server, async::Instant now) {
 }
 
 void StallJudge::convict(Server& server, StallCause cause, async::Instant now) {
-  if (healthy_servers(cause).empty()) return;
+  if (healthy_servers(server, cause).empty()) return;
   if (cause == StallCause::kSilent || cause == StallCause::kUnreachable) {
-    // If that many servers seem cut off, then it is the observer that is.
-    const auto silent = std::ranges::count_if(
-        servers_, [](const auto& entry) { return entry.second.fails(StallCause::kSilent); });
+    // If that many servers seem cut off, then it is the observer that is. Those that have just come back
+    // count too, because links recover one by one.
+    const auto silent = std::ranges::count_if(servers_, [&](const auto& entry) {
+      const Server& one = entry.second;
+      return one.fails(StallCause::kSilent) || (one.was_silent && now - *one.answering_since < timeout_);
+    });
     if (static_cast<size_t>(silent) > verdict_limit()) return;
   }
   if (server.verdict.empty()) {
@@ -197,7 +207,7 @@ Stall StallJudge::stall_of(const Server& server) const {
     stall.reasons[cause] = charge.reason;
     if (!is_due(server, cause)) continue;
     if (cause == StallCause::kSilent) stall.silent = true;
-    for (const ServerId healthy : healthy_servers(cause)) {
+    for (const ServerId healthy : healthy_servers(server, cause)) {
       if (cause != StallCause::kStore) stall.successors.insert(healthy);
       if (!servers_.at(healthy).fails(StallCause::kStore)) stall.diskless_successors.insert(healthy);
     }

@@ -34,6 +34,7 @@ class StallJudge {
     model::Incarnation incarnation;
     async::Instant last_answer;  // Until the first answer, this is when the polls began.
     std::optional<async::Instant> answering_since = std::nullopt;
+    bool was_silent = false;  // It missed polls before `answering_since`.
     std::optional<Findings> findings = std::nullopt;
     std::map<StallCause, ProbeResult> results = {};
     std::map<StallCause, Charge> verdict = {};
@@ -47,7 +48,7 @@ class StallJudge {
   void evaluate_probes(async::Instant now);
   ProbeResult reachability(model::ServerId server) const;
   bool is_due(const Server& server, StallCause cause) const;
-  std::set<model::ServerId> healthy_servers(StallCause cause) const;
+  std::set<model::ServerId> healthy_servers(const Server& stalled, StallCause cause) const;
   void convict(Server& server, StallCause cause, async::Instant now);
   static void review(Server& server, async::Instant now);
   bool release_one(bool only_recovering);

@@ -115,7 +115,7 @@ TEST_P(StallJudgeByCause, AVerdictComesAfterTheTimeoutAndLastsWithTheFault) {
 TEST_P(StallJudgeByCause, ASharedFaultMovesNothingEvenIfItBeginsAndEndsUnevenly) {
   for (const bool broken : {true, false}) {
     for (int32_t second = 0; second < 100; ++second) {
-      if (second < 6) cluster_.set_fault(second / 2, GetParam(), broken);
+      if (second < 12) cluster_.set_fault(second / 4, GetParam(), broken);
       cluster_.run(1s);
       ASSERT_TRUE(cluster_.stalls.empty()) << second;
     }
@@ -139,7 +139,7 @@ TEST_P(StallJudgeByCause, ANewCoordinatorRepeatsTheVerdict) {
   cluster_.stalls.clear();
   EXPECT_TRUE(cluster_.judge->defers_shrinks(ServerId(2)));
   EXPECT_LE(cluster_.time_until_stalled(2),
-            GetParam() <= StallCause::kSpace ? async::Duration(1s) : kJudgedTimeout + 1s);
+            GetParam() <= StallCause::kSpace ? async::Duration(1s) : kJudgedTimeout + 2s);
 }
 
 TEST_P(StallJudgeByCause, VerdictsWaitUntilAllServersReport) {
@@ -149,7 +149,7 @@ TEST_P(StallJudgeByCause, VerdictsWaitUntilAllServersReport) {
   EXPECT_FALSE(cluster_.judge->defers_shrinks(ServerId(1)));
   EXPECT_EQ(cluster_.time_until_stalled(1), 1h);
   cluster_.outdated.clear();
-  EXPECT_LE(cluster_.time_until_stalled(1), kJudgedTimeout);
+  EXPECT_LE(cluster_.time_until_stalled(1), kJudgedTimeout + 2s);
 }
 
 TEST_P(StallJudgeByCause, ARecoveredServerMakesRoomForAStalledOne) {
@@ -183,6 +183,8 @@ TEST(StallJudgeTest, AnObserverThatIsCutOffConvictsNobody) {
   coordinator.set_fault(2, StallCause::kSilent);
   coordinator.run(1min);
   EXPECT_TRUE(coordinator.stalls.empty());
+  coordinator.set_fault(1, StallCause::kSilent, false);
+  EXPECT_EQ(coordinator.time_until_stalled(2), kJudgedTimeout + 1s);
 }
 
 TEST(StallJudgeTest, AWriteAheadLogGetsOneTimeoutToResumeAfterAnOutage) {
