@@ -149,6 +149,7 @@ def lost_metadata(directory):
         shutil.copytree(old, store)
         expect(server.refusal(), "1 logs in", rf"db/second-{second}/log-0", "unknown to the metadata store")
         (data / f"db/second-{second}").rename(pathlib.Path(directory) / "second")  # as the message says
+        shutil.rmtree(data / "remote.data/strom/descriptors")  # This keeps the older metadata.
         server.start()
         with server.client() as client:
             assert contents(client, first) == sent

@@ -58,6 +58,7 @@ def test_older_metadata_does_not_reissue_writer_ids(server):
     server.stop()
     shutil.rmtree(store)
     old.rename(store)
+    shutil.rmtree(server.directory / "data/remote.data/strom/descriptors")  # This keeps the older metadata.
     server.start()
     for k in (3, 4, 5):
         write(server, "append", "t", rows(k, k + 1))

@@ -404,8 +404,12 @@ def test_a_restored_pipeline_leaves_the_publication_alone(make_server, source, b
 
 def test_dropping_a_restored_pipeline_spares_the_slot_of_the_original(make_server, backed_up, tmp_path):
     backed_up.run("resume")
-    [warning] = restored(make_server, tmp_path).run("drop")["warnings"]
+    pipeline = restored(make_server, tmp_path)
+    [warning] = pipeline.run("drop")["warnings"]
     assert "the original may use them" in warning["message"]
+    pipeline.target.stop()
+    for fence in ("strom/descriptors", "wal/restores"):  # The original takes no writes until these are gone.
+        shutil.rmtree(tmp_path / "remote" / fence)
     assert synced_ids(backed_up) == [1, 2, 3]
 
 

@@ -196,7 +196,7 @@ def test_a_fenced_server_leaves_new_changes_in_the_slot(make_server, tmp_path):
         await_issue(old, "cluster_fenced")
         site.execute("INSERT INTO t VALUES (2, 2)")
         [(written,)] = site.administer("SELECT pg_current_wal_lsn()")
-        site.failure("sync", "--timeout", "15s")
+        site.failure("sync", "--max-wait", "15s")
         assert site.rows("t") == [{"id": 1, "v": 1}]
         old.stop()
         assert site.slot(f"confirmed_flush_lsn < '{written}'")
