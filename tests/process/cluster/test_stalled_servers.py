@@ -75,7 +75,8 @@ def test_a_coordinator_without_the_object_store_resigns(make_site, tablet_server
         if tablet_server == "stops":
             site.tablets[0].process.terminate()
         site.write_round()
-        strom(site, "backup", "now")
+        if tablet_server == "stops":  # Otherwise it keeps its replicated buckets, which it cannot upload.
+            strom(site, "backup", "now")
         site.check_rows()
         assert site.coordinator.process.poll() is None
         assert f":{site.coordinator.port}" not in strom(site, "cluster", "status")
