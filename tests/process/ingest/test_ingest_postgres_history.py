@@ -202,4 +202,5 @@ def test_a_fenced_server_leaves_new_changes_in_the_slot(make_server, tmp_path):
         assert site.slot(f"confirmed_flush_lsn < '{written}'")
         site.target = new.start()
         strom(new, "ingest", "resume", site.name, "--force")
-        site.sync().assert_mirrors("t")
+        site.sync()
+        site.assert_mirrors("t")
