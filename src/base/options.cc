@@ -20,6 +20,8 @@ constexpr Constraint one_of(std::string_view words) { return {.one_of = words}; 
 const OptionRow kRows[] = {
 #define STROM_OPTION(name, key, type, default_text, scope, constraint, description) \
   {key, OptionValue(std::in_place_type<type>), default_text, scope, constraint, description},
+#include "base/options_connections.inc"
+// The order is that of option_names.inc.
 #include "base/options.inc"
 #undef STROM_OPTION
 };
