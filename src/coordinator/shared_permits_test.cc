@@ -10,7 +10,8 @@ namespace strom::coordinator {
 namespace {
 
 async::Task<Result<fs::ReleasePermit>> permit_only_once(async::EventLoop& loop, int number) {
-  co_await async::sleep_for(loop, std::chrono::milliseconds(30));
+  co_await async::sleep_until(
+      loop, async::Deadline::after(loop, std::chrono::milliseconds(30)));  // in simulated time
   if (number == 1) co_return fs::ReleasePermit::from_coordinator();
   co_return make_error(ErrorCode::kStorage, "superseded");
 }
