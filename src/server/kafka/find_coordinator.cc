@@ -1,5 +1,6 @@
 // FindCoordinator: the leader of a group's bucket. The first request creates the internal table.
 #include "kafka/group/membership_messages.h"
+#include "server/cluster/readiness.h"
 #include "server/kafka/group_calls.h"
 #include "server/kafka/requests.h"
 
@@ -34,9 +35,17 @@ Status fill_in_coordinator(const KafkaCall& call, kafka::FindCoordinatorResponse
   return {};
 }
 
+// Without the metadata store, a dropped server never learns of its successors. It would keep naming itself,
+// and a client that is connected only to it would never ask another.
+Task<Status> check_not_cut_off(Home& home) {
+  if (home.readiness == nullptr || home.metastore.connected()) co_return Status();
+  co_return co_await home.readiness->check();
+}
+
 Task<Result<kafka::FindCoordinatorResponse>> handle_find_coordinator(KafkaCall call,
                                                                      kafka::FindCoordinatorRequest request) {
   if (call.services().tablet().has_stale_metadata) co_return stale_metadata();
+  if (!(co_await call.services().home(check_not_cut_off)).ok()) co_return stale_metadata();
   kafka::FindCoordinatorResponse response;
   std::optional<Status> table;
   for (std::string& key : request.keys) {
