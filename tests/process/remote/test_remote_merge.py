@@ -67,7 +67,7 @@ def test_java_client_reads_merged_segments(make_server, tmp_path):
 @pytest.mark.timeout(400)
 @pytest.mark.parametrize("kind", [["--set", "table.replication.factor=2"], DISKLESS], ids=["replicated", "diskless"])
 def test_leader_dies_in_a_merge(make_diskless, kind):
-    options = {"strom.wal.consolidation-interval": "100ms", "remote.log.task-interval-duration": "5s", MERGE_SIZE: "0b"}
+    options = {"strom.wal.consolidation-interval": "100ms", "remote.log.task-interval-duration": "500ms", MERGE_SIZE: "0b"}
     cluster = make_diskless(ROUNDS | options, backup=True, latency_s=0, error_rate=0).start()
     create(cluster, "t", *kind)
     create(cluster, "keyed", "--primary-key", "k", *kind)
