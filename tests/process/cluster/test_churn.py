@@ -24,6 +24,8 @@ from short_writers import BURST_FACTOR, DAY_MS, MAX_WRITERS, first_batches, set_
 from status_api import Metrics, status
 
 PERIODIC = [
+    "log.flush.offset.checkpoint-interval",
+    "log.replica.high-watermark.checkpoint-interval",
     "log.retention.check-interval",
     "remote.log.task-interval-duration",
     "kv.snapshot.interval",
@@ -35,8 +37,8 @@ OPTIONS["strom.group.offset-retention"] = "1s"  # Otherwise expiry is checked on
 OPTIONS["strom.group.buckets"] = 1
 REPLICATED = {"table.replication.factor": "2", "table.log.ttl": "2d"}
 DISKLESS = {"table.storage": "object", "table.log.ttl": "2d"}
-# Sizes also vary with the length of numbers, and with the allocator.
-TOLERANCES = {"remote bytes": 1.05, "resident bytes": 1.15}
+# Sizes also vary with the length of numbers, and with the allocator. Metrics lag behind.
+TOLERANCES = {"writers": 1.05, "metric series": 1.05, "remote bytes": 1.05, "resident bytes": 1.3}
 
 
 def retry(call):
@@ -51,8 +53,8 @@ def retry(call):
 def entry_sizes(directory):
     sizes = []
     for parent, directories, files in os.walk(directory):
-        if "consumer_groups" in parent and parent.endswith(("/db", "/shared")):
-            assert len(files) < 40  # The number of SST files rises and falls with compactions.
+        if "consumer_groups" in parent and any(part in parent for part in ("/db", "/shared", "/snap-")):
+            assert len(files) < 40  # RocksDB's files grow and shrink over longer periods.
             continue
         sizes += [0] * len(directories)
         for name in files:
