@@ -25,9 +25,10 @@ constexpr int kMaxDeletionBackoffShift = 9;  // The longest pause is 512 ticks.
 constexpr int kMaxDeletionChecks = 16;
 
 // No search finds these, and nothing refers to them again once they are released.
-bool has_no_orphan_search(std::string_view path) {
-  return path.ends_with(".offsets") ||
-         (async::parent_path(path).ends_with("/wal") && path.substr(path.rfind('/')).starts_with("/probe-"));
+bool has_no_orphan_search(std::string_view path, bool is_directory) {
+  // A directory with this suffix belongs to a producer of that name, which may register again.
+  if (!is_directory) return path.ends_with(".offsets");
+  return async::parent_path(path).ends_with("/wal") && path.substr(path.rfind('/')).starts_with("/probe-");
 }
 
 Task<Result<bool>> is_still_stored(const coordinator::ReleaseGuard& at, std::string path, bool is_directory) {
@@ -144,7 +145,8 @@ Task<void> FailedDeletions::run(fs::FileSystem& files, metastore::Metastore& sto
       const auto stored = co_await is_still_stored(at, path, is_directory);
       if (stored.ok() && !*stored) (void)record(path, is_directory, Status());
       schedule_retry(path, loop.now());
-      if (has_no_orphan_search(path)) (void)co_await delete_unless_fenced(at, store, path, is_directory);
+      if (has_no_orphan_search(path, is_directory))
+        (void)co_await delete_unless_fenced(at, store, path, is_directory);
     }
     if (scope.stopping()) break;
     const bool is_new = std::exchange(issue_, describe(probed)).empty();
