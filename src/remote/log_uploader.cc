@@ -64,9 +64,12 @@ Task<Status> LogUploader::run(bool remove_orphans) {
   const size_t expired = round_.retention.expired_count(base_->manifest);
   Merger merger(runtime_, log_, round_.merge, *base_, expired);
   const bool has_work = !pending.empty() || expired > 0 || merger.is_worth_a_commit();
+  const std::string loaded_path = base_->committed_path;
+  Status cleaned;
   // The node must exist before the first segment does: it tells the coordinator to clean up after a drop.
-  if (remove_orphans || base_->committed_path.empty()) STROM_CO_TRY(co_await clean_up(has_work));
-  if (!has_work) co_return Status();
+  if (remove_orphans || base_->committed_path.empty()) cleaned = co_await clean_up(has_work);
+  // Once the cleanup has committed, only deletions can have failed. That stops merges, but no upload.
+  if (!has_work || (!cleaned.ok() && base_->committed_path == loaded_path)) co_return cleaned;
 
   RemoteLogManifest next = base_->manifest;
   std::vector<std::string> added;
@@ -91,6 +94,7 @@ Task<Status> LogUploader::run(bool remove_orphans) {
   next.segments.erase(next.segments.begin(), next.segments.begin() + static_cast<ptrdiff_t>(expired));
   STROM_CHECK(next.copied_end >= base_->manifest.copied_end, "the end of the remote log moves back");
   const size_t count = added.size();
+  if (uploaded.ok()) uploaded = std::move(cleaned);
   if (uploaded.ok()) {
     for (Merger::Merged& merged : co_await merger.run(round_.cancelled)) {
       for (const RemoteSegment& source : merged.sources) obsolete.replaced.push_back(source);

@@ -180,6 +180,28 @@ TEST(Merger, CorruptSourceIsReportedAndStopsNoUpload) {
   }
 }
 
+TEST(Merger, OrphanThatCannotBeDeletedStopsMergesButNoUpload) {
+  MergedLog log(1);
+  const std::string directory = log.leave_unmerged()->directory;
+  log.write(directory + "/orphan/file");
+  log.tiers->activity().may_have_orphans = true;
+  const auto reliable = log.commit;
+  log.commit = [&](const ManifestCommit& commit) {
+    log.site.disk().break_directory(directory + "/orphan");
+    return reliable(commit);
+  };
+  log.trickle(1);
+  EXPECT_FALSE(log.round().ok());
+  EXPECT_EQ(log.segments(), 41u);
+
+  log.commit = reliable;
+  log.site.disk().break_directory("");
+  log.round().value();
+  EXPECT_EQ(log.segments(), 2u);
+  EXPECT_EQ(log.count_entries(directory), 3u);
+  log.check_rows();
+}
+
 TEST(Merger, WaitsForDownloadsThatAnEarlierServerMayHaveBegun) {
   MergedLog log(1);
   log.clients_download = true;

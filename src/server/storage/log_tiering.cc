@@ -129,17 +129,23 @@ Task<void> LogTiering::run() {
     for (const std::string& root : co_await configured_roots(services_))
       (void)co_await write_server_marker(services_, root);  // check_roots() retries and reports
   }
+  async::Instant next_budget{0};
   while (!scope_.stopping()) {
     if (!wanted_ && co_await wake_.wait(scope_.deadline_after(interval_)) == async::WaitResult::kStopped)
       break;
     wanted_ = false;
-    while (co_await run_round() && !scope_.stopping()) {
+    for (bool has_more = true; has_more;) {
+      // The extra rounds of backups, consolidation and disk pressure must not raise the rate of deletions.
+      if (scope_.loop().now() >= next_budget) {
+        merge_budget_.start_round();
+        next_budget = scope_.loop().now() + interval_;
+      }
+      has_more = co_await run_round() && !scope_.stopping();
     }
   }
 }
 
 Task<bool> LogTiering::run_round() {
-  merge_budget_.start_round();
   std::vector<Bucket> buckets;
   const auto find_buckets = [this](TabletShard& shard) { return tiered_buckets(shard, stopping_); };
   for (size_t shard = 0; shard < services_.tablet_shards(); ++shard) {
@@ -305,7 +311,8 @@ Task<Status> LogTiering::upload(std::shared_ptr<replica::Replica> replica, Bucke
       audited.ok() && retry != FailedDeletions::Retry::kWait && !replica->tiers().audit().has_damage();
   remote::LogUploader uploader(services_.runtime(), replica->tiers(), metrics_.upload, round_of(*replica));
   const Status done = co_await uploader.run(may_clean && bucket.clean_in != epoch);
-  backoff.record(done, replica->loop().now(), interval_);
+  // A round that has committed has wasted no upload, even if its deletions have failed.
+  backoff.record(uploader.changed() ? Status() : done, replica->loop().now(), interval_);
   bucket.clean_in = done.ok() && may_clean ? std::optional(epoch) : std::nullopt;
   bucket.has_more = done.ok() && uploader.changed();
   co_return audited.ok() ? done : audited;
