@@ -173,6 +173,14 @@ Task<Status> LogUploader::commit_repair(Repair repair) {
     if (!used.contains(segment.id) && !is_placeholder(segment)) obsolete.segments.push_back(segment.id);
   }
   if (base_->rebuilt) STROM_CO_TRY(co_await keep_unused_segments(repair));
+  // The lost manifest may have had the only remote copy of the writers, and an idle bucket uploads no other.
+  if (base_->rebuilt && !repair.manifest.segments.empty()) {
+    const RemoteSegment& last = repair.manifest.segments.back();
+    repair.manifest.inline_writers = co_await writers_to_inline({.base_offset = last.start,
+                                                                 .end_offset = repair.manifest.copied_end,
+                                                                 .bytes = last.bytes,
+                                                                 .max_timestamp = last.max_timestamp});
+  }
   const auto permit = STROM_CO_TRY(co_await commit(std::move(repair.manifest), std::move(repair.added)));
   log_.audit().prune();
   log_info("remote", "committed a repaired remote log bucket={} table={} segments={}", base_->manifest.bucket,

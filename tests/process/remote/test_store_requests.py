@@ -56,6 +56,30 @@ def test_a_backup_takes_two_writes_per_bucket_and_restores_its_writers(start):
         assert [one.checked for one in client.read(table)] == [batch(number, writer, number)[25:] for number in range(6)]
 
 
+def test_a_rebuilt_manifest_gets_its_writers_back(start):
+    def manifests():
+        return {key for key in site.files("log/") if key.endswith(".manifest")}
+
+    site = start(ON_DEMAND | {"remote.log.task-interval-duration": "200ms"}, backup=True)
+    with site.coordinator.client() as client:
+        table = client.new_table("fluss.t")
+        writer = client.init_writer("fluss.t")
+        offsets = [client.produce(table, batch(number, writer, number)) for number in range(2)]
+    strom(site, "backup", "now")
+    site.coordinator.kill()
+    for key in manifests():
+        site.access("DELETE", key)
+    site.start()
+    poll(manifests, "the manifest is not rebuilt", 60)
+    poll(lambda: run(site, "backup", "now").returncode == 0, "the backup fails", 60)
+    site.destroy()
+    site.restore()
+    with site.coordinator.client() as client:
+        client.wait_until_served(table)
+        assert client.produce(table, batch(1, writer, 1)) == offsets[1]
+        assert [one.checked for one in client.read(table)] == [batch(number, writer, number)[25:] for number in range(2)]
+
+
 def test_a_small_copy_that_is_corrupt_before_its_last_batch_is_replaced(start):
     site, corrupted = start(ON_DEMAND, backup=True), []
 
