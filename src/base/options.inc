@@ -231,7 +231,7 @@ STROM_OPTION(
 STROM_OPTION(
     kRemoteMergeSize, "strom.remote.merge-size", MemorySize, "16mb", kTablet, between(0, 64 << 20),
     "Maximum size of a merged remote log segment, unless log.segment.file-size is lower. Segments below an "
-    "eighth of it are merged, and clients read them through the server; 0 disables merging.")
+    "eighth of it are merged, and clients read them through the server; 0b disables merging.")
 STROM_OPTION(kRemoteCacheSize, "strom.remote.cache-size", MemorySize, "64mb", kTablet, at_least(0),
              "Memory for cached blocks and indexes of remote log segments, divided among the shards.")
 STROM_OPTION(kCompactionMapSize, "strom.log.compaction.map-size", MemorySize, "32mb", kTablet, at_least(1024),

@@ -38,6 +38,7 @@ Options options_of(const ServerSettings& settings) {
     lines.push_back({"remote.data.dir", "remote", "test"});  // an S3 URI would open a real transport
     lines.push_back({"remote.log.task-interval-duration", "400 ms", "test"});
     lines.push_back({"strom.remote.read-through", settings.read_through ? "true" : "false", "test"});
+    lines.push_back({"strom.remote.merge-size", "16mb", "test"});
     lines.push_back({"strom.remote.cache-size", "16kb", "test"});
     lines.push_back({"kv.snapshot.interval", "1 s", "test"});
   }

@@ -26,6 +26,8 @@ void StoredLogs::connect(const Services& services, const Options& options) {
   compacts_ = options.get(option::kRemoteLogTaskInterval).count() > 0;
   const std::string& mode = options.get(option::kRemoteReadThrough);
   if (mode == "true" || mode == "false") read_through_ = mode == "true";
+  // Clients cannot download a segment that may be merged, so this explicit choice overrides the default.
+  if (mode == "false" && !options.is_set(option::kRemoteMergeSize)) merge_bytes_ = 0;
 }
 
 Task<Result<std::string>> StoredLogs::root_of(model::PhysicalTablePath path) {

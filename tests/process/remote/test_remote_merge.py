@@ -49,6 +49,16 @@ def test_merged_segments_keep_their_batches_and_can_be_restored(make_server, tmp
     assert scan(server.start(), "t") == rows(0, 36)
 
 
+def test_clients_download_small_segments_if_read_through_is_turned_off(make_server, tmp_path):
+    server = make_server({**storage(tmp_path), **ROUNDS, "strom.remote.read-through": "false"}).start()
+    create(server, "t")
+    trickle(server, 0, 2)
+    wait_until_only_remote(server, 2)
+    with server.client() as client:
+        assert client.fetch(client.table_id("fluss.t"), 0) == b""
+    assert scan(server, "t") == rows(0, 2)
+
+
 @pytest.mark.full
 def test_java_client_reads_merged_segments(make_server, tmp_path):
     options = {"strom.remote.read-through": "false", MERGE_SIZE: "16kb"}
