@@ -433,7 +433,7 @@ STROM_OPTION(kTestControlPort, "strom.test.control-port", int32_t, "0", kServer,
              "For tests: loopback port for inspecting replicas; 0 disables it.")
 STROM_OPTION(kStallTimeout, "strom.stall.timeout", Duration, "30 s", kServer, between(0, 86400000),
              "Time for which a tablet server or coordinator may make no progress before a healthy one takes "
-             "over its work; 0 disables this. If not set, it is the metadata store's session timeout.")
+             "over its work; 0s disables this. If not set, it is the metadata store's session timeout.")
 STROM_OPTION(kPreferredLeaderDelay, "strom.preferred-leader.delay", Duration, "5 min", kCoordinator,
              at_least(0),
              "Time for which a bucket's preferred replica must be in sync before leadership returns to it; 0 "
