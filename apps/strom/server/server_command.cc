@@ -63,12 +63,23 @@ Status check_cluster_options(const Arguments& arguments, const Options& options)
   return {};
 }
 
-server::OpenMetastore metastore_of(const Arguments& arguments, const Options& options) {
+using OpeningStore = async::Task<Result<std::unique_ptr<metastore::Metastore>>>;
+
+OpeningStore note_session(OpeningStore opening, bool& had_session) {
+  auto session = co_await std::move(opening);
+  had_session = had_session || session.ok();
+  co_return session;
+}
+
+// Sets `had_session` once a cluster's store has granted a session.
+server::OpenMetastore metastore_of(const Arguments& arguments, const Options& options, bool& had_session) {
   if (arguments.roles.both()) return metastore::open_embedded;
   const auto user =
       arguments.roles.coordinator ? metastore::StoreUser::kCoordinator : metastore::StoreUser::kTabletServer;
-  return [open = metastore::cluster_store(options, user)](async::Runtime& runtime, async::EventLoop& loop,
-                                                          std::string) { return open(runtime, loop); };
+  return [open = metastore::cluster_store(options, user), &had_session](async::Runtime& runtime,
+                                                                        async::EventLoop& loop, std::string) {
+    return note_session(open(runtime, loop), had_session);
+  };
 }
 
 bool has_internal_listener(const Options& options) {
@@ -188,12 +199,18 @@ void let_go_of_start_code() {
   dl_iterate_phdr(let_go, nullptr);
 }
 
-int run_server(const Arguments& arguments) {
-  take_all_file_handles();
-  const sigset_t signals = block_stop_signals();
+// Returns nothing if another start may succeed. A store that has never answered may be misconfigured.
+std::optional<int> fail_start(const Arguments& arguments, const Error& error, bool had_session) {
+  const bool is_transient = error.code == ErrorCode::kNetwork || error.code == ErrorCode::kRequestTimeOut;
+  if (!had_session || !is_transient || error.cause != Cause::kMetastore) return fail(arguments, error);
+  log_warn("server", "lost the metadata store during startup, retrying reason={}", error.message);
+  return std::nullopt;
+}
+
+// Returns the exit status, or nothing if the server should start again.
+std::optional<int> start_and_serve(const Arguments& arguments, const sigset_t& signals, bool& had_session) {
   // Log recovery, or the wait for the metadata store or for the end of a session, can take minutes.
   std::optional<StartupGuard> starting(std::in_place, signals);
-  std::signal(SIGXFSZ, SIG_IGN);  // a file that may not grow is an error of the write
 
   const async::ResourceLimits limits = async::read_resource_limits();
   auto options = load_options(arguments, limits);
@@ -224,7 +241,7 @@ int run_server(const Arguments& arguments) {
   LakeChildren lake(runtime, options->get(option::kLakeExecutable),
                     static_cast<size_t>(options->get(option::kLakeLookupProcesses)));
   server::CatalogListener catalog;
-  const server::Backends backends{.open_metastore = metastore_of(arguments, *options),
+  const server::Backends backends{.open_metastore = metastore_of(arguments, *options, had_session),
                                   .make_stores = make_stores,
                                   .lake = &lake,
                                   .writes_descriptors = true,
@@ -233,7 +250,7 @@ int run_server(const Arguments& arguments) {
                                   .exports_health = true};
   auto server = async::run_blocking(
       home, [&] { return server::Server::start(runtime, *options, metrics, backends, arguments.roles); });
-  if (!server.ok()) return fail(arguments, server.error());
+  if (!server.ok()) return fail_start(arguments, server.error(), had_session);
   auto http = open_http(arguments.roles, **server, *options, metrics, limits, catalog);
   starting.reset();
   say_what_runs(arguments, *options, **server);
@@ -249,6 +266,18 @@ int run_server(const Arguments& arguments) {
   flush_log();
   if (!http.ok()) return fail(arguments, http.error());
   return stopped.ok() ? 0 : fail(arguments, stopped.error());
+}
+
+int run_server(const Arguments& arguments) {
+  take_all_file_handles();
+  const sigset_t signals = block_stop_signals();
+  std::signal(SIGXFSZ, SIG_IGN);  // a file that may not grow is an error of the write
+  bool had_session = false;
+  while (true) {
+    if (const std::optional<int> status = start_and_serve(arguments, signals, had_session)) return *status;
+    constexpr timespec kPause{.tv_sec = 1, .tv_nsec = 0};
+    if (sigtimedwait(&signals, nullptr, &kPause) > 0) return 0;
+  }
 }
 
 Command add_process(CLI::App& app, std::string name, std::string what, server::Roles roles) {

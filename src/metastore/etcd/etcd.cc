@@ -83,7 +83,7 @@ class EtcdMetastore final : public Metastore {
       if (written == etcd::Session::Outcome::kLost) ++lost;
       if (deadline.passed(scope_.loop())) {
         co_return make_error(
-            ErrorCode::kRequestTimeOut,
+            ErrorCode::kRequestTimeOut, Cause::kMetastore,
             "an etcd transaction timed out {} times and conflicted with others {} times; retry", lost,
             attempts - lost);
       }
