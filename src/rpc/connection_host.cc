@@ -64,7 +64,6 @@ bool ConnectionHost::is_removed(const ConnectionInfo& info) const {
   return shared_.access != nullptr && !shared_.access->is_current(info.session);
 }
 
-// A connection that is logging in or moving between shards is checked in go_on().
 void ConnectionHost::close_if(const std::function<bool(const ServerConnection&)>& is_chosen) {
   std::map<ConnectionId, ServerConnection*> chosen;  // The simulator needs a fixed order.
   for (ServerConnection* connection : open_) {
@@ -73,6 +72,7 @@ void ConnectionHost::close_if(const std::function<bool(const ServerConnection&)>
   for (const auto& [id, connection] : chosen) connection->close();
 }
 
+// A connection that is logging in or moving between shards is checked in go_on().
 void ConnectionHost::close_removed_users() {
   loop().post([this] {
     for (ServerConnection* connection : std::vector(open_.begin(), open_.end())) {

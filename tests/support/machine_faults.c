@@ -1,5 +1,6 @@
 // machines.py preloads this into a server. The files in the directory $STROM_TEST_MACHINE select its faults:
 //     hanging    While it exists, positional writes and fsyncs block their threads.
+//     no-fsync   While it exists, only fsyncs block.
 //     full       While it exists, disks are 90 % full, and otherwise 10 %.
 //     port-N     This symbolic link names the port of the relay that takes connections to port N.
 #define _GNU_SOURCE
@@ -25,6 +26,10 @@ static void wait_for_disk(void) {
   while (has_fault("hanging")) usleep(50000);
 }
 
+static void wait_for_fsync(void) {
+  while (has_fault("hanging") || has_fault("no-fsync")) usleep(50000);
+}
+
 ssize_t pwritev(int file, const struct iovec* parts, int count, off_t offset) {
   wait_for_disk();
   return REAL(pwritev)(file, parts, count, offset);
@@ -36,12 +41,12 @@ ssize_t pwrite(int file, const void* bytes, size_t size, off_t offset) {
 }
 
 int fsync(int file) {
-  wait_for_disk();
+  wait_for_fsync();
   return REAL(fsync)(file);
 }
 
 int fdatasync(int file) {
-  wait_for_disk();
+  wait_for_fsync();
   return REAL(fdatasync)(file);
 }
 

@@ -95,6 +95,9 @@ class Machines(contextlib.ExitStack):
     def hanging_disk(self, number):
         return existing(self.homes[number] / "hanging")
 
+    def hanging_fsync(self, number):
+        return existing(self.homes[number] / "no-fsync")
+
     def no_object_store(self, number):
         return links_down([self.links[number, self.object_store_port]])
 

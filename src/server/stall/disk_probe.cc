@@ -10,13 +10,21 @@ DiskProbe::DiskProbe(log::LogDirectory& directory, const StallTiming& timing, as
       scope_(scope),
       worker_(directory.runtime().make_writer("strom-probe")) {}
 
+// Buffered appends excuse a slow fsync, but not one that hangs. Writes soon wait for that one too: a log with
+// two unsynced segments is throttled, and the flushes occupy the I/O pool.
 void DiskProbe::sample_appends() {
+  const async::Instant now = scope_.loop().now();
   const uint64_t rounds = directory_.completed_rounds();
   if (std::exchange(rounds_, rounds) != rounds) {
-    has_appended_ = true;
-    progress_.succeed(scope_.loop().now());
+    has_synced_ = directory_.sync_before_ack();
+    if (has_synced_ || !syncing_since_ || now - *syncing_since_ < timing_.tolerance()) {
+      progress_.succeed(now);
+    } else {
+      progress_ = Finding(timing_);
+      progress_.wait(*syncing_since_);
+    }
   }
-  if (directory_.pending_bytes() > 0) progress_.wait(scope_.loop().now());
+  if (directory_.pending_bytes() > 0) progress_.wait(now);
 }
 
 void DiskProbe::tick(bool locked, double recover_ratio) {
@@ -24,7 +32,7 @@ void DiskProbe::tick(bool locked, double recover_ratio) {
   if (std::exchange(locked_, locked) != locked) space_ = Finding(timing_);
   if (locked) space_.wait(now);
   sample_appends();
-  const bool writes = !std::exchange(has_appended_, false);
+  const bool writes = !std::exchange(has_synced_, false);
   if (writes) progress_.wait(now);
   if (!running_) scope_.spawn(run(writes, recover_ratio));
 }
@@ -32,11 +40,13 @@ void DiskProbe::tick(bool locked, double recover_ratio) {
 // The regular disk check is too rare to show that a successor has space now.
 async::Task<void> DiskProbe::run(bool writes, double recover_ratio) {
   running_ = true;
+  if (writes) syncing_since_ = scope_.loop().now();
   const auto [space, written] = co_await async::run_on(*worker_, scope_.loop(), [this, writes] {
     return std::pair(directory_.runtime().disk().space(directory_.path()),
                      writes ? write_and_sync() : Status());
   });
   running_ = false;
+  syncing_since_.reset();
   error_ = written.ok() ? "" : written.error().message;
   if (writes && written.ok()) progress_.succeed(scope_.loop().now());
   if (locked_) co_return;
@@ -65,7 +75,7 @@ Status DiskProbe::write_and_sync() {
 proto::PbProbe DiskProbe::progress() {
   sample_appends();
   return progress_.report(scope_.loop().now(),
-                          error_.empty() ? "no write completes in " + directory_.path() : error_);
+                          error_.empty() ? "no fsync completes in " + directory_.path() : error_);
 }
 
 proto::PbProbe DiskProbe::space() const {

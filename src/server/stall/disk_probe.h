@@ -1,5 +1,5 @@
 // DiskProbe: whether a data directory completes writes, and has space. It writes and fsyncs a small file when
-// no append has completed, on a thread of its own, because the I/O pool may hang on another directory.
+// no append has been synced, on a thread of its own, because the I/O pool may hang on another directory.
 // Lives on: the home shard.
 #pragma once
 
@@ -32,7 +32,8 @@ class DiskProbe {
   Finding progress_{timing_};
   Finding space_{timing_};
   uint64_t rounds_ = 0;
-  bool has_appended_ = false;  // since the last tick
+  std::optional<async::Instant> syncing_since_;
+  bool has_synced_ = false;  // since the last tick
   bool locked_ = false;
   bool running_ = false;
   std::string error_;

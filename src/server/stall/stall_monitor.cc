@@ -4,6 +4,7 @@
 #include "base/logging.h"
 #include "rpc/connection_host.h"
 #include "rpc/identity.h"
+#include "server/cluster/readiness.h"
 #include "server/metadata/dynamic_options.h"
 #include "server/metadata/metadata_reader.h"
 #include "server/wal/service.h"
@@ -43,6 +44,7 @@ void StallMonitor::start() {
   for (const auto& directory : place_.directories->all()) disks_.emplace_back(*directory, timing_, scope_);
   scope_.spawn(probe_storage());
   scope_.spawn(probe_peers());
+  scope_.spawn(watch_membership());
   for (size_t shard = 0; shard < shards_.size(); ++shard) scope_.spawn(watch_shard(shard));
 }
 
@@ -168,6 +170,20 @@ Task<void> StallMonitor::probe_peers() {
   }
 }
 
+// A server that led nothing finds no successor in the metadata store. Missed polls alone prove nothing, since
+// there may be no coordinator, so it asks whether the other servers still list it.
+Task<void> StallMonitor::watch_membership() {
+  const auto is_cut_off = [this] {
+    return misses_polls() && place_.metastore.connected() && home_.tablet().has_roles;
+  };
+  while (!scope_.stopping()) {
+    Status listed;
+    if (is_cut_off()) listed = co_await place_.readiness->check();
+    is_dropped_ = !listed.ok() && is_cut_off();
+    co_await async::sleep_for(scope_.loop(), timing_.interval(), &scope_.stop_source());
+  }
+}
+
 Task<void> StallMonitor::watch_shard(size_t shard) {
   while (!scope_.stopping()) {
     const bool may_be_deposed = misses_polls() || is_disk_stalled();
@@ -179,8 +195,9 @@ Task<void> StallMonitor::watch_shard(size_t shard) {
 }
 
 Task<void> StallMonitor::exchange_with(size_t shard) {
-  const auto visit = [server = home_.facts().server, is_stale = leadership_.has_stale_metadata(),
-                      holds = holds_fetches_, overdue = timing_.overdue(),
+  const auto visit = [server = home_.facts().server,
+                      is_stale = leadership_.has_stale_metadata() || is_dropped_, holds = holds_fetches_,
+                      overdue = timing_.overdue(),
                       counts = worst_disk(&DiskProbe::progress).has_failing_ms()](TabletShard& tablet) {
     tablet.has_stale_metadata = is_stale;
     replica::Fetcher& fetcher = tablet.replicas.fetcher();

@@ -39,6 +39,7 @@ class StallMonitor {
   void start();
   async::Task<void> probe_storage();
   async::Task<void> probe_peers();
+  async::Task<void> watch_membership();
   async::Task<void> watch_shard(size_t shard);
   async::Task<void> exchange_with(size_t shard);
   void update_store_probe();
@@ -66,6 +67,7 @@ class StallMonitor {
   std::map<model::ServerId, Finding> fetches_;
   std::vector<ShardView> shards_;
   bool holds_fetches_ = false;
+  bool is_dropped_ = false;
 };
 
 }  // namespace strom::server

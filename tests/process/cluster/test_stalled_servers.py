@@ -57,6 +57,21 @@ def test_healthy_servers_take_over(make_site, fault, victim, min_isr, reason):
 
 
 @pytest.mark.full
+def test_buffered_appends_do_not_hide_a_hanging_fsync(make_site):
+    site = make_site()
+
+    def is_reported_under_writes():
+        site.write_round()
+        return "no fsync completes" in site.issues().get("server_stalled", "")
+
+    with site.machines.hanging_fsync(1):
+        poll(is_reported_under_writes, "the server counts as healthy", LIMIT_S, 0.1)
+        site.write_round()
+        assert site.tables_led_by(1) == []
+    site.check_rows()
+
+
+@pytest.mark.full
 def test_a_repaired_server_leads_again_without_an_operator(make_site):
     site = make_site()
     with site.machines.hanging_disk(2):

@@ -118,6 +118,16 @@ TEST_F(StallProbes, ADeposedServerRefusesMetadataUntilItIsUpdated) {
   run(world_, client.loop(), client.close());
 }
 
+TEST_F(StallProbes, ACutOffServerThatLedNothingRefusesMetadata) {
+  ASSERT_EQ(leaders_on(2), 0U);
+  KafkaLine line(world_, "kafka-client");
+  for (const bool is_cut : {true, false}) {
+    set_fault(2, StallFault::kCoordinatorLink, is_cut);
+    world_.run_for(18s);
+    EXPECT_EQ(line.call<kafka::MetadataResponse>("server-2", 9, kafka::MetadataRequest()).ok(), !is_cut);
+  }
+}
+
 TEST_F(StallProbes, LeadersStayWhileNoCoordinatorRuns) {
   inspector_.create({"sim", "t"}, 3);
   world_.run_for(2s);
@@ -125,6 +135,7 @@ TEST_F(StallProbes, LeadersStayWhileNoCoordinatorRuns) {
   world_.run_for(30s);
   for (int32_t server = 0; server < 3; ++server) {
     EXPECT_EQ(leaders_on(server), 1U);
+    EXPECT_FALSE(cluster_.tablet_server(server).server().services().tablet().has_stale_metadata);
     EXPECT_TRUE(is_ready(cluster_.tablet_server(server)));
   }
 }
