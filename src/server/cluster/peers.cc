@@ -32,7 +32,8 @@ Peers::Peers(async::Network& network, async::EventLoop& loop, std::string listen
       loop_(loop),
       listener_(std::move(listener)),
       directory_(std::move(directory)),
-      config_(std::move(config)) {}
+      config_(std::move(config)),
+      coordinator_(loop, peer(std::nullopt).channel, [this] { return locate(std::nullopt); }) {}
 
 Peers::Peer& Peers::peer(Target target) { return peers_.try_emplace(target, *this, target).first->second; }
 

@@ -13,6 +13,7 @@
 #include "model/endpoint.h"
 #include "replica/ports.h"
 #include "rpc/peer_channel.h"
+#include "server/cluster/coordinator_channel.h"
 #include "server/cluster/identity.h"
 
 namespace strom::server {
@@ -36,7 +37,7 @@ class Peers final : public replica::Peers {
         Config config);
 
   rpc::Channel& tablet_server(model::ServerId server) override { return peer(server).channel; }
-  rpc::Channel& coordinator() { return peer(std::nullopt).channel; }
+  rpc::Channel& coordinator() { return coordinator_; }
   // Ends all connections. No other call afterwards.
   async::Task<void> close();
 
@@ -61,6 +62,7 @@ class Peers final : public replica::Peers {
   const Config config_;
   std::map<Target, Peer> peers_;
   bool closed_ = false;
+  CoordinatorChannel coordinator_;
 };
 
 }  // namespace strom::server
