@@ -136,7 +136,8 @@ Result<Plan> alter_properties(const State& state, const Settings& settings, cons
       altered.registration.custom_properties == table.registration.custom_properties) {
     return plan;
   }
-  altered.registration.modified = now;
+  // Descriptors are ordered by this time, so it must not follow a clock that goes back.
+  altered.registration.modified = std::max(now, table.registration.modified);
   // Checked before table_info(), which expects properties that can be read.
   const model::TableDescriptor previous = current.descriptor();
   model::TableDescriptor descriptor = previous;

@@ -1,4 +1,6 @@
 // Which tables can be rescaled, and what each step writes.
+#include <algorithm>
+
 #include "coordinator/admission.h"
 #include "coordinator/lake/historical.h"
 #include "coordinator/lake/rules.h"
@@ -54,7 +56,7 @@ Status check_leaders_reachable(const State& state, const TableState& table) {
 }
 
 Plan store_rescaled(const State& state, TableState table, Timestamp now) {
-  table.registration.modified = now;
+  table.registration.modified = std::max(now, table.registration.modified);
   Plan plan;
   plan.writes.push_back(metastore::Operation::set(model::node_paths::table(table.path),
                                                   to_buffer(table.registration.to_json())));

@@ -1,4 +1,6 @@
 // Changes that only Kafka topics allow: more buckets, and deleting the oldest records.
+#include <algorithm>
+
 #include "coordinator/admission.h"
 #include "coordinator/assignment.h"
 #include "coordinator/election.h"
@@ -114,7 +116,7 @@ Result<Plan> plan_add_buckets(const State& state, const Settings& settings, cons
   STROM_TRY(assign_added_buckets(state, settings, count, start, grown, plan));
   auto ddl = STROM_TRY(required_lake_ddl(table.path, &previous, descriptor));
   if (ddl && ddl != event.applied) return Plan{.answer = *std::move(ddl)};
-  grown.registration.modified = now;
+  grown.registration.modified = std::max(now, table.registration.modified);
   std::vector<BucketLeadership> buckets;
   for (const auto& [id, bucket] : grown.buckets) {
     if (table.buckets.contains(id)) continue;

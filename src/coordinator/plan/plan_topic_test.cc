@@ -24,8 +24,8 @@ class TopicPlans : public ::testing::Test {
     EXPECT_EQ(run(CreateTable{path_, std::move(descriptor)}), ErrorCode::kNone);
   }
 
-  ErrorCode run(Event event) {
-    const Plan made = plan(state_, settings_, {std::move(event), Timestamp(1000), 0});
+  ErrorCode run(Event event, Timestamp now = Timestamp(1000)) {
+    const Plan made = plan(state_, settings_, {std::move(event), now, 0});
     for (const Change& change : made.changes) apply(state_, change);
     return made.reply.code();
   }
@@ -37,6 +37,14 @@ class TopicPlans : public ::testing::Test {
   State state_;
   Settings settings_{.remote_data_dir = "/remote"};
 };
+
+// Otherwise the table's previous descriptor would prove the metadata outdated, which stops all writes.
+TEST_F(TopicPlans, TheModificationTimeIgnoresAClockThatGoesBack) {
+  ASSERT_EQ(run(AlterTable{.path = path_, .rescale = Rescale{8}}, Timestamp(500)), ErrorCode::kNone);
+  EXPECT_EQ(table().registration.modified, Timestamp(1000));
+  ASSERT_EQ(run(AlterTable{.path = path_, .set = {{"owner", "me"}}}, Timestamp(400)), ErrorCode::kNone);
+  EXPECT_EQ(table().registration.modified, Timestamp(1000));
+}
 
 TEST_F(TopicPlans, AddedBucketsGetLeadersAndLeaveTheOthersAlone) {
   const Buckets before = table().buckets;
