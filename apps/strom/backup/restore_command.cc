@@ -102,6 +102,7 @@ Status RestoreRun::open_storage() {
   request_.backup_root = STROM_TRY(backup::backup_root(options_, *files_));
   request_.data_dirs = STROM_TRY(data_dirs(options_));
   request_.locations = backup::written_locations(options_, *files_);
+  request_.now = model::Timestamp(runtime_.clock().wall_ms());
   request_.take_over = arguments_.take_over;
   request_.accept_loss = arguments_.accept_loss;
   for (const int32_t id : arguments_.servers) request_.servers.emplace_back(id);

@@ -266,7 +266,7 @@ Status pause_pipelines(Nodes& nodes, Findings& findings) {
 }
 
 // The servers clamp the positions, because only they know whose disks have survived.
-Status mark_stored_positions(Nodes& nodes, Findings& findings) {
+Status mark_stored_positions(Nodes& nodes, std::optional<model::Timestamp> now, Findings& findings) {
   erase_subtree(nodes, std::string(coordinator::kRestoreNode));
   for (const auto& [path, data] : subtree(nodes, std::string(node_paths::kProducers))) {
     if (data.empty()) continue;
@@ -276,8 +276,9 @@ Status mark_stored_positions(Nodes& nodes, Findings& findings) {
   const std::string_view groups = data_of(nodes, node_paths::table(model::group_table_path()));
   if (groups.empty()) return {};
   const int32_t buckets = STROM_TRY(model::TableRegistration::parse_json(groups)).bucket_count;
+  const std::string time = now ? fmt::to_string(now->value) : "";
   for (int32_t bucket = 0; bucket < buckets; ++bucket)
-    nodes[fmt::format("{}/{}", coordinator::kRestoredGroupsNode, bucket)] = "";
+    nodes[fmt::format("{}/{}", coordinator::kRestoredGroupsNode, bucket)] = time;
   findings.warnings.emplace_back(
       "offsets of consumer groups that are past the end of a restored log are moved back to it when the "
       "servers start; they log each as `clamped a group's offset`");
@@ -288,7 +289,7 @@ Status Planner::finish_nodes() {
   Nodes& nodes = plan_.nodes;
   STROM_TRY(restore_features(nodes, plan_.cluster));
   STROM_TRY(pause_pipelines(nodes, findings_));
-  STROM_TRY(mark_stored_positions(nodes, findings_));
+  STROM_TRY(mark_stored_positions(nodes, request_.now, findings_));
   // The original cluster may write further indexes until this one starts.
   set_counter(nodes, kIndexVersionNode, STROM_TRY(counter_of(nodes, kIndexVersionNode)) + kEpochMargin);
   // The inventory describes logs that have since grown, or are gone.

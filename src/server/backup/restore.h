@@ -23,6 +23,7 @@ struct RestoreRequest {
   std::vector<std::string> locations = {};  // These are the written_locations() of the configuration.
   bool take_over = false;  // A copy may change the original's files outside its remote.data.dir.
   std::optional<model::ServerId> standalone = std::nullopt;  // the server, if `data_dirs` has all logs
+  std::optional<model::Timestamp> now = std::nullopt;
 };
 
 struct RestoredTable {

@@ -1,5 +1,6 @@
 #include "server/groups/restored_offsets.h"
 
+#include <charconv>
 #include <set>
 
 #include "base/contains.h"
@@ -18,6 +19,13 @@ namespace {
 constexpr async::Duration kClampPause = std::chrono::milliseconds(200);
 // A log without a leader holds up the groups for this long. Its offsets then return to its remote end.
 constexpr async::Duration kClampPatience = std::chrono::minutes(1);
+// This allows for the difference between the clocks of the old servers and of the restore.
+constexpr Millis kRestoreClockMargin = std::chrono::minutes(10);
+
+// An earlier release does not clamp, so it may have served the groups since the restore.
+bool is_after_restore(const kafka::CommittedOffset& offset, model::Timestamp restored) {
+  return offset.committed - kRestoreClockMargin.count() > restored;
+}
 
 class ClampingGroupStore final : public GroupStore {
  public:
@@ -34,11 +42,15 @@ class ClampingGroupStore final : public GroupStore {
   Task<Status> load(std::function<void(GroupRow)> restore) override {
     const Services& services = shard_.services;
     const auto read = [node = node_](Home& home) { return home.metastore.get(node); };
-    if (!STROM_CO_TRY(co_await services.home(read))) co_return co_await store_->load(std::move(restore));
+    const auto marker = STROM_CO_TRY(co_await services.home(read));
+    if (!marker) co_return co_await store_->load(std::move(restore));
+    const std::string_view time = as_text(marker->data);
+    model::Timestamp restored(INT64_MAX);
+    std::from_chars(time.data(), time.data() + time.size(), restored.value);
     std::vector<GroupRow> rows;
     STROM_CO_TRY(co_await store_->load([&rows](GroupRow row) { rows.push_back(std::move(row)); }));
-    const RestoredEnds ends = STROM_CO_TRY(co_await await_ends(rows));
-    const std::vector<GroupRow> changed = clamp_group_rows(rows, ends, services.now());
+    const RestoredEnds ends = STROM_CO_TRY(co_await await_ends(rows, restored));
+    const std::vector<GroupRow> changed = clamp_group_rows(rows, ends, restored, services.now());
     if (!changed.empty()) STROM_CO_TRY(co_await store_->write(changed));
     const auto remove = [node = node_](Home& home) {
       return home.metastore.commit({metastore::Operation::remove(node)});
@@ -49,11 +61,11 @@ class ClampingGroupStore final : public GroupStore {
   }
 
  private:
-  Task<Result<RestoredEnds>> await_ends(const std::vector<GroupRow>& rows) {
+  Task<Result<RestoredEnds>> await_ends(const std::vector<GroupRow>& rows, model::Timestamp restored) {
     std::map<model::TableBucket, model::Offset> highest;
     std::vector<model::TableBucket> open;
     for (const GroupRow& row : rows) {
-      if (!row.bucket || !row.offset) continue;
+      if (!row.bucket || !row.offset || is_after_restore(*row.offset, restored)) continue;
       const auto [entry, added] = highest.try_emplace(*row.bucket, row.offset->offset);
       entry->second = std::max(entry->second, row.offset->offset);
       if (added) open.push_back(*row.bucket);
@@ -83,11 +95,11 @@ class ClampingGroupStore final : public GroupStore {
 }  // namespace
 
 std::vector<GroupRow> clamp_group_rows(std::vector<GroupRow>& rows, const RestoredEnds& ends,
-                                       model::Timestamp now) {
+                                       model::Timestamp restored, model::Timestamp now) {
   std::vector<GroupRow> changed;
   std::set<std::string> groups;
   for (GroupRow& row : rows) {
-    if (!row.bucket || !row.offset) continue;
+    if (!row.bucket || !row.offset || is_after_restore(*row.offset, restored)) continue;
     // The ID of a bucket that was not restored may be issued again.
     const auto found = ends.find(*row.bucket);
     const model::Offset end = found != ends.end() ? found->second.offset : model::Offset(0);

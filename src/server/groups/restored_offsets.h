@@ -8,9 +8,11 @@
 namespace strom::server {
 
 // Changes `rows`, and returns those that have changed. A group with such an offset loses its members, so that
-// consumers which have kept running fetch their offsets again.
+// consumers which have kept running fetch their offsets again. Offsets that were committed well after the
+// time `restored` stay.
 std::vector<kafka::GroupRow> clamp_group_rows(std::vector<kafka::GroupRow>& rows,
-                                              const coordinator::RestoredEnds& ends, model::Timestamp now);
+                                              const coordinator::RestoredEnds& ends,
+                                              model::Timestamp restored, model::Timestamp now);
 
 // Returns `store` with a load() that clamps. On the bucket's shard.
 std::unique_ptr<GroupStore> with_clamped_offsets(std::unique_ptr<GroupStore> store, GroupShard& shard,

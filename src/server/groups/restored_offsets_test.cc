@@ -22,7 +22,7 @@ TEST(RestoredOffsets, OnlyOffsetsPastTheEndMoveAndOnlyTheirGroupsLoseMembers) {
     rows.push_back({fmt::to_string(group), std::nullopt, active, std::nullopt});
   }
   const std::vector<kafka::GroupRow> before = rows;
-  const auto changed = clamp_group_rows(rows, ends, model::Timestamp(5));
+  const auto changed = clamp_group_rows(rows, ends, model::Timestamp(4), model::Timestamp(5));
   for (size_t i = 0; i < rows.size(); i += 2) {
     const bool was_past = before[i].offset->offset > end;
     EXPECT_EQ(rows[i].offset->offset, std::min(before[i].offset->offset, end));
@@ -30,7 +30,22 @@ TEST(RestoredOffsets, OnlyOffsetsPastTheEndMoveAndOnlyTheirGroupsLoseMembers) {
     EXPECT_EQ(std::ranges::count(changed, rows[i]) + std::ranges::count(changed, rows[i + 1]),
               was_past ? 2 : 0);
   }
-  EXPECT_TRUE(clamp_group_rows(rows, ends, model::Timestamp(6)).empty());
+  EXPECT_TRUE(clamp_group_rows(rows, ends, model::Timestamp(4), model::Timestamp(6)).empty());
+}
+
+TEST(RestoredOffsets, CommitsThatAnEarlierReleaseTookAfterTheRestoreStay) {
+  const model::TableBucket bucket{model::TableId(1), std::nullopt, model::BucketId(0)};
+  const model::Timestamp restored(1'000'000);
+  const auto clamped = [&](Millis delay, const coordinator::RestoredEnds& ends) {
+    const kafka::CommittedOffset offset{.offset = model::Offset(20), .committed = restored + delay.count()};
+    std::vector<kafka::GroupRow> rows{{"group", bucket, std::nullopt, offset}};
+    clamp_group_rows(rows, ends, restored, offset.committed);
+    return rows[0].offset->offset.value;
+  };
+  const coordinator::RestoredEnds ends{{bucket, {model::Offset(10), false}}};
+  EXPECT_EQ(clamped(std::chrono::minutes(1), ends), 10);
+  EXPECT_EQ(clamped(std::chrono::hours(1), ends), 20);
+  EXPECT_EQ(clamped(std::chrono::hours(1), {}), 20);  // The table was created after the restore.
 }
 
 }  // namespace
