@@ -147,6 +147,7 @@ def test_a_recovery_does_not_list_the_trimmed_write_ahead_objects(start):
 
 
 @pytest.mark.full
+@pytest.mark.timeout(1500)
 @pytest.mark.parametrize(("kind", "buckets"), [("iceberg", 1000), ("primary-key", 200)])
 def test_an_idle_cluster_stays_within_its_budget(diskless_site, kind, buckets):
     """Timers cause all of these requests, so a slow machine only lowers the rate."""
