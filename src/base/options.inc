@@ -284,8 +284,8 @@ STROM_OPTION(kWriterIdExpirationCheckInterval, "server.writer-id.expiration-chec
 STROM_OPTION(kMaxWriters, "strom.log.max-writer-ids", int32_t, "10000", kTablet, between(1, 50000),
              "Number of idempotent writers or Kafka producers above which a bucket evicts the longest idle. "
              "Writers of the last 5 minutes stay, up to five times this number.")
-STROM_OPTION(kMaxIdempotencyKeys, "strom.log.max-idempotency-keys", int32_t, "200000", kTablet,
-             between(1, 1000000),
+STROM_OPTION(kMaxIdempotencyKeys, "strom.log.max-idempotency-keys", int32_t, "1000000", kTablet,
+             between(1, 4000000),
              "Number of batches with an Idempotency-Key that a bucket accepts within 24 hours. Above it, "
              "requests with a new key are refused.")
 
