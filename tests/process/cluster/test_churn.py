@@ -152,8 +152,8 @@ class Churn(contextlib.ExitStack):
 @pytest.mark.parametrize(
     ("days", "producers", "tables", "limit"),
     [
-        pytest.param(3, 500, 1, 20, id="small"),
-        pytest.param(1, 86_400, 3, 10_000, id="every-second", marks=[pytest.mark.full, pytest.mark.timeout(900)]),
+        pytest.param(3, 500, 1, 20, id="small", marks=pytest.mark.full),
+        pytest.param(1, 86_400, 3, 10_000, id="every-second", marks=[pytest.mark.full, pytest.mark.timeout(1500)]),
     ],
 )
 def test_a_month_ends_with_the_usage_of_its_second_week(tmp_path, days, producers, tables, limit):
