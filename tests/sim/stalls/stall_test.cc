@@ -16,6 +16,8 @@ using async::Instant;
 constexpr std::chrono::seconds kTestedTimeout = StallSettings().timeout;
 constexpr std::chrono::seconds kResumeLimit = kTestedTimeout + 5s;
 
+bool is_default_run() { return seeds(0, 1).empty(); }
+
 // Every five seeds cover all faults, each time with other settings.
 StallFault fault_of(uint64_t seed) { return kStallFaults[(seed + (seed - 1) / 5) % kStallFaults.size()]; }
 
@@ -68,6 +70,7 @@ void check_failover(uint64_t seed, int32_t min_in_sync) {
 TEST(StalledServer, WritesResumeWithinTheTimeoutAndFiveSeconds) {
   for (const uint64_t seed : seeds(5, 100)) {
     for (const int32_t min_in_sync : {1, 2}) {
+      if (is_default_run() && (seed % 2 == 0) != (min_in_sync == 2)) continue;
       if (!HasFailure()) check_failover(seed, min_in_sync);
     }
   }
@@ -91,6 +94,7 @@ TEST(StalledServer, ASharedFaultMovesNoLeader) {
 }
 
 TEST(StalledServer, ShortFaultsMoveNoLeader) {
+  if (is_default_run()) GTEST_SKIP() << "needs STROM_TEST_SCALE=full";
   for (const uint64_t seed : seeds(1, 25)) {
     const StallFault fault = fault_of(seed);
     SCOPED_TRACE(run_again(seed));
@@ -103,6 +107,7 @@ TEST(StalledServer, ShortFaultsMoveNoLeader) {
 }
 
 TEST(StalledServer, EachRelapseDoublesTheTimeUntilItLeadsAgain) {
+  if (is_default_run()) GTEST_SKIP() << "needs STROM_TEST_SCALE=full";
   for (const uint64_t seed : seeds(1, 10)) {
     const StallFault fault = fault_of(seed);
     SCOPED_TRACE(run_again(seed));
@@ -123,6 +128,7 @@ TEST(StalledServer, EachRelapseDoublesTheTimeUntilItLeadsAgain) {
 }
 
 TEST(StallLimits, ATimeoutOfZeroMovesNothing) {
+  if (is_default_run()) GTEST_SKIP() << "needs STROM_TEST_SCALE=full";
   StallCluster cluster(1, {.timeout = 0s, .write_interval = 2s});
   const auto before = cluster.leaders(cluster.all);
   cluster.set_fault(2, StallFault::kHangingDisk, true);
@@ -141,6 +147,7 @@ TEST(StallLimits, BucketsStayWithoutEnoughHealthyReplicas) {
 
 // Verdicts are not stored, so the next coordinator must not hand the buckets back.
 TEST(StallLimits, WritesContinueUnderTheNextCoordinator) {
+  if (is_default_run()) GTEST_SKIP() << "needs STROM_TEST_SCALE=full";
   for (const uint64_t seed : seeds(1, 15)) {
     SCOPED_TRACE(run_again(seed));
     StallCluster cluster(seed);
@@ -170,6 +177,7 @@ TEST(StalledCoordinator, ResignsWithoutTheObjectStore) {
 }
 
 TEST(StalledCoordinator, ResignsWithoutMostTabletServers) {
+  if (is_default_run()) GTEST_SKIP() << "needs STROM_TEST_SCALE=full";
   for (const uint64_t seed : seeds(1, 30)) {
     SCOPED_TRACE(run_again(seed));
     StallCluster cluster(seed, {.min_in_sync = seed % 4 < 2 ? 2 : 1});
@@ -181,6 +189,7 @@ TEST(StalledCoordinator, ResignsWithoutMostTabletServers) {
 }
 
 TEST(StalledCoordinator, IsNoSuccessorForFiveMinutesAfterItResigned) {
+  if (is_default_run()) GTEST_SKIP() << "needs STROM_TEST_SCALE=full";
   StallCluster cluster(1, {.write_interval = 5s});
   const auto is_back = [&] { return cluster.servers.leading_coordinator() == "coordinator"; };
   cluster.set_fault(0, StallFault::kNoStore, true);
