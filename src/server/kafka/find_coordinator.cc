@@ -1,6 +1,6 @@
 // FindCoordinator: the leader of a group's bucket. The first request creates the internal table.
 #include "kafka/group/membership_messages.h"
-#include "server/cluster/readiness.h"
+#include "server/kafka/cut_off.h"
 #include "server/kafka/group_calls.h"
 #include "server/kafka/requests.h"
 
@@ -33,13 +33,6 @@ Status fill_in_coordinator(const KafkaCall& call, kafka::FindCoordinatorResponse
   found.host = endpoint->host;
   found.port = endpoint->port;
   return {};
-}
-
-// Without the metadata store, a dropped server never learns of its successors. It would keep naming itself,
-// and a client that is connected only to it would never ask another.
-Task<Status> check_not_cut_off(Home& home) {
-  if (home.readiness == nullptr || home.metastore.connected()) co_return Status();
-  co_return co_await home.readiness->check();
 }
 
 Task<Result<kafka::FindCoordinatorResponse>> handle_find_coordinator(KafkaCall call,

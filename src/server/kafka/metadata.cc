@@ -6,6 +6,7 @@
 
 #include "base/logging.h"
 #include "server/cluster/identity.h"
+#include "server/kafka/cut_off.h"
 #include "server/kafka/kafka_shard.h"
 #include "server/kafka/requests.h"
 #include "server/kafka/topic_creation.h"
@@ -68,6 +69,7 @@ class MetadataHandler {
     if (!call.services().tablet().has_roles)
       co_return make_error(ErrorCode::kNetwork, "this server has not received the cluster's metadata yet");
     if (call.services().tablet().has_stale_metadata) co_return stale_metadata();
+    if (!(co_await call.services().home(check_not_cut_off)).ok()) co_return stale_metadata();
     MetadataResponse response;
     if (!request.topics || (request.topics->empty() && call.header.version == 0)) {
       for (const Topic& topic : call.topics(call.rule.operation))
