@@ -60,6 +60,13 @@ def test_nested_options_are_flattened():
         ("lake.tiering=true", "invalid lake.tiering"),
         ("tablet.isrWait=600", "invalid tablet.isrWait"),
         ("restore.enabled=no", "invalid restore.enabled"),
+        ("zones.readNodes=no", "invalid zones.readNodes"),
+        ("security.secrets=a", "unknown value security.secrets"),
+        ("backup.url=s3a://bucket/data/backup", "outside remoteStorage"),
+        ("remoteStorage.url=/var/lib/strom/remote", "invalid remoteStorage.url"),
+        ("restore.enabled=true,restore.args=--accept-loss", "invalid restore.args"),
+        ("extraEnv.A=b", "invalid extraEnv"),
+        ("tablet.extraEnv[0].name=A,tablet.extraEnv[0].value=1", "variable A"),
     ],
 )
 def test_invalid_values_are_refused(setting, error):

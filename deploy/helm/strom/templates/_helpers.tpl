@@ -121,7 +121,8 @@ builtin
 {{- fail "set at most one of backup.url and backup.existingClaim" -}}
 {{- else if and $backup.url (not (regexMatch "^s3a?://." $backup.url)) -}}
 {{- fail "invalid backup.url; expected s3://bucket/prefix" -}}
-{{- else if or (and $backup.url $remote.url (hasPrefix (print (trimSuffix "/" $remote.url) "/") (print $backup.url "/")))
+{{- else if or (and $backup.url $remote.url (hasPrefix (print (trimSuffix "/" $remote.url) "/" | replace "s3a://" "s3://")
+                                                       (print $backup.url "/" | replace "s3a://" "s3://")))
                (and $backup.existingClaim (eq $backup.existingClaim (toString $remote.existingClaim))) -}}
 {{- fail "the backup holds secrets, so it must be outside remoteStorage, which clients can read" -}}
 {{- end -}}
@@ -132,6 +133,8 @@ builtin
 {{- $remote := .Values.remoteStorage -}}
 {{- if eq (empty $remote.url) (empty $remote.existingClaim) -}}
 {{- fail "set exactly one of remoteStorage.url and remoteStorage.existingClaim" -}}
+{{- else if and $remote.url (not (regexMatch "^s3a?://." $remote.url)) -}}
+{{- fail "invalid remoteStorage.url; expected s3://bucket/prefix, or set remoteStorage.existingClaim instead" -}}
 {{- end -}}
 {{- $service := include "strom.name" . -}}
 {{- $qualified := printf "%s.%s" $service .Release.Namespace -}}

@@ -54,7 +54,16 @@ topologySpreadConstraints:
 {{- $values := (first .).Values -}}
 {{- $role := index . 1 -}}
 {{- $shared := ternary list (get $values (last .) | default list) (eq $role "metadata") -}}
-{{- with concat $shared (get (get $values $role) (last .) | default list) }}{{ toYaml . }}{{ end -}}
+{{- $own := get (get $values $role) (last .) | default list -}}
+{{- if not (and (kindIs "slice" $shared) (kindIs "slice" $own)) -}}
+{{- fail (printf "invalid %s; expected a list in Kubernetes's syntax" (last .)) -}}
+{{- end -}}
+{{- range concat $shared $own -}}
+{{- if not (has (kindOf .value) (list "string" "invalid")) -}}
+{{- fail (printf "invalid value of the variable %s; expected a string, so quote it or use --set-string" .name) -}}
+{{- end -}}
+{{- end -}}
+{{- with concat $shared $own }}{{ toYaml . }}{{ end -}}
 {{- end -}}
 
 {{/* The credentials and files of a server's container. */}}

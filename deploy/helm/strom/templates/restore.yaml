@@ -1,4 +1,7 @@
 {{- if (.Values.restore).enabled }}
+{{- if not (kindIs "slice" (.Values.restore.args | default list)) }}
+{{- fail "invalid restore.args; expected a list, as in --set 'restore.args={--accept-loss}'" }}
+{{- end }}
 {{- $likeCoordinator := list . "coordinator" }}
 apiVersion: batch/v1
 kind: Job
