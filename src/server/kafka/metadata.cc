@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "base/log_gate.h"
 #include "base/logging.h"
 #include "server/cluster/identity.h"
 #include "server/kafka/cut_off.h"
