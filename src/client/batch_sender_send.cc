@@ -181,7 +181,10 @@ void BatchSender::settle(Target& target, BatchQueue& queue) {
   if (!failure) return;
   if (!may_pass(failure->code)) return fail(*failure);
   queue.pause(now, connection_.random(), failure->code);
-  if (means_stale_metadata(failure->code) && !target.locating) {
+  // A leader that does not answer may have been replaced.
+  const bool may_have_moved =
+      means_stale_metadata(failure->code) || failure->code == ErrorCode::kRequestTimeOut;
+  if (may_have_moved && !target.locating) {
     target.locating = true;
     scope_.spawn(locate(&target));
   }

@@ -1,5 +1,6 @@
 #include "client/metadata.h"
 
+#include "base/contains.h"
 #include "rpc/proto/metadata.pb.h"
 #include "rpc/typed.h"
 
@@ -11,6 +12,7 @@ using async::Task;
 namespace {
 
 constexpr async::Duration kFirstConnectWait = std::chrono::milliseconds(500);
+constexpr async::Duration kHandshakePatience = std::chrono::seconds(2);
 
 async::Address address_of(const proto::PbServerNode& node) { return {node.host(), node.port()}; }
 
@@ -212,7 +214,25 @@ Task<Result<Channel>> Metadata::server(model::ServerId id, Deadline deadline) {
   }
   watch_for_stalls();
   const async::Address address = found->second;
-  Channel channel = STROM_CO_TRY(co_await channels_.get(address, deadline));
+  const auto led_placements = [&] {
+    return std::ranges::count_if(placements_,
+                                 [id](const auto& one) { return contains(one.second->leaders, id); });
+  };
+  // A server that hangs accepts connections without a handshake, while others may take its buckets.
+  Channel channel;
+  while (true) {
+    const Deadline brief = deadline.earlier(asked_.loop().now() + kHandshakePatience);
+    auto connected = co_await channels_.get(address, brief);
+    if (connected.code() == ErrorCode::kRequestTimeOut)
+      co_return Error{ErrorCode::kNetwork, connected.error().message};
+    if (connected.ok() || !brief.passed(asked_.loop()) || deadline.passed(asked_.loop())) {
+      channel = STROM_CO_TRY(std::move(connected));
+      break;
+    }
+    const auto led = led_placements();
+    co_await check_membership({address});
+    if (!servers_.contains(id) || led_placements() < led) co_return connected;
+  }
   const Status right =
       channel->identity() ? rpc::check_tablet_server(*channel->identity(), id.value) : Status();
   if (!right.ok()) co_return wrong_server(channel, address, right.error(), servers_);

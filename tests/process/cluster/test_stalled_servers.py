@@ -7,7 +7,8 @@ import contextlib
 
 import pytest
 
-from cli import strom
+from chaos_faults import paused
+from cli import run, scan, strom, write
 from harness import poll
 from stall_site import LIMIT_S, TABLES, StallSite
 from stores import SESSION_TIMEOUT
@@ -107,3 +108,12 @@ def test_a_deposed_coordinator_does_not_keep_its_neighbor_ready(make_site):
     poll(lambda: site.readiness(0) == 200, "the server does not return", LIMIT_S, 0.5)
     site.write_round()
     site.check_rows()
+
+
+@pytest.mark.full
+def test_client_that_connects_to_a_frozen_leader_follows_the_failover(make_site):
+    site = make_site({SESSION_TIMEOUT: "5min", "strom.stall.timeout": "5s"})
+    with paused(site.tablets[1].process):
+        write(site, "upsert", "keyed_replicated", [{"k": -key} for key in range(1, 31)])
+        assert "tablet server 1 is stalled" in run(site, "doctor").stdout
+    assert sorted(row["k"] for row in scan(site, "keyed_replicated")) == list(range(-30, site.rows))
