@@ -36,7 +36,8 @@ constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
      "table.replication.factor, or "
      "lower log.replica.min-in-sync-replicas-number."},
     {"under_replicated_buckets",
-     "Start the missing servers. If all are running, look for `replica fetch failed` in the followers' "
+     "Start the missing servers, or repair stalled ones. Otherwise look for `replica fetch failed` in the "
+     "followers' "
      "logs."},
     {"leader_rack_unavailable",
      "Start a server in that rack, or change or reset table.leader.rack with `strom table alter`."},
@@ -49,6 +50,7 @@ constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
     {"server_missing",
      "Start the server. If it is gone permanently, tag it with `strom cluster tag` and run `strom cluster "
      "rebalance`."},
+    {"server_stalled", "Correct the cause on that machine. The server gets its buckets back by itself."},
     {"server_unreachable",
      "Check that the process runs, and that the coordinator reaches its internal listener."},
     {"metadata_store_mismatch",

@@ -55,7 +55,8 @@ bool WalDurability::has_only_copy() const {
 Status WalDurability::admit(Acks /*acks*/) const {
   if (has_only_copy()) {
     return make_error(ErrorCode::kNotEnoughReplicas,
-                      "bucket {} is uploading rows that object storage has lost; retry", replica_.bucket());
+                      "bucket {} is uploading rows that object storage may have lost; retry",
+                      replica_.bucket());
   }
   // KV stores buffer uncommitted rows in a budget that replicated tables need too.
   const bool buffers_are_full = replica_.state_if_open() != nullptr &&

@@ -95,7 +95,8 @@ std::string Descriptors::path_of(std::string_view name) const {
 Error outdated_metadata(const std::string& root, std::string_view finding) {
   return make_error(Descriptors::kOutdated,
                     "the metadata store is older than remote storage, which has {}. Stop the servers and run "
-                    "`strom cluster restore`, or delete {}/{} to keep the older metadata",
+                    "`strom cluster restore`, or delete {}/{} to keep the older metadata, which loses all "
+                    "later tables and rows",
                     finding, root, kDescriptorDir);
 }
 
