@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "base/logging.h"
 #include "base/remote_dirs.h"
@@ -25,6 +26,9 @@ constexpr async::Duration kRootInspectionTimeout = std::chrono::seconds(30);
 // upload.
 constexpr async::Duration kRoutineMarkerAge = std::chrono::minutes(1);
 constexpr async::Duration kUploadMarkerAge = std::chrono::seconds(1);
+// A check waits at most this long for the reads of other checks, which may run on any loop.
+constexpr async::Duration kSharedMarkerWait = std::chrono::milliseconds(200);
+constexpr async::Duration kSharedMarkerPoll = std::chrono::milliseconds(2);
 
 bool is_below_root(std::string_view path, std::string_view root) {
   return path.starts_with(root) && (path.size() == root.size() || path[root.size()] == '/');
@@ -133,9 +137,11 @@ Task<Result<VerifiedRemote::Finding>> VerifiedRemote::inspect(EventLoop& loop, s
                                                               Deadline deadline) {
   const std::string path = async::join_path(root, model::ClusterMarker::kFile);
   bool was_marked = false;  // It is taken before the read, during which the marker may be created.
+  uint64_t number = 0;
   {
     const std::scoped_lock lock(mutex_);
     was_marked = roots_.at(root).marked;
+    number = ++roots_.at(root).begun_reads;
   }
   const async::Instant began = loop.now();
   const auto content = STROM_CO_TRY(co_await activity_.count(inner_->read(loop, path, deadline)));
@@ -159,11 +165,34 @@ Task<Result<VerifiedRemote::Finding>> VerifiedRemote::inspect(EventLoop& loop, s
                                           "directory",
                                           path, model::ClusterMarker::kFile)};
   }
+  state.matching_read = state.matched_at ? number : 0;
   if (finding && state.configured) {
     identity_.report({identity_issue::kRemoteStorage, root, finding->message}, loop.now());
   } else {
     identity_.resolve(identity_issue::kRemoteStorage, root);
   }
+  co_return finding;
+}
+
+// On an object store, the concurrent checks for remote logs share reads. A check only accepts a matching read
+// that began after it, so the evidence is the same as with a read of its own.
+Task<Result<VerifiedRemote::Finding>> VerifiedRemote::inspect_for(EventLoop& loop, const std::string& path,
+                                                                  std::string root, Deadline deadline) {
+  const bool may_share = !fs::local_path(root).ok() && path.starts_with(root + "/log/");
+  const async::Instant latest = loop.now() + kSharedMarkerWait;
+  std::optional<uint64_t> begun_before;
+  bool reads_for_all = false;
+  while (may_share && !reads_for_all && loop.now() < latest) {
+    if (begun_before) co_await async::sleep_for(loop, kSharedMarkerPoll);
+    const std::scoped_lock lock(mutex_);
+    Root& state = roots_.at(root);
+    if (!begun_before) begun_before = state.begun_reads;
+    if (state.matching_read > *begun_before) co_return Finding();
+    reads_for_all = !std::exchange(state.has_shared_read, true);
+  }
+  Result<Finding> finding = co_await inspect(loop, root, deadline);
+  const std::scoped_lock lock(mutex_);
+  if (reads_for_all) roots_.at(root).has_shared_read = false;
   co_return finding;
 }
 
@@ -176,7 +205,7 @@ Task<Status> VerifiedRemote::check_change(EventLoop& loop, std::string path, Dea
   }
   const std::optional<std::string> found = root_of(path);
   if (!found) co_return Status();
-  const Finding finding = STROM_CO_TRY(co_await inspect(loop, *found, deadline));
+  const Finding finding = STROM_CO_TRY(co_await inspect_for(loop, path, *found, deadline));
   co_return finding ? Status(Error{ErrorCode::kStorage, finding->message}) : Status();
 }
 
@@ -255,7 +284,7 @@ Task<Status> VerifiedRemote::remove_known(EventLoop& loop, std::string directory
 Task<Status> VerifiedRemote::check_read(EventLoop& loop, std::string path, Deadline deadline) {
   const std::optional<std::string> found = root_of(path);
   if (!found) co_return Status();
-  const Finding finding = STROM_CO_TRY(co_await inspect(loop, *found, deadline));
+  const Finding finding = STROM_CO_TRY(co_await inspect_for(loop, path, *found, deadline));
   if (finding && finding->foreign) co_return Error{ErrorCode::kRequestTimeOut, finding->message};
   co_return Status();
 }

@@ -97,6 +97,10 @@ class VerifiedRemote final : public fs::FileSystem {
     bool marked = false;  // this process has seen the cluster's marker there
     std::optional<async::Instant> matched_at =
         std::nullopt;  // when the last read began, if it found that marker
+    // The reads of the marker are numbered from 1 as they begin.
+    uint64_t begun_reads = 0;
+    uint64_t matching_read = 0;  // It is 0 unless the read that ended last has found the cluster's marker.
+    bool has_shared_read = false;
   };
   struct Mismatch {
     bool foreign = false;  // otherwise the marker has disappeared
@@ -107,6 +111,8 @@ class VerifiedRemote final : public fs::FileSystem {
   bool belongs_to_original(const std::string& path) const;
   std::optional<std::string> root_of(const std::string& path) const;
   async::Task<Result<Finding>> inspect(async::EventLoop& loop, std::string root, async::Deadline deadline);
+  async::Task<Result<Finding>> inspect_for(async::EventLoop& loop, const std::string& path, std::string root,
+                                           async::Deadline deadline);
   async::Task<Status> check_change(async::EventLoop& loop, std::string path, async::Deadline deadline);
   bool has_matched_within(const std::string& root, async::Duration age, async::Instant now) const;
   async::Task<Status> check_upload(async::EventLoop& loop, std::string path, async::Deadline deadline);
