@@ -305,6 +305,20 @@ TEST_F(PaimonLineage, ThePinIsRenewedBeforeOtherEnginesExpireIt) {
   }
 }
 
+TEST_F(PaimonLineage, WithoutARefreshThePinIsRenewedWhileItsSnapshotExists) {
+  create(false, {{"paimon.consumer.expiration-time", "4 s"}});
+  round({1});
+  idle_round(1);
+  const std::string consumer = directory.path("consumer/consumer-strom");
+  for (const bool exists : {true, false}) {
+    if (!exists) remove_snapshots({1});
+    store.remove(consumer).value();
+    store.clock_ms += 1000;
+    EXPECT_EQ(table->pin(1).ok(), exists);
+    EXPECT_EQ(store.read(consumer).value().has_value(), exists);
+  }
+}
+
 TEST_F(PaimonLineage, ALongHistoryIsFollowedWithoutListingIt) {
   create(false);
   round({1});

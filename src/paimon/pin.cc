@@ -1,6 +1,7 @@
 #include "paimon/pin.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "paimon/new_files.h"
 #include "paimon/table_options.h"
@@ -92,12 +93,18 @@ Status Pin::set(TableDirectory& directory, const TableHead& head, const TableSch
     STROM_TRY(store.remove(pinned_copy_path(directory)));
     return store.remove(consumer);
   }
+  const bool is_refreshed = std::exchange(is_refreshed_, false);
   const int64_t now_ms = store.now_ms();
   const int64_t latest_id = std::max(*snapshot, head.latest ? head.latest->id : 0);
   const bool has_copy = copied_ && copied_->id == *snapshot && copied_ == head.tiering;
   if (has_copy && latest_id == latest_id_ && ++calls_since_written_ < kCallsPerRenewal &&
       !consumer_is_aging(schema, now_ms - written_ms_))
     return {};
+  if (has_copy && !is_refreshed) {
+    const std::optional<Snapshot> stored = STROM_TRY(directory.snapshot(*snapshot));
+    if (!stored || !stored->offsets_path || stored->tiering() != copied_)
+      return make_error(ErrorCode::kLakeSnapshotNotExist, "the pinned snapshot {} is gone", *snapshot);
+  }
   STROM_TRY(store.write(consumer, serialize_consumer(*snapshot)));
   latest_id_ = latest_id;
   written_ms_ = now_ms;

@@ -16,8 +16,12 @@ class Pin {
   // See columnar::LakeTable::pin(). `head` and `schema` are those of the last refresh.
   Status set(TableDirectory& directory, const TableHead& head, const TableSchema& schema,
              std::optional<int64_t> snapshot);
+  // Without this call in between, set() renews the consumer only if the table still has the pinned snapshot,
+  // and fails with kLakeSnapshotNotExist otherwise.
+  void on_refresh() { is_refreshed_ = true; }
 
  private:
+  bool is_refreshed_ = false;
   std::optional<lake::TieringSnapshot> copied_;
   int64_t latest_id_ = 0;  // when the consumer was written
   int64_t written_ms_ = 0;

@@ -32,6 +32,7 @@ Status check_vectors_apply(const TableVersion& version) {
 }  // namespace
 
 Result<std::optional<lake::TieringSnapshot>> Table::refresh() {
+  pin_.on_refresh();
   STROM_TRY(head_.refresh(*directory_));
   // Second, so that no file of the snapshot has a later schema.
   const TableSchemaPtr previous = std::exchange(schema_, STROM_TRY(directory_->latest_schema()));

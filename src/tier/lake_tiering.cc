@@ -97,13 +97,16 @@ Status LakeTiering::open() {
   return {};
 }
 
-// A Paimon table needs every round, to renew the consumer that protects its snapshot from other engines.
-// The round that follows reports an error.
+// Paimon's pin is a consumer, which ages in skipped rounds too. After an error, the round runs and reports
+// it.
 Task<bool> LakeTiering::is_idle() {
   return blocking([this] {
-    if (!idle_at_ || table_.options.lake_format == model::LakeFormat::kPaimon) return false;
+    if (!idle_at_) return false;
     const auto plans = plan(*idle_at_);
-    return plans.ok() && plans->empty();
+    if (!plans.ok() || !plans->empty()) return false;
+    const std::optional<lake::TieringSnapshot> registered = lake_->head().tiering;
+    if (!registered || table_.options.lake_format != model::LakeFormat::kPaimon) return true;
+    return lake_->pin(registered->id).ok();
   });
 }
 
