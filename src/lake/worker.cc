@@ -41,6 +41,7 @@ Worker::Worker(client::Connection& connection, WorkerOptions options, OpenTable 
 Task<void> Worker::stop() {
   for (auto& [id, table] : tables_) cancel(table);
   co_await scope_.stop();
+  if (unreported_.finished.empty() && unreported_.failed.empty()) co_return;
   (void)co_await heartbeat(false, Deadline::after(connection_.loop(), kLastHeartbeatTimeout));
 }
 
@@ -142,6 +143,10 @@ Task<Result<bool>> Worker::open_and_run(client::TieringClaim claim) {
   table.info = std::move(info);
   table.previous = std::move(claim);
   if (may_skip && co_await table.lake->is_idle()) co_return false;
+  // An empty heartbeat asks for the release permit, without which a round must not expire snapshots.
+  const client::TieringHeartbeat empty{.worker = options_.name};
+  STROM_CO_TRY(
+      co_await client::LakeClient(connection_).heartbeat(empty, scope_.deadline_after(kHeartbeatTimeout)));
   co_return co_await run_round(connection_, table.info, *table.lake, scope_.stop_source());
 }
 
