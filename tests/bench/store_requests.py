@@ -8,13 +8,14 @@ import time
 
 import search_path  # noqa: F401
 
+from cli import strom
 from diskless_site import Site
 from store_cost import FILE_KINDS, TABLE_KINDS, CountedCluster, Rates, monthly_dollars
 
 OPERATIONS = ("GET", "LIST", "PUT", "DELETE")
 WRITE_EVERY_S = 150
-# The first KV snapshots, lake commits and deletions are over by then, and written buckets delete local segments.
-SETTLING_MINUTES = 15
+# After this many backups, each further one makes the replicas verify and delete a local segment.
+FIRST_BACKUPS = 3
 
 
 def spend(cluster: CountedCluster, state: str, minutes: int) -> None:
@@ -39,19 +40,24 @@ def main() -> None:
     parser.add_argument("--buckets", type=int, default=1000, help="buckets of each kind, in tables of 10")
     parser.add_argument("--only", nargs="+", choices=["idle", "trickle"], default=["idle", "trickle"], help="states to measure")
     parser.add_argument("--minutes", type=int, default=10, help="duration of each measurement; a multiple of 5")
+    parser.add_argument("--settle", type=int, default=15, help="minutes before each measurement; KV snapshots need the default")
     parser.add_argument("--speed", type=float, default=1, help="divides all intervals; above 1, fixed timers are undercounted")
     arguments = parser.parse_args()
+    if {"iceberg", "paimon"} <= set(arguments.tables):
+        parser.error("a cluster has one lake format; choose iceberg or paimon")
     with (
         tempfile.TemporaryDirectory() as directory,
         Site() as site,
-        CountedCluster(site.start(pathlib.Path(directory)), arguments.speed) as cluster,
+        CountedCluster(site.start(pathlib.Path(directory)), arguments.speed, "paimon" in arguments.tables) as cluster,
     ):
         cluster.start()
         for kind in arguments.tables:
             cluster.create(kind, arguments.buckets)
-        cluster.trickle()
+        for _ in range(FIRST_BACKUPS):
+            cluster.trickle()
+            strom(cluster, "backup", "now")
         for state in arguments.only:
-            spend(cluster, state, SETTLING_MINUTES)
+            spend(cluster, state, arguments.settle)
             report(state.capitalize(), cluster.rates_during(functools.partial(spend, cluster, state, arguments.minutes)))
         cluster.check_rows()
 

@@ -148,16 +148,17 @@ def test_a_recovery_does_not_list_the_trimmed_write_ahead_objects(start):
 
 @pytest.mark.full
 @pytest.mark.timeout(1500)
-@pytest.mark.parametrize(("kind", "buckets"), [("iceberg", 1000), ("primary-key", 200)])
+@pytest.mark.parametrize(("kind", "buckets"), [("iceberg", 1000), ("paimon", 300), ("primary-key", 200)])
 def test_an_idle_cluster_stays_within_its_budget(diskless_site, kind, buckets):
     """Timers cause all of these requests, so a slow machine only lowers the rate."""
-    with CountedCluster(diskless_site, speed=15) as cluster:
+    with CountedCluster(diskless_site, speed=15, paimon=kind == "paimon") as cluster:
         cluster.cloud.latency_s = 0
         cluster.start().create(kind, buckets)
         cluster.trickle()
 
         def has_settled():
-            return all(call.operation in ("GET", "LIST") or "/backup/" in call.key for call in await_rounds(cluster.calls, 3 * 6))
+            changes = [call.key for call in await_rounds(cluster.calls, 3 * 6) if call.operation not in ("GET", "LIST")]
+            return all("/backup/" in key or key.endswith("/consumer-strom") for key in changes)
 
         def has_all_snapshots():
             documents = {call.key.partition("/snap-")[0] for call in cluster.calls if call.key.endswith("/_METADATA")}
@@ -168,19 +169,69 @@ def test_an_idle_cluster_stays_within_its_budget(diskless_site, kind, buckets):
         print(rates)
         assert sum(rates.values()) <= IDLE_LIMIT, rates
         assert rates.get(("GET", "lake"), 0) <= 20, rates
-        if kind == "iceberg":
-            check_that_idle_lake_tables_wake_up(cluster)
+        assert rates.get(("LIST", "lake"), 0) <= 10, rates
+        assert rates["LIST", "restore fence"] <= 10, rates
+        if kind != "primary-key":
+            check_that_idle_lake_tables_wake_up(cluster, kind)
         cluster.check_rows()
 
 
-def check_that_idle_lake_tables_wake_up(cluster):
+def check_that_idle_lake_tables_wake_up(cluster, kind):
     def has_seen(operation, table):
-        return any(call.operation == operation and f"/warehouse/fluss/{table}/metadata/" in call.key for call in cluster.calls)
+        snapshots = f"/warehouse/fluss/{table}/metadata/" if kind == "iceberg" else f"/warehouse/fluss.db/{table}/snapshot/"
+        return any(call.operation == operation and snapshots in call.key for call in cluster.calls)
 
+    synced, written = f"{kind}_0", f"{kind}_1"
     for _ in range(3):
         cluster.calls.clear()
-        strom(cluster, "lake", "sync", "iceberg_0")
-        assert has_seen("GET", "iceberg_0")
-    write(cluster, "append", "iceberg_1", rows(cluster.written["iceberg_1"], cluster.written["iceberg_1"] + 1))
-    cluster.written["iceberg_1"] += 1
-    poll(lambda: has_seen("PUT", "iceberg_1"), "the new row is not tiered", 60)
+        strom(cluster, "lake", "sync", synced)
+        assert has_seen("GET" if kind == "iceberg" else "LIST", synced)
+    write(cluster, "append", written, rows(cluster.written[written], cluster.written[written] + 1))
+    cluster.written[written] += 1
+    poll(lambda: has_seen("PUT", written), "the new row is not tiered", 60)
+
+
+@pytest.mark.full
+def test_an_idle_paimon_table_renews_its_consumer_in_the_rounds_that_it_skips(diskless_site):
+    def requests(operation, suffix):
+        return sum(call.operation == operation and call.key.endswith(f"/t0/{suffix}") for call in cluster.calls)
+
+    settings = ["table.datalake.enabled=true", "table.datalake.freshness=1s", "paimon.consumer.expiration-time=1s"]
+    with CountedCluster(diskless_site, paimon=True) as cluster:
+        cluster.cloud.latency_s = 0
+        cluster.start()
+        for number in range(21):
+            strom(cluster, "table", "create", f"t{number}", *COLUMNS, "--buckets", 1, *(f"--set={one}" for one in settings))
+        write(cluster, "append", "t0", rows(0, 3))
+        poll(lambda: requests("PUT", "consumer/consumer-strom") >= 4, "the table is not tiered", 60)
+        cluster.calls.clear()
+        poll(lambda: requests("PUT", "consumer/consumer-strom") >= 12, "the consumer is not renewed", 90)
+        assert 0 < requests("LIST", "snapshot/") <= 7
+        assert by_key(scan(cluster, "t0")) == rows(0, 3)
+
+
+@pytest.mark.full
+def test_buckets_share_marker_reads_and_still_delete_nothing_without_the_marker(start):
+    site, buckets = start(ON_DEMAND | {"remote.log.task-interval-duration": "200ms"}, backup=True), 32
+    strom(site, "table", "create", "t", *COLUMNS, "--buckets", buckets, "--bucket-by", "k")
+    write(site, "append", "t", rows(0, 1000))
+    marker = f"{site.name}/remote/.strom_cluster"
+    content, site.cloud.latency_s = site.access("GET", marker), 0.03
+    site.calls.clear()
+    strom(site, "backup", "now")
+    counts = count(site.calls)
+    # Each listing, and each read or write of a manifest, is followed by a check.
+    checks = sum(number for (operation, kind), number in counts.items() if operation == "LIST" or kind == "manifest")
+    assert counts["GET", "cluster marker"] < checks, counts
+    assert by_key(scan(site, "t")) == rows(0, 1000)
+
+    def segments():
+        return [key for key in site.files("log/") if key.endswith(".log")]
+
+    site.access("DELETE", marker)
+    strom(site, "table", "alter", "t", "--set", "table.log.ttl=1ms")
+    site.calls.clear()
+    poll(lambda: count(site.calls)["GET", "cluster marker"] >= 2 * buckets, "the marker is not read", 60)
+    assert len(segments()) == buckets
+    site.access("PUT", marker, content)
+    poll(lambda: run(site, "backup", "now").returncode == 0 and not segments(), "expired segments are left", 90)

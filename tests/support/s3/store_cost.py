@@ -1,6 +1,7 @@
 """A cluster with backups whose requests to the object store are counted by operation and by kind of file."""
 
 import collections
+import functools
 import re
 import time
 from collections.abc import Callable
@@ -8,6 +9,7 @@ from collections.abc import Callable
 from cli import scan, strom, write
 from diskless_site import Deployment, Site
 from harness import poll
+from kafka_clients import Clients
 from restoring import COLUMNS, by_key, rows
 from s3_cloud import Call
 
@@ -15,8 +17,10 @@ BUCKETS_PER_TABLE, ROWS_PER_BUCKET = 10, 8
 TABLE_KINDS = {
     "log": [],
     "iceberg": ["--set", "table.datalake.enabled=true"],
+    "paimon": ["--set", "table.datalake.enabled=true"],
     "primary-key": ["--primary-key", "k"],
     "diskless": ["--set", "table.storage=object"],
+    "topic": [],
 }
 DEFAULT_INTERVALS_S = {
     "remote.log.task-interval-duration": 60,
@@ -59,34 +63,52 @@ def monthly_dollars(rates: Rates) -> float:
 class CountedCluster(Deployment):
     """Three tablet servers. `speed` divides the default intervals, but not the timers that no option sets."""
 
-    def __init__(self, site: Site, speed: float = 1) -> None:
+    def __init__(self, site: Site, speed: float = 1, paimon: bool = False) -> None:
         options = {key: f"{seconds * 1000 / speed:.0f}ms" for key, seconds in DEFAULT_INTERVALS_S.items()}
-        super().__init__(site, options | {"default.replication.factor": "3"}, 3, backup=True)
+        super().__init__(site, options | {"default.replication.factor": "3", "kafka.database": "fluss"}, 3, backup=True)
         warehouse = self.minio.root(f"{self.name}/warehouse")
-        self.configure({"datalake.format": "iceberg", "datalake.iceberg.type": "hadoop", "datalake.iceberg.warehouse": warehouse})
+        if paimon:
+            self.configure({"datalake.format": "paimon", "datalake.paimon.warehouse": warehouse})
+        else:
+            self.configure({"datalake.format": "iceberg", "datalake.iceberg.type": "hadoop", "datalake.iceberg.warehouse": warehouse})
         self.configure({"strom.lake.tiering": "builtin"})
         self.speed = speed
         self.calls: list[Call] = []
         self.written: dict[str, int] = {}
         self.cloud.rule = self.calls.append
 
+    @functools.cached_property
+    def topics(self) -> Clients:
+        return self.kafka()
+
     def create(self, kind: str, buckets: int) -> None:
         freshness = f"table.datalake.freshness={DEFAULT_FRESHNESS_S * 1000 / self.speed:.0f}ms"
         settings = ["--buckets", BUCKETS_PER_TABLE, "--bucket-by", "k", "--set", freshness, *TABLE_KINDS[kind]]
         for number in range(buckets // BUCKETS_PER_TABLE):
             table = f"{kind.replace('-', '_')}_{number}"
-            strom(self, "table", "create", table, *COLUMNS, *settings)
+            if kind == "topic":
+                self.topics.create(table, BUCKETS_PER_TABLE)
+            else:
+                strom(self, "table", "create", table, *COLUMNS, *settings)
             self.written[table] = 0
 
     def trickle(self) -> None:
         """Writes a few rows to each bucket."""
         for table, first in self.written.items():
             self.written[table] += BUCKETS_PER_TABLE * ROWS_PER_BUCKET
-            write(self, "upsert" if table.startswith("primary_key") else "append", table, rows(first, self.written[table]))
+            if table.startswith("topic"):
+                numbers = range(first, self.written[table])
+                self.topics.produce(table, [{"value": str(number), "partition": number % BUCKETS_PER_TABLE} for number in numbers])
+            else:
+                write(self, "upsert" if table.startswith("primary_key") else "append", table, rows(first, self.written[table]))
 
     def check_rows(self) -> None:
         for table, end in self.written.items():
-            assert by_key(scan(self, table)) == rows(0, end), table
+            if table.startswith("topic"):
+                values = [value for partition in range(BUCKETS_PER_TABLE) for value in self.topics.values(table, partition)]
+                assert sorted(map(int, values)) == list(range(end)), table
+            else:
+                assert by_key(scan(self, table)) == rows(0, end), table
 
     def rates_during(self, activity: Callable[[], object]) -> Rates:
         """Returns the requests per minute at the default intervals. The store generation is read on a fixed timer."""
