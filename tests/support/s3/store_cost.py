@@ -67,10 +67,8 @@ class CountedCluster(Deployment):
         options = {key: f"{seconds * 1000 / speed:.0f}ms" for key, seconds in DEFAULT_INTERVALS_S.items()}
         super().__init__(site, options | {"default.replication.factor": "3", "kafka.database": "fluss"}, 3, backup=True)
         warehouse = self.minio.root(f"{self.name}/warehouse")
-        if paimon:
-            self.configure({"datalake.format": "paimon", "datalake.paimon.warehouse": warehouse})
-        else:
-            self.configure({"datalake.format": "iceberg", "datalake.iceberg.type": "hadoop", "datalake.iceberg.warehouse": warehouse})
+        iceberg = {"datalake.format": "iceberg", "datalake.iceberg.type": "hadoop", "datalake.iceberg.warehouse": warehouse}
+        self.configure({"datalake.format": "paimon", "datalake.paimon.warehouse": warehouse} if paimon else iceberg)
         self.configure({"strom.lake.tiering": "builtin"})
         self.speed = speed
         self.calls: list[Call] = []
@@ -98,7 +96,7 @@ class CountedCluster(Deployment):
             self.written[table] += BUCKETS_PER_TABLE * ROWS_PER_BUCKET
             if table.startswith("topic"):
                 numbers = range(first, self.written[table])
-                self.topics.produce(table, [{"value": str(number), "partition": number % BUCKETS_PER_TABLE} for number in numbers])
+                self.topics.produce(table, [{"value": str(one), "partition": one % BUCKETS_PER_TABLE} for one in numbers])
             else:
                 write(self, "upsert" if table.startswith("primary_key") else "append", table, rows(first, self.written[table]))
 
