@@ -41,7 +41,8 @@ void MergeBudget::start_round() {
 
 bool MergeBudget::acquire(SegmentRun run) {
   if (segments_ <= 0) return false;
-  if ((bytes_ -= static_cast<int64_t>(bytes_of(run))) < 0) {
+  bytes_ -= static_cast<int64_t>(bytes_of(run));
+  if (bytes_ < 0) {
     release(run);
     return false;
   }

@@ -15,7 +15,7 @@ using namespace std::chrono_literals;
 
 // Three tablet servers with one shard each and two coordinators, without any writer.
 class StallProbes : public ::testing::Test {
- protected:
+ public:
   StallProbes() {
     set_up_logging();
     store_.before_write = [this](const std::string&, const std::string& uri) {
