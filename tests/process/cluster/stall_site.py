@@ -102,7 +102,7 @@ class StallSite(RoleCluster):
             for partition in range(3):
                 assert list(map(int, self.kafka.values(f"topic_{storage}", partition))) == keys[partition::3]
         for group in self.groups:
-            assert group.committed([ck.TopicPartition("topic_replicated", 0)], LIMIT_S)[0].offset == self.rows // 3
+            assert committed(group) == self.rows // 3
 
     def leaders(self):
         """Returns the leaders of each table's buckets, as machine 0's coordinator knows them."""
@@ -143,3 +143,19 @@ def commit(group, offset):
             return False
 
     poll(is_committed, "a group cannot commit", LIMIT_S, 0.2)
+
+
+def committed(group):
+    """The group's coordinator may be returning to a recovered server, and librdkafka leaves that retry to its caller."""
+    offsets = []
+
+    def is_answered():
+        try:
+            offsets.extend(group.committed([ck.TopicPartition("topic_replicated", 0)], LIMIT_S))
+        except ck.KafkaException as error:
+            if error.args[0].code() != ck.KafkaError.NOT_COORDINATOR:
+                raise
+        return offsets
+
+    poll(is_answered, "the group has no coordinator", LIMIT_S, 0.2)
+    return offsets[0].offset
