@@ -94,7 +94,6 @@ TEST(StalledServer, ASharedFaultMovesNoLeader) {
 }
 
 TEST(StalledServer, ShortFaultsMoveNoLeader) {
-  if (is_default_run()) GTEST_SKIP() << "needs STROM_TEST_SCALE=full";
   for (const uint64_t seed : seeds(1, 25)) {
     const StallFault fault = fault_of(seed);
     SCOPED_TRACE(run_again(seed));
@@ -107,7 +106,6 @@ TEST(StalledServer, ShortFaultsMoveNoLeader) {
 }
 
 TEST(StalledServer, EachRelapseDoublesTheTimeUntilItLeadsAgain) {
-  if (is_default_run()) GTEST_SKIP() << "needs STROM_TEST_SCALE=full";
   for (const uint64_t seed : seeds(1, 10)) {
     const StallFault fault = fault_of(seed);
     SCOPED_TRACE(run_again(seed));
@@ -128,7 +126,6 @@ TEST(StalledServer, EachRelapseDoublesTheTimeUntilItLeadsAgain) {
 }
 
 TEST(StallLimits, ATimeoutOfZeroMovesNothing) {
-  if (is_default_run()) GTEST_SKIP() << "needs STROM_TEST_SCALE=full";
   StallCluster cluster(1, {.timeout = 0s, .write_interval = 2s});
   const auto before = cluster.leaders(cluster.all);
   cluster.set_fault(2, StallFault::kHangingDisk, true);
@@ -147,7 +144,6 @@ TEST(StallLimits, BucketsStayWithoutEnoughHealthyReplicas) {
 
 // Verdicts are not stored, so the next coordinator must not hand the buckets back.
 TEST(StallLimits, WritesContinueUnderTheNextCoordinator) {
-  if (is_default_run()) GTEST_SKIP() << "needs STROM_TEST_SCALE=full";
   for (const uint64_t seed : seeds(1, 15)) {
     SCOPED_TRACE(run_again(seed));
     StallCluster cluster(seed);
@@ -177,7 +173,6 @@ TEST(StalledCoordinator, ResignsWithoutTheObjectStore) {
 }
 
 TEST(StalledCoordinator, ResignsWithoutMostTabletServers) {
-  if (is_default_run()) GTEST_SKIP() << "needs STROM_TEST_SCALE=full";
   for (const uint64_t seed : seeds(1, 30)) {
     SCOPED_TRACE(run_again(seed));
     StallCluster cluster(seed, {.min_in_sync = seed % 4 < 2 ? 2 : 1});
@@ -189,7 +184,6 @@ TEST(StalledCoordinator, ResignsWithoutMostTabletServers) {
 }
 
 TEST(StalledCoordinator, IsNoSuccessorForFiveMinutesAfterItResigned) {
-  if (is_default_run()) GTEST_SKIP() << "needs STROM_TEST_SCALE=full";
   StallCluster cluster(1, {.write_interval = 5s});
   const auto is_back = [&] { return cluster.servers.leading_coordinator() == "coordinator"; };
   cluster.set_fault(0, StallFault::kNoStore, true);
