@@ -31,6 +31,7 @@ proto::LakeTieringHeartbeatRequest heartbeat_message(const TieringHeartbeat& fro
   proto::LakeTieringHeartbeatRequest request;
   request.set_strom_worker(from.worker);
   request.set_request_table(from.request_table);
+  if (from.asks_for_permits) request.set_strom_asks_for_permits(true);
   for (const TieringClaim& claim : from.running) set_claim(request.add_tiering_tables(), claim);
   for (const auto& failed : from.failed)
     set_claim(request.add_failed_tables(), failed.claim)->set_strom_error(failed.error);

@@ -40,6 +40,8 @@ struct TieringHeartbeat {
   std::vector<Finished> finished = {};
   std::vector<Failed> failed = {};
   bool request_table = false;
+  // The worker promises to run an assigned round only after an empty heartbeat has succeeded.
+  bool asks_for_permits = false;
 };
 
 struct TieringHeartbeatResponse {

@@ -77,6 +77,7 @@ Task<Result<bool>> Worker::heartbeat(bool request_table, Deadline deadline) {
   client::TieringHeartbeat request = unreported_;
   request.worker = options_.name;
   request.request_table = request_table;
+  request.asks_for_permits = true;
   for (const auto& [id, table] : tables_) {
     if (table.claim && !table.cancelled) request.running.push_back(*table.claim);
   }

@@ -39,8 +39,6 @@ TieringSchedule::Config tiering_config_of(const Settings& settings) {
           .strom_timeout = settings.options.get(option::kLakeWorkerTimeout)};
 }
 
-std::string builtin_worker_prefix(const State& state) { return fmt::format("builtin-{}", state.epoch); }
-
 }  // namespace
 
 Lake::Lake(async::Runtime& runtime, async::EventLoop& loop, Surroundings around)
@@ -68,7 +66,7 @@ Lake::Lake(async::Runtime& runtime, async::EventLoop& loop, Surroundings around)
 }
 
 void Lake::start() {
-  if (supervisor_) supervisor_->start(builtin_worker_prefix(coordinator_.state()));
+  if (supervisor_) supervisor_->start(fmt::format("builtin-{}", coordinator_.state().epoch));
   refresh_tables();
   scope_.spawn(follow_tables());
   scope_.spawn(verifier_.run());
@@ -201,15 +199,14 @@ Result<LakeHeartbeatResult> Lake::heartbeat(const LakeHeartbeat& request) {
   return result;
 }
 
-// A worker asks for a permit with an empty heartbeat before each round that it does not skip. The assignment
-// needs one too unless the worker is the built-in one, since any other may be of an earlier release.
+// A worker asks for a permit with an empty heartbeat before each round that it does not skip. Flink's job and
+// earlier releases do not, so their assignments need one.
 Task<Result<LakeHeartbeatResult>> Lake::guarded_heartbeat(LakeHeartbeat request) {
   constexpr async::Duration kPermitTimeout = std::chrono::seconds(5);  // The worker is waiting.
   LakeHeartbeatResult result = STROM_CO_TRY(heartbeat(request));
   const bool asks = request.worker.is_strom && !request.request_table && request.running.empty() &&
                     request.finished.empty() && request.failed.empty();
-  const bool is_builtin = request.worker.name.starts_with(builtin_worker_prefix(coordinator_.state()) + "-");
-  if (!asks && (!result.assigned || is_builtin)) co_return result;
+  if (!asks && (!result.assigned || request.asks_for_permits)) co_return result;
   const auto permit = co_await coordinator_.permit_release(scope_.deadline_after(kPermitTimeout));
   if (permit.ok()) co_return result;
   // The worker would retry most other codes until its timeout.

@@ -27,6 +27,7 @@ struct LakeHeartbeat {
   TieringWorker worker;
   std::vector<Entry> failed, running, finished;
   bool request_table = false;
+  bool asks_for_permits = false;
 };
 
 struct LakeHeartbeatResult {

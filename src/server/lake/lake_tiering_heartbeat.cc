@@ -50,7 +50,8 @@ LakeHeartbeat lake_heartbeat_of(const proto::LakeTieringHeartbeatRequest& reques
       .failed = heartbeat_entries(request.failed_tables()),
       .running = heartbeat_entries(request.tiering_tables()),
       .finished = heartbeat_entries(request.finished_tables()),
-      .request_table = request.request_table()};
+      .request_table = request.request_table(),
+      .asks_for_permits = request.strom_asks_for_permits()};
   const std::set<int64_t> forced(request.force_finished_tables().begin(),
                                  request.force_finished_tables().end());
   for (LakeHeartbeat::Entry& entry : heartbeat.finished)
