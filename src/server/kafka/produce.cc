@@ -6,6 +6,7 @@
 
 #include "server/core/batch_order.h"
 #include "server/kafka/batch_checks.h"
+#include "server/kafka/cut_off.h"
 #include "server/kafka/kafka_shard.h"
 #include "server/kafka/partition_errors.h"
 #include "server/kafka/requests.h"
@@ -109,6 +110,10 @@ class ProduceHandler {
     const bool must_queue = !produce.checks.done() || queues_.contains(call.context.connection->id);
     auto appending = must_queue ? append_in_turn(call, produce) : append(call, produce);
     record(call, produce, co_await std::move(appending), order);
+    // A producer retries a timeout at the same server, without asking whether that still leads.
+    if (produce.first_error && produce.first_error->code == ErrorCode::kRequestTimeOut) {
+      if (!(co_await services_.home(check_not_cut_off)).ok()) co_return stale_metadata();
+    }
     if (wants_response) co_return kafka::encode_response(call.header, std::move(produce.response));
     // Only a closed connection makes such a producer refresh its metadata.
     if (produce.first_error)
