@@ -446,6 +446,25 @@ STROM_OPTION(kBackupInterval, "strom.backup.interval", Duration, "1 min", kServe
 STROM_OPTION(kBackupMaxLag, "strom.backup.max-lag", Duration, "5 min", kServer, at_least(10),
              "Interval at which active log segments are rolled and uploaded, which advances the recovery "
              "point of the backup.")
+STROM_OPTION(kBackupCopyDir, "strom.backup.copy.dir", std::string, "", kServer, {},
+             "Directory to which the coordinator copies the backup: a path or s3://bucket/prefix outside "
+             "strom.backup.dir, the remote directories and the warehouse. Empty disables scheduled copies.")
+STROM_OPTION(kBackupCopyInterval, "strom.backup.copy.interval", Duration, "1 h", kCoordinator, at_least(10),
+             "Interval between scheduled copies of the backup.")
+STROM_OPTION(kBackupCopyKeepTime, "strom.backup.copy.keep-time", Duration, "7 d", kCoordinator, at_least(0),
+             "Time for which a scheduled copy's checkpoint is kept. The newest checkpoint never expires.")
+STROM_OPTION(kBackupCopyHoldTimeout, "strom.backup.copy.hold-timeout", Duration, "1 min", kCoordinator,
+             at_least(100),
+             "Time after which remote files are deleted again if a running copy stops responding.")
+
+// Dropped tables.
+STROM_OPTION(
+    kDropKeepTime, "strom.drop.keep-time", Duration, "1 d", kCoordinator, at_least(0),
+    "Time for which a table that was dropped with the command line, SQL or HTTP can be undropped; 0s "
+    "deletes its data at once.")
+STROM_OPTION(
+    kDropKeepAll, "strom.drop.keep-all", bool, "false", kCoordinator, {},
+    "Whether tables and topics that Fluss and Kafka clients drop are also kept for strom.drop.keep-time.")
 
 // Diskless tables.
 STROM_OPTION(

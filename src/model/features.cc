@@ -14,7 +14,8 @@ const Features& supported_features() {
       std::string(feature::kConsumerGroups), std::string(feature::kDisklessTables),
       std::string(feature::kIngest),         std::string(feature::kIngestRepair),
       std::string(feature::kKafkaTopics),    std::string(feature::kLakeLayout),
-      std::string(feature::kPeerIdentity),
+      std::string(feature::kPeerIdentity),   std::string(feature::kBackupCopies),
+      std::string(feature::kLakeRemovals),   std::string(feature::kSequenceGroups),
   };
   return features;
 }

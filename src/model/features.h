@@ -27,6 +27,12 @@ inline constexpr std::string_view kIngest = "ingest";
 inline constexpr std::string_view kIngestRepair = "ingest-repair";
 // A table may have table.storage=object, whose writes an older server would acknowledge from its disk.
 inline constexpr std::string_view kDisklessTables = "diskless-tables";
+// A copy of the backup may hold back the deletion of remote files, which an older server would not wait for.
+inline constexpr std::string_view kBackupCopies = "backup-copies";
+// A lake table may lack rows that its log still has, which an older server would serve and restore.
+inline constexpr std::string_view kLakeRemovals = "lake-removals";
+// A table may have sequence groups, whose late writes an older leader would apply.
+inline constexpr std::string_view kSequenceGroups = "sequence-groups";
 }  // namespace feature
 
 inline constexpr std::string_view kFeaturesNode = "/strom/features";

@@ -124,6 +124,7 @@ STROM_API(kLakeSync, 20011, "STROM_LAKE_SYNC", 0, 0, kCoordinator, kAdmin, kWrit
 STROM_API(kLakeRecord, 20012, "STROM_LAKE_RECORD", 0, 0, kBoth, kAdmin, kDescribe, kTable, LakeRecord)
 STROM_API(kLakeVerify, 20013, "STROM_LAKE_VERIFY", 0, 0, kCoordinator, kAdmin, kWrite, kTable, LakeVerify)
 STROM_API(kLakePause, 20014, "STROM_LAKE_PAUSE", 0, 0, kCoordinator, kAdmin, kAlter, kTable, LakePause)
+STROM_API(kLakeRemove, 20015, "STROM_LAKE_REMOVE", 0, 0, kCoordinator, kAdmin, kWrite, kTable, LakeRemove)
 STROM_API(kAlterUser, 20020, "STROM_ALTER_USER", 0, 0, kCoordinator, kAdmin, kAll, kCluster, AlterUser)
 STROM_API(kListUsers, 20021, "STROM_LIST_USERS", 0, 0, kBoth, kAdmin, kDescribe, kCluster, ListUsers)
 STROM_API(kActAs, 20030, "STROM_ACT_AS", 0, 0, kBoth, kControl, kInternal, kCluster, ActAs)
@@ -136,8 +137,10 @@ STROM_API(kBackupStatus, 20071, "STROM_BACKUP_STATUS", 0, 0, kCoordinator, kAdmi
           BackupStatus)
 STROM_API(kBackupFlush, 20072, "STROM_BACKUP_FLUSH", 0, 0, kTablet, kControl, kInternal, kCluster,
           BackupFlush)
+STROM_API(kBackupHold, 20073, "STROM_BACKUP_HOLD", 0, 0, kCoordinator, kAdmin, kAll, kCluster, BackupHold)
 STROM_API(kDeleteRecords, 20075, "STROM_DELETE_RECORDS", 0, 0, kCoordinator, kControl, kInternal, kCluster,
           DeleteRecords)
+STROM_API(kTruncateLog, 20076, "STROM_TRUNCATE_LOG", 0, 0, kCoordinator, kAdmin, kDrop, kTable, TruncateLog)
 STROM_API(kListTableOffsets, 20080, "STROM_LIST_TABLE_OFFSETS", 0, 0, kTablet, kRead, kDescribe, kTable,
           ListTableOffsets)
 STROM_API(kListGroups, 20090, "STROM_LIST_GROUPS", 0, 0, kTablet, kAdmin, kDescribe, kGroup, ListGroups)
@@ -164,3 +167,9 @@ STROM_API(kAlterRegistry, 20111, "STROM_ALTER_REGISTRY", 0, 0, kCoordinator, kAd
           AlterRegistry)
 STROM_API(kUpdateWalTails, 20120, "STROM_UPDATE_WAL_TAILS", 0, 0, kCoordinator, kControl, kInternal, kCluster,
           UpdateWalTails)
+STROM_API(kPutIf, 20130, "STROM_PUT_IF", 0, 0, kTablet, kWrite, kWrite, kTable, PutIf)
+STROM_API(kListDroppedTables, 20140, "STROM_LIST_DROPPED_TABLES", 0, 0, kCoordinator, kAdmin, kDescribe,
+          kTable, ListDroppedTables)
+STROM_API(kUndropTable, 20141, "STROM_UNDROP_TABLE", 0, 0, kCoordinator, kAdmin, kDrop, kTable, UndropTable)
+STROM_API(kPurgeTable, 20142, "STROM_PURGE_TABLE", 0, 0, kCoordinator, kAdmin, kDrop, kTable, PurgeTable)
+STROM_API(kAttachTable, 20143, "STROM_ATTACH_TABLE", 0, 0, kCoordinator, kAdmin, kAll, kCluster, AttachTable)
