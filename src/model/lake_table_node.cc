@@ -75,6 +75,7 @@ Status parse_own_lake_members(const JsonObject& own, LakeTableNode& node) {
   node.prepared_count = STROM_TRY(own.optional_int64("prepared_count")).value_or(0);
   node.lake_only_since = STROM_TRY(own.optional_int64("lake_only_since")).value_or(0);
   node.holds_writes = own.find("holds_writes") != nullptr;
+  node.is_shared = own.find("shared") != nullptr;
   if (own.find("prepared") == nullptr) return {};
   for (const Json& one : *STROM_TRY(lake_node_array(own, "prepared"))) {
     const JsonObject entry(one, kLakeNodeError, kLakeNodeName);
@@ -92,6 +93,7 @@ Json own_lake_members(const LakeTableNode& node) {
   if (node.prepared_count != 0) own["prepared_count"] = node.prepared_count;
   if (node.lake_only_since != 0) own["lake_only_since"] = node.lake_only_since;
   if (node.holds_writes) own["holds_writes"] = true;
+  if (node.is_shared) own["shared"] = true;
   for (const PreparedOffsets& file : node.prepared) {
     Json entry{{"name", file.name}};
     if (file.losses != 0) entry["losses"] = file.losses;

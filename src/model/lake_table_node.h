@@ -43,6 +43,8 @@ struct LakeTableNode {
   // Snapshots from this number on have all rows that only the lake holds; 0 if there are none.
   int64_t lake_only_since = 0;
   bool holds_writes = false;  // the lake may cover offsets that the logs would use next
+  // The cluster is a restored copy, and the original may use the same lake table, under the same owner stamp.
+  bool is_shared = false;
 
   // Null if there is none.
   const LakeSnapshotEntry* latest() const { return snapshots.empty() ? nullptr : &snapshots.back(); }
