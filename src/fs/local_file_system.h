@@ -4,6 +4,7 @@
 #pragma once
 
 #include "fs/file_system.h"
+#include "fs/parts.h"
 
 namespace strom::fs {
 
@@ -36,6 +37,8 @@ class LocalFileSystem final : public FileSystem {
   async::Task<Status> remove_all(async::EventLoop& loop, std::string directory,
                                  async::Deadline deadline = {}) override;
   async::Task<Result<uint64_t>> free_bytes(async::EventLoop& loop, std::string directory) override;
+  // Like write(), for `size` bytes that arrive in parts. Only `next` can interrupt it.
+  async::Task<Status> write_parts(async::EventLoop& loop, std::string path, uint64_t size, NextPart next);
 
  private:
   async::Runtime& runtime_;

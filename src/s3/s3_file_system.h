@@ -49,6 +49,9 @@ class S3FileSystem final : public fs::FileSystem {
                                           async::Deadline deadline) override;
   async::Task<Result<fs::Content>> download(async::EventLoop& loop, fs::Copy copy,
                                             async::Deadline deadline) override;
+  // Like write(), for `size` bytes that arrive in parts.
+  async::Task<Status> write_parts(async::EventLoop& loop, std::string path, uint64_t size, fs::NextPart next,
+                                  async::Deadline deadline);
 
   // checks.cc
   async::Task<Status> verify(async::EventLoop& loop) override;

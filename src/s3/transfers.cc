@@ -11,10 +11,27 @@ namespace {
 
 constexpr uint64_t kMaxParts = 10'000;
 
-struct FilePart {
-  Slice bytes;
-  uint32_t crc32c = 0;
-};
+Task<Status> send_parts(Objects& objects, MultipartUpload& upload, uint64_t size, uint64_t part_bytes,
+                        const fs::NextPart& next) {
+  for (uint64_t sent = 0; sent < size; sent += part_bytes) {
+    fs::Part part = STROM_CO_TRY(co_await next(std::min(part_bytes, size - sent)));
+    STROM_CO_TRY(co_await objects.upload_part(upload, std::move(part.bytes), part.crc32c));
+  }
+  co_return co_await objects.complete_upload(upload);
+}
+
+Task<Status> put_parts(Objects objects, Location object, uint64_t size, uint64_t part_bytes,
+                       fs::NextPart next) {
+  if (size <= part_bytes) {
+    fs::Part part = STROM_CO_TRY(co_await next(size));
+    co_return co_await objects.put(object, std::move(part.bytes), part.crc32c);
+  }
+  MultipartUpload upload = STROM_CO_TRY(co_await objects.begin_upload(object));
+  const Status uploaded =
+      co_await send_parts(objects, upload, size, std::max(part_bytes, size / kMaxParts + 1), next);
+  if (!uploaded.ok()) co_await objects.abort_upload(upload);
+  co_return uploaded;
+}
 
 // One transfer between a local file and an object. Disk calls are awaited to their end, so they may use
 // `this`.
@@ -30,16 +47,11 @@ class Transfer {
 
   Task<Result<fs::Content>> upload(uint64_t part_bytes) {
     const uint64_t size = STROM_CO_TRY(co_await on_disk([this] { return open_source(); }));
-    if (size <= part_bytes) {
-      FilePart part = STROM_CO_TRY(co_await on_disk([this, size] { return read_part(size); }));
-      STROM_CO_TRY(co_await objects_.put(object_, std::move(part.bytes), part.crc32c));
-      co_return content_;
-    }
-    MultipartUpload upload = STROM_CO_TRY(co_await objects_.begin_upload(object_));
-    const Status uploaded = co_await upload_parts(upload, size, std::max(part_bytes, size / kMaxParts + 1));
-    if (uploaded.ok()) co_return content_;
-    co_await objects_.abort_upload(upload);
-    co_return uploaded.error();
+    const fs::NextPart next = [this](uint64_t length) {
+      return on_disk([this, length] { return read_part(length); });
+    };
+    STROM_CO_TRY(co_await put_parts(objects_, object_, size, part_bytes, next));
+    co_return content_;
   }
 
   Task<Result<fs::Content>> download(uint64_t part_bytes) {
@@ -61,25 +73,16 @@ class Transfer {
     co_return result;
   }
 
-  Task<Status> upload_parts(MultipartUpload& upload, uint64_t size, uint64_t part_bytes) {
-    while (content_.size < size) {
-      const uint64_t length = std::min(part_bytes, size - content_.size);
-      FilePart part = STROM_CO_TRY(co_await on_disk([this, length] { return read_part(length); }));
-      STROM_CO_TRY(co_await objects_.upload_part(upload, std::move(part.bytes), part.crc32c));
-    }
-    co_return co_await objects_.complete_upload(upload);
-  }
-
   Result<uint64_t> open_source() {
     file_ = STROM_TRY(runtime_.disk().open(path_, async::OpenMode::kRead));
     return file_->size();
   }
 
-  Result<FilePart> read_part(uint64_t length) {
+  Result<fs::Part> read_part(uint64_t length) {
     const SharedBuffer buffer(length);
     if (STROM_TRY(file_->read(content_.size, buffer.bytes())) != length)
       return make_error(ErrorCode::kStorage, "{} was truncated during its upload", path_);
-    return FilePart{Slice(buffer), count(buffer.bytes())};
+    return fs::Part{Slice(buffer), count(buffer.bytes())};
   }
 
   Task<Status> download_parts(uint64_t part_bytes) {
@@ -153,6 +156,14 @@ Task<Result<fs::Content>> S3FileSystem::download(async::EventLoop& loop, fs::Cop
   if (permit == nullptr) co_return fs::interrupted(copy.from, deadline);
   Transfer transfer(runtime_, loop, objects(loop, deadline), std::move(object), std::move(path));
   co_return co_await transfer.download(config_.part_bytes);
+}
+
+Task<Status> S3FileSystem::write_parts(async::EventLoop& loop, std::string path, uint64_t size,
+                                       fs::NextPart next, async::Deadline deadline) {
+  if (!is_s3_uri(path)) co_return co_await local_.write_parts(loop, std::move(path), size, std::move(next));
+  Location object = STROM_CO_TRY(parse_location(path));
+  co_return co_await put_parts(objects(loop, deadline), std::move(object), size, config_.part_bytes,
+                               std::move(next));
 }
 
 }  // namespace strom::s3

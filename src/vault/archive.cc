@@ -1,4 +1,4 @@
-#include "server/storage/archive.h"
+#include "vault/archive.h"
 
 #include <array>
 
@@ -6,10 +6,9 @@
 #include "base/endian.h"
 #include "base/parse_integer.h"
 #include "fs/limits.h"
-#include "metastore/tree.h"
 #include "model/server_registration.h"
 
-namespace strom::server::backup {
+namespace strom::vault {
 
 namespace {
 
@@ -25,6 +24,11 @@ void append_word(Buffer& to, uint32_t value) {
 void append_field(Buffer& to, std::string_view text) {
   append_word(to, static_cast<uint32_t>(text.size()));
   append(to, as_bytes(text));
+}
+
+// The metadata store aborts on any other path.
+bool is_node_path(std::string_view path) {
+  return path == "/" || (path.starts_with('/') && !path.ends_with('/') && !path.contains("//"));
 }
 
 Result<std::string> take_field(ByteView& rest) {
@@ -58,7 +62,7 @@ Result<Nodes> parse_archive(ByteView bytes) {
   for (ByteView rest = covered.subspan(kArchiveMagic.size()); !rest.empty();) {
     std::string path = STROM_TRY(take_field(rest));
     std::string data = STROM_TRY(take_field(rest));
-    if (!metastore::is_valid_path(path) || (!nodes.empty() && path <= nodes.rbegin()->first))
+    if (!is_node_path(path) || (!nodes.empty() && path <= nodes.rbegin()->first))
       return make_error(ErrorCode::kCorruptRecord, "node {} has an invalid or unsorted path", nodes.size());
     nodes.emplace_hint(nodes.end(), std::move(path), std::move(data));
   }
@@ -107,4 +111,4 @@ std::optional<int64_t> parse_decimal(std::string_view text) {
   return text.size() > kMaxDigits || text.starts_with('-') ? std::nullopt : parse_integer(text);
 }
 
-}  // namespace strom::server::backup
+}  // namespace strom::vault

@@ -1,0 +1,1 @@
+strom_module(vault DEPS base json async model fs s3)

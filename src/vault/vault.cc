@@ -1,0 +1,177 @@
+#include "vault/vault.h"
+
+#include <algorithm>
+#include <ctime>
+
+#include <fmt/chrono.h>
+#include <sys/stat.h>
+
+#include "fs/uri.h"
+#include "model/cluster_marker.h"
+#include "s3/aws_transport.h"
+#include "s3/s3_file_system.h"
+
+namespace strom::vault {
+
+using async::Task;
+using model::Timestamp;
+
+namespace {
+
+constexpr std::string_view kCheckpointSuffix = ".checkpoint";
+
+std::string utc_text(Timestamp time) {
+  const std::time_t seconds = time.value / 1000;
+  std::tm parts{};
+  if (time.value < 0 || gmtime_r(&seconds, &parts) == nullptr) return fmt::to_string(time.value);
+  return fmt::format("{:%Y-%m-%d %H:%M:%S}.{:03}Z", parts, time.value % 1000);
+}
+
+// A new file system has lost+found, and a killed claim leaves its temporary file.
+bool is_foreign(const fs::FileEntry& entry) {
+  return entry.name != "lost+found" && !entry.name.starts_with(kMarkerFile);
+}
+
+}  // namespace
+
+Address Address::parse(std::string_view text) {
+  constexpr std::string_view kSeparator = "?config=";
+  const size_t at = text.find(kSeparator);
+  if (at == std::string_view::npos) return {.directory = std::string(text), .config_file = ""};
+  return {.directory = std::string(text.substr(0, at)),
+          .config_file = std::string(text.substr(at + kSeparator.size()))};
+}
+
+Result<std::unique_ptr<fs::FileSystem>> open_store(async::Runtime& runtime, const std::string& directory,
+                                                   const Options& options) {
+  if (!s3::is_s3_uri(directory) && !s3::Config::is_enabled(options))
+    return fs::open_file_system(runtime, directory);
+  s3::Config config = STROM_TRY(s3::Config::from(options, s3::process_environment));
+  auto transport = STROM_TRY(s3::make_aws_transport(config));
+  return s3::S3FileSystem::open(runtime, directory, std::move(config), std::move(transport));
+}
+
+Result<Vault> Vault::open(async::Runtime& runtime, std::string_view address, const Options& options) {
+  const Address parsed = Address::parse(address);
+  const bool is_on_s3 = s3::is_s3_uri(parsed.directory);
+  const bool is_valid = is_on_s3 ? s3::parse_location(parsed.directory).ok()
+                                 : fs::local_path(parsed.directory).ok() && !parsed.directory.empty();
+  if (!is_valid || parsed.directory.contains('?') || (!is_on_s3 && !parsed.config_file.empty())) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "invalid location of a copy '{}'; expected a directory, s3://BUCKET/PREFIX or "
+                      "s3://BUCKET/PREFIX?config=FILE",
+                      parsed.directory.substr(0, parsed.directory.find('?')));
+  }
+  if (!is_on_s3) return Vault(STROM_TRY(fs::open_file_system(runtime, parsed.directory)));
+  if (parsed.config_file.empty()) return Vault(STROM_TRY(open_store(runtime, parsed.directory, options)));
+  const Options own = STROM_TRY(Options::from_settings(STROM_TRY(read_option_file(parsed.config_file))));
+  if (!own.unknown_keys().empty()) {
+    return make_error(ErrorCode::kInvalidConfig, "{} has the unknown key {}; expected s3.* options",
+                      parsed.config_file, own.unknown_keys().front());
+  }
+  return Vault(STROM_TRY(open_store(runtime, parsed.directory, own)));
+}
+
+std::string Vault::path_of(const File& file) const { return async::join_path(root(), file.object); }
+
+std::string Vault::path_of(Timestamp checkpoint) const {
+  return async::join_path(root(), fmt::format("checkpoints/{}{}", checkpoint.value, kCheckpointSuffix));
+}
+
+Task<Result<std::optional<std::string>>> Vault::owner(async::EventLoop& loop) const {
+  const std::string path = async::join_path(root(), kMarkerFile);
+  const auto content = STROM_CO_TRY(co_await files_->read(loop, path));
+  if (!content) co_return std::optional<std::string>();
+  const auto marker = model::ClusterMarker::parse_json(as_text(*content));
+  if (!marker.ok()) co_return make_error(ErrorCode::kCorruptRecord, "{} is corrupt; delete it", path);
+  co_return std::optional(marker->id);
+}
+
+Task<Status> Vault::claim(async::EventLoop& loop, std::string cluster) const {
+  std::optional<std::string> found = STROM_CO_TRY(co_await owner(loop));
+  if (!found) {
+    const auto entries = STROM_CO_TRY(co_await files_->list(loop, root()));
+    // The checkpoints of a copy that has lost its marker name their cluster too.
+    const auto times = STROM_CO_TRY(co_await list(loop));
+    if (!times.empty()) {
+      found = STROM_CO_TRY(co_await read(loop, times.back())).cluster;
+    } else if (const auto other = std::ranges::find_if(entries, is_foreign); other != entries.end()) {
+      co_return make_error(ErrorCode::kInvalidConfig,
+                           "{} contains {} and is not a copy of a backup; choose an empty directory", root(),
+                           other->name);
+    }
+    const std::string marker = model::ClusterMarker{found.value_or(cluster)}.to_json();
+    STROM_CO_TRY(co_await files_->create(loop, async::join_path(root(), kMarkerFile),
+                                         Buffer(marker.begin(), marker.end())));
+    found = STROM_CO_TRY(co_await owner(loop));
+  }
+  if (found != cluster) {
+    co_return make_error(ErrorCode::kInvalidConfig,
+                         "{} holds copies of cluster {}, expected {}; give each cluster its own directory",
+                         root(), found.value_or("unknown"), cluster);
+  }
+  // A copy holds secrets and rows. Existing directories keep their mode, and the writes report failures.
+  if (const auto local = fs::local_path(root()); local.ok()) {
+    for (const std::string_view name : {"checkpoints", "files"})
+      ::mkdir(async::join_path(*local, name).c_str(), 0700);
+  }
+  co_return Status();
+}
+
+Task<Result<std::vector<Timestamp>>> Vault::list(async::EventLoop& loop) const {
+  std::vector<Timestamp> times;
+  const std::string directory = async::join_path(root(), "checkpoints");
+  for (const fs::FileEntry& entry : STROM_CO_TRY(co_await files_->list(loop, directory))) {
+    if (!entry.name.ends_with(kCheckpointSuffix)) continue;
+    const auto time = parse_decimal(entry.name.substr(0, entry.name.size() - kCheckpointSuffix.size()));
+    if (time) times.emplace_back(*time);
+  }
+  std::ranges::sort(times);
+  co_return times;
+}
+
+Task<Result<Checkpoint>> Vault::read(async::EventLoop& loop, Timestamp time) const {
+  const std::string path = path_of(time);
+  const auto bytes = STROM_CO_TRY(co_await files_->read(loop, path));
+  if (!bytes) co_return make_error(ErrorCode::kCorruptRecord, Cause::kNotFound, "{} not found", path);
+  Result<Checkpoint> checkpoint = Checkpoint::parse(*bytes);
+  if (checkpoint.code() == ErrorCode::kCorruptRecord)
+    co_return in_context(checkpoint.error(), "{} is corrupt", path);
+  if (!checkpoint.ok()) co_return in_context(checkpoint.error(), "failed to read {}", path);
+  if (checkpoint->time != time) {
+    co_return make_error(ErrorCode::kCorruptRecord, "{} holds the checkpoint of {}; was it renamed?", path,
+                         utc_text(checkpoint->time));
+  }
+  co_return checkpoint;
+}
+
+Task<Result<Checkpoint>> Vault::choose(async::EventLoop& loop, std::optional<Timestamp> at) const {
+  const std::vector<Timestamp> times = STROM_CO_TRY(co_await list(loop));
+  if (times.empty()) {
+    co_return make_error(ErrorCode::kInvalidConfig,
+                         "{} has no checkpoint; expected a directory that `strom backup copy` has filled",
+                         root());
+  }
+  const auto after = at ? std::ranges::upper_bound(times, *at) : times.end();
+  if (after == times.begin()) {
+    co_return make_error(ErrorCode::kInvalidConfig,
+                         "{} has no checkpoint from before {}; its oldest is of {}, and its newest of {}",
+                         root(), utc_text(at.value_or(Timestamp())), utc_text(times.front()),
+                         utc_text(times.back()));
+  }
+  co_return co_await read(loop, *std::prev(after));
+}
+
+Task<Status> Vault::write(async::EventLoop& loop, const Checkpoint& checkpoint) const {
+  Buffer bytes = checkpoint.encode();
+  if (bytes.size() > kMaxArchiveBytes) {
+    co_return make_error(ErrorCode::kRecordTooLarge, "the copy's checkpoint has {} bytes, the limit is {}",
+                         bytes.size(), kMaxArchiveBytes);
+  }
+  // What a restore would refuse must not replace what it accepts.
+  if (const auto parsed = Checkpoint::parse(bytes); !parsed.ok())
+    co_return in_context(parsed.error(), "the copy's checkpoint is invalid");
+  co_return co_await files_->write(loop, path_of(checkpoint.time), std::move(bytes));
+}
+
+}  // namespace strom::vault
