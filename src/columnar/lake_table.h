@@ -160,6 +160,13 @@ class LakeTable {
 };
 
 // A `path` is the table's name in the catalog: model::lake_path().
+class DroppedTables;
+
+struct LakeOwnership {
+  std::string owner;  // It is empty before the first round, and under Fluss's Flink job.
+  bool has_snapshots = false;
+};
+
 class Catalog {
  public:
   virtual ~Catalog() = default;
@@ -175,6 +182,10 @@ class Catalog {
   // repeated call completes an interrupted one.
   virtual Status purge_table(const model::TablePath& path,
                              const std::function<bool(const std::string&)>& is_own) = 0;
+  // Nullopt if the table does not exist. It works for any part of a table that a move or a purge has left.
+  virtual Result<std::optional<LakeOwnership>> ownership(const model::TablePath& path) = 0;
+  // The catalog outlives the result.
+  virtual std::unique_ptr<DroppedTables> dropped_tables() = 0;
   // Applies added columns and changed properties. Idempotent.
   virtual Status alter_table(const model::TablePath& path, const model::TableDescriptor& previous,
                              const model::TableDescriptor& descriptor) = 0;

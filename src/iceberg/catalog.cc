@@ -30,10 +30,7 @@ Result<Updates> adoption(const Metadata& metadata, const model::TableDescriptor&
 Error adoption_failure(const model::TablePath& path, const Error& error) {
   if (error.code != ErrorCode::kInvalidTable) return error;
   return make_error(ErrorCode::kLakeTableAlreadyExist,
-                    "Iceberg table {0} already exists and cannot be reused ({1}). Use another table name, "
-                    "or rename it in the Iceberg catalog. To keep the rows of a dropped table, create the "
-                    "table without a lake and run `strom lake repair {0} --take-over`",
-                    path, error.message);
+                    "Iceberg table {} already exists and cannot be reused ({})", path, error.message);
 }
 
 class IcebergCatalog final : public columnar::Catalog {
@@ -67,6 +64,15 @@ class IcebergCatalog final : public columnar::Catalog {
     if (!is_own(owner == properties.end() ? "" : owner->second)) return {};
     return metastore_->purge(path, **existing);
   }
+
+  Result<std::optional<columnar::LakeOwnership>> ownership(const model::TablePath& path) override {
+    const Result<MetadataPtr> existing = metastore_->load(path, nullptr);
+    if (existing.code() == ErrorCode::kTableNotExist) return std::optional<columnar::LakeOwnership>();
+    if (!existing.ok()) return existing.error();
+    return std::optional(columnar::LakeOwnership{(*existing)->owner(), !(*existing)->snapshots.empty()});
+  }
+
+  std::unique_ptr<columnar::DroppedTables> dropped_tables() override { return metastore_->dropped_tables(); }
 
   Status alter_table(const model::TablePath& path, const model::TableDescriptor& previous,
                      const model::TableDescriptor& descriptor) override {

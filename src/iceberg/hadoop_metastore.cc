@@ -228,6 +228,17 @@ class HadoopMetastore final : public Metastore {
                             VersionFiles(store_, location(path)).path(current.version));
   }
 
+  std::unique_ptr<columnar::DroppedTables> dropped_tables() override {
+    const auto version = [](std::string_view name) -> std::optional<int64_t> {
+      constexpr std::string_view kDirectory = "metadata/";
+      const int64_t number =
+          name.starts_with(kDirectory) ? version_of_file(name.substr(kDirectory.size())) : 0;
+      return number > 0 ? std::optional(number) : std::nullopt;
+    };
+    return columnar::open_dropped_directories(
+        store_, {warehouse_, [this](const model::TablePath& path) { return location(path); }, version});
+  }
+
   Result<MetadataPtr> commit(const model::TablePath& path, const Metadata& base,
                              const Updates& updates) override {
     const VersionFiles files(store_, location(path));

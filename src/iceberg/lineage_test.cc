@@ -167,6 +167,7 @@ class RebasingMetastore final : public Metastore {
   Status purge(const model::TablePath& path, const Metadata& current) override {
     return files_.purge(path, current);
   }
+  std::unique_ptr<columnar::DroppedTables> dropped_tables() override { return files_.dropped_tables(); }
   Result<MetadataPtr> commit(const model::TablePath& path, const Metadata& /*base*/,
                              const Updates& updates) override {
     ++commits;

@@ -4,6 +4,7 @@
 
 #include <memory>
 
+#include "columnar/dropped_tables.h"
 #include "iceberg/layout.h"
 #include "lake/cloud.h"
 #include "model/properties.h"
@@ -28,6 +29,8 @@ class Metastore {
   virtual Result<bool> create(const model::TablePath& path, const NewTable& table) = 0;
   // Deletes the table that was loaded as `current`, and its files if the catalog allows that.
   virtual Status purge(const model::TablePath& path, const Metadata& current) = 0;
+  // The metastore outlives the result.
+  virtual std::unique_ptr<columnar::DroppedTables> dropped_tables() = 0;
   // The new metadata, or null if another commit came first. After an error, the updates may have been applied
   // or may still be (LAKE-4).
   virtual Result<MetadataPtr> commit(const model::TablePath& path, const Metadata& base,

@@ -84,6 +84,55 @@ std::string namespace_location(const RestResponse& response) {
   return location.ok() ? without_final_slashes(*location) : "";
 }
 
+// Some catalogs insist on deleting the files, and others refuse to.
+Status purge_rest_table(RestClient& client, const model::TablePath& path) {
+  RestResponse response =
+      STROM_TRY(client.send({.resource = table_resource(path) + "?purgeRequested=true", .deletes = true}));
+  if (response.status == 400 || response.status == 403)
+    response = STROM_TRY(client.send({.resource = table_resource(path), .deletes = true}));
+  if (response.succeeded() || response.status == 404) return {};
+  return client.failure(fmt::format("drop table {}", path), response);
+}
+
+// A dropped table stays in its namespace, whose rights therefore suffice, and its files stay in place.
+class RenamedTables final : public columnar::DroppedTables {
+ public:
+  explicit RenamedTables(RestClient& client) : client_(client) {}
+
+  Result<std::optional<Moved>> find(const columnar::DroppedName& name) override {
+    const model::TablePath path = renamed(name);
+    const RestResponse response = STROM_TRY(client_.send({table_resource(path)}));
+    if (response.status == 404 && !response.body.contains("NoSuchWarehouse")) return std::optional<Moved>();
+    if (!response.succeeded()) return client_.failure(fmt::format("load table {}", path), response);
+    Json body = STROM_TRY(table_body(path, response));
+    const Metadata metadata = STROM_TRY(naming_table(path, parse_metadata(std::move(body["metadata"]))));
+    return std::optional(Moved{without_final_slashes(metadata.location)});
+  }
+
+  Status move_away(const columnar::DroppedName& name) override { return rename(name.path, renamed(name)); }
+  Status move_back(const columnar::DroppedName& name) override { return rename(renamed(name), name.path); }
+  Status purge(const columnar::DroppedName& name) override {
+    return purge_rest_table(client_, renamed(name));
+  }
+
+ private:
+  static model::TablePath renamed(const columnar::DroppedName& name) {
+    return {name.path.database, fmt::format("{}__dropped_{}", name.path.table, name.key)};
+  }
+
+  Status rename(const model::TablePath& from, const model::TablePath& to) {
+    const auto identifier = [](const model::TablePath& path) {
+      return Json{{"namespace", Json::array({path.database})}, {"name", path.table}};
+    };
+    const Json request = {{"source", identifier(from)}, {"destination", identifier(to)}};
+    const RestResponse response = STROM_TRY(client_.send({"tables/rename", json::print(request)}));
+    if (response.succeeded()) return {};
+    return client_.failure(fmt::format("rename table {} to {}", from, to), response);
+  }
+
+  RestClient& client_;
+};
+
 class RestMetastore final : public Metastore {
  public:
   RestMetastore(const model::Properties& options, lake::Store& store, std::shared_ptr<lake::Cloud> cloud,
@@ -122,14 +171,12 @@ class RestMetastore final : public Metastore {
     return unless_it_exists(path, std::move(error));
   }
 
-  // Some catalogs insist on deleting the files, and others refuse to.
   Status purge(const model::TablePath& path, const Metadata& /*current*/) override {
-    RestResponse response =
-        STROM_TRY(client_.send({.resource = table_resource(path) + "?purgeRequested=true", .deletes = true}));
-    if (response.status == 400 || response.status == 403)
-      response = STROM_TRY(client_.send({.resource = table_resource(path), .deletes = true}));
-    if (response.succeeded() || response.status == 404) return {};
-    return client_.failure(fmt::format("drop table {}", path), response);
+    return purge_rest_table(client_, path);
+  }
+
+  std::unique_ptr<columnar::DroppedTables> dropped_tables() override {
+    return std::make_unique<RenamedTables>(client_);
   }
 
   Result<MetadataPtr> commit(const model::TablePath& path, const Metadata& base,

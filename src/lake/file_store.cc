@@ -103,6 +103,30 @@ Status FileStore::remove(const std::string& path) {
   });
 }
 
+Result<bool> FileStore::rename_directory(const std::string& from, const std::string& to) {
+  const auto source = fs::local_path(from);
+  const auto target = fs::local_path(to);
+  if (!source.ok() || !target.ok()) return false;
+  async::Disk& disk = runtime_.disk();
+  STROM_TRY(fs::make_directories(disk, async::parent_path(*target)));
+  if (!disk.rename(*source, *target).ok()) return false;  // They may be on different file systems.
+  for (const std::string& path : {*target, *source}) STROM_TRY(disk.sync_directory(async::parent_path(path)));
+  return true;
+}
+
+Status FileStore::remove_empty_directories(const std::string& directory) {
+  if (!fs::local_path(directory).ok()) return {};
+  std::vector<std::string> found{directory};
+  for (size_t i = 0; i < found.size(); ++i) {
+    for (const fs::FileEntry& entry : STROM_TRY(list(found[i]))) {
+      if (entry.is_directory) found.push_back(found[i] + "/" + entry.name);
+    }
+  }
+  for (; !found.empty(); found.pop_back())
+    STROM_TRY(runtime_.disk().remove_if_empty(STROM_TRY(fs::local_path(found.back()))));
+  return {};
+}
+
 int64_t FileStore::now_ms() { return runtime_.clock().wall_ms(); }
 
 }  // namespace strom::lake

@@ -24,6 +24,8 @@ class FileStore final : public Store {
   Status upload(const std::string& local_path, const std::string& path) override;
   Result<std::vector<fs::FileEntry>> list(const std::string& directory) override;
   Status remove(const std::string& path) override;
+  Result<bool> rename_directory(const std::string& from, const std::string& to) override;
+  Status remove_empty_directories(const std::string& directory) override;
   int64_t now_ms() override;
   uint64_t random() override { return runtime_.random(); }
 

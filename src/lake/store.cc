@@ -24,7 +24,8 @@ Status remove_all(Store& store, const std::string& directory, const std::string&
       }
     }
   }
-  return store.remove(last);
+  STROM_TRY(store.remove(last));
+  return store.remove_empty_directories(directory);
 }
 
 std::string normalize_path(std::string_view path) {

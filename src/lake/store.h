@@ -34,6 +34,12 @@ class Store {
   virtual Result<std::vector<fs::FileEntry>> list(const std::string& directory) = 0;
   // Succeeds if the file does not exist.
   virtual Status remove(const std::string& path) = 0;
+  // Renames a directory atomically and durably. False if the store cannot do that, or not for these two.
+  virtual Result<bool> rename_directory(const std::string& /*from*/, const std::string& /*to*/) {
+    return false;
+  }
+  // Removes the directories without files at and below `directory`. An object store has none.
+  virtual Status remove_empty_directories(const std::string& /*directory*/) { return {}; }
 
   // Milliseconds since the epoch.
   virtual int64_t now_ms() = 0;

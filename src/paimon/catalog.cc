@@ -1,5 +1,7 @@
 #include "paimon/catalog.h"
 
+#include "base/parse_integer.h"
+#include "columnar/dropped_tables.h"
 #include "lake/hidden_properties.h"
 #include "model/lake_path.h"
 #include "paimon/evolution.h"
@@ -49,6 +51,25 @@ class FileCatalog final : public columnar::Catalog {
     if (!schema) return schema.code() == ErrorCode::kTableNotExist ? Status() : schema.error();
     if (!is_own((*schema)->option(lake::kOwnerProperty))) return {};
     return lake::remove_all(store_, directory.root(), directory.schema_path((*schema)->id));
+  }
+
+  Result<std::optional<columnar::LakeOwnership>> ownership(const model::TablePath& path) override {
+    TableDirectory directory(store_, root_of(path));
+    const Result<TableSchemaPtr> schema = directory.latest_schema();
+    if (schema.code() == ErrorCode::kTableNotExist) return std::optional<columnar::LakeOwnership>();
+    if (!schema) return schema.error();
+    const bool has_data =
+        !STROM_TRY(directory.snapshot_ids()).empty() || !STROM_TRY(tag_and_branch_paths(directory)).empty();
+    return std::optional(columnar::LakeOwnership{(*schema)->option(lake::kOwnerProperty), has_data});
+  }
+
+  std::unique_ptr<columnar::DroppedTables> dropped_tables() override {
+    const auto version = [](std::string_view name) -> std::optional<int64_t> {
+      constexpr std::string_view kPrefix = "schema/schema-";
+      return name.starts_with(kPrefix) ? parse_integer<int64_t>(name.substr(kPrefix.size())) : std::nullopt;
+    };
+    return columnar::open_dropped_directories(
+        store_, {warehouse_, [this](const model::TablePath& path) { return root_of(path); }, version});
   }
 
   Status alter_table(const model::TablePath& path, const model::TableDescriptor& previous,
@@ -122,12 +143,8 @@ class FileCatalog final : public columnar::Catalog {
     const bool has_data =
         !STROM_TRY(directory.snapshot_ids()).empty() || !STROM_TRY(tag_and_branch_paths(directory)).empty();
     const auto exists = [&](std::string_view reason) {
-      return make_error(
-          ErrorCode::kLakeTableAlreadyExist,
-          "Paimon table {} already exists and cannot be reused: {}. Use another table name, or move it away. "
-          "To keep the rows of a dropped table, create the table without a lake and run `strom lake repair "
-          "{} --take-over`",
-          directory.root(), reason, path);
+      return make_error(ErrorCode::kLakeTableAlreadyExist,
+                        "Paimon table {} already exists and cannot be reused: {}", directory.root(), reason);
     };
     if (has_data && !allow_data) return exists("it has snapshots");
     remove_secrets(schema, descriptor);
