@@ -41,6 +41,7 @@ struct PutRequest {
   KeyRouting routing = {};
   std::optional<model::SourceCondition> source = std::nullopt;  // The caller checks the loss epoch.
   bool may_resume = false;                                      // See log::AppendOptions.
+  PutCondition* condition = nullptr;  // It outlives the put, and has its outcome afterwards.
 };
 
 struct PutResult {

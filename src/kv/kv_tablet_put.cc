@@ -1,6 +1,7 @@
 // The writing half of KvTablet: puts, and lookups that insert what is not there.
 
 #include "kv/kv_tablet_call.h"
+#include "kv/put_condition.h"
 #include "kv/put_merge.h"
 
 namespace strom::kv {
@@ -142,7 +143,8 @@ Task<Result<KvTablet::Write>> KvTablet::merge(PutRequest request) {
   const auto merger =
       STROM_CO_TRY(table->merger({.target_columns = std::move(targets), .overwrite = request.overwrite}));
   const ExpiryCutoff cutoff = table->values()->cutoff(wall_time());
-  PutMerge merge(*table, *merger, batch.schema(), records, cutoff, request.routing);
+  if (request.condition != nullptr) STROM_CO_TRY(request.condition->bind(table, request.records));
+  PutMerge merge(*table, *merger, batch.schema(), records, cutoff, request.routing, request.condition);
   STROM_CO_TRY(co_await reserve_ids(merge.ids_needed()));
   const StoredValues old = STROM_CO_TRY(co_await read_newest(merge.keys_to_read()));
   ChangelogBuilder changelog(table->rows(), batch.writer(), batch.sequence());
@@ -158,7 +160,9 @@ Task<Result<PutResult>> KvTablet::put(PutRequest request) {
   auto self = shared_from_this();
   Call call(*this);
   STROM_CO_TRY(usable());
+  PutCondition* const condition = request.condition;
   const auto appended = STROM_CO_TRY(co_await append(STROM_CO_TRY(co_await merge(std::move(request)))));
+  if (condition != nullptr && appended.duplicate) condition->defer_to(appended.base_offset);
   co_return PutResult{appended.next_offset, pressure()};
 }
 

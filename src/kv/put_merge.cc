@@ -4,6 +4,7 @@
 
 #include "base/fetch_ahead.h"
 #include "kv/key_index.h"
+#include "kv/put_condition.h"
 
 namespace strom::kv {
 
@@ -29,7 +30,8 @@ Status check_schema(const Table& table, model::SchemaId schema) {
 }
 
 PutMerge::PutMerge(const Table& table, const Merger& merger, model::SchemaId schema,
-                   std::span<const format::KvRecord> records, ExpiryCutoff cutoff, KeyRouting routing)
+                   std::span<const format::KvRecord> records, ExpiryCutoff cutoff, KeyRouting routing,
+                   PutCondition* condition)
     : table_(table),
       values_(*table.values()),
       merger_(merger),
@@ -37,7 +39,9 @@ PutMerge::PutMerge(const Table& table, const Merger& merger, model::SchemaId sch
       records_(records),
       cutoff_(cutoff),
       routing_(routing),
-      blind_(table.logs_results_only() && !merger.looks_at_old() && table.id_column() == nullptr) {
+      condition_(condition),
+      blind_(condition == nullptr && table.logs_results_only() && !merger.looks_at_old() &&
+             table.id_column() == nullptr) {
   KeyIndex<> positions;
   positions.reserve(records.size());
   keys_.reserve(records.size());
@@ -99,6 +103,8 @@ Status PutMerge::check_routing(const format::KvRecord& record, const Key& key) {
 }
 
 Status PutMerge::run(const StoredValues& old, IdPool& ids, ChangelogBuilder& changelog) {
+  if (condition_ != nullptr && keys_.size() != records_.size())
+    return make_error(ErrorCode::kCorruptRecord, "duplicate key in a batch of a conditional write");
   for (size_t i = 0; i < read_.size(); ++i) {
     if (old[i]) keys_[read_[i]].old = &*old[i];
   }
@@ -111,10 +117,14 @@ Status PutMerge::run(const StoredValues& old, IdPool& ids, ChangelogBuilder& cha
       written = STROM_TRY(table_.written_rows().accept(record.key, written, made_));
     }
     if (routing_.bucket_count > 1) STROM_TRY(check_routing(record, key));
+    if (condition_ != nullptr && !STROM_TRY(condition_->holds(i, key.row))) continue;
     const Merged merged =
         STROM_TRY(record.is_delete() ? merger_.remove(key.row, made_) : merger_.put(key.row, written, made_));
     if (merged.kind == Merged::Kind::kRow) STROM_TRY(put(key, merged, ids, changelog));
     if (merged.kind == Merged::Kind::kRemoved) STROM_TRY(remove(key, changelog));
+  }
+  for (size_t i = 0; condition_ != nullptr && i < keys_.size(); ++i) {
+    if (!keys_[i].changed) condition_->skip(i);
   }
   return {};
 }

@@ -17,6 +17,8 @@
 
 namespace strom::kv {
 
+class PutCondition;
+
 // Returns the batch that is all of `bytes`, after checking its CRC.
 Result<format::KvBatchView> parse_put(ByteView bytes);
 Status check_schema(const Table& table, model::SchemaId schema);
@@ -37,10 +39,11 @@ struct KeyRouting {
 
 class PutMerge {
  public:
-  // `schema`: of the records' rows. All arguments outlive it. Expired rows count as absent.
+  // `schema`: of the records' rows. All arguments outlive it. Expired rows count as absent. With a
+  // bound `condition`, no key may come twice, and run() tells it which records changed nothing.
   PutMerge(const Table& table, const Merger& merger, model::SchemaId schema,
            std::span<const format::KvRecord> records, ExpiryCutoff cutoff = kNothingExpired,
-           KeyRouting routing = {});
+           KeyRouting routing = {}, PutCondition* condition = nullptr);
 
   // Keys whose values decide what is written, each once.
   const std::vector<HashedKey>& keys_to_read() const { return keys_to_read_; }
@@ -78,6 +81,7 @@ class PutMerge {
   const std::span<const format::KvRecord> records_;
   const ExpiryCutoff cutoff_;
   const KeyRouting routing_;
+  PutCondition* const condition_;
   const bool blind_;  // whole rows replace what was there, and nobody wants to know what that was
   std::vector<Key> keys_;
   std::vector<uint32_t> key_of_record_;  // position in keys_

@@ -14,6 +14,7 @@ size_t group_of(int16_t api_key, bool from_follower) {
     case ApiKey::kProduceLog:
       return 0;
     case ApiKey::kPutKv:
+    case ApiKey::kPutIf:
       return 1;
     case ApiKey::kLookup:
       return 2;

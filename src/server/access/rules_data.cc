@@ -41,6 +41,9 @@ Task<rpc::Response> guard_buckets(GuardedCall call) {
     writes = request.insert_if_not_exists.value_or(false);
     if (writes && allowed.ok()) allowed = call.require(request.table, auth::Operation::kWrite);
   }
+  // The outcome of a conditional write reveals stored values.
+  if (call.row.key == rpc::ApiKey::kPutIf && allowed.ok())
+    allowed = call.require(request.table, auth::Operation::kRead);
   if (allowed.ok()) co_return co_await call.pass();
   // The Rust and Python writers take any error of the whole request for a network error, and retry forever.
   const bool per_bucket = call.row.kind == rpc::ApiKind::kWrite &&
@@ -135,6 +138,7 @@ void add_data_rules(AccessRules& rules) {
   using enum rpc::ApiKey;
   rules[kProduceLog] = guard_buckets<rpc::ProduceLogRequest, rpc::ProduceLogResponse>;
   rules[kPutKv] = guard_buckets<rpc::PutKvRequest, rpc::PutKvResponse>;
+  rules[kPutIf] = rules[kPutKv];  // Its messages extend those of PUT_KV.
   rules[kLookup] = guard_buckets<rpc::LookupRequest, rpc::LookupResponse>;
   rules[kPrefixLookup] = guard_buckets<rpc::PrefixLookupRequest, rpc::PrefixLookupResponse>;
   rules[kFetchLog] = guard_fetch;

@@ -6,6 +6,7 @@
 #include "format/arrow/reader.h"
 #include "format/log_batch_records.h"
 #include "format/row/row_codec.h"
+#include "kv/put_condition.h"
 #include "kv/put_merge.h"
 #include "model/historical.h"
 #include "model/node_paths.h"
@@ -243,7 +244,9 @@ Task<Result<kv::PutResult>> put_historical(TabletShard& shard, std::shared_ptr<r
       STROM_CO_TRY(table.merger({.target_columns = std::move(targets), .overwrite = request.overwrite}));
   const kv::KeyRouting routing{replica->bucket().bucket, replica->bucket_count(),
                                &replica->table_traffic().misrouted_keys};
-  kv::PutMerge merge(table, *merger, batch.schema(), records, kv::kNothingExpired, routing);
+  if (request.condition != nullptr) STROM_CO_TRY(request.condition->bind(turn.table(), request.records));
+  kv::PutMerge merge(table, *merger, batch.schema(), records, kv::kNothingExpired, routing,
+                     request.condition);
   const kv::StoredValues old = STROM_CO_TRY(co_await complete_from_lake(
       *replica, target.get(), read_tail(turn, *replica, target->partition, merge.keys_to_read())));
   kv::ChangelogBuilder changelog(table.rows(), batch.writer(), batch.sequence());
@@ -255,6 +258,8 @@ Task<Result<kv::PutResult>> put_historical(TabletShard& shard, std::shared_ptr<r
   STROM_CO_TRY(turn.check_still_leads());
   const auto appended = STROM_CO_TRY(co_await replica->append(
       Slice::own(std::move(changes)), terms.acks, terms.deadline, std::nullopt, request.may_resume));
+  // The append does not say whether the batch was a duplicate.
+  if (request.condition != nullptr) request.condition->defer_to(appended.base_offset);
   co_return kv::PutResult{std::min(appended.base_offset + offsets, replica->log().end_offset())};
 }
 

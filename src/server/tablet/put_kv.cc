@@ -1,10 +1,12 @@
-// PUT_KV: upserts and deletes rows in the buckets of one primary-key table. Each bucket succeeds or fails on
-// its own.
+// PUT_KV and STROM_PUT_IF: upsert and delete rows in the buckets of one primary-key table. Each bucket
+// succeeds or fails on its own.
 #include "rpc/messages/put_kv.h"
 
 #include <algorithm>
 
 #include "format/kv_batch.h"
+#include "kv/put_condition.h"
+#include "rpc/messages/put_if.h"
 #include "rpc/typed.h"
 #include "server/core/batch_order.h"
 #include "server/core/client_errors.h"
@@ -24,6 +26,7 @@ using rpc::PutKvResponse;
 namespace {
 
 constexpr rpc::ApiVersion kKnowsBackpressure = 2;
+constexpr rpc::ApiVersion kPutKvVersionOfPutIf = 3;
 // To clients 1 is a refusal, which they learn by an error.
 constexpr float kMostPressure = 0.99F;
 
@@ -36,6 +39,18 @@ struct PutPart {
   RoutingCount routing;
   std::shared_ptr<const HistoricalTarget> historical;
   BatchRank rank = BatchRank::kUnknown;
+};
+
+struct ConditionalPart {
+  model::TableBucket bucket;
+  PutPart put;
+  std::vector<int32_t> checked_columns;
+  Slice expected;
+};
+
+struct ConditionalResult {
+  kv::PutResult put;
+  std::vector<int32_t> skipped;
 };
 
 BatchOrder::Batch sequenced_batch(const PutPart& part) {
@@ -63,6 +78,21 @@ Task<Result<kv::PutResult>> put_rows(TabletShard& shard, PutPart part) {
   if (part.historical)
     co_return co_await put_historical(shard, replica, part.historical, std::move(part.rows), part.terms);
   co_return co_await replica->put(std::move(part.rows), part.terms.acks, part.terms.deadline);
+}
+
+Task<Result<ConditionalResult>> put_rows_if(TabletShard& shard, ConditionalPart part) {
+  kv::PutCondition condition(std::move(part.checked_columns), std::move(part.expected));
+  part.put.rows.condition = &condition;
+  const kv::PutResult put = STROM_CO_TRY(co_await put_rows(shard, std::move(part.put)));
+  const auto replica = STROM_CO_TRY(shard.replicas.find_existing(part.bucket));
+  // The replica may have been reopened, or deposed, since it committed the batch.
+  if (!replica->is_leader() || replica->high_watermark() < put.end) {
+    co_return make_error(ErrorCode::kNotLeaderOrFollower,
+                         "this server is no longer the leader of bucket {}; refresh the metadata",
+                         part.bucket);
+  }
+  auto skipped = STROM_CO_TRY(co_await condition.outcome(replica->tiers(), replica->high_watermark()));
+  co_return ConditionalResult{put, std::move(skipped)};
 }
 
 Result<bool> overwrites(std::optional<int32_t> mode) {
@@ -117,12 +147,60 @@ Task<Result<PutKvResponse>> put_kv(Services& services, rpc::RequestContext conte
   co_return response;
 }
 
+Task<Result<rpc::PutIfResponse>> put_if(Services& services, rpc::RequestContext context,
+                                        rpc::PutIfRequest request) {
+  PutKvRequest& put = request.put;
+  // An outcome that is not committed could be another one after a failover.
+  if (put.acks != -1)
+    co_return make_error(ErrorCode::kInvalidRequiredAcks, "acks is {}, but a conditional write needs -1",
+                         put.acks);
+  const bool overwrite = STROM_CO_TRY(overwrites(put.agg_mode));
+  const WriteTerms terms = STROM_CO_TRY(accept_write(services, context, put.acks, put.timeout));
+  rpc::PutIfResponse response;
+  std::vector<ConditionalPart> parts;
+  BatchOrder::Request order(*services.facts().batch_order, services.loop());
+  for (auto& bucket : put.buckets) {
+    if (bucket.source)
+      co_return make_error(ErrorCode::kUnknownServerError,
+                           "a conditional write cannot have a source position");
+    response.put.buckets.push_back({.partition = bucket.partition,
+                                    .bucket = bucket.bucket,
+                                    .original_partition_name = bucket.original_partition_name});
+    PutPart part{{put.table, bucket.partition, bucket.bucket},
+                 {std::move(bucket.records), put.target_columns, overwrite},
+                 terms,
+                 kPutKvVersionOfPutIf,
+                 ClientKind::kOther,
+                 bucket.routing_bucket_count,
+                 historical_target(services, context, bucket.original_partition_name)};
+    part.rank = order.add(sequenced_batch(part));
+    const model::TableBucket owner = part.bucket;
+    parts.push_back(
+        {owner, std::move(part), request.checked_columns, std::move(request.expected[parts.size()])});
+  }
+  auto outcomes = co_await on_owners(services, context, std::move(parts), put_rows_if);
+  services.tablet().requests.put_kv.count(outcomes);
+  response.skipped.resize(outcomes.size());
+  for (size_t i = 0; i < outcomes.size(); ++i) {
+    order.settle(i, outcomes[i]);
+    if (outcomes[i].ok()) response.skipped[i] = std::move(outcomes[i]->skipped);
+    write_outcome(outcomes[i].ok() ? Result<kv::PutResult>(outcomes[i]->put)
+                                   : services.metadata().with_table_name(outcomes[i].error(), put.table),
+                  kPutKvVersionOfPutIf, ClientKind::kOther, response.put.buckets[i]);
+  }
+  co_return response;
+}
+
 }  // namespace
 
 void serve_put_kv(rpc::Dispatcher& dispatcher, Services& services) {
   rpc::serve_as<PutKvRequest, PutKvResponse>(
       dispatcher, rpc::ApiKey::kPutKv, [&services](rpc::RequestContext context, PutKvRequest request) {
         return put_kv(services, std::move(context), std::move(request));
+      });
+  rpc::serve_as<rpc::PutIfRequest, rpc::PutIfResponse>(
+      dispatcher, rpc::ApiKey::kPutIf, [&services](rpc::RequestContext context, rpc::PutIfRequest request) {
+        return put_if(services, std::move(context), std::move(request));
       });
 }
 
