@@ -1,11 +1,9 @@
 #include "client/upsert_writer.h"
 
-#include <algorithm>
-
 #include "client/admin.h"
 #include "client/batch_sender_target.h"
 #include "client/kv_batch_encoder.h"
-#include "model/names.h"
+#include "client/written_columns.h"
 #include "rpc/messages/put_kv.h"
 #include "rpc/typed.h"
 
@@ -57,38 +55,6 @@ class KvProtocol final : public WriteProtocol {
   const bool overwrite_;
 };
 
-// Which columns are written, by position.
-Result<std::vector<bool>> written_columns(const model::TableInfo& table,
-                                          const std::vector<std::string>& names) {
-  const auto& columns = table.schema.columns();
-  std::vector<bool> written(columns.size(), names.empty());
-  for (const std::string& name : names) {
-    const auto position = table.schema.index_of(name);
-    if (!position) {
-      std::vector<std::string> all;
-      for (const model::Column& column : columns) all.push_back(column.name);
-      return make_error(ErrorCode::kInvalidTargetColumn, "table {} has no column '{}'; valid columns: {}",
-                        table.path, name, fmt::join(all, ", "));
-    }
-    written[*position] = true;
-  }
-  for (const std::string& key : table.schema.primary_key()) {
-    if (written[table.schema.index_of(key).value()]) continue;
-    return make_error(ErrorCode::kInvalidTargetColumn,
-                      "column '{}' is required: it is part of the primary key of {}", key, table.path);
-  }
-  for (const std::string& name : table.schema.auto_increment_columns()) {
-    const size_t position = table.schema.index_of(name).value();
-    if (written[position] && !names.empty()) {
-      return make_error(ErrorCode::kInvalidTargetColumn,
-                        "auto-increment column '{}' of {} cannot be written: the server assigns its values",
-                        name, table.path);
-    }
-    written[position] = false;
-  }
-  return written;
-}
-
 }  // namespace
 
 struct UpsertWriter::Plan {
@@ -105,19 +71,11 @@ Task<Result<std::unique_ptr<UpsertWriter>>> UpsertWriter::open(Connection& conne
     co_return make_error(ErrorCode::kNonPrimaryKeyTable,
                          "table {} has no primary key: it supports append, but not upsert or delete", path);
   }
-  const auto written = STROM_CO_TRY(written_columns(table, options.columns));
-  Plan plan{.router = STROM_CO_TRY(RowRouter::make(table)), .left_out = {}, .protocol = nullptr};
-  std::vector<int32_t> targets;
-  for (size_t i = 0; i < written.size(); ++i) {
-    if (written[i]) {
-      targets.push_back(static_cast<int32_t>(i));
-    } else {
-      plan.left_out.push_back(i);
-    }
-  }
-  if (plan.left_out.empty()) targets.clear();
+  WrittenColumns written = STROM_CO_TRY(WrittenColumns::make(table, options.columns));
+  Plan plan{
+      .router = STROM_CO_TRY(RowRouter::make(table)), .left_out = written.left_out, .protocol = nullptr};
   plan.protocol = std::make_unique<KvProtocol>(STROM_CO_TRY(KvRowFormat::make(table, plan.left_out)),
-                                               std::move(targets), options.overwrite);
+                                               std::move(written.targets), options.overwrite);
   std::unique_ptr<UpsertWriter> writer(
       new UpsertWriter(connection, std::move(table), std::move(plan), std::move(options.writer)));
   STROM_CO_TRY(co_await writer->sender_.start(deadline));
