@@ -87,6 +87,8 @@ Task<Result<std::unique_ptr<BatchSender::Target>>> BatchSender::make_target(std:
       std::make_unique<Target>(Target{.path = {table_.path, std::nullopt}, .settings = queue_settings_});
   if (table_.is_partitioned()) made->path.partition = partition;
   if (options_.repeatable) made->settings.repeatable = options_.repeatable->of_partition(partition);
+  // The connection may remember a partition of this name that has been dropped since.
+  if (table_.is_partitioned()) connection_.metadata().forget(made->path);
   auto placement = co_await place(made->path, deadline);
   // The coordinator refuses to create an expired partition; the leader checks that it is one.
   const bool absent = placement.code() == ErrorCode::kPartitionSpecInvalid ||
