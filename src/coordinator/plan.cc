@@ -38,7 +38,7 @@ struct Planner {
     return plan_commit_kv_snapshot(state, settings, event);
   }
   Plan operator()(const CommitRemoteLog& event) const { return plan_commit_remote_log(state, event); }
-  Plan operator()(const DeleteRecords& event) const { return plan_delete_records(state, event); }
+  Plan operator()(const DeleteRecords& event) const { return plan_delete_records(state, event, input.now); }
   Plan operator()(const CommitLakeSnapshot& event) const { return plan_commit_lake_snapshot(state, event); }
   Plan operator()(const EndKvSnapshots& event) const { return plan_end_kv_snapshots(state, settings, event); }
   Plan operator()(const SaveLease& event) const { return plan_save_lease(state, event); }

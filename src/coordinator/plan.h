@@ -81,7 +81,7 @@ Plan plan_elect_leaders(const State& state, const Settings& settings, const Elec
 Plan plan_move_leaders(const State& state, const MoveLeaders& event);
 Plan plan_commit_kv_snapshot(const State& state, const Settings& settings, const CommitKvSnapshot& event);
 Plan plan_commit_remote_log(const State& state, const CommitRemoteLog& event);
-Plan plan_delete_records(const State& state, const DeleteRecords& event);
+Plan plan_delete_records(const State& state, const DeleteRecords& event, Timestamp now);
 Plan plan_commit_lake_snapshot(const State& state, const CommitLakeSnapshot& event);
 Plan plan_end_kv_snapshots(const State& state, const Settings& settings, const EndKvSnapshots& event);
 Plan plan_save_lease(const State& state, const SaveLease& event);

@@ -279,7 +279,7 @@ Status check_tiering_options(const TableOptions& options) {
 Status check_topic_options(const TableOptions& options, const TableDescriptor& table) {
   const bool is_topic = !options.topic.name.empty();
   for (const auto& [key, value] : table.properties) {
-    if (model::find_topic_option(key) != nullptr && !is_topic)
+    if (model::find_topic_option(key) != nullptr && !is_topic && key != model::kStartOffsetsKey)
       return make_error(kConfig, "'{}' is for Kafka topics only", key);
   }
   // As a custom property, a topic setting would have no effect.

@@ -100,7 +100,8 @@ constexpr auto kTopicOptions = std::to_array<TopicOption>({
      STROM_READ_TOPIC(read_in_range(value, to.min_cleanable_dirty_ratio, 0.0, 1.0)),
      "Uncompacted share of a partition's bytes at which it is due for compaction."},
     {kStartOffsetsKey, "", "a comma-separated list of BUCKET:OFFSET", read_start_offsets,
-     "Offsets below which DeleteRecords has deleted the records, by partition. Only the server sets it."},
+     "Offsets below which DeleteRecords or TRUNCATE has deleted the records, by bucket. Only the server sets "
+     "it, also for a truncated log table."},
 });
 #undef STROM_READ_TOPIC
 

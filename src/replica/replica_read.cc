@@ -58,6 +58,8 @@ Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
   if (spec.project) target.positions = std::move(spec.projection);
   Offset start = log_->start_offset();
   if (spec.from < start) start = STROM_CO_TRY(co_await tiers_.start());
+  // A segment with truncated rows stays for as long as its later rows do.
+  if (!table_->is_topic()) start = std::max(start, deleted_before_);
   if (spec.from < start || spec.from > log_->end_offset()) {
     co_return co_await durability_->refusal(make_error(ErrorCode::kLogOffsetOutOfRange,
                                                        "bucket {} has offsets {} to {}; {} is out of range",

@@ -39,7 +39,8 @@ remote::Retention Replica::retention(model::Timestamp now) const {
 Task<Result<Offset>> Replica::readable_start() {
   auto self = shared_from_this();
   const Offset stored = STROM_CO_TRY(co_await tiers_.start());
-  if (table_->options.lake_enabled) co_return stored;
+  // The lake has the truncated rows of a log table, but may still need the deleted records of a topic.
+  if (table_->options.lake_enabled && table_->is_topic()) co_return stored;
   co_return std::max(stored, std::min(deleted_before_, log_->end_offset()));
 }
 

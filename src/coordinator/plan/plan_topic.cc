@@ -1,4 +1,4 @@
-// Changes that only Kafka topics allow: more buckets, and deleting the oldest records.
+// More buckets for a Kafka topic, and deleting the oldest records of a topic or an unpartitioned log table.
 #include <algorithm>
 
 #include "coordinator/admission.h"
@@ -67,10 +67,10 @@ void store_topic(const State& state, TableState table, std::vector<BucketLeaders
   plan.changes.emplace_back(PutTable{std::move(table)});
 }
 
-Result<Plan> raise_start_offsets(const State& state, const DeleteRecords& event) {
+Result<Plan> raise_start_offsets(const State& state, const DeleteRecords& event, Timestamp now) {
   const TableState* table = state.find_table(event.table);
-  if (table == nullptr || !table->registration.properties.contains(model::kKafkaTopicKey))
-    return make_error(ErrorCode::kUnknownTableOrBucket, "no topic has the table ID {}", event.table);
+  if (table == nullptr || !table->schema.primary_key().empty())
+    return make_error(ErrorCode::kUnknownTableOrBucket, "no log table has the ID {}", event.table);
   model::TopicOptions topic = table_info(*table).options.topic;
   bool raised = false;
   for (const auto& [id, wanted] : event.buckets) {
@@ -92,6 +92,8 @@ Result<Plan> raise_start_offsets(const State& state, const DeleteRecords& event)
   TableState altered = *table;
   altered.registration.properties.set(model::kStartOffsetsKey,
                                       model::format_start_offsets(topic.start_offsets));
+  // Time travel takes this as the time before which the log may lack rows.
+  if (topic.name.empty()) altered.registration.modified = std::max(now, table->registration.modified);
   const model::TableDescriptor previous = table_info(*table).descriptor();
   STROM_TRY(check_table_limits(table->path, table_info(altered).descriptor(), &previous, INT32_MAX));
   store_topic(state, std::move(altered), {}, plan);
@@ -127,8 +129,8 @@ Result<Plan> plan_add_buckets(const State& state, const Settings& settings, cons
   return plan;
 }
 
-Plan plan_delete_records(const State& state, const DeleteRecords& event) {
-  auto made = raise_start_offsets(state, event);
+Plan plan_delete_records(const State& state, const DeleteRecords& event, Timestamp now) {
+  auto made = raise_start_offsets(state, event, now);
   return made.ok() ? *std::move(made) : Plan{.reply = std::move(made).error()};
 }
 

@@ -80,6 +80,17 @@ TEST_F(TopicPlans, StartOffsetsOnlyGrowAndNeedTheCurrentLeaderEpoch) {
   }
 }
 
+TEST_F(TopicPlans, ATruncatedLogTableRecordsTheTimeAndCanStillBeAltered) {
+  const TablePath plain{"kafka", "plain"};
+  ASSERT_EQ(run(CreateTable{plain, {.schema = model::topic_schema()}}), ErrorCode::kNone);
+  const DeleteRecords truncation{state_.find_table(plain)->id(),
+                                 {{BucketId(0), {model::Offset(7), LeaderEpoch(0)}}}};
+  ASSERT_EQ(run(truncation, Timestamp(2000)), ErrorCode::kNone);
+  EXPECT_EQ(state_.find_table(plain)->registration.modified, Timestamp(2000));
+  ASSERT_EQ(run(AlterTable{.path = plain, .set = {{"owner", "me"}}}), ErrorCode::kNone);
+  EXPECT_EQ(table_info(*state_.find_table(plain)).options.topic.start_offset(BucketId(0)), model::Offset(7));
+}
+
 TEST_F(TopicPlans, ClientsCannotSetStartOffsetsOrGiveTablesTopicSettings) {
   const std::string key(model::kStartOffsetsKey);
   EXPECT_EQ(run(AlterTable{.path = path_, .set = {{key, "0:5"}}}), ErrorCode::kInvalidAlterTable);

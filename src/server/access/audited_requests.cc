@@ -5,6 +5,7 @@
 #include "rpc/proto/groups.pb.h"
 #include "rpc/proto/lake.pb.h"
 #include "rpc/proto/table.pb.h"
+#include "rpc/proto/truncate_log.pb.h"
 #include "server/access/guard.h"
 #include "server/convert/names.h"
 
@@ -49,6 +50,10 @@ void add_audit_subject(auth::AuditFields& fields, const Slice& body) {
     if (request->has_modify_bucket_count())
       fields.emplace_back("bucket_count", std::to_string(request->modify_bucket_count().new_bucket_count()));
   }
+  if constexpr (std::is_same_v<Request, proto::TruncateLogRequest>) {
+    if (request->buckets().empty() && request->partition_ids().empty())
+      fields.emplace_back("dry_run", "true");
+  }
   if constexpr (requires { request->server_ids(); })
     add_audit_list(fields, "servers", request->server_ids(), [](int32_t id) { return std::to_string(id); });
   if constexpr (requires { request->racks(); })
@@ -80,6 +85,7 @@ auth::AuditFields audit_fields(rpc::ApiKey api, const Slice& body) {
       {kCreatePartition, add_audit_subject<proto::CreatePartitionRequest>},
       {kDropPartition, add_audit_subject<proto::DropPartitionRequest>},
       {kLakeSync, add_audit_subject<proto::LakeSyncRequest>},
+      {kTruncateLog, add_audit_subject<proto::TruncateLogRequest>},
       {kDeleteGroup, add_audit_subject<proto::DeleteGroupRequest>},
       {kAlterClusterConfigs, add_audit_subject<proto::AlterClusterConfigsRequest>},
       {kAddServerTag, add_audit_subject<proto::AddServerTagRequest>},

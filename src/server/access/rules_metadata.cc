@@ -13,6 +13,7 @@
 #include "rpc/proto/metadata.pb.h"
 #include "rpc/proto/snapshot.pb.h"
 #include "rpc/proto/table.pb.h"
+#include "rpc/proto/truncate_log.pb.h"
 #include "server/access/guard.h"
 #include "server/access/secret_properties.h"
 #include "server/convert/names.h"
@@ -178,6 +179,7 @@ void add_metadata_rules(AccessRules& rules) {
   rules[kListPartitionInfos] = guard_named<proto::ListPartitionInfosRequest>;
   rules[kCreatePartition] = guard_named<proto::CreatePartitionRequest>;
   rules[kDropPartition] = guard_named<proto::DropPartitionRequest>;
+  rules[kTruncateLog] = guard_named<proto::TruncateLogRequest>;
   rules[kGetLatestKvSnapshots] = guard_named<proto::GetLatestKvSnapshotsRequest>;
   rules[kGetLakeSnapshot] = guard_named<proto::GetLakeSnapshotRequest>;
   rules[kLakePause] = guard_named<proto::LakePauseRequest>;

@@ -1,4 +1,5 @@
 // What the coordinator changes.
+#include "server/coordinator/truncate_log.h"
 #include "server/core/handlers.h"
 
 namespace strom::server {
@@ -24,6 +25,7 @@ void serve_coordinator_apis(rpc::Dispatcher& dispatcher, Services& services) {
   serve_list_kv_snapshots(dispatcher, services);
   serve_remote_log_manifests(dispatcher, services);
   serve_delete_records(dispatcher, services);
+  serve_truncate_log(dispatcher, services);
   serve_lake_tiering_heartbeat(dispatcher, services);
   serve_commit_lake_snapshot(dispatcher, services);
   serve_lake_status(dispatcher, services);

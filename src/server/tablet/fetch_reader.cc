@@ -106,7 +106,8 @@ Task<FetchPartAnswer> read_part(TabletShard& shard, FetchPart part, size_t budge
     done.next = *start;
   }
   if (done.next < (*replica)->log().start_offset() && !part.read_through && !shard.read_through &&
-      (*replica)->is_leader() && !(*replica)->table().is_topic()) {
+      (*replica)->is_leader() && !(*replica)->table().is_topic() &&
+      done.next >= (*replica)->table().options.topic.start_offset(part.key.bucket)) {
     const auto download = co_await clients_download((*replica)->tiers(), done.next, schema);
     if (!download.ok()) co_return failed(std::move(done), download.error());
     if (*download) co_return co_await read_remote_info(**replica, std::move(done), schema);

@@ -101,6 +101,7 @@ def requests(table):
         "STROM_LAKE_RECORD": Request(path),
         "STROM_LAKE_VERIFY": Request(path + number(2, 0)),
         "STROM_LAKE_PAUSE": Request(path + number(2, 0) + number(3, 0)),
+        "STROM_TRUNCATE_LOG": Request(path + number(2, 0)),
         "STROM_CHECK_READ": Request(path),
         "STROM_INGEST_WARNING": Request(path),
         "STROM_LIST_TABLE_OFFSETS": Request(by_id + blob(2, number(2, 0) + number(3, 1))),

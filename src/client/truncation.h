@@ -1,0 +1,36 @@
+// Empties log tables and partitions, on the servers and in the lake. Each call is safe to repeat after an
+// error, and none is atomic. Lives on: the connection's loop. Protocol: docs/formats/rpc.md.
+#pragma once
+
+#include "client/admin.h"
+#include "client/lake_removal.h"
+
+namespace strom::client {
+
+// Changes nothing, and fails as truncate_table() would at its start: kAuthorization without DROP,
+// kInvalidTable for a primary-key table or a topic that is only compacted, kUnsupportedVersion on older
+// servers, and with a lake as check_lake_removal().
+async::Task<Status> check_truncation(Connection& connection, model::TableInfo table,
+                                     async::Deadline deadline);
+
+// Deletes every row of a log table or topic that was acknowledged before the call. Offsets continue, but a
+// partition with rows is replaced by an empty one. Returns the number of rows; without a lake, that is the
+// number of offsets. `deadline` must allow for a tiering round.
+async::Task<Result<int64_t>> truncate_table(Connection& connection, model::TableInfo table,
+                                            async::Deadline deadline);
+
+struct PartitionPurge {
+  bool dropped = false;   // The servers had the partition.
+  int64_t lake_rows = 0;  // These were removed from the lake.
+};
+
+// Drops the partition if it exists, and then removes its rows from the lake, if the table has one. Nothing
+// changes if check_lake_removal() fails. `deadline` must allow for a tiering round.
+async::Task<Result<PartitionPurge>> purge_partition(Connection& connection, model::TableInfo table,
+                                                    model::PartitionSpec spec, async::Deadline deadline);
+
+// Whether a lake snapshot of the table is registered, also if its lake is disabled now.
+async::Task<Result<bool>> has_lake_snapshot(Connection& connection, model::TableInfo table,
+                                            async::Deadline deadline);
+
+}  // namespace strom::client
