@@ -70,12 +70,23 @@ std::set<std::string> lake_node_files(const LakeTableNode& node) {
   return files;
 }
 
+Result<PreparedRemoval> parse_prepared_removal(const JsonObject& object) {
+  PreparedRemoval removal{.is_registered = object.find("registered") != nullptr};
+  removal.id = STROM_TRY(object.int64("id"));
+  removal.rows = STROM_TRY(object.int64("rows"));
+  removal.number = STROM_TRY(object.int64("number"));
+  removal.time = Timestamp(STROM_TRY(object.int64("time")));
+  return removal;
+}
+
 Status parse_own_lake_members(const JsonObject& own, LakeTableNode& node) {
   if (const auto time = STROM_TRY(own.optional_int64("commit_time"))) node.commit_time = Timestamp(*time);
   node.prepared_count = STROM_TRY(own.optional_int64("prepared_count")).value_or(0);
   node.lake_only_since = STROM_TRY(own.optional_int64("lake_only_since")).value_or(0);
   node.holds_writes = own.find("holds_writes") != nullptr;
   node.is_shared = own.find("shared") != nullptr;
+  if (const Json* removal = own.find("removal"))
+    node.removal = STROM_TRY(parse_prepared_removal(JsonObject(*removal, kLakeNodeError, kLakeNodeName)));
   if (own.find("prepared") == nullptr) return {};
   for (const Json& one : *STROM_TRY(lake_node_array(own, "prepared"))) {
     const JsonObject entry(one, kLakeNodeError, kLakeNodeName);
@@ -94,6 +105,13 @@ Json own_lake_members(const LakeTableNode& node) {
   if (node.lake_only_since != 0) own["lake_only_since"] = node.lake_only_since;
   if (node.holds_writes) own["holds_writes"] = true;
   if (node.is_shared) own["shared"] = true;
+  if (const std::optional<PreparedRemoval>& removal = node.removal) {
+    own["removal"] = {{"id", removal->id},
+                      {"rows", removal->rows},
+                      {"number", removal->number},
+                      {"time", removal->time.value}};
+    if (removal->is_registered) own["removal"]["registered"] = true;
+  }
   for (const PreparedOffsets& file : node.prepared) {
     Json entry{{"name", file.name}};
     if (file.losses != 0) entry["losses"] = file.losses;

@@ -29,6 +29,16 @@ struct PreparedOffsets {
   friend bool operator==(const PreparedOffsets&, const PreparedOffsets&) = default;
 };
 
+// A removal of rows from the lake. It counts from its PREPARE on, since its commit may yet be registered.
+struct PreparedRemoval {
+  int64_t id = 0;  // chosen by its client
+  int64_t rows = 0;
+  int64_t number = 0;  // of its offsets file
+  Timestamp time = kNoTimestamp;
+  bool is_registered = false;
+  friend bool operator==(const PreparedRemoval&, const PreparedRemoval&) = default;
+};
+
 struct LakeTableNode {
   // Keep the node far below ZooKeeper's 1 MB.
   static constexpr size_t kMaxSnapshots = 256;
@@ -45,6 +55,8 @@ struct LakeTableNode {
   bool holds_writes = false;  // the lake may cover offsets that the logs would use next
   // The cluster is a restored copy, and the original may use the same lake table, under the same owner stamp.
   bool is_shared = false;
+  // The latest removal of at least one row. Older log records and lake snapshots may still have such rows.
+  std::optional<PreparedRemoval> removal = std::nullopt;
 
   // Null if there is none.
   const LakeSnapshotEntry* latest() const { return snapshots.empty() ? nullptr : &snapshots.back(); }
