@@ -26,7 +26,7 @@ endif()
 target_include_directories(strom_rpc_proto SYSTEM PUBLIC $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/src>)
 target_link_libraries(strom_rpc_proto PUBLIC protobuf::libprotobuf-lite)
 
-strom_module(rpc LEVEL DATA DEPS base async tls model auth LIBS strom_rpc_proto protobuf::libprotobuf-lite
+strom_module(rpc LEVEL DATA DEPS base async tls model auth format LIBS strom_rpc_proto protobuf::libprotobuf-lite
              APART tcp_channel.cc OWN read_request read_request_bucket read_response read_response_bucket read_bucket read_table
              TEST_UNITS "dispatcher produce_log")
 strom_catalogue_names(api.inc api_names.inc [[STROM_API\(([^,]+),([^,]+),[^)]*,([^,)]+)\)]] [[STROM_API(\1, \2, \3)]])

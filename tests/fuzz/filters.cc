@@ -4,7 +4,7 @@
 #include "format/batch_filter.h"
 #include "format/statistics_collector.h"
 #include "rpc/codec.h"
-#include "server/convert/predicate.h"
+#include "rpc/predicate_decoding.h"
 #include "tests/fuzz/tables.h"
 
 namespace strom::fuzz {
@@ -31,7 +31,7 @@ const Buffer& statistics_of(const Table& table) {
 }
 
 Result<Predicate> read(const Slice& bytes, const model::Schema& schema) {
-  return server::predicate(STROM_TRY(rpc::parse_message<proto::PbPredicate>(bytes)), schema);
+  return rpc::decode_predicate(STROM_TRY(rpc::parse_message<proto::PbPredicate>(bytes)), schema);
 }
 
 void check_rows(const Predicate& predicate, const Predicate& again, const Table& table) {

@@ -4,7 +4,7 @@
 
 #include "client/predicate_message.h"
 #include "rpc/codec.h"
-#include "server/convert/predicate.h"
+#include "rpc/predicate_decoding.h"
 #include "tests/golden/fixtures.h"
 
 namespace strom::golden {
@@ -17,7 +17,7 @@ using format::Value;
 
 Predicate read(const Buffer& bytes, const model::Schema& schema) {
   const auto message = rpc::parse_message<proto::PbPredicate>(Slice::copy(bytes));
-  return server::predicate(message.value(), schema).value();
+  return rpc::decode_predicate(message.value(), schema).value();
 }
 
 TEST(GoldenPredicate, Literals) {

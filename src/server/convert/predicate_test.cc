@@ -1,9 +1,8 @@
 // Predicates as clients send them.
-#include "server/convert/predicate.h"
-
 #include <gtest/gtest.h>
 
 #include "rpc/codec.h"
+#include "rpc/predicate_decoding.h"
 
 namespace strom::server {
 namespace {
@@ -90,18 +89,18 @@ TEST(ConvertPredicate, LiteralsOfEveryType) {
     literal.set_literal_type(one.number);
     literal.set_is_null(false);
     one.set(literal);
-    auto made = predicate(leaf(kEqual, 0, literal), schema);
+    auto made = rpc::decode_predicate(leaf(kEqual, 0, literal), schema);
     ASSERT_TRUE(made.ok()) << made.error().message;
     const auto& test = std::get<format::Comparison>(made->node);
     EXPECT_EQ(test.literals, std::vector<Value>{one.value});
     EXPECT_TRUE(made->matches({{one.value}}));
 
     literal.set_literal_type(one.number == 3 ? 4 : 3);
-    EXPECT_EQ(predicate(leaf(kEqual, 0, literal), schema).code(), ErrorCode::kUnknownServerError);
+    EXPECT_EQ(rpc::decode_predicate(leaf(kEqual, 0, literal), schema).code(), ErrorCode::kUnknownServerError);
     PbLiteralValue null;
     null.set_literal_type(one.number);
     null.set_is_null(true);
-    EXPECT_FALSE(predicate(leaf(kEqual, 0, null), schema)->matches({{one.value}}));
+    EXPECT_FALSE(rpc::decode_predicate(leaf(kEqual, 0, null), schema)->matches({{one.value}}));
   }
 }
 
@@ -115,7 +114,7 @@ TEST(ConvertPredicate, Trees) {
   PbPredicate both = either;
   both.mutable_compound()->set_function(0);
   auto matches = [](const PbPredicate& message, int32_t a, int32_t b) {
-    return predicate(message, two_numbers())->matches({{Value(a), Value(b)}});
+    return rpc::decode_predicate(message, two_numbers())->matches({{Value(a), Value(b)}});
   };
   EXPECT_TRUE(matches(either, 1, 0));
   EXPECT_TRUE(matches(either, 0, 6));
@@ -127,7 +126,7 @@ TEST(ConvertPredicate, Trees) {
 // What is unknown or lacks a part is refused.
 TEST(ConvertPredicate, RefusesWhatItDoesNotKnow) {
   constexpr ErrorCode kWrong = ErrorCode::kUnknownServerError;
-  auto code = [](const PbPredicate& message) { return predicate(message, two_numbers()).code(); };
+  auto code = [](const PbPredicate& message) { return rpc::decode_predicate(message, two_numbers()).code(); };
   EXPECT_EQ(code(leaf(kEqual, 1, number(1))), ErrorCode::kNone);
   EXPECT_EQ(code(leaf(kEqual, 2, number(1))), kWrong) << "column";
   EXPECT_EQ(code(leaf(13, 0, number(1))), kWrong) << "function";

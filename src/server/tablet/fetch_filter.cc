@@ -2,7 +2,7 @@
 
 #include "base/logging.h"
 #include "rpc/codec.h"
-#include "server/convert/predicate.h"
+#include "rpc/predicate_decoding.h"
 #include "server/metadata/cached_reads.h"
 #include "server/metadata/metadata_reader.h"
 
@@ -56,7 +56,7 @@ Task<Result<FetchFilters::Filter>> FetchFilters::make(model::TablePath path, mod
   if (own == schemas.end()) {
     co_return make_error(ErrorCode::kUnknownServerError, "table {} has no schema {}", path, schema);
   }
-  format::Predicate condition = STROM_CO_TRY(predicate(message, *own->second));
+  format::Predicate condition = STROM_CO_TRY(rpc::decode_predicate(message, *own->second));
   co_return std::make_shared<const format::BatchFilter>(condition, schema, schemas);
 }
 
