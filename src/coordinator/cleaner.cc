@@ -4,6 +4,7 @@
 
 #include "async/join.h"
 #include "base/logging.h"
+#include "coordinator/dropped/plan.h"
 #include "model/kv_snapshot.h"
 
 namespace strom::coordinator {
@@ -55,6 +56,8 @@ bool Cleaner::is_due(const std::string& name, const model::Garbage& garbage) con
   if (queued_.contains(name)) return false;
   auto failure = failures_.find(name);
   if (failure != failures_.end() && loop_.now() < failure->second.again_at) return false;
+  if (const auto* snapshot = std::get_if<model::SnapshotGarbage>(&garbage))
+    return !is_kept(coordinator_.state(), snapshot->bucket.table);
   const auto* table = std::get_if<model::TableGarbage>(&garbage);
   if (table == nullptr) return true;
   // A replica that is not gone yet may be writing a snapshot.
@@ -178,6 +181,9 @@ Task<Result<std::set<std::string>>> Cleaner::shared_files_in_use(TableBucket buc
   std::vector<std::string> documents;
   if (const auto place = coordinator_.state().find_bucket(bucket)) {
     for (const auto& snapshot : place->bucket->snapshots) documents.push_back(snapshot.metadata_path);
+  } else if (is_kept(coordinator_.state(), bucket.table)) {
+    co_return make_error(ErrorCode::kTableNotExist, "the table of bucket {} was dropped, but is kept",
+                         bucket);
   }
   std::set<std::string> in_use;
   for (const std::string& path : documents) {

@@ -4,6 +4,8 @@
 
 #include "base/contains.h"
 #include "base/logging.h"
+#include "coordinator/dropped/nodes.h"
+#include "coordinator/dropped/plan.h"
 #include "coordinator/event_subject.h"
 #include "coordinator/load.h"
 #include "coordinator/release_guard.h"
@@ -51,7 +53,8 @@ bool is_routine(const Event& event) {
 // Whoever asks relies on what there is, also when nothing has to be done, or can be.
 bool asks_for_metadata(const Event& event) {
   return is_one_of<CreateDatabase, AlterDatabase, DropDatabase, CreateTable, AlterTable, DropTable,
-                   CreatePartition, DropPartition, AlterClusterConfigs, DeleteRecords, AttachSpans>(event);
+                   CreatePartition, DropPartition, AlterClusterConfigs, DeleteRecords, AttachSpans,
+                   UndropTable, ChangeDropped, ReserveTable, AttachTable>(event);
 }
 
 // A leader that has not heard of a new layout would apply projections to the wrong columns.
@@ -139,6 +142,8 @@ Task<Status> Coordinator::take_leadership() {
   }
   writes.push_back(Operation::create_ephemeral(std::string(node_paths::kActiveCoordinator),
                                                to_buffer(config_.address.to_json())));
+  for (Operation& write : STROM_CO_TRY(co_await continue_keeping(store_, epoch)))
+    writes.push_back(std::move(write));
   auto outcome = STROM_CO_TRY(co_await store_.commit(std::move(writes)));
   if (!outcome.committed()) co_return not_leader();
   state_.epoch = epoch;
@@ -189,7 +194,8 @@ Task<Status> Coordinator::submit(Event event, std::string client) {
 }
 
 Task<Result<Answer>> Coordinator::decide(Event event, std::string client) {
-  if (leads_ && is_one_of<CreateTable, CreatePartition, StartRebalance, TagServers>(event))
+  if (leads_ &&
+      is_one_of<CreateTable, CreatePartition, StartRebalance, TagServers, UndropTable, AttachTable>(event))
     co_await await_server_changes();
   auto pending = STROM_CO_TRY(enqueue(std::move(event)));
   pending->client = std::move(client);
@@ -283,15 +289,19 @@ void Coordinator::refuse_waiting() {
 }
 
 Task<void> Coordinator::handle(std::shared_ptr<Pending> pending) {
-  if (!leads_) {
-    reply(*pending, not_leader());
+  Status ready = check_leads();
+  if (ready.ok() && is_one_of<DropTable, UndropTable>(pending->event))
+    ready = co_await read_moved_nodes(store_, loop_, state_, pending->event);
+  if (!ready.ok()) {
+    reply(*pending, std::move(ready));
     co_return;
   }
   const Timestamp now(runtime_.clock().wall_ms());
   if (auto* adjust = std::get_if<AdjustIsr>(&pending->event); adjust != nullptr && defers_shrinks_)
     adjust->defer_shrinks = defers_shrinks_(adjust->leader);
   Plan made = plan(state_, config_.settings, {pending->event, now, runtime_.random()});
-  if (made.reply.ok() && !made.writes.empty() && is_one_of<CreateTable, CreatePartition>(pending->event))
+  if (made.reply.ok() && !made.writes.empty() &&
+      is_one_of<CreateTable, CreatePartition, ReserveTable, AttachTable>(pending->event))
     made.reply = creation_refusal_;
   // A write would show whether another coordinator leads by now. One that stood still for a while does not
   // know it, and would answer from what was true then.
@@ -304,9 +314,9 @@ Task<void> Coordinator::handle(std::shared_ptr<Pending> pending) {
     co_return;
   }
   pending->answer = std::move(made.answer);
-  const std::vector<Operation> writes = config_.on_commit ? made.writes : std::vector<Operation>();
-  Status committed = co_await (made.removes_in_steps ? remove_in_steps(std::move(made.writes))
-                                                     : commit(std::move(made.writes), made.in_parts));
+  std::vector<Operation> writes = config_.on_commit ? made.writes : std::vector<Operation>();
+  if (config_.on_commit) writes.insert(writes.end(), made.removals.begin(), made.removals.end());
+  Status committed = co_await commit_plan(made);
   if (!committed.ok()) {
     reply(*pending, std::move(committed));
     co_return;
@@ -341,6 +351,34 @@ Task<void> Coordinator::handle(std::shared_ptr<Pending> pending) {
   }
   pending->told = sender_.send(state_, std::move(made.sends));
   reply(*pending, Status());
+}
+
+Task<Status> Coordinator::commit_plan(Plan& made) {
+  STROM_CO_TRY(co_await (made.removes_in_steps ? remove_in_steps(std::move(made.writes))
+                                               : commit(std::move(made.writes), made.in_parts)));
+  const auto table =
+      made.removals.size() == 1 ? node_paths::parse_table(made.removals[0].path) : std::nullopt;
+  if (table) co_return co_await remove_table_nodes(*table);
+  co_return co_await remove_in_steps(std::move(made.removals));
+}
+
+// The table's own node is empty. The state has the table during its drop, and its entry after a restart.
+Task<Status> Coordinator::remove_table_nodes(TablePath path) {
+  std::optional<TableId> kept;
+  if (const TableState* table = state_.find_table(path)) {
+    kept = table->id();
+  } else if (const auto entries = dropped_named(state_, path); !entries.empty()) {
+    kept = entries.front()->entry.id;
+  }
+  Result<std::vector<Operation>> counters = std::vector<Operation>();
+  if (kept) counters = co_await copy_final_counters(store_, path, *kept);
+  Status copied = counters.ok() ? Status() : Status(counters.error());
+  if (copied.ok()) copied = co_await commit(*std::move(counters), false);
+  if (!copied.ok()) resign(copied.error().message);
+  STROM_CO_TRY(copied);
+  std::vector<Operation> tree;
+  tree.push_back(Operation::remove_tree(node_paths::table(path)));
+  co_return co_await remove_in_steps(std::move(tree));
 }
 
 Task<Status> Coordinator::commit(std::vector<Operation> writes, bool in_parts) {
@@ -378,8 +416,10 @@ Task<Status> Coordinator::remove_abandoned_tables() {
   std::vector<Operation> writes;
   for (const TablePath& path : std::exchange(state_.abandoned_tables, {})) {
     log_info("coordinator", "removing nodes of an interrupted create or drop table={}", path);
-    writes.push_back(Operation::remove_tree(node_paths::table(path)));
+    STROM_CO_TRY(co_await remove_table_nodes(path));
   }
+  for (const TableId id : std::exchange(state_.abandoned_entries, {}))
+    writes.push_back(Operation::remove_tree(node_paths::dropped_entry(id)));
   co_return co_await remove_in_steps(std::move(writes));
 }
 

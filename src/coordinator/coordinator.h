@@ -133,6 +133,8 @@ class Coordinator {
   void queue_auto_partitions(const Event& event);
   async::Task<void> handle(std::shared_ptr<Pending> pending);
   async::Task<Status> commit(std::vector<metastore::Operation> writes, bool in_parts);
+  async::Task<Status> commit_plan(Plan& made);
+  async::Task<Status> remove_table_nodes(TablePath path);
   async::Task<Status> remove_in_steps(std::vector<metastore::Operation> writes);
   async::Task<Status> remove_abandoned_tables();
   async::Task<Status> commit_at_once(std::vector<metastore::Operation> writes);

@@ -35,7 +35,9 @@ void Coordinator::queue_auto_partitions(const Event& event) {
   const TablePath* path = nullptr;
   if (auto* created = std::get_if<CreateTable>(&event)) path = &created->path;
   if (auto* altered = std::get_if<AlterTable>(&event)) path = &altered->path;
+  if (auto* attached = std::get_if<AttachTable>(&event)) path = &attached->table.path;
   const TableState* table = path != nullptr ? state_.find_table(*path) : nullptr;
+  if (auto* undropped = std::get_if<UndropTable>(&event)) table = state_.find_table(undropped->table);
   if (table == nullptr) return;
   auto due =
       auto_partition_events(*table, Timestamp(runtime_.clock().wall_ms()), settings().max_partition_num);

@@ -64,20 +64,67 @@ struct AlterTable {
   std::optional<LakeDdl> applied = std::nullopt;  // as in CreateTable
   std::optional<Rescale> rescale = std::nullopt;  // excludes all other changes
 };
+// The leaders of these epochs have their whole logs in the lake or the remote log, and reject writes.
+struct PartitionSeal {
+  std::map<TableBucket, LeaderEpoch> leaders = {};
+  Timestamp valid_until = {};
+};
+// The data of metadata nodes, by path.
+using NodeData = std::map<std::string, std::string, std::less<>>;
+// How a dropped table is kept. See model::DroppedTable.
+struct KeepDropped {
+  Timestamp expires = {};
+  Timestamp protected_until = model::kNoTimestamp;  // If it is set, the drop fails rather than be incomplete.
+  int64_t local_bytes = -1;
+  int64_t remote_bytes = -1;
+  PartitionSeal seal = {};  // of a diskless table
+  NodeData nodes = {};      // The Coordinator sets its schemas and counters, relative to the table's node.
+};
 struct DropTable {
   TablePath path;
   bool ignore_if_missing = false;
+  std::optional<TableId> id = std::nullopt;        // A table with another ID counts as missing.
+  std::optional<KeepDropped> keep = std::nullopt;  // absent: its data is deleted, and it gets no entry
+};
+struct UndropTable {
+  TableId table;
+  bool accept_loss = false;
+  NodeData nodes = {};  // as in KeepDropped
+};
+// An entry without a lake table goes with its data. Fails with kTableNotExist if there is no such entry.
+struct ChangeDropped {
+  enum class Kind : uint8_t {
+    kExpire,       // Deletes the data if the deadline has passed.
+    kExpireEarly,  // Deletes the data unless it is protected.
+    kDeleteData,
+    kForget,   // Removes an expired entry, whose lake table was purged.
+    kProtect,  // Protects the data until `until`.
+  };
+  TableId table;
+  Kind kind = Kind::kExpire;
+  Timestamp until = model::kNoTimestamp;
+};
+// Takes the IDs for a table that is restored from a backup copy. A garbage node deletes its files after
+// `until`, unless it is attached first.
+struct ReserveTable {
+  TablePath path;
+  std::string attempt;
+  int32_t partitions = 0;
+  Timestamp until;
+};
+// Adds a table whose files are in remote storage already, under reserved IDs. Each bucket starts a loss
+// epoch after the epochs of its `leadership`, and gets replicas if it has none. A diskless bucket continues
+// at the end of its remote log.
+struct AttachTable {
+  TableState table;     // with its lake node, remote logs and KV snapshots
+  NodeData nodes;       // all its schemas and counters, and any other node that a TableState lacks
+  std::string garbage;  // the name of the reservation's garbage node, which is removed
 };
 struct CreatePartition {
   TablePath path;
   model::PartitionSpec spec;
   bool ignore_if_exists = false;
   bool historical = false;  // the system partition, which only the coordinator creates; `spec` is ignored
-};
-// The leaders of these epochs have their whole logs in the lake, and reject writes.
-struct PartitionSeal {
-  std::map<TableBucket, LeaderEpoch> leaders = {};
-  Timestamp valid_until = {};
 };
 struct DropPartition {
   TablePath path;
@@ -262,13 +309,14 @@ struct ReturnBuckets {
   std::set<ServerId> servers;
 };
 
-using Event = std::variant<CreateDatabase, AlterDatabase, DropDatabase, CreateTable, AlterTable, DropTable,
-                           CreatePartition, DropPartition, AlterClusterConfigs, AdjustIsr, ElectLeaders,
-                           CommitKvSnapshot, CommitRemoteLog, CommitLakeSnapshot, EndKvSnapshots, SaveLease,
-                           DropLease, RegisterProducer, DropProducer, GarbageDeleted, ServersChanged,
-                           StartRebalance, CancelRebalance, ContinueRebalance, TagServers, StopServer,
-                           CrashVerdict, MoveLeaders, ReplicasFailed, RetryReplicas, ReplicasStopped,
-                           DeleteRecords, AttachSpans, ReturnBuckets, StallVerdicts>;
+using Event =
+    std::variant<CreateDatabase, AlterDatabase, DropDatabase, CreateTable, AlterTable, DropTable,
+                 CreatePartition, DropPartition, AlterClusterConfigs, AdjustIsr, ElectLeaders,
+                 CommitKvSnapshot, CommitRemoteLog, CommitLakeSnapshot, EndKvSnapshots, SaveLease, DropLease,
+                 RegisterProducer, DropProducer, GarbageDeleted, ServersChanged, StartRebalance,
+                 CancelRebalance, ContinueRebalance, TagServers, StopServer, CrashVerdict, MoveLeaders,
+                 ReplicasFailed, RetryReplicas, ReplicasStopped, DeleteRecords, AttachSpans, ReturnBuckets,
+                 StallVerdicts, UndropTable, ChangeDropped, ReserveTable, AttachTable>;
 
 // What an event that has an `Answer` is answered with, besides that it took place.
 using Answer =

@@ -20,6 +20,10 @@ inline std::string event_subject(const Event& event) {
         } else if constexpr (std::is_same_v<Kind, CreateTable> || std::is_same_v<Kind, AlterTable> ||
                              std::is_same_v<Kind, DropTable>) {
           return fmt::format(" table={}", one.path);
+        } else if constexpr (std::is_same_v<Kind, UndropTable> || std::is_same_v<Kind, ChangeDropped>) {
+          return fmt::format(" table_id={}", one.table);
+        } else if constexpr (std::is_same_v<Kind, AttachTable>) {
+          return fmt::format(" table={}", one.table.path);
         } else if constexpr (std::is_same_v<Kind, CreateDatabase> || std::is_same_v<Kind, AlterDatabase> ||
                              std::is_same_v<Kind, DropDatabase>) {
           return " database=" + one.name;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/logging.h"
+#include "coordinator/dropped/plan.h"
 #include "coordinator/numbers_files.h"
 #include "coordinator/read_nodes.h"
 #include "model/node_paths.h"
@@ -36,7 +37,7 @@ Task<Status> load_table_deletions(Metastore& store, async::EventLoop& loop, Stat
   std::vector<std::string> paths;
   for (int64_t number :
        STROM_CO_TRY(co_await numbered_children(store, std::string(node_paths::kTableAssignments)))) {
-    if (state.find_table(TableId(number)) != nullptr) continue;
+    if (state.find_table(TableId(number)) != nullptr || is_kept(state, TableId(number))) continue;
     gone.emplace_back(number);
     paths.push_back(node_paths::table_assignment(TableId(number)));
   }
@@ -50,11 +51,16 @@ Task<Status> load_table_deletions(Metastore& store, async::EventLoop& loop, Stat
 }
 
 Task<Status> load_partition_deletions(Metastore& store, async::EventLoop& loop, State& state) {
+  std::set<PartitionId> kept;
+  for (const auto& [id, dropped] : state.dropped) {
+    for (const auto& [name, partition] : dropped.table.partitions)
+      kept.insert(partition.registration.partition_id);
+  }
   std::vector<PartitionId> gone;
   std::vector<std::string> paths;
   for (int64_t number :
        STROM_CO_TRY(co_await numbered_children(store, std::string(node_paths::kPartitionAssignments)))) {
-    if (state.partition_names.contains(PartitionId(number))) continue;
+    if (state.partition_names.contains(PartitionId(number)) || kept.contains(PartitionId(number))) continue;
     gone.emplace_back(number);
     paths.push_back(node_paths::partition_assignment(PartitionId(number)));
   }
@@ -125,6 +131,7 @@ Task<Result<State>> load_state(Metastore& store, fs::FileSystem& files, async::E
   state.next_partition_id =
       STROM_CO_TRY(co_await read_counter(store, std::string(node_paths::kPartitionIdCounter)));
   STROM_CO_TRY(co_await load_tables(store, loop, state));
+  STROM_CO_TRY(co_await load_dropped_tables(store, loop, state));
   STROM_CO_TRY(co_await load_table_deletions(store, loop, state));
   STROM_CO_TRY(co_await load_partition_deletions(store, loop, state));
   STROM_CO_TRY(co_await load_remote(store, files, loop, state));

@@ -17,6 +17,8 @@ async::Task<Result<State>> load_state(metastore::Metastore& store, fs::FileSyste
 
 // Its part about databases, tables, partitions and buckets.
 async::Task<Status> load_tables(metastore::Metastore& store, async::EventLoop& loop, State& state);
+// Its part about dropped tables, which follows that one.
+async::Task<Status> load_dropped_tables(metastore::Metastore& store, async::EventLoop& loop, State& state);
 
 // The committed snapshots of a bucket of a primary-key table, newest first.
 async::Task<Result<std::vector<model::KvSnapshotNode>>> read_kv_snapshots(metastore::Metastore& store,

@@ -50,8 +50,9 @@ Task<Status> load_bucket(Metastore& store, BucketToLoad load) {
   co_return Status();
 }
 
-Task<Status> load_partition(Metastore& store, TablePath table, PartitionState* partition) {
-  auto text = STROM_CO_TRY(co_await read_node(store, node_paths::partition(table, partition->name)));
+// `root` is the table's node, or its copy in the entry of a dropped table.
+Task<Status> load_partition(Metastore& store, std::string root, PartitionState* partition) {
+  auto text = STROM_CO_TRY(co_await read_node(store, fmt::format("{}/partitions/{}", root, partition->name)));
   partition->registration = STROM_CO_TRY(model::PartitionRegistration::parse_json(text));
   auto assignment = STROM_CO_TRY(
       co_await read_node(store, node_paths::partition_assignment(partition->registration.partition_id)));
@@ -74,15 +75,15 @@ Task<Result<std::optional<model::LakeTableNode>>> load_lake_node(Metastore& stor
 
 // With the names of its partitions, or else its buckets and their replicas. Nothing when a create did not
 // finish.
-Task<Result<std::optional<TableState>>> load_table(Metastore& store, TablePath path) {
-  auto text = STROM_CO_TRY(co_await read_node(store, node_paths::table(path)));
+Task<Result<std::optional<TableState>>> load_table(Metastore& store, TablePath path, std::string root) {
+  auto text = STROM_CO_TRY(co_await read_node(store, root));
   if (text.empty()) co_return std::optional<TableState>();
   TableState table{path, STROM_CO_TRY(model::TableRegistration::parse_json(text)), {}, {}, {}, {}};
-  auto schemas = STROM_CO_TRY(co_await numbered_children(store, node_paths::schemas(path)));
+  auto schemas = STROM_CO_TRY(co_await numbered_children(store, root + "/schemas"));
   if (schemas.empty())
     co_return make_error(ErrorCode::kUnknownServerError, "table {} has no schema node", path);
   table.schema_id = model::SchemaId(static_cast<int32_t>(*std::ranges::max_element(schemas)));
-  auto schema = STROM_CO_TRY(co_await read_node(store, node_paths::schema(path, table.schema_id)));
+  auto schema = STROM_CO_TRY(co_await read_node(store, fmt::format("{}/schemas/{}", root, table.schema_id)));
   table.schema = STROM_CO_TRY(model::Schema::parse_json(schema));
   // What is decided later relies on properties that can be read.
   auto readable = model::make_table_info(path, table.registration, {table.schema_id, table.schema});
@@ -92,7 +93,7 @@ Task<Result<std::optional<TableState>>> load_table(Metastore& store, TablePath p
   }
   table.lake = STROM_CO_TRY(co_await load_lake_node(store, table));
   if (table.is_partitioned()) {
-    for (const std::string& name : STROM_CO_TRY(co_await store.children(node_paths::partitions(path))))
+    for (const std::string& name : STROM_CO_TRY(co_await store.children(root + "/partitions")))
       table.partitions[name].name = name;
     co_return std::optional(std::move(table));
   }
@@ -102,11 +103,13 @@ Task<Result<std::optional<TableState>>> load_table(Metastore& store, TablePath p
   co_return std::optional(std::move(table));
 }
 
-Task<Status> load_partitions(Metastore& store, async::EventLoop& loop, std::vector<TableState>& tables) {
-  using Partition = std::pair<TablePath, PartitionState*>;
+Task<Status> load_partitions(Metastore& store, async::EventLoop& loop, std::vector<TableState>& tables,
+                             bool dropped) {
+  using Partition = std::pair<std::string, PartitionState*>;
   std::vector<Partition> all;
   for (TableState& table : tables) {
-    for (auto& [name, partition] : table.partitions) all.emplace_back(table.path, &partition);
+    const std::string root = dropped ? node_paths::dropped_table(table.id()) : node_paths::table(table.path);
+    for (auto& [name, partition] : table.partitions) all.emplace_back(root, &partition);
   }
   co_return co_await load_each(loop, std::move(all), [&store](Partition partition) {
     return load_partition(store, std::move(partition.first), partition.second);
@@ -128,6 +131,30 @@ Task<Status> load_buckets(Metastore& store, async::EventLoop& loop, std::vector<
                                [&store](BucketToLoad bucket) { return load_bucket(store, bucket); });
 }
 
+// Without its buckets. Returns nothing for what an interrupted drop, undrop or purge has left.
+Task<Result<std::optional<DroppedState>>> load_entry(Metastore& store, const State& state, TableId id) {
+  using Loaded = std::optional<DroppedState>;
+  const auto text = STROM_CO_TRY(co_await read_node(store, node_paths::dropped_entry(id)));
+  if (text.empty() || state.find_table(id) != nullptr) co_return Loaded();
+  auto entry = STROM_CO_TRY(model::DroppedTable::parse_json(text));
+  auto table = STROM_CO_TRY(co_await load_table(store, entry.path, node_paths::dropped_table(id)));
+  if (!table || table->id() != id || entry.id != id)
+    co_return make_error(ErrorCode::kUnknownServerError, "{} is corrupt", node_paths::dropped_entry(id));
+  const auto database = STROM_CO_TRY(co_await read_node(store, node_paths::dropped_database(id)));
+  if (entry.expired) {
+    table->buckets.clear();
+    table->partitions.clear();
+    table->lake.reset();
+  }
+  auto registration = STROM_CO_TRY(model::DatabaseRegistration::parse_json(database));
+  co_return Loaded(DroppedState{std::move(entry), *std::move(table), std::move(registration)});
+}
+
+bool lacks_assignment(const TableState& table) {
+  if (!table.is_partitioned()) return table.buckets.empty();
+  return std::ranges::any_of(table.partitions, [](const auto& one) { return one.second.buckets.empty(); });
+}
+
 }  // namespace
 
 Task<Status> load_tables(Metastore& store, async::EventLoop& loop, State& state) {
@@ -140,8 +167,9 @@ Task<Status> load_tables(Metastore& store, async::EventLoop& loop, State& state)
       paths.push_back({name, std::move(table)});
   }
   std::vector<TableState> tables;
-  auto loaded = co_await async::for_each(
-      loop, paths, kNodesAtOnce, [&store](TablePath path) { return load_table(store, std::move(path)); });
+  auto loaded = co_await async::for_each(loop, paths, kNodesAtOnce, [&store](const TablePath& path) {
+    return load_table(store, path, node_paths::table(path));
+  });
   for (size_t i = 0; i < loaded.size(); ++i) {
     auto table = STROM_CO_TRY(std::move(loaded[i]));
     if (table) {
@@ -150,9 +178,37 @@ Task<Status> load_tables(Metastore& store, async::EventLoop& loop, State& state)
       state.abandoned_tables.push_back(paths[i]);
     }
   }
-  STROM_CO_TRY(co_await load_partitions(store, loop, tables));
+  STROM_CO_TRY(co_await load_partitions(store, loop, tables, false));
   STROM_CO_TRY(co_await load_buckets(store, loop, tables));
   for (TableState& table : tables) apply(state, PutTable{std::move(table)});
+  co_return Status();
+}
+
+Task<Status> load_dropped_tables(Metastore& store, async::EventLoop& loop, State& state) {
+  const std::string root(node_paths::kDroppedTables);
+  const auto epochs = STROM_CO_TRY(co_await read_node(store, root));
+  if (epochs.empty()) co_return Status();
+  state.keeping_since = STROM_CO_TRY(model::KeepingEpochs::parse_json(epochs)).first;
+  const auto ids = STROM_CO_TRY(co_await numbered_children(store, root));
+  auto loaded = co_await async::for_each(loop, ids, kNodesAtOnce,
+                                         [&](int64_t id) { return load_entry(store, state, TableId(id)); });
+  std::vector<TableState> tables;
+  for (size_t i = 0; i < loaded.size(); ++i) {
+    auto dropped = STROM_CO_TRY(std::move(loaded[i]));
+    if (!dropped) {
+      state.abandoned_entries.emplace_back(ids[i]);
+      continue;
+    }
+    tables.push_back(std::move(dropped->table));
+    state.dropped[TableId(ids[i])] = *std::move(dropped);
+  }
+  STROM_CO_TRY(co_await load_partitions(store, loop, tables, true));
+  STROM_CO_TRY(co_await load_buckets(store, loop, tables));
+  for (TableState& table : tables) {
+    DroppedState& dropped = state.dropped.at(table.id());
+    dropped.is_lost = !dropped.entry.expired && lacks_assignment(table);
+    dropped.table = std::move(table);
+  }
   co_return Status();
 }
 

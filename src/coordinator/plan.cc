@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "coordinator/dropped/plan.h"
 #include "coordinator/wal/rules.h"
 #include "model/node_paths.h"
 
@@ -21,7 +22,15 @@ struct Planner {
   Plan operator()(const AlterTable& event) const {
     return plan_alter_table(state, settings, event, input.now);
   }
-  Plan operator()(const DropTable& event) const { return plan_drop_table(state, settings, event); }
+  Plan operator()(const DropTable& event) const { return plan_drop_table(state, settings, event, input.now); }
+  Plan operator()(const UndropTable& event) const { return plan_undrop_table(state, settings, event, input); }
+  Plan operator()(const ChangeDropped& event) const {
+    return plan_change_dropped(state, settings, event, input.now);
+  }
+  Plan operator()(const ReserveTable& event) const {
+    return plan_reserve_table(state, settings, event, input.now);
+  }
+  Plan operator()(const AttachTable& event) const { return plan_attach_table(state, settings, event, input); }
   Plan operator()(const CreatePartition& event) const {
     return plan_create_partition(state, settings, event, input);
   }
@@ -76,6 +85,13 @@ struct Name {
   std::string_view operator()(const CreateTable&) const { return "create table"; }
   std::string_view operator()(const AlterTable&) const { return "alter table"; }
   std::string_view operator()(const DropTable&) const { return "drop table"; }
+  std::string_view operator()(const UndropTable&) const { return "undrop table"; }
+  std::string_view operator()(const ChangeDropped& event) const {
+    if (event.kind == ChangeDropped::Kind::kProtect) return "protect dropped table";
+    return event.kind == ChangeDropped::Kind::kForget ? "forget dropped table" : "delete dropped table";
+  }
+  std::string_view operator()(const ReserveTable&) const { return "reserve table"; }
+  std::string_view operator()(const AttachTable&) const { return "attach table"; }
   std::string_view operator()(const CreatePartition&) const { return "create partition"; }
   std::string_view operator()(const DropPartition&) const { return "drop partition"; }
   std::string_view operator()(const AlterClusterConfigs&) const { return "alter cluster configs"; }

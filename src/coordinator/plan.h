@@ -56,8 +56,9 @@ struct Plan {
   std::vector<metastore::Operation> writes;  // one commit; the shell adds the fence of the coordinator epoch
   bool in_parts = false;                     // or several, since each write leaves a valid state behind
   bool removes_in_steps = false;             // or several, only if one is too large: see commit_removals()
-  std::vector<Change> changes;               // once the writes are durable
-  std::vector<Send> sends;                   // after the changes, in this order to each server
+  std::vector<metastore::Operation> removals;  // trees that the writes have made void; after them, in steps
+  std::vector<Change> changes;                 // once the writes are durable
+  std::vector<Send> sends;                     // after the changes, in this order to each server
 };
 
 Plan plan(const State& state, const Settings& settings, const Input& input);
@@ -69,7 +70,9 @@ Plan plan_drop_database(const State& state, const Settings& settings, const Drop
 Plan plan_create_table(const State& state, const Settings& settings, const CreateTable& event,
                        const Input& input);
 Plan plan_alter_table(const State& state, const Settings& settings, const AlterTable& event, Timestamp now);
-Plan plan_drop_table(const State& state, const Settings& settings, const DropTable& event);
+Plan plan_drop_table(const State& state, const Settings& settings, const DropTable& event, Timestamp now);
+Plan plan_reserve_table(const State& state, const Settings& settings, const ReserveTable& event,
+                        Timestamp now);
 Plan plan_create_partition(const State& state, const Settings& settings, const CreatePartition& event,
                            const Input& input);
 Plan plan_drop_partition(const State& state, const Settings& settings, const DropPartition& event,
@@ -134,6 +137,10 @@ void tell_leaders(const State& state, std::vector<BucketLeadership> buckets, Met
                   Plan& plan);
 // Adds to `plan` all that drops a table that is there.
 void drop_table(const State& state, const Settings& settings, const TableState& table, Plan& plan);
+// Its part that takes the table out of the state and the servers' caches.
+void announce_drop(const State& state, const TableState& table, Plan& plan);
+// Returns whether the operator has taken the server away permanently, so that nothing waits for it.
+bool is_decommissioned(const State& state, ServerId server);
 // Adds to `plan` the removal of replicas, now where their server lives, else when it comes back.
 void begin_deletion(const State& state, TableId table, std::optional<PartitionId> partition,
                     const Buckets& buckets, Plan& plan);

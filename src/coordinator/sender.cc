@@ -283,9 +283,14 @@ async::Task<Sender::Progress> Sender::deliver_stop(Receiver to, CoordinatorEpoch
   const auto asked = stop.replicas.begin() + static_cast<ptrdiff_t>(count);
   const auto first = std::rotate(stop.replicas.begin(), asked, stop.replicas.end());
   auto is_stopped = [&](const ReplicaStop& one) { return contains(*stopped, one.bucket); };
+  // A late report of a replica that was only closed would end its later deletion.
+  std::vector<TableBucket> deleted;
+  for (const ReplicaStop& one : std::span(first, stop.replicas.end())) {
+    if (one.delete_data && is_stopped(one)) deleted.push_back(one.bucket);
+  }
   stop.replicas.erase(std::remove_if(first, stop.replicas.end(), is_stopped), stop.replicas.end());
   const Progress progress = stopped->empty() ? Progress::kNone : Progress::kSome;
-  if (!stopped->empty()) report_(ReplicasStopped{to.server, std::move(*stopped)});
+  if (!deleted.empty()) report_(ReplicasStopped{to.server, std::move(deleted)});
   co_return stop.replicas.empty() ? Progress::kDone : progress;
 }
 

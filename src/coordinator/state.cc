@@ -174,6 +174,8 @@ struct Apply {
     state.deletions[{change.deletion.table, change.deletion.partition}] = change.deletion;
   }
   void operator()(const EraseDeletion& change) const { state.deletions.erase(change.key); }
+  void operator()(const PutDropped& change) const { state.dropped[change.dropped.entry.id] = change.dropped; }
+  void operator()(const EraseDropped& change) const { state.dropped.erase(change.table); }
   void operator()(const PutConfig& change) const { state.config = change.config; }
   void operator()(const PutRemoteDirCredits& change) const { state.remote_dir_credits = change.credits; }
   void operator()(const SetNextIds& change) const {

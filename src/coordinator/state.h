@@ -11,6 +11,7 @@
 
 #include "coordinator/stall/verdict.h"
 #include "model/assignment.h"
+#include "model/dropped_table.h"
 #include "model/garbage.h"
 #include "model/kv_snapshot_node.h"
 #include "model/lake_table_node.h"
@@ -64,6 +65,16 @@ struct TableState {
 
   TableId id() const { return registration.table_id; }
   bool is_partitioned() const { return registration.is_partitioned(); }
+};
+
+// A table that can be undropped, or whose lake table has not been purged.
+struct DroppedState {
+  model::DroppedTable entry;
+  TableState table;  // as it was dropped; once expired, only its registration and schema
+  model::DatabaseRegistration database;
+  bool is_lost = false;  // A restore or an older release has removed its assignment.
+
+  bool can_undrop() const { return !entry.expired && !is_lost; }
 };
 
 // A dropped table without partitions, or a dropped partition, whose replicas are not all gone yet.
@@ -144,6 +155,9 @@ struct State {
   std::map<std::string, LeaseState> leases;
   std::map<std::string, model::NumbersNode> producers;
   std::map<std::string, model::Garbage> garbage;  // by name
+  std::map<TableId, DroppedState> dropped;
+  std::vector<TableId> abandoned_entries;  // left by an interrupted drop, undrop or purge, found when loading
+  std::optional<CoordinatorEpoch> keeping_since;  // see model::KeepingEpochs; absent: this epoch
 
   const TableState* find_table(const TablePath& path) const;
   const TableState* find_table(TableId id) const;
@@ -298,6 +312,12 @@ struct PutDeletion {
 struct EraseDeletion {
   DeletionKey key;
 };
+struct PutDropped {
+  DroppedState dropped;
+};
+struct EraseDropped {
+  TableId table;
+};
 struct PutConfig {
   model::DynamicConfig config;
 };
@@ -308,12 +328,12 @@ struct SetNextIds {
   int64_t next_table_id;
   int64_t next_partition_id;
 };
-using Change =
-    std::variant<PutDatabase, EraseDatabase, PutTable, EraseTable, PutPartition, ErasePartition,
-                 PutLeadership, PutReplicas, PutSnapshots, PutRemoteLog, PutLakeTable, PutLease, EraseLease,
-                 PutProducer, EraseProducer, PutGarbage, EraseGarbage, PutServer, EraseServer, PutRebalance,
-                 PutProgress, PutServerTags, PutStopping, PutCrashed, PutStalls, PutFailure, EraseFailure,
-                 PutKnownServers, PutDeletion, EraseDeletion, PutConfig, PutRemoteDirCredits, SetNextIds>;
+using Change = std::variant<PutDatabase, EraseDatabase, PutTable, EraseTable, PutPartition, ErasePartition,
+                            PutLeadership, PutReplicas, PutSnapshots, PutRemoteLog, PutLakeTable, PutLease,
+                            EraseLease, PutProducer, EraseProducer, PutGarbage, EraseGarbage, PutServer,
+                            EraseServer, PutRebalance, PutProgress, PutServerTags, PutStopping, PutCrashed,
+                            PutStalls, PutFailure, EraseFailure, PutKnownServers, PutDeletion, EraseDeletion,
+                            PutConfig, PutRemoteDirCredits, SetNextIds, PutDropped, EraseDropped>;
 
 void apply(State& state, const Change& change);
 

@@ -119,7 +119,18 @@ std::string print_failure(const Replica& replica, const Failure& failure) {
                      failure.asked ? "asked-until" : "until", failure.until);
 }
 
+std::string print_dropped(const DroppedState& dropped) {
+  const model::DroppedTable& entry = dropped.entry;
+  return fmt::format("dropped {} deadline={}{}{}{}{}", print_table(dropped.table), entry.deadline(),
+                     entry.expired ? " expired" : "", entry.incomplete ? " incomplete" : "",
+                     entry.has_lake ? " lake" : "", dropped.is_lost ? " lost" : "");
+}
+
 struct PrintChange {
+  std::string operator()(const PutDropped& change) const { return "put " + print_dropped(change.dropped); }
+  std::string operator()(const EraseDropped& change) const {
+    return fmt::format("erase dropped {}", change.table);
+  }
   std::string operator()(const PutDatabase& change) const { return "put database " + change.name; }
   std::string operator()(const EraseDatabase& change) const { return "erase database " + change.name; }
   std::string operator()(const PutTable& change) const { return "put table " + print_table(change.table); }
@@ -283,12 +294,21 @@ void print_buckets(const Buckets& buckets, std::string_view indent, std::string&
   }
 }
 
+void print_all_buckets(const TableState& table, std::string& text) {
+  print_buckets(table.buckets, "  ", text);
+  for (const auto& [name, partition] : table.partitions) {
+    text += fmt::format("  partition {} id={}\n", name, partition.registration.partition_id);
+    print_buckets(partition.buckets, "    ", text);
+  }
+}
+
 }  // namespace
 
 std::string print(const Plan& plan) {
   std::string text(plan.reply.ok() ? "ok" : error_name(plan.reply.code()));
   text += "\n" + std::visit(PrintAnswer{}, plan.answer);
   for (const auto& write : plan.writes) text += "write " + print_write(write) + "\n";
+  for (const auto& write : plan.removals) text += "then " + print_write(write) + "\n";
   for (const Change& change : plan.changes) text += std::visit(PrintChange{}, change) + "\n";
   for (const Send& send : plan.sends) text += std::visit(PrintSend{}, send) + "\n";
   return text;
@@ -302,11 +322,11 @@ std::string print(const State& state) {
   }
   for (const auto& [path, table] : state.tables) {
     text += "table " + print_table(table) + "\n";
-    print_buckets(table.buckets, "  ", text);
-    for (const auto& [name, partition] : table.partitions) {
-      text += fmt::format("  partition {} id={}\n", name, partition.registration.partition_id);
-      print_buckets(partition.buckets, "    ", text);
-    }
+    print_all_buckets(table, text);
+  }
+  for (const auto& [id, dropped] : state.dropped) {
+    text += print_dropped(dropped) + "\n";
+    print_all_buckets(dropped.table, text);
   }
   for (const auto& [id, server] : state.servers)
     text += fmt::format("server {} rack={}{}\n", id, server.rack.value_or("-"),

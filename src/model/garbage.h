@@ -27,6 +27,10 @@ struct TableGarbage {
   TableId table;
   std::optional<PartitionId> partition;  // nothing: the whole table
   std::vector<std::string> directories;  // URIs; several when remote.data.dir was changed
+  // These are set while a table is restored from a backup copy.
+  Timestamp not_before = kNoTimestamp;
+  std::string attempt = {};
+  PartitionId first_partition = {};
   friend bool operator==(const TableGarbage&, const TableGarbage&) = default;
 };
 // Files of a lease or a producer that its node does not name.

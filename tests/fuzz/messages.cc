@@ -11,6 +11,7 @@
 #include "rpc/proto/cluster.pb.h"
 #include "rpc/proto/connection.pb.h"
 #include "rpc/proto/database.pb.h"
+#include "rpc/proto/dropped.pb.h"
 #include "rpc/proto/groups.pb.h"
 #include "rpc/proto/identity.pb.h"
 #include "rpc/proto/ingest.pb.h"

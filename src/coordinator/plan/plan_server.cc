@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "base/contains.h"
-#include "coordinator/plan.h"
+#include "coordinator/dropped/plan.h"
 #include "coordinator/settlement.h"
 #include "coordinator/wal/rules.h"
 #include "model/node_paths.h"
@@ -22,7 +22,7 @@ void know(ServerId server, model::Incarnation incarnation, model::KnownServers& 
   }
 }
 
-// Replicas that were to be deleted while the server was away.
+// Replicas that were to be closed or deleted while the server was away.
 void stop_left_over(const State& state, ServerId server, Plan& plan) {
   StopReplicas stop{server, {}};
   state.each_bucket([&](const BucketPlace& place, const TableBucket& bucket) {
@@ -36,14 +36,9 @@ void stop_left_over(const State& state, ServerId server, Plan& plan) {
       if (replica == server) stop.replicas.push_back({bucket, true, LeaderEpoch(INT32_MAX), true});
     }
   }
+  for (const auto& [id, dropped] : state.dropped)
+    std::ranges::move(closing_stops(dropped.table, server), std::back_inserter(stop.replicas));
   if (!stop.replicas.empty()) plan.sends.push_back(std::move(stop));
-}
-
-// The operator has taken it away for good: nobody waits for it.
-bool is_gone(const State& state, ServerId server) {
-  const auto tag = state.server_tags.tags.find(server);
-  return !state.servers.contains(server) && tag != state.server_tags.tags.end() &&
-         tag->second == model::ServerTag::kPermanentOffline;
 }
 
 bool has_replicas(const Deletion& deletion, const TableBucket& bucket) {
@@ -52,6 +47,12 @@ bool has_replicas(const Deletion& deletion, const TableBucket& bucket) {
 }
 
 }  // namespace
+
+bool is_decommissioned(const State& state, ServerId server) {
+  const auto tag = state.server_tags.tags.find(server);
+  return !state.servers.contains(server) && tag != state.server_tags.tags.end() &&
+         tag->second == model::ServerTag::kPermanentOffline;
+}
 
 Plan plan_servers_changed(const State& state, const Settings& settings, const ServersChanged& event) {
   Plan plan{.in_parts = true};
@@ -164,7 +165,9 @@ Plan plan_replicas_stopped(const State& state, const ReplicasStopped& event) {
     if (found == state.deletions.end()) continue;
     const auto [entry, added] = touched.try_emplace(key, found->second);
     Deletion& deletion = entry->second;
-    if (added) std::erase_if(deletion.remaining, [&](const auto& one) { return is_gone(state, one.second); });
+    if (added)
+      std::erase_if(deletion.remaining,
+                    [&](const auto& one) { return is_decommissioned(state, one.second); });
     const bool was_left = deletion.remaining.erase({bucket, event.server}) > 0;
     if (was_left && !has_replicas(deletion, bucket)) gone.push_back(bucket);
   }

@@ -1,6 +1,7 @@
 // Tables: create and drop.
 #include "coordinator/admission.h"
 #include "coordinator/assignment.h"
+#include "coordinator/dropped/plan.h"
 #include "coordinator/election.h"
 #include "coordinator/lake/locations.h"
 #include "coordinator/lake/rules.h"
@@ -132,11 +133,7 @@ Plan plan_create_table(const State& state, const Settings& settings, const Creat
   return plan;
 }
 
-void drop_table(const State& state, const Settings& settings, const TableState& table, Plan& plan) {
-  plan.writes.push_back(Operation::remove_tree(node_paths::table(table.path)));
-  // Other tables lose this node with their assignment.
-  if (table.lake && table.is_partitioned())
-    plan.writes.push_back(Operation::remove_tree(node_paths::table_assignment(table.id())));
+void announce_drop(const State& state, const TableState& table, Plan& plan) {
   plan.changes.push_back(EraseTable{table.path});
   UpdateMetadata news;
   for (const auto& [server, registration] : state.servers) news.servers.push_back(server);
@@ -145,6 +142,14 @@ void drop_table(const State& state, const Settings& settings, const TableState& 
     news.update.dropped_partitions.push_back({table.id(), name, partition.registration.partition_id});
   }
   if (!news.servers.empty()) plan.sends.push_back(std::move(news));
+}
+
+void drop_table(const State& state, const Settings& settings, const TableState& table, Plan& plan) {
+  plan.writes.push_back(Operation::remove_tree(node_paths::table(table.path)));
+  // Other tables lose this node with their assignment.
+  if (table.lake && table.is_partitioned())
+    plan.writes.push_back(Operation::remove_tree(node_paths::table_assignment(table.id())));
+  announce_drop(state, table, plan);
   if (!table.is_partitioned()) begin_deletion(state, table.id(), std::nullopt, table.buckets, plan);
   for (const auto& [name, partition] : table.partitions) {
     begin_deletion(state, table.id(), partition.registration.partition_id, partition.buckets, plan);
@@ -152,10 +157,13 @@ void drop_table(const State& state, const Settings& settings, const TableState& 
   add_snapshots_to_garbage(settings, table, nullptr, plan);
 }
 
-Plan plan_drop_table(const State& state, const Settings& settings, const DropTable& event) {
+Plan plan_drop_table(const State& state, const Settings& settings, const DropTable& event, Timestamp now) {
   Plan plan;
   const TableState* table = state.find_table(event.path);
-  if (table != nullptr) {
+  if (table != nullptr && event.id && table->id() != *event.id) table = nullptr;
+  if (table != nullptr && event.keep) {
+    keep_table(state, *table, *event.keep, now, plan);
+  } else if (table != nullptr) {
     plan.removes_in_steps = true;
     drop_table(state, settings, *table, plan);
   } else if (!event.ignore_if_missing) {

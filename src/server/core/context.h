@@ -54,6 +54,7 @@ class DeferredDeletions;
 }  // namespace backup
 
 class AccessStore;
+class DroppedTables;
 class DynamicOptions;
 class FailedDeletions;
 class GroupShard;
@@ -83,6 +84,7 @@ struct Home {
   std::shared_ptr<backup::Backup> backup = nullptr;
   std::shared_ptr<coordinator::Pipelines> pipelines = nullptr;
   std::shared_ptr<WalKeeper> wal = nullptr;
+  std::shared_ptr<DroppedTables> dropped = nullptr;
   DynamicOptions* options = nullptr;                                 // set before requests come
   AccessStore* access = nullptr;                                     // likewise
   std::map<std::string, std::weak_ptr<async::Turns>> counters = {};  // being advanced; see reserve_range()

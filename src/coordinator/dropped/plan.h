@@ -1,0 +1,38 @@
+// The coordinator's decisions about dropped tables, and about tables that are attached with existing data.
+// Pure. Rationale: docs/decisions/0090-undrop.md. Fluss has no counterpart.
+//     table --drop--> kept --expiry--> expired --purge of its lake table, if any--> gone
+//       ^----undrop----'
+#pragma once
+
+#include "coordinator/plan.h"
+
+namespace strom::coordinator {
+
+// Adds to `plan` that the table is dropped, but keeps an entry.
+void keep_table(const State& state, const TableState& table, const KeepDropped& keep, Timestamp now,
+                Plan& plan);
+Plan plan_change_dropped(const State& state, const Settings& settings, const ChangeDropped& event,
+                         Timestamp now);
+Plan plan_undrop_table(const State& state, const Settings& settings, const UndropTable& event,
+                       const Input& input);
+Plan plan_attach_table(const State& state, const Settings& settings, const AttachTable& event,
+                       const Input& input);
+
+// Returns the control requests that close the server's replicas of a dropped table and keep their files.
+std::vector<ReplicaStop> closing_stops(const TableState& table, ServerId server);
+// Returns whether the table's data must stay, because its drop can be undone.
+bool is_kept(const State& state, TableId id);
+// Returns the entries of that name, the latest drop first.
+std::vector<const DroppedState*> dropped_named(const State& state, const TablePath& path);
+
+// Calls `visit(const TableBucket&, bucket state)` for each bucket of a TableState, which may be const.
+template <class Table, class Visit>
+void each_bucket_of(Table& table, Visit visit) {
+  for (auto& [id, bucket] : table.buckets) visit(TableBucket{table.id(), std::nullopt, id}, bucket);
+  for (auto& [name, partition] : table.partitions) {
+    for (auto& [id, bucket] : partition.buckets)
+      visit(TableBucket{table.id(), partition.registration.partition_id, id}, bucket);
+  }
+}
+
+}  // namespace strom::coordinator
