@@ -37,15 +37,11 @@ async::Task<Result<std::vector<format::RowValue>>> find_rows(client::Connection*
 
 }  // namespace
 
-Result<columnar::Batch> look_up(const Source& source, const model::TableInfo& table,
-                                const std::vector<model::Column>& columns,
-                                const std::vector<format::RowValue>& keys) {
+Result<columnar::Batch> batch_of_rows(const std::vector<model::Column>& columns,
+                                      const std::vector<format::RowValue>& rows) {
   std::vector<model::DataField> fields;
   fields.reserve(columns.size());
   for (const model::Column& column : columns) fields.push_back({column.name, column.type});
-  const std::vector<format::RowValue> rows = STROM_TRY(source.ask([&](client::Admin&, async::Deadline until) {
-    return find_rows(&source.connection, &table, &columns, keys, until);
-  }));
   const columnar::SchemaPtr schema = columnar::row_schema(columns);
   if (rows.empty()) return columnar::from_arrow(arrow::RecordBatch::MakeEmpty(schema));
   format::arrow::ArrowWriter writer(model::DataType::row(std::move(fields)));
@@ -54,6 +50,15 @@ Result<columnar::Batch> look_up(const Source& source, const model::TableInfo& ta
   const arrow::ipc::DictionaryMemo no_dictionaries;
   return columnar::from_arrow(arrow::ipc::ReadRecordBatch(schema, &no_dictionaries,
                                                           arrow::ipc::IpcReadOptions::Defaults(), &message));
+}
+
+Result<columnar::Batch> look_up(const Source& source, const model::TableInfo& table,
+                                const std::vector<model::Column>& columns,
+                                const std::vector<format::RowValue>& keys) {
+  const std::vector<format::RowValue> rows = STROM_TRY(source.ask([&](client::Admin&, async::Deadline until) {
+    return find_rows(&source.connection, &table, &columns, keys, until);
+  }));
+  return batch_of_rows(columns, rows);
 }
 
 }  // namespace strom::query

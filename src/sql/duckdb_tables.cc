@@ -12,6 +12,8 @@
 #include "query/union_scan.h"
 #include "sql/duckdb_filter.h"
 #include "sql/duckdb_scan.h"
+#include "sql/query_errors.h"
+#include "sql/retried_rows.h"
 #include "sql/rewrite/column_spelling.h"
 
 namespace strom::sql {
@@ -22,6 +24,7 @@ struct BoundTable {
   TableReference reference;
   std::shared_ptr<PushedFilters> filters;
   bool only_count = false;
+  bool retried = false;
 };
 
 columnar::SchemaPtr counting_schema() { return arrow::schema({arrow::field("counted", arrow::boolean())}); }
@@ -97,18 +100,33 @@ Result<columnar::SchemaPtr> declared_schema(const TableReference& reference, Tab
   return columnar::from_arrow(columnar::row_schema(columns)->WithNames(sql_column_names(columns)));
 }
 
+// See RetriedRows. An earlier state of the table does not have the statement's writes.
+Status check_retried(const BoundTable& bound, SqlCatalog& catalog) {
+  RetriedRows* rows = catalog.retried_rows();
+  const bool is_target = rows != nullptr && rows->table == bound.reference.table().path;
+  if (bound.retried && (!is_target || !bound.reference.is_plain()))
+    return catalog.refuse(
+        make_error(kQueryInvalid, "the parameter retried of {} is internal", kScanFunction));
+  if (bound.retried || !is_target || bound.reference.travels()) return {};
+  rows->reads_table = true;
+  return catalog.refuse(
+      make_error(kQueryFailed, "the statement would read its own writes to {}", rows->table));
+}
+
 Status bind_table(TableAccess& access, duckdb_v2_function_bind_info_handle info,
                   duckdb_v2_table_function_bind_info_handle result, duckdb_v2_context_handle context) {
   BoundTable bound{STROM_TRY(reference_of_call(info, access.catalog)), std::make_shared<PushedFilters>()};
   access.catalog.ingest_warnings().check(bound.reference.table().path);
   bound.only_count = STROM_TRY(integer_argument(info, 4)) == 1 && bound.reference.is_plain();
-  if (!bound.only_count) access.direct.note_scan(bound.reference, bound.filters);
+  bound.retried = STROM_TRY(integer_argument(info, 5)) == 1;
+  STROM_TRY(check_retried(bound, access.catalog));
+  if (!bound.only_count && !bound.retried) access.direct.note_scan(bound.reference, bound.filters);
   const columnar::SchemaPtr schema =
       bound.only_count ? counting_schema() : STROM_TRY(declared_schema(bound.reference, access));
   STROM_TRY(declare_columns(result, context, *schema));
   STROM_TRY(STROM_DUCKDB_CALL(table_function_bind_set_order_preservation, result,
                               DUCKDB_V2_ORDER_PRESERVATION_NO_ORDER));
-  const auto rows = access.direct.is_rehearsal()
+  const auto rows = access.direct.is_rehearsal() || bound.retried
                         ? std::nullopt
                         : STROM_TRY(access.catalog.estimate_rows(bound.reference.table()));
   if (rows) {
@@ -157,9 +175,36 @@ class UntimedRowsWarning {
   std::atomic<bool> armed_;
 };
 
+Status scan_retried_rows(duckdb_v2_table_function_init_global_info_handle info, const BoundTable& bound,
+                         SqlCatalog& catalog) {
+  const std::vector<size_t> wanted = STROM_TRY(wanted_columns(info));
+  const RetriedRows* rows = catalog.retried_rows();
+  if (rows == nullptr) return make_error(kQueryFailed, "the rows to evaluate again are gone");
+  auto batches = std::make_shared<std::vector<columnar::Batch>>();
+  for (const columnar::Batch& batch : rows->batches) {
+    std::vector<int> indexes;
+    for (const size_t column : wanted) {
+      const std::string& name = bound.reference.schema().columns().at(column).name;
+      indexes.push_back(batch->schema()->GetFieldIndex(name));
+      if (indexes.back() < 0)
+        return make_error(kQueryFailed, "the statement reads column {} without naming it", name);
+    }
+    batches->push_back(STROM_TRY(columnar::from_arrow(batch->SelectColumns(indexes))));
+  }
+  const auto make_cursor = [batches,
+                            next = std::make_shared<std::atomic<size_t>>(0)]() -> columnar::BatchStream {
+    return [batches, next]() -> Result<columnar::Batch> {
+      const size_t index = (*next)++;
+      return index < batches->size() ? (*batches)[index] : columnar::Batch();
+    };
+  };
+  return start_scan(info, {1, make_cursor, [] { return 0.0; }}, catalog);
+}
+
 Status open_scan(duckdb_v2_table_function_init_global_info_handle info, duckdb_v2_context_handle,
                  SqlCatalog& catalog) {
   const auto& bound = state_of<BoundTable>(STROM_DUCKDB(table_function_init_global_get_bind_data), info);
+  if (bound.retried) return scan_retried_rows(info, bound, catalog);
   const std::vector<size_t> columns =
       bound.only_count ? std::vector<size_t>() : STROM_TRY(wanted_columns(info));
   query::ScanRequest request =
@@ -195,7 +240,8 @@ Status register_tables(duckdb_v2_connection_handle connection, TableAccess& acce
        {"metadata", "VARCHAR", true},
        {"at_unit", "VARCHAR", true},
        {"at_value", "BIGINT", true},
-       {"only_count", "BIGINT", true}},
+       {"only_count", "BIGINT", true},
+       {"retried", "BIGINT", true}},
       {access.catalog, std::bind_front(bind_table, std::ref(access)), note_filters, open_scan}));
   return register_replacement(connection, &access, on_name);
 }

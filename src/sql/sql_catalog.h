@@ -17,6 +17,8 @@
 
 namespace strom::sql {
 
+struct RetriedRows;
+
 class SqlCatalog {
  public:
   SqlCatalog(const query::Source& source, std::string database)
@@ -28,6 +30,10 @@ class SqlCatalog {
   bool uses_duckdb() const { return uses_duckdb_; }
   std::atomic<bool>& cancelled() { return cancelled_; }
   IngestWarnings& ingest_warnings() { return ingest_warnings_; }
+
+  // It is null except while a write evaluates rows again. Set it only while no query runs.
+  RetriedRows* retried_rows() const { return retried_rows_; }
+  void set_retried_rows(RetriedRows* rows) { retried_rows_ = rows; }
 
   // Forgets the tables and the failure of the previous statement.
   void begin_statement();
@@ -70,6 +76,7 @@ class SqlCatalog {
   std::string database_;
   bool uses_duckdb_ = false;
   std::atomic<bool> cancelled_ = false;
+  RetriedRows* retried_rows_ = nullptr;
   std::mutex mutex_;
   std::map<model::TablePath, model::TableInfo> tables_;
   std::map<model::TablePath, std::optional<int64_t>> estimates_;

@@ -37,6 +37,7 @@ class TableReference {
   const model::Schema& schema() const { return schema_; }
   // Whether these are the table's current rows with exactly its own columns.
   bool is_plain() const;
+  bool travels() const { return request_.as_of_ms || request_.lake_snapshot; }
 
   // The scan of these columns. The positions, also those in the filter, refer to schema(). Its batches must
   // pass through with_change_names().

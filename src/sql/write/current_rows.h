@@ -1,5 +1,5 @@
-// CurrentRows: compares the rows of a write with those that the servers hold under the same keys. Calls
-// block; one thread, which is not the connection's loop. Errors have the codes of query_errors.h.
+// CurrentRows: looks up the rows that the servers hold under the keys of a write. Calls block; one thread,
+// which is not the connection's loop. Errors have the codes of query_errors.h.
 #pragma once
 
 #include <memory>
@@ -14,32 +14,34 @@ class Lookuper;
 
 namespace strom::sql {
 
+// Returns the values of the primary key's columns.
+format::RowValue key_of(const WritePlan& plan, const format::RowValue& row);
+
 class CurrentRows {
  public:
-  // The arguments outlive the object, which looks nothing up until a call needs it.
-  CurrentRows(const WriteControl& control, const WritePlan& plan);
-  ~CurrentRows();
-
-  // For the rows that an UPDATE or DELETE has selected. Fails if the write would be acknowledged but leave
-  // one of them as it is, and removes those that were deleted since the query.
-  Status keep_changeable(TableRows& rows);
-  // Fills in WritePlan::copied. An UPDATE loses the rows that no longer exist.
-  Status copy_kept_columns(TableRows& rows);
-
- private:
   using Found = std::vector<std::optional<format::RowValue>>;
 
+  // A found row has the columns at these positions, and then those of the key. `control` and `plan` outlive
+  // the object, which looks nothing up until a call needs it.
+  CurrentRows(const WriteControl& control, const WritePlan& plan, std::vector<size_t> columns);
+  ~CurrentRows();
+
+  Result<Found> find(TableRows keys);
+  // The same for the keys of table rows.
+  Result<Found> find_rows(const TableRows& rows);
+  // For keys that a query has returned, but that their buckets do not have. Fails if one is in another
+  // bucket.
+  Status check_not_misrouted(TableRows keys);
+
+ private:
   async::Task<Status> open(async::Deadline deadline);
-  async::Task<Status> find(const TableRows* rows, Found* found, async::Deadline deadline);
-  async::Task<Status> check_deleted(TableRows keys, async::Deadline deadline);
-  Status check_version(const format::RowValue& row, const format::RowValue& stored) const;
-  format::RowValue key_of(const format::RowValue& row) const;
+  async::Task<Status> look_up(TableRows keys, Found* found, async::Deadline deadline);
+  async::Task<Status> search_buckets(TableRows keys, async::Deadline deadline);
 
   const WriteControl& control_;
   const WritePlan& plan_;
-  std::optional<size_t> version_;               // the position of the version column, if an UPDATE sets it
-  std::unique_ptr<client::Lookuper> lookuper_;  // It returns the copied columns, the version and the key.
-  bool lake_has_more_ = false;                  // The lake may have current rows that the servers lack.
+  const std::vector<size_t> columns_;
+  std::unique_ptr<client::Lookuper> lookuper_;
 };
 
 }  // namespace strom::sql

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 
+#include <arrow/array.h>
 #include <arrow/record_batch.h>
 
 #include "base/display_text.h"
 #include "model/names.h"
 #include "sql/query_errors.h"
+#include "sql/write/arrow_values.h"
 #include "sql/write/decoded_size.h"
 #include "sql/write/exact_values.h"
 
@@ -25,6 +27,22 @@ Result<columnar::Batch> convertible_prefix(columnar::Batch rows) {
   }
   if (decodes_within(*rows, kMaxDecodedRowBytes)) return rows;
   return make_error(kQueryInvalid, "a row takes more than {} MiB when decoded", kMaxDecodedRowBytes >> 20);
+}
+
+// These values come from the table, so they are taken as they are, even if SQL would refuse to write them.
+Result<std::vector<format::Value>> values_read(const std::shared_ptr<arrow::Array>& array,
+                                               const model::DataType& type) {
+  using Values = std::optional<std::vector<format::Value>>;
+  bool rounded = false;
+  return arrow_values(array, type, {}, rounded,
+                      [](const auto& plain, const model::DataType&) -> Result<Values> {
+                        if (plain->type_id() != arrow::Type::STRING) return Values();
+                        Values texts(std::in_place);
+                        texts->reserve(static_cast<size_t>(plain->length()));
+                        for (int64_t row = 0; row < plain->length(); ++row)
+                          texts->push_back(columnar::value_at(*plain, row));
+                        return texts;
+                      });
 }
 
 }  // namespace
@@ -50,13 +68,17 @@ Status RowConverter::check_nulls(const TableRows& rows, size_t position) const {
 
 Result<TableRows> RowConverter::convert(const arrow::RecordBatch& slice) const {
   const auto& columns = plan_.table.schema.columns();
-  TableRows rows(static_cast<size_t>(slice.num_rows()), {std::vector<format::Value>(columns.size())});
+  TableRows rows(static_cast<size_t>(slice.num_rows()),
+                 {std::vector<format::Value>(columns.size() + plan_.read.size())});
+  const size_t written = targets_.size() - plan_.read.size();
   for (size_t i = 0; i < targets_.size(); ++i) {
     const model::Column& column = columns[targets_[i]];
-    auto values = exact_values(slice.column(static_cast<int>(i)), column.type, utc_);
+    const auto array = slice.column(static_cast<int>(i));
+    auto values = i < written ? exact_values(array, column.type, utc_) : values_read(array, column.type);
+    const size_t place = i < written ? targets_[i] : columns.size() + i - written;
     if (!values.ok()) return make_error(kQueryInvalid, "column {}: {}", column.name, values.error().message);
     for (size_t row = 0; row < rows.size(); ++row) {
-      if (!(*values)[row].is_null()) rows[row].fields[targets_[i]] = std::move((*values)[row]);
+      if (!(*values)[row].is_null()) rows[row].fields[place] = std::move((*values)[row]);
     }
   }
   for (const size_t position : plan_.given) STROM_TRY(check_nulls(rows, position));

@@ -17,7 +17,8 @@ using TableRows = std::vector<format::RowValue>;
 class RowConverter {
  public:
   // `targets` has the table position of each column of a batch. Two columns may share a position if at most
-  // one of them has a value in each row. `plan` outlives the converter. See exact_values() for `utc`.
+  // one of them has a value in each row. The last columns are those of WritePlan::read. `plan` outlives the
+  // converter. See exact_values() for `utc`.
   static Result<RowConverter> make(const WritePlan& plan, std::vector<size_t> targets, bool utc);
 
   // Passes all rows of the stream to `consume`, in their order and a few thousand at a time.

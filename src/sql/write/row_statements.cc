@@ -4,6 +4,7 @@
 
 #include <arrow/record_batch.h>
 
+#include "sql/write/change_rows.h"
 #include "sql/write/exact_values.h"
 #include "sql/write/staged_write.h"
 #include "sql/write/statement_rows.h"
@@ -53,6 +54,8 @@ class RowStatement {
   Result<WriteOutcome> write_table() {
     const model::TableInfo& table = *statement_.table;
     const bool utc = STROM_TRY(is_utc(table.schema.columns()));
+    if (std::holds_alternative<ChangeStatement>(statement_.body))
+      return change_rows(context_, statement_, control_, {utc, limits()});
     StatementRows rows = STROM_TRY(open_rows(context_, statement_));
     const WritePlan plan = STROM_TRY(plan_of(statement_, table, rows.targets));
     // A missing right should not be found only after a long query.

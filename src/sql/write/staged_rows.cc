@@ -19,13 +19,21 @@ Error staging_file_error() {
                     std::generic_category().message(errno));
 }
 
+model::DataType staged_row_type(const WritePlan& plan) {
+  model::DataType type = plan.table.schema.row_type();
+  for (const size_t position : plan.read) type.fields.push_back(model::DataField(type.fields[position]));
+  return type;
+}
+
 }  // namespace
 
-StagedRows::StagedRows(const model::TableInfo& table, Limits limits)
-    : limits_(limits),
-      format_(table.has_primary_key() ? format::row_format(table.options.kv_format)
-                                      : format::row_format(table.options.log_format)),
-      row_type_(table.schema.row_type()) {
+StagedRows::StagedRows(const WritePlan& plan, Limits limits)
+    : StagedRows(plan.table.has_primary_key() ? format::row_format(plan.table.options.kv_format)
+                                              : format::row_format(plan.table.options.log_format),
+                 staged_row_type(plan), limits) {}
+
+StagedRows::StagedRows(format::RowFormat format, model::DataType row_type, Limits limits)
+    : limits_(limits), format_(format), row_type_(std::move(row_type)) {
   for (model::DataField& field : row_type_.fields) field.type.nullable = true;
 }
 

@@ -18,7 +18,9 @@ class StagedRows {
     size_t memory_bytes = size_t{16} << 20;
     bool spill = true;  // If false, rows beyond `memory_bytes` are refused with kQueryOutOfMemory.
   };
-  StagedRows(const model::TableInfo& table, Limits limits);
+  // Takes rows as a RowConverter of the plan returns them.
+  StagedRows(const WritePlan& plan, Limits limits);
+  StagedRows(format::RowFormat format, model::DataType row_type, Limits limits);
 
   // Must not follow next().
   Status add(const TableRows& rows);

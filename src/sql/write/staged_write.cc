@@ -14,11 +14,9 @@ Status StagedWrite::note_partitions(const TableRows& rows, const client::RowRout
 
 Status StagedWrite::stage(columnar::BatchStream batches, std::vector<size_t> targets, bool utc) {
   const RowConverter converter = STROM_TRY(RowConverter::make(plan_, std::move(targets), utc));
-  CurrentRows current(control_, plan_);
   return converter.convert_all(batches, [&](TableRows rows) -> Status {
     STROM_TRY(control_.check_running());
-    STROM_TRY(plan_.action == WritePlan::Action::kInsert ? note_partitions(rows, converter.router())
-                                                         : current.keep_changeable(rows));
+    STROM_TRY(note_partitions(rows, converter.router()));
     return rows_.add(rows);
   });
 }

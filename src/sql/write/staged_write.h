@@ -1,4 +1,4 @@
-// StagedWrite: writes the result of a query in two phases. The first reads and checks every row, and changes
+// StagedWrite: inserts the result of a query in two phases. The first reads and checks every row, and changes
 // nothing. The second creates the missing partitions and sends the rows. Calls block; one thread, which is
 // not the connection's loop. Errors have the codes of query_errors.h.
 #pragma once
@@ -16,7 +16,7 @@ class StagedWrite {
  public:
   // `control` and `plan` outlive the write. The plan's table may be a provisional one.
   StagedWrite(const WriteControl& control, const WritePlan& plan, StagedRows::Limits limits)
-      : control_(control), plan_(plan), rows_(plan.table, limits) {}
+      : control_(control), plan_(plan), rows_(plan, limits) {}
 
   // See RowConverter::make() for `targets` and `utc`.
   Status stage(columnar::BatchStream batches, std::vector<size_t> targets, bool utc);

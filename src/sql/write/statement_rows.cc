@@ -8,6 +8,7 @@
 #include <arrow/scalar.h>
 
 #include "base/display_text.h"
+#include "sql/write/change_inputs.h"
 
 namespace strom::sql {
 
@@ -133,8 +134,10 @@ Result<WritePlan> plan_of(const ClusterStatement& statement, const model::TableI
                           const std::vector<size_t>& targets) {
   if (const auto* change = std::get_if<ChangeStatement>(&statement.body)) {
     auto assigned = STROM_TRY(find_sql_columns(table.schema.columns(), change->columns));
-    return WritePlan::make(table, change->columns.empty() ? PlanAction::kDelete : PlanAction::kUpdate,
-                           std::move(assigned));
+    WritePlan plan = STROM_TRY(WritePlan::make(
+        table, change->columns.empty() ? PlanAction::kDelete : PlanAction::kUpdate, std::move(assigned)));
+    plan.read = columns_read_by(*change, table);
+    return plan;
   }
   std::vector<size_t> given = targets;
   given.erase(std::ranges::unique(given).begin(), given.end());  // See values_query().
@@ -157,9 +160,9 @@ Result<WriteQuery> query_of(const ClusterStatement& statement, QueryUse use,
   return query;
 }
 
-Result<StatementRows> open_rows(StatementContext& context, const ClusterStatement& statement) {
+Result<StatementRows> open_rows(StatementContext& context, const ClusterStatement& statement, QueryUse use) {
   const std::vector<std::string> value_types = STROM_TRY(types_of_values(context, statement));
-  WriteQuery query = STROM_TRY(query_of(statement, QueryUse::kRun, value_types));
+  WriteQuery query = STROM_TRY(query_of(statement, use, value_types));
   auto result = context.query(query.text);
   const bool composed = !query.targets.empty() || std::holds_alternative<CopyStatement>(statement.body);
   if (!result.ok()) return composed ? without_query_text(result.error()) : result.error();

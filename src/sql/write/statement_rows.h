@@ -19,7 +19,8 @@ struct StatementRows {
 Result<WriteQuery> query_of(const ClusterStatement& statement, QueryUse use,
                             const std::vector<std::string>& value_types = {});
 // Runs that query up to its first rows.
-Result<StatementRows> open_rows(StatementContext& context, const ClusterStatement& statement);
+Result<StatementRows> open_rows(StatementContext& context, const ClusterStatement& statement,
+                                QueryUse use = QueryUse::kRun);
 
 // Returns the plan for rows with these targets.
 Result<WritePlan> plan_of(const ClusterStatement& statement, const model::TableInfo& table,

@@ -11,10 +11,6 @@ using async::Task;
 
 namespace {
 
-// How long a cancelled statement waits for its buffered rows. The buffer is small enough for that to suffice.
-constexpr Millis kCancelGrace{1500};
-constexpr size_t kWriteBufferBytes = size_t{16} << 20;
-
 Error with_remark(Error error, std::string_view remark) {
   // DuckDB's messages may end with a line that points into the query.
   error.message += error.message.contains('\n') ? "\n" : "; ";
@@ -25,7 +21,9 @@ Error with_remark(Error error, std::string_view remark) {
 }  // namespace
 
 TableWriter::TableWriter(const WriteControl& control, const WritePlan& plan)
-    : control_(control), plan_(plan), current_(control, plan) {}
+    : control_(control), plan_(plan), current_(control, plan, plan.copied) {
+  STROM_CHECK(plan.action == WritePlan::Action::kInsert, "other writes are conditional");
+}
 
 TableWriter::~TableWriter() {
   if (appender_ != nullptr || upserter_ != nullptr)
@@ -35,8 +33,7 @@ TableWriter::~TableWriter() {
 Task<Status> TableWriter::connect(Deadline deadline) {
   const model::TableInfo& table = plan_.table;
   client::Connection& connection = control_.source.connection;
-  client::WriterOptions options{.memory_bytes = kWriteBufferBytes,
-                                .create_partitions = plan_.action == WritePlan::Action::kInsert};
+  client::WriterOptions options{.memory_bytes = kWriteBufferBytes};
   options.on_batch = [counter = control_.acknowledged](const client::WrittenBatch& batch) {
     if (counter != nullptr) *counter += batch.rows;
   };
@@ -55,7 +52,6 @@ Task<Status> TableWriter::connect(Deadline deadline) {
 
 Task<Status> TableWriter::send(TableRows rows, Deadline deadline) {
   if (appender_ != nullptr) return appender_->append_rows(std::move(rows), deadline);
-  if (plan_.action == WritePlan::Action::kDelete) return upserter_->remove_rows(std::move(rows), deadline);
   return upserter_->upsert_rows(std::move(rows), deadline);
 }
 
@@ -78,10 +74,20 @@ Status TableWriter::open() {
   return control_.run([this](Deadline until) { return connect(until); });
 }
 
+Status TableWriter::copy_kept_columns(TableRows& rows) {
+  if (plan_.copied.empty()) return {};
+  CurrentRows::Found found = STROM_TRY(current_.find_rows(rows));
+  for (size_t i = 0; i < rows.size(); ++i) {
+    for (size_t column = 0; found[i] && column < plan_.copied.size(); ++column)
+      rows[i].fields[plan_.copied[column]] = std::move(found[i]->fields[column]);
+  }
+  return {};
+}
+
 Status TableWriter::write(TableRows rows) {
   STROM_CHECK(appender_ != nullptr || upserter_ != nullptr, "the writer is not open");
   STROM_TRY(control_.check_running());
-  STROM_TRY(current_.copy_kept_columns(rows));
+  STROM_TRY(copy_kept_columns(rows));
   return control_.run([&](Deadline until) { return send(std::move(rows), until); });
 }
 
@@ -96,14 +102,18 @@ WriteOutcome TableWriter::finish(const Status& so_far) {
     if (status.ok()) status = flushed;
   }
   async::run_blocking(control_.source.connection.loop(), [this] { return close(); });
-  STROM_CHECK(written_ <= taken_ && (!status.ok() || written_ == taken_), "{} of {} rows were acknowledged",
-              written_, taken_);
-  if (status.ok()) return {written_};
-  if (taken_ == 0) return {0, before_any_row(status.error())};
-  std::string remark = fmt::format("{} {} acknowledged", written_, written_ == 1 ? "row was" : "rows were");
-  remark += taken_ == written_ ? ", and no others were written"
-                               : fmt::format(", and up to {} more may be written", taken_ - written_);
-  return {written_, with_remark(status.error(), remark)};
+  return outcome_of_write(status, written_, taken_ - written_);
+}
+
+WriteOutcome outcome_of_write(const Status& status, int64_t written, int64_t unknown) {
+  STROM_CHECK(unknown == 0 || (unknown > 0 && !status.ok()), "{} of {} rows were acknowledged", written,
+              written + unknown);
+  if (status.ok()) return {written};
+  if (written + unknown == 0) return {0, before_any_row(status.error())};
+  std::string remark = fmt::format("{} {} acknowledged", written, written == 1 ? "row was" : "rows were");
+  remark += unknown == 0 ? ", and no others were written"
+                         : fmt::format(", and up to {} more may be written", unknown);
+  return {written, with_remark(status.error(), remark)};
 }
 
 Error before_any_row(Error error) { return with_remark(std::move(error), "no rows were written"); }

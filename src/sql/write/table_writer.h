@@ -1,5 +1,5 @@
-// TableWriter: sends rows to the table of a plan, and says how many the servers acknowledged. Calls block;
-// one thread, which is not the connection's loop. Errors have the codes of query_errors.h.
+// TableWriter: inserts rows into the table of a plan, and says how many the servers acknowledged. Calls
+// block; one thread, which is not the connection's loop. Errors have the codes of query_errors.h.
 #pragma once
 
 #include <memory>
@@ -13,6 +13,10 @@ class UpsertWriter;
 }  // namespace strom::client
 
 namespace strom::sql {
+
+// How long a cancelled statement waits for its buffered rows. The buffer is small enough for that to suffice.
+inline constexpr Millis kCancelGrace{1500};
+inline constexpr size_t kWriteBufferBytes = size_t{16} << 20;
 
 class TableWriter {
  public:
@@ -31,6 +35,7 @@ class TableWriter {
   async::Task<Status> connect(async::Deadline deadline);
   async::Task<Status> send(TableRows rows, async::Deadline deadline);
   async::Task<void> close();
+  Status copy_kept_columns(TableRows& rows);
 
   const WriteControl& control_;
   const WritePlan& plan_;
@@ -41,6 +46,8 @@ class TableWriter {
   int64_t written_ = 0;
 };
 
+// Adds both counts to the message of an error. `unknown` rows were sent, but not acknowledged.
+WriteOutcome outcome_of_write(const Status& status, int64_t written, int64_t unknown);
 // Adds to an error's message that the statement wrote nothing.
 Error before_any_row(Error error);
 

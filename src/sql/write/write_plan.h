@@ -25,6 +25,9 @@ struct WritePlan {
   std::vector<std::string> partial = {};
   // or, for a table that allows no partial updates, the writer copies these columns from the stored row.
   std::vector<size_t> copied = {};
+  // An UPDATE or DELETE applies only while these columns have the values that it has read. In its rows, those
+  // values follow the table's columns.
+  std::vector<size_t> read = {};
   bool overwrite = false;  // The write bypasses the merge engine.
 };
 

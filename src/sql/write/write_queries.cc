@@ -131,12 +131,21 @@ WriteQuery change_query(const ChangeStatement& change, const WritePlan& plan, Qu
               "the plan is of another statement");
   for (const SqlExpression& value : change.values)
     selected.push_back(expression_text(value, columns[plan.given[selected.size()]].type, use));
-  std::string text = fmt::format("SELECT {} FROM strom.{}.{} AS {}{}{} WHERE ({})", fmt::join(selected, ", "),
-                                 quoted_name(plan.table.path.database), quoted_name(plan.table.path.table),
+  std::vector<size_t> targets = plan.given;
+  for (const size_t position : plan.read) {
+    selected.push_back(alias + "." + quoted_name(names[position]));
+    targets.push_back(position);
+  }
+  const model::TablePath& path = plan.table.path;
+  const std::string source =
+      use == QueryUse::kRetry
+          ? fmt::format("strom_scan({}, retried := 1)", string_literal(path.to_string()))
+          : fmt::format("strom.{}.{}", quoted_name(path.database), quoted_name(path.table));
+  std::string text = fmt::format("SELECT {} FROM {} AS {}{}{} WHERE ({})", fmt::join(selected, ", "), source,
                                  alias, change.from.empty() ? "" : ", ", change.from,
                                  change.condition.empty() ? "true" : change.condition);
   if (!change.from.empty()) text += fmt::format(" QUALIFY row_number() OVER (PARTITION BY {}) = 1", key);
-  return {std::move(text), plan.given};
+  return {std::move(text), std::move(targets)};
 }
 
 std::string copy_query(const CopyStatement& copy, size_t columns) {

@@ -16,8 +16,8 @@ struct WriteQuery {
 };
 
 // A query that is only described casts each bare parameter to its column's type, so that a client learns that
-// type. One that runs must not, because DuckDB's casts round.
-enum class QueryUse : uint8_t { kRun, kDescribe };
+// type. One that runs must not, because DuckDB's casts round. A retry selects from RetriedRows.
+enum class QueryUse : uint8_t { kRun, kDescribe, kRetry };
 
 // Puts the statement's leading WITH clause, if it has one, in front of a query.
 std::string with_common_tables(std::string_view with, std::string_view query);
@@ -31,7 +31,7 @@ WriteQuery values_query(const InsertStatement& insert, const model::TableInfo& t
                         const std::vector<size_t>& targets, QueryUse use,
                         const std::vector<std::string>& types = {});
 
-// Returns the key of each selected row once, and its new values.
+// Returns the key of each selected row once, its new values, and those of WritePlan::read.
 WriteQuery change_query(const ChangeStatement& change, const WritePlan& plan, QueryUse use);
 
 // Returns the file's rows. Those of a CSV file are `columns` strings each, and include any header.
