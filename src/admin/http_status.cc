@@ -27,6 +27,7 @@ int http_status(ErrorCode code, HttpRoutes routes) {
       {409, kApiRoutes, {kDatabaseAlreadyExist, kTableAlreadyExist, kLakeTableAlreadyExist}},
       {409, kApiRoutes, {kPartitionAlreadyExists, kInsufficientKvLeaderReplicaCapacity}},
       {409, kApiRoutes, {kInvalidServerRackInfo, kRebalanceFailure, kNoRebalanceInProgress}},
+      {409, kApiRoutes, {kIneligibleReplica}},
       {413, kUploadBody, {kRecordTooLarge}},
       {415, kUploadBody, {kUnsupportedVersion}},
       {500, kCatalogRoutes, {kLakeSnapshotNotExist, kStorage}},

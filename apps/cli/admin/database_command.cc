@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "base/display_text.h"
+#include "cli/admin/dropped_tables.h"
 #include "cli/commands.h"
 #include "cli/output/listing.h"
 #include "cli/output/row_sink.h"
@@ -22,6 +23,7 @@ struct Arguments {
   std::vector<std::string> unset;
   bool ignore = false;  // --if-exists, --if-not-exists
   bool cascade = false;
+  bool purge = false;
 };
 
 Status list(const Arguments& arguments, Session& session) {
@@ -73,10 +75,14 @@ Status alter(const Arguments& arguments, bool has_comment, Session& session) {
 }
 
 Status drop(const Arguments& arguments, Session& session) {
-  const client::DropDatabase options{
+  const client::DropOptions options{
       .if_missing = arguments.ignore ? client::IfMissing::kIgnore : client::IfMissing::kFail,
-      .with_tables = arguments.cascade};
-  return session.ask(&Admin::drop_database, arguments.name, options);
+      .purge = arguments.purge};
+  const client::DropOutcome outcome = STROM_TRY(session.run([&](async::Deadline until) {
+    return client::drop_database(session.connection(), arguments.name, arguments.cascade, options, until);
+  }));
+  if (arguments.cascade) print_drop_notices(outcome, arguments.purge);
+  return {};
 }
 
 CLI::App* add(CLI::App& group, std::string name, std::string what, Arguments& arguments) {
@@ -107,7 +113,11 @@ Command add_database_command(CLI::App& app) {
   add_repeated(*alter_app, "--unset", arguments->unset, "Remove a property by key; may be repeated.");
   CLI::App* drop_app = add(*group, "drop", "Drop a database.", *arguments);
   drop_app->add_flag("--if-exists", arguments->ignore, "Succeed if the database does not exist.");
-  drop_app->add_flag("--cascade", arguments->cascade, "Also drop the database's tables and their data.");
+  drop_app->add_flag("--cascade", arguments->cascade,
+                     "Also drop the database's tables. They can be undropped for strom.drop.keep-time.");
+  drop_app
+      ->add_flag("--purge", arguments->purge, "Permanently delete the tables' data and lake tables at once.")
+      ->needs("--cascade");
 
   const auto alter_it = [alter_app](const Arguments& a, Session& session) {
     return alter(a, alter_app->count("--comment") > 0, session);

@@ -1,4 +1,4 @@
-// strom table: list, info, create, alter, drop.
+// strom table: list, info, create, alter, drop, undrop, purge.
 #include <algorithm>
 
 #include <fmt/format.h>
@@ -6,6 +6,7 @@
 #include "admin/property_hints.h"
 #include "admin/table_change.h"
 #include "cli/admin/column_arguments.h"
+#include "cli/admin/dropped_tables.h"
 #include "cli/admin/health_report.h"
 #include "cli/admin/lake_commands.h"
 #include "cli/admin/table_info.h"
@@ -42,6 +43,8 @@ struct Arguments {
   std::vector<std::string> unset;
   bool ignore = false;  // --if-exists, --if-not-exists
   bool all_databases = false;
+  bool dropped = false;
+  bool purge = false;
   bool show_buckets = false;
   bool show_sizes = false;
   load::FileArguments from;
@@ -59,6 +62,7 @@ Result<std::vector<model::Column>> parse_columns(const std::vector<std::string>&
 }
 
 Status list(const Arguments& arguments, Session& session) {
+  if (arguments.dropped) return print_dropped_tables(arguments.output, arguments.name, session);
   return arguments.all_databases ? print_all_tables(arguments.output, session)
                                  : print_table_names(arguments.output, arguments.name, session);
 }
@@ -168,7 +172,11 @@ Status alter(const Arguments& arguments, Session& session) {
 Status drop(const Arguments& arguments, Session& session) {
   const auto path = STROM_TRY(parse_table(arguments.name));
   const auto if_missing = arguments.ignore ? client::IfMissing::kIgnore : client::IfMissing::kFail;
-  return session.ask(&Admin::drop_table, path, if_missing);
+  const client::DropOutcome outcome = STROM_TRY(session.run([&](Deadline until) {
+    return client::drop_table(session.connection(), path, {if_missing, arguments.purge}, until);
+  }));
+  print_drop_notices(outcome, arguments.purge);
+  return {};
 }
 
 CLI::App* add(CLI::App& group, const std::string& name, std::string what, Arguments& arguments) {
@@ -223,13 +231,16 @@ void add_create_options(CLI::App& command, Arguments& arguments) {
 
 Command add_table_command(CLI::App& app) {
   auto arguments = std::make_shared<Arguments>();
-  CLI::App* group = app.add_subcommand("table", "List, show, create, alter and drop tables.");
+  CLI::App* group = app.add_subcommand("table", "List, show, create, alter, drop, undrop and purge tables.");
   group->require_subcommand(1);
   CLI::App* list_app = add(*group, "list", "List a database's tables.", *arguments);
   list_app
       ->add_flag("--all", arguments->all_databases,
                  "List the tables of all databases, with their type, rows and size.")
       ->excludes(list_app->get_option("DATABASE"));
+  list_app->add_flag("--dropped", arguments->dropped,
+                     "List dropped tables instead, with their sizes and the deadlines for undropping them. "
+                     "Without DATABASE, those of all databases.");
   CLI::App* info_app = add(*group, "info", "Show a table's columns, keys and properties.", *arguments);
   info_app->alias("describe");
   for (CLI::App* command : {list_app, info_app}) add_output_option(*command, arguments->output);
@@ -252,12 +263,16 @@ Command add_table_command(CLI::App& app) {
   add_repeated(*alter_app, "--set", arguments->set, "Set a property (key=value); may be repeated.");
   add_repeated(*alter_app, "--unset", arguments->unset,
                "Reset a property to its default, by key; may be repeated.");
-  CLI::App* drop_app = add(*group, "drop", "Drop a table with all its data.", *arguments);
+  CLI::App* drop_app =
+      add(*group, "drop", "Drop a table. It can be undropped for strom.drop.keep-time.", *arguments);
   drop_app->add_flag("--if-exists", arguments->ignore, "Succeed if the table does not exist.");
+  drop_app->add_flag("--purge", arguments->purge,
+                     "Permanently delete the table's data and lake table at once.");
 
   return choose({with_session(list_app, arguments, list), with_session(info_app, arguments, info),
                  with_session(create_app, arguments, create), with_session(alter_app, arguments, alter),
-                 with_session(drop_app, arguments, drop)});
+                 with_session(drop_app, arguments, drop), add_undrop_command(*group),
+                 add_purge_command(*group)});
 }
 
 }  // namespace strom::app

@@ -21,7 +21,7 @@ constexpr std::string_view kBeforeTable =
 constexpr std::string_view kEndOfTables = "select where group having order limit set values qualify window";
 constexpr std::string_view kStatementKeywords =
     "alter attach begin call comment commit copy create delete describe drop explain from insert pivot "
-    "rollback select set show summarize truncate unpivot update use values with";
+    "rollback select set show summarize truncate undrop unpivot update use values with";
 // These are offered before the hundreds of other keywords and functions.
 constexpr std::string_view kCommonKeywords =
     "all and as between by case databases desc distinct else end except exists from group having inner into "

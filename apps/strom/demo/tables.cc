@@ -80,7 +80,7 @@ Status create_table(Session& session, Table table, const model::TablePath& path,
   model::TableDescriptor descriptor = descriptor_of(table, with_lake);
   Status created = create(descriptor);
   if (created.code() == ErrorCode::kLakeTableAlreadyExist) {
-    // A lake table outlives a dropped table, and its name cannot be used again.
+    // A lake table that a Fluss client's drop has left keeps its name until it is purged.
     const std::string name = fmt::format("{}_{}", path.table, SystemClock().wall_ms());
     descriptor.properties.set(model::kLakeTableNameKey, name);
     Status renamed = create(descriptor);

@@ -36,6 +36,7 @@ struct ApiRoute {
   std::optional<Needs> needs;
   ApiTask (*handler)(ApiCall&);
   bool takes_id = false;
+  bool takes_purge = false;
 };
 
 constexpr ApiRoute kApiRoutes[] = {
@@ -60,6 +61,7 @@ constexpr ApiRoute kApiRoutes[] = {
     {"GET", "/api/v1/tables/{database}/{table}/scan", kReadTable, scan_rows},
     {"GET", "/api/v1/tables/{database}/{table}/lookup", kReadTable, lookup_rows},
     {"GET", "/api/v1/tables/{database}/{table}/options", kDescribeTable, list_table_options},
+    {"GET", "/api/v1/dropped-tables", kLogin, list_dropped_tables},
     {"GET", "/api/v1/users", kDescribeCluster, list_users},
     {"GET", "/api/v1/acls", kLogin, list_acls},
     {"GET", "/api/v1/clients", kDescribeCluster, list_clients}};
@@ -72,7 +74,9 @@ constexpr ApiRoute kSlowApiRoutes[] = {
     {"POST", "/api/v1/databases", kCreateCluster, create_database},
     {"POST", "/api/v1/tables", kLogin, create_table},
     {"PATCH", "/api/v1/tables/{database}/{table}", kAlterTable, alter_table},
-    {"DELETE", "/api/v1/tables/{database}/{table}", kDropTable, drop_table, true},
+    {"DELETE", "/api/v1/tables/{database}/{table}", kDropTable, drop_table, true, true},
+    {"POST", "/api/v1/dropped-tables/{database}/{table}/undrop", kDropTable, undrop_table},
+    {"DELETE", "/api/v1/dropped-tables/{database}/{table}", kDropTable, purge_table, true},
     {"POST", "/api/v1/tables/{database}/{table}/partitions", kWriteTable, create_partition},
     {"DELETE", "/api/v1/tables/{database}/{table}/partitions/{partition}", kWriteTable, drop_partition},
     {"POST", "/api/v1/tables/{database}/{table}/sync", kWriteTable, start_sync}};
@@ -80,7 +84,8 @@ constexpr ApiRoute kSlowApiRoutes[] = {
 // Ignoring `partition=…` in a DELETE would drop more than the caller meant.
 Status check_change_arguments(const ApiRoute& route, const Request& request) {
   for (const auto& [name, value] : request.query) {
-    if (route.takes_id && name == "id" && !value.empty()) continue;
+    if (((route.takes_id && name == "id") || (route.takes_purge && name == "purge")) && !value.empty())
+      continue;
     return make_error(ErrorCode::kInvalidConfig, "unexpected parameter {}='{}'; nothing was changed",
                       excerpt(name), excerpt(value));
   }

@@ -51,10 +51,14 @@ ApiTask list_table_options(ApiCall& call);
 ApiTask create_database(ApiCall& call);
 ApiTask create_table(ApiCall& call);
 ApiTask alter_table(ApiCall& call);
-ApiTask drop_table(ApiCall& call);
 ApiTask create_partition(ApiCall& call);
 ApiTask drop_partition(ApiCall& call);
 ApiTask start_sync(ApiCall& call);
+// dropped_tables.cc
+ApiTask drop_table(ApiCall& call);
+ApiTask list_dropped_tables(ApiCall& call);
+ApiTask undrop_table(ApiCall& call);
+ApiTask purge_table(ApiCall& call);
 // buckets.cc
 ApiTask list_buckets(ApiCall& call);
 // storage.cc

@@ -63,20 +63,6 @@ ApiTask alter_table(ApiCall& call) {
   co_return changed_table_json(path, warnings);
 }
 
-ApiTask drop_table(ApiCall& call) {
-  const model::TablePath path = STROM_CO_TRY(call.table_path());
-  auto cluster = STROM_CO_TRY(co_await call.admin());
-  if (const auto id = STROM_CO_TRY(call.integer64("id", 0))) {
-    const auto table = STROM_CO_TRY(co_await call.table());
-    if (table.table_id.value != *id) {
-      co_return make_error(ErrorCode::kTableAlreadyExist,
-                           "table {} has ID {}, expected {}; nothing was dropped", path, table.table_id, *id);
-    }
-  }
-  STROM_CO_TRY(co_await cluster.drop_table(path, client::IfMissing::kFail, call.deadline));
-  co_return changed_table_json(path, {});
-}
-
 ApiTask create_partition(ApiCall& call) {
   const JsonBody body(call.request.body, {"values", "if_not_exists"});
   model::PartitionSpec spec;

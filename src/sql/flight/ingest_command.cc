@@ -68,12 +68,14 @@ Result<model::TablePath> ingest_spelling(const query::Source& source, model::Tab
   return path;
 }
 
-// Returns whether an existing table was dropped.
-Result<bool> prepare_ingest_table(const query::Source& source, const model::TablePath& path,
-                                  const FlightCommand& command, const arrow::Schema& schema,
-                                  IngestTable table) {
+// Returns nullopt unless an existing table was dropped.
+Result<std::optional<TableReplacement>> prepare_ingest_table(const query::Source& source,
+                                                             const model::TablePath& path,
+                                                             const FlightCommand& command,
+                                                             const arrow::Schema& schema, IngestTable table) {
+  const std::optional<TableReplacement> none;
   const auto existing = source.ask(&client::Admin::table, path);
-  if (existing.ok() && command.if_exists == IfTableExists::kAppend) return false;
+  if (existing.ok() && command.if_exists == IfTableExists::kAppend) return none;
   if (existing.ok() && command.if_exists == IfTableExists::kFail)
     return make_error(ErrorCode::kTableAlreadyExist, "table {} already exists", path);
   if (!existing.ok() && !command.create_if_missing) {
@@ -90,12 +92,10 @@ Result<bool> prepare_ingest_table(const query::Source& source, const model::Tabl
   // The coordinator checks the user's rights and the definition before it looks for an existing table, so a
   // replacement that it would refuse drops nothing.
   const Status created = create_table_for(source, path, schema, table);
-  if (created.ok()) return false;
+  if (created.ok()) return none;
   if (created.code() != ErrorCode::kTableAlreadyExist || command.if_exists != IfTableExists::kReplace)
     return created.error();
-  table.replace = true;
-  STROM_TRY(create_table_for(source, path, schema, table));
-  return true;
+  return std::optional(STROM_TRY(replace_table_for(source, path, schema, table)));
 }
 
 }  // namespace
@@ -116,28 +116,32 @@ Result<int64_t> run_ingest(const FlightOptions& options, FlightStatements& state
   // A first batch that is too large or invalid must not cost the table that it was to replace.
   std::optional<columnar::Batch> first = STROM_TRY(next());
   int64_t acknowledged = 0;
-  bool replaced = false;
+  const auto explain = [&](const Error& error) {
+    if (error.code != kQueryInterrupted || std::chrono::steady_clock::now() < *turn) return error;
+    return make_error(
+        kQueryInterrupted,
+        "the ingest exceeded its time limit of {}; raise --time-limit. {} rows were acknowledged; "
+        "rows that were in flight may be written too",
+        format_duration(options.sandbox.time_limit), acknowledged);
+  };
+  std::optional<TableReplacement> replacement;
   const Status written = options.with_cluster(caller.user, [&](const query::Source& source) -> Status {
     if (watch.stopped()) return make_error(kQueryInterrupted, "the ingest was cancelled");
     path = STROM_TRY(ingest_spelling(source, path));
     const IngestTable table{.first_rows = *first, .cancelled = &watch.stopped()};
-    replaced = STROM_TRY(prepare_ingest_table(source, path, command, *rows.schema, table));
+    replacement = STROM_TRY(prepare_ingest_table(source, path, command, *rows.schema, table));
     const WriteOutcome outcome = write_batches(
         source, path, *rows.schema,
         [&]() -> Result<columnar::Batch> { return first ? *std::exchange(first, std::nullopt) : next(); },
         &watch.stopped());
     acknowledged = outcome.rows;
-    return outcome.status;
+    if (!replacement) return outcome.status;
+    if (!outcome.status.ok()) return replacement->roll_back(explain(outcome.status.error()));
+    replacement->commit();
+    return {};
   });
   if (written.ok()) return acknowledged;
-  const std::string loss = replaced ? fmt::format("the old table {} was dropped: ", path) : "";
-  if (written.code() != kQueryInterrupted || std::chrono::steady_clock::now() < *turn)
-    return Error{written.code(), loss + written.error().message};
-  return make_error(
-      kQueryInterrupted,
-      "{}the ingest exceeded its time limit of {}; raise --time-limit. {} rows were acknowledged; rows "
-      "that were in flight may be written too",
-      loss, format_duration(options.sandbox.time_limit), acknowledged);
+  return replacement ? written.error() : explain(written.error());
 }
 
 }  // namespace strom::sql

@@ -38,27 +38,27 @@ Result<WritePlan> whole_rows_plan(const model::TableInfo& table) {
 }
 
 // Finds what would otherwise fail only after the old table has been dropped.
-Status check_replacement(const query::Source& source, const model::TablePath& path,
+Status check_replacement(const WriteControl& control, const model::TableInfo& old,
                          const model::TableDescriptor& descriptor, const IngestTable& table) {
-  const WriteControl control{source, table.cancelled};
-  const auto old = source.ask(&client::Admin::table, path);
-  if (!old.ok()) return write_failure(old.error());
-  const WritePlan plan = STROM_TRY(whole_rows_plan(STROM_TRY(provisional_table(path, descriptor))));
-  if (old->options.lake_enabled || plan.table.options.lake_enabled) {
-    return make_error(kQueryInvalid,
-                      "{} cannot be replaced while the old or the new table has a lake; run DROP TABLE first",
-                      path);
-  }
+  const WritePlan plan = STROM_TRY(whole_rows_plan(STROM_TRY(provisional_table(old.path, descriptor))));
   const RowConverter converter = STROM_TRY(RowConverter::make(plan, plan.given, /*utc=*/true));
   columnar::BatchStream rows = [batch = table.first_rows]() mutable -> Result<columnar::Batch> {
     return std::exchange(batch, nullptr);
   };
   STROM_TRY(converter.convert_all(rows, [&](const TableRows&) { return control.check_running(); }));
   // Rights belong to a table's name, so the user needs the same ones for the new table.
-  const WritePlan old_plan = STROM_TRY(whole_rows_plan(*old));
+  const WritePlan old_plan = STROM_TRY(whole_rows_plan(old));
   TableWriter writer(control, old_plan);
   if (const Status opened = writer.open(); opened.code() == kQueryDenied) return opened;
   return control.check_running();
+}
+
+Result<model::TableDescriptor> ingest_descriptor(const arrow::Schema& schema, const IngestTable& table) {
+  CreateTableStatement create;
+  create.columns = STROM_TRY(columns_for(schema));
+  create.primary_key = table.primary_key;
+  create.options = table.options;
+  return table_descriptor(std::move(create));
 }
 
 }  // namespace
@@ -82,30 +82,22 @@ Result<std::vector<model::Column>> columns_for(const arrow::Schema& schema) {
 
 Status create_table_for(const query::Source& source, const model::TablePath& path,
                         const arrow::Schema& schema, const IngestTable& table) {
-  CreateTableStatement create;
-  create.columns = STROM_TRY(columns_for(schema));
-  create.primary_key = table.primary_key;
-  create.options = table.options;
-  const model::TableDescriptor descriptor = STROM_TRY(table_descriptor(std::move(create)));
-  const auto create_table = [&](client::IfExists if_exists) {
-    return source.ask(&client::Admin::create_table, path, descriptor, if_exists);
-  };
-  Status created = create_table(table.if_not_exists && !table.replace ? client::IfExists::kIgnore
-                                                                      : client::IfExists::kFail);
-  // The coordinator reports an existing table only after it has checked the user's right and the definition.
-  if (table.replace && created.code() == ErrorCode::kTableAlreadyExist) {
-    if (const Status checked = check_replacement(source, path, descriptor, table); !checked.ok())
-      return before_any_row(checked.error());
-    const Status dropped = source.ask(&client::Admin::drop_table, path, client::IfMissing::kIgnore);
-    if (!dropped.ok()) return write_failure(dropped.error());
-    created = create_table(client::IfExists::kFail);
-    if (!created.ok()) {
-      return make_error(write_failure(created.error()).code, "the old table {} was dropped: {}", path,
-                        created.error().message);
-    }
-  }
+  const model::TableDescriptor descriptor = STROM_TRY(ingest_descriptor(schema, table));
+  Status created = source.ask(&client::Admin::create_table, path, descriptor,
+                              table.if_not_exists ? client::IfExists::kIgnore : client::IfExists::kFail);
   if (created.ok() || created.code() == ErrorCode::kTableAlreadyExist) return created;
   return write_failure(created.error());
+}
+
+Result<TableReplacement> replace_table_for(const query::Source& source, const model::TablePath& path,
+                                           const arrow::Schema& schema, const IngestTable& table) {
+  const model::TableDescriptor descriptor = STROM_TRY(ingest_descriptor(schema, table));
+  const WriteControl control{source, table.cancelled};
+  const auto old = source.ask(&client::Admin::table, path);
+  if (!old.ok()) return before_any_row(write_failure(old.error()));
+  if (const Status checked = check_replacement(control, *old, descriptor, table); !checked.ok())
+    return before_any_row(checked.error());
+  return TableReplacement::begin(control, *old, descriptor, TableReplacement::IfNotKept::kDelete);
 }
 
 WriteOutcome write_batches(const query::Source& source, const model::TablePath& path,

@@ -12,6 +12,7 @@
 #include "model/schema.h"
 #include "model/table_path.h"
 #include "query/source.h"
+#include "sql/write/drop_statements.h"
 
 namespace strom::sql {
 
@@ -19,9 +20,7 @@ struct IngestTable {
   std::vector<std::string> primary_key = {};  // empty: a log table
   model::Properties options = {};             // as in `strom table create --set`
   bool if_not_exists = false;
-  bool replace = false;  // An existing table is dropped, once the coordinator has checked the new one.
-  columnar::Batch first_rows =
-      nullptr;  // With `replace`, nothing is dropped unless the new table accepts them.
+  columnar::Batch first_rows = nullptr;  // No table is replaced unless the new one accepts them.
   const std::atomic<bool>* cancelled = nullptr;
 };
 
@@ -29,9 +28,12 @@ struct IngestTable {
 Result<std::vector<model::Column>> columns_for(const arrow::Schema& schema);
 
 // Creates a table with columns_for(schema). Fails with
-// ErrorCode::kTableAlreadyExist if the table exists and neither flag is set.
+// ErrorCode::kTableAlreadyExist if the table exists and `if_not_exists` is not set.
 Status create_table_for(const query::Source& source, const model::TablePath& path,
                         const arrow::Schema& schema, const IngestTable& table = {});
+// Replaces the table that create_table_for() has found. The caller commits the result or rolls it back.
+Result<TableReplacement> replace_table_for(const query::Source& source, const model::TablePath& path,
+                                           const arrow::Schema& schema, const IngestTable& table);
 
 struct WriteOutcome {
   int64_t rows = 0;    // acknowledged by the servers, also if `status` is an error

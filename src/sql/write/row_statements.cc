@@ -78,7 +78,7 @@ class RowStatement {
     return table_descriptor(std::move(create));
   }
 
-  // The table is created only after the query has succeeded.
+  // The table is created or replaced only after the query has succeeded, which may thus read the old one.
   Result<WriteOutcome> fill_new_table(const CreateTableStatement& create) {
     if (!STROM_TRY(is_to_be_created(statement_))) return WriteOutcome();
     const bool utc = STROM_TRY(is_utc(create.columns));
@@ -89,14 +89,16 @@ class RowStatement {
     const WritePlan draft = STROM_TRY(plan_of(statement_, provisional, targets));
     StagedWrite write(control_, draft, limits());
     if (create.with_data) STROM_TRY(write.stage(std::move(rows.batches), targets, utc));
-    if (!STROM_TRY(create_described_table(context_.catalog(), statement_, descriptor)) || !create.with_data)
-      return WriteOutcome();
-    Result<WriteOutcome> sent = send_to_new_table(write, draft);
-    WriteOutcome outcome = sent.ok() ? *std::move(sent) : WriteOutcome{0, before_any_row(sent.error())};
-    if (!outcome.status.ok()) {
-      outcome.status =
-          in_context(outcome.status.error(), "table {} was created, but not filled", statement_.path);
-    }
+    WriteOutcome outcome;
+    const auto fill = [&]() -> Status {
+      if (!create.with_data) return {};
+      Result<WriteOutcome> sent = send_to_new_table(write, draft);
+      outcome = sent.ok() ? *std::move(sent) : WriteOutcome{0, before_any_row(sent.error())};
+      return outcome.status;
+    };
+    const Result<bool> created = create_described_table(context_.catalog(), statement_, descriptor, fill);
+    if (!created.ok() && outcome.status.ok()) return created.error();
+    if (!created.ok()) outcome.status = created.error();
     return outcome;
   }
 

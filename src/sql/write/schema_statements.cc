@@ -3,6 +3,7 @@
 #include "base/display_text.h"
 #include "model/lake_layout.h"
 #include "sql/query_errors.h"
+#include "sql/write/drop_statements.h"
 #include "sql/write/table_definition.h"
 #include "sql/write/write_control.h"
 #include "sql/write/write_plan.h"
@@ -158,19 +159,28 @@ Result<bool> is_to_be_created(const ClusterStatement& statement) {
     if (!valid.ok()) return Error{kQueryInvalid, valid.error().message};
     return true;
   }
-  if (statement.head.conditional && !statement.head.replace) return false;
-  return make_error(
-      kQueryInvalid, "table {} already exists{}", statement.table->path,
-      statement.head.replace ? ", and cannot be replaced atomically; run DROP TABLE first" : "");
+  if (statement.head.conditional != statement.head.replace) return statement.head.replace;
+  return make_error(kQueryInvalid, "table {} already exists{}", statement.table->path,
+                    statement.head.replace ? "; write either OR REPLACE or IF NOT EXISTS" : "");
 }
 
 Result<bool> create_described_table(SqlCatalog& catalog, const ClusterStatement& statement,
-                                    const model::TableDescriptor& descriptor) {
+                                    const model::TableDescriptor& descriptor,
+                                    const std::function<Status()>& fill) {
   const query::Source& source = catalog.source();
-  STROM_TRY((WriteControl{source, &catalog.cancelled()}).check_running());
+  const WriteControl control{source, &catalog.cancelled()};
+  STROM_TRY(control.check_running());
+  // The coordinator reports an existing table only after it has checked the user's right and the definition.
   const Status created = source.ask(&Admin::create_table, statement.path, descriptor, IfExists::kFail);
-  if (created.code() == ErrorCode::kTableAlreadyExist && statement.head.conditional) return false;
-  if (!created.ok()) return write_failure(created.error());
+  const bool exists = created.code() == ErrorCode::kTableAlreadyExist;
+  if (exists && statement.head.conditional) return false;
+  std::optional<TableReplacement> replacement;
+  if (exists && statement.head.replace && statement.table) {
+    replacement = STROM_TRY(
+        TableReplacement::begin(control, *statement.table, descriptor, TableReplacement::IfNotKept::kRefuse));
+  } else if (!created.ok()) {
+    return write_failure(created.error());
+  }
   for (const std::string& warning : std::get<CreateTableStatement>(statement.body).warnings)
     print_warning(source, warning);
   for (const auto& [key, value] : descriptor.custom_properties) {
@@ -178,13 +188,20 @@ Result<bool> create_described_table(SqlCatalog& catalog, const ClusterStatement&
   }
   for (const auto* options : {&descriptor.properties, &descriptor.custom_properties})
     print_layout_warnings(source, *options, descriptor.has_primary_key());
+  if (const Status filled = fill ? fill() : Status(); !filled.ok()) {
+    if (replacement) return replacement->roll_back(filled.error());
+    return in_context(filled.error(), "table {} was created, but not filled", statement.path);
+  }
+  if (!replacement) return true;
+  replacement->commit();
+  if (statement.table->has_primary_key() && !descriptor.has_primary_key())
+    print_warning(source, fmt::format("{} had a primary key, and is now a log table", statement.path));
   return true;
 }
 
 Status change_schema(SqlCatalog& catalog, const ClusterStatement& statement) {
   const query::Source& source = catalog.source();
   const model::TablePath& path = statement.path;
-  const auto if_missing = statement.head.conditional ? IfMissing::kIgnore : IfMissing::kFail;
   STROM_TRY((WriteControl{source, &catalog.cancelled()}).check_running());
   if (const auto* create = std::get_if<CreateTableStatement>(&statement.body)) {
     if (STROM_TRY(is_to_be_created(statement)))
@@ -197,15 +214,9 @@ Status change_schema(SqlCatalog& catalog, const ClusterStatement& statement) {
                                    statement.head.conditional ? IfExists::kIgnore : IfExists::kFail, until);
     });
   }
-  if (statement.head.verb == StatementHead::Verb::kDropDatabase) {
-    const client::DropDatabase drop{if_missing, std::get<DropStatement>(statement.body).cascade};
-    return request_change(source, &Admin::drop_database, path.database, drop);
-  }
-  if (!statement.table) return {};
   if (const auto* alter = std::get_if<AlterTableStatement>(&statement.body))
-    return TableAlteration(source, *statement.table, *alter).run();
-  STROM_CHECK(statement.head.verb == StatementHead::Verb::kDropTable, "the statement writes rows");
-  return request_change(source, &Admin::drop_table, path, if_missing);
+    return statement.table ? TableAlteration(source, *statement.table, *alter).run() : Status();
+  return drop_or_undrop(catalog, statement);
 }
 
 }  // namespace strom::sql

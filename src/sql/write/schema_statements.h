@@ -1,4 +1,4 @@
-// Runs CREATE, ALTER and DROP in the cluster, each as one request. Calls block; any thread except the
+// Runs CREATE, ALTER and DROP in the cluster. Calls block; any thread except the
 // connection's loop. Errors have the codes of query_errors.h.
 #pragma once
 
@@ -19,10 +19,13 @@ struct ClusterStatement {
 // For a statement that writes no rows.
 Status change_schema(SqlCatalog& catalog, const ClusterStatement& statement);
 
-// For CREATE TABLE: false if the table exists and IF NOT EXISTS was given, and an error if it just exists.
+// For CREATE TABLE: false if the table exists and IF NOT EXISTS was given. An existing table is otherwise an
+// error, unless it is to be replaced.
 Result<bool> is_to_be_created(const ClusterStatement& statement);
-// Creates the table and prints the statement's warnings. False means the same as above.
+// Creates or replaces the table, prints the statement's warnings, and calls `fill`, which may be null. If
+// that fails, a replaced table comes back. False means the same as above.
 Result<bool> create_described_table(SqlCatalog& catalog, const ClusterStatement& statement,
-                                    const model::TableDescriptor& descriptor);
+                                    const model::TableDescriptor& descriptor,
+                                    const std::function<Status()>& fill = nullptr);
 
 }  // namespace strom::sql

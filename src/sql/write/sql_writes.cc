@@ -1,11 +1,14 @@
 #include "sql/write/sql_writes.h"
 
 #include <arrow/array.h>
+#include <arrow/array/util.h>
 #include <arrow/record_batch.h>
+#include <arrow/scalar.h>
 
 #include "base/display_text.h"
 #include "sql/write/row_statements.h"
 #include "sql/write/schema_statements.h"
+#include "sql/write/show_create.h"
 #include "sql/write/write_target.h"
 
 namespace strom::sql {
@@ -34,6 +37,21 @@ SqlResult result_of_write(std::optional<int64_t> count) {
   return result;
 }
 
+SqlDescription show_create_description() {
+  return {arrow::schema({arrow::field("statement", arrow::utf8())}), {"VARCHAR"}, arrow::schema({})};
+}
+
+Result<SqlResult> result_of_show_create(const model::TableInfo& table) {
+  const auto column = arrow::MakeArrayFromScalar(arrow::StringScalar(create_statement_of(table)), 1);
+  if (!column.ok()) return Error{kQueryFailed, column.status().ToString()};
+  const SqlDescription description = show_create_description();
+  columnar::Batch batch = arrow::RecordBatch::Make(description.schema, 1, arrow::ArrayVector{*column});
+  return SqlResult{
+      .schema = description.schema,
+      .types = description.types,
+      .rows = [batch]() mutable -> Result<columnar::Batch> { return std::exchange(batch, nullptr); }};
+}
+
 class WriteHook final : public StatementHook {
  public:
   explicit WriteHook(StatementContext& context) : context_(context) {}
@@ -41,6 +59,8 @@ class WriteHook final : public StatementHook {
   Result<std::optional<SqlResult>> execute(const std::string& text) override {
     const std::optional<ClusterStatement> statement = STROM_TRY(recognize(text));
     if (!statement) return std::optional<SqlResult>();
+    if (statement->head.verb == HookVerb::kShowCreateTable)
+      return std::optional(STROM_TRY(result_of_show_create(*statement->table)));
     STROM_TRY(check_no_transaction());
     if (writes_rows(*statement))
       return std::optional(result_of_write(STROM_TRY(write_rows(context_, *statement))));
@@ -51,6 +71,7 @@ class WriteHook final : public StatementHook {
   Result<std::optional<SqlDescription>> describe(const std::string& text) override {
     const std::optional<ClusterStatement> statement = STROM_TRY(recognize(text));
     if (!statement) return std::optional<SqlDescription>();
+    if (statement->head.verb == HookVerb::kShowCreateTable) return std::optional(show_create_description());
     SqlDescription description{.schema = arrow::schema({}), .parameters = arrow::schema({}), .writes = true};
     if (writes_rows(*statement)) {
       description.schema = count_schema();
@@ -69,7 +90,7 @@ class WriteHook final : public StatementHook {
     std::optional<SqlCursor> in = SqlCursor::open(text, too_long ? kMaxHeadLexemes : SIZE_MAX);
     std::optional<StatementHead> head = in ? parse_head(*in) : std::nullopt;
     if (!head || (options.sandbox && head->verb == HookVerb::kCopy)) return none;
-    if (options.sandbox && !options.write) {
+    if (options.sandbox && !options.write && head->verb != HookVerb::kShowCreateTable) {
       if (head->verb == HookVerb::kBegin || head->verb == HookVerb::kCreateView) return none;
       return make_error(kQueryInvalid,
                         "only queries are allowed here; writes need strom flight --write, or "
@@ -100,6 +121,10 @@ class WriteHook final : public StatementHook {
       case HookVerb::kCreateDatabase:
       case HookVerb::kDropDatabase:
         return claims_database(statement);
+      case HookVerb::kUndropTable:
+        return claims_dropped_table(statement);
+      case HookVerb::kShowCreateTable:
+        return claims_shown_table(statement);
       default:
         return claims_table(statement);
     }
@@ -167,6 +192,31 @@ class WriteHook final : public StatementHook {
     return false;
   }
 
+  // DuckDB has neither UNDROP TABLE nor SHOW CREATE TABLE.
+  Result<model::TablePath> cluster_path(const SqlName& name) {
+    const auto path = STROM_TRY(context_.resolve(name));
+    if (path) return *path;
+    return make_error(kQueryInvalid, "{} is no table of the cluster; write strom.DATABASE.TABLE",
+                      excerpt(quoted_name(name), 200));
+  }
+
+  Result<bool> claims_dropped_table(ClusterStatement& statement) {
+    statement.path = STROM_TRY(cluster_path(statement.head.name));
+    if (context_.options().write) return true;
+    return needs_write(fmt::format("undrop {}", statement.path));
+  }
+
+  Result<bool> claims_shown_table(ClusterStatement& statement) {
+    if (STROM_TRY(context_.is_local(statement.head.name))) {
+      return make_error(kQueryInvalid, "{} is a temporary table or view; use DESCRIBE",
+                        excerpt(quoted_name(statement.head.name), 200));
+    }
+    statement.path = STROM_TRY(cluster_path(statement.head.name));
+    statement.table = STROM_TRY(find_target_table(context_.catalog(), statement.path));
+    if (statement.table) return true;
+    return missing_table(statement.path);
+  }
+
   Result<bool> claims_table(ClusterStatement& statement) {
     const StatementHead& head = statement.head;
     STROM_TRY(check_one_owner(head.name));
@@ -184,10 +234,7 @@ class WriteHook final : public StatementHook {
     if (!table.ok()) return table.error();
     statement.table = *table;
     statement.path = *table ? (*table)->path : *path;
-    if (!*table && !head.conditional) {
-      return make_error(kQueryInvalid, "table {} does not exist; SHOW ALL TABLES lists the tables",
-                        excerpt(path->to_string(), 200));
-    }
+    if (!*table && !head.conditional) return missing_table(*path);
     if (context_.options().write) return true;
     if (!*table) return false;
     return needs_write(fmt::format("change {}", statement.path));
@@ -225,6 +272,11 @@ class WriteHook final : public StatementHook {
     return make_error(kQueryInvalid,
                       "the cluster cannot be changed in a transaction, since a ROLLBACK could not undo the "
                       "change; remove BEGIN, or COMMIT first");
+  }
+
+  static Error missing_table(const model::TablePath& path) {
+    return make_error(kQueryInvalid, "table {} does not exist; SHOW ALL TABLES lists the tables",
+                      excerpt(path.to_string(), 200));
   }
 
   static Error needs_write(std::string_view action) {

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "base/display_text.h"
+#include "base/options_dynamic.h"
 #include "base/parse_integer.h"
 #include "base/strings.h"
 #include "sql/query_errors.h"
@@ -108,8 +109,13 @@ Result<model::TableDescriptor> table_descriptor(CreateTableStatement create) {
   model::TableDescriptor table{
       .schema = std::move(schema), .comment = create.comment, .partition_keys = create.partition_keys};
   if (create.distribution != model::Distribution()) table.distribution = create.distribution;
-  for (const auto& [key, value] : create.options)
+  for (const auto& [key, value] : create.options) {
+    if (is_secret_property(key, value) && value == redacted_value(key, value)) {
+      return make_error(kQueryInvalid, "option '{}' has the mask of SHOW CREATE TABLE; give its real value",
+                        excerpt(key));
+    }
     (model::is_table_property(key) ? table.properties : table.custom_properties).set(key, value);
+  }
   return as_invalid_statement(model::normalize(std::move(table)));
 }
 

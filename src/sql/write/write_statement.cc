@@ -1,5 +1,6 @@
 #include "sql/write/write_statement.h"
 
+#include "base/parse_integer.h"
 #include "sql/query_errors.h"
 #include "sql/write/statement_parts.h"
 
@@ -70,6 +71,8 @@ std::optional<Verb> take_verb(SqlCursor& in, StatementHead& head) {
   if (in.take("ALTER TABLE")) return Verb::kAlterTable;
   if (in.take("COMMENT ON COLUMN")) return Verb::kCommentOnColumn;
   if (in.take("DROP TABLE")) return Verb::kDropTable;
+  if (in.take("UNDROP TABLE")) return Verb::kUndropTable;
+  if (in.take("SHOW CREATE TABLE")) return Verb::kShowCreateTable;
   head.schema = in.take("DROP SCHEMA");
   if (head.schema || in.take("DROP DATABASE")) return Verb::kDropDatabase;
   if (in.take("BEGIN") || in.take("START")) return Verb::kBegin;
@@ -105,6 +108,26 @@ Result<CreateDatabaseStatement> parse_create_database(const StatementHead& head,
 
 DropStatement parse_drop(SqlCursor& in) { return {.cascade = !in.take("RESTRICT") && in.take("CASCADE")}; }
 
+Result<DropStatement> parse_drop_with_purge(const StatementHead& head, SqlCursor& in) {
+  DropStatement drop = parse_drop(in);
+  drop.purge = in.take("PURGE");
+  if (drop.purge && !drop.cascade && head.verb == Verb::kDropDatabase)
+    return make_error(kQueryInvalid, "PURGE applies to the tables of the database; write CASCADE PURGE");
+  return drop;
+}
+
+Result<UndropStatement> parse_undrop(SqlCursor& in) {
+  UndropStatement undrop;
+  if (in.take("ID")) {
+    const auto id = parse_integer<int64_t>(in.peek().text, 0);
+    if (!id) return in.unexpected("the ID of a dropped table");
+    in.skip();
+    undrop.id = model::TableId(*id);
+  }
+  undrop.accept_loss = in.take("ACCEPT LOSS");
+  return undrop;
+}
+
 Result<StatementBody> parse_clauses(const StatementHead& head, SqlCursor& in) {
   switch (head.verb) {
     case Verb::kInsert:
@@ -128,7 +151,11 @@ Result<StatementBody> parse_clauses(const StatementHead& head, SqlCursor& in) {
       return StatementBody(STROM_TRY(parse_create_database(head, in)));
     case Verb::kDropTable:
     case Verb::kDropDatabase:
-      return StatementBody(parse_drop(in));
+      return StatementBody(STROM_TRY(parse_drop_with_purge(head, in)));
+    case Verb::kUndropTable:
+      return StatementBody(STROM_TRY(parse_undrop(in)));
+    case Verb::kShowCreateTable:
+      return StatementBody(std::monostate());
     default:
       return make_error(kQueryInvalid, "the statement is not supported for Strom's tables");
   }

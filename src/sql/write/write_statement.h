@@ -32,6 +32,8 @@ struct StatementHead {
     kAlterTable,
     kCommentOnColumn,
     kDropTable,
+    kUndropTable,
+    kShowCreateTable,
     kCreateDatabase,
     kDropDatabase,
     kCreateView,
@@ -113,10 +115,17 @@ struct CreateDatabaseStatement {
 
 struct DropStatement {
   bool cascade = false;
+  bool purge = false;
 };
 
-using StatementBody = std::variant<InsertStatement, ChangeStatement, CopyStatement, CreateTableStatement,
-                                   AlterTableStatement, CreateDatabaseStatement, DropStatement>;
+struct UndropStatement {
+  std::optional<model::TableId> id;
+  bool accept_loss = false;
+};
+
+using StatementBody =
+    std::variant<InsertStatement, ChangeStatement, CopyStatement, CreateTableStatement, AlterTableStatement,
+                 CreateDatabaseStatement, DropStatement, UndropStatement, std::monostate>;
 
 // Nullopt for a query, a statement with TEMP, and anything else that only DuckDB knows.
 std::optional<StatementHead> parse_head(SqlCursor& in);
