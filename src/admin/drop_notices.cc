@@ -43,7 +43,12 @@ std::vector<std::string> drop_notices(const client::DropOutcome& outcome, bool p
   };
   add([&](const auto& table) { return is_kept(table) && table.incomplete; },
       "an undrop may lack the newest rows of", ", and needs `strom table undrop --accept-loss`");
-  if (purge) return notices;
+  if (purge) {
+    add([](const auto& table) { return table.has_lake; }, "the lake keeps the tiered rows of",
+        ", because the lake table has no owner stamp, as under Fluss's Flink job; delete it with another "
+        "engine");
+    return notices;
+  }
   add([&](const auto& table) { return !is_kept(table); }, "deleted",
       "; this cannot be undone, because strom.drop.keep-time is 0");
   add([](const auto& table) { return table.has_lake; }, "the lake keeps the tiered rows of",

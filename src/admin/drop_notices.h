@@ -10,7 +10,7 @@
 namespace strom::admin {
 
 // Returns one line per kind of outcome, which says for how long the drop can be undone, or that it cannot.
-// `undrop` names the command or statement that undoes it. A purge that succeeded needs no notice.
+// `undrop` names the command or statement that undoes it. A purge that left nothing needs no notice.
 std::vector<std::string> drop_notices(const client::DropOutcome& outcome, bool purge,
                                       std::string_view undrop);
 

@@ -64,6 +64,7 @@ Status purge(const DroppedArguments& arguments, Session& session) {
   }));
   for (const client::DroppedTable& table : purged)
     fmt::print(stderr, "purged table {} with ID {}\n", table.path, table.id);
+  print_drop_notices({.tables = purged}, true);
   return {};
 }
 

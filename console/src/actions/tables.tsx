@@ -1,13 +1,13 @@
-// Creates and drops databases, tables and partitions.
+// Creates and drops databases, tables and partitions, and undrops and purges tables.
 import { useState } from "preact/hooks";
-import type { Warned } from "../api/change_types";
+import type { Dropped, DroppedTable, Warned } from "../api/change_types";
 import { apiUrl, send, tableUrl } from "../api/client";
 import type { Table } from "../api/types";
-import { tableName } from "../lib/format";
+import { tableName, timestamp } from "../lib/format";
 import { href, setQuery, tableHref } from "../lib/router";
 import { emptyDraft, toNewTable } from "../lib/table_draft";
 import { ActionForm } from "../ui/action";
-import { TextField } from "../ui/form";
+import { Check, TextField } from "../ui/form";
 import { TableFields } from "./table_fields";
 
 export interface TableFormProps {
@@ -57,14 +57,51 @@ export function DropTableForm({ table, onClose }: TableFormProps) {
   const [id] = useState(table.id);
   const name = tableName(table);
   const run = async () => {
-    await send("DELETE", tableUrl(table, undefined, { id }));
+    const { dropped } = await send<Dropped>("DELETE", tableUrl(table, undefined, { id }));
     location.replace(href(["tables"]));
-    return { title: `Dropped ${name}` };
+    const deadline = dropped?.deadline;
+    const undo = deadline ? `It can be undropped until ${timestamp(deadline)}.` : "This cannot be undone.";
+    return { title: `Dropped ${name}`, warnings: [undo] };
   };
   return (
     <ActionForm title={`Drop ${name}`} verb="Drop" confirm={name} run={run} onClose={onClose}>
-      <p>This permanently deletes the table and its rows. Its readers and writers will fail.</p>
-      {table.lake_format && <p>Rows that were tiered stay in the lake.</p>}
+      <p>Its readers and writers will fail. Its rows are deleted after strom.drop.keep-time, which is one day by default.</p>
+      {table.lake_format && <p>Rows that were tiered stay in the lake until the table is purged.</p>}
+    </ActionForm>
+  );
+}
+
+interface DroppedFormProps {
+  table: DroppedTable;
+  onClose: () => void;
+}
+
+export function UndropTableForm({ table, onClose }: DroppedFormProps) {
+  const [acceptLoss, setAcceptLoss] = useState(false);
+  const name = tableName(table);
+  const run = async () => {
+    const url = apiUrl(["dropped-tables", table.database, table.table, "undrop"]);
+    const { warnings } = await send<Warned>("POST", url, { id: table.id, accept_loss: acceptLoss });
+    return { title: `Undropped ${name}`, warnings };
+  };
+  return (
+    <ActionForm title={`Undrop ${name}`} verb="Undrop" run={run} onClose={onClose}>
+      <p>{`This brings back the table that was dropped at ${timestamp(table.dropped)}, with its rows and offsets.`}</p>
+      <Check label="Undrop it even if acknowledged rows may be missing" checked={acceptLoss} onChange={setAcceptLoss} />
+    </ActionForm>
+  );
+}
+
+export function PurgeTableForm({ table, onClose }: DroppedFormProps) {
+  const name = tableName(table);
+  const run = async () => {
+    const url = apiUrl(["dropped-tables", table.database, table.table], { id: table.id });
+    const { warnings } = await send<Warned>("DELETE", url);
+    return { title: `Purged ${name}`, warnings };
+  };
+  return (
+    <ActionForm title={`Purge ${name}`} verb="Purge" confirm={name} run={run} onClose={onClose}>
+      <p>{`This permanently deletes the dropped table's rows${table.lake ? " and its lake table" : ""}.`}</p>
     </ActionForm>
   );
 }

@@ -1,5 +1,5 @@
 // The requests that change something, and their responses, as docs/openapi.json specifies them.
-import type { Cell, Int64, ResultColumn, TablePath } from "./types";
+import type { Cell, Int64, Page, ResultColumn, TablePath } from "./types";
 
 export interface Warned {
   warnings: string[];
@@ -30,6 +30,25 @@ export interface TableChange {
   rename_columns?: { from: string; to: string }[];
   drop_columns?: string[];
   modify_columns?: (Partial<NewColumn> & { name: string })[];
+}
+
+export interface DroppedTable extends TablePath {
+  id: Int64;
+  dropped: number;
+  /** Null once it can no longer be undropped. */
+  deadline: number | null;
+  incomplete: boolean;
+  lake: boolean;
+  local_bytes: number | null;
+  can: Record<"undrop" | "purge", boolean>;
+}
+
+export interface DroppedTables extends Page {
+  tables: DroppedTable[];
+}
+
+export interface Dropped {
+  dropped: Omit<DroppedTable, "can"> | null;
 }
 
 export interface Written extends Warned {

@@ -17,6 +17,7 @@ import { SearchFilter, SelectFilter } from "../ui/filters";
 import { Grid, type GridColumn, Pager } from "../ui/grid";
 import { Loaded } from "../ui/loaded";
 import { BucketBadge } from "../ui/placement";
+import { DroppedTablesCard } from "./dropped_tables";
 
 export function TableBadges({ table }: { table: Pick<TableSummary, "kind" | "partitioned" | "lake_format"> }) {
   return (
@@ -129,6 +130,7 @@ export function TablesPage({ query, restricted }: { query: URLSearchParams; rest
           </Card>
         )}
       </Loaded>
+      <DroppedTablesCard filter={filter} />
     </>
   );
 }
