@@ -1,11 +1,18 @@
-// strom-lake catalog: creates, alters or evolves one lake table for the coordinator.
+// strom-lake catalog: creates, alters, evolves, moves or purges one lake table for the coordinator.
 // docs/formats/lake-children.md has the protocol.
+#include <csignal>
+
+#include <poll.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
 #include "async/system_runtime.h"
 #include "json/object.h"
 #include "lake_options.h"
 #include "lance_catalog.h"
 #include "model/lake_path.h"
 #include "subcommands.h"
+#include "tier/dropped_lake.h"
 #include "tier/sighting.h"
 #include "tier/warehouse.h"
 
@@ -101,10 +108,51 @@ Result<bool> check_standing(columnar::Catalog& catalog, const model::TablePath& 
                     model::check_lineage(lineage, record, sighted.seen).error().message);
 }
 
+Result<model::DroppedLakes> dropped_lakes_of(const process::Message& member) {
+  model::Properties format;
+  format.set(model::kLakeFormatKey, member.at("format").get<std::string>());
+  model::DroppedLakes dropped{.path = {member.at("database"), member.at("table")},
+                              .format = STROM_TRY(model::TableOptions::parse(format)).lake_format.value(),
+                              .cluster = member.at("cluster"),
+                              .remote_root = member.at("remote_root"),
+                              .is_in_use = member.at("in_use")};
+  for (const process::Message& table : member.at("tables")) {
+    dropped.tables.push_back({model::TableId(table.at("table_id").get<int64_t>()),
+                              model::Timestamp(table.at("created").get<int64_t>()), table.at("refusal")});
+  }
+  return dropped;
+}
+
+// A move copies several files at a time.
+constexpr async::SystemRuntime::Config kCatalogThreads{.shards = 1, .pool_threads = 1, .remote_threads = 8};
+
+Result<process::Message> run_dropped_request(const process::Message& request) {
+  const model::DroppedLakes dropped = STROM_TRY(dropped_lakes_of(request.at("dropped")));
+  async::SystemRuntime runtime(kCatalogThreads);
+  const tier::Warehouse warehouse =
+      STROM_TRY(tier::open_warehouse(runtime, dropped.format, STROM_TRY(parse_piped_options(request))));
+  std::optional<model::TableId> table;
+  if (request.contains("table_id")) table = model::TableId(request.at("table_id").get<int64_t>());
+  const std::string op = request.at("op");
+  if (op != "purge-orphan" &&
+      (!table || std::ranges::count(dropped.tables, *table, &model::DroppedLakes::Table::id) == 0))
+    return make_error(ErrorCode::kInvalidConfig, "the request names none of its dropped tables");
+  if (op == "move-back") {
+    STROM_TRY(tier::move_lake_table_back(*warehouse.catalog, dropped, *table));
+    return process::Message();
+  }
+  const model::DroppedLakeOutcome outcome =
+      STROM_TRY(op == "purge" ? tier::purge_lake_table(*warehouse.catalog, dropped, *table)
+                              : tier::purge_orphan_lake_table(*warehouse.catalog, dropped, table));
+  process::Message response{{"unstamped", outcome.is_unstamped}};
+  if (outcome.orphan) response["orphan"] = outcome.orphan->value;
+  return response;
+}
+
 Status run_catalog_request(const process::Message& request) {
   const model::Properties options = STROM_TRY(parse_piped_options(request));
   const model::TablePath path{request.at("database"), request.at("table")};
-  const model::TableDescriptor descriptor = STROM_TRY(descriptor_of(request.at("descriptor")));
+  model::TableDescriptor descriptor = STROM_TRY(descriptor_of(request.at("descriptor")));
   const bool create = request.at("op") == "create";
   const bool allow_data = request.value("allow_data", false);
   const auto format = STROM_TRY(model::TableOptions::parse(descriptor.properties)).lake_format;
@@ -115,21 +163,38 @@ Status run_catalog_request(const process::Message& request) {
     return make_error(ErrorCode::kInvalidAlterTable, "the columns of the Lance table {} cannot be changed",
                       path);
   }
-  async::SystemRuntime runtime({.shards = 1, .pool_threads = 1, .remote_threads = 1});
+  async::SystemRuntime runtime(kCatalogThreads);
   const tier::Warehouse warehouse = STROM_TRY(tier::open_warehouse(runtime, *format, options));
-  if (request.contains("committed") &&
-      !STROM_TRY(check_standing(*warehouse.catalog, path, descriptor, request)))
+  columnar::Catalog& catalog = *warehouse.catalog;
+  model::DroppedLakes dropped{model::lake_path(path, descriptor.properties), *format};
+  if (request.contains("dropped")) dropped = STROM_TRY(dropped_lakes_of(request.at("dropped")));
+  const std::string location = STROM_TRY(tier::vacate_lake_name(catalog, dropped, warehouse.store->uuid()));
+  if (request.contains("committed") && !STROM_TRY(check_standing(catalog, path, descriptor, request)))
     return {};
-  return change_lake_table(*warehouse.catalog, model::lake_path(path, descriptor.properties), descriptor,
-                           request);
+  if (!location.empty() && !descriptor.custom_properties.contains("iceberg.location"))
+    descriptor.custom_properties.set("iceberg.location", location);
+  Status changed = change_lake_table(catalog, dropped.path, descriptor, request);
+  if (changed.code() != ErrorCode::kLakeTableAlreadyExist || request.contains("committed")) return changed;
+  return reword(changed.error(), "{}. {}", changed.error().message,
+                tier::existing_lake_table_advice(catalog, dropped, path));
+}
+
+// A move that outlived a killed coordinator would delete the files of the next table with that name. Returns
+// false if the coordinator has died already, and so has closed this process's standard output.
+bool end_with_parent() {
+  ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+  pollfd output{.fd = STDOUT_FILENO, .events = 0, .revents = 0};
+  return ::poll(&output, 1, 0) <= 0;
 }
 
 }  // namespace
 
 Command add_catalog_command(CLI::App& app) {
-  app.add_subcommand("catalog", "Create or alter a lake table. The coordinator runs this.");
+  app.add_subcommand("catalog", "Create, alter, move or purge a lake table. The coordinator runs this.");
   return [] {
+    if (!end_with_parent()) return 1;
     return process::serve_call([](const process::Message& request) -> Result<process::Message> {
+      if (!request.contains("descriptor")) return run_dropped_request(request);
       STROM_TRY(run_catalog_request(request));
       return process::Message();
     });

@@ -23,8 +23,13 @@ class IngestLake final : public ingest::LakeAccess {
 
   Status check_new_table(model::LakeFormat format, const model::TablePath& path,
                          const model::TableDescriptor& descriptor) override {
-    return STROM_TRY(catalog(format))
-        ->check_new_table(model::lake_path(path, descriptor.properties), descriptor);
+    Status checked = STROM_TRY(catalog(format))
+                         ->check_new_table(model::lake_path(path, descriptor.properties), descriptor);
+    if (checked.code() != ErrorCode::kLakeTableAlreadyExist) return checked;
+    return reword(
+        checked.error(),
+        "{}. Use another table name. If it belongs to a dropped table, `strom table purge {}` deletes it",
+        checked.error().message, path);
   }
 
   Status purge(const model::TableInfo& table) override {

@@ -165,6 +165,7 @@ class DroppedTables;
 struct LakeOwnership {
   std::string owner;  // It is empty before the first round, and under Fluss's Flink job.
   bool has_snapshots = false;
+  std::string offsets_path = {};  // of the newest tiering snapshot, if there is one
 };
 
 class Catalog {

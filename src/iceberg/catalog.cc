@@ -69,7 +69,10 @@ class IcebergCatalog final : public columnar::Catalog {
     const Result<MetadataPtr> existing = metastore_->load(path, nullptr);
     if (existing.code() == ErrorCode::kTableNotExist) return std::optional<columnar::LakeOwnership>();
     if (!existing.ok()) return existing.error();
-    return std::optional(columnar::LakeOwnership{(*existing)->owner(), !(*existing)->snapshots.empty()});
+    columnar::LakeOwnership found{(*existing)->owner(), !(*existing)->snapshots.empty()};
+    if (const Snapshot* tiered = (*existing)->newest_tiering_snapshot())
+      found.offsets_path = tiered->tiering().offsets_path;
+    return std::optional(std::move(found));
   }
 
   std::unique_ptr<columnar::DroppedTables> dropped_tables() override { return metastore_->dropped_tables(); }

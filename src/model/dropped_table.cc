@@ -21,6 +21,7 @@ std::string DroppedTable::to_json() const {
                         {"expired", expired},
                         {"incomplete", incomplete},
                         {"has_lake", has_lake},
+                        {"shares_lake", shares_lake},
                         {"local_bytes", local_bytes},
                         {"remote_bytes", remote_bytes},
                         {"coordinator_epoch", coordinator_epoch.value},
@@ -41,6 +42,7 @@ Result<DroppedTable> DroppedTable::parse_json(std::string_view json) {
   entry.expired = STROM_TRY(object.boolean_or("expired", false));
   entry.incomplete = STROM_TRY(object.boolean_or("incomplete", false));
   entry.has_lake = STROM_TRY(object.boolean_or("has_lake", false));
+  entry.shares_lake = STROM_TRY(object.boolean_or("shares_lake", false));
   entry.local_bytes = STROM_TRY(object.int64("local_bytes"));
   entry.remote_bytes = STROM_TRY(object.int64("remote_bytes"));
   entry.coordinator_epoch = CoordinatorEpoch(STROM_TRY(object.int32("coordinator_epoch")));

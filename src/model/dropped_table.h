@@ -22,6 +22,7 @@ struct DroppedTable {
   bool expired = false;                      // Its data is deleted, and only the lake table is left.
   bool incomplete = false;                   // An undrop may lack acknowledged rows.
   bool has_lake = false;
+  bool shares_lake = false;  // See LakeTableNode::is_shared.
   int64_t local_bytes = -1;  // of all replicas at the drop; negative if unknown
   int64_t remote_bytes = -1;
   CoordinatorEpoch coordinator_epoch = {};

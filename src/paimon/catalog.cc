@@ -58,9 +58,14 @@ class FileCatalog final : public columnar::Catalog {
     const Result<TableSchemaPtr> schema = directory.latest_schema();
     if (schema.code() == ErrorCode::kTableNotExist) return std::optional<columnar::LakeOwnership>();
     if (!schema) return schema.error();
-    const bool has_data =
-        !STROM_TRY(directory.snapshot_ids()).empty() || !STROM_TRY(tag_and_branch_paths(directory)).empty();
-    return std::optional(columnar::LakeOwnership{(*schema)->option(lake::kOwnerProperty), has_data});
+    std::vector<int64_t> ids = STROM_TRY(directory.snapshot_ids());
+    columnar::LakeOwnership found{(*schema)->option(lake::kOwnerProperty),
+                                  !ids.empty() || !STROM_TRY(tag_and_branch_paths(directory)).empty()};
+    for (; !ids.empty() && found.offsets_path.empty(); ids.pop_back()) {
+      const std::optional<Snapshot> snapshot = STROM_TRY(directory.snapshot(ids.back()));
+      if (snapshot) found.offsets_path = snapshot->offsets_path.value_or("");
+    }
+    return std::optional(std::move(found));
   }
 
   std::unique_ptr<columnar::DroppedTables> dropped_tables() override {

@@ -48,9 +48,12 @@ Result<Warehouse> open_warehouse(async::Runtime& runtime, const model::TableInfo
 
 Result<Warehouse> open_warehouse(async::Runtime& runtime, client::Connection& connection,
                                  const model::TableInfo& table, const model::Properties& options) {
-  if (!table.options.lake_format)
-    return make_error(ErrorCode::kLakeStorageNotConfigured, "table {} has never had a lake table",
+  if (!table.options.lake_format) {
+    return make_error(ErrorCode::kLakeStorageNotConfigured,
+                      "table {} has never had a lake table; to take one over, create the table with "
+                      "table.datalake.format set to that table's format",
                       table.path);
+  }
   const model::LakeFormat format = *table.options.lake_format;
   if (table.options.lake_enabled && !model::with_reported_catalog(table.properties, format, {}).empty())
     return open_warehouse(runtime, table, options);

@@ -16,6 +16,23 @@ namespace {
 // The result of a check has the columns of every table.
 constexpr size_t kMaxIngestResultBytes = 64 << 20;
 
+process::Message dropped_lakes_member(const model::DroppedLakes& dropped) {
+  process::Message tables = process::Message::array();
+  for (const model::DroppedLakes::Table& table : dropped.tables)
+    tables.push_back(
+        {{"table_id", table.id.value}, {"created", table.created.value}, {"refusal", table.refusal}});
+  return {{"database", dropped.path.database},   {"table", dropped.path.table},
+          {"format", to_string(dropped.format)}, {"cluster", dropped.cluster},
+          {"remote_root", dropped.remote_root},  {"in_use", dropped.is_in_use},
+          {"tables", std::move(tables)}};
+}
+
+Result<model::DroppedLakeOutcome> dropped_lake_response(const process::Message& response) {
+  model::DroppedLakeOutcome outcome{.is_unstamped = response.value("unstamped", false)};
+  if (response.contains("orphan")) outcome.orphan = model::TableId(response.at("orphan").get<int64_t>());
+  return outcome;
+}
+
 process::Message catalog_request(const coordinator::LakeOperation& operation) {
   constexpr std::string_view kKinds[] = {"create", "alter", "check", "evolve"};  // in the order of Kind
   const coordinator::LakeDdl& ddl = operation.ddl;
@@ -25,6 +42,7 @@ process::Message catalog_request(const coordinator::LakeOperation& operation) {
                            {"descriptor", json::parse_or_null(ddl.descriptor.to_json())},
                            {"allow_data", ddl.allow_data}};
   if (ddl.previous) request["previous"] = json::parse_or_null(ddl.previous->to_json());
+  if (operation.dropped) request["dropped"] = dropped_lakes_member(*operation.dropped);
   if (const auto& table = operation.table) {
     request["committed"] = {{"table_id", table->id.value},         {"created", table->created.value},
                             {"schema_id", table->schema_id.value}, {"tiered", table->tiered},
@@ -124,6 +142,17 @@ Task<Status> LakeChildren::apply(coordinator::LakeOperation operation, model::Pr
   STROM_CO_TRY(co_await ask("catalog", child_request(catalog_request(operation), options), operation.ddl.path,
                             deadline));
   co_return Status();
+}
+
+Task<Result<model::DroppedLakeOutcome>> LakeChildren::apply_to_dropped(
+    coordinator::DroppedLakeOperation operation, model::Properties options, async::Deadline deadline) {
+  constexpr std::string_view kActions[] = {"move-back", "purge", "purge-orphan"};  // in the order of the enum
+  process::Message request{{"op", kActions[static_cast<size_t>(operation.action)]},
+                           {"dropped", dropped_lakes_member(operation.dropped)}};
+  if (operation.table) request["table_id"] = operation.table->value;
+  const std::string output = STROM_CO_TRY(
+      co_await ask("catalog", child_request(std::move(request), options), operation.dropped.path, deadline));
+  co_return process::read_response(output, dropped_lake_response);
 }
 
 Task<Result<std::optional<model::LakeSighting>>> LakeChildren::inspect(model::TableInfo table, bool files,

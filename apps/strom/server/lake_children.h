@@ -24,6 +24,9 @@ class LakeChildren final : public coordinator::LakePort, public coordinator::Ing
 
   async::Task<Status> apply(coordinator::LakeOperation operation, model::Properties options,
                             async::Deadline deadline) override;
+  async::Task<Result<model::DroppedLakeOutcome>> apply_to_dropped(coordinator::DroppedLakeOperation operation,
+                                                                  model::Properties options,
+                                                                  async::Deadline deadline) override;
   async::Task<Result<std::optional<model::LakeSighting>>> inspect(model::TableInfo table, bool files,
                                                                   model::Properties options,
                                                                   async::Deadline deadline) override;

@@ -109,6 +109,7 @@ void keep_table(const State& state, const TableState& table, const KeepDropped& 
                         .protected_until = keep.protected_until,
                         .incomplete = is_diskless(table) && !is_consolidated(table, keep.seal, now),
                         .has_lake = is_lake_table(table) || table.lake.has_value(),
+                        .shares_lake = table.lake && table.lake->is_shared,
                         .local_bytes = keep.local_bytes,
                         .remote_bytes = keep.remote_bytes,
                         .coordinator_epoch = state.epoch,

@@ -76,6 +76,14 @@ class Lake {
 
   // Coordinator::submit() for CreateTable and AlterTable: with the lake catalog's part, if any.
   async::Task<Status> submit_ddl(Event event, std::string client = {});
+  // Submits the event once the table's lake table, if it has one, is back under its name.
+  async::Task<Status> submit_undrop(UndropTable event, std::string client);
+  // Deletes a dropped table's lake table, and then its entry, whose data is deleted already.
+  async::Task<Result<model::DroppedLakeOutcome>> purge_dropped(TableId table, std::string client);
+  // Fails if the lake table of this table, which may be dropped, may still be another cluster's.
+  Status check_purge(TableId table) const;
+  // Deletes the lake table of a table that was dropped without an entry, and returns that table's ID.
+  async::Task<Result<std::optional<TableId>>> purge_orphan(TablePath path, std::optional<TableId> table);
   Result<LakeHeartbeatResult> heartbeat(const LakeHeartbeat& request);
   // Like heartbeat(), but an assigned round fails at once without a release permit, since rounds expire
   // snapshots.
@@ -109,6 +117,12 @@ class Lake {
   // lake_ddl.cc
   async::Deadline catalog_deadline();
   async::Task<Status> apply_ddl(LakeOperation operation, async::Deadline deadline);
+  // lake_dropped.cc. The caller has the catalog's turn.
+  async::Task<Result<model::DroppedLakes>> dropped_lakes(TablePath lake_path, model::LakeFormat format);
+  async::Task<Result<model::DroppedLakeOutcome>> apply_to_dropped(DroppedLakeOperation operation,
+                                                                  async::Deadline deadline);
+  async::Task<Result<model::DroppedLakeOutcome>> apply_to_entry(model::DroppedLakeAction action,
+                                                                TableId table, async::Deadline deadline);
   // lake_evolution.cc. Nullopt if the table has changed since `ddl` was planned.
   async::Task<Result<std::optional<LakeOperation>>> operation_for(LakeDdl ddl);
   async::Task<void> follow_schema(TablePath path);  // the caller has the catalog's turn

@@ -7,6 +7,7 @@
 #include "coordinator/lake/lake.h"
 #include "coordinator/lake/rules.h"
 #include "model/lake_layout.h"
+#include "model/lake_path.h"
 #include "model/lake_warnings.h"
 
 namespace strom::coordinator {
@@ -85,6 +86,11 @@ Task<Status> Lake::submit_ddl(Event event, std::string client) {
     std::optional<LakeOperation> operation = STROM_CO_TRY(co_await operation_for(*required));
     if (!operation) continue;
     lake_follows = operation->kind == LakeOperation::Kind::kCheck;
+    const auto format = STROM_CO_TRY(model::TableOptions::parse(required->descriptor.properties)).lake_format;
+    if (operation->kind == LakeOperation::Kind::kCreate && format && format != model::LakeFormat::kLance) {
+      operation->dropped = STROM_CO_TRY(
+          co_await dropped_lakes(model::lake_path(required->path, required->descriptor.properties), *format));
+    }
     STROM_CO_TRY(co_await apply_ddl(*std::move(operation), deadline));
     applied = std::move(*required);
   }

@@ -11,6 +11,7 @@
 #include "async/task.h"
 #include "base/bytes.h"
 #include "coordinator/event.h"
+#include "model/dropped_lake.h"
 #include "model/lake_lineage.h"
 #include "rpc/client_security.h"
 
@@ -35,7 +36,15 @@ struct LakeOperation {
   };
   Kind kind = Kind::kCreate;
   LakeDdl ddl;
-  std::optional<Table> table = std::nullopt;  // absent during CREATE TABLE
+  std::optional<Table> table = std::nullopt;                  // absent during CREATE TABLE
+  std::optional<model::DroppedLakes> dropped = std::nullopt;  // kCreate: these give up the name
+};
+
+// One call of the lake catalog for a dropped table.
+struct DroppedLakeOperation {
+  model::DroppedLakeAction action;
+  model::DroppedLakes dropped;
+  std::optional<TableId> table;  // It may be absent only for kPurgeOrphan.
 };
 
 // Keys of one bucket of a partition that exists only in the lake.
@@ -73,6 +82,12 @@ class LakePort {
   // Creates or alters a lake table. Idempotent. After a timeout the outcome is unknown.
   virtual async::Task<Status> apply(LakeOperation operation, model::Properties options,
                                     async::Deadline deadline) = 0;
+  // A repeated call completes an interrupted one.
+  virtual async::Task<Result<model::DroppedLakeOutcome>> apply_to_dropped(DroppedLakeOperation,
+                                                                          model::Properties,
+                                                                          async::Deadline) {
+    co_return model::DroppedLakeOutcome();
+  }
   // What the lake table shows; nothing if this port cannot tell. With `files`, missing files are damage.
   virtual async::Task<Result<std::optional<model::LakeSighting>>> inspect(model::TableInfo, bool /*files*/,
                                                                           model::Properties,

@@ -1,0 +1,159 @@
+// The lake tables of dropped tables: moved away for a CREATE, moved back for an undrop, and purged (LAKE-13).
+// Each of these holds the catalog's turn, so no table takes the name meanwhile.
+#include <algorithm>
+
+#include "coordinator/lake/lake.h"
+#include "coordinator/lake/rules.h"
+#include "coordinator/lake/snapshot_reader.h"
+#include "model/lake_path.h"
+#include "model/lake_rebase.h"
+
+namespace strom::coordinator {
+
+using async::Task;
+using model::DroppedLakeAction;
+using model::DroppedLakeOutcome;
+
+namespace {
+
+// Nullopt unless Strom can change the table's lake table.
+std::optional<model::LakeFormat> movable_format(const TableState& table) {
+  const auto options = model::TableOptions::parse(table.registration.properties);
+  const auto format = options.ok() ? options->lake_format : std::nullopt;
+  return format == model::LakeFormat::kPaimon || format == model::LakeFormat::kIceberg ? format
+                                                                                       : std::nullopt;
+}
+
+bool has_lake_name(const TableState& table, const model::DroppedLakes& name) {
+  return model::lake_path(table.path, table.registration.properties) == name.path &&
+         movable_format(table) == name.format;
+}
+
+Status check_not_shared(const DroppedState& dropped, std::string_view action) {
+  model::LakeTableNode node;
+  node.is_shared = dropped.entry.shares_lake;
+  Status own = model::check_lake_not_shared(node, dropped.entry.path, action);
+  if (own.ok()) return own;
+  return reword(own.error(), "{}, after {}", own.error().message,
+                dropped.can_undrop() ? "undropping the table"
+                                     : "creating the table again with its table.datalake.format, but without "
+                                       "table.datalake.enabled");
+}
+
+}  // namespace
+
+Task<Result<model::DroppedLakes>> Lake::dropped_lakes(TablePath lake_path, model::LakeFormat format) {
+  model::DroppedLakes found{.path = std::move(lake_path),
+                            .format = format,
+                            .cluster = STROM_CO_TRY(co_await read_cluster_id(coordinator_.store())),
+                            .remote_root = coordinator_.settings().remote_data_dir};
+  const State& state = coordinator_.state();
+  found.is_in_use = std::ranges::any_of(state.tables, [&](const auto& named) {
+    return (is_lake_table(named.second) || named.second.lake) && has_lake_name(named.second, found);
+  });
+  std::vector<const DroppedState*> entries;
+  for (const auto& [id, dropped] : state.dropped) {
+    if (dropped.entry.has_lake && has_lake_name(dropped.table, found)) entries.push_back(&dropped);
+  }
+  std::ranges::sort(entries, {}, [](const DroppedState* one) { return one->entry.dropped; });
+  for (const DroppedState* dropped : entries) {
+    const Status own = check_not_shared(*dropped, "move or purge");
+    found.tables.push_back(
+        {dropped->entry.id, dropped->table.registration.created, own.ok() ? "" : own.error().message});
+  }
+  if (found.tables.empty()) co_return found;
+  if (const auto permit = co_await coordinator_.permit_release(catalog_deadline()); !permit.ok()) {
+    for (model::DroppedLakes::Table& table : found.tables) table.refusal = permit.error().message;
+  }
+  co_return found;
+}
+
+Task<Result<DroppedLakeOutcome>> Lake::apply_to_dropped(DroppedLakeOperation operation,
+                                                        async::Deadline deadline) {
+  if (port_ == nullptr) co_return DroppedLakeOutcome();
+  if (deadline.passed(loop_) || deadline.stopped()) {
+    co_return make_error(ErrorCode::kUnknownServerError,
+                         "table {}: timed out waiting for other lake catalog operations; retry",
+                         operation.dropped.path);
+  }
+  co_return co_await port_->apply_to_dropped(
+      std::move(operation), lake_config(coordinator_.state(), coordinator_.settings()).child_options(),
+      deadline);
+}
+
+Task<Result<DroppedLakeOutcome>> Lake::apply_to_entry(DroppedLakeAction action, TableId table,
+                                                      async::Deadline deadline) {
+  const auto found = coordinator_.state().dropped.find(table);
+  if (found == coordinator_.state().dropped.end()) co_return DroppedLakeOutcome();
+  const TableState& dropped = found->second.table;
+  const auto format = movable_format(dropped);
+  if (!format) co_return DroppedLakeOutcome{.is_unstamped = true};
+  model::DroppedLakes lakes = STROM_CO_TRY(
+      co_await dropped_lakes(model::lake_path(dropped.path, dropped.registration.properties), *format));
+  if (std::ranges::count(lakes.tables, table, &model::DroppedLakes::Table::id) == 0)
+    co_return DroppedLakeOutcome();
+  co_return co_await apply_to_dropped({action, std::move(lakes), table}, deadline);
+}
+
+Task<Status> Lake::submit_undrop(UndropTable event, std::string client) {
+  const auto& entries = coordinator_.state().dropped;
+  if (!entries.contains(event.table) || !entries.at(event.table).entry.has_lake)
+    co_return co_await coordinator_.submit(std::move(event), std::move(client));
+  const auto deadline = catalog_deadline();
+  const auto turn = co_await catalog_.next();
+  STROM_CO_TRY(coordinator_.check(event));
+  const TableState& table = entries.at(event.table).table;
+  STROM_CO_TRY(check_lake_path_is_free(coordinator_.state(), {table.path, table_info(table).descriptor()}));
+  STROM_CO_TRY(co_await apply_to_entry(DroppedLakeAction::kMoveBack, event.table, deadline));
+  co_return co_await coordinator_.submit(std::move(event), std::move(client));
+}
+
+Status Lake::check_purge(TableId table) const {
+  const State& state = coordinator_.state();
+  if (const TableState* live = state.find_table(table); live != nullptr && live->lake)
+    return model::check_lake_not_shared(*live->lake, live->path, "purge");
+  const auto found = state.dropped.find(table);
+  // Another table may have taken over the lake table of an expired entry.
+  if (found == state.dropped.end() || found->second.entry.expired) return {};
+  return check_not_shared(found->second, "purge");
+}
+
+Task<Result<DroppedLakeOutcome>> Lake::purge_dropped(TableId table, std::string client) {
+  const auto deadline = catalog_deadline();
+  const auto turn = co_await catalog_.next();
+  const auto found = coordinator_.state().dropped.find(table);
+  if (found == coordinator_.state().dropped.end()) co_return DroppedLakeOutcome();
+  STROM_CHECK(found->second.entry.expired, "the dropped table {} can still be undropped", table);
+  const TablePath path = found->second.entry.path;
+  auto outcome = co_await apply_to_entry(DroppedLakeAction::kPurge, table, deadline);
+  if (!outcome.ok()) {
+    co_return reword(
+        outcome.error(),
+        "the data of table {0} is deleted, but not its lake table: {1}. Then run `strom table purge "
+        "{0} --id {2}`",
+        path, outcome.error().message, table);
+  }
+  STROM_CO_TRY(
+      co_await coordinator_.submit(ChangeDropped{table, ChangeDropped::Kind::kForget}, std::move(client)));
+  co_return outcome;
+}
+
+Task<Result<std::optional<TableId>>> Lake::purge_orphan(TablePath path, std::optional<TableId> table) {
+  const LakeConfig config = lake_config(coordinator_.state(), coordinator_.settings());
+  std::optional<TableId> purged;
+  if (!config.unavailable().empty() || !path.validate().ok()) co_return purged;
+  const auto deadline = catalog_deadline();
+  const auto turn = co_await catalog_.next();
+  for (const model::LakeFormat format : {model::LakeFormat::kPaimon, model::LakeFormat::kIceberg}) {
+    if (!config.cluster_format().empty() && config.cluster_format() != to_string(format)) continue;
+    STROM_CO_TRY(co_await coordinator_.permit_release(deadline));
+    model::DroppedLakes lakes = STROM_CO_TRY(co_await dropped_lakes(path, format));
+    if (lakes.is_in_use || lakes.cluster.empty()) continue;
+    const DroppedLakeOutcome outcome = STROM_CO_TRY(
+        co_await apply_to_dropped({DroppedLakeAction::kPurgeOrphan, std::move(lakes), table}, deadline));
+    if (outcome.orphan) purged = outcome.orphan;
+  }
+  co_return purged;
+}
+
+}  // namespace strom::coordinator
