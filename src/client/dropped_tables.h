@@ -30,9 +30,9 @@ struct DropOptions {
   bool purge = false;  // Deletes the data and the lake table at once.
   // Only for a table. One with another ID counts as missing; servers without undrop do not check that.
   std::optional<model::TableId> id = std::nullopt;
-  // Only for a table. The drop fails with kInvalidConfig or kUnsupportedVersion, or with kRequestTimeOut for
-  // a diskless table that cannot be uploaded, unless an undrop would return every row. For this long, at most
-  // a day, the table neither expires nor gives way on a full disk.
+  // Only for a table. For this long, at most a day, it is kept even on a full disk or if strom.drop.keep-time
+  // is 0. The drop fails unless an undrop would return every row: with kUnsupportedVersion, or with
+  // kRequestTimeOut for a diskless table that cannot be uploaded.
   std::optional<Millis> protect = std::nullopt;
 };
 

@@ -73,6 +73,7 @@ struct PartitionSeal {
 using NodeData = std::map<std::string, std::string, std::less<>>;
 // How a dropped table is kept. See model::DroppedTable.
 struct KeepDropped {
+  Timestamp dropped = {};
   Timestamp expires = {};
   Timestamp protected_until = model::kNoTimestamp;  // If it is set, the drop fails rather than be incomplete.
   int64_t local_bytes = -1;

@@ -1,5 +1,7 @@
 #include "coordinator/health.h"
 
+#include "coordinator/dropped/plan.h"
+
 namespace strom::coordinator {
 
 namespace {
@@ -15,6 +17,10 @@ bool leads_already(const State& before, const BucketLeadership& told) {
 
 void PendingLeaders::note(const State& before, const Plan& plan) {
   for (const Change& change : plan.changes) {
+    if (const auto* kept = std::get_if<PutDropped>(&change)) {
+      each_bucket_of(kept->dropped.table,
+                     [this](const TableBucket& bucket, const auto&) { epochs_.erase(bucket); });
+    }
     const auto* dropped = std::get_if<PutDeletion>(&change);
     if (dropped == nullptr) continue;
     for (const auto& [bucket, server] : dropped->deletion.remaining) epochs_.erase(bucket);

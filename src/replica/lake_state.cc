@@ -86,7 +86,14 @@ bool LakeState::seal_for(async::Duration duration) {
   return is_tiered && duration.count() > 0;
 }
 
+bool LakeState::seal_for_drop(async::Duration duration) {
+  dropping_until_ = replica_.loop().now() + duration;
+  return running_writes_ == 0 && duration.count() > 0;
+}
+
 Status LakeState::check_writable() const {
+  if (dropping_until_ != async::Instant() && replica_.loop().now() < dropping_until_)
+    return make_error(ErrorCode::kNotLeaderOrFollower, "table {} is being dropped", replica_.path().path);
   if (holds_writes_ || end() > replica_.log().next_offset()) {
     return make_error(ErrorCode::kInvalidTable,
                       "{} refuses writes because its lake is ahead of its log, as after a restore; {}",

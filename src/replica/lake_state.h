@@ -43,6 +43,8 @@ class LakeState {
   // If the replica leads and the lake has its whole log, rejects writes for this long and returns true. A
   // duration of 0 lifts the seal.
   bool seal_for(async::Duration duration);
+  // Rejects writes for this long, whatever the lake has, and returns whether none is under way.
+  bool seal_for_drop(async::Duration duration);
   Status check_writable() const;
 
  private:
@@ -53,6 +55,7 @@ class LakeState {
   model::Offset floor_{0};  // the log's start, if the table was never tiered
   std::optional<std::pair<model::Offset, model::Timestamp>> oldest_untiered_;
   async::Instant sealed_until_;
+  async::Instant dropping_until_;
   size_t running_writes_ = 0;
 };
 

@@ -110,6 +110,7 @@ Task<Status> ReplicaSet::carry_out(Leadership order, async::StopSource& stop) {
     co_return make_error(ErrorCode::kUnknownTableOrBucket, "server {} has no replica of bucket {}", server_,
                          order.bucket);
   }
+  dropped_.erase({order.bucket.table, order.bucket.partition});  // It may have been undropped.
   co_await close_for_repair(order);
   if (order.diskless && order.state.leader != server_) {
     offline_.erase(order.bucket);
@@ -222,13 +223,19 @@ Task<Status> ReplicaSet::stop_one(ReplicaStop stop) {
 }
 
 Task<Status> ReplicaSet::carry_out(ReplicaStop stop) {
+  auto found = replicas_.find(stop.bucket);
+  if (found != replicas_.end() && stop.leader_epoch < found->second->leader_epoch()) {
+    co_return make_error(ErrorCode::kFencedLeaderEpoch,
+                         "bucket {} is in leader epoch {}; the control request has epoch {}", stop.bucket,
+                         found->second->leader_epoch(), stop.leader_epoch);
+  }
   if (stop.is_dropped) {
     dropped_.insert({stop.bucket.table, stop.bucket.partition});
     if (dropped_.size() > kMaxDropped) dropped_.erase(dropped_.begin());
   }
-  auto found = replicas_.find(stop.bucket);
   if (found == replicas_.end()) {
     offline_.erase(stop.bucket);
+    if (!stop.delete_data && stop.is_dropped) co_await recover_kept_log(stop.bucket);
     if (!stop.delete_data) co_return Status();
     incomplete_.erase(stop.bucket);
     refusals_.erase(stop.bucket);
@@ -237,21 +244,20 @@ Task<Status> ReplicaSet::carry_out(ReplicaStop stop) {
     co_return co_await remove_left_over(stop.bucket);
   }
   auto replica = found->second;
-  if (stop.leader_epoch < replica->leader_epoch()) {
-    co_return make_error(ErrorCode::kFencedLeaderEpoch,
-                         "bucket {} is in leader epoch {}; the control request has epoch {}", stop.bucket,
-                         replica->leader_epoch(), stop.leader_epoch);
-  }
   replicas_.erase(found);
   caches_.erase(stop.bucket);
-  log::LogDirectory& directory = replica->log().directory();
-  if (stop.delete_data) directory.high_watermarks().erase(stop.bucket);
-  if (stop.delete_data) config_.inventory->erase(stop.bucket);
   log_info("replica", "stopping replica bucket={} table={} delete={}", stop.bucket, replica->path(),
            stop.delete_data);
+  if (!stop.delete_data) {
+    co_await close_and_keep(std::move(replica));
+    co_return Status();
+  }
+  log::LogDirectory& directory = replica->log().directory();
+  directory.high_watermarks().erase(stop.bucket);
+  config_.inventory->erase(stop.bucket);
   const std::string path = replica->log().path();
-  Status closed = co_await replica->close(stop.delete_data);
-  if (stop.delete_data && !closed.ok()) left_over_.insert_or_assign(stop.bucket, LeftOver{&directory, path});
+  Status closed = co_await replica->close(true);
+  if (!closed.ok()) left_over_.insert_or_assign(stop.bucket, LeftOver{&directory, path});
   co_return closed;
 }
 

@@ -174,6 +174,9 @@ class ReplicaSet {
     log::LogDirectory* directory;
     std::string path;
   };
+  // These two keep the files of a dropped table's replica.
+  async::Task<void> close_and_keep(std::shared_ptr<Replica> replica);
+  async::Task<void> recover_kept_log(model::TableBucket bucket);
   async::Task<Status> remove_left_over(model::TableBucket bucket);
   std::shared_ptr<TableSchemas> schemas_of(const model::TableInfo& table);
   // replica_set_activation.cc

@@ -108,6 +108,24 @@ void ReplicaSet::record(const Replica& replica, bool closed_cleanly) {
   config_.inventory->advance(replica.bucket(), now);
 }
 
+// As at a shutdown, the checkpoint and the inventory say what an undrop must find.
+Task<void> ReplicaSet::close_and_keep(std::shared_ptr<Replica> replica) {
+  replica->log().directory().high_watermarks().set(replica->bucket(), replica->high_watermark());
+  const Status closed = co_await replica->close(false);  // It logs what goes wrong.
+  record(*replica, closed.ok());
+}
+
+// Until a log is recovered after a crash, every shutdown of its data directory counts as unclean. An undrop
+// reports a log that cannot be opened.
+Task<void> ReplicaSet::recover_kept_log(TableBucket bucket) {
+  log::LogDirectory* directory = directories_.find(bucket);
+  if (directory == nullptr || directory->started_clean()) co_return;
+  log::LogSpec spec = log_spec(bucket);
+  spec.path = directory->find(bucket).value();
+  const auto log = co_await log::Log::open(*directory, loop_, std::move(spec));
+  if (log.ok()) (void)co_await (*log)->close();
+}
+
 std::optional<model::Offset> ReplicaSet::incomplete_end(const TableBucket& bucket) const {
   const auto found = incomplete_.find(bucket);
   return found == incomplete_.end() ? std::nullopt : std::optional(found->second.end);

@@ -17,6 +17,7 @@
 #include "server/backup/deferred_deletions.h"
 #include "server/cluster/peers.h"
 #include "server/coordinator/control_client.h"
+#include "server/coordinator/dropped_tables.h"
 #include "server/stall/coordinator_monitor.h"
 #include "server/storage/sealed_logs.h"
 #include "server/wal/keeper.h"
@@ -102,15 +103,17 @@ struct CoordinatorRole::Term {
         lake(home.runtime(), home.loop(),
              {*home.facts().remote, coordinator, control, home.facts().lake,
               own_address(options, address.endpoints)}),
-        backup(
-            home, coordinator,
-            [this, own](model::ServerId server) -> rpc::Channel& {
-              return own != nullptr ? *own : peers.tablet_server(server);
-            },
-            metrics),
+        backup(home, coordinator, channels(own), metrics),
+        dropped(home, {coordinator, salvage, lake, channels(own)}, metrics),
         pipelines({home.runtime(), home.loop(), coordinator, home.facts().ingest,
                    own_address(options, address.endpoints), metrics, [this] { backup.checkpoint_soon(); }}),
         wal(home, coordinator, backup) {}
+
+  ServerChannels channels(rpc::Channel* own) {
+    return [this, own](model::ServerId server) -> rpc::Channel& {
+      return own != nullptr ? *own : peers.tablet_server(server);
+    };
+  }
 
   std::vector<model::Endpoint> endpoints_of(model::ServerId server) const {
     const auto found = coordinator.state().servers.find(server);
@@ -122,6 +125,7 @@ struct CoordinatorRole::Term {
     pipelines.request_stop();
     co_await lake.stop();
     co_await pipelines.stop();
+    co_await dropped.stop();
     co_await backup.stop();
     co_await wal.stop();
     co_await salvage.stop();
@@ -143,6 +147,7 @@ struct CoordinatorRole::Term {
   coordinator::StallDetector stalls;
   coordinator::Lake lake;
   server::backup::Backup backup;
+  DroppedTables dropped;
   coordinator::Pipelines pipelines;
   WalKeeper wal;
 };
@@ -253,6 +258,7 @@ Task<Status> CoordinatorRole::lead() {
   place_.backup = {term, &term->backup};
   place_.pipelines = {term, &term->pipelines};
   place_.wal = {term, &term->wal};
+  place_.dropped = {term, &term->dropped};
   term->backup.start_descriptors();
   if (own_ == nullptr && options_.get(option::kFastFailover)) term->crashes.start();
   if (own_ == nullptr) term->stalls.start();
@@ -268,6 +274,7 @@ Task<Status> CoordinatorRole::lead() {
     term->backup.start();
     term->pipelines.start();
     term->wal.start();
+    term->dropped.start();
     settle(Status());
     co_await term->coordinator.until_resigned(scope_.stop_source());
   }
@@ -284,6 +291,7 @@ Task<Status> CoordinatorRole::lead() {
   place_.backup = nullptr;
   place_.pipelines = nullptr;
   place_.wal = nullptr;
+  place_.dropped = nullptr;
   metrics_.take(term->coordinator);
   co_return began;
 }

@@ -18,6 +18,8 @@ Plan plan_undrop_table(const State& state, const Settings& settings, const Undro
 Plan plan_attach_table(const State& state, const Settings& settings, const AttachTable& event,
                        const Input& input);
 
+// Returns why an undrop may lose acknowledged rows, as far as the metadata shows it.
+std::optional<std::string> undrop_risk(const State& state, const DroppedState& dropped);
 // Returns the control requests that close the server's replicas of a dropped table and keep their files.
 std::vector<ReplicaStop> closing_stops(const TableState& table, ServerId server);
 // Returns whether the table's data must stay, because its drop can be undone.

@@ -56,15 +56,16 @@ void distrust_replicas(BucketState& bucket) {
 }
 
 // Write-ahead objects are not kept, so the log continues at the end of the remote log. A leader finds the gap
-// if a KV snapshot is ahead of that.
-void close_tail(BucketState& bucket) {
+// if a KV snapshot is ahead of that. The span has no batches, but the leader seals its `stream`, which fences
+// a predecessor that has not heard of the drop.
+void close_tail(BucketState& bucket, const std::string& stream) {
   LeaderAndIsr& state = bucket.leadership;
   const model::Offset uploaded = bucket.remote_log ? bucket.remote_log->end : model::Offset(0);
   const model::Offset end = std::max(state.wal.consolidated, uploaded);
   model::Offset known = bucket.snapshots.empty() ? end : std::max(end, bucket.snapshots.back().log_offset);
   if (!state.wal.spans.empty() && state.wal.spans.back().stream.empty())
     known = std::max(known, state.wal.spans.back().start);
-  state.wal = {end, {{"", state.leader_epoch, known}}, state.wal.home};
+  state.wal = {end, {{stream, state.leader_epoch, known}}, state.wal.home};
   state.isr = bucket.replicas;
 }
 
@@ -114,20 +115,6 @@ bool is_stranded(const State& state, const BucketState& bucket) {
   const auto gone = [&](ServerId server) { return is_decommissioned(state, server); };
   return std::ranges::all_of(now.isr.empty() ? now.unclean : now.isr, gone) &&
          std::ranges::all_of(now.eligible, gone) && std::ranges::any_of(bucket.replicas, gone);
-}
-
-// Returns why the undrop may lose acknowledged rows, or nothing.
-std::optional<std::string> undrop_risk(const State& state, const DroppedState& dropped) {
-  if (dropped.entry.coordinator_epoch < state.keeping_since.value_or(state.epoch))
-    return "a restore or an older release has run since its drop, and may have deleted replicas";
-  if (dropped.entry.incomplete) return "its newest rows were not uploaded before the drop";
-  std::optional<std::string> risk;
-  if (is_diskless(dropped.table)) return risk;
-  each_bucket_of(dropped.table, [&](const TableBucket& name, const BucketState& bucket) {
-    if (is_stranded(state, bucket))
-      risk = fmt::format("the in-sync replicas of bucket {} were on decommissioned servers", name);
-  });
-  return risk;
 }
 
 // Elects as if every replica had restarted, since none has shown yet that its log is complete.
@@ -214,7 +201,8 @@ Result<TableState> undropped_table(const State& state, const Settings& settings,
   each_bucket_of(table, [&](const TableBucket& name, BucketState& bucket) {
     depose_leader(bucket.leadership, state.epoch);
     if (diskless) {
-      close_tail(bucket);
+      const std::vector<model::WalSpan>& spans = bucket.leadership.wal.spans;
+      close_tail(bucket, spans.empty() ? "" : std::string(spans.back().stream));
       if (!trusted) bucket.leadership.loss_epoch = bucket.leadership.leader_epoch;
     } else if (!trusted || stranded.contains(name)) {
       distrust_replicas(bucket);
@@ -245,6 +233,19 @@ Status check_attachment(const State& state, const AttachTable& event) {
 
 }  // namespace
 
+std::optional<std::string> undrop_risk(const State& state, const DroppedState& dropped) {
+  if (dropped.entry.coordinator_epoch < state.keeping_since.value_or(state.epoch))
+    return "a restore or an older release has run since its drop, and may have deleted replicas";
+  if (dropped.entry.incomplete) return "its newest rows were not uploaded before the drop";
+  std::optional<std::string> risk;
+  if (is_diskless(dropped.table)) return risk;
+  each_bucket_of(dropped.table, [&](const TableBucket& name, const BucketState& bucket) {
+    if (is_stranded(state, bucket))
+      risk = fmt::format("the in-sync replicas of bucket {} were on decommissioned servers", name);
+  });
+  return risk;
+}
+
 Plan plan_undrop_table(const State& state, const Settings& settings, const UndropTable& event,
                        const Input& input) {
   const auto found = state.dropped.find(event.table);
@@ -256,7 +257,8 @@ Plan plan_undrop_table(const State& state, const Settings& settings, const Undro
   const TablePath& path = dropped.entry.path;
   if (const Status free = check_names_are_free(state, dropped.table); !free.ok())
     return refuse_attachment(free.error());
-  if (const auto risk = undrop_risk(state, dropped); risk && !event.accept_loss) {
+  const auto risk = undrop_risk(state, dropped);
+  if (risk && !event.accept_loss) {
     return refuse_attachment(make_error(ErrorCode::kIneligibleReplica,
                                         "table {0} may lack acknowledged rows, because {1}; to undrop it "
                                         "anyway, run `strom table undrop {0} --id {2} --accept-loss`",
@@ -269,8 +271,15 @@ Plan plan_undrop_table(const State& state, const Settings& settings, const Undro
     put_document(node_paths::database(path.database), dropped.database.to_json(), plan);
     plan.changes.emplace_back(PutDatabase{path.database, dropped.database});
   }
+  if (risk && table->lake) {
+    table->lake = lake_node_after_loss(*table);
+    put_document(node_paths::lake_table(event.table), table->lake->to_json(), plan);
+  }
   for (const auto& [name, data] : event.nodes) put_document(node_paths::table(path) + name, data, plan);
   publish_table(state, *std::move(table), plan);
+  for (const auto& [replica, failure] : state.failures) {
+    if (replica.second.table == event.table) plan.changes.emplace_back(EraseFailure{replica});
+  }
   // The entry of an existing table counts for nothing.
   plan.removals.push_back(Operation::remove_tree(node_paths::dropped_entry(event.table)));
   plan.changes.emplace_back(EraseDropped{event.table});
@@ -293,7 +302,7 @@ Plan plan_attach_table(const State& state, const Settings& settings, const Attac
     if (is_diskless(table)) {
       bucket.leadership.unclean.clear();
       bucket.leadership.wal.home = model::kNoServer;
-      close_tail(bucket);
+      close_tail(bucket, "");
     }
     if (bucket.remote_log) put_document(node_paths::remote_logs(name), bucket.remote_log->to_json(), plan);
     for (const model::KvSnapshotNode& snapshot : bucket.snapshots)

@@ -104,7 +104,7 @@ void keep_table(const State& state, const TableState& table, const KeepDropped& 
                 Plan& plan) {
   DroppedState dropped{{.id = table.id(),
                         .path = table.path,
-                        .dropped = now,
+                        .dropped = keep.dropped,
                         .expires = keep.expires,
                         .protected_until = keep.protected_until,
                         .incomplete = is_diskless(table) && !is_consolidated(table, keep.seal, now),
@@ -123,9 +123,6 @@ void keep_table(const State& state, const TableState& table, const KeepDropped& 
                             table.path);
     return;
   }
-  // The order of drops must not depend on the clocks of two coordinators.
-  if (const auto earlier = dropped_named(state, table.path); !earlier.empty())
-    dropped.entry.dropped = std::max(now, earlier.front()->entry.dropped + 1);
   // An entry counts only once the table's node is empty, which comes last.
   plan.in_parts = true;
   const model::KeepingEpochs epochs{state.keeping_since.value_or(state.epoch), state.epoch};

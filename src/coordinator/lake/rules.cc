@@ -73,6 +73,13 @@ int64_t lake_losses(const TableState& table) {
   return table.lake && !table.lake->prepared.empty() ? table.lake->prepared.back().losses : 0;
 }
 
+model::LakeTableNode lake_node_after_loss(const TableState& table) {
+  model::LakeTableNode node = table.lake.value_or(model::LakeTableNode());
+  node.prepared.push_back({.losses = lake_losses(table) + 1});
+  if (node.prepared.size() > model::LakeTableNode::kMaxPrepared) node.prepared.erase(node.prepared.begin());
+  return node;
+}
+
 Status complete_new_lake_table(const LakeConfig& config, TableDescriptor& table) {
   if (const std::string reason = config.unavailable(); !reason.empty())
     return make_error(ErrorCode::kInvalidTable, "'{}' cannot be true: {}", model::kLakeEnabledKey, reason);

@@ -15,6 +15,8 @@ inline bool is_lake_table(const TableState& table) { return is_lake_enabled(tabl
 bool has_deletion_vectors(const TableState& table);
 // Changes whenever a bucket of the table accepts a loss or has an unclean election.
 int64_t lake_losses(const TableState& table);
+// Returns the table's lake node with one more of those, which makes every round that has begun fail.
+model::LakeTableNode lake_node_after_loss(const TableState& table);
 
 // For a new table that enables the lake: checks that it may, and adds its format and defaults.
 Status complete_new_lake_table(const LakeConfig& config, model::TableDescriptor& table);

@@ -70,11 +70,8 @@ BucketState after_loss(const State& state, const TableBucket& name, BucketState 
   return bucket;
 }
 
-// An entry without a file makes every round that began before the loss fail.
 void record_lake_loss(const TableState& table, Plan& plan) {
-  model::LakeTableNode node = table.lake.value_or(model::LakeTableNode());
-  node.prepared.push_back({.losses = lake_losses(table) + 1});
-  if (node.prepared.size() > model::LakeTableNode::kMaxPrepared) node.prepared.erase(node.prepared.begin());
+  model::LakeTableNode node = lake_node_after_loss(table);
   // First, because the writes may be committed in parts.
   plan.writes.insert(plan.writes.begin(), metastore::Operation::put(model::node_paths::lake_table(table.id()),
                                                                     to_buffer(node.to_json())));

@@ -2,6 +2,7 @@
 // out, because they may be secrets.
 #include "rpc/proto/cluster.pb.h"
 #include "rpc/proto/database.pb.h"
+#include "rpc/proto/dropped.pb.h"
 #include "rpc/proto/groups.pb.h"
 #include "rpc/proto/lake.pb.h"
 #include "rpc/proto/table.pb.h"
@@ -17,6 +18,23 @@ void add_audit_list(auth::AuditFields& fields, const char* name, const Entries& 
   std::string list;
   for (const auto& entry : entries) list += (list.empty() ? "" : ",") + text_of(entry);
   if (!entries.empty()) fields.emplace_back(name, std::move(list));
+}
+
+template <class Request>
+void add_audit_drop_options(auth::AuditFields& fields, const Request& request) {
+  if constexpr (requires { request.options().purge(); }) {
+    if (request.options().purge()) fields.emplace_back("purge", "true");
+  }
+  if constexpr (std::is_same_v<Request, proto::UndropTableRequest>) {
+    if (request.has_table_id()) fields.emplace_back("table_id", std::to_string(request.table_id()));
+    if (request.accept_loss()) fields.emplace_back("accept_loss", "true");
+  }
+  if constexpr (std::is_same_v<Request, proto::PurgeTableRequest>) {
+    if (request.has_table_id()) fields.emplace_back("table_id", std::to_string(request.table_id()));
+    if (request.has_protect_ms()) fields.emplace_back("protect_ms", std::to_string(request.protect_ms()));
+    add_audit_list(fields, "on_full_disk", request.on_full_disk(),
+                   [](int64_t id) { return std::to_string(id); });
+  }
 }
 
 template <class Request>
@@ -54,6 +72,7 @@ void add_audit_subject(auth::AuditFields& fields, const Slice& body) {
     if (request->buckets().empty() && request->partition_ids().empty())
       fields.emplace_back("dry_run", "true");
   }
+  add_audit_drop_options(fields, *request);
   if constexpr (requires { request->server_ids(); })
     add_audit_list(fields, "servers", request->server_ids(), [](int32_t id) { return std::to_string(id); });
   if constexpr (requires { request->racks(); })
@@ -82,6 +101,8 @@ auth::AuditFields audit_fields(rpc::ApiKey api, const Slice& body) {
       {kCreateTable, add_audit_subject<proto::CreateTableRequest>},
       {kAlterTable, add_audit_subject<proto::AlterTableRequest>},
       {kDropTable, add_audit_subject<proto::DropTableRequest>},
+      {kUndropTable, add_audit_subject<proto::UndropTableRequest>},
+      {kPurgeTable, add_audit_subject<proto::PurgeTableRequest>},
       {kCreatePartition, add_audit_subject<proto::CreatePartitionRequest>},
       {kDropPartition, add_audit_subject<proto::DropPartitionRequest>},
       {kLakeSync, add_audit_subject<proto::LakeSyncRequest>},

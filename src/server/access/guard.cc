@@ -42,6 +42,7 @@ class RequestGuard {
     add_table_id_rules(rules_);
     add_status_rules(rules_);
     add_group_rules(rules_);
+    add_dropped_rules(rules_);
   }
 
   Task<rpc::Response> admit(const rpc::ApiRow& row, const rpc::Handler& handler,

@@ -6,6 +6,7 @@
 #include "rpc/proto/backup.pb.h"
 #include "rpc/typed.h"
 #include "server/backup/backup.h"
+#include "server/backup/seal.h"
 #include "server/backup/spool_file.h"
 #include "server/convert/names.h"
 #include "server/core/handlers.h"
@@ -94,6 +95,7 @@ Task<Result<proto::BackupFlushResponse>> flush_buckets(Services& services,
     co_return co_await services.home([&runtime = services.runtime(), content = request.spooled_descriptors()](
                                          Home& home) { return keep_spool(runtime, home, content); });
   }
+  if (request.has_seal_ms()) co_return co_await seal_and_upload(services, std::move(request));
   if (request.for_eviction()) {
     EvictionTargets targets;
     for (const PbBackupBucket& entry : request.buckets())

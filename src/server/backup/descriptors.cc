@@ -115,8 +115,11 @@ bool Descriptors::note_write(const Operation& write) {
   if (write.path.starts_with(node_paths::kDatabases)) {
     const auto schema = node_paths::parse_schema(write.path);
     const auto path = schema ? schema->path : node_paths::parse_table(write.path);
-    if (const auto* table = path ? coordinator_.state().find_table(*path) : nullptr)
-      mark({.id = table->id().value}, true);
+    if (const auto* table = path ? coordinator_.state().find_table(*path) : nullptr) {
+      const Subject subject{.id = table->id().value};
+      mark(subject, true);
+      index_changed_ |= subject.id < indexed_next_table_ && !indexed_.contains(subject);  // It was attached.
+    }
     index_changed_ |= removes || node_paths::parse_database(write.path).has_value();
     return true;
   }
@@ -358,9 +361,12 @@ Task<Status> Descriptors::write_index(fs::ReleasePermit permit) {
   set_counter(index, node_paths::kPartitionIdCounter, state.next_partition_id);
   for (const auto& [name, database] : state.databases) add_database(state, name, index);
   const std::set<Subject> live = live_subjects();
+  indexed_ = live;
+  indexed_next_table_ = state.next_table_id;
   for (const Subject& subject : live) index[fmt::format("{}/{}", kLiveNode, subject.file_name())] = "";
   STROM_CO_TRY(co_await files_.write(scope_.loop(), path_of(kIndexFile), encode_archive(index),
                                      scope_.deadline_after(kDescriptorTimeout)));
+  dropped_.clear();
   std::ranges::set_difference(stored_, live, std::inserter(dropped_, dropped_.end()));
   std::erase_if(counter_watches_,
                 [&](const auto& watch) { return dropped_.contains({.id = watch.first.value}); });
@@ -390,6 +396,7 @@ Task<Status> Descriptors::write_descriptor(fs::ReleasePermit, Subject subject) {
   if (nodes.empty()) co_return Status();  // it was dropped
   nodes.merge(identity());
   stored_.insert(subject);
+  dropped_.erase(subject);
   co_return co_await files_.write(scope_.loop(), path_of(subject.file_name()), encode_archive(nodes),
                                   scope_.deadline_after(kDescriptorTimeout));
 }

@@ -79,6 +79,9 @@ class Descriptors {
   std::set<Subject> dropped_;           // They have a file, and the index says that they were dropped.
   std::optional<std::string> verdict_;  // what kWriteRefusalNode is known to hold
   bool index_changed_ = false;
+  // The index says that a table below this ID was dropped, unless it is among those.
+  int64_t indexed_next_table_ = 0;
+  std::set<Subject> indexed_;
   bool has_uploads_ = false;  // since the index was written
   async::Instant renewal_due_;
   std::map<model::TableId, std::unique_ptr<metastore::Watch>> counter_watches_;

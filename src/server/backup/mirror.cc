@@ -21,7 +21,8 @@ std::vector<std::string> mirrored_roots() {
           std::string(node_paths::kPartitionIdCounter),
           std::string(node_paths::kTableAssignments),
           std::string(node_paths::kPartitionAssignments),
-          std::string(node_paths::kGarbage)};
+          std::string(node_paths::kGarbage),
+          std::string(node_paths::kDroppedTables)};
 }
 
 bool is_mirrored(const std::string& path) {

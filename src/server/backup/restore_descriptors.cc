@@ -1,5 +1,6 @@
 // Merges table descriptors into a checkpoint or an old copy of the metadata. Either may be the newer one.
-// IDs are never reissued, so an ID below a source's counter that the source lacks was dropped.
+// IDs are never reissued, so an ID below a source's counter that the source lacks was dropped. It may have
+// been undropped since, so where the index and the base differ, the one with the later index version decides.
 #include <algorithm>
 #include <set>
 
@@ -61,7 +62,8 @@ class Merge {
 
  private:
   bool is_dropped_in_base(Subject subject) const {
-    return !base_.contains(subject) && subject.id < next_[subject.is_partition ? 1 : 0];
+    return !base_.contains(subject) && subject.id < next_[subject.is_partition ? 1 : 0] &&
+           !live_later_.contains(subject);
   }
   // Makes `node` the place of `subject`. Returns false if a later table or partition has its name.
   bool claim_name(Subject subject, const std::string& node);
@@ -75,6 +77,7 @@ class Merge {
   std::array<int64_t, 2> next_{};        // the base's table and partition counters
   std::map<Subject, std::string> base_;  // with the path of its node
   std::map<std::string, Subject> names_;
+  std::set<Subject> live_later_;  // in an index that is newer than the base
   std::set<Subject> described_;
   std::set<std::string> confirmed_isrs_;
   int32_t epoch_ = -1;
@@ -99,8 +102,14 @@ Status Merge::raise_counter(std::string_view path, int64_t least) {
 }
 
 Status Merge::apply_index(const Nodes& index) {
+  const int64_t index_version = STROM_TRY(counter_of(index, kIndexVersionNode));
+  const int64_t base_version = STROM_TRY(counter_of(nodes_, kIndexVersionNode));
+  for (const auto& [node, data] : subtree(index, std::string(kLiveNode))) {
+    const auto subject = Subject::parse_file_name(std::string_view(node).substr(node.rfind('/') + 1));
+    if (subject && index_version > base_version) live_later_.insert(*subject);
+  }
   for (const auto& [subject, node] : base_) {
-    if (subject.id >= STROM_TRY(counter_of(index, subject.counter_node())) ||
+    if (index_version < base_version || subject.id >= STROM_TRY(counter_of(index, subject.counter_node())) ||
         index.contains(fmt::format("{}/{}", kLiveNode, subject.file_name())))
       continue;
     erase_subtree(nodes_, node);

@@ -1,4 +1,5 @@
 // What the coordinator changes.
+#include "server/coordinator/dropped_apis.h"
 #include "server/coordinator/truncate_log.h"
 #include "server/core/handlers.h"
 
@@ -12,6 +13,7 @@ void serve_coordinator_apis(rpc::Dispatcher& dispatcher, Services& services) {
   serve_create_group_table(dispatcher, services);
   serve_alter_table(dispatcher, services);
   serve_drop_table(dispatcher, services);
+  serve_dropped_tables(dispatcher, services);
   serve_create_partition(dispatcher, services);
   serve_drop_partition(dispatcher, services);
   serve_alter_cluster_configs(dispatcher, services);

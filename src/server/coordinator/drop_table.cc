@@ -1,8 +1,8 @@
-// DROP_TABLE. The table is gone when this is answered; its buckets' data goes afterwards.
+// DROP_TABLE. The table is gone when this is answered; its data goes afterwards, or is kept.
 #include "rpc/proto/table.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
-#include "server/coordinator/submit.h"
+#include "server/coordinator/dropped_apis.h"
 #include "server/core/handlers.h"
 
 namespace strom::server {
@@ -11,10 +11,12 @@ namespace {
 
 async::Task<Result<proto::DropTableResponse>> drop(Services& services, std::string client,
                                                    proto::DropTableRequest request) {
-  STROM_CO_TRY(co_await submit(
-      services, coordinator::DropTable{table_path(request.table_path()), request.ignore_if_not_exists()},
-      std::move(client)));
-  co_return proto::DropTableResponse();
+  const auto entries = STROM_CO_TRY(co_await on_dropped_tables(
+      services, [path = table_path(request.table_path()), how = drop_request(request, std::move(client))](
+                    DroppedTables& dropped) { return dropped.drop_table(path, how); }));
+  proto::DropTableResponse response;
+  if (request.has_options()) write_dropped_tables(entries, *response.mutable_outcome());
+  co_return response;
 }
 
 }  // namespace

@@ -32,17 +32,6 @@ async::Task<Status> enable_topics(coordinator::Coordinator& active, coordinator:
   co_return co_await coordinator::require_feature(active, model::feature::kKafkaTopics);
 }
 
-// Names the metadata store if it keeps this process from becoming the active coordinator.
-Error why_no_coordinator(const metastore::Metastore& store) {
-  const metastore::StoreStatus status = store.status();
-  if (store.connected() && status.alarms.empty()) return no_coordinator();
-  const bool is_full = std::ranges::count(status.alarms, std::string("NOSPACE")) > 0;
-  return make_error(
-      ErrorCode::kNotCoordinatorLeader, "this coordinator cannot become active, because {} is {}",
-      status.kind == metastore::StoreKind::kEtcd ? "etcd" : "the metadata store",
-      is_full ? "full; run `strom metadata compact`" : "unavailable; run `strom cluster health`");
-}
-
 async::Task<Status> submit_at_home(Home& home, coordinator::Event event, std::string client) {
   const auto coordinator = home.coordinator;
   if (coordinator == nullptr) co_return why_no_coordinator(home.metastore);
@@ -79,6 +68,16 @@ async::Task<Status> submit_at_home(Home& home, coordinator::Event event, std::st
 }
 
 }  // namespace
+
+Error why_no_coordinator(const metastore::Metastore& store) {
+  const metastore::StoreStatus status = store.status();
+  if (store.connected() && status.alarms.empty()) return no_coordinator();
+  const bool is_full = std::ranges::count(status.alarms, std::string("NOSPACE")) > 0;
+  return make_error(
+      ErrorCode::kNotCoordinatorLeader, "this coordinator cannot become active, because {} is {}",
+      status.kind == metastore::StoreKind::kEtcd ? "etcd" : "the metadata store",
+      is_full ? "full; run `strom metadata compact`" : "unavailable; run `strom cluster health`");
+}
 
 async::Task<Status> submit(Services& services, coordinator::Event event, std::string client) {
   STROM_CO_TRY(check_spares_system_database(event));

@@ -12,6 +12,9 @@ namespace strom::server {
 // kNotCoordinatorLeader when this process has no coordinator. `client` is the address that the log names.
 async::Task<Status> submit(Services& services, coordinator::Event event, std::string client = {});
 
+// Returns no_coordinator(), or names the metadata store if that keeps this process from becoming active.
+Error why_no_coordinator(const metastore::Metastore& store);
+
 // Like serve_with(), for a function that takes the client's address.
 template <rpc::ApiKey kKey>
 void serve_with_client(rpc::Dispatcher& dispatcher, Services& services,

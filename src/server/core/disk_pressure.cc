@@ -13,6 +13,7 @@ DiskPressure DiskPressure::of(const async::DiskSpace& space, const DiskGuard::Li
   const double step =
       limits.limit > limits.recover ? std::min(limits.limit - limits.recover, kLargestStep) : kLargestStep;
   return {.is_near = used >= limits.recover - 4 * kLargestStep,
+          .is_critical = locked || used >= (limits.recover + limits.limit) / 2,
           .locked = locked,
           .free_bytes = space.free_bytes,
           .excess_bytes = used >= limits.recover - step ? bytes(used - limits.recover + 2 * step) : 0,

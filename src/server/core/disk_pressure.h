@@ -13,7 +13,8 @@ namespace strom::server {
 struct DiskPressure {
   static DiskPressure of(const async::DiskSpace& space, const DiskGuard::Limits& limits, bool locked);
 
-  bool is_near = false;  // The disk may reach its limit before the next regular check.
+  bool is_near = false;      // The disk may reach its limit before the next regular check.
+  bool is_critical = false;  // It is locked, or halfway from the recovery ratio to the limit.
   bool locked = false;
   uint64_t free_bytes = 0;
   uint64_t excess_bytes = 0;  // 0 without pressure

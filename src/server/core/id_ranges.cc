@@ -1,6 +1,7 @@
 #include "server/core/id_ranges.h"
 
 #include "model/node_paths.h"
+#include "model/registration.h"
 #include "model/server_registration.h"
 #include "server/core/context.h"
 
@@ -27,6 +28,21 @@ Task<Result<std::pair<int64_t, int64_t>>> take_writer_ids(Home& home, std::strin
   }
   ++next;
   co_return std::pair(next - 1, next);
+}
+
+// A drop copies the counter for the last time once the table's node is empty, so an undropped table would
+// issue a later range again.
+Task<Result<int64_t>> reserve_column_range(Home& home, model::TablePath path,
+                                           std::optional<model::TableId> id, int32_t column_id,
+                                           int64_t count) {
+  const int64_t start = STROM_CO_TRY(
+      co_await reserve_range(home, model::node_paths::auto_increment_counter(path, column_id), count));
+  const auto node = STROM_CO_TRY(co_await home.metastore.get(model::node_paths::table(path)));
+  if (node && !node->data.empty()) {
+    const auto table = STROM_CO_TRY(model::TableRegistration::parse_json(as_text(node->data)));
+    if (!id || table.table_id == *id) co_return start;
+  }
+  co_return make_error(ErrorCode::kNotLeaderOrFollower, "table {} is being dropped", path);
 }
 
 }  // namespace
@@ -98,9 +114,11 @@ Task<void> keep_spare_ids(Home& home, const Clock& clock, WriterIds::Counter cou
 }
 
 Task<Result<kv::IdRange>> ColumnIds::reserve_ids(model::TablePath path, int32_t column_id, int64_t count) {
-  const std::string counter = model::node_paths::auto_increment_counter(path, column_id);
-  const int64_t start = STROM_CO_TRY(
-      co_await services_->home([counter, count](Home& home) { return reserve_range(home, counter, count); }));
+  const MetadataCache::Table* known = services_->metadata().find(path);
+  const auto id = known != nullptr ? std::optional(known->info->table_id) : std::nullopt;
+  const int64_t start = STROM_CO_TRY(co_await services_->home([path, id, column_id, count](Home& home) {
+    return reserve_column_range(home, path, id, column_id, count);
+  }));
   // The counter has the last id that was given.
   co_return kv::IdRange{.column_id = column_id, .next = start + 1, .end = start + count + 1};
 }

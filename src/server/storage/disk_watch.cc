@@ -30,6 +30,7 @@ DiskWatch::DiskWatch(const Services& services, const log::DataDirectories& direc
 
 Task<void> DiskWatch::run(async::TaskScope& scope) {
   relief_.emplace(services_, scope, metrics_.evicted, [this] { look(); });
+  dropped_relief_.emplace(services_, scope);
   // Every shard asks by itself when it has taken much since the last look.
   for (size_t shard = 0; shard < services_.tablet_shards(); ++shard) {
     co_await services_.tablet(
@@ -80,6 +81,7 @@ Task<void> DiskWatch::look_at(Watched& watched) {
   const bool changed = space.ok() && guard.update(*space, limits);
   watched.pressure = offline ? DiskPressure() : DiskPressure::of(*space, limits, guard.locked());
   relief_->update(*watched.directory, watched.pressure);
+  dropped_relief_->update(*watched.directory, watched.pressure);
   watched.metrics.used.set(guard.used());
   if (changed)
     log_warn("server", "disk write lock changed usage={:.3f} writes_rejected={} data={}", guard.used(),

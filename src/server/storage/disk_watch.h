@@ -10,6 +10,7 @@
 #include "server/core/disk_guard.h"
 #include "server/core/metrics.h"
 #include "server/storage/disk_relief.h"
+#include "server/storage/dropped_relief.h"
 
 namespace strom::server {
 
@@ -40,6 +41,7 @@ class DiskWatch {
   std::vector<Watched> directories_;
   std::vector<DirectoryMetrics> missing_;  // of those that the start was without
   std::optional<DiskRelief> relief_;
+  std::optional<DroppedRelief> dropped_relief_;
   async::WaitList due_;
 };
 

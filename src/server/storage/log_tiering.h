@@ -101,6 +101,7 @@ class LogTiering {
   // Checks the whole remote log of a bucket that this server leads, and gives up what cannot be repaired. A
   // repetition of `request` returns the same. Errors are retriable.
   async::Task<Result<Acceptance>> accept_loss(model::TableBucket bucket, int64_t request);
+  rpc::Channel& coordinator() { return coordinator_; }
   rpc::Channel& peer(model::ServerId server) { return peers_.tablet_server(server); }
 
  private:

@@ -81,6 +81,24 @@ def test_server_takes_more_than_its_disk_holds(make_diskless, options, propertie
     assert stored(site) == rows
 
 
+def test_the_oldest_large_dropped_table_gives_way_unless_it_is_protected(make_server):
+    server = make_server(OPTIONS | {"server.data-disk.check-interval": "200ms"})
+    give_small_disk(server, 40)
+    server.start()
+    for table, rounds in (("tiny", 0), ("protected", 3), ("old", 6), ("new", 3)):
+        strom(server, "table", "create", table, *COLUMNS, "--buckets", 1)
+        write(server, "append", table, [{"k": -1}] + [row for number in range(rounds) for row in half_megabyte(number)])
+        options = wire.blob(1001, wire.number(2, 3_600_000) if table == "protected" else b"")
+        with server.client() as client:
+            client.call(wire.DROP_TABLE, wire.blob(1, wire.path(f"fluss.{table}")) + wire.number(2, False) + options)
+    (disk_of(server) / "other").write_bytes(bytes(int((0.86 - usage(server)) * 40 * 2**20)))
+    poll(lambda: "writes_rejected=false" in server.text(), "the disk stays locked", LIMIT_S)
+    expect(server.text(), "deleted a dropped table early, because a disk is filling table=fluss.old ")
+    assert [entry["table"] for entry in dropped(server)] == ["new", "protected", "tiny"]
+    strom(server, "table", "undrop", "new")
+    assert len(scan(server, "new")) == 1 + 3 * 64
+
+
 @pytest.mark.full
 def test_follower_has_its_leader_upload_before_any_write_is_refused(make_diskless):
     options = {"default.replication.factor": 2, "server.data-disk.check-interval": "200ms"}

@@ -1,0 +1,60 @@
+#include "server/backup/seal.h"
+
+#include <algorithm>
+
+#include "async/join.h"
+#include "server/convert/names.h"
+#include "server/storage/log_tiering.h"
+
+namespace strom::server::backup {
+
+using async::Task;
+
+namespace {
+
+constexpr int64_t kLongestDropSealMs = 300'000;
+constexpr size_t kConcurrentDropSeals = 16;
+
+using SealedBucket = std::optional<proto::PbBackupBucket>;
+
+Task<SealedBucket> seal_and_roll(TabletShard& shard, model::TableBucket bucket, Millis duration) {
+  const auto found = shard.replicas.find(bucket);
+  if (!found.ok() || !(*found)->is_leader() || !(*found)->lake().seal_for_drop(duration))
+    co_return SealedBucket();
+  log::Log& log = (*found)->log();
+  const model::Offset end = log.next_offset();
+  proto::PbBackupBucket sealed;
+  write(bucket, *sealed.mutable_bucket());
+  sealed.set_target(end.value);
+  sealed.set_sealed_in_epoch((*found)->leader_epoch().value);
+  if (log.segments().back().base_offset < end && !(co_await log.roll()).ok()) co_return SealedBucket();
+  co_return sealed;
+}
+
+}  // namespace
+
+Task<Result<proto::BackupFlushResponse>> seal_and_upload(Services& services,
+                                                         proto::BackupFlushRequest request) {
+  const Millis duration(std::clamp<int64_t>(request.seal_ms(), 0, kLongestDropSealMs));
+  std::vector<model::TableBucket> buckets;
+  for (const proto::PbBackupBucket& entry : request.buckets())
+    buckets.push_back(table_bucket(entry.bucket()));
+  const auto on_owner = [&services, duration](model::TableBucket bucket) {
+    return services.tablet(
+        services.owner(bucket),
+        [bucket, duration](TabletShard& shard) { return seal_and_roll(shard, bucket, duration); },
+        SealedBucket());
+  };
+  proto::BackupFlushResponse response;
+  for (SealedBucket& sealed :
+       co_await async::for_each(services.loop(), std::move(buckets), kConcurrentDropSeals, on_owner)) {
+    if (sealed) *response.add_buckets() = *std::move(sealed);
+  }
+  STROM_CO_TRY(co_await services.home([](Home& home) -> Status {
+    if (home.log_tiering != nullptr) home.log_tiering->run_soon();
+    return {};
+  }));
+  co_return response;
+}
+
+}  // namespace strom::server::backup

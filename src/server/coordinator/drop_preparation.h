@@ -1,0 +1,50 @@
+// DropPreparation: what the tablet servers do before a drop that is kept. They report the table's size, and
+// the leaders of a diskless table refuse writes and upload their logs, because its write-ahead objects are
+// not kept. One object per drop. Lives on: the home shard.
+#pragma once
+
+#include <functional>
+
+#include "rpc/channel.h"
+#include "server/core/context.h"
+
+namespace strom::server {
+
+using ServerChannels = std::function<rpc::Channel&(model::ServerId)>;
+
+class DropPreparation {
+ public:
+  // The references outlive it.
+  DropPreparation(const Services& home, const coordinator::Coordinator& coordinator,
+                  const ServerChannels& channels, model::TableId table, async::TaskScope& scope)
+      : home_(home), coordinator_(coordinator), channels_(channels), table_(table), scope_(scope) {}
+
+  // Sets the sizes and the seal, as far as the servers respond within about ten seconds.
+  async::Task<void> run(coordinator::KeepDropped& keep);
+  // Lets the leaders take writes again, after a drop that has failed.
+  async::Task<void> undo();
+
+ private:
+  using Buckets = std::map<model::ServerId, std::vector<model::TableBucket>>;
+  struct Sizes {
+    int64_t local = 0;
+    int64_t remote = 0;
+  };
+
+  async::Task<void> measure(coordinator::KeepDropped& keep);
+  async::Task<Result<Sizes>> measure_on(model::ServerId server, std::vector<model::TableBucket> buckets);
+  async::Task<Status> seal_on(model::ServerId server, std::vector<model::TableBucket> buckets,
+                              Millis duration);
+  async::Task<void> seal(Buckets buckets, Millis duration);
+  // Returns the buckets that are not sealed yet, by leader; kNoServer stands for none that can be reached.
+  Buckets unsealed() const;
+
+  const Services& home_;
+  const coordinator::Coordinator& coordinator_;
+  const ServerChannels& channels_;
+  const model::TableId table_;
+  async::TaskScope& scope_;
+  std::map<model::TableBucket, model::LeaderEpoch> sealed_;
+};
+
+}  // namespace strom::server
