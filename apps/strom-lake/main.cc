@@ -34,6 +34,7 @@ int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): reporte
       {"ingest-worker", add_ingest_worker_command(app)},
       {"inspect", add_inspect_command(app)},
       {"lake", add_repair_command(app)},
+      {"rebase", add_rebase_command(app)},
       {"tier", add_tier_command(app)},
       {"append", add_append_command(app)},
       {"upsert", add_upsert_command(app)},

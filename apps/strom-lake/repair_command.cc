@@ -35,6 +35,8 @@ std::string counted_rows(int64_t rows) { return fmt::format("{} row{}", rows, ro
 
 std::vector<std::string> repair_steps(const tier::RepairPlan& plan, const model::TableInfo& table) {
   std::vector<std::string> steps;
+  if (plan.relocates)
+    steps.emplace_back("rewrite the paths in its metadata and delete files, then compare the rows");
   if (plan.creates_table) steps.emplace_back("create the lake table");
   if (plan.restores_columns)
     steps.emplace_back(
@@ -91,6 +93,7 @@ Json repair_plan_json(const tier::RepairPlan& plan, const model::TableInfo& tabl
             {"problem", plan.problem.empty() ? Json() : Json(plan.problem)},
             {"steps", plan.is_needed() ? repair_steps(plan, table) : std::vector<std::string>()},
             {"set_aside", plan.bad_rows},
+            {"shared", plan.is_shared},
             {"snapshot", Json()}};
   if (!plan.differences) return json;
   const tier::Differences& found = *plan.differences;
@@ -114,6 +117,54 @@ Result<std::string> conclude_repair(Session& session, const model::TableInfo& ta
   return std::string();
 }
 
+Status say_of_repair(const RepairArguments& arguments, const std::string& text) {
+  return arguments.output == Output::kJson ? Status() : write_out(stdout, text);
+}
+
+// Prints the plan. With --yes, it first takes the steps that must precede the comparison of the rows.
+Result<tier::RepairPlan> plan_repair(tier::LakeRepair& repair, const RepairArguments& arguments,
+                                     const model::TableInfo& table, bool& has_relocated) {
+  tier::RepairPlan plan = STROM_TRY(repair.plan());
+  STROM_TRY(say_of_repair(arguments, repair_plan_text(plan, table)));
+  if (arguments.yes && plan.relocates) {
+    STROM_TRY(repair.relocate());
+    has_relocated = true;
+    plan = STROM_TRY(repair.plan());
+    STROM_TRY(
+        say_of_repair(arguments, fmt::format("relocated {}\n{}", table.path, repair_plan_text(plan, table))));
+  }
+  if (!arguments.yes || !plan.restores_columns) return plan;
+  STROM_TRY(repair.restore_columns());
+  if (plan.lacks_later_columns) {
+    return make_error(
+        ErrorCode::kInvalidTable,
+        "the lake table has columns of a later schema. Repeat the column changes since the backup "
+        "with `strom table alter {}`, or their values are not restored. Then repair again",
+        table.path);
+  }
+  const std::string problem = plan.problem;
+  plan = STROM_TRY(repair.plan());
+  if (plan.restores_columns) return Error{ErrorCode::kInvalidTable, plan.problem};
+  if (plan.problem.empty()) plan.problem = problem;
+  STROM_TRY(say_of_repair(arguments, repair_plan_text(plan, table)));
+  return plan;
+}
+
+Status settle_sharing(tier::LakeRepair& repair, const RepairArguments& arguments,
+                      const model::TableInfo& table, tier::RepairPlan& plan) {
+  if (!plan.is_shared) return {};
+  if (!arguments.yes || !arguments.options.take_over) {
+    return say_of_repair(
+        arguments,
+        "This cluster was restored from a copy, and the original may still use this lake table. If "
+        "the original will never run again, add --take-over --yes.\n");
+  }
+  STROM_TRY(repair.take_over());
+  plan.is_shared = false;
+  return say_of_repair(arguments,
+                       fmt::format("took over the lake table of {} from the original cluster\n", table.path));
+}
+
 Status run_repair(const RepairArguments& arguments, Session& session) {
   const model::TableInfo table = STROM_TRY(table_of(session, STROM_TRY(parse_table(arguments.table))));
   tier::RepairOptions options = arguments.options;
@@ -125,29 +176,14 @@ Status run_repair(const RepairArguments& arguments, Session& session) {
   async::SystemRuntime runtime({.shards = 1, .pool_threads = 1, .remote_threads = 2});
   tier::Warehouse warehouse = STROM_TRY(tier::open_warehouse(runtime, session.connection(), table,
                                                              STROM_TRY(load_lake_options(arguments.lake))));
-  const auto say = [&](const std::string& text) {
-    return arguments.output == Output::kJson ? Status() : write_out(stdout, text);
-  };
+  const auto say = [&](const std::string& text) { return say_of_repair(arguments, text); };
   std::optional<tier::LakeRepair> repair(std::in_place, runtime, session.connection(), warehouse, table,
                                          options);
-  tier::RepairPlan plan = STROM_TRY(repair->plan());
-  STROM_TRY(say(repair_plan_text(plan, table)));
-  if (arguments.yes && plan.restores_columns) {
-    STROM_TRY(repair->restore_columns());
-    if (plan.lacks_later_columns) {
-      return make_error(
-          ErrorCode::kInvalidTable,
-          "the lake table has columns of a later schema. Repeat the column changes since the backup "
-          "with `strom table alter {}`, or their values are not restored. Then repair again",
-          table.path);
-    }
-    const std::string problem = plan.problem;
-    plan = STROM_TRY(repair->plan());
-    if (plan.restores_columns) return Error{ErrorCode::kInvalidTable, plan.problem};
-    if (plan.problem.empty()) plan.problem = problem;
-    STROM_TRY(say(repair_plan_text(plan, table)));
-  }
+  bool has_relocated = false;
+  tier::RepairPlan plan = STROM_TRY(plan_repair(*repair, arguments, table, has_relocated));
+  STROM_TRY(settle_sharing(*repair, arguments, table, plan));
   Json json = repair_plan_json(plan, table);
+  json["relocated"] = has_relocated;
   const bool is_refused = plan.loses_rows() && !options.accept_loss;
   if (plan.is_needed() && !arguments.yes) {
     STROM_TRY(say(fmt::format("Nothing was changed. Add --yes{} to carry this out.\n",
@@ -159,6 +195,9 @@ Status run_repair(const RepairArguments& arguments, Session& session) {
     if (!plan.bad_rows.empty()) STROM_TRY(say(fmt::format("Saved them in {}\n", options.aside_directory)));
     STROM_TRY(say(fmt::format("repaired {}: snapshot {} is registered\n{}", table.path, snapshot,
                               STROM_TRY(conclude_repair(session, table)))));
+  } else if (has_relocated && !is_refused) {
+    repair.reset();
+    STROM_TRY(say(STROM_TRY(conclude_repair(session, table))));
   }
   if (arguments.output == Output::kJson) STROM_TRY(print_json(json));
   if (!arguments.yes || !is_refused) return {};

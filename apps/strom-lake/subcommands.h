@@ -19,6 +19,7 @@ Command add_lake_lookup_command(CLI::App& app);
 // Adds `snapshots` to the group `lake`.
 std::pair<CLI::App*, Command> add_lake_snapshots_command(CLI::App& group);
 Command add_query_command(CLI::App& app);
+Command add_rebase_command(CLI::App& app);
 Command add_repair_command(CLI::App& app);
 Command add_sql_command(CLI::App& app);
 Command add_union_scan_command(CLI::App& app);

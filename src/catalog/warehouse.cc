@@ -120,11 +120,10 @@ Status check_table(const std::optional<LoadedTable>& table, const TableSite& sit
   STROM_CHECK(table.has_value(), "a missing lake table passed the lineage check");
   const std::string& location = table->metadata.location;
   if (is_in_directory(location, site.directory) && is_in_directory(site.directory, location)) return {};
-  return make_error(
-      kNotServed,
-      "the Iceberg table in {} has the location {}; it cannot be moved or copied, so put it back "
-      "or, only if no other cluster will use that location, correct datalake.iceberg.warehouse",
-      site.directory, excerpt(location, 200));
+  return make_error(kNotServed,
+                    "the Iceberg table in {} was moved or copied from {}; run `strom lake repair {} --yes` "
+                    "to rewrite its paths",
+                    site.directory, excerpt(location, 200), before.path);
 }
 
 // Blocks to read CA certificates.

@@ -75,6 +75,18 @@ Task<Status> LakeClient::verify(model::TablePath path, model::TableId table, Dea
   co_return Status();
 }
 
+Task<Status> take_over_lake(Connection& connection, model::TablePath path, model::TableId table, Millis pause,
+                            Deadline deadline) {
+  proto::LakePauseRequest request;
+  set_path(request.mutable_table_path(), path);
+  request.set_table_id(table.value);
+  request.set_pause_ms(pause.count());
+  request.set_take_over(true);
+  STROM_CO_TRY(co_await ask_coordinator<ApiKey::kLakePause>(connection, std::move(request), Repeat::kAlways,
+                                                            deadline));
+  co_return Status();
+}
+
 Task<Status> LakeClient::pause(model::TablePath path, model::TableId table, Millis duration, bool hold_writes,
                                Deadline deadline) {
   proto::LakePauseRequest request;

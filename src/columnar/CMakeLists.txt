@@ -1,1 +1,1 @@
-strom_module(columnar LEVEL DATA PCH lake DEPS base model format fs lake LIBS Arrow::arrow Arrow::arrow_compute Arrow::parquet)
+strom_module(columnar LEVEL DATA PCH lake DEPS base async model format fs lake LIBS Arrow::arrow Arrow::arrow_compute Arrow::parquet)

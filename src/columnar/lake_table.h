@@ -15,6 +15,10 @@
 #include "lake/tiering_snapshot.h"
 #include "model/table_info.h"
 
+namespace strom::lake {
+class TableCopies;
+}  // namespace strom::lake
+
 namespace strom::columnar {
 
 // A bucket of the server's table.
@@ -185,8 +189,9 @@ class Catalog {
                              const std::function<bool(const std::string&)>& is_own) = 0;
   // Nullopt if the table does not exist. It works for any part of a table that a move or a purge has left.
   virtual Result<std::optional<LakeOwnership>> ownership(const model::TablePath& path) = 0;
-  // The catalog outlives the result.
+  // The catalog outlives these results.
   virtual std::unique_ptr<DroppedTables> dropped_tables() = 0;
+  virtual std::unique_ptr<lake::TableCopies> copies() = 0;
   // Applies added columns and changed properties. Idempotent.
   virtual Status alter_table(const model::TablePath& path, const model::TableDescriptor& previous,
                              const model::TableDescriptor& descriptor) = 0;

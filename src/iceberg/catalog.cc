@@ -1,6 +1,7 @@
 #include "iceberg/catalog.h"
 
 #include "base/strings.h"
+#include "iceberg/copies.h"
 #include "iceberg/evolution.h"
 #include "iceberg/lineage.h"
 #include "iceberg/table.h"
@@ -76,6 +77,8 @@ class IcebergCatalog final : public columnar::Catalog {
   }
 
   std::unique_ptr<columnar::DroppedTables> dropped_tables() override { return metastore_->dropped_tables(); }
+
+  std::unique_ptr<lake::TableCopies> copies() override { return open_copies(*metastore_, store_); }
 
   Status alter_table(const model::TablePath& path, const model::TableDescriptor& previous,
                      const model::TableDescriptor& descriptor) override {

@@ -179,13 +179,13 @@ bool is_pinned(const Metadata& metadata, int64_t snapshot) {
          tag->second.max_ref_age_ms == INT64_MAX;
 }
 
+}  // namespace
+
 // Some catalogs return a server error for a tag, which differs from an outage in that the table still loads.
 bool refuses_tag(TableHandle& table, const Error& error) {
   return error.code == ErrorCode::kInvalidConfig || error.code == ErrorCode::kAuthorization ||
          (error.cause == Cause::kPeerFault && table.reload().ok());
 }
-
-}  // namespace
 
 Error snapshot_not_found(const TableHandle& table, int64_t snapshot) {
   return make_error(ErrorCode::kLakeSnapshotNotExist,

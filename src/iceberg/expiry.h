@@ -24,6 +24,8 @@ class Pin {
 Status expire_snapshots(TableHandle& table, int64_t registered);
 Status remove_orphan_files(TableHandle& table, const Layout& layout, int64_t older_than_ms);
 
+// Whether this error of a commit that sets a tag means that the catalog does not take it.
+bool refuses_tag(TableHandle& table, const Error& error);
 Error snapshot_not_found(const TableHandle& table, int64_t snapshot);
 
 }  // namespace strom::iceberg

@@ -141,6 +141,18 @@ class VersionFiles {
     return {};
   }
 
+  // Deletes all versions up to this one, oldest first.
+  Status remove_until(int64_t last) const {
+    std::map<int64_t, std::string> names;
+    for (const fs::FileEntry& entry : STROM_TRY(store_.list(directory_))) {
+      const int64_t version = version_of_file(entry.name);
+      if (version > 0 && version <= last) names[version] = entry.name;
+    }
+    for (const auto& [version, name] : names)
+      STROM_TRY(remove_with_checksum(store_, directory_ + "/" + name));
+    return {};
+  }
+
  private:
   lake::Store& store_;
   std::string directory_;
@@ -161,28 +173,30 @@ class HadoopMetastore final : public Metastore {
   HadoopMetastore(std::string warehouse, lake::Store& store)
       : warehouse_(std::move(warehouse)), store_(store) {}
 
+  // Metadata holds absolute paths, so a copy would write and expire the original's files.
   Result<MetadataPtr> load(const model::TablePath& path, const MetadataPtr& known) override {
+    MetadataPtr metadata = STROM_TRY(read_current(path, known));
+    if (!has_moved(path, *metadata)) return metadata;
+    return make_error(ErrorCode::kInvalidConfig,
+                      "the Iceberg table in {} was moved or copied from {}; run `strom lake repair --yes` on "
+                      "its table to rewrite its paths",
+                      location(path), metadata->location);
+  }
+
+  Result<std::optional<MovedTable>> find_moved(const model::TablePath& path) override {
+    const Result<MetadataPtr> metadata = read_current(path, nullptr);
+    if (!metadata.ok() && metadata.code() != ErrorCode::kTableNotExist) return metadata.error();
+    if (!metadata.ok() || !has_moved(path, **metadata)) return std::optional<MovedTable>();
+    return std::optional(MovedTable{*metadata, location(path)});
+  }
+
+  Status replace(const model::TablePath& path, const Metadata& base, const Json& document) override {
+    STROM_TRY(parse_metadata(document));
     const VersionFiles files(store_, location(path));
-    int64_t version = STROM_TRY(files.hint());
-    for (int attempt = 0; attempt < kMaxLoadAttempts; ++attempt) {
-      if (attempt > 0 || version == 0) version = STROM_TRY(files.newest_listed());
-      if (version == 0)
-        return make_error(ErrorCode::kTableNotExist, "Iceberg table {} not found in {}", path,
-                          location(path));
-      const auto content = STROM_TRY(files.read_newest(version));
-      if (!content) continue;
-      if (known && known->version == version && known->content_hash == hash_of(*content)) return known;
-      MetadataPtr metadata = STROM_TRY(
-          versioned_metadata(parse_json(as_text(*content)), version, *content, files.path(version)));
-      // Metadata holds absolute paths, so a copy would write and expire the original's files.
-      if (lake::normalize_path(metadata->location) == lake::normalize_path(location(path))) return metadata;
-      return make_error(
-          ErrorCode::kInvalidConfig,
-          "the Iceberg table in {} was created in {} and cannot be moved or copied; put it "
-          "back, or, only if no other cluster will use it, set datalake.iceberg.warehouse to its warehouse",
-          location(path), metadata->location);
-    }
-    return make_error(ErrorCode::kStorage, "file {} is listed but cannot be read", files.path(version));
+    if (!STROM_TRY(files.create(base.version + 1, buffer_of(json::print(document)))))
+      return make_error(ErrorCode::kStorage, "another commit to Iceberg table {} came first; retry", path);
+    files.write_hint(base.version + 1);
+    return files.remove_until(base.version);
   }
 
   Result<MetadataPtr> poll(const model::TablePath& path, const MetadataPtr& known) override {
@@ -274,6 +288,26 @@ class HadoopMetastore final : public Metastore {
  private:
   std::string location(const model::TablePath& path) const {
     return fmt::format("{}/{}/{}", warehouse_, path.database, path.table);
+  }
+
+  bool has_moved(const model::TablePath& path, const Metadata& metadata) const {
+    return lake::normalize_path(metadata.location) != lake::normalize_path(location(path));
+  }
+
+  Result<MetadataPtr> read_current(const model::TablePath& path, const MetadataPtr& known) const {
+    const VersionFiles files(store_, location(path));
+    int64_t version = STROM_TRY(files.hint());
+    for (int attempt = 0; attempt < kMaxLoadAttempts; ++attempt) {
+      if (attempt > 0 || version == 0) version = STROM_TRY(files.newest_listed());
+      if (version == 0)
+        return make_error(ErrorCode::kTableNotExist, "Iceberg table {} not found in {}", path,
+                          location(path));
+      const auto content = STROM_TRY(files.read_newest(version));
+      if (!content) continue;
+      if (known && known->version == version && known->content_hash == hash_of(*content)) return known;
+      return versioned_metadata(parse_json(as_text(*content)), version, *content, files.path(version));
+    }
+    return make_error(ErrorCode::kStorage, "file {} is listed but cannot be read", files.path(version));
   }
 
   std::string warehouse_;

@@ -168,6 +168,9 @@ class RebasingMetastore final : public Metastore {
     return files_.purge(path, current);
   }
   std::unique_ptr<columnar::DroppedTables> dropped_tables() override { return files_.dropped_tables(); }
+  Status replace(const model::TablePath& path, const Metadata& base, const Json& document) override {
+    return files_.replace(path, base, document);
+  }
   Result<MetadataPtr> commit(const model::TablePath& path, const Metadata& /*base*/,
                              const Updates& updates) override {
     ++commits;

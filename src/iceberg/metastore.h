@@ -12,6 +12,12 @@
 
 namespace strom::iceberg {
 
+// A table whose metadata names another location than the one that it is in.
+struct MovedTable {
+  MetadataPtr metadata;
+  std::string location;  // where it is
+};
+
 class Metastore {
  public:
   virtual ~Metastore() = default;
@@ -35,6 +41,14 @@ class Metastore {
   // or may still be (LAKE-4).
   virtual Result<MetadataPtr> commit(const model::TablePath& path, const Metadata& base,
                                      const Updates& updates) = 0;
+  // Makes `document` the table's metadata in place of `base`, and deletes the earlier versions if it can.
+  // Nothing else may write to the table meanwhile. After an error, it may have succeeded, and a REST catalog
+  // may be left without the table.
+  virtual Status replace(const model::TablePath& path, const Metadata& base, const Json& document) = 0;
+  // Returns the table if load() refuses it because of its location.
+  virtual Result<std::optional<MovedTable>> find_moved(const model::TablePath& /*path*/) {
+    return std::optional<MovedTable>();
+  }
 };
 
 // Neither makes a request. kInvalidConfig names the key.

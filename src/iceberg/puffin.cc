@@ -32,13 +32,19 @@ std::string puffin_footer(const ContentFile& vector) {
 
 Result<FilePtr> write_deletion_vector(lake::Store& store, const std::string& path,
                                       const ContentFile& data_file, const DeletedRows& deleted) {
-  Buffer content = STROM_TRY(lake::encode_deletion_vector(deleted, lake::VectorWidth::k64));
+  return write_encoded_vector(store, path, data_file,
+                              STROM_TRY(lake::encode_deletion_vector(deleted, lake::VectorWidth::k64)),
+                              std::count(deleted.begin(), deleted.end(), true));
+}
+
+Result<FilePtr> write_encoded_vector(lake::Store& store, const std::string& path,
+                                     const ContentFile& data_file, Buffer content, int64_t positions) {
   ContentFile vector{.content = Content::kPositionDeletes,
                      .path = path,
                      .format = "PUFFIN",
                      .spec_id = data_file.spec_id,
                      .partition = data_file.partition,
-                     .rows = std::count(deleted.begin(), deleted.end(), true),
+                     .rows = positions,
                      .referenced_file = data_file.path,
                      .deletion_vector = BlobExtent{std::ssize(kPuffinMagic), std::ssize(content)}};
   // Some readers match deletes to data files by these bounds alone.

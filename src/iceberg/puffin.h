@@ -15,6 +15,9 @@ using DeletedRows = std::vector<bool>;
 // Writes a Puffin file with this one vector, and returns its manifest entry.
 Result<FilePtr> write_deletion_vector(lake::Store& store, const std::string& path,
                                       const ContentFile& data_file, const DeletedRows& deleted);
+// The same for a vector that is encoded already, and has this many positions.
+Result<FilePtr> write_encoded_vector(lake::Store& store, const std::string& path,
+                                     const ContentFile& data_file, Buffer content, int64_t positions);
 // Returns kCorruptRecord, naming the file, unless the blob is intact and matches both entries.
 Result<DeletedRows> read_deletion_vector(lake::Store& store, const ContentFile& vector,
                                          const ContentFile& data_file);

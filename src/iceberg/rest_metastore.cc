@@ -16,6 +16,7 @@ constexpr const char* kLoadNamespaceEndpoint = "GET /v1/{prefix}/namespaces/{nam
 constexpr const char* kCreateNamespaceEndpoint = "POST /v1/{prefix}/namespaces";
 constexpr const char* kCreateTableEndpoint = "POST /v1/{prefix}/namespaces/{namespace}/tables";
 constexpr const char* kCommitEndpoint = "POST /v1/{prefix}/namespaces/{namespace}/tables/{table}";
+constexpr const char* kRegisterEndpoint = "POST /v1/{prefix}/namespaces/{namespace}/register";
 constexpr const char* kCredentialsEndpoint =
     "GET /v1/{prefix}/namespaces/{namespace}/tables/{table}/credentials";
 constexpr int64_t kDelegationRetryMs = 60'000;
@@ -197,6 +198,30 @@ class RestMetastore final : public Metastore {
     if (response.status == 409) return MetadataPtr();
     if (!response.succeeded()) return client_.failure(action, response);
     return metadata_of(path, *catalog, STROM_TRY(table_body(path, response)));
+  }
+
+  // A commit cannot set field IDs or sequence numbers, so the catalog registers a metadata file instead.
+  Status replace(const model::TablePath& path, const Metadata& base, const Json& document) override {
+    STROM_TRY(parse_metadata(document));
+    const RestSettingsPtr catalog = STROM_TRY(client_.settings());
+    const std::string action = fmt::format("register table {}", path);
+    if (!offers(*catalog, kRegisterEndpoint)) return not_offered(action, kRegisterEndpoint);
+    const std::string file = fmt::format("{}/metadata/00001-{}.metadata.json", base.location, store_.uuid());
+    const std::string content = json::print(document);
+    STROM_TRY(session_of(path).store.write(file, {content.begin(), content.end()}));
+    const std::string resource = fmt::format("namespaces/{}/register", percent_encode(path.database));
+    Json request = {{"name", path.table}, {"metadata-location", file}, {"overwrite", true}};
+    RestResponse response = STROM_TRY(client_.send({resource, json::print(request)}));
+    // Older catalogs ignore or reject `overwrite`.
+    if (response.status == 409 || response.status == 400 || response.status == 406 ||
+        response.status == 422) {
+      response = STROM_TRY(
+          client_.send({.resource = table_resource(path) + "?purgeRequested=false", .deletes = true}));
+      if (!response.succeeded() && response.status != 404) return client_.failure(action, response);
+      request.erase("overwrite");
+      response = STROM_TRY(client_.send({resource, json::print(request)}));
+    }
+    return response.succeeded() ? Status() : client_.failure(action, response);
   }
 
  private:

@@ -88,7 +88,7 @@ void apply_layout(const Metadata& base, const Updates& updates, Json& document) 
 std::map<std::string, Json> changed_refs(const Metadata& base, const Updates& updates) {
   std::map<std::string, Json> refs;
   for (const auto& [name, id] : updates.set_tags)
-    refs[name] = {{"snapshot-id", id}, {"type", "tag"}, {"max-ref-age-ms", INT64_MAX}};
+    refs[name] = {{"snapshot-id", id}, {"type", "tag"}, {"max-ref-age-ms", updates.tag_age_ms}};
   const std::optional<int64_t> head = updates.snapshot ? updates.snapshot->id : updates.reset_main;
   if (!head) return refs;
   Json& main = refs[kMainBranch] = {{"snapshot-id", *head}, {"type", "branch"}};
@@ -133,17 +133,6 @@ Json requirements_of(const Metadata& base, const Updates& updates) {
                             {"snapshot-id", ref == base.refs.end() ? Json() : Json(ref->second.snapshot)}});
   }
   return requirements;
-}
-
-void remove_snapshots(Json& document, const std::set<int64_t>& ids) {
-  const auto is_removed = [&](const Json& entry) { return ids.contains(Object(entry).int64("snapshot-id")); };
-  for (const char* list : {"snapshots", "statistics", "partition-statistics"}) {
-    if (Object(document).has(list)) std::erase_if(document[list].get_ref<Json::array_t&>(), is_removed);
-  }
-  if (!Object(document).has("snapshot-log")) return;
-  // With a gap in the log, time travel would return a snapshot that was not current at that time.
-  auto& log = document["snapshot-log"].get_ref<Json::array_t&>();
-  log.erase(log.begin(), std::find_if(log.rbegin(), log.rend(), is_removed).base());
 }
 
 // `files` is the metadata log, whose last entry is being replaced now.
@@ -204,6 +193,17 @@ bool Updates::empty() const {
   return !schema && set_properties.empty() && remove_properties.empty() && !snapshot && !reset_main &&
          set_tags.empty() && remove_refs.empty() && remove_snapshots.empty() && !format_version && !spec &&
          !sort_order;
+}
+
+void remove_snapshots(Json& document, const std::set<int64_t>& ids) {
+  const auto is_removed = [&](const Json& entry) { return ids.contains(Object(entry).int64("snapshot-id")); };
+  for (const char* list : {"snapshots", "statistics", "partition-statistics"}) {
+    if (Object(document).has(list)) std::erase_if(document[list].get_ref<Json::array_t&>(), is_removed);
+  }
+  if (!Object(document).has("snapshot-log")) return;
+  // With a gap in the log, time travel would return a snapshot that was not current at that time.
+  auto& log = document["snapshot-log"].get_ref<Json::array_t&>();
+  log.erase(log.begin(), std::find_if(log.rbegin(), log.rend(), is_removed).base());
 }
 
 Json commit_request(const Metadata& base, const Updates& updates) {

@@ -16,9 +16,10 @@ struct Updates {
   int32_t last_column_id = 0;    // with `schema`
   StringMap set_properties;
   std::vector<std::string> remove_properties;
-  std::optional<Snapshot> snapshot;         // becomes the head of the main branch
-  std::optional<int64_t> reset_main;        // instead: an existing snapshot that becomes its head
-  std::map<std::string, int64_t> set_tags;  // they never expire
+  std::optional<Snapshot> snapshot;   // becomes the head of the main branch
+  std::optional<int64_t> reset_main;  // instead: an existing snapshot that becomes its head
+  std::map<std::string, int64_t> set_tags;
+  int64_t tag_age_ms = INT64_MAX;  // at which those tags expire
   std::vector<std::string> remove_refs;
   std::set<int64_t> remove_snapshots;
   std::optional<int32_t> format_version;  // an upgrade
@@ -28,6 +29,9 @@ struct Updates {
 
   bool empty() const;
 };
+
+// Removes these snapshots from a metadata document, but not from its refs. Call it inside guarded().
+void remove_snapshots(Json& document, const std::set<int64_t>& ids);
 
 // The body of a REST commit request, with the requirements that make it a compare-and-swap.
 Json commit_request(const Metadata& base, const Updates& updates);

@@ -1,5 +1,5 @@
 // TableCopies: what backup copies and restores need from a lake format. Calls block; any thread except a
-// loop. A `path` is the table's name in the catalog. Format: docs/formats/lake-copies.md.
+// loop. Format: docs/formats/lake-copies.md.
 #pragma once
 
 #include <chrono>
@@ -15,7 +15,7 @@ inline constexpr std::chrono::milliseconds kCopyPinTime = std::chrono::hours(24)
 
 // An immutable file of a snapshot.
 struct CopyFile {
-  std::string path;        // in `store`
+  std::string path;
   Store* store = nullptr;  // It has the table's credentials, and lives as long as the catalog.
   uint64_t bytes = 0;
 };
@@ -25,18 +25,30 @@ using CopyVisitor = std::function<Status(const CopyFile&)>;
 class TableCopies {
  public:
   virtual ~TableCopies() = default;
-  // See tier/lake_copy.h for these three. pin() describes `snapshot`, or the empty table without one, as the
-  // tiering snapshot `registered`.
-  virtual Result<std::string> pin(const model::TablePath& path, std::optional<int64_t> snapshot,
-                                  int64_t registered) = 0;
-  virtual Status visit_files(const model::TablePath& path, std::string_view description,
+  // See tier/lake_copy.h for these three.
+  virtual Result<std::string> pin(const model::TableInfo& table, int64_t snapshot) = 0;
+  virtual Status visit_files(const model::TableInfo& table, std::string_view description,
                              const CopyVisitor& visit) = 0;
-  virtual Status unpin(const model::TablePath& path) = 0;
+  virtual Status unpin(const model::TableInfo& table) = 0;
 
-  // Implement the modes of model::LakeRebase with these names.
-  virtual Result<model::LakeRebased> import(const model::LakeRebase& request,
-                                            std::string_view description) = 0;
+  // These implement two modes of model::LakeRebase. For import(), the node has a snapshot, and `copy` has the
+  // description's files under their original paths.
+  virtual Result<model::LakeRebased> import(const model::LakeRebase& request, Store& copy) = 0;
   virtual Result<model::LakeRebased> relocate(const model::LakeRebase& request) = 0;
 };
+
+// Returns a JSON property that belongs to one table, such as the column map, with its member `table` changed
+// from one table_identity() to another. Nullopt if it is malformed or another table's.
+std::optional<std::string> reassigned_property(std::string_view value, std::string_view from,
+                                               std::string_view to);
+
+// Returns where the request's `remote_dir` has this offsets file, or `path` if the file is another table's.
+std::string relocated_offsets_path(const model::LakeRebase& request, const std::string& path);
+
+// Whether this property of a lake table repeats an option that gave it its name, which `table` lacks.
+bool is_stale_name_property(std::string_view key, const model::TableInfo& table);
+
+// The kLakeTableAlreadyExist of an import whose name is taken.
+Error name_taken_error(std::string_view location, std::string_view owner);
 
 }  // namespace strom::lake

@@ -1,11 +1,21 @@
 #include "model/lake_rebase.h"
 
+#include <array>
+
 #include <fmt/format.h>
 
+#include "base/contains.h"
 #include "model/lake_lineage.h"
 #include "model/lake_path.h"
 
 namespace strom::model {
+namespace {
+
+constexpr auto kLakeLocationKeys = std::to_array<std::string_view>(
+    {"iceberg.location", "iceberg.write.data.path", "iceberg.write.metadata.path",
+     "iceberg.write.object-storage.path", "iceberg.write.folder-storage.path"});
+
+}  // namespace
 
 LakeTableNode rebased_lake_node(const LakeTableNode& node, std::string_view remote_dir, const TablePath& path,
                                 TableId id) {
@@ -26,9 +36,10 @@ LakeTableNode rebased_lake_node(const LakeTableNode& node, std::string_view remo
   return rebased;
 }
 
+bool is_lake_location_property(std::string_view key) { return strom::contains(kLakeLocationKeys, key); }
+
 void remove_lake_locations(TableRegistration& registration, bool is_renamed) {
-  for (const char* key : {"iceberg.write.data.path", "iceberg.write.metadata.path", "paimon.path"})
-    registration.custom_properties.erase(key);
+  for (const std::string_view key : kLakeLocationKeys) registration.custom_properties.erase(key);
   if (!is_renamed) return;
   registration.properties.erase(kLakeDatabaseNameKey);
   registration.properties.erase(kLakeTableNameKey);
@@ -39,7 +50,7 @@ Status check_lake_not_shared(const LakeTableNode& node, const TablePath& path, s
   return make_error(ErrorCode::kInvalidTable,
                     "cannot {0} the lake table of {1}: this cluster was restored from a copy, and the "
                     "original cluster may still use that lake table. If the original will never run again, "
-                    "run `strom lake repair {1} --take-over` first",
+                    "run `strom lake repair {1} --take-over --yes` first",
                     action, path);
 }
 

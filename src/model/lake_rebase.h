@@ -48,6 +48,9 @@ struct LakeRebased {
 LakeTableNode rebased_lake_node(const LakeTableNode& node, std::string_view remote_dir, const TablePath& path,
                                 TableId id);
 
+// Whether this custom property of a table says where its lake files go.
+bool is_lake_location_property(std::string_view key);
+
 // Removes the table properties that would lead a restored table to the original's lake files. With
 // `is_renamed`, those that give its lake table another name go too.
 void remove_lake_locations(TableRegistration& registration, bool is_renamed);

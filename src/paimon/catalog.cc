@@ -4,6 +4,7 @@
 #include "columnar/dropped_tables.h"
 #include "lake/hidden_properties.h"
 #include "model/lake_path.h"
+#include "paimon/copies.h"
 #include "paimon/evolution.h"
 #include "paimon/expiry.h"
 #include "paimon/table.h"
@@ -75,6 +76,10 @@ class FileCatalog final : public columnar::Catalog {
     };
     return columnar::open_dropped_directories(
         store_, {warehouse_, [this](const model::TablePath& path) { return root_of(path); }, version});
+  }
+
+  std::unique_ptr<lake::TableCopies> copies() override {
+    return open_copies(store_, [this](const model::TablePath& path) { return root_of(path); });
   }
 
   Status alter_table(const model::TablePath& path, const model::TableDescriptor& previous,

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "paimon/copies.h"
 #include "paimon/pin.h"
 
 namespace strom::paimon {
@@ -27,9 +28,15 @@ Result<int64_t> first_unconsumed(const TableDirectory& directory, const TableOpt
   int64_t first = kMaxId;
   for (const fs::FileEntry& file : files) {
     const bool abandoned = options.consumer_retention_ms && file.name != kOwnConsumer &&
+                           file.name != kCopyConsumer &&
                            directory.store().now_ms() - file.modified_ms > *options.consumer_retention_ms;
     if (abandoned || file.is_directory || !file.name.starts_with("consumer-")) continue;
     const std::string path = directory.path("consumer/" + file.name);
+    if (file.name == kCopyConsumer &&
+        directory.store().now_ms() - file.modified_ms > lake::kCopyPinTime.count()) {
+      STROM_TRY(directory.store().remove(path));  // Its backup copy was killed.
+      continue;
+    }
     const std::optional<Buffer> bytes = STROM_TRY(directory.store().read(path));
     const Result<int64_t> next = bytes ? parse_consumer(*bytes) : kMaxId;
     if (!next) return in_context(next.error(), "cannot read {}", path);

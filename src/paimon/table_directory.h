@@ -36,6 +36,7 @@ class TableDirectory {
   // Takes one listing if the file is unchanged, and then returns the same pointer. kTableNotExist.
   Result<TableSchemaPtr> latest_schema();
   Result<TableSchemaPtr> schema(int64_t id) const;
+  Result<std::map<int64_t, fs::FileEntry>> schema_files() const { return list_numbered("schema"); }
 
   // In ascending order. The hint files may be stale, so they are never read.
   Result<std::vector<int64_t>> snapshot_ids() const;

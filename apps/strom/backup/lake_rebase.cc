@@ -39,8 +39,7 @@ Result<model::LakeRebased> rebase_lake_table(const Options& options, const std::
   const coordinator::LakeConfig lake(options, remote_root, true);
   const process::ChildOutcome outcome = STROM_TRY(process::run_child(
       {.command = {STROM_TRY(process::find_strom_lake(options.get(option::kLakeExecutable))), "rebase"},
-       .input = lake_table_request(rebase_request(request), request.table, lake.child_options()),
-       .keep_input_open = true}));
+       .input = lake_table_request(rebase_request(request), request.table, lake.child_options())}));
   Result<model::LakeRebased> rebased =
       outcome.output.empty()
           ? make_error(ErrorCode::kUnknownServerError, "strom-lake rebase exited with {}: {}", outcome.exit,

@@ -315,6 +315,18 @@ Task<Status> LakeRegistry::commit(TableId table, model::LakeSnapshotEntry entry,
   co_return Status();
 }
 
+Task<Status> LakeRegistry::take_over(TableId table) {
+  const auto turn = co_await changing_.next();
+  const TableState& found = *STROM_CO_TRY(find(table));
+  const model::LakeTableNode before = found.lake.value_or(model::LakeTableNode());
+  if (!before.is_shared) co_return Status();
+  log_info("coordinator", "took over a lake table from the original cluster table={}", found.path);
+  model::LakeTableNode after = before;
+  after.is_shared = false;
+  STROM_CO_TRY(co_await coordinator_.submit(CommitLakeSnapshot{table, before, std::move(after)}));
+  co_return Status();
+}
+
 Task<Status> LakeRegistry::hold_writes(TableId table, bool hold) {
   auto turn = co_await changing_.next();
   const TableState& found = *STROM_CO_TRY(find(table));

@@ -52,6 +52,8 @@ Task<Result<proto::LakePauseResponse>> pause_lake_table(coordinator::Lake& lake,
                                                         proto::LakePauseRequest request) {
   STROM_CO_TRY(co_await lake.pause(table_path(request.table_path()), model::TableId(request.table_id()),
                                    Millis(request.pause_ms()), request.hold_writes()));
+  if (request.take_over())
+    STROM_CO_TRY(co_await lake.registry().take_over(model::TableId(request.table_id())));
   co_return proto::LakePauseResponse();
 }
 

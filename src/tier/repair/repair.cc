@@ -4,7 +4,9 @@
 
 #include "async/run_blocking.h"
 #include "client/admin.h"
+#include "client/lake_record.h"
 #include "client/lake_recovery.h"
+#include "lake/table_copies.h"
 #include "model/lake_path.h"
 #include "tier/bucket_plan.h"
 
@@ -113,7 +115,31 @@ Result<Differences> LakeRepair::compare(columnar::Transaction* transaction, bool
                             .transaction = transaction});
 }
 
+Result<model::LakeRebased> LakeRepair::rebase(bool dry_run) {
+  const model::LakeRecord record =
+      STROM_TRY(ask([this](Deadline until) { return coordinator_.tiered_record(table_, until); }));
+  return warehouse_.catalog->copies()->relocate({.mode = model::LakeRebase::Mode::kRelocate,
+                                                 .dry_run = dry_run,
+                                                 .table = table_,
+                                                 .owner = options_.take_over ? "" : record.owner,
+                                                 .node = record.node});
+}
+
+Status LakeRepair::relocate() {
+  STROM_TRY(rebase(false));
+  return {};
+}
+
+Status LakeRepair::take_over() {
+  return ask([this](Deadline until) {
+    return client::take_over_lake(connection_, table_.path, table_.table_id, kRepairPause, until);
+  });
+}
+
 Result<RepairPlan> LakeRepair::plan() {
+  if (STROM_TRY(rebase(true)).has_moved)
+    return RepairPlan{.problem = "the lake table was moved or copied, and names its old location",
+                      .relocates = true};
   STROM_TRY(diagnose());
   // A leader that has lost rows does not start without the registered offsets, unless it takes no writes.
   holds_writes_ = options_.will_run && !record_.offsets_error.empty();
@@ -121,6 +147,7 @@ Result<RepairPlan> LakeRepair::plan() {
   const model::LakeSighting& seen = sighted_.seen;
   RepairPlan plan{
       .problem = model::is_sound(lineage_) ? seen.damage : model::describe_lineage(lineage_, record_, seen),
+      .is_shared = record_.node.is_shared,
       .creates_table = sighted_.lake == nullptr,
       .restores_columns = sighted_.lake != nullptr && !seen.damage.empty() && !sighted_.lacks_files,
       .rebuilds = rebuild_,

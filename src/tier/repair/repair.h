@@ -24,7 +24,9 @@ struct RepairOptions {
 };
 
 struct RepairPlan {
-  std::string problem;  // empty if the lake table descends from the registered snapshot and is intact
+  std::string problem;     // empty if the lake table descends from the registered snapshot and is intact
+  bool relocates = false;  // The table was moved or copied, and nothing else is known until it is relocated.
+  bool is_shared = false;  // See LakeTableNode::is_shared.
   bool creates_table = false;
   bool restores_columns = false;
   bool lacks_later_columns = false;  // the servers were restored to before a change of columns
@@ -48,6 +50,10 @@ class LakeRepair {
 
   // Changes nothing that any reader sees. kLakeTableAlreadyExist if the lake table belongs to another table.
   Result<RepairPlan> plan();
+  // The only step of a plan with `relocates`. Plan again afterwards.
+  Status relocate();
+  // After plan(). Records that a shared lake table is this cluster's alone.
+  Status take_over();
   // The step of a plan with `restores_columns` that must precede the comparison. Plan again afterwards.
   Status restore_columns();
   // After plan(). Returns the snapshot that it has registered. Fails without a commit if rows would be lost
@@ -58,6 +64,7 @@ class LakeRepair {
   template <class F>
   auto ask(F make);
   Status check_not_altered();
+  Result<model::LakeRebased> rebase(bool dry_run);
   Status diagnose();
   Status register_interrupted_round();
   Status prepare_lake_table();

@@ -156,7 +156,7 @@ def test_a_copy_of_the_data_directory_leaves_the_original_iceberg_table_alone(ma
     copy = make_server()
     shutil.copytree(server.directory / "data", copy.directory / "data")
     write(copy.start(), "append", "t", [{"id": 2}])
-    assert "cannot be moved or copied" in failure(copy, "lake", "sync", "t")
+    assert "was moved or copied" in failure(copy, "lake", "sync", "t")
     assert sorted(server.directory.glob("data/remote.data/warehouse/**/*")) == files
 
 
