@@ -25,6 +25,7 @@ int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): reporte
   app.failure_message(usage_error_message);
   app.require_subcommand(0, 1);
   const std::vector<std::pair<std::string, Command>> commands{
+      {"backup", add_backup_copy_command(app)},
       {"bucket-rows", add_bucket_rows_command(app)},
       {"catalog", add_catalog_command(app)},
       {"check-schema", add_check_schema_command(app)},

@@ -6,6 +6,7 @@
 
 namespace strom::app {
 
+Command add_backup_copy_command(CLI::App& app);
 Command add_bucket_rows_command(CLI::App& app);
 Command add_catalog_command(CLI::App& app);
 Command add_check_schema_command(CLI::App& app);

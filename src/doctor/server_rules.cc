@@ -86,6 +86,8 @@ constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
      "Keep the leader and its disk until this ends, and check that its uploads to remote storage succeed."},
     {"backup_failing",
      "Correct the cause; backups resume by themselves. No remote file is deleted meanwhile."},
+    {"backup_copy_failing", "Correct the cause; the copy is retried. Earlier copies stay."},
+    {"backup_copy_overdue", "See `strom backup status` for a running copy, and the speed of both stores."},
     {"descriptors_failing", "Give the coordinators access to remote.data.dir."},
     {"registry_copy_failing", "Give the coordinators access to remote.data.dir. The copy is retried."},
     {"metadata_outdated", "Stop the servers and run `strom cluster restore`."},

@@ -271,7 +271,7 @@ Task<Status> CoordinatorRole::lead() {
     term->leaders.start();
     if (home_.facts().lake != nullptr) home_.facts().lake->set_login(own_login(home_.facts()));
     term->lake.start();
-    term->backup.start();
+    term->backup.start(own_address(options_, address_.endpoints));
     term->pipelines.start();
     term->wal.start();
     term->dropped.start();

@@ -16,6 +16,7 @@
 #include "server/access/server_addresses.h"
 #include "server/backup/apis.h"
 #include "server/backup/backup.h"
+#include "server/backup/copy_destination.h"
 #include "server/backup/deferred_deletions.h"
 #include "server/backup/directory.h"
 #include "server/backup/spool_adoption.h"
@@ -223,6 +224,10 @@ Task<Status> Server::open_storage(Backends backends) {
 
 Status Server::prepare_backup() {
   facts_.backup_dir = STROM_TRY(backup::backup_root(options_, *remote_));
+  if (const std::string& copies = options_.get(option::kBackupCopyDir); !copies.empty()) {
+    const auto checked = backup::copy_destination(copies, options_, *remote_);
+    if (!checked.ok()) return in_context(checked.error(), "strom.backup.copy.dir");
+  }
   if (facts_.backup_dir.empty()) return {};
   auto deferred = std::make_unique<backup::DeferredDeletions>(runtime_.loop(0), std::move(remote_));
   facts_.deletions = deferred.get();

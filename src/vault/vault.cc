@@ -42,6 +42,18 @@ Address Address::parse(std::string_view text) {
           .config_file = std::string(text.substr(at + kSeparator.size()))};
 }
 
+// The error leaves out the query, in which somebody may have put a secret.
+Status Address::validate() const {
+  const bool is_valid = s3::is_s3_uri(directory)
+                            ? s3::parse_location(directory).ok()
+                            : fs::local_path(directory).ok() && !directory.empty() && config_file.empty();
+  if (is_valid && !directory.contains('?')) return {};
+  return make_error(ErrorCode::kInvalidConfig,
+                    "invalid location of a copy '{}'; expected a directory, s3://BUCKET/PREFIX or "
+                    "s3://BUCKET/PREFIX?config=FILE",
+                    directory.substr(0, directory.find('?')));
+}
+
 Result<std::unique_ptr<fs::FileSystem>> open_store(async::Runtime& runtime, const std::string& directory,
                                                    const Options& options) {
   if (!s3::is_s3_uri(directory) && !s3::Config::is_enabled(options))
@@ -53,16 +65,9 @@ Result<std::unique_ptr<fs::FileSystem>> open_store(async::Runtime& runtime, cons
 
 Result<Vault> Vault::open(async::Runtime& runtime, std::string_view address, const Options& options) {
   const Address parsed = Address::parse(address);
-  const bool is_on_s3 = s3::is_s3_uri(parsed.directory);
-  const bool is_valid = is_on_s3 ? s3::parse_location(parsed.directory).ok()
-                                 : fs::local_path(parsed.directory).ok() && !parsed.directory.empty();
-  if (!is_valid || parsed.directory.contains('?') || (!is_on_s3 && !parsed.config_file.empty())) {
-    return make_error(ErrorCode::kInvalidConfig,
-                      "invalid location of a copy '{}'; expected a directory, s3://BUCKET/PREFIX or "
-                      "s3://BUCKET/PREFIX?config=FILE",
-                      parsed.directory.substr(0, parsed.directory.find('?')));
-  }
-  if (!is_on_s3) return Vault(STROM_TRY(fs::open_file_system(runtime, parsed.directory)));
+  STROM_TRY(parsed.validate());
+  if (!s3::is_s3_uri(parsed.directory))
+    return Vault(STROM_TRY(fs::open_file_system(runtime, parsed.directory)));
   if (parsed.config_file.empty()) return Vault(STROM_TRY(open_store(runtime, parsed.directory, options)));
   const Options own = STROM_TRY(Options::from_settings(STROM_TRY(read_option_file(parsed.config_file))));
   if (!own.unknown_keys().empty()) {
@@ -145,13 +150,14 @@ Task<Result<Checkpoint>> Vault::read(async::EventLoop& loop, Timestamp time) con
   co_return checkpoint;
 }
 
+Error Vault::no_checkpoint() const {
+  return make_error(ErrorCode::kInvalidConfig,
+                    "{} has no checkpoint; expected a directory that `strom backup copy` has filled", root());
+}
+
 Task<Result<Checkpoint>> Vault::choose(async::EventLoop& loop, std::optional<Timestamp> at) const {
   const std::vector<Timestamp> times = STROM_CO_TRY(co_await list(loop));
-  if (times.empty()) {
-    co_return make_error(ErrorCode::kInvalidConfig,
-                         "{} has no checkpoint; expected a directory that `strom backup copy` has filled",
-                         root());
-  }
+  if (times.empty()) co_return no_checkpoint();
   const auto after = at ? std::ranges::upper_bound(times, *at) : times.end();
   if (after == times.begin()) {
     co_return make_error(ErrorCode::kInvalidConfig,

@@ -18,6 +18,7 @@ struct Address {
   std::string config_file;  // has the s3.* options of the copy's store; empty if they are the server's
 
   static Address parse(std::string_view text);
+  Status validate() const;  // kInvalidConfig
 };
 
 // Opens a file system that reaches local paths, and the store of the s3.* options if `directory` or those
@@ -49,6 +50,7 @@ class Vault {
   // Reads the last checkpoint that was taken at or before `at`, or else the newest. Fails with
   // kInvalidConfig, and says which times there are, if there is none.
   async::Task<Result<Checkpoint>> choose(async::EventLoop& loop, std::optional<model::Timestamp> at) const;
+  Error no_checkpoint() const;
   async::Task<Status> write(async::EventLoop& loop, const Checkpoint& checkpoint) const;
 
  private:

@@ -8,6 +8,7 @@
 #include "rpc/proto/access.pb.h"
 #include "rpc/proto/acl.pb.h"
 #include "rpc/proto/backup.pb.h"
+#include "rpc/proto/backup_copy.pb.h"
 #include "rpc/proto/cluster.pb.h"
 #include "rpc/proto/connection.pb.h"
 #include "rpc/proto/database.pb.h"

@@ -8,5 +8,7 @@ namespace strom::app {
 Command add_backup_command(CLI::App& app);
 // Below `strom cluster`.
 std::pair<CLI::App*, Command> add_restore_command(CLI::App& cluster);
+std::pair<CLI::App*, Command> add_list_copy_command(CLI::App& backup);
+std::pair<CLI::App*, Command> add_verify_copy_command(CLI::App& backup);
 
 }  // namespace strom::app

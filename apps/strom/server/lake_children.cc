@@ -174,6 +174,21 @@ Task<std::string> LakeChildren::run_worker(std::string server, model::Properties
   co_return outcome.ok() ? describe_exit("tier", *outcome) : outcome.error().message;
 }
 
+Task<Status> LakeChildren::copy_backup(std::vector<std::string> arguments, model::Properties options,
+                                       async::StopSource& stop) {
+  rpc::put_login(login_, options);
+  const process::ChildOutcome outcome =
+      STROM_CO_TRY(co_await run({.command = std::move(arguments),
+                                 .input = child_request(process::Message::object(), options),
+                                 .keep_input_open = true,
+                                 .background = true},
+                                &stop));
+  const auto response = json::parse_or_null(outcome.output);
+  if (!response.is_object())
+    co_return Error{ErrorCode::kUnknownServerError, describe_exit("backup", outcome)};
+  co_return process::response_status(response);
+}
+
 Task<model::IngestJobResult> LakeChildren::run_ingest_job(std::string subcommand, model::IngestJob job,
                                                           async::Deadline deadline) {
   rpc::put_login(login_, job.options);

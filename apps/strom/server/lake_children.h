@@ -33,6 +33,8 @@ class LakeChildren final : public coordinator::LakePort, public coordinator::Ing
   void set_login(const rpc::ClientSecurity& login) override { login_ = login; }
   async::Task<std::string> run_worker(std::string server, model::Properties options,
                                       async::StopSource& stop) override;
+  async::Task<Status> copy_backup(std::vector<std::string> arguments, model::Properties options,
+                                  async::StopSource& stop) override;
   async::Task<Result<coordinator::LakeRows>> look_up(coordinator::LakeLookup lookup,
                                                      model::Properties options,
                                                      async::Instant deadline) override {

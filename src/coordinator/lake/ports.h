@@ -100,6 +100,11 @@ class LakePort {
   // ended.
   virtual async::Task<std::string> run_worker(std::string server, model::Properties options,
                                               async::StopSource& stop) = 0;
+  // Runs `strom-lake ARGUMENTS`, a scheduled copy of the backup, until it exits or `stop` ends it.
+  virtual async::Task<Status> copy_backup(std::vector<std::string> /*arguments*/, model::Properties,
+                                          async::StopSource& /*stop*/) {
+    co_return Error{ErrorCode::kLakeStorageNotConfigured, "this server cannot run strom-lake"};
+  }
   // Reads the newest tiering snapshot; tablet servers call it. kHistoricalPartitionThrottled if a retry may
   // help.
   virtual async::Task<Result<LakeRows>> look_up(LakeLookup lookup, model::Properties, async::Instant) {

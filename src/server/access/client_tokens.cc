@@ -7,6 +7,7 @@
 #include "server/metadata/dynamic_options.h"
 #include "server/metadata/metadata_reader.h"
 #include "server/storage/remote_storage.h"
+#include "vault/vault.h"
 
 namespace strom::server {
 
@@ -31,6 +32,11 @@ Task<Result<StorageLayout>> storage_layout(const Services& services) {
       return make_error(
           ErrorCode::kSecurityToken,
           "no S3 token is issued while strom.backup.dir is inside a remote directory or warehouse");
+    }
+    if (layout.covers(vault::Address::parse(home.options->current().get(option::kBackupCopyDir)).directory)) {
+      return make_error(
+          ErrorCode::kSecurityToken,
+          "no S3 token is issued while strom.backup.copy.dir is inside a remote directory or warehouse");
     }
     return layout;
   });

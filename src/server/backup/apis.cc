@@ -4,6 +4,7 @@
 
 #include "async/join.h"
 #include "rpc/proto/backup.pb.h"
+#include "rpc/proto/backup_copy.pb.h"
 #include "rpc/typed.h"
 #include "server/backup/backup.h"
 #include "server/backup/seal.h"
@@ -11,6 +12,7 @@
 #include "server/convert/names.h"
 #include "server/core/handlers.h"
 #include "server/storage/disk_relief.h"
+#include "server/storage/kv_snapshots.h"
 #include "server/storage/log_tiering.h"
 
 namespace strom::server::backup {
@@ -28,6 +30,13 @@ Task<Result<proto::BackupNowResponse>> backup_now(Home& home, proto::BackupNowRe
   if (backup == nullptr) co_return no_coordinator();
   STROM_CO_TRY(co_await home.coordinator->until_leads());
   co_return co_await backup->now(std::move(request));
+}
+
+Task<Result<proto::BackupHoldResponse>> backup_hold(Home& home, proto::BackupHoldRequest request) {
+  const auto backup = home.backup;
+  if (backup == nullptr) co_return no_coordinator();
+  STROM_CO_TRY(co_await home.coordinator->until_leads());
+  co_return co_await backup->hold(std::move(request));
 }
 
 Result<proto::BackupStatusResponse> backup_status(Home& home) {
@@ -115,6 +124,13 @@ Task<Result<proto::BackupFlushResponse>> flush_buckets(Services& services,
   };
   std::vector<PbBackupBucket> entries(request.buckets().begin(), request.buckets().end());
   entries = co_await async::for_each(services.loop(), std::move(entries), kConcurrentRolls, on_owner);
+  for (const PbBackupBucket& entry : entries) {
+    if (!entry.replace_snapshot()) continue;
+    STROM_CO_TRY(co_await services.home([bucket = table_bucket(entry.bucket())](Home& home) -> Status {
+      if (home.kv_snapshots != nullptr) home.kv_snapshots->check_soon(bucket);
+      return {};
+    }));
+  }
   if (!std::ranges::all_of(entries, &PbBackupBucket::uploaded)) {
     STROM_CO_TRY(co_await services.home([](Home& home) -> Status {
       if (home.log_tiering != nullptr) home.log_tiering->run_soon();
@@ -132,6 +148,10 @@ void serve_operator_apis(rpc::Dispatcher& dispatcher, Services& services) {
   rpc::serve<rpc::ApiKey::kBackupNow>(
       dispatcher, [&services](const rpc::RequestContext&, const proto::BackupNowRequest& request) {
         return services.home([request](Home& home) { return backup_now(home, request); });
+      });
+  rpc::serve<rpc::ApiKey::kBackupHold>(
+      dispatcher, [&services](const rpc::RequestContext&, const proto::BackupHoldRequest& request) {
+        return services.home([request](Home& home) { return backup_hold(home, request); });
       });
   rpc::serve<rpc::ApiKey::kBackupStatus>(
       dispatcher, [&services](const rpc::RequestContext&, const proto::BackupStatusRequest&) {

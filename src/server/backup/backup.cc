@@ -6,10 +6,13 @@
 #include "base/logging.h"
 #include "coordinator/wal/rules.h"
 #include "rpc/proto/backup.pb.h"
+#include "rpc/proto/backup_copy.pb.h"
 #include "rpc/typed.h"
+#include "server/backup/copy_destination.h"
 #include "server/backup/deferred_deletions.h"
 #include "server/convert/names.h"
 #include "server/core/status_messages.h"
+#include "vault/bucket_files.h"
 
 namespace strom::server::backup {
 
@@ -27,6 +30,12 @@ constexpr async::Duration kFailedPollPause = std::chrono::seconds(5);
 constexpr async::Duration kBackupNowWait = std::chrono::seconds(1);
 // A round that takes this much longer than strom.backup.max-lag is a health issue.
 constexpr async::Duration kSlowRound = std::chrono::minutes(10);
+constexpr size_t kConcurrentSnapshotChecks = 16;
+
+Error not_configured() {
+  return make_error(ErrorCode::kInvalidConfig,
+                    "backups are not configured; set strom.backup.dir on all servers and restart them");
+}
 
 fs::FileSystem& direct_files(const ServerFacts& facts) {
   return facts.deletions != nullptr ? facts.deletions->direct() : *facts.remote;
@@ -49,8 +58,14 @@ Backup::Backup(const Services& home, coordinator::Coordinator& coordinator, Chan
   const ServerFacts& facts = home.facts();
   if (facts.writes_descriptors) descriptors_.emplace(home.loop(), coordinator, direct_files(facts));
   if (descriptors_) spooler_.emplace(home.loop(), coordinator, *descriptors_, channels_);
-  if (!facts.backup_dir.empty())
-    checkpoints_.emplace(home.runtime(), home.loop(), coordinator, direct_files(facts), facts.backup_dir);
+  if (facts.backup_dir.empty()) return;
+  checkpoints_.emplace(home.runtime(), home.loop(), coordinator, direct_files(facts), facts.backup_dir);
+  // Startup has checked the option, so it is empty if this fails.
+  const Options& options = coordinator.settings().options;
+  const auto checked = copy_destination(options.get(option::kBackupCopyDir), options, *facts.remote);
+  const std::string scheduled = checked.ok() ? *checked : "";
+  hold_.emplace(home.runtime(), home.loop(), coordinator, *checkpoints_, *facts.remote, scheduled);
+  copies_.emplace(home, coordinator, *hold_, scheduled, metrics);
 }
 
 void Backup::start_descriptors() {
@@ -58,15 +73,19 @@ void Backup::start_descriptors() {
   if (spooler_) spooler_->start();
 }
 
-void Backup::start() {
+void Backup::start(std::string own_address) {
   if (!checkpoints_) return;
   checkpoints_->start();
+  hold_->start();
+  copies_->start(std::move(own_address));
   scope_.spawn(run());
 }
 
 Task<void> Backup::stop() {
   scope_.request_stop();
   if (checkpoints_) co_await checkpoints_->stop();
+  if (copies_) co_await copies_->stop();
+  if (hold_) co_await hold_->stop();
   if (descriptors_) co_await descriptors_->stop();
   if (spooler_) co_await spooler_->stop();
   co_await scope_.stop();
@@ -108,6 +127,7 @@ Task<void> Backup::run() {
       pause = kShortestPollPause;
     }
     const size_t waiting = uploads_.size();
+    co_await check_snapshots();
     co_await poll_leaders();
     const bool has_news = concluded_round_ < round_ || uploads_.size() < waiting;
     if (has_news && has_only_failures() && !scope_.stopping()) co_await conclude_round();
@@ -131,9 +151,46 @@ void Backup::begin_round() {
   round_began_ = scope_.loop().now();
   std::map<TableBucket, Upload> uploads;
   coordinator_.state().each_bucket([&](const coordinator::BucketPlace& place, const TableBucket& bucket) {
-    if (!coordinator::is_diskless(*place.table)) uploads[bucket] = {};
+    const bool checks = round_ <= checked_round_ && !place.bucket->snapshots.empty();
+    if (coordinator::is_diskless(*place.table) && round_ > diskless_round_) {
+      // Its rows are in the write-ahead log, so only its snapshot is of interest.
+      if (checks) uploads[bucket] = {.target = model::Offset(0), .checks_snapshot = true};
+    } else {
+      uploads[bucket] = {.checks_snapshot = checks};
+    }
   });
   uploads_ = std::move(uploads);
+}
+
+Task<Status> Backup::check_snapshot(TableBucket bucket, std::vector<std::string> roots) {
+  const auto place = coordinator_.state().find_bucket(bucket);
+  Status checked;
+  if (place && !place->bucket->snapshots.empty()) {
+    const model::KvSnapshotNode latest =
+        *std::ranges::max_element(place->bucket->snapshots, {}, &model::KvSnapshotNode::id);
+    const vault::Original original{*home_.facts().remote, scope_.loop(), std::move(roots),
+                                   scope_.deadline_after(kFlushTimeout)};
+    const auto found = co_await vault::find_snapshot(original, {place->path(), bucket}, latest);
+    if (!found.ok()) checked = found.error();
+  }
+  Upload& upload = uploads_.at(bucket);
+  upload.checks_snapshot = !checked.ok();
+  upload.snapshot_error = checked.ok() ? "" : checked.error().message;
+  co_return checked;
+}
+
+// A bucket whose snapshot is incomplete stays in the round until its leader has replaced that.
+Task<void> Backup::check_snapshots() {
+  std::vector<TableBucket> buckets;
+  for (const auto& [bucket, upload] : uploads_) {
+    if (upload.checks_snapshot) buckets.push_back(bucket);
+  }
+  if (buckets.empty()) co_return;
+  const auto roots = remote_roots(coordinator_.settings().options, *home_.facts().remote);
+  const auto check = [&](TableBucket bucket) {
+    return check_snapshot(bucket, roots.ok() ? *roots : std::vector<std::string>());
+  };
+  co_await async::for_each(scope_.loop(), std::move(buckets), kConcurrentSnapshotChecks, check);
 }
 
 Task<void> Backup::poll_leaders() {
@@ -155,6 +212,7 @@ Task<void> Backup::poll_leaders() {
       proto::PbBackupBucket& entry = *request.add_buckets();
       write(bucket, *entry.mutable_bucket());
       if (const auto target = uploads_.at(bucket).target) entry.set_target(target->value);
+      if (uploads_.at(bucket).checks_snapshot) entry.set_replace_snapshot(true);
     }
     calls.push_back(rpc::call<rpc::ApiKey::kBackupFlush>(channels_(leader), std::move(request),
                                                          scope_.deadline_after(kFlushTimeout)));
@@ -174,7 +232,10 @@ void Backup::take_response(const std::vector<TableBucket>& asked,
     const auto found = uploads_.find(table_bucket(entry.bucket()));
     if (found == uploads_.end()) continue;
     if (entry.has_target()) found->second.target = model::Offset(entry.target());
-    if (entry.uploaded()) {
+    if (entry.uploaded() && found->second.checks_snapshot) {
+      note_failure(found->first, "its KV snapshot is incomplete, and has not been replaced yet: " +
+                                     found->second.snapshot_error);
+    } else if (entry.uploaded()) {
       uploads_.erase(found);
     } else if (entry.has_error()) {
       note_failure(found->first, entry.error());
@@ -225,14 +286,13 @@ Task<void> Backup::conclude_round() {
 }
 
 Task<Result<proto::BackupNowResponse>> Backup::now(proto::BackupNowRequest request) {
-  if (!checkpoints_) {
-    co_return make_error(ErrorCode::kInvalidConfig,
-                         "backups are not configured; set strom.backup.dir on all servers and restart them");
-  }
+  if (!checkpoints_) co_return not_configured();
   const int32_t epoch = coordinator_.state().epoch.value;
   const bool is_known = request.has_round() && request.coordinator_epoch() == epoch;
   const int64_t round = is_known ? std::min(request.round(), round_ + 1) : round_ + 1;
   requested_round_ = std::max(requested_round_, round);
+  checked_round_ = std::max(checked_round_, round);
+  if (request.with_diskless()) diskless_round_ = std::max(diskless_round_, round);
   requested_.notify_all();
   const async::Deadline deadline = scope_.deadline_after(kBackupNowWait);
   while (concluded_round_ < round && co_await concluded_.wait(deadline) == async::WaitResult::kReady) {
@@ -248,11 +308,17 @@ Task<Result<proto::BackupNowResponse>> Backup::now(proto::BackupNowRequest reque
   co_return response;
 }
 
+Task<Result<proto::BackupHoldResponse>> Backup::hold(proto::BackupHoldRequest request) {
+  if (!hold_) co_return not_configured();
+  co_return co_await hold_->serve(std::move(request));
+}
+
 proto::PbBackupStatus Backup::status() const {
   proto::PbBackupStatus status;
   if (!checkpoints_) return status;
   const Progress& confirmed = checkpoints_->confirmed();
   status.set_directory(checkpoints_->root());
+  copies_->add_status(status);
   if (confirmed.recovery_point != model::kNoTimestamp)
     status.set_recovery_point_ms(confirmed.recovery_point.value);
   if (confirmed.time != model::kNoTimestamp) status.set_checkpoint_ms(confirmed.time.value);
@@ -272,6 +338,7 @@ void Backup::report(proto::GetClusterStatusResponse& response) const {
   if (response.backup().has_error())
     add_issue(response, Severity::kYellow, "backup_failing",
               "the backup fails: " + response.backup().error());
+  if (copies_) copies_->add_issues(response);
   const Status described = descriptors_ ? descriptors_->health() : Status();
   if (described.code() == Descriptors::kOutdated) {
     add_issue(response, Severity::kRed, "metadata_outdated",

@@ -7,6 +7,7 @@
 #include "base/metrics.h"
 #include "rpc/channel.h"
 #include "server/backup/checkpoints.h"
+#include "server/backup/copy_schedule.h"
 #include "server/backup/descriptors.h"
 #include "server/backup/spooler.h"
 #include "server/core/context.h"
@@ -30,8 +31,8 @@ class Backup {
          const MetricScope& metrics);
   // To be called before the coordinator starts, because its first responses wait for descriptors.
   void start_descriptors();
-  // To be called once it has started.
-  void start();
+  // To be called once it has started. `own_address` is where a child process reaches this server.
+  void start(std::string own_address);
   async::Task<void> stop();
 
   // These three are the coordinator's Config::on_commit, await_copies and check_metadata.
@@ -45,6 +46,7 @@ class Backup {
 
   // Requests a round, or waits briefly for the one that the request names. Fails if that round has failed.
   async::Task<Result<proto::BackupNowResponse>> now(proto::BackupNowRequest request);
+  async::Task<Result<proto::BackupHoldResponse>> hold(proto::BackupHoldRequest request);
   proto::PbBackupStatus status() const;
   // Adds the status and the health issues.
   void report(proto::GetClusterStatusResponse& response) const;
@@ -52,12 +54,16 @@ class Backup {
  private:
   struct Upload {
     std::optional<model::Offset> target;  // the log end that its leader first reported
+    bool checks_snapshot = false;         // until its latest KV snapshot is found complete
+    std::string snapshot_error;
     std::string error;
     async::Instant failing_since;
   };
 
   async::Task<void> run();
   void begin_round();
+  async::Task<Status> check_snapshot(model::TableBucket bucket, std::vector<std::string> roots);
+  async::Task<void> check_snapshots();
   async::Task<void> poll_leaders();
   void take_response(const std::vector<model::TableBucket>& asked,
                      const Result<proto::BackupFlushResponse>& response);
@@ -74,7 +80,11 @@ class Backup {
   std::optional<Descriptors> descriptors_;
   std::optional<Spooler> spooler_;          // with descriptors_
   std::optional<Checkpoints> checkpoints_;  // with strom.backup.dir
+  std::optional<CopyHold> hold_;            // likewise
+  std::optional<CopySchedule> copies_;      // likewise
   int64_t requested_round_ = 1;
+  int64_t checked_round_ = 0;   // the last that a client has requested; it verifies the KV snapshots
+  int64_t diskless_round_ = 0;  // the last that includes diskless buckets
   int64_t round_ = 0;
   int64_t concluded_round_ = 0;
   Status outcome_;          // of that round

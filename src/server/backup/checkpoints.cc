@@ -85,6 +85,18 @@ Task<void> Checkpoints::run() {
 
 Task<Status> Checkpoints::take() {
   const auto turn = co_await turns_.next();
+  co_return co_await take_in_turn();
+}
+
+Task<Result<std::pair<std::string, Timestamp>>> Checkpoints::take_and_spare() {
+  const auto turn = co_await turns_.next();
+  STROM_CO_TRY(co_await take_in_turn());
+  STROM_CHECK(written_.has_value(), "a confirmed checkpoint was not written");
+  spared_ = written_;
+  co_return std::pair(Directory(files_, scope_.loop(), root_).path_of(*written_), confirmed_.time);
+}
+
+Task<Status> Checkpoints::take_in_turn() {
   wanted_ = false;
   Status done = co_await attempt();
   if (!done.ok() && last_attempt_.ok() && !scope_.stopping() && coordinator_.leads())
@@ -177,7 +189,8 @@ Task<Status> Checkpoints::attempt() {
   log_debug("backup", "confirmed checkpoint number={} bytes={}", next.number, last_bytes_);
 
   for (const CheckpointId& older : listing.checkpoints) {
-    if (older < *written_) (void)co_await directory.remove(permit, older);  // or after the next checkpoint
+    if (older < *written_ && older != spared_)
+      (void)co_await directory.remove(permit, older);  // or after the next checkpoint
   }
   co_return Status();
 }

@@ -28,6 +28,9 @@ class Checkpoints {
   model::Timestamp uploaded(model::TableId table) const;
   // Returns when a checkpoint that began after the call is confirmed.
   async::Task<Status> take();
+  // The same, but returns its path and time, and spares its file until the next call or forget_spared().
+  async::Task<Result<std::pair<std::string, model::Timestamp>>> take_and_spare();
+  void forget_spared() { spared_.reset(); }
 
   const std::string& root() const { return root_; }
   // The last confirmed checkpoint, which may be an earlier coordinator's.
@@ -37,6 +40,7 @@ class Checkpoints {
  private:
   async::Task<void> run();
   async::Task<Status> request();
+  async::Task<Status> take_in_turn();
   async::Task<Status> attempt();
   async::Task<Result<metastore::Operation>> read_progress();
   Status check_listing(const Directory::Listing& listing) const;
@@ -52,6 +56,7 @@ class Checkpoints {
   bool has_progress_ = false;  // the store has the node
   Progress confirmed_;
   std::optional<CheckpointId> written_;  // the last that this coordinator tried to write
+  std::optional<CheckpointId> spared_;
   size_t last_bytes_ = 0;
   Status last_attempt_;
   bool wanted_ = true;

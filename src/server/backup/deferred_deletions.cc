@@ -2,7 +2,7 @@
 
 #include "async/join.h"
 #include "base/logging.h"
-#include "server/backup/directory.h"
+#include "server/backup/copy_hold.h"
 
 namespace strom::server::backup {
 
@@ -143,7 +143,11 @@ Task<Status> DeferredDeletions::release(metastore::Metastore& store, async::Task
   }
   // The next checkpoint may have been taken already. The one after it is taken when that is confirmed.
   released_by_[progress.number + 2] = queued;
-  const auto unconfirmed = released_by_.upper_bound(progress.number);
+  // The hold is read second: a copy that takes it later uses no checkpoint before this one.
+  int64_t releasing = progress.number;
+  if (const auto hold = STROM_CO_TRY(co_await store.get(std::string(kHoldNode))))
+    releasing = std::min(releasing, STROM_CO_TRY(CopyRecord::parse_json(as_text(hold->data))).checkpoint);
+  const auto unconfirmed = released_by_.upper_bound(releasing);
   if (unconfirmed == released_by_.begin()) co_return Status();
   const uint64_t released = std::prev(unconfirmed)->second;
   STROM_CHECK(released <= queued, "deletion {} is released, but only {} were queued", released, queued);

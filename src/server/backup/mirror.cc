@@ -5,6 +5,7 @@
 #include "base/contains.h"
 #include "coordinator/read_nodes.h"
 #include "model/node_paths.h"
+#include "server/backup/copy_hold.h"
 
 namespace strom::server::backup {
 
@@ -93,7 +94,7 @@ Task<Result<Nodes>> Mirror::capture() {
   for (const std::string_view transient :
        {node_paths::kCoordinatorIds, node_paths::kCoordinatorElection, node_paths::kActiveCoordinator,
         node_paths::kCoordinatorProbes, node_paths::kTabletServerIds, std::string_view("/strom/inventory"),
-        std::string_view("/zookeeper")}) {
+        std::string_view("/zookeeper"), kHoldNode}) {
     skipped.emplace_back(transient);
   }
   Nodes nodes = *nodes_;

@@ -130,6 +130,13 @@ Task<Result<std::optional<int64_t>>> KvSnapshots::take_now(TableBucket id) {
   co_return bucket->base->id;
 }
 
+void KvSnapshots::check_soon(const TableBucket& id) {
+  const auto found = buckets_.find(id);
+  if (found != buckets_.end() && !found->second->busy && running_ < kAtOnce &&
+      scope_.loop().now() >= std::max(found->second->widening_retry, found->second->not_before))
+    scope_.spawn(look_at_due(found->second, Occasion::kRequest));
+}
+
 void KvSnapshots::release_changelog(const TableBucket& id, model::Offset offset) {
   const auto found = buckets_.find(id);
   if (found == buckets_.end() || found->second->busy ||

@@ -46,6 +46,8 @@ class KvSnapshots {
   // Takes one of this bucket at once, when something changed. Returns its id; nothing when nothing did, or
   // when the bucket is not ready. kNotLeaderOrFollower, and why it failed.
   async::Task<Result<std::optional<int64_t>>> take_now(model::TableBucket id);
+  // Starts a check of the latest snapshot, which replaces it if it is incomplete. The caller repeats it.
+  void check_soon(const model::TableBucket& id);
   // Replaces the retained snapshots ahead of their time, so that none needs the changelog before `offset`,
   // which is committed. Each call starts at most one; the caller repeats it.
   void release_changelog(const model::TableBucket& id, model::Offset offset);

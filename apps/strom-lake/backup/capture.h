@@ -1,0 +1,28 @@
+// Captures the state that a copy of the backup will hold, under the hold:
+//     checkpoint -> pin the lake snapshots -> upload all rows -> checkpoint -> list the files
+// It repeats these steps for the tables whose logs no longer cover their snapshots. Blocks.
+#pragma once
+
+#include "hold.h"
+#include "pinned_lakes.h"
+
+namespace strom::app {
+
+struct CaptureContext {
+  BackupHold& hold;
+  PinnedLakes& lakes;
+  const vault::Original& original;
+  std::vector<std::string>& warnings;
+};
+
+struct CapturedState {
+  vault::Checkpoint checkpoint;                                 // Its files have no objects yet.
+  std::map<model::TableId, std::vector<std::string>> subtrees;  // the roots of each table's nodes
+
+  void remove_table(model::TableId table);
+};
+
+// `cluster` is the response to the hold's take().
+Result<CapturedState> capture_state(CaptureContext context, const client::HoldResponse& cluster);
+
+}  // namespace strom::app

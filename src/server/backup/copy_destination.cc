@@ -1,0 +1,61 @@
+#include "server/backup/copy_destination.h"
+
+#include "base/contains.h"
+#include "base/data_dirs.h"
+#include "coordinator/lake/config.h"
+#include "s3/address.h"
+#include "server/backup/directory.h"
+#include "vault/vault.h"
+
+namespace strom::server::backup {
+
+namespace {
+
+// A server without S3 can still have its copy there.
+Result<std::string> normal_directory(const std::string& uri, const fs::FileSystem& files) {
+  if (s3::is_s3_uri(uri)) return STROM_TRY(s3::parse_location(uri)).uri();
+  if (uri.empty()) return Error{ErrorCode::kInvalidConfig, "the directory is empty"};
+  return files.resolve_root(uri);
+}
+
+}  // namespace
+
+std::vector<std::string> warehouse_roots(const Options& options, const fs::FileSystem& files) {
+  std::vector<std::string> roots;
+  const coordinator::LakeConfig lake(options, files.root(), true);
+  for (const model::LakeFormat format : {model::LakeFormat::kPaimon, model::LakeFormat::kIceberg}) {
+    const std::string warehouse = lake.location(format);
+    if (!warehouse.contains('/')) continue;  // A REST catalog may have a name here.
+    const auto root = normal_directory(warehouse, files);
+    if (root.ok() && !contains(roots, *root)) roots.push_back(*root);
+  }
+  return roots;
+}
+
+Result<std::string> copy_destination(std::string_view address, const Options& options,
+                                     const fs::FileSystem& files) {
+  constexpr ErrorCode kCode = ErrorCode::kInvalidConfig;
+  const std::string backup = STROM_TRY(backup_root(options, files));
+  if (backup.empty())
+    return make_error(kCode, "a copy needs a backup; set strom.backup.dir on all servers and restart them");
+  const vault::Address given = vault::Address::parse(address);
+  STROM_TRY(given.validate());
+  std::string directory = STROM_TRY(normal_directory(given.directory, files));
+  std::vector<std::pair<std::string_view, std::string>> taken{{"strom.backup.dir", backup}};
+  for (std::string& root : STROM_TRY(remote_roots(options, files)))
+    taken.emplace_back("the remote directory", std::move(root));
+  for (std::string& root : warehouse_roots(options, files))
+    taken.emplace_back("the warehouse", std::move(root));
+  for (const std::string& path : STROM_TRY(data_dirs(options)))
+    taken.emplace_back("the data directory", STROM_TRY(files.resolve_root(path)));
+  for (const auto& [what, other] : taken) {
+    if (!vault::is_within(directory, other) && !vault::is_within(other, directory)) continue;
+    return make_error(kCode,
+                      "the copy's directory {} overlaps {} {}; a copy holds secrets and all rows, and must "
+                      "outlive the original, so choose another",
+                      directory, what, other);
+  }
+  return directory;
+}
+
+}  // namespace strom::server::backup
