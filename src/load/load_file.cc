@@ -37,6 +37,12 @@ Status load_into(Writer& writer, WriteRows<Writer> write, const InputSet& input,
       return writer.append_block(std::move(block), until);
     };
   }
+  if (const LoadHook* hook = input.arguments().hook; hook != nullptr && hook->take_rows) {
+    rows.write = [hook](std::vector<format::RowValue> some, Deadline) {
+      hook->take_rows(std::move(some));
+      return async::ready<Status>(Status());
+    };
+  }
   // The writer has made one too, so this cannot fail.
   const client::RowRouter router = client::RowRouter::make(writer.table()).value();
   return Loader(input, columns, writer.table().is_partitioned() ? &router : nullptr, rows, session).run();

@@ -27,6 +27,9 @@ void parse_upload_arguments(UploadJob& job) {
   options.add_flag("--check", job.check);
   options.add_option("--limit", job.limit)->check(CLI::Range(0, kMaxPreviewRows));
   options.add_flag("--partial", job.partial);
+  options.add_flag("--if-absent", job.if_absent);
+  options.add_flag("--if-exists", job.if_exists);
+  add_repeated(options, "--if-match", job.if_match);
   options.parse(std::vector<std::string>(job.arguments.rbegin(), job.arguments.rend()));
 }
 

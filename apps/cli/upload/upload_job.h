@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/session.h"
+#include "format/row/value.h"
 #include "load/input_file.h"
 
 namespace strom::app {
@@ -32,6 +33,9 @@ struct UploadJob {
   bool check = false;
   size_t limit = 20;
   bool partial = false;
+  bool if_absent = false;
+  bool if_exists = false;
+  std::vector<std::string> if_match;  // The existing row must have one of these tags, if there are any.
 };
 
 UploadJson upload_error(int status, std::string_view message);
@@ -39,5 +43,10 @@ UploadJson upload_error(int status, std::string_view message);
 // Each returns the response's body. It may replace the process with strom-lake, which starts over.
 UploadJson write_upload(UploadJob job);
 UploadJson preview_upload(UploadJob job);
+
+// Writes or deletes the one row of a conditional job. Returns why its condition does not hold, if it does
+// not.
+Result<std::optional<std::string>> write_if_matching(const UploadJob& job, const model::TableInfo& table,
+                                                     format::RowValue row, admin::Session& session);
 
 }  // namespace strom::app

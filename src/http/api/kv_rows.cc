@@ -1,6 +1,7 @@
 // GET /api/v1/tables/{database}/{table}/scan and /lookup: the current rows of a primary-key table.
 #include "client/kv_scanner.h"
 #include "client/lookuper.h"
+#include "client/row_tag.h"
 #include "http/api/bucket_status.h"
 #include "http/api/routes.h"
 #include "http/api/row_query.h"
@@ -175,7 +176,13 @@ ApiTask lookup_rows(ApiCall& call) {
   if (!rows.ok()) co_return rows.error();
   RowList list(call, lookuper->columns(), page.limit);
   for (const RowValue& row : *rows) list.add(row);
-  co_return list.finish();
+  Json body = list.finish();
+  if (!prefix && !rows->empty()) {
+    // A row that another client stored with a value outside its type has no tag, but can still be read.
+    const Result<std::string> tag = client::row_tag(lookuper->table(), rows->front());
+    if (tag.ok()) body["etag"] = fmt::format("\"{}\"", *tag);
+  }
+  co_return body;
 }
 
 }  // namespace strom::http

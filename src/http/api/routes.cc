@@ -133,9 +133,11 @@ class ApiRunner {
     co_await session.close();
     --running_;
     finished_.notify_all();
-    co_return body.ok()
-        ? json_response(*body)
-        : error_response(admin::http_status(body.code(), admin::kApiRoutes), body.error().message);
+    if (!body.ok())
+      co_return error_response(admin::http_status(body.code(), admin::kApiRoutes), body.error().message);
+    Response response = json_response(*body);
+    if (body->contains("etag")) response.headers.emplace_back("ETag", body->at("etag").get<std::string>());
+    co_return response;
   }
 
  private:

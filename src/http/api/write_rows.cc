@@ -6,6 +6,7 @@
 #include "auth/access_control.h"
 #include "base/logging.h"
 #include "http/api/call.h"
+#include "http/api/preconditions.h"
 #include "http/api/spool_file.h"
 #include "http/api/upload_options.h"
 #include "http/api/write_guard.h"
@@ -62,6 +63,7 @@ Status check_upload_size(const Host& host, uint64_t bytes) {
 
 Result<UploadCall> admit_upload(const Host& host, const UploadRoute& route, const Request& request) {
   std::string table;
+  std::vector<std::string> condition;
   if (route.action != UploadAction::kPreview) {
     const model::TablePath path{request.path_parameters.at("database"), request.path_parameters.at("table")};
     STROM_TRY(path.validate());
@@ -69,9 +71,15 @@ Result<UploadCall> admit_upload(const Host& host, const UploadRoute& route, cons
       STROM_TRY(host.access.authorize(*request.user, auth::Operation::kWrite, auth::Resource::table(path),
                                       route.pattern));
     }
+    condition = STROM_TRY(precondition_arguments(request));
+    if (request.user != nullptr && !condition.empty()) {
+      STROM_TRY(host.access.authorize(*request.user, auth::Operation::kRead, auth::Resource::table(path),
+                                      route.pattern));
+    }
     table = fmt::format("{}", path);
   }
   UploadOptions options = STROM_TRY(parse_upload_options(request, route.action));
+  options.arguments.insert(options.arguments.end(), condition.begin(), condition.end());
   STROM_TRY(check_upload_size(host, request.upload->size().value_or(0)));
   return UploadCall{route, request, std::move(table), std::move(options)};
 }
