@@ -78,7 +78,6 @@ class Demo {
   ShopWriter writer_;
   SystemClock clock_;
   bool with_lake_ = false;
-  std::string warehouse_;  // empty if unknown
 };
 
 Status Demo::run(Millis duration) {
@@ -143,7 +142,6 @@ void Demo::inspect_lake(const model::TableInfo& table) {
   client::LakeClient lake(session_.connection());
   const auto status = session_.run([&](async::Deadline until) { return lake.status(table.path, until); });
   if (!status.ok() || status->tables.empty()) return;
-  warehouse_ = status->tables.front().location;
   const std::string missing = admin::missing_lake_worker(*status, status->tables.front());
   if (!missing.empty()) fmt::print(stderr, "warning: no rows reach the lake yet: {}\n", missing);
 }
@@ -177,12 +175,6 @@ Status Demo::print_summary(bool with_removal) {
   if (with_removal) {
     text += "Run the demo again to continue, or remove its tables:\n";
     text += guide_.removal(owns_database(session_, arguments_.database, kHintTimeout));
-    if (with_lake_) {
-      text += fmt::format(
-          "That leaves their lake tables. To free the space, then delete only the directories of these four "
-          "tables of database {} from {}\n",
-          arguments_.database, warehouse_.empty() ? "the warehouse" : warehouse_);
-    }
   }
   return write_out(stdout, text);
 }

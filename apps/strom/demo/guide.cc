@@ -92,10 +92,10 @@ std::string Guide::things_to_try(Features features) const {
 }
 
 std::string Guide::removal(bool whole_database) const {
-  if (whole_database) return command(fmt::format("database drop {} --cascade", database_));
+  if (whole_database) return command(fmt::format("database drop {} --cascade --purge", database_));
   std::string text;
   for (const std::string_view table : kTableNames)
-    text += command(fmt::format("table drop {}.{}", database_, table));
+    text += command(fmt::format("table drop {}.{} --purge", database_, table));
   return text;
 }
 
