@@ -129,7 +129,7 @@ Task<Result<DroppedLakeOutcome>> Lake::purge_dropped(TableId table, std::string 
   if (!outcome.ok()) {
     co_return reword(
         outcome.error(),
-        "the data of table {0} is deleted, but not its lake table: {1}. Then run `strom table purge "
+        "the data of table {0} is deleted, but not its lake table: {1}. Repeat `strom table purge "
         "{0} --id {2}`",
         path, outcome.error().message, table);
   }

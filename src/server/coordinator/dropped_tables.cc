@@ -5,6 +5,7 @@
 #include "async/join.h"
 #include "base/logging.h"
 #include "coordinator/dropped/plan.h"
+#include "coordinator/lake/lake.h"
 #include "coordinator/lake/rules.h"
 #include "server/coordinator/system_database.h"
 
@@ -98,6 +99,7 @@ Task<Result<DroppedTables::Entries>> DroppedTables::drop_table(TablePath path, D
         co_await coordinator_.submit(coordinator::DropTable{path, request.ignore_if_missing, TableId(-1)}));
     co_return Entries();
   }
+  if (request.mode == kPurge) STROM_CO_TRY(lake_.check_purge(table->id()));
   model::DroppedTable entry{.id = table->id(), .path = path, .dropped = now(), .expired = true};
   const bool keeps = request.mode != kPurge && (keep_time > Millis(0) || request.protect);
   const bool has_lake = coordinator::is_lake_table(*table) || table->lake;
@@ -110,7 +112,7 @@ Task<Result<DroppedTables::Entries>> DroppedTables::drop_table(TablePath path, D
   if (dropped.code() == ErrorCode::kTableNotExist && request.ignore_if_missing) co_return Entries();
   STROM_CO_TRY(dropped);
   if (has_lake && request.mode == kPurge) {
-    STROM_CO_TRY(co_await purge_entry(entry.id, request.client));
+    entry.has_lake = STROM_CO_TRY(co_await purge_entry(entry.id, request.client));
   } else if (has_lake && !keeps) {
     (void)co_await coordinator_.submit(ChangeDropped{entry.id});  // Otherwise keep_expiring() does it.
   }
@@ -158,14 +160,15 @@ DroppedTables::Entries DroppedTables::list(const std::optional<std::string>& dat
 }
 
 // The entry goes last, so a purge that fails can be repeated.
-Task<Status> DroppedTables::purge_entry(TableId id, std::string client) {
-  const auto& entries = coordinator_.state().dropped;
-  Status done = co_await coordinator_.submit(ChangeDropped{id, ChangeDropped::Kind::kDeleteData}, client);
-  if (done.ok() && entries.contains(id))
-    done = co_await coordinator_.submit(ChangeDropped{id, ChangeDropped::Kind::kForget}, client);
-  const bool is_gone =
-      done.code() == ErrorCode::kTableNotExist && coordinator_.state().find_table(id) == nullptr;
-  co_return is_gone ? Status() : done;
+Task<Result<bool>> DroppedTables::purge_entry(TableId id, std::string client) {
+  STROM_CO_TRY(lake_.check_purge(id));
+  const Status deleted =
+      co_await coordinator_.submit(ChangeDropped{id, ChangeDropped::Kind::kDeleteData}, client);
+  if (deleted.code() == ErrorCode::kTableNotExist && coordinator_.state().find_table(id) == nullptr)
+    co_return false;
+  STROM_CO_TRY(deleted);
+  if (!coordinator_.state().dropped.contains(id)) co_return false;
+  co_return STROM_CO_TRY(co_await lake_.purge_dropped(id, std::move(client))).is_unstamped;
 }
 
 Task<Result<DroppedTables::Entries>> DroppedTables::purge(TablePath path, std::optional<TableId> id,
@@ -175,11 +178,20 @@ Task<Result<DroppedTables::Entries>> DroppedTables::purge(TablePath path, std::o
   for (const DroppedState* dropped : coordinator::dropped_named(coordinator_.state(), path)) {
     if (!id || dropped->entry.id == *id) purged.push_back(dropped->entry);
   }
-  if (purged.empty()) co_return no_dropped_table(path, id);
   for (model::DroppedTable& entry : purged) {
-    STROM_CO_TRY(co_await purge_entry(entry.id, client));
+    entry.has_lake = STROM_CO_TRY(co_await purge_entry(entry.id, client));
     entry.expired = true;
   }
+  // A Fluss client's drop leaves a lake table without an entry.
+  if (!id || purged.empty()) {
+    const auto orphan = co_await lake_.purge_orphan(path, id);
+    if (!orphan.ok()) {
+      co_return in_context(orphan.error(), "{}failed to look for a lake table of {}",
+                           purged.empty() ? "" : "purged the listed tables, but ", path);
+    }
+    if (*orphan) purged.push_back({.id = **orphan, .path = path, .dropped = now(), .expired = true});
+  }
+  if (purged.empty()) co_return no_dropped_table(path, id);
   co_return purged;
 }
 

@@ -63,7 +63,8 @@ class DroppedTables {
  private:
   // dropped_tables.cc
   async::Task<Status> drop_and_keep(model::TableId id, coordinator::KeepDropped keep, std::string client);
-  async::Task<Status> purge_entry(model::TableId id, std::string client);
+  // Returns whether a lake table stays, because nothing shows that it is this table's.
+  async::Task<Result<bool>> purge_entry(model::TableId id, std::string client);
   async::Task<void> keep_expiring();
   model::Timestamp now() const { return home_.now(); }
   // undrop.cc
@@ -74,7 +75,7 @@ class DroppedTables {
   const Services& home_;
   coordinator::Coordinator& coordinator_;
   coordinator::Salvage& salvage_;
-  [[maybe_unused]] coordinator::Lake& lake_;
+  coordinator::Lake& lake_;
   const ServerChannels channels_;
   const Gauge kept_;
   const Gauge kept_bytes_;

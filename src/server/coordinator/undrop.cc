@@ -4,6 +4,7 @@
 
 #include "base/logging.h"
 #include "coordinator/dropped/plan.h"
+#include "coordinator/lake/lake.h"
 #include "coordinator/restore_election.h"
 #include "server/coordinator/dropped_tables.h"
 
@@ -69,7 +70,7 @@ Result<const coordinator::DroppedState*> choose_entry(const coordinator::State& 
 }  // namespace
 
 Task<Status> DroppedTables::attach(coordinator::UndropTable event, std::string client) {
-  co_return co_await coordinator_.submit(std::move(event), std::move(client));
+  return lake_.submit_undrop(std::move(event), std::move(client));
 }
 
 Task<Result<UndropOutcome>> DroppedTables::undrop(TablePath path, std::optional<TableId> id, bool accept_loss,
