@@ -19,6 +19,7 @@
 #include "server/backup/copy_destination.h"
 #include "server/backup/deferred_deletions.h"
 #include "server/backup/directory.h"
+#include "server/backup/restore_copy.h"
 #include "server/backup/spool_adoption.h"
 #include "server/cluster/callers.h"
 #include "server/cluster/cluster_id.h"
@@ -207,6 +208,8 @@ Task<Status> Server::open_storage(Backends backends) {
   facts_.store_activity = &verified->activity();
   remote_ = std::move(verified);
   STROM_CO_TRY(prepare_backup());
+  STROM_CO_TRY(co_await backup::check_apart_from_original(*remote_, runtime_.loop(0), *metastore_,
+                                                          backup::written_locations(options_, *remote_)));
   STROM_CO_TRY(co_await verified_remote_->load_original_roots(*metastore_, facts_.backup_dir));
   facts_.remote = remote_.get();
   if (roles_.tablet_server) {

@@ -5,8 +5,10 @@
 
 #include <fmt/ranges.h>
 
+#include "async/join.h"
 #include "base/contains.h"
 #include "coordinator/ingest/store.h"
+#include "coordinator/lake/rules.h"
 #include "coordinator/release_guard.h"
 #include "coordinator/restored_ends.h"
 #include "coordinator/wal/rules.h"
@@ -15,11 +17,13 @@
 #include "model/cluster_marker.h"
 #include "model/features.h"
 #include "model/group_table.h"
+#include "model/lake_layout.h"
 #include "model/node_paths.h"
 #include "model/store_generation.h"
 #include "model/topic_options.h"
 #include "server/backup/descriptor_files.h"
 #include "server/backup/restore_copy.h"
+#include "server/backup/restore_in_place.h"
 #include "server/backup/restore_local.h"
 #include "server/backup/restore_schemas.h"
 #include "server/backup/restore_tables.h"
@@ -39,6 +43,7 @@ constexpr std::string_view kCacheAdvice =
     "disk survive, start the servers instead, and run `strom cluster elect TABLE BUCKET --accept-loss` for "
     "each bucket that stays offline";
 constexpr size_t kListedDamage = 10;
+constexpr size_t kConcurrentDocumentWrites = 16;
 
 Error foreign_source(std::string_view source, std::string_view found, const RestoreRequest& request,
                      std::string_view cluster) {
@@ -72,7 +77,8 @@ class Planner {
   Task<Result<Nodes>> read_checkpoint();
   Task<Status> choose_base();
   Task<Status> raise_store_generation();
-  Task<Status> add_recorded_roots();
+  Task<Status> choose_roots();
+  Task<Status> add_recorded_roots(const std::vector<std::string>& spared);
   Task<Status> check_directories(std::string parent);
   Status note_id(Subject subject, const std::string& directory);
   Task<Status> drop_incomplete(model::NumbersKind kind, std::string_view root);
@@ -176,10 +182,19 @@ Task<Status> Planner::raise_store_generation() {
   co_return Status();
 }
 
-// remote.data.dirs can change at run time, and files stay in a directory that was removed from it.
-Task<Status> Planner::add_recorded_roots() {
+Task<Status> Planner::choose_roots() {
+  if (request_.is_new_cluster) co_return Status();
   const std::vector<std::string> spared =
       STROM_CO_TRY(co_await separate_from_original(files_, loop_, request_, plan_.nodes, findings_));
+  STROM_CO_TRY(co_await add_recorded_roots(spared));
+  plan_.is_copy = !spared.empty();
+  if (!plan_.is_copy) co_return Status();
+  co_return co_await rebase_in_place(files_, loop_, request_, spared, plan_.nodes);
+}
+
+// remote.data.dirs can change at run time, and files stay in a directory that was removed from it. One that
+// does not respond may also be a former remote.data.dir, so only files that are then missing count as damage.
+Task<Status> Planner::add_recorded_roots(const std::vector<std::string>& spared) {
   std::set<std::optional<std::string>> recorded;
   for (const auto& [path, table] : STROM_CO_TRY(tables_in(plan_.nodes))) {
     recorded.insert(table.remote_data_dir);
@@ -190,7 +205,9 @@ Task<Status> Planner::add_recorded_roots() {
     if (!given || contains(spared, canonical_location(files_, *given))) continue;
     const auto root = files_.resolve_root(*given);
     if (root.ok() && contains(request_.remote_roots, *root)) continue;
-    if (!root.ok() || STROM_CO_TRY(co_await read_marker(files_, loop_, *root)) != plan_.cluster) {
+    RootUse use = RootUse::kUnknown;
+    if (root.ok()) use = co_await probe_root(files_, loop_, *root, plan_.cluster);
+    if (use == RootUse::kUnknown || use == RootUse::kNone) {
       findings_.warnings.push_back(
           fmt::format("tables were created in {}, which is not available; unless it was moved to one of the "
                       "configured directories, their rows there are not restored",
@@ -198,9 +215,7 @@ Task<Status> Planner::add_recorded_roots() {
       continue;
     }
     // A directory with descriptors is an earlier remote.data.dir, from which the files were moved.
-    if (!STROM_CO_TRY(
-            co_await files_.read(loop_, fmt::format("{}/{}/{}", *root, kDescriptorDir, kIndexFile))))
-      request_.remote_roots.push_back(*root);
+    if (use == RootUse::kSecondary) request_.remote_roots.push_back(*root);
   }
   co_return Status();
 }
@@ -368,7 +383,7 @@ Task<Result<RestorePlan>> Planner::run() {
       fmt::to_string(std::max(epoch + kEpochMargin, last_restore.value));
   STROM_CO_TRY(co_await merge_schema_copies(files_, loop_, root, nodes, findings_));
   STROM_CO_TRY(co_await raise_store_generation());
-  STROM_CO_TRY(co_await add_recorded_roots());
+  STROM_CO_TRY(co_await choose_roots());
   for (const std::string& remote : request_.remote_roots) {
     for (const std::string_view kind : {"log", "kv", "lake"})
       STROM_CO_TRY(co_await check_directories(async::join_path(remote, kind)));
@@ -383,6 +398,7 @@ Task<Result<RestorePlan>> Planner::run() {
   plan_.tables = STROM_CO_TRY(co_await restore_tables(files_, loop_, request_, survey, nodes, findings_));
   STROM_CO_TRY(co_await drop_incomplete(model::NumbersKind::kLease, node_paths::kKvSnapshotLeases));
   STROM_CO_TRY(co_await drop_incomplete(model::NumbersKind::kProducer, node_paths::kProducers));
+  if (plan_.is_copy) plan_.documents = STROM_CO_TRY(co_await rebase_snapshot_documents(files_, loop_, nodes));
   STROM_CO_TRY(finish_nodes());
   STROM_CHECK(coordinator_epoch_of(nodes) >= last_restore.value, "the restored cluster would be fenced");
   STROM_CO_TRY(conclude());
@@ -400,6 +416,16 @@ Status restore_features(Nodes& nodes, const std::string& cluster) {
       nodes.try_emplace(prefix + std::string(model::feature::kDisklessTables));
     if (path.database == model::kSystemDatabase)
       nodes.try_emplace(prefix + std::string(model::feature::kConsumerGroups));
+    if (table.properties.contains("table.sequence-groups"))
+      nodes.try_emplace(prefix + std::string(model::feature::kSequenceGroups));
+    model::TableDescriptor options;
+    options.properties = table.properties;
+    options.custom_properties = table.custom_properties;
+    if (coordinator::is_lake_enabled(table.properties) && model::uses_lake_layout(options))
+      nodes.try_emplace(prefix + std::string(model::feature::kLakeLayout));
+    const auto lake =
+        model::LakeTableNode::parse_json(data_of(nodes, node_paths::lake_table(table.table_id)));
+    if (lake.ok() && lake->removal) nodes.try_emplace(prefix + std::string(model::feature::kLakeRemovals));
   }
   const auto used = nodes.lower_bound(prefix);
   if (used != nodes.end() && used->first.starts_with(prefix))
@@ -413,6 +439,17 @@ Task<Result<RestorePlan>> plan_restore(fs::FileSystem& files, async::EventLoop& 
   co_return co_await planner.run();
 }
 
+Task<Status> write_documents(fs::FileSystem& files, async::EventLoop& loop, const Documents& documents) {
+  const auto write = [&](const Documents::value_type* document) {
+    return files.write(loop, document->first, Buffer(document->second.begin(), document->second.end()));
+  };
+  std::vector<const Documents::value_type*> all;
+  for (const auto& document : documents) all.push_back(&document);
+  for (Status& written : co_await async::for_each(loop, std::move(all), kConcurrentDocumentWrites, write))
+    STROM_CO_TRY(std::move(written));
+  co_return Status();
+}
+
 Task<Result<RestorePlan>> take_over_backup(fs::FileSystem& files, async::EventLoop& loop,
                                            RestoreRequest request, const Nodes& existing, RestorePlan plan) {
   const model::CoordinatorEpoch epoch(coordinator_epoch_of(plan.nodes));
@@ -421,6 +458,7 @@ Task<Result<RestorePlan>> take_over_backup(fs::FileSystem& files, async::EventLo
   STROM_CO_TRY(co_await guard.record_restore(epoch));
   STROM_CO_TRY(co_await seal_all_streams({files, loop}));
   plan = STROM_CO_TRY(co_await plan_restore(files, loop, request, existing));
+  STROM_CO_TRY(co_await write_documents(files, loop, plan.documents));
   if (!plan.checkpoint) co_return plan;
   const Directory directory(files, loop, request.backup_root);
   STROM_CO_TRY(co_await directory.fence(plan.checkpoint->generation));

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "metastore/metastore.h"
+#include "model/table_options.h"
 #include "model/table_path.h"
 #include "server/backup/directory.h"
 #include "server/backup/spool_file.h"
@@ -24,6 +25,8 @@ struct RestoreRequest {
   bool take_over = false;  // A copy may change the original's files outside its remote.data.dir.
   std::optional<model::ServerId> standalone = std::nullopt;  // the server, if `data_dirs` has all logs
   std::optional<model::Timestamp> now = std::nullopt;
+  std::map<model::LakeFormat, std::string> lakes = {};  // These are the lake_locations() among `locations`.
+  bool is_new_cluster = false;  // Its nodes and files have just come from a backup copy, and are rebased.
 };
 
 struct RestoredTable {
@@ -35,6 +38,9 @@ struct RestoredTable {
   bool is_proven = true;  // Its write-ahead streams say where they end, so none can be missing unnoticed.
 };
 
+// The content of small files, by URI.
+using Documents = std::map<std::string, std::string>;
+
 struct RestorePlan {
   std::string cluster;
   std::optional<CheckpointId> checkpoint;
@@ -42,6 +48,8 @@ struct RestorePlan {
   Nodes nodes;             // the new metadata, parents included
   std::vector<RestoredTable> tables;
   std::vector<std::string> warnings;
+  bool is_copy = false;      // Other tools have copied the files, so lake tables may have to be relocated.
+  Documents documents = {};  // of a copy; they replace those that name the original
 };
 
 // Only reads. `existing` is the content of the metadata store. Errors: kInvalidConfig if a source is missing
@@ -84,6 +92,8 @@ async::Task<Result<bool>> merge_descriptors(fs::FileSystem& files, async::EventL
 // Returns the later registration, with the secrets that only `base` can have.
 Result<model::TableRegistration> merge_registrations(const model::TableRegistration& base,
                                                      model::TableRegistration described);
+async::Task<Status> write_documents(fs::FileSystem& files, async::EventLoop& loop,
+                                    const Documents& documents);
 // Descriptors bring tables back without the features that they use, and older releases must stay out.
 Status restore_features(Nodes& nodes, const std::string& cluster);
 

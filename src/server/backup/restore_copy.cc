@@ -9,6 +9,7 @@
 #include "base/options_dynamic.h"
 #include "coordinator/lake/config.h"
 #include "model/cluster_marker.h"
+#include "model/lake_table_node.h"
 #include "model/node_paths.h"
 #include "model/server_registration.h"
 #include "model/store_settings.h"
@@ -23,6 +24,8 @@ using async::Task;
 namespace {
 
 using Locations = std::set<std::string>;
+
+constexpr async::Duration kRootProbeTimeout = std::chrono::seconds(5);
 
 std::string index_path_in(const std::string& root) {
   return fmt::format("{}/{}/{}", root, kDescriptorDir, kIndexFile);
@@ -49,6 +52,24 @@ bool is_location_option(std::string_view key) {
          key.starts_with("datalake.iceberg.") || key.starts_with("datalake.lance.");
 }
 
+template <class Names>
+Locations shared_locations(const std::vector<std::string>& locations, const Names& original) {
+  Locations shared;
+  for (const std::string& location : locations) {
+    if (contains(original, location)) shared.insert(location);
+  }
+  return shared;
+}
+
+Status check_none_shared(const Locations& shared) {
+  if (shared.empty()) return {};
+  return make_error(ErrorCode::kInvalidConfig,
+                    "this cluster was restored from a copy, and the original cluster keeps its files in {}. "
+                    "Choose another location. If the original will never run again, you can instead name it "
+                    "in the configuration, stop the servers, and run `strom cluster restore --take-over`",
+                    fmt::join(shared, " and "));
+}
+
 class Separation {
  public:
   Separation(fs::FileSystem& files, async::EventLoop& loop, const RestoreRequest& request, Nodes& nodes,
@@ -59,66 +80,69 @@ class Separation {
 
  private:
   Task<Result<Locations>> leave_original(Locations roots, std::vector<std::string> written);
-  Status check_not_shared(const std::vector<std::string>& written) const;
-  Status remove_location_options();
+  Task<Status> check_not_shared(const Locations& roots, const std::vector<std::string>& written) const;
+  Status mark_shared_lakes(const std::vector<std::string>& written);
 
   fs::FileSystem& files_;
   async::EventLoop& loop_;
   const RestoreRequest& request_;
   Nodes& nodes_;
   Findings& findings_;
+  std::string primary_;  // the original's remote.data.dir, if the index names it
 };
 
-Status Separation::check_not_shared(const std::vector<std::string>& written) const {
-  Locations shared;
-  for (const std::string& location : request_.locations) {
-    if (contains(written, location)) shared.insert(location);
+// The original is contacted only if the configuration names one of its locations.
+Task<Status> Separation::check_not_shared(const Locations& roots,
+                                          const std::vector<std::string>& written) const {
+  const Locations shared = shared_locations(request_.locations, written);
+  if (shared.empty()) co_return Status();
+  for (const std::string& root : roots) {
+    if (!files_.resolve_root(root).ok()) continue;
+    const RootUse use = co_await probe_root(files_, loop_, root, cluster_of(nodes_));
+    if (use != RootUse::kUnknown && use != RootUse::kPrimary) continue;
+    co_return make_error(
+        ErrorCode::kInvalidConfig,
+        "remote.data.dir {} is a copy, but the configuration also names {}, where the original cluster keeps "
+        "its files. Nothing was changed. Set remote.data.dirs, strom.backup.dir and the lake's warehouse to "
+        "copies too, or add --take-over if the original will never run again",
+        request_.remote_roots.front(), fmt::join(shared, " and "));
   }
-  if (shared.empty()) return {};
-  return make_error(
-      ErrorCode::kInvalidConfig,
-      "remote.data.dir {} is a copy, but the configuration also names {}, where the original cluster keeps "
-      "its files. Nothing was changed. Set remote.data.dirs, strom.backup.dir and the lake's warehouse to "
-      "copies too, or add --take-over if the original will never run again",
-      request_.remote_roots.front(), fmt::join(shared, " and "));
+  co_return Status();
 }
 
-// Dynamic options take precedence over the configuration file, which names the copies.
-Status Separation::remove_location_options() {
-  const auto node = nodes_.find(model::node_paths::kDynamicConfig);
-  if (node == nodes_.end() || node->second.empty()) return {};
-  auto config = STROM_TRY(model::DynamicConfig::parse_json(node->second));
-  for (const auto& [key, value] : config.entries) {
-    if (!is_location_option(key)) continue;
+// Both clusters have the same owner stamps, so only this mark keeps the copy from deleting those lake tables.
+Status Separation::mark_shared_lakes(const std::vector<std::string>& written) {
+  for (const auto& [path, table] : STROM_TRY(tables_in(nodes_))) {
+    const auto node = nodes_.find(model::node_paths::lake_table(table.table_id));
+    if (node == nodes_.end() || node->second.empty()) continue;
+    const auto format = STROM_TRY(model::TableOptions::parse(table.properties)).lake_format;
+    if (!format || !request_.lakes.contains(*format) || !contains(written, request_.lakes.at(*format)))
+      continue;
+    auto lake = STROM_TRY(model::LakeTableNode::parse_json(node->second));
+    lake.is_shared = true;
+    node->second = lake.to_json();
     findings_.warnings.push_back(
-        fmt::format("the dynamic option {} describes the original cluster's storage, and is restored only "
-                    "with --take-over",
-                    key));
+        fmt::format("the lake table of {0} is still the original cluster's, in {1}; it cannot be purged or "
+                    "moved, and no rows can be removed from it, until you run `strom lake repair {0} "
+                    "--take-over`",
+                    path, request_.lakes.at(*format)));
   }
-  std::erase_if(config.entries, [](const auto& entry) { return is_location_option(entry.first); });
-  node->second = config.to_json();
   return {};
 }
 
-// Returns those of the original's `roots` that remain its own. It has been writing to `written`.
+// Returns the locations that remain the original's. It has been writing to `written`.
 Task<Result<Locations>> Separation::leave_original(Locations roots, std::vector<std::string> written) {
-  bool may_be_in_use = false;
-  Locations secondary;  // These are available, and were no remote.data.dir.
-  for (const std::string& root : roots) {
-    if (!files_.resolve_root(root).ok()) continue;
-    const auto index = co_await files_.read(loop_, index_path_in(root));
-    if (!index.ok() || index->has_value()) {
-      may_be_in_use = true;
-    } else if (STROM_CO_TRY(co_await read_marker(files_, loop_, root)) == cluster_of(nodes_)) {
-      secondary.insert(root);
-    }
-  }
   if (request_.take_over) {
-    for (const std::string& root : secondary) roots.erase(root);
+    for (const std::string& root : Locations(roots)) {
+      if (root == primary_) continue;
+      if (co_await probe_root(files_, loop_, root, cluster_of(nodes_)) == RootUse::kSecondary)
+        roots.erase(root);
+    }
   } else {
     // A lost original looks like one on another machine, so the copy gets only what its configuration names.
-    if (may_be_in_use) STROM_CO_TRY(check_not_shared(written));
-    STROM_CO_TRY(remove_location_options());
+    STROM_CO_TRY(co_await check_not_shared(roots, written));
+    STROM_CO_TRY(mark_shared_lakes(written));
+    STROM_CO_TRY(remove_location_options(nodes_, "is restored only with --take-over", findings_.warnings));
   }
   if (roots.empty()) co_return roots;
   findings_.warnings.push_back(fmt::format(
@@ -126,6 +150,9 @@ Task<Result<Locations>> Separation::leave_original(Locations roots, std::vector<
       "there are not restored{}",
       request_.remote_roots.front(), fmt::join(roots, " and "),
       request_.take_over ? ". It takes over any other directory or lake of the original" : ""));
+  for (const std::string& location : written) {
+    if (!request_.take_over && !contains(request_.locations, location)) roots.insert(location);
+  }
   co_return roots;
 }
 
@@ -141,7 +168,8 @@ Task<Result<std::vector<std::string>>> Separation::run() {
   if (written.empty()) {  // Older releases did not record them.
     for (const std::string& root : roots) written.insert(written.end(), {root, root + "/warehouse"});
   } else {
-    roots.insert(written.front());
+    primary_ = written.front();
+    roots.insert(primary_);
     // Tables stay in a directory that the original's configuration no longer lists.
     std::ranges::remove_copy(roots, std::back_inserter(written), own);
   }
@@ -152,6 +180,9 @@ Task<Result<std::vector<std::string>>> Separation::run() {
        {data_of(index, kOriginalRootsNode), data_of(nodes_, kOriginalRootsNode)}) {
     for (std::string& root : split_locations(lines)) spared.insert(std::move(root));
   }
+  if (!request_.take_over && !spared.contains(own))
+    STROM_CO_TRY(check_none_shared(shared_locations(request_.locations, spared)));
+  for (const std::string& configured : request_.locations) spared.erase(configured);
   for (const std::string& configured : request_.remote_roots) {
     roots.erase(canonical_location(files_, configured));
     spared.erase(canonical_location(files_, configured));
@@ -169,18 +200,67 @@ std::vector<std::string> written_locations(const Options& options, const fs::Fil
   std::vector<std::string> locations = roots.ok() ? *roots : std::vector{files.root()};
   if (!options.get(option::kBackupDir).empty()) locations.push_back(options.get(option::kBackupDir));
   for (std::string& directory : locations) directory = canonical_location(files, directory);
+  for (const auto& [format, lake] : lake_locations(options, files)) locations.push_back(lake);
+  return locations;
+}
+
+std::map<model::LakeFormat, std::string> lake_locations(const Options& options, const fs::FileSystem& files) {
+  std::map<model::LakeFormat, std::string> locations;
   const coordinator::LakeConfig lake(options, files.root(), true);
   for (const model::LakeFormat format : {model::LakeFormat::kPaimon, model::LakeFormat::kIceberg}) {
     const std::string uri = model::setting_or(lake.catalog(format), "uri");
     const std::string warehouse = lake.location(format);
     if (!uri.empty()) {
-      locations.push_back(
-          fmt::format("{} in the catalog {}", warehouse, redacted_value("datalake.iceberg.uri", uri)));
+      locations[format] =
+          fmt::format("{} in the catalog {}", warehouse, redacted_value("datalake.iceberg.uri", uri));
     } else if (!warehouse.empty()) {
-      locations.push_back(warehouse.contains('/') ? canonical_location(files, warehouse) : warehouse);
+      locations[format] = warehouse.contains('/') ? canonical_location(files, warehouse) : warehouse;
     }
   }
   return locations;
+}
+
+Status remove_location_options(Nodes& nodes, std::string_view consequence,
+                               std::vector<std::string>& warnings) {
+  const auto node = nodes.find(model::node_paths::kDynamicConfig);
+  if (node == nodes.end() || node->second.empty()) return {};
+  auto config = STROM_TRY(model::DynamicConfig::parse_json(node->second));
+  for (const auto& [key, value] : config.entries) {
+    if (!is_location_option(key)) continue;
+    warnings.push_back(fmt::format("the dynamic option {} describes the original cluster's storage, and {}",
+                                   key, consequence));
+  }
+  std::erase_if(config.entries, [](const auto& entry) { return is_location_option(entry.first); });
+  node->second = config.to_json();
+  return {};
+}
+
+Task<RootUse> probe_root(fs::FileSystem& files, async::EventLoop& loop, std::string root,
+                         std::string cluster) {
+  const auto deadline = async::Deadline::after(loop, kRootProbeTimeout);
+  const auto index = co_await files.read(loop, index_path_in(root), deadline);
+  if (!index.ok()) co_return RootUse::kUnknown;
+  if (index->has_value()) co_return RootUse::kPrimary;
+  const auto marker = co_await read_marker(files, loop, root, deadline);
+  if (!marker.ok()) co_return RootUse::kUnknown;
+  co_return *marker == cluster ? RootUse::kSecondary : RootUse::kNone;
+}
+
+Task<Status> check_apart_from_original(fs::FileSystem& files, async::EventLoop& loop,
+                                       metastore::Metastore& store, std::vector<std::string> locations) {
+  const auto node = STROM_CO_TRY(co_await store.get(std::string(kOriginalRootsNode)));
+  if (!node) co_return Status();
+  const Locations shared = shared_locations(locations, split_locations(as_text(node->data)));
+  const std::string own = canonical_location(files, files.root());
+  if (!shared.contains(own)) co_return check_none_shared(shared);
+  // Only the copy's index calls this directory an original, so its files have replaced the original's.
+  const auto index = STROM_CO_TRY(co_await read_archive(files, loop, index_path_in(files.root())));
+  if (!index || !contains(split_locations(data_of(*index, kOriginalRootsNode)), own))
+    co_return check_none_shared(shared);
+  std::vector<metastore::Operation> writes{
+      metastore::Operation::remove_tree(std::string(kOriginalRootsNode))};
+  STROM_CO_TRY(co_await store.commit(std::move(writes)));
+  co_return Status();
 }
 
 Task<Result<std::vector<std::string>>> separate_from_original(fs::FileSystem& files, async::EventLoop& loop,

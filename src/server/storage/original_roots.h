@@ -11,11 +11,15 @@
 
 namespace strom::server {
 
-// It holds one canonical location per line. Only a restore writes it.
+// It holds one canonical location per line. Only a restore adds lines.
 inline constexpr std::string_view kOriginalRootsNode = "/strom/original_roots";
 
 // Returns the same text for the spellings of a file or directory, such as /a/./b and file:///a/b/.
 std::string canonical_location(const fs::FileSystem& files, const std::string& uri);
+// Returns whether `root`, which is not configured, is the remote.data.dir of a cluster from which this one
+// was copied, rather than one from which it has moved. Restores of earlier releases did not record that.
+async::Task<Result<bool>> looks_like_original(fs::FileSystem& files, async::EventLoop& loop, std::string root,
+                                              async::Deadline deadline);
 // Returns the lines that are not empty.
 std::vector<std::string> split_locations(std::string_view lines);
 

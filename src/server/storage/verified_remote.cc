@@ -52,6 +52,7 @@ Task<Status> VerifiedRemote::load_original_roots(metastore::Metastore& store, st
 
 // The innermost directory decides, and one that the operator has configured is the cluster's own.
 bool VerifiedRemote::belongs_to_original(const std::string& path) const {
+  const std::scoped_lock lock(mutex_);
   if (original_roots_.empty()) return false;
   const std::string location = canonical_location(*inner_, path);
   const auto depth_of = [&](const std::string& directory) {
@@ -59,11 +60,37 @@ bool VerifiedRemote::belongs_to_original(const std::string& path) const {
     return is_below_root(location, root) ? root.size() : 0;
   };
   size_t own = backup_root_.empty() ? 0 : depth_of(backup_root_);
-  const std::scoped_lock lock(mutex_);
   for (const auto& [root, state] : roots_) {
     if (state.configured) own = std::max(own, depth_of(root));
   }
   return std::ranges::any_of(original_roots_, [&](const std::string& root) { return depth_of(root) > own; });
+}
+
+// Any directory above log/ or kv/ may be a root, and each is examined once.
+Task<Status> VerifiedRemote::discover_original(EventLoop& loop, std::string path, Deadline deadline) {
+  if (is_below_root(path, inner_->root()) || belongs_to_original(path)) co_return Status();
+  const std::string location = canonical_location(*inner_, path);
+  std::vector<std::string> candidates;
+  for (const std::string_view kind : {"/log/", "/kv/"}) {
+    for (size_t at = location.find(kind); at != std::string::npos; at = location.find(kind, at + 1))
+      candidates.push_back(location.substr(0, at));
+  }
+  {
+    const std::scoped_lock lock(mutex_);
+    for (const auto& [root, state] : roots_) {
+      if (state.configured && is_below_root(location, canonical_location(*inner_, root))) candidates.clear();
+    }
+    std::erase_if(candidates, [this](const std::string& root) { return examined_roots_.contains(root); });
+  }
+  if (!backup_root_.empty() && is_below_root(path, backup_root_)) co_return Status();
+  for (const std::string& root : candidates) {
+    const bool is_original = STROM_CO_TRY(co_await looks_like_original(*inner_, loop, root, deadline));
+    const std::scoped_lock lock(mutex_);
+    if (!examined_roots_.insert(root).second || !is_original) continue;
+    log_info("server", "restored from a copy, keeping all files of the original directory={}", root);
+    original_roots_.push_back(root);
+  }
+  co_return Status();
 }
 
 void VerifiedRemote::configure(const Options& options) {
@@ -197,6 +224,7 @@ Task<Result<VerifiedRemote::Finding>> VerifiedRemote::inspect_for(EventLoop& loo
 }
 
 Task<Status> VerifiedRemote::check_change(EventLoop& loop, std::string path, Deadline deadline) {
+  STROM_CO_TRY(co_await discover_original(loop, path, deadline));
   if (belongs_to_original(path)) {
     co_return make_error(ErrorCode::kStorage,
                          "refused to write {}, which belongs to the cluster from which this one was copied; "
@@ -256,26 +284,26 @@ Task<Result<fs::Content>> VerifiedRemote::upload(EventLoop& loop, fs::Copy copy,
 }
 
 Task<Status> VerifiedRemote::remove(EventLoop& loop, std::string path, Deadline deadline) {
-  if (belongs_to_original(path)) co_return Status();
   Status done = co_await check_change(loop, path, deadline);
+  if (belongs_to_original(path)) co_return Status();
   if (done.ok()) done = co_await inner_->remove(loop, path, deadline);
   co_return failed_deletions_.record(path, false, std::move(done));
 }
 
 Task<Status> VerifiedRemote::remove_all(EventLoop& loop, std::string directory, Deadline deadline) {
+  Status done = co_await check_change(loop, directory, deadline);
   if (belongs_to_original(directory)) {
     log_info("server", "keeping remote files of the original cluster directory={}", directory);
     co_return Status();
   }
-  Status done = co_await check_change(loop, directory, deadline);
   if (done.ok()) done = co_await inner_->remove_all(loop, directory, deadline);
   co_return failed_deletions_.record(directory, true, std::move(done));
 }
 
 Task<Status> VerifiedRemote::remove_known(EventLoop& loop, std::string directory,
                                           std::vector<std::string> names, Deadline deadline) {
-  if (belongs_to_original(directory)) co_return Status();
   Status done = co_await check_change(loop, directory, deadline);
+  if (belongs_to_original(directory)) co_return Status();
   if (done.ok()) done = co_await inner_->remove_known(loop, directory, std::move(names), deadline);
   co_return failed_deletions_.record(directory, true, std::move(done));
 }

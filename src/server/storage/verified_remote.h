@@ -7,6 +7,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -109,6 +110,7 @@ class VerifiedRemote final : public fs::FileSystem {
   using Finding = std::optional<Mismatch>;
 
   bool belongs_to_original(const std::string& path) const;
+  async::Task<Status> discover_original(async::EventLoop& loop, std::string path, async::Deadline deadline);
   std::optional<std::string> root_of(const std::string& path) const;
   async::Task<Result<Finding>> inspect(async::EventLoop& loop, std::string root, async::Deadline deadline);
   async::Task<Result<Finding>> inspect_for(async::EventLoop& loop, const std::string& path, std::string root,
@@ -123,11 +125,12 @@ class VerifiedRemote final : public fs::FileSystem {
   const std::unique_ptr<fs::FileSystem> inner_;
   Identity& identity_;
   StoreActivity activity_;
-  std::vector<std::string> original_roots_;
   std::string backup_root_;
   FailedDeletions failed_deletions_;
   mutable std::mutex mutex_;
   std::map<std::string, Root> roots_;
+  std::vector<std::string> original_roots_;
+  std::set<std::string> examined_roots_;
 };
 
 }  // namespace strom::server
