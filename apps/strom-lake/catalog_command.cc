@@ -134,6 +134,12 @@ Result<process::Message> run_dropped_request(const process::Message& request) {
   std::optional<model::TableId> table;
   if (request.contains("table_id")) table = model::TableId(request.at("table_id").get<int64_t>());
   const std::string op = request.at("op");
+  if (op == "vacate") {
+    process::Message response;
+    response["location"] =
+        STROM_TRY(tier::vacate_lake_name(*warehouse.catalog, dropped, warehouse.store->uuid()));
+    return response;
+  }
   if (op != "purge-orphan" &&
       (!table || std::ranges::count(dropped.tables, *table, &model::DroppedLakes::Table::id) == 0))
     return make_error(ErrorCode::kInvalidConfig, "the request names none of its dropped tables");

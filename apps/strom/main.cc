@@ -39,7 +39,7 @@ int main(int argc, char** argv) {
       {"doctor", add_doctor_command(app)},
       {"demo", add_demo_command(app)},
       {"database", add_database_command(app)},
-      {"table", add_table_command(app)},
+      {"table", with_table_restore(app, add_table_command(app))},
       {"partition", add_partition_command(app)},
       {"user", add_user_command(app)},
       {"group", add_group_command(app)},

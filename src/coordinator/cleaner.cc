@@ -60,6 +60,7 @@ bool Cleaner::is_due(const std::string& name, const model::Garbage& garbage) con
     return !is_kept(coordinator_.state(), snapshot->bucket.table);
   const auto* table = std::get_if<model::TableGarbage>(&garbage);
   if (table == nullptr) return true;
+  if (clock_.wall_ms() < table->not_before.value) return false;
   // A replica that is not gone yet may be writing a snapshot.
   const auto& deletions = coordinator_.state().deletions;
   auto first = deletions.lower_bound({table->table, table->partition});

@@ -17,9 +17,10 @@ class Cleaner {
   using AwaitDeletions = std::function<async::Task<Status>(async::Deadline)>;
 
   // All outlive it. `files` is the remote directory. `await_deletions` is null if it deletes at once.
-  Cleaner(async::EventLoop& loop, Coordinator& coordinator, fs::FileSystem& files, NumbersFiles& numbers,
-          AwaitDeletions await_deletions)
+  Cleaner(async::EventLoop& loop, const Clock& clock, Coordinator& coordinator, fs::FileSystem& files,
+          NumbersFiles& numbers, AwaitDeletions await_deletions)
       : loop_(loop),
+        clock_(clock),
         coordinator_(coordinator),
         files_(files),
         numbers_(numbers),
@@ -55,6 +56,7 @@ class Cleaner {
   async::Task<Result<std::set<std::string>>> shared_files_in_use(TableBucket bucket);
 
   async::EventLoop& loop_;
+  const Clock& clock_;
   Coordinator& coordinator_;
   fs::FileSystem& files_;
   NumbersFiles& numbers_;

@@ -15,7 +15,7 @@ Remote::Remote(async::Runtime& runtime, async::EventLoop& loop, fs::FileSystem& 
       coordinator_(coordinator),
       config_(std::move(config)),
       numbers_(runtime, loop, files),
-      cleaner_(loop, coordinator, files, numbers_, config_.await_deletions),
+      cleaner_(loop, runtime.clock(), coordinator, files, numbers_, config_.await_deletions),
       leases_(runtime, coordinator, numbers_, [this] { cleaner_.look_for_surplus(); }),
       producers_(runtime, coordinator, numbers_, config_.producers_kept_for),
       scope_(loop) {}

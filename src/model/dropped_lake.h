@@ -31,11 +31,13 @@ enum class DroppedLakeAction : uint8_t {
   kMoveBack,
   kPurge,
   kPurgeOrphan,  // of a table that this cluster has dropped without an entry
+  kVacate,       // moves it out of the way of a restored table
 };
 
 struct DroppedLakeOutcome {
   std::optional<TableId> orphan = std::nullopt;  // the one that was purged
   bool is_unstamped = false;  // A purge has left a lake table with rows, since it names no owner.
+  std::string location = {};  // kVacate: for the new lake table, unless the catalog can choose one
 };
 
 }  // namespace strom::model

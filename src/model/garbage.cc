@@ -39,6 +39,10 @@ struct Write {
     Json json{{"version", 1}, {"kind", "table"}, {"table_id", garbage.table.value}};
     if (garbage.partition) json["partition_id"] = garbage.partition->value;
     json["directories"] = garbage.directories;
+    if (garbage.attempt.empty()) return json;
+    json["attempt"] = garbage.attempt;
+    json["not_before"] = garbage.not_before.value;
+    json["first_partition_id"] = garbage.first_partition.value;
     return json;
   }
   Json operator()(const NumbersGarbage& garbage) const {
@@ -68,8 +72,12 @@ Result<Garbage> parse_garbage(std::string_view text) {
                                    STROM_TRY(object.text("metadata_path"))});
   }
   if (kind == "table") {
-    return Garbage(TableGarbage{TableId(STROM_TRY(object.int64("table_id"))), STROM_TRY(partition_of(object)),
-                                STROM_TRY(object.texts("directories"))});
+    TableGarbage table{TableId(STROM_TRY(object.int64("table_id"))), STROM_TRY(partition_of(object)),
+                       STROM_TRY(object.texts("directories"))};
+    table.attempt = STROM_TRY(object.optional_text("attempt")).value_or("");
+    table.not_before = Timestamp(STROM_TRY(object.optional_int64("not_before")).value_or(kNoTimestamp.value));
+    table.first_partition = PartitionId(STROM_TRY(object.optional_int64("first_partition_id")).value_or(0));
+    return Garbage(std::move(table));
   }
   if (kind == "lease") return Garbage(NumbersGarbage{NumbersKind::kLease, STROM_TRY(object.text("id"))});
   if (kind == "producer")

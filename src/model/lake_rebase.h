@@ -31,8 +31,6 @@ struct LakeRebase {
   std::string description = {};
   std::map<std::string, std::string> objects = {};  // kImport: the URI in the copy, by a lake file's path
 };
-std::string description_path = {};
-};
 
 struct LakeRebased {
   int64_t files = 0;  // that the snapshot needs

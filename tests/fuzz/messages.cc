@@ -7,6 +7,7 @@
 #include "rpc/messages/produce_log.h"
 #include "rpc/proto/access.pb.h"
 #include "rpc/proto/acl.pb.h"
+#include "rpc/proto/attach_table.pb.h"
 #include "rpc/proto/backup.pb.h"
 #include "rpc/proto/backup_copy.pb.h"
 #include "rpc/proto/cluster.pb.h"

@@ -14,15 +14,6 @@ namespace {
 
 constexpr uint64_t kMaxLastRows = 1'000'000;
 
-// Reads a timestamp, or a time before `now` such as -10min, as milliseconds since 1970.
-std::optional<int64_t> parse_point_in_time(std::string_view given, model::Timestamp now) {
-  if (const auto time = text::parse_timestamp(given, true); time.ok()) return time->millis;
-  if (!is_relative_time(given)) return std::nullopt;
-  const auto age = parse_duration(given.substr(1));
-  if (!age.ok()) return std::nullopt;
-  return std::max<int64_t>(0, now.value - age->count());
-}
-
 void add_choice_options(CLI::App& command, ScanArguments& arguments) {
   add_list(command, "--columns", arguments.columns, "Comma-separated list of columns to print, in order.");
   command
@@ -88,6 +79,14 @@ void add_warehouse_options(CLI::App& command, ScanArguments& arguments) {
 }
 
 }  // namespace
+
+std::optional<int64_t> parse_point_in_time(std::string_view given, model::Timestamp now) {
+  if (const auto time = text::parse_timestamp(given, true); time.ok()) return time->millis;
+  if (!is_relative_time(given)) return std::nullopt;
+  const auto age = parse_duration(given.substr(1));
+  if (!age.ok()) return std::nullopt;
+  return std::max<int64_t>(0, now.value - age->count());
+}
 
 bool is_relative_time(std::string_view text) { return text.starts_with('-') && text.back() > '9'; }
 

@@ -50,4 +50,7 @@ Result<std::optional<int64_t>> scan_time(const ScanArguments& arguments, model::
 Result<std::optional<format::Predicate>> scan_filter(const ScanArguments& arguments,
                                                      const model::TableInfo& table);
 
+// Reads a timestamp, or a time before `now` such as -10min, as milliseconds since 1970.
+std::optional<int64_t> parse_point_in_time(std::string_view given, model::Timestamp now);
+
 }  // namespace strom::app

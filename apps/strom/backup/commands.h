@@ -10,5 +10,7 @@ Command add_backup_command(CLI::App& app);
 std::pair<CLI::App*, Command> add_restore_command(CLI::App& cluster);
 std::pair<CLI::App*, Command> add_list_copy_command(CLI::App& backup);
 std::pair<CLI::App*, Command> add_verify_copy_command(CLI::App& backup);
+// Adds `restore` to `strom table`, whose other subcommands `others` runs.
+Command with_table_restore(CLI::App& app, Command others);
 
 }  // namespace strom::app

@@ -1,4 +1,5 @@
-// strom cluster restore: rebuilds the metadata of a stopped standalone server or cluster.
+// strom cluster restore: rebuilds the metadata of a stopped standalone server or cluster, or makes a new one
+// from a backup copy.
 #include <filesystem>
 #include <set>
 
@@ -19,6 +20,7 @@
 #include "server/backup/restore_copy.h"
 #include "server/storage/remote_storage.h"
 #include "strom/backup/commands.h"
+#include "strom/backup/new_cluster.h"
 #include "strom/server/private_files.h"
 
 namespace strom::app {
@@ -31,6 +33,7 @@ struct RestoreArguments {
   std::vector<std::string> configs;
   std::vector<std::string> overrides;
   std::vector<int32_t> servers;
+  CopyArguments copy;
   bool dry_run = false;
   bool accept_loss = false;
   bool take_over = false;
@@ -70,6 +73,8 @@ class RestoreRun {
     STROM_TRY(open_storage());
     return store == metastore::StoreKind::kEmbedded ? restore_standalone() : restore_cluster();
   }
+  // Returns null without --from.
+  const CopySource* source() const { return new_cluster_ ? &*new_cluster_->source : nullptr; }
 
  private:
   template <class F>
@@ -88,10 +93,11 @@ class RestoreRun {
 
   const RestoreArguments& arguments_;
   const Options options_;
-  async::SystemRuntime runtime_{{.shards = 1, .pool_threads = 1}};
+  async::SystemRuntime runtime_{{.shards = 1, .pool_threads = 8, .remote_threads = 8}};
   std::unique_ptr<fs::FileSystem> files_;
   backup::RestoreRequest request_;
   backup::Nodes existing_;
+  std::optional<NewCluster> new_cluster_;
 };
 
 Status RestoreRun::open_storage() {
@@ -102,21 +108,28 @@ Status RestoreRun::open_storage() {
   request_.backup_root = STROM_TRY(backup::backup_root(options_, *files_));
   request_.data_dirs = STROM_TRY(data_dirs(options_));
   request_.locations = backup::written_locations(options_, *files_);
+  request_.lakes = backup::lake_locations(options_, *files_);
   request_.now = model::Timestamp(runtime_.clock().wall_ms());
   request_.take_over = arguments_.take_over;
   request_.accept_loss = arguments_.accept_loss;
   for (const int32_t id : arguments_.servers) request_.servers.emplace_back(id);
+  if (!arguments_.copy.from.empty())
+    new_cluster_.emplace(NewCluster{runtime_, *files_, options_, arguments_.copy, arguments_.dry_run});
   return {};
 }
 
 Result<backup::RestorePlan> RestoreRun::make_plan() {
-  return wait_for([&] { return backup::plan_restore(*files_, runtime_.loop(0), request_, existing_); });
+  if (new_cluster_) return new_cluster_->fill(request_, existing_);
+  backup::RestorePlan plan = STROM_TRY(
+      wait_for([&] { return backup::plan_restore(*files_, runtime_.loop(0), request_, existing_); }));
+  return plan;
 }
 
 // A forgotten address of the store must not turn a cluster's backup into a standalone server.
 Result<backup::RestorePlan> RestoreRun::make_standalone_plan() {
   const std::vector own{model::ServerId(options_.get(option::kTabletServerId))};
   request_.standalone = own[0];
+  if (new_cluster_ && request_.servers.empty()) request_.servers = own;
   if (request_.servers == own) return make_plan();
   if (!request_.servers.empty()) {
     return make_error(
@@ -139,6 +152,7 @@ Result<backup::RestorePlan> RestoreRun::make_standalone_plan() {
 }
 
 Result<backup::RestorePlan> RestoreRun::take_over(backup::RestorePlan plan) {
+  if (new_cluster_) return plan;  // Nothing has run on its directories, so nothing needs a fence.
   auto taken = wait_for([&] {
     return backup::take_over_backup(*files_, runtime_.loop(0), request_, existing_, std::move(plan));
   });
@@ -228,7 +242,11 @@ Status restore_from_backup(const RestoreArguments& arguments) {
   Report report(arguments.output, stdout);
   report.fact("cluster", plan.cluster);
   report.fact("target", target);
-  report.fact("checkpoint", plan.checkpoint ? Json(plan.checkpoint->number) : Json());
+  if (run.source() != nullptr) {
+    run.source()->describe(report);
+  } else {
+    report.fact("checkpoint", plan.checkpoint ? Json(plan.checkpoint->number) : Json());
+  }
   report.fact("restored", !arguments.dry_run);
   report.begin_list("tables", {"table", "buckets", "recovery_point", "remote_offsets"});
   for (const backup::RestoredTable& table : plan.tables) {
@@ -248,13 +266,12 @@ Status restore_from_backup(const RestoreArguments& arguments) {
 std::pair<CLI::App*, Command> add_restore_command(CLI::App& cluster) {
   auto arguments = std::make_shared<RestoreArguments>();
   CLI::App* command = cluster.add_subcommand(
-      "restore", "Rebuild the metadata of a stopped cluster or standalone server from remote storage.");
-  add_repeated(*command, "--config", arguments->configs,
-               "A server's configuration file; may be repeated. With strom.etcd.endpoints or "
-               "zookeeper.address, a cluster is restored.")
-      ->check(CLI::ExistingFile);
-  add_repeated(*command, "-D", arguments->overrides,
-               "Set an option (key=value), taking precedence over the configuration file; may be repeated.");
+      "restore",
+      "Restore a stopped cluster or standalone server from remote storage, or a new one from a copy.");
+  add_config_options(*command, arguments->configs, arguments->overrides,
+                     "A server's configuration file; may be repeated. With strom.etcd.endpoints or "
+                     "zookeeper.address, a cluster is restored.");
+  CLI::Option* from = add_copy_options(*command, arguments->copy);
   command
       ->add_option(
           "--servers", arguments->servers,
@@ -265,9 +282,11 @@ std::pair<CLI::App*, Command> add_restore_command(CLI::App& cluster) {
                     "Verify the backup and print each table's recovery point, without changing anything.");
   command->add_flag("--accept-loss", arguments->accept_loss,
                     "Restore what is left although files of the backup are missing or corrupt.");
-  command->add_flag("--take-over", arguments->take_over,
-                    "If remote.data.dir is a copy, use the original cluster's other directories and its "
-                    "lake. The original must never run again.");
+  command
+      ->add_flag("--take-over", arguments->take_over,
+                 "If remote.data.dir is a copy, use the original cluster's other directories and its "
+                 "lake. The original must never run again.")
+      ->excludes(from);
   add_output_option(*command, arguments->output);
   return {command, [=] { return run_command(*command, [&] { return restore_from_backup(*arguments); }); }};
 }

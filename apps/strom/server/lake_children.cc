@@ -29,6 +29,7 @@ process::Message dropped_lakes_member(const model::DroppedLakes& dropped) {
 
 Result<model::DroppedLakeOutcome> dropped_lake_response(const process::Message& response) {
   model::DroppedLakeOutcome outcome{.is_unstamped = response.value("unstamped", false)};
+  outcome.location = response.value("location", "");
   if (response.contains("orphan")) outcome.orphan = model::TableId(response.at("orphan").get<int64_t>());
   return outcome;
 }
@@ -146,7 +147,7 @@ Task<Status> LakeChildren::apply(coordinator::LakeOperation operation, model::Pr
 
 Task<Result<model::DroppedLakeOutcome>> LakeChildren::apply_to_dropped(
     coordinator::DroppedLakeOperation operation, model::Properties options, async::Deadline deadline) {
-  constexpr std::string_view kActions[] = {"move-back", "purge", "purge-orphan"};  // in the order of the enum
+  constexpr std::string_view kActions[] = {"move-back", "purge", "purge-orphan", "vacate"};  // as in the enum
   process::Message request{{"op", kActions[static_cast<size_t>(operation.action)]},
                            {"dropped", dropped_lakes_member(operation.dropped)}};
   if (operation.table) request["table_id"] = operation.table->value;

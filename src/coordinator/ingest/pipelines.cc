@@ -138,6 +138,11 @@ Pipelines::Owners Pipelines::other_owners(const model::Pipeline& pipeline,
   return owners;
 }
 
+Task<Status> Pipelines::skip_source_ids(int64_t count) {
+  const auto turn = co_await writes_.next();
+  co_return co_await store_.skip_source_ids(count);
+}
+
 // Stores nothing if it returns owners. The caller holds a turn of writes_.
 Task<Result<Pipelines::Owners>> Pipelines::store_checkpoint(PipelineRunner& runner,
                                                             model::PipelineCheckpoint checkpoint) {

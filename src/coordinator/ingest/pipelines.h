@@ -26,6 +26,9 @@ class Pipelines {
   Result<std::vector<model::PipelineStatus>> list(const std::optional<std::string>& name) const;
   async::Task<Result<model::PipelineSync>> sync(std::string name, model::PipelineSync wait);
   async::Task<Result<model::IngestOrders>> heartbeat(model::IngestHeartbeat heartbeat);
+  // Keeps new pipelines from the source IDs of another cluster's first `count`, which a restored log may
+  // have.
+  async::Task<Status> skip_source_ids(int64_t count);
   // See client::ingest_warning().
   std::optional<std::string> reader_warning(const TablePath& table) const;
   // Fails if the topic feeds a primary-key table, whose updates more partitions could reorder.

@@ -74,6 +74,13 @@ int32_t PipelineStore::next_source_ids() {
          model::kSourceIdsPerPipeline;
 }
 
+Task<Status> PipelineStore::skip_source_ids(int64_t count) {
+  if (count <= counter_) co_return Status();
+  counter_ = count;
+  co_return co_await commit(
+      {Operation::put(std::string(kPipelineCounterNode), model::encode_counter(count))});
+}
+
 Task<Status> PipelineStore::create(const StoredPipeline& stored) {
   const model::Pipeline& pipeline = stored.pipeline;
   Operation checkpoint = STROM_CO_TRY(checkpoint_write(pipeline.name, stored.checkpoint));

@@ -26,6 +26,8 @@ class PipelineStore {
 
   // Returns the first ID of the next block. A block recurs after 4,095 calls.
   int32_t next_source_ids();
+  // Raises the counter of those blocks to at least `count`.
+  async::Task<Status> skip_source_ids(int64_t count);
   async::Task<Status> create(const StoredPipeline& stored);
   async::Task<Status> put(const model::Pipeline& pipeline);
   // kRecordTooLarge if the checkpoint exceeds a limit.

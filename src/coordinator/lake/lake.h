@@ -78,6 +78,10 @@ class Lake {
   async::Task<Status> submit_ddl(Event event, std::string client = {});
   // Submits the event once the table's lake table, if it has one, is back under its name.
   async::Task<Status> submit_undrop(UndropTable event, std::string client);
+  // Makes room for the lake table of a table that is being restored, unless `dry_run`. Returns nothing if no
+  // dropped table has had that name, and otherwise DroppedLakeOutcome::location.
+  async::Task<Result<std::optional<std::string>>> vacate(TablePath lake_path, model::LakeFormat format,
+                                                         bool dry_run);
   // Deletes a dropped table's lake table, and then its entry, whose data is deleted already.
   async::Task<Result<model::DroppedLakeOutcome>> purge_dropped(TableId table, std::string client);
   // Fails if the lake table of this table, which may be dropped, may still be another cluster's.

@@ -108,6 +108,18 @@ Task<Status> Lake::submit_undrop(UndropTable event, std::string client) {
   co_return co_await coordinator_.submit(std::move(event), std::move(client));
 }
 
+Task<Result<std::optional<std::string>>> Lake::vacate(TablePath lake_path, model::LakeFormat format,
+                                                      bool dry_run) {
+  const auto deadline = catalog_deadline();
+  const auto turn = co_await catalog_.next();
+  model::DroppedLakes lakes = STROM_CO_TRY(co_await dropped_lakes(std::move(lake_path), format));
+  if (lakes.tables.empty()) co_return std::optional<std::string>();
+  if (dry_run) co_return std::optional(std::string());
+  const DroppedLakeOutcome outcome = STROM_CO_TRY(
+      co_await apply_to_dropped({DroppedLakeAction::kVacate, std::move(lakes), std::nullopt}, deadline));
+  co_return std::optional(outcome.location);
+}
+
 Status Lake::check_purge(TableId table) const {
   const State& state = coordinator_.state();
   if (const TableState* live = state.find_table(table); live != nullptr && live->lake)

@@ -8,6 +8,7 @@
 #include "base/contains.h"
 #include "coordinator/restore_election.h"
 #include "model/assignment.h"
+#include "model/garbage.h"
 #include "model/node_paths.h"
 #include "model/table_options.h"
 #include "server/access/secret_properties.h"
@@ -162,6 +163,9 @@ Status Merge::add_table(Subject subject, const Nodes& file) {
         "table {} lacks the secret properties {}; set them with `strom table alter`", path, omitted));
   }
   nodes_[node] = table.to_json();
+  // The base may have only the reservation of a table that was restored from a copy.
+  nodes_.erase(
+      node_paths::garbage(model::garbage_name(model::TableGarbage{table.table_id, std::nullopt, {}})));
   nodes_.merge(subtree(file, node_paths::schemas(path)));
   for (const auto& [counter, data] : subtree(file, node_paths::auto_increment_counters(path)))
     STROM_TRY(raise_counter(counter, STROM_TRY(counter_of(file, counter))));

@@ -1,4 +1,5 @@
 // What the coordinator changes.
+#include "server/coordinator/attach_table.h"
 #include "server/coordinator/dropped_apis.h"
 #include "server/coordinator/truncate_log.h"
 #include "server/core/handlers.h"
@@ -11,6 +12,7 @@ void serve_coordinator_apis(rpc::Dispatcher& dispatcher, Services& services) {
   serve_drop_database(dispatcher, services);
   serve_create_table(dispatcher, services);
   serve_create_group_table(dispatcher, services);
+  serve_attach_table(dispatcher, services);
   serve_alter_table(dispatcher, services);
   serve_drop_table(dispatcher, services);
   serve_dropped_tables(dispatcher, services);

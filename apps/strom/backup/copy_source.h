@@ -1,0 +1,55 @@
+// CopySource: the checkpoint of a backup copy from which a command restores, and the steps that `cluster
+// restore --from` and `table restore` share. Blocks; the command's thread.
+#pragma once
+
+#include <CLI/CLI.hpp>
+
+#include "async/run_blocking.h"
+#include "async/system_runtime.h"
+#include "cli/output/report.h"
+#include "server/backup/restore_files.h"
+
+namespace strom::app {
+
+struct CopyArguments {
+  std::string from;
+  std::string at;
+};
+
+// Adds --from and --at, and returns the first.
+CLI::Option* add_copy_options(CLI::App& command, CopyArguments& arguments);
+// Adds --config and -D.
+void add_config_options(CLI::App& command, std::vector<std::string>& files,
+                        std::vector<std::string>& overrides, std::string help);
+
+class CopySource {
+ public:
+  // `options` are those of the cluster that gets the tables. Without --at, it reads the checkpoint
+  // `preferred` if the copy still has it, or else the newest. `runtime` outlives the result.
+  static Result<CopySource> open(async::Runtime& runtime, const CopyArguments& arguments,
+                                 const Options& options,
+                                 std::optional<model::Timestamp> preferred = std::nullopt);
+
+  const vault::Vault& vault() const { return vault_; }
+  const vault::Checkpoint& checkpoint() const { return checkpoint_; }
+
+  // These two show their progress on a terminal. See CopiedTables.
+  Result<std::vector<std::string>> verify(server::backup::CopiedTables& tables) const;
+  Status write(server::backup::CopiedTables& tables) const;
+  // Creates the lake tables, or with `dry_run` only checks that their names are free.
+  Status import_lakes(const Options& options, const std::string& remote_root,
+                      std::vector<model::LakeRebase> imports, bool dry_run) const;
+  // Adds the facts that say which state is restored.
+  void describe(Report& report) const;
+
+ private:
+  CopySource(async::EventLoop& loop, std::string address, vault::Vault vault)
+      : loop_(loop), address_(std::move(address)), vault_(std::move(vault)) {}
+
+  async::EventLoop& loop_;
+  std::string address_;
+  vault::Vault vault_;
+  vault::Checkpoint checkpoint_;
+};
+
+}  // namespace strom::app
