@@ -25,12 +25,14 @@ using sql::SandboxRequest;
   const auto session =
       open_session({.servers = request.server, .login = {.resolved = rpc::take_login(options)}});
   if (!session.ok()) end_query(request, sql::query_failure(session.error()));
+  QueryWarnings warnings;
   const query::Source source{
       .runtime = (*session)->runtime(),
       .connection = (*session)->connection(),
       .options = std::move(options),
       .merge_bytes = std::min(size_t{64} << 20, static_cast<size_t>(request.scan_memory_bytes) / 2 /
                                                     async::read_resource_limits().cpu_cores),
+      .warn = [&warnings](const std::string& text) { warnings.add(text); },
       .delegated = true};
   const auto engine = sql::SqlEngine::open(source, {.database = request.database,
                                                     .sandbox = true,
@@ -38,7 +40,7 @@ using sql::SandboxRequest;
                                                     .write = request.write,
                                                     .acknowledged = &limits.acknowledged()});
   if (!engine.ok()) end_query(request, Error{sql::kQueryFailed, engine.error().message});
-  const Result<std::string> response = respond_to_query(request, parameters, **engine, limits);
+  const Result<std::string> response = respond_to_query(request, parameters, **engine, limits, warnings);
   end_query(request, response.ok() ? response : limits.explain(response.error()));
 }
 

@@ -3,6 +3,7 @@
 #include <arrow/record_batch.h>
 #include <arrow/type.h>
 
+#include "base/contains.h"
 #include "batch_sink.h"
 #include "json/json.h"
 #include "printed_values.h"
@@ -133,8 +134,20 @@ Status stream_description(SandboxStatement& statement) {
 
 }  // namespace
 
+void QueryWarnings::add(const std::string& text) {
+  constexpr size_t kMaxWarnings = 20;
+  const std::scoped_lock lock(mutex_);
+  if (texts_.size() < kMaxWarnings && !contains(texts_, text)) texts_.push_back(text);
+}
+
+std::vector<std::string> QueryWarnings::all() const {
+  const std::scoped_lock lock(mutex_);
+  return texts_;
+}
+
 Result<std::string> respond_to_query(const SandboxRequest& request, const std::string& parameters,
-                                     sql::SqlEngine& engine, QueryLimits& limits) {
+                                     sql::SqlEngine& engine, QueryLimits& limits,
+                                     const QueryWarnings& warnings) {
   const auto begin = std::chrono::steady_clock::now();
   const std::vector<std::string> statements = STROM_TRY(engine.split(request.sql)).statements;
   if (statements.size() != 1) {
@@ -158,6 +171,7 @@ Result<std::string> respond_to_query(const SandboxRequest& request, const std::s
   if (statement.parameters.given) return make_error(sql::kQueryInvalid, "parameters need the format arrow");
   sql::SqlResult result = STROM_TRY(engine.execute(statement.text));
   nlohmann::json response = STROM_TRY(json_response(result, request.row_limit));
+  if (const auto texts = warnings.all(); !texts.empty()) response["warnings"] = texts;
   response["elapsed_ms"] =
       std::chrono::duration_cast<Millis>(std::chrono::steady_clock::now() - begin).count();
   return json::print(response) + '\n';

@@ -293,6 +293,7 @@ export interface Values extends Result, Incomplete {}
 export interface SqlResult extends Result {
   /** The acknowledged rows of a write, and null for a query. */
   changed_rows: Int64 | null;
+  warnings: string[];
   elapsed_ms: number;
 }
 

@@ -71,6 +71,7 @@ Response query_response(const process::Captured& child, Millis elapsed, std::str
                         {"rows", std::move(result["rows"])},
                         {"truncated", member(result, "truncated") == true},
                         {"changed_rows", member(result, "changed_rows")},
+                        {"warnings", result.contains("warnings") ? result["warnings"] : Json::array()},
                         {"elapsed_ms", elapsed.count()}});
 }
 

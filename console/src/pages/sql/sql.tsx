@@ -5,7 +5,7 @@ import type { Session, SqlResult } from "../../api/types";
 import { duration, latency, plural } from "../../lib/format";
 import { PAGE_SIZE, setQuery } from "../../lib/router";
 import type { Theme } from "../../lib/theme";
-import { Badge, Card, Empty, Notice, PageHeader } from "../../ui/basics";
+import { Badge, Card, Empty, Notice, PageHeader, Sentences } from "../../ui/basics";
 import { Pager } from "../../ui/grid";
 import { Icon } from "../../ui/icon";
 import { CsvButton, ResultGrid } from "../../ui/result_grid";
@@ -98,7 +98,18 @@ function Finished({ result, view }: { result: SqlResult; view: View }) {
 }
 
 function Outcome({ run, write, view }: { run: Run; write: boolean; view: View }) {
-  if (run.state === "finished") return <Finished result={run.result} view={view} />;
+  if (run.state === "finished") {
+    return (
+      <>
+        {run.result.warnings.length > 0 && (
+          <Notice tone="warn" title={plural(run.result.warnings.length, "warning")}>
+            <Sentences items={run.result.warnings} />
+          </Notice>
+        )}
+        <Finished result={run.result} view={view} />
+      </>
+    );
+  }
   if (run.state === "running") return <p class="loading">Running…</p>;
   if (run.state === "cancelled") {
     return (
