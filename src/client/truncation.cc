@@ -14,6 +14,12 @@ namespace {
 
 constexpr int kPartitionsPerTruncation = 16;
 
+Task<Result<bool>> has_lake_snapshot(Connection& connection, model::TableInfo table, Deadline deadline) {
+  if (!table.options.lake_enabled && !table.options.lake_format) co_return false;
+  LakeClient lake(connection);
+  co_return STROM_CO_TRY(co_await lake.readable_record(std::move(table), deadline)).node.latest() != nullptr;
+}
+
 class LogTruncation {
  public:
   LogTruncation(Connection& connection, model::TableInfo table, Deadline deadline)
@@ -156,10 +162,18 @@ Task<Result<PartitionPurge>> purge_partition(Connection& connection, model::Tabl
   co_return purge;
 }
 
-Task<Result<bool>> has_lake_snapshot(Connection& connection, model::TableInfo table, Deadline deadline) {
-  if (!table.options.lake_enabled && !table.options.lake_format) co_return false;
-  LakeClient lake(connection);
-  co_return STROM_CO_TRY(co_await lake.readable_record(std::move(table), deadline)).node.latest() != nullptr;
+Task<std::optional<std::string>> kept_rows_warning(Connection& connection, model::TableInfo table,
+                                                   std::string remedy, Deadline deadline) {
+  const Result<bool> has_rows = co_await has_lake_snapshot(connection, table, deadline);
+  if (has_rows.ok() ? !*has_rows : !table.options.lake_enabled) co_return std::nullopt;
+  if (!table.options.lake_enabled) {
+    co_return fmt::format(
+        "the lake of {} is disabled and keeps its rows; queries return them again once {} is true",
+        table.path, model::kLakeEnabledKey);
+  }
+  co_return fmt::format(
+      "the lake of {} keeps the partition's tiered rows, which queries still return; to remove them, {}",
+      table.path, remedy);
 }
 
 }  // namespace strom::client

@@ -19,6 +19,9 @@ async::Task<Status> check_truncation(Connection& connection, model::TableInfo ta
 async::Task<Result<int64_t>> truncate_table(Connection& connection, model::TableInfo table,
                                             async::Deadline deadline);
 
+// How long a caller that can be cancelled waits for a removal from the lake.
+inline constexpr auto kRemovalTimeout = std::chrono::hours(12);
+
 struct PartitionPurge {
   bool dropped = false;   // The servers had the partition.
   int64_t lake_rows = 0;  // These were removed from the lake.
@@ -29,8 +32,9 @@ struct PartitionPurge {
 async::Task<Result<PartitionPurge>> purge_partition(Connection& connection, model::TableInfo table,
                                                     model::PartitionSpec spec, async::Deadline deadline);
 
-// Whether a lake snapshot of the table is registered, also if its lake is disabled now.
-async::Task<Result<bool>> has_lake_snapshot(Connection& connection, model::TableInfo table,
-                                            async::Deadline deadline);
+// The warning for a user who has dropped a partition, if the lake may still have rows of it. `remedy` says
+// how to purge it. The warning for a disabled lake has no remedy, and applies to any deletion.
+async::Task<std::optional<std::string>> kept_rows_warning(Connection& connection, model::TableInfo table,
+                                                          std::string remedy, async::Deadline deadline);
 
 }  // namespace strom::client

@@ -198,7 +198,7 @@ class Planner {
     if (partition.bucket_count == 0 || in_lake == 0 || in_lake == partition.bucket_count) return {};
     return make_error(
         ErrorCode::kInvalidTable,
-        "partition {} of {} has {} bucket{}, but {} in the lake; drop it from the lake table, or "
+        "partition {} of {} has {} bucket{}, but {} in the lake; replace it with INSERT OVERWRITE, or "
         "use --no-lake to read only what the servers hold",
         name, table_.path, partition.bucket_count, partition.bucket_count == 1 ? "" : "s", in_lake);
   }

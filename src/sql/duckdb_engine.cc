@@ -104,6 +104,7 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
  private:
   const SqlOptions& options() const override { return options_; }
   SqlCatalog& catalog() override { return catalog_; }
+  columnar::Batch& parameters() override { return parameters_; }
 
   Result<SqlResult> query(const std::string& text) override {
     auto result = run(text);

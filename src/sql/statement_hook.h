@@ -4,6 +4,7 @@
 
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "sql/sql_catalog.h"
 #include "sql/sql_engine.h"
@@ -22,11 +23,26 @@ class StatementContext {
   // of the statement. Hooks do not see it, and a cancellation stays in effect.
   virtual Result<SqlResult> query(const std::string& text) = 0;
   virtual Result<SqlDescription> describe_query(const std::string& text) = 0;
+  // The parameter values of the statement, or null. A query must use all of them.
+  virtual columnar::Batch& parameters() = 0;
   // Whether DuckDB itself has a table or view of this name. No result may be open.
   virtual Result<bool> is_local(const SqlName& name) = 0;
   // The path that the name has in the cluster, whether or not that table exists. Nullopt if the name is in a
   // catalog or schema of DuckDB, or is unqualified after USE of one. No result may be open.
   virtual Result<std::optional<model::TablePath>> resolve(const SqlName& name) = 0;
+};
+
+// While this exists, the context's queries get no parameter values.
+class WithoutParameters {
+ public:
+  explicit WithoutParameters(StatementContext& context)
+      : context_(context), saved_(std::exchange(context.parameters(), nullptr)) {}
+  WithoutParameters(const WithoutParameters&) = delete;
+  ~WithoutParameters() { context_.parameters() = std::move(saved_); }
+
+ private:
+  StatementContext& context_;
+  columnar::Batch saved_;
 };
 
 class StatementHook {

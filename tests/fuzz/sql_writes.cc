@@ -1,5 +1,6 @@
 #include "tests/fuzz/sql_writes.h"
 
+#include "sql/write/row_condition.h"
 #include "sql/write/table_definition.h"
 #include "sql/write/write_statement.h"
 
@@ -37,6 +38,9 @@ void sql_writes(ByteView input) {
     for (const sql::SqlExpression& value : change->values) check_self_contained(value.text);
     check_self_contained(change->from);
     check_self_contained(change->condition);
+    if (const auto condition = sql::parse_row_condition(change->condition, {"a", "b"}, "t"); condition.ok()) {
+      for (const sql::ConditionConstant& constant : condition->constants) check_self_contained(constant.text);
+    }
   } else if (const auto* create = std::get_if<sql::CreateTableStatement>(&*body)) {
     check_self_contained(create->query);
     (void)sql::table_descriptor(*create);
@@ -50,6 +54,8 @@ std::vector<Buffer> sql_write_seeds() {
       {"WITH a(x) AS (SELECT 1) INSERT INTO db.t (a, \"b\") VALUES (-1.5e3, E'\\''), (?, $q$;$q$) -- c",
        "UPDATE t AS x SET a = b IS DISTINCT FROM 1, (c, d) = (DEFAULT, [1, 2]) FROM u WHERE /* c */ x.k = $1",
        "DELETE FROM t USING u WHERE k IN (FROM v);",
+       "DELETE FROM t WHERE NOT (a IN (1, ?) OR -2 < t.b) AND b BETWEEN f(?) AND 'x' OR a IS NOT TRUE PURGE",
+       "INSERT OVERWRITE t PARTITION (p = 'x') FROM u",
        "COPY t (a) FROM 'f.csv.gz' (HEADER false, DELIMITER ';')",
        "CREATE TABLE IF NOT EXISTS t (n INT AUTO_INCREMENT COMMENT 'c', m MAP<CHAR(2), STRUCT(x TIME[])>)",
        "CREATE TABLE t (k INT8, p TEXT, PRIMARY KEY (k, p)) PARTITIONED BY (p) DISTRIBUTED BY (k)",

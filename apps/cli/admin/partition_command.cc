@@ -3,6 +3,7 @@
 #include "cli/commands.h"
 #include "cli/output/listing.h"
 #include "cli/session.h"
+#include "client/truncation.h"
 
 namespace strom::app {
 
@@ -16,6 +17,7 @@ struct Arguments {
   std::string table;
   std::vector<std::string> values;  // key=value
   bool ignore = false;              // --if-exists, --if-not-exists
+  bool purge = false;
 };
 
 Status list(const Arguments& arguments, Session& session) {
@@ -44,11 +46,33 @@ Status create(const Arguments& arguments, Session& session) {
   return session.ask(&Admin::create_partition, path, spec, if_exists);
 }
 
+Status purge(const Arguments& arguments, Session& session, const model::TableInfo& table,
+             const model::PartitionSpec& spec) {
+  client::Connection& connection = session.connection();
+  const client::PartitionPurge purged = STROM_TRY(session.run([&](async::Deadline) {
+    return client::purge_partition(connection, table, spec,
+                                   async::Deadline::after(connection.loop(), client::kRemovalTimeout));
+  }));
+  if (purged.dropped || purged.lake_rows > 0 || arguments.ignore) return {};
+  fmt::print(stderr, "warning: neither the servers nor the lake have partition {} of {}\n", spec.to_string(),
+             table.path);
+  return {};
+}
+
 Status drop(const Arguments& arguments, Session& session) {
   const auto path = STROM_TRY(parse_table(arguments.table));
   const auto spec = STROM_TRY(parse_partition(arguments.values));
   const auto if_missing = arguments.ignore ? client::IfMissing::kIgnore : client::IfMissing::kFail;
-  return session.ask(&Admin::drop_partition, path, spec, if_missing);
+  const auto table = session.ask(&Admin::table, path);
+  if (arguments.purge && !table.ok()) return table.error();
+  if (arguments.purge && table->options.lake_enabled) return purge(arguments, session, *table, spec);
+  Status dropped = session.ask(&Admin::drop_partition, path, spec, if_missing);
+  if (!table.ok() || (!dropped.ok() && dropped.code() != ErrorCode::kPartitionNotExists)) return dropped;
+  const auto warning = session.run([&](async::Deadline until) {
+    return client::kept_rows_warning(session.connection(), *table, "repeat the command with --purge", until);
+  });
+  if (warning) fmt::print(stderr, "warning: {}\n", *warning);
+  return dropped;
 }
 
 CLI::App* add(CLI::App& group, std::string name, std::string what, std::string values, Arguments& arguments) {
@@ -73,8 +97,10 @@ Command add_partition_command(CLI::App& app) {
   add_output_option(*list_app, arguments->output);
   CLI::App* create_app = add(*group, "create", "Create a partition.", all, *arguments);
   create_app->add_flag("--if-not-exists", arguments->ignore, "Succeed if the partition already exists.");
-  CLI::App* drop_app = add(*group, "drop", "Drop a partition with all its data.", all, *arguments);
+  CLI::App* drop_app = add(*group, "drop", "Drop a partition and its rows on the servers.", all, *arguments);
   drop_app->add_flag("--if-exists", arguments->ignore, "Succeed if the partition does not exist.");
+  drop_app->add_flag("--purge", arguments->purge,
+                     "Also remove the partition's rows from the lake, even if it was dropped earlier.");
 
   return choose({with_session(list_app, arguments, list), with_session(create_app, arguments, create),
                  with_session(drop_app, arguments, drop)});

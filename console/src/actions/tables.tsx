@@ -131,14 +131,16 @@ export function CreatePartitionForm({ table, onClose }: TableFormProps) {
 }
 
 export function DropPartitionForm({ table, name, onClose }: TableFormProps & { name: string }) {
+  const [purge, setPurge] = useState(false);
   const run = async () => {
-    await send("DELETE", apiUrl(["tables", table.database, table.table, "partitions", name]));
-    return { title: `Dropped the partition ${name}` };
+    const url = apiUrl(["tables", table.database, table.table, "partitions", name], purge ? { purge: "true" } : undefined);
+    const { warnings } = await send<Warned>("DELETE", url);
+    return { title: `Dropped the partition ${name}`, warnings };
   };
   return (
     <ActionForm title={`Drop the partition ${name}`} verb="Drop" confirm={name} run={run} onClose={onClose}>
       <p>{`This permanently deletes the partition and its rows from ${tableName(table)}.`}</p>
-      {table.lake_format && <p>Rows that were tiered stay in the lake.</p>}
+      {table.lake_format && <Check label="Also remove its tiered rows from the lake" checked={purge} onChange={setPurge} />}
     </ActionForm>
   );
 }

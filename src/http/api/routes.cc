@@ -78,7 +78,8 @@ constexpr ApiRoute kSlowApiRoutes[] = {
     {"POST", "/api/v1/dropped-tables/{database}/{table}/undrop", kDropTable, undrop_table},
     {"DELETE", "/api/v1/dropped-tables/{database}/{table}", kDropTable, purge_table, true},
     {"POST", "/api/v1/tables/{database}/{table}/partitions", kWriteTable, create_partition},
-    {"DELETE", "/api/v1/tables/{database}/{table}/partitions/{partition}", kWriteTable, drop_partition},
+    {"DELETE", "/api/v1/tables/{database}/{table}/partitions/{partition}", kWriteTable, drop_partition, false,
+     true},
     {"POST", "/api/v1/tables/{database}/{table}/sync", kWriteTable, start_sync}};
 
 // Ignoring `partition=…` in a DELETE would drop more than the caller meant.

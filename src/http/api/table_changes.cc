@@ -2,6 +2,7 @@
 #include "admin/lake_worker.h"
 #include "admin/property_hints.h"
 #include "base/display_text.h"
+#include "client/truncation.h"
 #include "http/api/json_body.h"
 #include "http/api/routes.h"
 #include "http/api/table_bodies.h"
@@ -10,6 +11,9 @@
 namespace strom::http {
 
 namespace {
+
+// A purge waits for a tiering round.
+constexpr async::Duration kPartitionPurgeTimeout = std::chrono::minutes(10);
 
 client::IfExists if_exists_of(bool if_not_exists) {
   return if_not_exists ? client::IfExists::kIgnore : client::IfExists::kFail;
@@ -84,10 +88,25 @@ ApiTask drop_partition(ApiCall& call) {
   const std::string& name = call.request.path_parameters.at("partition");
   const auto table = STROM_CO_TRY(co_await partitioned_table(call));
   const auto partition = STROM_CO_TRY(model::ResolvedPartition::from_name(table.partition_keys, name));
-  auto cluster = STROM_CO_TRY(co_await call.admin());
-  STROM_CO_TRY(
-      co_await cluster.drop_partition(table.path, partition.spec(), client::IfMissing::kFail, call.deadline));
-  co_return Json::object({{"partition", name}});
+  const bool purge = STROM_CO_TRY(call.choice("purge", {"false", "true"})) == "true";
+  client::Connection& connection = *STROM_CO_TRY(co_await call.session.connection(call.deadline));
+  std::vector<std::string> warnings;
+  if (purge && table.options.lake_enabled) {
+    const auto until =
+        async::Deadline::after(call.session.loop(), kPartitionPurgeTimeout, call.deadline.stop);
+    const auto purged =
+        STROM_CO_TRY(co_await client::purge_partition(connection, table, partition.spec(), until));
+    if (!purged.dropped && purged.lake_rows == 0)
+      warnings.emplace_back("neither the servers nor the lake have the partition");
+  } else {
+    auto cluster = STROM_CO_TRY(co_await call.admin());
+    STROM_CO_TRY(co_await cluster.drop_partition(table.path, partition.spec(), client::IfMissing::kFail,
+                                                 call.deadline));
+    auto warning = co_await client::kept_rows_warning(connection, table, "repeat the request with purge=true",
+                                                      call.deadline);
+    if (warning) warnings.push_back(*std::move(warning));
+  }
+  co_return Json::object({{"partition", name}, {"warnings", warnings}});
 }
 
 ApiTask start_sync(ApiCall& call) {

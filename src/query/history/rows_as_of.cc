@@ -120,7 +120,7 @@ class AsOfPlanner {
     return make_error(
         ErrorCode::kInvalidTable,
         "partition {} of {} has another bucket count in the lake ({}) than on the servers ({}); "
-        "drop it from the lake table, or use --no-lake to read only what the servers hold",
+        "replace it with INSERT OVERWRITE, or use --no-lake to read only what the servers hold",
         buckets.front().partition.value_or(""), table_.path, in_lake, buckets.front().bucket_count);
   }
 

@@ -22,17 +22,6 @@ constexpr Millis kMaxConflictPause{128};
 // If more selected keys than this are missing from the servers, they were not all just deleted.
 constexpr size_t kMaxMissingKeys = 100'000;
 
-// Whether the lake may have current rows that the servers lack.
-Result<bool> lake_may_have_more(const query::Source& source, const model::TableInfo& table) {
-  if (!source.use_lake || !table.options.lake_enabled) return false;
-  if (table.is_partitioned() || table.options.kv_ttl) return true;
-  client::LakeClient lake(source.connection);
-  const auto record =
-      source.ask([&](client::Admin&, async::Deadline until) { return lake.readable_record(table, until); });
-  if (!record.ok()) return write_failure(record.error());
-  return model::has_lake_only_rows(record->node, false);
-}
-
 // The versioned merge engine would ignore a row whose version is below the stored one.
 Status check_versions(const WritePlan& plan, const TableRows& rows) {
   const model::TableInfo& table = plan.table;
@@ -173,12 +162,19 @@ class ChangeRun {
     rows = std::move(kept);
     if (missing.empty()) return {};
     if (!lake_has_more_) return existing_.check_not_misrouted(std::move(missing));
-    if (options_.on_lake_only) return options_.on_lake_only(missing);
+    if (options_.on_lake_only) {
+      STROM_TRY(existing_.check_not_misrouted(std::move(missing)));
+      return options_.on_lake_only();
+    }
     for (const format::RowValue& key : missing) STROM_TRY(on_missing(key));
     return {};
   }
 
   Status only_in_lake(const format::RowValue& key) const {
+    if (!options_.lake_only_reason.empty()) {
+      return make_error(kQueryInvalid, "the row with the key {} is only in the lake; {}",
+                        excerpt(format::debug_text(key)), options_.lake_only_reason);
+    }
     return make_error(
         kQueryInvalid,
         "the row of {} with the key {} is only in the lake, where it cannot be changed; narrow the "
@@ -198,6 +194,16 @@ class ChangeRun {
 };
 
 }  // namespace
+
+Result<bool> lake_may_have_more(const query::Source& source, const model::TableInfo& table) {
+  if (!source.use_lake || !table.options.lake_enabled) return false;
+  if (table.is_partitioned() || table.options.kv_ttl) return true;
+  client::LakeClient lake(source.connection);
+  const auto record =
+      source.ask([&](client::Admin&, async::Deadline until) { return lake.readable_record(table, until); });
+  if (!record.ok()) return write_failure(record.error());
+  return model::has_lake_only_rows(record->node, false);
+}
 
 Result<WriteOutcome> change_rows(StatementContext& context, const ClusterStatement& statement,
                                  const WriteControl& control, const ChangeOptions& options) {

@@ -14,10 +14,14 @@ namespace strom::sql {
 struct ChangeOptions {
   bool utc = true;  // See RowConverter::make().
   StagedRows::Limits limits = {};
-  // If this is set, it gets the keys of selected rows that the servers lack but the lake may have, before
-  // any row is sent, and they are left out. Otherwise a row that is only in the lake fails the statement.
-  std::function<Status(const TableRows& keys)> on_lake_only = nullptr;
+  // If this is set, selected rows that the servers lack but the lake may have are left out, and it is called
+  // before any row is sent. Otherwise a row that is only in the lake fails the statement.
+  std::function<Status()> on_lake_only = nullptr;
+  std::string lake_only_reason = {};  // for that error: why a DELETE cannot remove such a row
 };
+
+// Whether the lake may have current rows that the servers lack.
+Result<bool> lake_may_have_more(const query::Source& source, const model::TableInfo& table);
 
 // An error of the Result means that no row was sent.
 Result<WriteOutcome> change_rows(StatementContext& context, const ClusterStatement& statement,

@@ -123,6 +123,21 @@ Status take_selection(SqlCursor& in, SqlCursor::Phrase joining, ChangeStatement&
   return change.condition.empty() ? in.unexpected("a condition") : Status();
 }
 
+// Removes PURGE from the end of a condition, unless it is an operand there.
+bool take_final_purge(std::string_view& condition) {
+  std::optional<SqlCursor> in = SqlCursor::open(condition);
+  if (!in) return false;
+  while (in->peek(2).kind != Lexeme::Kind::kEnd) in->go_to(in->position() + 1);
+  const Lexeme previous = in->peek();
+  const bool ends_operand =
+      previous.kind == Lexeme::Kind::kSymbol
+          ? previous.is_any_of(") ] }")
+          : !previous.is_any_of("and or not in like ilike glob to from escape zone collate");
+  if (!ends_operand || !in->peek(1).is_any_of("purge")) return false;
+  condition = {condition.begin(), previous.text.end()};
+  return true;
+}
+
 }  // namespace
 
 Result<std::string_view> parse_inner_query(SqlCursor& in) {
@@ -139,6 +154,7 @@ Result<std::string_view> parse_inner_query(SqlCursor& in) {
 Result<InsertStatement> parse_insert(SqlCursor& in) {
   InsertStatement insert;
   if (in.take("AS")) STROM_TRY(in.name());
+  if (in.next_is("PARTITION (") && in.take("PARTITION")) insert.partition = STROM_TRY(parse_partition(in));
   insert.by_name = !in.take("BY POSITION") && in.take("BY NAME");
   if (!insert.by_name && in.next_is("(") && !starts_query(in)) insert.columns = STROM_TRY(in.name_list());
   if (in.next_is("DEFAULT VALUES"))
@@ -169,8 +185,11 @@ Result<ChangeStatement> parse_update(SqlCursor& in) {
 
 Result<ChangeStatement> parse_delete(SqlCursor& in) {
   ChangeStatement removal;
+  const auto take_purge = [&] { return in.peek(1).kind == Lexeme::Kind::kEnd && in.take("PURGE"); };
+  removal.purge = take_purge();
   STROM_TRY(take_alias(in, removal));
   STROM_TRY(take_selection(in, "USING", removal));
+  removal.purge = removal.purge || take_purge() || take_final_purge(removal.condition);
   return removal;
 }
 

@@ -115,22 +115,6 @@ Result<std::string> take_option_value(SqlCursor& in) {
   return sign + std::string(value.text);
 }
 
-Result<model::PartitionSpec> take_partition(SqlCursor& in) {
-  const size_t begin = in.position();
-  const model::Properties values = STROM_TRY(parse_option_list(in));
-  const size_t end = in.position();
-  // An option takes a word as its text, but here a word such as current_date would look like an expression.
-  for (in.go_to(begin); in.position() < end; in.go_to(in.position() + 1)) {
-    const Lexeme::Kind next = in.peek(1).kind;
-    if (!in.next_is("=") || in.next_is_any({"= TRUE", "= FALSE"}) ||
-        (next != Lexeme::Kind::kWord && next != Lexeme::Kind::kQuotedName))
-      continue;
-    in.skip();
-    return in.unexpected("a string, a number, TRUE or FALSE as a partition's value");
-  }
-  return model::PartitionSpec{{values.begin(), values.end()}};
-}
-
 // Takes a column as ADD and MODIFY define it.
 Result<model::AddColumn> take_placed_column(SqlCursor& in, AlterTableStatement& alter) {
   CreateTableStatement parsed;
@@ -202,6 +186,22 @@ Result<model::Properties> parse_option_list(SqlCursor& in) {
   return options;
 }
 
+Result<model::PartitionSpec> parse_partition(SqlCursor& in) {
+  const size_t begin = in.position();
+  const model::Properties values = STROM_TRY(parse_option_list(in));
+  const size_t end = in.position();
+  // An option takes a word as its text, but here a word such as current_date would look like an expression.
+  for (in.go_to(begin); in.position() < end; in.go_to(in.position() + 1)) {
+    const Lexeme::Kind next = in.peek(1).kind;
+    if (!in.next_is("=") || in.next_is_any({"= TRUE", "= FALSE"}) ||
+        (next != Lexeme::Kind::kWord && next != Lexeme::Kind::kQuotedName))
+      continue;
+    in.skip();
+    return in.unexpected("a string, a number, TRUE or FALSE as a partition's value");
+  }
+  return model::PartitionSpec{{values.begin(), values.end()}};
+}
+
 Result<CreateTableStatement> parse_create_table(SqlCursor& in) {
   CreateTableStatement create;
   if (in.take("(")) {
@@ -235,7 +235,8 @@ Result<AlterTableStatement> parse_alter_table(SqlCursor& in) {
     auto& partition = in.next_is("ADD") ? alter.add_partition : alter.drop_partition;
     alter.conditional = !in.next_is_any({"ADD PARTITION", "DROP PARTITION"});
     in.take_until({"("});
-    partition = STROM_TRY(take_partition(in));
+    partition = STROM_TRY(parse_partition(in));
+    alter.purge = alter.drop_partition && in.take("PURGE");
   } else {
     STROM_TRY(take_column_action(in, alter));
   }

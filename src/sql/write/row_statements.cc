@@ -18,9 +18,10 @@ constexpr int64_t kDefaultSandboxBytes = int64_t{1} << 30;
 
 class RowStatement {
  public:
-  RowStatement(StatementContext& context, const ClusterStatement& statement)
+  RowStatement(StatementContext& context, const ClusterStatement& statement, const WriteExtension& extension)
       : context_(context),
         statement_(statement),
+        extension_(extension),
         control_{context.catalog().source(), &context.catalog().cancelled(), context.options().acknowledged} {
   }
 
@@ -55,7 +56,8 @@ class RowStatement {
     const model::TableInfo& table = *statement_.table;
     const bool utc = STROM_TRY(is_utc(table.schema.columns()));
     if (std::holds_alternative<ChangeStatement>(statement_.body))
-      return change_rows(context_, statement_, control_, {utc, limits()});
+      return change_rows(context_, statement_, control_,
+                         {utc, limits(), extension_.on_lake_only, extension_.lake_only_reason});
     StatementRows rows = STROM_TRY(open_rows(context_, statement_));
     const WritePlan plan = STROM_TRY(plan_of(statement_, table, rows.targets));
     // A missing right should not be found only after a long query.
@@ -63,6 +65,7 @@ class RowStatement {
     STROM_TRY(writer.open());
     StagedWrite write(control_, plan, limits());
     STROM_TRY(write.stage(std::move(rows.batches), std::move(rows.targets), utc));
+    if (extension_.before_send) STROM_TRY(extension_.before_send(write.partitions()));
     return write.send(writer, table);
   }
 
@@ -115,6 +118,7 @@ class RowStatement {
 
   StatementContext& context_;
   const ClusterStatement& statement_;
+  const WriteExtension& extension_;
   const WriteControl control_;
 };
 
@@ -127,8 +131,9 @@ bool writes_rows(const ClusterStatement& statement) {
          std::holds_alternative<CopyStatement>(statement.body);
 }
 
-Result<int64_t> write_rows(StatementContext& context, const ClusterStatement& statement) {
-  return RowStatement(context, statement).run();
+Result<int64_t> write_rows(StatementContext& context, const ClusterStatement& statement,
+                           const WriteExtension& extension) {
+  return RowStatement(context, statement, extension).run();
 }
 
 Result<columnar::SchemaPtr> parameters_of_write(StatementContext& context,

@@ -2,14 +2,27 @@
 // becomes a query, whose result is staged and then written. Lives on: the engine's thread.
 #pragma once
 
+#include <functional>
+#include <set>
+
 #include "sql/statement_hook.h"
 #include "sql/write/schema_statements.h"
 
 namespace strom::sql {
 
+// Steps that a removal adds to a write. Their errors end it before any row is sent.
+struct WriteExtension {
+  // An INSERT calls this between staging and sending, with the names of its rows' partitions.
+  std::function<Status(const std::set<std::string>&)> before_send = nullptr;
+  // See ChangeOptions for these two.
+  std::function<Status()> on_lake_only = nullptr;
+  std::string lake_only_reason = {};
+};
+
 bool writes_rows(const ClusterStatement& statement);
 // Returns the number of acknowledged rows. An error's message states it too.
-Result<int64_t> write_rows(StatementContext& context, const ClusterStatement& statement);
+Result<int64_t> write_rows(StatementContext& context, const ClusterStatement& statement,
+                           const WriteExtension& extension = {});
 // Binds the statement's query without running it.
 Result<columnar::SchemaPtr> parameters_of_write(StatementContext& context, const ClusterStatement& statement);
 

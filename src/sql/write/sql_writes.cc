@@ -6,6 +6,8 @@
 #include <arrow/scalar.h>
 
 #include "base/display_text.h"
+#include "sql/write/overwrite.h"
+#include "sql/write/removals.h"
 #include "sql/write/row_statements.h"
 #include "sql/write/schema_statements.h"
 #include "sql/write/show_create.h"
@@ -62,9 +64,14 @@ class WriteHook final : public StatementHook {
     if (statement->head.verb == HookVerb::kShowCreateTable)
       return std::optional(STROM_TRY(result_of_show_create(*statement->table)));
     STROM_TRY(check_no_transaction());
+    if (deletes_rows(*statement))
+      return std::optional(result_of_write(STROM_TRY(delete_rows(context_, *statement))));
+    if (overwrites_or_names_partition(*statement))
+      return std::optional(result_of_write(STROM_TRY(overwrite_rows(context_, *statement))));
     if (writes_rows(*statement))
       return std::optional(result_of_write(STROM_TRY(write_rows(context_, *statement))));
-    STROM_TRY(change_schema(context_.catalog(), *statement));
+    STROM_TRY(drops_partition(*statement) ? drop_partition(context_, *statement)
+                                          : change_schema(context_.catalog(), *statement));
     return std::optional(result_of_write(std::nullopt));
   }
 
@@ -76,7 +83,9 @@ class WriteHook final : public StatementHook {
     if (writes_rows(*statement)) {
       description.schema = count_schema();
       description.types = {"BIGINT"};
-      description.parameters = STROM_TRY(parameters_of_write(context_, *statement));
+      description.parameters =
+          STROM_TRY(deletes_rows(*statement) ? parameters_of_deletion(context_, *statement)
+                                             : parameters_of_write(context_, *statement));
     }
     return std::optional(std::move(description));
   }

@@ -20,6 +20,8 @@ Result<CreateTableStatement> parse_create_table(SqlCursor& in);
 Result<AlterTableStatement> parse_alter_table(SqlCursor& in);
 // Takes `(key = value, …)`.
 Result<model::Properties> parse_option_list(SqlCursor& in);
+// The same, with only strings, numbers and booleans as values.
+Result<model::PartitionSpec> parse_partition(SqlCursor& in);
 
 // parse_types.cc. Takes a type in DuckDB's or Flink's spelling, without a final NOT NULL.
 Result<model::DataType> parse_sql_type(SqlCursor& in, std::vector<std::string>& warnings);

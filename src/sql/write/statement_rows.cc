@@ -4,10 +4,13 @@
 #include <numeric>
 
 #include <arrow/array.h>
+#include <arrow/array/util.h>
 #include <arrow/record_batch.h>
 #include <arrow/scalar.h>
 
+#include "base/contains.h"
 #include "base/display_text.h"
+#include "columnar/arrow_status.h"
 #include "sql/write/change_inputs.h"
 
 namespace strom::sql {
@@ -62,13 +65,45 @@ Status take_header(StatementRows& rows, const model::TableInfo& table) {
   return {};
 }
 
+// Without a list of columns, a row either has all of them or lacks those that the PARTITION clause gives.
+Result<std::vector<size_t>> insert_targets(const model::TableInfo& table, const InsertStatement& insert,
+                                           size_t count) {
+  const std::vector<size_t> given = STROM_TRY(partition_positions(table, insert.partition));
+  if (!given.empty() && insert.columns.empty()) {
+    if (auto all = positional_targets(table, {}, count + given.size()); all.ok()) {
+      std::erase_if(*all, [&](size_t position) { return contains(given, position); });
+      return all;
+    }
+  }
+  return positional_targets(table, insert.columns, count);
+}
+
+// Adds a column of strings for each value of the PARTITION clause that the rows lack.
+Status add_partition_values(StatementRows& rows, const model::TableInfo& table,
+                            const InsertStatement& insert) {
+  const std::vector<size_t> given = STROM_TRY(partition_positions(table, insert.partition));
+  for (size_t i = 0; i < given.size(); ++i) {
+    if (contains(rows.targets, given[i])) continue;
+    rows.targets.push_back(given[i]);
+    rows.batches = [value = insert.partition.entries[i].second,
+                    rest = std::move(rows.batches)]() mutable -> Result<columnar::Batch> {
+      const columnar::Batch batch = STROM_TRY(rest());
+      if (batch == nullptr) return batch;
+      const auto column = STROM_TRY(
+          columnar::from_arrow(arrow::MakeArrayFromScalar(arrow::StringScalar(value), batch->num_rows())));
+      return columnar::from_arrow(batch->AddColumn(batch->num_columns(), "partition", column));
+    };
+  }
+  return {};
+}
+
 Status find_targets(StatementRows& rows, const ClusterStatement& statement) {
   const auto count = static_cast<size_t>(rows.schema->num_fields());
   if (const auto* insert = std::get_if<InsertStatement>(&statement.body);
       insert != nullptr && rows.targets.empty()) {
     rows.targets = STROM_TRY(
         insert->by_name ? find_sql_columns(statement.table->schema.columns(), rows.schema->field_names())
-                        : positional_targets(*statement.table, insert->columns, count));
+                        : insert_targets(*statement.table, *insert, count));
   } else if (const auto* copy = std::get_if<CopyStatement>(&statement.body)) {
     rows.targets = STROM_TRY(positional_targets(*statement.table, copy->columns, count));
     if (!copy->parquet && !copy->header) return take_header(rows, *statement.table);
@@ -91,7 +126,7 @@ Result<WriteQuery> insert_query(const ClusterStatement& statement, const InsertS
                       "OR REPLACE needs a primary key and no merge engine; use a plain INSERT");
   }
   if (insert.values.empty()) return WriteQuery{std::string(insert.query)};
-  const auto targets = STROM_TRY(positional_targets(table, insert.columns, insert.values.front().size()));
+  const auto targets = STROM_TRY(insert_targets(table, insert, insert.values.front().size()));
   return values_query(insert, table, targets, use, value_types);
 }
 
@@ -102,7 +137,7 @@ Result<std::vector<std::string>> types_of_values(StatementContext& context,
   const auto* insert = std::get_if<InsertStatement>(&statement.body);
   if (insert == nullptr || insert->values.empty()) return types;
   const model::TableInfo& table = *statement.table;
-  const auto targets = STROM_TRY(positional_targets(table, insert->columns, insert->values.front().size()));
+  const auto targets = STROM_TRY(insert_targets(table, *insert, insert->values.front().size()));
   const std::string query = value_types_query(*insert, table, targets);
   if (query.empty()) return types;
   auto result = context.query(with_common_tables(statement.head.with, query));
@@ -128,6 +163,19 @@ Result<std::vector<size_t>> positional_targets(const model::TableInfo& table,
   if (targets.size() == count) return targets;
   return make_error(kQueryInvalid, "expected {} values in each row for {}, found {}", targets.size(),
                     table.path, count);
+}
+
+Result<std::vector<size_t>> partition_positions(const model::TableInfo& table,
+                                                const model::PartitionSpec& spec) {
+  std::vector<size_t> positions;
+  for (const auto& [key, value] : spec.entries) {
+    const size_t position = STROM_TRY(find_sql_column(table.schema.columns(), key));
+    if (!contains(table.partition_keys, table.schema.columns()[position].name))
+      return make_error(kQueryInvalid, "column {} is no partition key of {}", excerpt(key), table.path);
+    if (contains(positions, position)) return make_error(kQueryInvalid, "duplicate key '{}'", excerpt(key));
+    positions.push_back(position);
+  }
+  return positions;
 }
 
 Result<WritePlan> plan_of(const ClusterStatement& statement, const model::TableInfo& table,
@@ -172,6 +220,8 @@ Result<StatementRows> open_rows(StatementContext& context, const ClusterStatemen
     STROM_TRY(check_exportable(result->schema->field(static_cast<int>(i))->name(), result->types[i]));
   StatementRows rows{result->schema, std::move(result->rows), std::move(query.targets)};
   STROM_TRY(find_targets(rows, statement));
+  if (const auto* insert = std::get_if<InsertStatement>(&statement.body))
+    STROM_TRY(add_partition_values(rows, *statement.table, *insert));
   return rows;
 }
 

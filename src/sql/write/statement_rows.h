@@ -28,5 +28,8 @@ Result<WritePlan> plan_of(const ClusterStatement& statement, const model::TableI
 // Returns the targets of `count` values that are given by position, for the columns `names` or else for all.
 Result<std::vector<size_t>> positional_targets(const model::TableInfo& table,
                                                const std::vector<std::string>& names, size_t count);
+// Returns the position of each key of a PARTITION clause.
+Result<std::vector<size_t>> partition_positions(const model::TableInfo& table,
+                                                const model::PartitionSpec& spec);
 
 }  // namespace strom::sql

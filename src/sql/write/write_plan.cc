@@ -99,7 +99,8 @@ Result<WritePlan> WritePlan::make(TableInfo table, Action action, std::vector<si
     return make_error(kQueryInvalid, "{} is a Kafka topic, which only Kafka clients can write", table.path);
   if (action != Action::kInsert && !table.has_primary_key()) {
     return make_error(kQueryInvalid,
-                      "{} has no primary key and is append-only; its rows cannot be updated or deleted",
+                      "{} has no primary key and is append-only; its rows cannot be updated, but INSERT "
+                      "OVERWRITE replaces them",
                       table.path);
   }
   WritePlan plan{.table = std::move(table), .action = action, .given = std::move(given)};

@@ -36,11 +36,11 @@ std::optional<Verb> take_row_verb(SqlCursor& in, StatementHead& head) {
   if (in.take("UPDATE")) return Verb::kUpdate;
   if (in.take("DELETE FROM")) return Verb::kDelete;
   head.replace = in.take("INSERT OR REPLACE INTO");
-  if (head.replace || in.take("INSERT INTO")) return Verb::kInsert;
+  head.overwrite = !head.replace && in.take("INSERT OVERWRITE");
+  if (head.overwrite && !in.take("INTO")) in.take("TABLE");
+  if (head.replace || head.overwrite || in.take("INSERT INTO")) return Verb::kInsert;
   if (in.take("INSERT OR IGNORE INTO")) {
     head.refusal = "INSERT OR IGNORE is not supported; leave out the existing keys with an ANTI JOIN";
-  } else if (in.take("INSERT OVERWRITE")) {
-    head.refusal = "INSERT OVERWRITE is not supported; delete the rows or drop the partition first";
   } else if (in.take("MERGE INTO")) {
     head.refusal = "MERGE is not supported; use INSERT, which upserts, UPDATE … FROM and DELETE … USING";
   } else {

@@ -47,6 +47,7 @@ struct StatementHead {
   std::string_view refusal = {};  // why Strom's tables do not support the statement, if they do not
   bool conditional = false;       // IF EXISTS or IF NOT EXISTS
   bool replace = false;           // OR REPLACE
+  bool overwrite = false;         // INSERT OVERWRITE
   bool schema = false;            // It says SCHEMA instead of DATABASE.
 };
 
@@ -60,6 +61,7 @@ struct SqlExpression {
 struct InsertStatement {
   std::vector<std::string> columns;
   bool by_name = false;
+  model::PartitionSpec partition;  // of the PARTITION clause
   std::string_view query;
   std::vector<std::vector<SqlExpression>> values;  // the rows, if the query is a VALUES list and nothing else
 };
@@ -71,6 +73,7 @@ struct ChangeStatement {
   std::vector<SqlExpression> values;  // one for each of `columns`
   std::string_view from;              // the tables after FROM or USING
   std::string_view condition;
+  bool purge = false;  // The lake's files are rewritten without any version of the rows.
 };
 
 struct CopyStatement {
@@ -104,6 +107,7 @@ struct AlterTableStatement {
   std::vector<std::string> reset;
   std::optional<model::PartitionSpec> add_partition;
   std::optional<model::PartitionSpec> drop_partition;
+  bool purge = false;        // The dropped partition's rows leave the lake too.
   bool conditional = false;  // IF EXISTS or IF NOT EXISTS, of the column or partition
   std::vector<std::string> warnings;
 };

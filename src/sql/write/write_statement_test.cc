@@ -95,6 +95,24 @@ TEST(WriteStatement, AcceptsWhatResemblesARefusal) {
     EXPECT_EQ(refusal_of(text), "accepted") << text;
 }
 
+TEST(WriteStatement, PurgeEndsADeleteUnlessItIsAnOperand) {
+  const std::vector<std::tuple<const char*, const char*, bool>> cases{
+      {"DELETE FROM t PURGE", "", true},
+      {"DELETE FROM t x purge", "", true},
+      {"DELETE FROM t WHERE a IN (1) /* c */ PURGE;", "a IN (1)", true},
+      {"DELETE FROM t WHERE purge purge", "purge", true},
+      {"DELETE FROM t WHERE a IS NULL PURGE", "a IS NULL", true},
+      {"DELETE FROM t purge WHERE purge.a", "purge.a", false},
+      {"DELETE FROM t WHERE purge", "purge", false},
+      {"DELETE FROM t WHERE a AND NOT purge", "a AND NOT purge", false},
+      {"DELETE FROM t WHERE a = t.purge", "a = t.purge", false}};
+  for (const auto& [text, condition, purge] : cases) {
+    const auto change = std::get<ChangeStatement>(parsed(text).value());
+    EXPECT_EQ(change.condition, condition) << text;
+    EXPECT_EQ(change.purge, purge) << text;
+  }
+}
+
 TEST(WriteStatement, UnicodeSpacesSeparateWords) {
   for (const char* space : {"\u00a0", "\u2000", "\u200b", "\u202f", "\u205f", "\u2060", "\u3000", "\ufeff"}) {
     const std::string text = fmt::format("DELETE{0}FROM{0}t{0}AS{0}x{0}WHERE{0}größe{0}", space);

@@ -17,6 +17,7 @@ import paimon_readers
 from harness import find, poll
 from lake import FORMATS
 from lake_site import started_site
+from restoring import storage
 
 site = pytest.fixture(started_site, params=FORMATS, name="site")
 OTHER_KEYS = 1_000_000  # the second engine's keys start here
@@ -252,6 +253,16 @@ def test_the_lake_never_loses_or_hides_a_row(site):
 @pytest.mark.parametrize("keyed", [False, True])
 def test_the_lake_never_loses_or_hides_a_row_over_many_seeds(site, keyed, seed):
     play(site, keyed, seed, steps=40, with_java=seed == 5)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("seed", [8, 9])
+@pytest.mark.parametrize("keyed", [False, True])
+def test_a_table_from_a_backup_copy_loses_or_hides_no_row(site, keyed, seed):
+    site.server.stop()
+    shutil.rmtree(site.data)
+    site.server.with_options(storage(site.server.directory)).start()
+    play(site, keyed, seed, steps=25)
 
 
 @pytest.mark.full

@@ -96,6 +96,18 @@ def test_the_http_api_has_its_callers_rights(secured):
     assert "Permission Error" in query("bob", f"FROM read_parquet('{file}')")
 
 
+def test_emptying_a_log_needs_drop(secured):
+    admin, carol = User(secured, "admin", secured.ca), User(secured, "carol", secured.ca)
+    for table, arguments in {"plain": [], "by_value": ["--partition-by", "v"], "tiered": LAKE}.items():
+        admin.fill(table, ROWS, *arguments)
+        admin.grant("carol", "read,write", "--table", f"fluss.{table}")
+        for statement in (f"TRUNCATE {table}", f"INSERT OVERWRITE {table} VALUES (3, 'one')"):
+            assert "DROP" in carol.failure("sql", "--write", statement)
+        admin.grant("carol", "drop", "--table", f"fluss.{table}")
+        assert carol.rows("sql", "--write", f"TRUNCATE {table}") == [{"Count": 2}]
+        admin.strom("table", "drop", table)
+
+
 def test_queries_run_during_a_half_finished_certificate_rotation(secured, tmp_path):
     make_secrets(tmp_path / "new")
     certificate = secured.ca.with_name("tls.crt")

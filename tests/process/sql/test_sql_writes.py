@@ -181,7 +181,7 @@ def test_merge_engines_and_auto_increment(server):
         "UPDATE firsts SET s = ''": "first_row",
         "DELETE FROM numbered": "auto-increment",
         "INSERT INTO numbered VALUES (9, 9, '')": "the servers assign",
-        "TRUNCATE appended": "append-only",
+        "DELETE FROM appended": "append-only",
     }.items():
         assert reason in refused(server, statement), statement
     assert "a deleted row stays" in cli.run(server, "delete", "numbered", "7").stderr

@@ -39,6 +39,25 @@ def contains(text, *parts):
     assert all(part in text for part in parts), text
 
 
+def removals(connection, _, log, keyed):
+    """The log table has the keys 2 and 3 in d1 and, only in its lake, 4 in d2. The other table also has 1 in d1."""
+    with connection.cursor() as cursor:
+
+        def count(text, parameters):
+            cursor.executemany(text, parameters)
+            return cursor.rowcount
+
+        assert count(f"DELETE FROM {log} WHERE k IN (?, abs(?)) AND ? = v", [(2, -9, "old"), (3, 3, "other")]) == 1
+        assert count(f"INSERT OVERWRITE {log} PARTITION (day = 'd1') VALUES (?, ?)", [(7, "new")]) == 1
+        assert rows(connection, f"SELECT k FROM {log} ORDER BY k") == [(4,), (7,)]
+        cursor.execute(f"ALTER TABLE {log} DROP PARTITION (day = 'd2') PURGE")
+        assert rows(connection, f"TRUNCATE {log}") == [(1,)]
+        cursor.execute(f"ALTER TABLE {keyed} DROP PARTITION (day = 'd2')")
+        assert count(f"DELETE FROM {keyed} WHERE k > $2 AND v = $1", [("old", 2)]) == 2
+        assert count(f"INSERT OVERWRITE {keyed} SELECT ?::INT, 'd3', ''", [(8,)]) == 1
+        assert rows(connection, f"SELECT k FROM {keyed} UNION ALL SELECT k FROM {log}") == [(8,)]
+
+
 def catalog(connection, client):
     assert connection.adbc_get_info()["vendor_name"] == "Strom"
     assert connection.adbc_get_table_types() == ["TABLE"]

@@ -1,0 +1,254 @@
+#include "sql/write/removals.h"
+
+#include <arrow/record_batch.h>
+
+#include "base/parse_integer.h"
+#include "client/truncation.h"
+#include "query/union_scan.h"
+#include "sql/write/change_rows.h"
+#include "sql/write/exact_predicate.h"
+#include "sql/write/row_statements.h"
+#include "sql/write/write_plan.h"
+
+namespace strom::sql {
+
+using async::Deadline;
+using model::TableInfo;
+
+namespace {
+
+template <class T>
+async::Task<Status> store_result(async::Task<Result<T>> task, T* result) {
+  *result = STROM_CO_TRY(co_await std::move(task));
+  co_return Status();
+}
+
+void warn_of_removal(const query::Source& source, const std::string& text) {
+  if (source.warn) source.warn(text);
+}
+
+// DuckDB's own errors come first, since the condition may simply be wrong.
+Result<client::LakeRemoval> removal_of(StatementContext& context, const ClusterStatement& statement) {
+  const TableInfo& table = *statement.table;
+  const auto& change = std::get<ChangeStatement>(statement.body);
+  const auto unsupported = [&](const Error& reason) {
+    if (reason.code != kQueryInvalid) return reason;
+    return make_error(kQueryInvalid,
+                      "cannot delete rows from the lake of {}: {}; compare columns with constants, as in "
+                      "WHERE id IN (1, 2) AND day < DATE '2030-01-01'",
+                      table.path, reason.message);
+  };
+  if (!change.from.empty() || !statement.head.with.empty())
+    return unsupported({kQueryInvalid, "the statement has a join or a WITH clause"});
+  client::LakeRemoval removal{table};
+  if (!change.condition.empty()) {
+    if (auto bound = context.describe_query(selection_query(table, change)); !bound.ok()) {
+      const std::string& message = bound.error().message;
+      return Error{bound.code(), message.substr(0, message.rfind("\n\nLINE "))};
+    }
+    auto predicate = exact_predicate(context, table, change);
+    if (!predicate.ok()) return unsupported(predicate.error());
+    removal.where = *std::move(predicate);
+  }
+  return removal;
+}
+
+Result<int64_t> truncate_log_table(StatementContext& context, const TableInfo& table) {
+  const query::Source& source = context.catalog().source();
+  STROM_TRY(run_long_call(
+      context, [&](Deadline until) { return client::check_truncation(source.connection, table, until); }));
+  // Compaction and transactions leave offsets without a row. The user may lack the right to count.
+  std::optional<int64_t> counted;
+  if (table.is_topic() && !table.options.lake_enabled) {
+    const auto count =
+        query_string(context, fmt::format("SELECT count(*)::VARCHAR FROM ({})", selection_query(table, {})));
+    if (count.ok()) counted = parse_integer<int64_t>(*count);
+  }
+  int64_t rows = 0;
+  const Status truncated = run_long_call(context, [&](Deadline until) {
+    return store_result(client::truncate_table(source.connection, table, until), &rows);
+  });
+  if (!truncated.ok())
+    return in_context(truncated.error(), "{} may be partly truncated; repeat the statement", table.path);
+  warn_of_disabled_lake(source, table);
+  return counted.value_or(rows);
+}
+
+Status check_log_deletion(const ClusterStatement& statement) {
+  const TableInfo& table = *statement.table;
+  if (table.options.lake_enabled || statement.head.verb == StatementHead::Verb::kTruncate) return {};
+  return make_error(kQueryInvalid,
+                    "{} has neither a primary key nor a lake, and is append-only; use TRUNCATE or INSERT "
+                    "OVERWRITE, or drop a partition",
+                    table.path);
+}
+
+Result<int64_t> delete_log_rows(StatementContext& context, const ClusterStatement& statement) {
+  const TableInfo& table = *statement.table;
+  const query::Source& source = context.catalog().source();
+  STROM_TRY(check_log_deletion(statement));
+  STROM_TRY(check_lake_is_used(source, table));
+  if (statement.head.verb == StatementHead::Verb::kTruncate) return truncate_log_table(context, table);
+  const client::LakeRemoval removal = STROM_TRY(removal_of(context, statement));
+  STROM_TRY(check_removal(context, removal));
+  const auto removed = run_removal(context, removal);
+  if (!removed.ok())
+    return in_context(removed.error(), "the rows may or may not be deleted; repeat the statement");
+  if (removed->log_has_rows) {
+    warn_of_removal(source,
+                    fmt::format("queries of {} no longer return the rows, but its subscribers still get "
+                                "the records until they expire from the log ({})",
+                                table.path, model::kLogTtlKey));
+  }
+  return removed->rows;
+}
+
+// A statement that cannot remove rows from the lake fails only if it selects a row that needs that.
+Result<int64_t> delete_keyed_rows(StatementContext& context, const ClusterStatement& statement) {
+  const TableInfo& table = *statement.table;
+  const query::Source& source = context.catalog().source();
+  const bool purge = std::get<ChangeStatement>(statement.body).purge;
+  if (purge) STROM_TRY(check_lake_is_used(source, table));
+  if (purge) warn_of_disabled_lake(source, table);
+  STROM_TRY(WritePlan::make(table, WritePlan::Action::kDelete, {}));
+  if (!table.options.lake_enabled || (!purge && !STROM_TRY(lake_may_have_more(source, table))))
+    return write_rows(context, statement);
+  const Result<client::LakeRemoval> removal = removal_of(context, statement);
+  if (!removal.ok() && purge) return removal.error();
+  if (!removal.ok()) return write_rows(context, statement, {.lake_only_reason = removal.error().message});
+  bool removes = false;
+  const auto require_removal = [&] {
+    return std::exchange(removes, true) ? Status() : check_removal(context, *removal);
+  };
+  if (purge) STROM_TRY(require_removal());
+  const int64_t deleted = STROM_TRY(write_rows(context, statement, {.on_lake_only = require_removal}));
+  if (!removes) return deleted;
+  const auto removed = run_removal(context, *removal);
+  if (removed.ok()) return deleted + removed->rows;
+  return in_context(removed.error(),
+                    "{} rows were deleted on the servers, but the lake may have more; repeat the statement",
+                    deleted);
+}
+
+Result<int64_t> count_partition_rows(StatementContext& context, const TableInfo& table,
+                                     const model::PartitionSpec& spec) {
+  const auto scan = STROM_TRY(query::UnionScan::open(
+      context.catalog().source(), {.table = table, .partitions = spec}, &context.catalog().cancelled()));
+  int64_t rows = 0;
+  STROM_TRY(scan->read(1, [&](const columnar::Batch& batch) -> Result<bool> {
+    rows += batch->num_rows();
+    return true;
+  }));
+  return rows;
+}
+
+// The user may lack the right or the credentials to count the rows.
+void warn_of_kept_rows(StatementContext& context, const TableInfo& table, const model::PartitionSpec& spec) {
+  const query::Source& source = context.catalog().source();
+  const Result<int64_t> rows = source.use_lake ? count_partition_rows(context, table, spec) : int64_t{-1};
+  if (rows.ok() && *rows == 0) return;
+  const std::string kept =
+      !rows.ok() || *rows < 0 ? "the tiered rows" : fmt::format("{} {}", *rows, *rows == 1 ? "row" : "rows");
+  warn_of_removal(source, fmt::format("the lake keeps {} of partition {} of {}, which queries still return; "
+                                      "to remove them, add PURGE to the statement",
+                                      kept, spec.to_string(), table.path));
+}
+
+}  // namespace
+
+bool deletes_rows(const ClusterStatement& statement) {
+  return statement.head.verb == StatementHead::Verb::kDelete ||
+         statement.head.verb == StatementHead::Verb::kTruncate;
+}
+
+Result<int64_t> delete_rows(StatementContext& context, const ClusterStatement& statement) {
+  return statement.table->has_primary_key() ? delete_keyed_rows(context, statement)
+                                            : delete_log_rows(context, statement);
+}
+
+Result<columnar::SchemaPtr> parameters_of_deletion(StatementContext& context,
+                                                   const ClusterStatement& statement) {
+  if (statement.table->has_primary_key()) return parameters_of_write(context, statement);
+  STROM_TRY(check_log_deletion(statement));
+  const auto& change = std::get<ChangeStatement>(statement.body);
+  // The execution explains why a join is refused.
+  if (change.condition.empty() || !change.from.empty() || !statement.head.with.empty())
+    return arrow::schema(arrow::FieldVector());
+  return STROM_TRY(context.describe_query(selection_query(*statement.table, change))).parameters;
+}
+
+bool drops_partition(const ClusterStatement& statement) {
+  const auto* alter = std::get_if<AlterTableStatement>(&statement.body);
+  return alter != nullptr && alter->drop_partition && statement.table;
+}
+
+Status drop_partition(StatementContext& context, const ClusterStatement& statement) {
+  const TableInfo& table = *statement.table;
+  const query::Source& source = context.catalog().source();
+  const auto& alter = std::get<AlterTableStatement>(statement.body);
+  const model::PartitionSpec spec = STROM_TRY(spelled_partition(table, *alter.drop_partition));
+  if (!alter.purge || !table.options.lake_enabled) {
+    const Status dropped = change_schema(context.catalog(), statement);
+    const bool is_valid =
+        model::resolve_partition(table.path, table.partition_keys, spec, model::PartitionUse::kExisting).ok();
+    if (table.options.lake_enabled && is_valid && (dropped.ok() || dropped.code() == kQueryInvalid))
+      warn_of_kept_rows(context, table, spec);
+    if (dropped.ok()) warn_of_disabled_lake(source, table);
+    return dropped;
+  }
+  STROM_TRY(check_lake_is_used(source, table));
+  client::PartitionPurge purge;
+  STROM_TRY(run_long_call(context, [&](Deadline until) {
+    return store_result(client::purge_partition(source.connection, table, spec, until), &purge);
+  }));
+  if (!purge.dropped && purge.lake_rows == 0 && !alter.conditional) {
+    warn_of_removal(source, fmt::format("neither the servers nor the lake have partition {} of {}",
+                                        spec.to_string(), table.path));
+  }
+  return {};
+}
+
+Result<model::PartitionSpec> spelled_partition(const TableInfo& table, model::PartitionSpec spec) {
+  const std::vector<model::Column>& columns = table.schema.columns();
+  for (auto& [key, value] : spec.entries) key = columns[STROM_TRY(find_sql_column(columns, key))].name;
+  return spec;
+}
+
+Status check_lake_is_used(const query::Source& source, const TableInfo& table) {
+  if (source.use_lake || !table.options.lake_enabled) return {};
+  return make_error(kQueryInvalid, "the statement removes rows from the lake of {}; run it without --no-lake",
+                    table.path);
+}
+
+void warn_of_disabled_lake(const query::Source& source, const TableInfo& table) {
+  if (table.options.lake_enabled) return;
+  const auto warning = source.ask([&](client::Admin&, Deadline until) {
+    return client::kept_rows_warning(source.connection, table, "", until);
+  });
+  if (warning) warn_of_removal(source, *warning);
+}
+
+Status run_long_call(StatementContext& context, const WriteControl::Call& call) {
+  const WriteControl control{context.catalog().source(), &context.catalog().cancelled()};
+  STROM_TRY(control.check_running());
+  return control.run([&](Deadline until) {
+    return call(Deadline::after(control.source.connection.loop(), client::kRemovalTimeout, until.stop));
+  });
+}
+
+Status check_removal(StatementContext& context, const client::LakeRemoval& removal) {
+  const WriteControl control{context.catalog().source(), &context.catalog().cancelled()};
+  return control.run(
+      [&](Deadline until) { return client::check_lake_removal(control.source.connection, removal, until); });
+}
+
+Result<client::LakeRemovalResult> run_removal(StatementContext& context, const client::LakeRemoval& removal) {
+  client::Connection& connection = context.catalog().source().connection;
+  client::LakeRemovalResult result;
+  STROM_TRY(run_long_call(context, [&](Deadline until) {
+    return store_result(client::remove_from_lake(connection, removal, until), &result);
+  }));
+  return result;
+}
+
+}  // namespace strom::sql
