@@ -92,6 +92,13 @@ def test_the_shell_examples_leave_a_lake_that_other_engines_read(reader, standal
     reader.run()
 
 
+@follows("guides/correct-and-erase")
+def test_rows_are_corrected_and_erased(reader, standalone):
+    standalone.start()
+    reader.run()
+    assert scan(standalone, "customers") == [{"id": 2, "email": "grace@example.com", "plan": "team"}]
+
+
 @follows("getting-started", "reference/sql", "guides/use-sql", "guides/clients")
 def test_clients_use_the_first_table(reader, standalone):
     standalone.start()
