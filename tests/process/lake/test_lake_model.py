@@ -1,7 +1,8 @@
 """Writes and rounds, mixed with a second engine and a careless operator, against a model of what was acknowledged.
 
 For rows that nobody deleted on purpose: a read returns every row or an error; Strom never deletes the last copy; sync succeeds
-and health is green only if the lake has the rows; and a repair brings back every row that still exists.
+and health is green only if the lake has the rows; and a repair brings back every row that still exists. Rows that SQL has
+deleted return only with older servers' data, or through a repair that warns of it.
 """
 
 import contextlib
@@ -34,6 +35,7 @@ class Model:
         self.numbers = itertools.count()
         self.expected = {}  # by key: the lowest version that a read may return
         self.deleted = set()  # through Strom
+        self.removed = set()  # by a statement that also rewrote the lake
         self.backup = None
 
     # What exists, and what must hold.
@@ -58,6 +60,11 @@ class Model:
     def assert_is_right(self, found, what):
         self.assert_has_all(found, what)
         assert not self.deleted & found.keys(), f"{what} has deleted keys"
+        assert not self.removed & found.keys(), f"{what} has removed keys"
+
+    def forget_deletions(self):
+        self.deleted.clear()
+        self.removed.clear()
 
     def check(self):
         self.assert_has_all(self.anywhere(), "the union of servers and lake")
@@ -79,6 +86,7 @@ class Model:
         if done.returncode == 0:
             self.expected |= dict.fromkeys(keys, version)
             self.deleted -= set(keys)
+            self.removed -= set(keys)
 
     def delete(self):
         if not self.site.keyed or not self.expected or self.site.status()["refuses_writes"]:
@@ -88,6 +96,22 @@ class Model:
             cli.write(self.site.server, "delete", "t", [{"k": key}])
             del self.expected[key]
             self.deleted.add(key)
+
+    def run_removal(self, statement, keys):
+        """A failure may leave some of the rows, and has no effect on any other."""
+        was_healthy = self.sync() and not self.site.issues()
+        done = cli.run(self.site.server, "sql", "--write", statement)
+        assert done.returncode == 0 or not was_healthy, done.stderr
+        self.expected = {key: version for key, version in self.expected.items() if key not in keys}
+        if done.returncode == 0:
+            self.removed |= keys
+
+    def remove(self):
+        keys = set(self.random.sample(sorted(self.expected), min(len(self.expected), 2)))
+        self.run_removal(f"DELETE FROM t WHERE k IN ({', '.join(map(str, [-1, *keys]))}) PURGE", keys)
+
+    def truncate(self):
+        self.run_removal("DELETE FROM t PURGE" if self.site.keyed else "TRUNCATE t", set(self.expected))
 
     def sync(self):
         synced = cli.run(self.site.server, "lake", "sync", "t").returncode == 0
@@ -111,7 +135,8 @@ class Model:
         self.site.alter("table.log.ttl=7d")
 
     def repair(self):
-        self.site.repair("--accept-loss")
+        if self.site.repair("--accept-loss").get("restores_deleted_rows"):
+            self.removed.clear()
         self.assert_is_right(self.in_lake(), "the repaired lake")
         self.assert_is_right(self.versions(cli.scan(self.site.server, "t")), "a scan after a repair")
 
@@ -155,6 +180,7 @@ class Model:
             self.give_up_destroyed_rows()
             if self.site.log_start() > 0:
                 self.deleted.clear()  # the deletes may be gone with the snapshots
+                self.removed = set() if self.site.keyed else self.removed
 
     def change_column(self):
         if not self.in_lake():
@@ -182,7 +208,7 @@ class Model:
         if self.backup is None:
             return self.back_up()
         self.site.restore(self.backup)
-        self.deleted.clear()
+        self.forget_deletions()
         return self.give_up_destroyed_rows()
 
     def lose_log(self):
@@ -200,7 +226,7 @@ class Model:
         self.site.server.start()
         self.site.create(self.site.keyed, table__datalake__enabled="false", **self.properties)
         self.backup = None
-        self.deleted.clear()
+        self.forget_deletions()
         self.give_up_destroyed_rows()
         cli.strom(self.site.server, "lake", "repair", "t", "--yes", "--take-over")
         self.site.alter("table.datalake.enabled=true")
@@ -220,7 +246,8 @@ class Model:
     def play(self, steps):
         weights = {self.write: 3, self.round: 8, self.delete: 2, self.expire_log: 2, self.repair: 3, self.insert: 2,
                    self.erase: 1, self.compact: 2, self.expire: 2, self.branch: 1, self.roll_back: 3, self.change_column: 1,
-                   self.restore: 3, self.lose_log: 1, self.reinstall: 1, self.repoint: 1, self.delete_lake: 1}
+                   self.restore: 3, self.lose_log: 1, self.reinstall: 1, self.repoint: 1, self.delete_lake: 1,
+                   self.remove: 4, self.truncate: 1}
         for step in [self.round, *self.random.choices(list(weights), list(weights.values()), k=steps), self.repair]:
             print(step.__name__)
             step()
