@@ -4,6 +4,7 @@
 #include "base/endian.h"
 #include "model/node_paths.h"
 #include "server/backup/descriptor_files.h"
+#include "vault/survey.h"
 
 namespace strom::fuzz {
 
@@ -43,6 +44,42 @@ std::vector<Buffer> backup_archive_seeds() {
       {node_paths::lake_table(id), R"({"version":2,"lake_snapshots":[],"strom":{"commit_time":5}})"}};
   backup::set_counter(nodes, node_paths::kTableIdCounter, 8);
   return {backup::encode_archive({}), backup::encode_archive(nodes)};
+}
+
+void copy_checkpoints(ByteView input) {
+  (void)vault::Checkpoint::parse(input);
+  Buffer bytes(input.begin(), input.end());
+  if (bytes.size() < sizeof(uint32_t)) return;
+  const size_t covered = bytes.size() - sizeof(uint32_t);
+  store_le(bytes.data() + covered, crc32c(input.first(covered)));
+  const auto checkpoint = vault::Checkpoint::parse(bytes);
+  if (!checkpoint.ok()) return;
+  STROM_CHECK(vault::Checkpoint::parse(checkpoint->encode()).value() == *checkpoint,
+              "a copy's checkpoint changes when it is written again");
+  for (const vault::File* file : checkpoint->all_files()) {
+    STROM_CHECK(file->object.starts_with("files/") && !file->object.contains("/../"),
+                "an object is outside the copy");
+  }
+  (void)vault::tables_of(checkpoint->nodes);
+}
+
+std::vector<Buffer> copy_checkpoint_seeds() {
+  const model::TablePath path{"db", "t"};
+  const model::TableId id(7);
+  vault::Checkpoint checkpoint;
+  checkpoint.time = checkpoint.recovery_point = model::Timestamp(5);
+  const Buffer empty = checkpoint.encode();
+  checkpoint.roots = {"s3://b/r"};
+  checkpoint.nodes = {
+      {model::node_paths::table(path), model::TableRegistration{.table_id = id}.to_json()},
+      {model::node_paths::schema(path, model::SchemaId(1)),
+       R"({"version":1,"columns":[{"name":"k","data_type":{"type":"INTEGER"},"id":0}],"highest_field_id":0})"},
+      {model::node_paths::table_assignment(id), R"({"version":1,"buckets":{"0":[0]}})"}};
+  checkpoint.files = {vault::File{"s3://b/r/log/a b", "files/1/2", {3, 4}, 5}};
+  checkpoint.tables = {
+      vault::TableCopy{path, id, checkpoint.files,
+                       vault::LakeCopy{model::LakeFormat::kIceberg, "", 1, "{}", checkpoint.files}}};
+  return {empty, checkpoint.encode()};
 }
 
 }  // namespace strom::fuzz

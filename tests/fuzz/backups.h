@@ -1,4 +1,4 @@
-// The target for checkpoints and table descriptors.
+// The targets for checkpoints, table descriptors and the checkpoints of a copy.
 #pragma once
 
 #include "tests/fuzz/target.h"
@@ -7,5 +7,7 @@ namespace strom::fuzz {
 
 void backup_archives(ByteView input);
 std::vector<Buffer> backup_archive_seeds();
+void copy_checkpoints(ByteView input);
+std::vector<Buffer> copy_checkpoint_seeds();
 
 }  // namespace strom::fuzz

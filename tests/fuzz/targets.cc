@@ -74,6 +74,7 @@ std::span<const Target> targets() {
       {"etcd_responses", etcd_responses, etcd_response_seeds},
       {"pipeline_documents", pipeline_documents, pipeline_document_seeds},
       {"backup_archives", backup_archives, backup_archive_seeds},
+      {"copy_checkpoints", copy_checkpoints, copy_checkpoint_seeds},
       {"wal_files", wal_files, wal_file_seeds},
       {"registry_schemas", registry_schemas, registry_schema_seeds},
       {"registry_documents", registry_documents, registry_document_seeds},
