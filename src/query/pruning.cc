@@ -9,7 +9,6 @@
 
 namespace strom::query {
 
-using format::Operator;
 using format::Predicate;
 using format::RowValue;
 using format::Value;
@@ -19,68 +18,7 @@ namespace {
 
 constexpr size_t kMaxBucketKeys = 1024;
 
-// What a filter implies about one column. A null bound is open.
-struct Constraint {
-  std::optional<std::vector<Value>> values;
-  Value min;
-  Value max;
-};
-
 bool less(const Value& a, const Value& b) { return !b.is_null() && format::sql_order(a, b) < 0; }
-
-Constraint constraint_of(const format::Comparison& test) {
-  std::vector<Value> literals = test.literals;
-  std::erase_if(literals, [](const Value& value) { return value.is_null(); });
-  if (literals.empty()) return {};
-  const auto [min, max] = std::ranges::minmax(literals, less);
-  switch (test.op) {
-    case Operator::kEqual:
-    case Operator::kIn:
-      return {std::move(literals), min, max};
-    case Operator::kLess:
-    case Operator::kLessOrEqual:
-      return {.max = max};
-    case Operator::kGreater:
-    case Operator::kGreaterOrEqual:
-      return {.min = min};
-    default:
-      return {};
-  }
-}
-
-void intersect(Constraint& into, Constraint other) {
-  if (other.values && (!into.values || other.values->size() < into.values->size())) {
-    into.values = std::move(other.values);
-  }
-  if (into.min.is_null() || less(into.min, other.min)) into.min = std::move(other.min);
-  if (into.max.is_null() || less(other.max, into.max)) into.max = std::move(other.max);
-}
-
-void unite(Constraint& into, Constraint other) {
-  if (into.values && other.values) {
-    std::ranges::move(*other.values, std::back_inserter(*into.values));
-  } else {
-    into.values.reset();
-  }
-  if (other.min.is_null() || less(other.min, into.min)) into.min = std::move(other.min);
-  if (other.max.is_null() || less(into.max, other.max)) into.max = std::move(other.max);
-}
-
-Constraint constraint_on(const Predicate& filter, size_t column) {
-  if (const auto* test = std::get_if<format::Comparison>(&filter.node)) {
-    return test->column == column ? constraint_of(*test) : Constraint();
-  }
-  if (const auto* all = std::get_if<format::AllOf>(&filter.node)) {
-    Constraint result;
-    for (const Predicate& part : all->parts) intersect(result, constraint_on(part, column));
-    return result;
-  }
-  const std::vector<Predicate>& parts = std::get<format::AnyOf>(filter.node).parts;
-  if (parts.empty()) return {};
-  Constraint result = constraint_on(parts.front(), column);
-  for (size_t i = 1; i < parts.size(); ++i) unite(result, constraint_on(parts[i], column));
-  return result;
-}
 
 bool is_floating_point(const model::DataType& type) {
   return type.root == TypeRoot::kFloat || type.root == TypeRoot::kDouble;
@@ -166,25 +104,13 @@ bool partition_may_match(const model::TableInfo& table, const Predicate& filter,
   return may_match(filter, known);
 }
 
-std::vector<columnar::ColumnRange> column_ranges(const model::TableInfo& table, const Predicate& filter) {
-  std::vector<columnar::ColumnRange> ranges;
-  const std::vector<model::Column>& columns = table.schema.columns();
-  for (size_t i = 0; i < columns.size(); ++i) {
-    if (is_floating_point(columns[i].type)) continue;
-    Constraint constraint = constraint_on(filter, i);
-    if (constraint.min.is_null() && constraint.max.is_null()) continue;
-    ranges.push_back({columns[i].name, std::move(constraint.min), std::move(constraint.max)});
-  }
-  return ranges;
-}
-
 std::optional<std::vector<RowValue>> candidate_keys(const model::TableInfo& table, const Predicate& filter,
                                                     const std::vector<std::string>& columns, size_t limit) {
   std::vector<RowValue> keys(1);
   for (const std::string& name : columns) {
     const size_t column = table.schema.index_of(name).value();
     if (!has_exact_keys(table.schema.columns()[column].type)) return std::nullopt;
-    auto values = constraint_on(filter, column).values;
+    auto values = columnar::constraint_on(filter, column).values;
     if (!values) return std::nullopt;
     std::ranges::sort(*values, less);
     values->erase(std::unique(values->begin(), values->end()), values->end());

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "columnar/lake_table.h"
+#include "columnar/constraint.h"
 #include "format/predicate.h"
 #include "model/table_info.h"
 
@@ -16,8 +16,7 @@ namespace strom::query {
 bool partition_may_match(const model::TableInfo& table, const format::Predicate& filter,
                          std::string_view partition);
 
-std::vector<columnar::ColumnRange> column_ranges(const model::TableInfo& table,
-                                                 const format::Predicate& filter);
+using columnar::column_ranges;
 
 // The values that `columns` can have in a matching row, as rows of these columns. nullopt if the filter does
 // not restrict each of them to a list, or if there are more than `limit` combinations.
