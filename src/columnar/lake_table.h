@@ -72,6 +72,8 @@ struct ColumnRange {
   format::Value max;
 };
 
+struct PendingRemoval;
+struct RowRemoval;
 struct SplitFiles;
 
 // A part of a snapshot that can be read on its own. Splits of a primary-key table have disjoint keys, and
@@ -141,6 +143,11 @@ class LakeTable {
   }
   // What such transactions have removed, as of the last refresh() and without I/O.
   virtual lake::ExpiredRows expired_rows() const { return {}; }
+
+  // Drops or rewrites the files that have matching rows (row_removal.h). No version of a removed key stays in
+  // a file. There is always a transaction: after its commit, earlier snapshots expire by their age alone.
+  // Based on the last refresh(); memory is bounded. kInvalidTable if such a file cannot be rewritten.
+  virtual Result<PendingRemoval> remove_rows(const RowRemoval& removal) = 0;
 
   // Protects the registered snapshot from other engines' expiry (LAKE-7); nullopt removes the protection.
   // Call it in every round, after refresh(): it renews the protection when that is due.

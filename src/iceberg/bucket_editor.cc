@@ -4,6 +4,7 @@
 
 #include <arrow/record_batch.h>
 
+#include "base/contains.h"
 #include "columnar/sorter.h"
 
 namespace strom::iceberg {
@@ -111,6 +112,65 @@ Status BucketEditor::compact(const std::function<bool()>& stop) {
       return outputs.error();
     }
   }
+  return {};
+}
+
+void BucketEditor::remove_all(int64_t& removed) {
+  for (const FilePtr& file : files_.data) removed += file->rows - files_.deleted_rows(*file);
+  remove_all();
+}
+
+Result<bool> BucketEditor::remove_matching(const columnar::RowRemoval& removal, const Pruner& bounds,
+                                           int64_t& removed) {
+  bool has_rewritten = false;
+  for (const FilePtr& file : std::vector(files_.data)) {
+    if (!bounds.may_match(*file)) continue;
+    DeletedRows deleted = STROM_TRY(reader_.deleted_rows(*file, files_));
+    const int64_t before = count_deleted(deleted);
+    if (!STROM_TRY(mark_matching(*file, removal, deleted))) continue;
+    removed += count_deleted(deleted) - before;
+    STROM_TRY(rewrite_without(file, std::move(deleted)));
+    has_rewritten = true;
+  }
+  return has_rewritten;
+}
+
+// Returns whether a matching row is deleted, now or from before.
+Result<bool> BucketEditor::mark_matching(const ContentFile& file, const columnar::RowRemoval& removal,
+                                         DeletedRows& deleted) {
+  std::vector<Field> columns = layout_.schema.columns;
+  std::erase_if(columns, [&](const Field& field) { return !contains(removal.columns, field.name); });
+  STROM_CHECK(columns.size() == removal.columns.size(), "LAKE-10: the lake table lacks a compared column");
+  columnar::BatchStream rows = STROM_TRY(reader_.read(file, {}, file_schema(columns)));
+  bool found = false;
+  size_t position = 0;
+  while (const columnar::Batch batch = STROM_TRY(rows())) {
+    STROM_TRY(removal.keep_going());
+    const std::vector<bool> matching = STROM_TRY(removal.matches(batch));
+    const std::vector<bool> going = contains(matching, true) ? STROM_TRY(removal.removes(batch)) : matching;
+    deleted.resize(std::max(deleted.size(), position + matching.size()));
+    for (size_t row = 0; row < matching.size(); ++row, ++position) {
+      if (going[row]) deleted[position] = true;
+      found = found || (matching[row] && deleted[position]);
+    }
+  }
+  return found;
+}
+
+Status BucketEditor::purge_deleted_rows(const std::function<Status()>& keep_going) {
+  for (const FilePtr& file : std::vector(files_.data)) {
+    if (!files_.position_deletes.contains(file->path)) continue;
+    STROM_TRY(keep_going());
+    STROM_TRY(rewrite_without(file, STROM_TRY(reader_.deleted_rows(*file, files_))));
+  }
+  return {};
+}
+
+// The output keeps the file's sequence number, as in a compaction.
+Status BucketEditor::rewrite_without(const FilePtr& file, DeletedRows deleted) {
+  columnar::ParquetWriter output = writer_.open_rewrite(order_of(*file, layout_));
+  if (count_deleted(deleted) < file->rows) STROM_TRY(copy_rows(file, std::move(deleted), output));
+  replace({&file, 1}, STROM_TRY(writer_.finish_data(output, file->sequence)));
   return {};
 }
 

@@ -5,6 +5,7 @@
 #include <functional>
 #include <span>
 
+#include "columnar/row_removal.h"
 #include "iceberg/commit.h"
 #include "iceberg/compaction_plan.h"
 #include "iceberg/file_reader.h"
@@ -28,12 +29,21 @@ class BucketEditor {
   Status delete_keys(const KeyMap& keys, const Pruner& bounds);
   // Starts no further rewrite once `stop` returns true.
   Status compact(const std::function<bool()>& stop);
+  // These need normalize() too, and add to `removed` the rows that were not deleted yet. remove_matching()
+  // rewrites each file within `bounds` that has a matching row, and returns whether there was one.
+  void remove_all(int64_t& removed);
+  Result<bool> remove_matching(const columnar::RowRemoval& removal, const Pruner& bounds, int64_t& removed);
+  // Rewrites each file that has deleted rows.
+  Status purge_deleted_rows(const std::function<Status()>& keep_going);
 
   // Adds the difference from the initial files.
   void report(Changes& changes) const;
 
  private:
   Status set_deleted(const FilePtr& file, DeletedRows deleted);
+  Result<bool> mark_matching(const ContentFile& file, const columnar::RowRemoval& removal,
+                             DeletedRows& deleted);
+  Status rewrite_without(const FilePtr& file, DeletedRows deleted);
   // Adds the file to `skipped_` if the error, now or from the stream, means that it cannot be rewritten.
   Result<columnar::BatchStream> rows_to_rewrite(const FilePtr& file, DeletedRows deleted);
   Status copy_rows(const FilePtr& file, DeletedRows deleted, columnar::ParquetWriter& output);

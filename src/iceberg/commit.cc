@@ -147,6 +147,7 @@ Snapshot next_snapshot(int64_t id, const Metadata& metadata, int64_t now_ms, con
                                 {"engine-name", "strom"}}};
   if (metadata.format_version >= 3) snapshot.first_row_id = metadata.next_row_id;
   if (!pending.owner.empty()) snapshot.summary[lake::kOwnerProperty] = pending.owner;
+  if (pending.changes.is_removal) snapshot.summary[lake::kRemovalProperty] = std::to_string(id);
   return snapshot;
 }
 

@@ -15,6 +15,7 @@ struct Changes {
   std::vector<FilePtr> removed;
   bool is_compaction = false;  // the rows stay the same
   bool removes_all = false;    // no file of the base snapshot stays
+  bool is_removal = false;     // The snapshot keeps no statistics of files that are gone.
 };
 
 struct PendingSnapshot {

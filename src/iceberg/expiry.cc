@@ -51,6 +51,14 @@ std::vector<int64_t> history_of(const Metadata& metadata, const Ref& branch) {
   return ids;
 }
 
+// How many snapshots of a branch, given newest first, stay whatever their age. LAKE-15: none from before a
+// removal, or an idle table would keep the removed rows forever.
+int64_t snapshots_to_keep(const Metadata& metadata, const std::vector<int64_t>& ids, int64_t configured) {
+  const auto removal = std::ranges::find_if(
+      ids, [&](int64_t id) { return metadata.snapshot(id)->summary.contains(lake::kRemovalProperty); });
+  return std::clamp<int64_t>(configured, 1, removal - ids.begin() + 1);
+}
+
 // The retention policy of the Iceberg specification, and LAKE-7. Unlike there, a snapshot's age counts from
 // its replacement, since a reader may have started just before.
 Updates plan_expiry(const Metadata& metadata, const Options& options, const Snapshot& registered,
@@ -72,7 +80,8 @@ Updates plan_expiry(const Metadata& metadata, const Options& options, const Snap
     retained.insert(ref.snapshot);
     if (!ref.is_branch) continue;
     std::vector<int64_t> ids = history_of(metadata, ref);
-    const int64_t min_count = std::max<int64_t>(ref.min_snapshots.value_or(options.min_snapshots), 1);
+    const int64_t min_count =
+        snapshots_to_keep(metadata, ids, ref.min_snapshots.value_or(options.min_snapshots));
     const int64_t max_age_ms = ref.max_snapshot_age_ms.value_or(options.max_snapshot_age_ms);
     for (; std::ssize(ids) > min_count && is_older(replaced.at(ids.back()), max_age_ms); ids.pop_back())
       in_a_branch.insert(ids.back());

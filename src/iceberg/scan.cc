@@ -99,17 +99,6 @@ Result<columnar::BatchStream> open_split(ScanSource& source, const BucketFiles& 
   });
 }
 
-std::vector<Range> to_ranges(const Layout& layout, const std::vector<columnar::ColumnRange>& ranges) {
-  const ProjectionRules rules(layout);
-  std::vector<Range> result;
-  for (const columnar::ColumnRange& range : ranges) {
-    const Field* field = layout.schema.find(range.column);
-    if (field != nullptr && !field->is_nested() && rules.has_reliable_metrics(field->id))
-      result.push_back({*field, to_datum(range.min, *field), to_upper_datum(range.max, *field)});
-  }
-  return result;
-}
-
 // The layout that tiering wrote. Another engine may since have changed the default spec, the identifier
 // fields or a property, none of which affects existing files.
 Result<Layout> tiered_layout(const Metadata& metadata, const model::TableDescriptor& table) {
@@ -262,6 +251,17 @@ class SpecPlanner {
 };
 
 }  // namespace
+
+std::vector<Range> to_ranges(const Layout& layout, const std::vector<columnar::ColumnRange>& ranges) {
+  const ProjectionRules rules(layout);
+  std::vector<Range> result;
+  for (const columnar::ColumnRange& range : ranges) {
+    const Field* field = layout.schema.find(range.column);
+    if (field != nullptr && !field->is_nested() && rules.has_reliable_metrics(field->id))
+      result.push_back({*field, to_datum(range.min, *field), to_upper_datum(range.max, *field)});
+  }
+  return result;
+}
 
 Result<std::vector<columnar::Split>> plan_scan(TableHandle& handle, const model::TableInfo& info,
                                                int64_t snapshot,

@@ -4,9 +4,13 @@
 #include <vector>
 
 #include "columnar/lake_table.h"
+#include "iceberg/pruning.h"
 #include "iceberg/table_handle.h"
 
 namespace strom::iceberg {
+
+// Those of the ranges that the table's statistics can answer.
+std::vector<Range> to_ranges(const Layout& layout, const std::vector<columnar::ColumnRange>& ranges);
 
 Result<std::vector<columnar::Split>> plan_scan(TableHandle& handle, const model::TableInfo& table,
                                                int64_t snapshot,

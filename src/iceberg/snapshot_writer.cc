@@ -53,11 +53,16 @@ void summarize_changes(const Changes& changes, const Snapshot* parent, StringMap
   }
 }
 
+FilePtr without_statistics(ContentFile file) {
+  file.columns.clear();
+  return std::make_shared<const ContentFile>(std::move(file));
+}
+
 // Builds the data manifests or the delete manifests of one partition spec.
 class ManifestPlan {
  public:
   ManifestPlan(TableHandle& table, const Layout& layout, const Changes& changes, bool deletes)
-      : table_(table), layout_(layout), deletes_(deletes) {
+      : table_(table), layout_(layout), deletes_(deletes), is_removal_(changes.is_removal) {
     const auto is_own = [&](const FilePtr& file) {
       return file->spec_id == layout.spec_id && (file->content != Content::kData) == deletes;
     };
@@ -82,8 +87,9 @@ class ManifestPlan {
         layout_.options.merge_manifests && small >= std::max<int64_t>(layout_.options.merge_manifests_at, 2);
     std::vector<ManifestFile> kept;
     for (ManifestFile& manifest : manifests) {
-      if (!STROM_TRY(take_entries(manifest, merge && is_small(manifest))))
-        kept.push_back(std::move(manifest));
+      // An entry of a deleted file has the bounds of its columns.
+      const bool must_rewrite = (merge && is_small(manifest)) || (is_removal_ && manifest.deleted.files > 0);
+      if (!STROM_TRY(take_entries(manifest, must_rewrite))) kept.push_back(std::move(manifest));
     }
     return kept;
   }
@@ -116,14 +122,17 @@ class ManifestPlan {
     const TableHandle::Files files = STROM_TRY(table_.live_files(manifest));
     const auto is_removed = [&](const FilePtr& file) { return removed_.contains(file->id()); };
     if (!merge && std::ranges::none_of(*files, is_removed)) return false;
-    for (const FilePtr& file : *files)
-      entries_.push_back({is_removed(file) ? EntryStatus::kDeleted : EntryStatus::kExisting, file});
+    for (const FilePtr& file : *files) {
+      entries_.push_back({is_removed(file) ? EntryStatus::kDeleted : EntryStatus::kExisting,
+                          is_removal_ && is_removed(file) ? without_statistics(*file) : file});
+    }
     return true;
   }
 
   TableHandle& table_;
   const Layout& layout_;
   bool deletes_;
+  bool is_removal_;
   std::set<FileId> removed_;
   std::vector<ManifestEntry> entries_;
 };
@@ -131,6 +140,9 @@ class ManifestPlan {
 // Returns the specs whose manifests the snapshot may rewrite.
 std::set<int32_t> changed_specs(const PendingSnapshot& pending) {
   std::set<int32_t> ids = {pending.layout.spec_id};
+  for (const auto& [id, spec] : pending.layout.specs) {
+    if (pending.changes.is_removal && pending.layout.with_spec(id)) ids.insert(id);
+  }
   for (const auto* files : {&pending.changes.added, &pending.changes.removed}) {
     for (const FilePtr& file : *files) ids.insert(file->spec_id);
   }

@@ -122,6 +122,12 @@ class IcebergTable final : public columnar::LakeTable {
     return std::unique_ptr<columnar::Transaction>(std::move(transaction));
   }
 
+  Result<columnar::PendingRemoval> remove_rows(const columnar::RowRemoval& removal) override {
+    auto transaction = STROM_TRY(new_transaction(true));
+    const int64_t rows = STROM_TRY(transaction->remove_rows(removal, info_));
+    return columnar::PendingRemoval{std::move(transaction), rows};
+  }
+
   lake::ExpiredRows expired_rows() const override { return expired_rows_of(*state_->base, info_); }
 
   Status pin(std::optional<int64_t> snapshot) override {

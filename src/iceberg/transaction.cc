@@ -4,6 +4,7 @@
 
 #include "base/logging.h"
 #include "iceberg/bucket_writer.h"
+#include "iceberg/scan.h"
 #include "iceberg/time_writer.h"
 
 namespace strom::iceberg {
@@ -21,6 +22,15 @@ void remove_data_files(const BucketFiles& partition, std::span<const FilePtr> fi
   }
   if (files.size() == partition.data.size())
     std::ranges::copy(partition.shared_deletes, std::back_inserter(changes.removed));
+}
+
+// `place` is the result of Layout::bucket_of().
+std::vector<format::Value> partition_values(const model::TableInfo& table, const Partition& place) {
+  std::vector<format::Value> values;
+  values.reserve(table.partition_keys.size());
+  for (size_t i = 0; i < table.partition_keys.size(); ++i)
+    values.push_back(to_value(place[i], table.schema.find(table.partition_keys[i])->type));
+  return values;
 }
 
 }  // namespace
@@ -57,7 +67,10 @@ Status SnapshotTransaction::load_files() {
                         "{} has partition spec {}, expected {}; rewrite the data files of Iceberg table {}",
                         manifests.front().path, id, pending_.layout.spec_id, handle.path());
     }
-    if (layout == nullptr) continue;
+    if (layout == nullptr) {
+      skipped_spec_ = id;
+      continue;
+    }
     for (auto& [key, files] : STROM_TRY(handle.buckets(manifests, *layout))) {
       std::vector<PartitionFiles>& bucket = untouched_[partition_key(layout->bucket_of(files.partition))];
       bucket.push_back({layout, std::move(files)});
@@ -160,12 +173,8 @@ Result<bool> SnapshotTransaction::expire(PartitionRetention retention, const mod
     }
     if (expired.empty() || !pending_.layout.has_bucket) continue;
     const Partition place = bucket.front().layout->bucket_of(bucket.front().files.partition);
-    std::vector<format::Value> values;
-    values.reserve(table.partition_keys.size());
-    for (size_t i = 0; i < table.partition_keys.size(); ++i)
-      values.push_back(to_value(place[i], table.schema.find(table.partition_keys[i])->type));
     // Other engines can write partitions and buckets that no server has.
-    const Result<std::string> name = name_of(values);
+    const Result<std::string> name = name_of(partition_values(table, place));
     if (const auto* number = std::get_if<int64_t>(&place.back()); number != nullptr && name.ok())
       retention.record_tail(*name, static_cast<int32_t>(*number), expired, kept);
   }
@@ -174,6 +183,47 @@ Result<bool> SnapshotTransaction::expire(PartitionRetention retention, const mod
            pending_.changes.removed.size(), retention.cutoff_ms());
   pending_.expired_rows = retention.property();
   return true;
+}
+
+Result<int64_t> SnapshotTransaction::remove_rows(const columnar::RowRemoval& removal,
+                                                 const model::TableInfo& table) {
+  if (skipped_spec_) {
+    return make_error(ErrorCode::kInvalidTable,
+                      "Iceberg table {} has files of partition spec {}, expected {}; rewrite its data files",
+                      table_->handle.path(), *skipped_spec_, pending_.layout.spec_id);
+  }
+  pending_.changes.is_removal = true;
+  int64_t removed = 0;
+  for (const auto& [key, bucket] : std::exchange(untouched_, {})) {
+    const Partition place = bucket.front().layout->bucket_of(bucket.front().files.partition);
+    removed += STROM_TRY(remove_from_bucket(bucket, removal, removal.scope(partition_values(table, place))));
+  }
+  return removed;
+}
+
+Result<int64_t> SnapshotTransaction::remove_from_bucket(const std::vector<PartitionFiles>& bucket,
+                                                        const columnar::RowRemoval& removal,
+                                                        columnar::RowRemoval::Scope scope) {
+  using Scope = columnar::RowRemoval::Scope;
+  int64_t removed = 0;
+  bool has_matches = false;
+  Editors editors;
+  for (const PartitionFiles& partition : bucket) {
+    if (scope == Scope::kNone && partition.files.is_normalized()) continue;
+    BucketEditor& editor = *editors.emplace_back(editor_of(partition));
+    STROM_TRY(editor.normalize());
+    if (scope == Scope::kAll) editor.remove_all(removed);
+    if (scope != Scope::kSome) continue;
+    const Pruner bounds(*partition.layout, to_ranges(*partition.layout, removal.ranges));
+    if (STROM_TRY(editor.remove_matching(removal, bounds, removed))) has_matches = true;
+  }
+  // Other files may have versions of the same keys that do not match.
+  const bool purges = has_matches && !pending_.layout.key.empty() && !removal.is_by_key;
+  for (const auto& editor : editors) {
+    if (purges) STROM_TRY(editor->purge_deleted_rows(removal.keep_going));
+    editor->report(pending_.changes);
+  }
+  return removed;
 }
 
 Result<int64_t> SnapshotTransaction::commit(const std::string& offsets_path) {

@@ -40,6 +40,8 @@ class SnapshotTransaction final : public columnar::Transaction {
   Result<bool> compact(const std::function<bool()>& stop);
   Result<bool> expire(PartitionRetention retention, const model::TableInfo& table,
                       const columnar::PartitionNamer& name_of);
+  // Likewise, but the transaction is always committed. Returns the number of removed rows.
+  Result<int64_t> remove_rows(const columnar::RowRemoval& removal, const model::TableInfo& table);
 
  private:
   struct PartitionFiles {
@@ -51,11 +53,14 @@ class SnapshotTransaction final : public columnar::Transaction {
   const Layout* layout_of(int32_t spec_id);
   std::unique_ptr<BucketEditor> editor_of(const PartitionFiles& partition);
   Result<Partition> partition_of(const columnar::LakeBucket& bucket) const;
+  Result<int64_t> remove_from_bucket(const std::vector<PartitionFiles>& bucket,
+                                     const columnar::RowRemoval& removal, columnar::RowRemoval::Scope scope);
 
   const std::shared_ptr<TableState> table_;
   PendingSnapshot pending_;
   StagedFiles staged_;
   std::map<int32_t, std::optional<Layout>> layouts_;  // by spec
+  std::optional<int32_t> skipped_spec_;               // It has files that load_files() has left out.
   std::atomic<size_t> time_files_ = 0;
   std::mutex mutex_;  // guards the rest, and the changes of `pending_`
   std::map<std::string, std::vector<PartitionFiles>> untouched_;  // by bucket, as `keyed_buckets`

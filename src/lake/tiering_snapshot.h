@@ -12,6 +12,9 @@ inline constexpr const char* kTieringUser = "__fluss_lake_tiering";
 inline constexpr const char* kOffsetsProperty = "fluss-offsets";
 // A property of both the lake table and each snapshot that Strom commits: CLUSTER_ID/TABLE_ID@CREATED.
 inline constexpr const char* kOwnerProperty = "strom.owner";
+// A snapshot property by which expiry knows that earlier snapshots may have rows that were removed on
+// purpose.
+inline constexpr const char* kRemovalProperty = "strom.removal";
 
 struct TieringSnapshot {
   int64_t id = 0;            // not ordered: Iceberg's are random

@@ -32,7 +32,7 @@ Status check_conflicts(const TableVersion& base, const Changes& changes, const L
     const auto [bucket, first] = live.try_emplace(file->location);
     if (first) bucket->second = file_ids(current, file->location);
     bool conflict = !bucket->second.contains({file->name, file->level});
-    if (first && changes.compaction) {
+    if (first && (changes.compaction || changes.is_removal)) {
       const FileIds before = file_ids(*base.files, file->location);
       conflict |= std::ranges::any_of(bucket->second,
                                       [&](const auto& id) { return id.second > 0 && !before.contains(id); });
@@ -207,12 +207,16 @@ class Committer {
     if (const auto index = STROM_TRY(rebase_index(base_, changes_, previous, live, base_files)))
       snapshot["indexManifest"] = *index;
     ManifestWriter writer(directory_, *base_.schema, base_files);
-    manifests = STROM_TRY(writer.merge(std::move(manifests), base_.options.manifest_merge_count));
+    manifests = STROM_TRY(head_.follows_removal()
+                              ? writer.merge_all(manifests)
+                              : writer.merge(std::move(manifests), base_.options.manifest_merge_count));
     directory_.replace_live_manifests(manifests);
     set_list(snapshot, "baseManifestList", STROM_TRY(writer.write_list(manifests)));
 
     const int64_t schema_id = std::max(base_.schema->id, previous.schema_id);
     snapshot["id"] = previous.id + 1;
+    if (const int64_t removal = changes_.is_removal ? previous.id + 1 : head_.last_removal(); removal > 0)
+      snapshot["properties"][lake::kRemovalProperty] = std::to_string(removal);
     snapshot["schemaId"] = schema_id;
     snapshot["timeMillis"] = std::max(directory_.store().now_ms(), previous.time_ms);
     snapshot["totalRecordCount"] = total_rows(*live) + net_rows(changes_.data);

@@ -31,6 +31,7 @@ struct Changes {
   ManifestEntries changelog;
   bool removes_all = false;  // `data` deletes every file of the base
   bool overwrites = false;   // It discards the rows of a bucket.
+  bool is_removal = false;   // It rewrites files as a compaction does, but without some rows.
   // The new index files of these buckets. With TableOptions::key_vectors, every changed bucket is listed.
   std::map<BucketKey, IndexFiles> vectors;
 };

@@ -13,8 +13,9 @@ bool is_mostly_deleted(const DataFile& file) { return deleted_row_count(file) > 
 
 class BucketCompaction {
  public:
-  BucketCompaction(WriteContext& context, DataTarget target, Rewrite& rewrite)
+  BucketCompaction(WriteContext& context, DataTarget target, Rewrite& rewrite, RowFilter filter = {})
       : rewrite_(rewrite),
+        filter_(std::move(filter)),
         context_(context),
         directory_(*context_.base.directory),
         schema_(*context_.base.schema),
@@ -25,8 +26,8 @@ class BucketCompaction {
   Status concatenate(const DataFiles& files) {
     target_.single_file = true;
     DataWriter writer(context_, target_);
-    STROM_TRY(writer.write_all(
-        STROM_TRY(read_files(directory_, schema_, files, context_.layout.records, ReadPurpose::kRewrite))));
+    STROM_TRY(writer.write_all(filtered(
+        STROM_TRY(read_files(directory_, schema_, files, context_.layout.records, ReadPurpose::kRewrite)))));
     DataFiles outputs = STROM_TRY(writer.finish());
     for (DataFilePtr& output : outputs) {
       // The sequence numbers keep the file's place among its neighbours.
@@ -55,15 +56,35 @@ class BucketCompaction {
         move_to_level(first, picked.level);
         continue;
       }
-      for (const SortedRun& run : section) rewrite_.record(run, {});
-      while (section.size() > kMaxFanIn) STROM_TRY(merge_smallest_runs(section));
-      STROM_TRY(merge_into(writer, section, picked.is_full ? Tombstones::kDrop : Tombstones::kKeep));
+      STROM_TRY(merge_section(writer, section, picked.is_full ? Tombstones::kDrop : Tombstones::kKeep));
     }
     rewrite_.record({}, STROM_TRY(writer.finish()));
     return {};
   }
 
+  Status rewrite_section(Section section) {
+    DataWriter writer(context_, target_);
+    STROM_TRY(merge_section(writer, section, Tombstones::kDrop));
+    rewrite_.record({}, STROM_TRY(writer.finish()));
+    return {};
+  }
+
  private:
+  columnar::BatchStream filtered(columnar::BatchStream rows) const {
+    if (!filter_) return rows;
+    return [this, rows = std::move(rows)]() mutable -> Result<columnar::Batch> {
+      columnar::Batch batch = STROM_TRY(rows());
+      if (batch == nullptr) return batch;
+      return filter_(batch);
+    };
+  }
+
+  Status merge_section(DataWriter& writer, Section& section, Tombstones tombstones) {
+    for (const SortedRun& run : section) rewrite_.record(run, {});
+    while (section.size() > kMaxFanIn) STROM_TRY(merge_smallest_runs(section));
+    return merge_into(writer, section, tombstones);
+  }
+
   void move_to_level(const DataFilePtr& file, int32_t level) {
     if (file->level == level) return;
     DataFile moved = *file;
@@ -88,10 +109,13 @@ class BucketCompaction {
     return {};
   }
 
-  // Deletes the temporary runs among the inputs.
+  // Deletes the temporary runs among the inputs. Only a merge that drops tombstones is sure to see current
+  // rows, so no other is filtered.
   Status merge_into(DataWriter& writer, const Section& runs, Tombstones tombstones) {
-    STROM_TRY(writer.write_all(STROM_TRY(
-        read_merged(directory_, schema_, runs, context_.layout.records, tombstones, ReadPurpose::kRewrite))));
+    columnar::BatchStream rows = STROM_TRY(
+        read_merged(directory_, schema_, runs, context_.layout.records, tombstones, ReadPurpose::kRewrite));
+    if (tombstones == Tombstones::kDrop) rows = filtered(std::move(rows));
+    STROM_TRY(writer.write_all(std::move(rows)));
     for (const SortedRun& run : runs) {
       for (const DataFilePtr& file : run)
         context_.files.discard(fmt::format("{}/{}", target_.directory, file->name));
@@ -100,6 +124,7 @@ class BucketCompaction {
   }
 
   Rewrite& rewrite_;
+  const RowFilter filter_;
   WriteContext& context_;
   const TableDirectory& directory_;
   const TableSchema& schema_;
@@ -190,6 +215,16 @@ DataFiles Rewrite::applied_to(DataFiles files) const {
 Status merge_runs(WriteContext& context, const DataTarget& target, const LevelCompaction& picked,
                   Rewrite& rewrite) {
   return BucketCompaction(context, target, rewrite).merge(picked);
+}
+
+Status filter_file(WriteContext& context, const DataTarget& target, const DataFilePtr& file, RowFilter filter,
+                   Rewrite& rewrite) {
+  return BucketCompaction(context, target, rewrite, std::move(filter)).concatenate({file});
+}
+
+Status filter_section(WriteContext& context, const DataTarget& target, Section section, RowFilter filter,
+                      Rewrite& rewrite) {
+  return BucketCompaction(context, target, rewrite, std::move(filter)).rewrite_section(std::move(section));
 }
 
 Result<DataFilePtr> first_to_keep(const WriteContext& context, const DataFiles& files) {

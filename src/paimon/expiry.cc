@@ -185,14 +185,16 @@ Result<int64_t> replacement_time(const TableDirectory& directory, const Snapshot
 }
 
 Result<ExpirySelection> select_expired(const TableDirectory& directory, const TableOptions& options,
-                                       int64_t registered) {
+                                       int64_t registered, int64_t last_removal) {
   const std::vector<int64_t> ids = STROM_TRY(directory.snapshot_ids());
   ExpirySelection selection;
-  if (std::ssize(ids) <= options.min_snapshots) return selection;
+  if (ids.empty() || (std::ssize(ids) <= options.min_snapshots && ids.front() > last_removal))
+    return selection;
   selection.latest_id = ids.back();
   std::vector<Snapshot>& chain = selection.chain;
   const int64_t now_ms = directory.store().now_ms();
-  const int64_t end = std::min(registered, ids.back() - options.min_snapshots + 1);
+  // LAKE-15: otherwise an idle table would keep the removed rows forever.
+  const int64_t end = std::min(registered, std::max(ids.back() - options.min_snapshots, last_removal) + 1);
   const int64_t unconsumed = STROM_TRY(first_unconsumed(directory, options));
   for (const int64_t id : ids) {
     if (id > end || std::ssize(chain) > options.expire_limit) break;
@@ -240,8 +242,9 @@ Result<std::vector<std::string>> tag_and_branch_paths(const TableDirectory& dire
 }
 
 Result<int64_t> expire_snapshots(TableDirectory& directory, const TableSchema& schema,
-                                 const TableOptions& options, int64_t registered) {
-  const auto [chain, next_due_ms, latest_id] = STROM_TRY(select_expired(directory, options, registered));
+                                 const TableOptions& options, int64_t registered, int64_t last_removal) {
+  const auto [chain, next_due_ms, latest_id] =
+      STROM_TRY(select_expired(directory, options, registered, last_removal));
   if (chain.size() < 2) return next_due_ms;
   Expiry expiry(directory, schema);
   STROM_TRY(expiry.load_tags());

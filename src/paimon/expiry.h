@@ -9,9 +9,9 @@
 namespace strom::paimon {
 
 // See columnar::LakeTable. Returns the time before which another call would do nothing, unless the table or
-// the arguments change.
+// the arguments change. The snapshots up to `last_removal` do not count towards the minimum to retain.
 Result<int64_t> expire_snapshots(TableDirectory& directory, const TableSchema& schema,
-                                 const TableOptions& options, int64_t registered);
+                                 const TableOptions& options, int64_t registered, int64_t last_removal);
 Status remove_orphan_files(TableDirectory& directory, int64_t older_than_ms);
 
 // Returns the names of a snapshot's index manifest and of its files of deletion vectors.

@@ -69,6 +69,10 @@ Result<ManifestList> ManifestWriter::write_list(const Manifests& manifests) {
   return list;
 }
 
+Result<Manifests> ManifestWriter::merge_all(const Manifests& manifests) {
+  return write(STROM_TRY(merge_entries(directory_, manifests)));
+}
+
 Result<Manifests> ManifestWriter::merge(Manifests manifests, int64_t min_count) {
   int64_t added = 0;
   int64_t deleted = 0;

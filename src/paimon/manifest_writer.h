@@ -21,6 +21,8 @@ class ManifestWriter {
   // Manifests with the same live files. Once `min_count` are small, merges from the first of those on, or
   // all if many entries cancel out.
   Result<Manifests> merge(Manifests manifests, int64_t min_count);
+  // Manifests that have only the live files.
+  Result<Manifests> merge_all(const Manifests& manifests);
 
  private:
   TableDirectory& directory_;

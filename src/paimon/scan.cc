@@ -85,11 +85,7 @@ class ScanPlanner {
         STROM_TRY(decode_binary_row(schema_.row_type(schema_.partition_keys), bucket.partition));
     if (excludes_partition(partition)) return {};
     // A file can be dropped on its own by its keys, but by its other columns only if it overrides nothing.
-    DataFiles wanted;
-    for (const DataFilePtr& file : files) {
-      if (!excludes_bucket(*file) && !STROM_TRY(excludes_file(*file, schema_.has_primary_key() && !resolved)))
-        wanted.push_back(file);
-    }
+    const DataFiles wanted = STROM_TRY(wanted_files(files, schema_.has_primary_key() && !resolved));
     if (resolved) {
       for (const DataFilePtr& file : wanted) add_split(partition, bucket.bucket, {SortedRun{file}});
       return {};
@@ -106,6 +102,14 @@ class ScanPlanner {
       if (!STROM_TRY(excludes_section(section))) add_split(partition, bucket.bucket, std::move(section));
     }
     return {};
+  }
+
+  Result<DataFiles> wanted_files(const DataFiles& files, bool by_keys_only) {
+    DataFiles wanted;
+    for (const DataFilePtr& file : files) {
+      if (!excludes_bucket(*file) && !STROM_TRY(excludes_file(*file, by_keys_only))) wanted.push_back(file);
+    }
+    return wanted;
   }
 
   std::vector<columnar::Split> take_splits() { return std::move(splits_); }
@@ -184,6 +188,11 @@ Result<Snapshot> find_by_offsets_file(const TableDirectory& directory, const std
 }
 
 }  // namespace
+
+Result<DataFiles> files_within(const std::shared_ptr<TableDirectory>& directory, const TableSchemaPtr& schema,
+                               const DataFiles& files, const std::vector<ColumnRange>& ranges) {
+  return ScanPlanner(directory, schema, ranges).wanted_files(files, false);
+}
 
 Result<std::vector<columnar::Split>> plan_scan(const std::shared_ptr<TableDirectory>& directory,
                                                const model::TableInfo& table, const Snapshot& snapshot,

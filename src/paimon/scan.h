@@ -6,6 +6,9 @@
 
 namespace strom::paimon {
 
+// Returns those of a bucket's files that may have a record within the ranges, whether or not it is current.
+Result<DataFiles> files_within(const std::shared_ptr<TableDirectory>& directory, const TableSchemaPtr& schema,
+                               const DataFiles& files, const std::vector<columnar::ColumnRange>& ranges);
 // See columnar::LakeTable::plan().
 Result<std::vector<columnar::Split>> plan_scan(const std::shared_ptr<TableDirectory>& directory,
                                                const model::TableInfo& table, const Snapshot& snapshot,

@@ -1,5 +1,7 @@
 #include "paimon/snapshot.h"
 
+#include "base/parse_integer.h"
+
 namespace strom::paimon {
 
 Result<Snapshot> Snapshot::parse(ByteView bytes) {
@@ -20,6 +22,9 @@ Result<Snapshot> Snapshot::parse(ByteView bytes) {
   if (members.text("commitUser") == lake::kTieringUser && properties.has(lake::kOffsetsProperty))
     snapshot.offsets_path = properties.text(lake::kOffsetsProperty);
   if (properties.has(lake::kOwnerProperty)) snapshot.owner = properties.text(lake::kOwnerProperty);
+  if (properties.has(lake::kRemovalProperty))
+    snapshot.last_removal =
+        parse_integer<int64_t>(properties.text(lake::kRemovalProperty), 1, snapshot.id).value_or(0);
   STROM_TRY(status);
   return snapshot;
 }

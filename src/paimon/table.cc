@@ -7,6 +7,7 @@
 #include "paimon/compaction.h"
 #include "paimon/evolution.h"
 #include "paimon/expiry.h"
+#include "paimon/removal.h"
 #include "paimon/resolution.h"
 #include "paimon/scan.h"
 #include "paimon/table_layout.h"
@@ -83,6 +84,7 @@ Status Table::visit_history(const std::function<bool(lake::SnapshotSummary)>& vi
 Result<bool> Table::discard_stale_commit() { return discard_stale_snapshot(*directory_, owner_); }
 
 Result<bool> Table::evolved_since_snapshot() {
+  if (head_.follows_removal()) return true;  // The next commit drops the statistics of the removed files.
   // A commit is also due if Paimon's readers may not see the rows of the current snapshot.
   if (head_.tiering && (has_key_vectors(*schema_) || head_.latest->index_manifest) &&
       STROM_TRY(is_resolved(*directory_, *head_.latest)) != has_key_vectors(*schema_))
@@ -134,6 +136,17 @@ Result<std::unique_ptr<columnar::Transaction>> Table::compact(const std::functio
   return std::unique_ptr<columnar::Transaction>(std::move(transaction));
 }
 
+Result<columnar::PendingRemoval> Table::remove_rows(const columnar::RowRemoval& removal) {
+  TableVersion base = STROM_TRY(writable_version());
+  if (base.options.key_vectors && base.resolved != base.files) {
+    return make_error(ErrorCode::kFencedTieringEpoch, "another engine committed to {} during this round",
+                      directory_->root());
+  }
+  auto transaction = std::make_unique<Transaction>(std::move(base), /*compaction=*/false);
+  const int64_t rows = STROM_TRY(remove_matching_rows(*transaction, removal));
+  return columnar::PendingRemoval{std::move(transaction), rows};
+}
+
 Status Table::pin(std::optional<int64_t> snapshot) {
   return pin_.set(*directory_, head_, *schema_, snapshot);
 }
@@ -146,7 +159,8 @@ Status Table::expire(int64_t registered) {
   if (is_current && idle_expiry_.registered == head_.tiering && idle_expiry_.latest_id == head_.latest->id &&
       idle_expiry_.schema == schema_ && directory_->store().now_ms() < idle_expiry_.due_ms)
     return {};
-  const int64_t due_ms = STROM_TRY(expire_snapshots(*directory_, *schema_, options, registered));
+  const int64_t due_ms =
+      STROM_TRY(expire_snapshots(*directory_, *schema_, options, registered, head_.last_removal()));
   idle_expiry_ = is_current ? IdleExpiry{head_.tiering, head_.latest->id, schema_, due_ms} : IdleExpiry();
   return {};
 }

@@ -27,6 +27,7 @@ class Table final : public columnar::LakeTable {
   Status check_columns() override;
   Result<std::unique_ptr<columnar::Transaction>> begin() override;
   Result<std::unique_ptr<columnar::Transaction>> compact(const std::function<bool()>& stop) override;
+  Result<columnar::PendingRemoval> remove_rows(const columnar::RowRemoval& removal) override;
   Status pin(std::optional<int64_t> snapshot) override;
   Status expire(int64_t registered) override;
   Status remove_orphans(int64_t older_than_ms) override;

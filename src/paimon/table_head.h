@@ -25,6 +25,10 @@ class TableHead {
   Result<Manifests> manifests(TableDirectory& directory) const;
   // Returns the buckets that other engines have overwritten since the tiering snapshot.
   Result<std::set<BucketKey>> overwritten_buckets(TableDirectory& directory) const;
+  // Snapshot::last_removal of the tiering snapshot; 0 if that has expired.
+  int64_t last_removal() const { return chain_.empty() ? 0 : chain_.begin()->second.snapshot->last_removal; }
+  // Whether the tiering snapshot is a removal, whose manifests still describe the files that it deleted.
+  bool follows_removal() const { return tiering && tiering->id == last_removal(); }
   size_t cached_bytes() const { return chain_.size() * kSnapshotBytes; }
 
  private:

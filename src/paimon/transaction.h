@@ -22,6 +22,11 @@ class Transaction final : public columnar::Transaction {
   Status set_files(const BucketKey& bucket, const DataFiles& files);
   // For TableOptions::key_vectors: resolves the bucket with the new files of level 0, and records the result.
   Status resolve(const DataTarget& target, const DataFiles& added, bool replaces);
+  // Call it after the last change. Streaming readers skip an overwrite, and no changelog repeats its rows.
+  void mark_as_removal() {
+    changes_.is_removal = true;
+    changes_.overwrites = !empty();
+  }
   bool empty() const { return changes_.data.empty(); }
 
  private:
