@@ -45,6 +45,13 @@ proto::LakeTieringHeartbeatRequest heartbeat_message(const TieringHeartbeat& fro
   return request;
 }
 
+model::RemovalOrderPtr removal_order_of(const proto::PbLakeRemoval& from) {
+  model::RemovalOrder order{from.removal_id(), model::SchemaId(from.schema_id())};
+  if (from.has_predicate()) order.predicate = from.predicate();
+  if (from.has_partition()) order.partition = from.partition();
+  return std::make_shared<const model::RemovalOrder>(std::move(order));
+}
+
 // The only entry of a response that has one per table.
 template <class Entries>
 Status only_table_status(const Entries& entries) {
@@ -129,6 +136,7 @@ Task<Result<TieringHeartbeatResponse>> LakeClient::heartbeat(TieringHeartbeat re
                                    {table.table_path().database_name(), table.table_path().table_name()},
                                    model::CoordinatorEpoch(response.coordinator_epoch()),
                                    table.tiering_epoch()};
+    if (table.has_strom_removal()) result.assigned->removal = removal_order_of(table.strom_removal());
   }
   for (const auto* entries :
        {&response.tiering_table_resp(), &response.finished_table_resp(), &response.failed_table_resp()}) {
@@ -153,6 +161,10 @@ Task<Result<std::string>> LakeClient::prepare(model::TablePath path, model::Tabl
   if (options.losses) request.set_strom_losses(*options.losses);
   if (options.is_repair) request.set_strom_repair(true);
   if (options.has_lake_only_rows) request.set_strom_lake_only_rows(true);
+  if (options.removed) {
+    request.set_strom_removal_id(options.removed->removal);
+    request.set_strom_removed_rows(options.removed->rows);
+  }
   auto* entry = request.add_bucket_offsets();
   entry->set_table_id(table.value);
   set_path(entry->mutable_table_path(), path);

@@ -11,6 +11,7 @@
 
 #include "client/connection.h"
 #include "model/lake_lineage.h"
+#include "model/lake_removal.h"
 #include "model/lake_snapshot.h"
 #include "model/table_info.h"
 
@@ -22,6 +23,7 @@ struct TieringClaim {
   model::TablePath path;
   model::CoordinatorEpoch coordinator_epoch;
   int64_t tiering_epoch = 0;
+  model::RemovalOrderPtr removal = nullptr;  // that the round is to carry out
 };
 
 struct TieringHeartbeat {
@@ -64,6 +66,8 @@ struct LakePrepareOptions {
   std::optional<int64_t> losses = std::nullopt;
   bool is_repair = false;           // replaces the registered offsets, even with lower ones
   bool has_lake_only_rows = false;  // the snapshot has rows that the servers do not
+  // kFencedTieringEpoch unless the removal's client still waits.
+  std::optional<model::RemovedRows> removed = std::nullopt;
 };
 
 struct LakeTableStatus {

@@ -3,6 +3,7 @@
 #include "client/call.h"
 #include "client/predicate_message.h"
 #include "client/table_offsets.h"
+#include "model/lake_removal.h"
 #include "rpc/proto/lake_removal.pb.h"
 
 namespace strom::client {
@@ -23,12 +24,14 @@ Result<LakeRemoveRequest> removal_request(const LakeRemoval& removal, LakeRemove
   request.set_schema_id(removal.table.schema_id.value);
   if (removal.partition) request.set_partition(*removal.partition);
   if (!removal.where) return request;
+  const auto* conjunction = std::get_if<format::AllOf>(&removal.where->node);
+  if (conjunction != nullptr && conjunction->parts.empty()) return request;
   request.set_predicate(to_string(encode_predicate(*removal.where, removal.table.schema).view()));
-  if (request.predicate().size() <= kMaxRemovalPredicateBytes) return request;
+  if (request.predicate().size() <= model::kMaxRemovalPredicateBytes) return request;
   return make_error(
       ErrorCode::kInvalidConfig,
       "the condition takes {} bytes, and a removal from the lake allows {}; split it into several",
-      request.predicate().size(), kMaxRemovalPredicateBytes);
+      request.predicate().size(), model::kMaxRemovalPredicateBytes);
 }
 
 Task<Result<proto::LakeRemoveResponse>> send_removal(Connection& connection, LakeRemoveRequest request,
@@ -92,6 +95,17 @@ Task<Result<LakeRemovalResult>> remove_from_lake(Connection& connection, LakeRem
   if (*rows == 0) co_return LakeRemovalResult{};
   const Result<bool> has_records = co_await log_has_records(connection, std::move(removal), deadline);
   co_return LakeRemovalResult{.rows = *rows, .log_has_rows = !has_records.ok() || *has_records};
+}
+
+Task<Status> report_empty_removal(Connection& connection, model::TablePath path, model::TableId table,
+                                  int64_t removal, Deadline deadline) {
+  LakeRemoveRequest request;
+  set_path(request.mutable_table_path(), path);
+  request.set_table_id(table.value);
+  request.set_action(LakeRemoveRequest::REPORT_EMPTY);
+  request.set_removal_id(removal);
+  STROM_CO_TRY(co_await send_removal(connection, std::move(request), deadline));
+  co_return Status();
 }
 
 }  // namespace strom::client

@@ -11,9 +11,6 @@
 
 namespace strom::client {
 
-// The limit of an encoded predicate.
-inline constexpr size_t kMaxRemovalPredicateBytes = size_t{1} << 20;
-
 struct LakeRemoval {
   model::TableInfo table;
   // A condition on the columns of `table.schema`; without one, every row matches. It is evaluated as SQL
@@ -44,5 +41,9 @@ async::Task<Status> check_lake_removal(Connection& connection, LakeRemoval remov
 // stop source ends it. After an error the removal may still be completed, and repeating it is safe.
 async::Task<Result<LakeRemovalResult>> remove_from_lake(Connection& connection, LakeRemoval removal,
                                                         async::Deadline deadline);
+
+// For the tiering worker: completes a removal that has found no row to remove.
+async::Task<Status> report_empty_removal(Connection& connection, model::TablePath path, model::TableId table,
+                                         int64_t removal, async::Deadline deadline);
 
 }  // namespace strom::client

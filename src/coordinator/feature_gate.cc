@@ -72,18 +72,29 @@ Task<Status> record_feature(Coordinator& coordinator, std::string_view feature) 
   co_return make_error(ErrorCode::kNotCoordinatorLeader, "another coordinator has become active; retry");
 }
 
-}  // namespace
-
-Task<Status> require_feature(Coordinator& coordinator, std::string_view feature) {
+// Returns whether the feature is recorded already.
+Task<Result<bool>> pass_feature_gate(Coordinator& coordinator, std::string_view feature) {
   STROM_CHECK(model::supported_features().contains(feature), "unknown feature {}", feature);
   STROM_CO_TRY(co_await coordinator.until_leads());
-  if (STROM_CO_TRY(co_await read_used_features(coordinator.store())).contains(feature)) co_return Status();
+  if (STROM_CO_TRY(co_await read_used_features(coordinator.store())).contains(feature)) co_return true;
   const auto obstacles = STROM_CO_TRY(co_await gate_obstacles(coordinator, feature));
   if (!obstacles.empty()) {
     co_return make_error(ErrorCode::kUnsupportedVersion,
                          "the feature '{}' cannot be used until all servers support it: {}", feature,
                          fmt::join(obstacles, "; "));
   }
+  co_return false;
+}
+
+}  // namespace
+
+Task<Status> check_feature(Coordinator& coordinator, std::string_view feature) {
+  STROM_CO_TRY(co_await pass_feature_gate(coordinator, feature));
+  co_return Status();
+}
+
+Task<Status> require_feature(Coordinator& coordinator, std::string_view feature) {
+  if (STROM_CO_TRY(co_await pass_feature_gate(coordinator, feature))) co_return Status();
   STROM_CO_TRY(co_await record_feature(coordinator, feature));
   log_info("coordinator", "enabled a feature, releases without it can no longer join feature={}", feature);
   co_return Status();

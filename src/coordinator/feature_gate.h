@@ -16,5 +16,7 @@ namespace strom::coordinator {
 // kUnsupportedVersion, without changing anything: a coordinator, a registered tablet server or a holder of
 // replicas does not list it. kNotCoordinatorLeader.
 async::Task<Status> require_feature(Coordinator& coordinator, std::string_view feature);
+// Fails as require_feature() would now, but records nothing.
+async::Task<Status> check_feature(Coordinator& coordinator, std::string_view feature);
 
 }  // namespace strom::coordinator

@@ -3,6 +3,7 @@
 #include "base/logging.h"
 #include "client/admin.h"
 #include "client/lake_recovery.h"
+#include "client/lake_removal.h"
 #include "model/lake_layout.h"
 #include "model/lake_vectors.h"
 
@@ -23,7 +24,7 @@ class Round {
         async::StopSource& stop)
       : connection_(connection), coordinator_(connection), table_(table), lake_(lake), stop_(stop) {}
 
-  Task<Result<bool>> run() {
+  Task<Result<bool>> run(model::RemovalOrderPtr removal) {
     STROM_CO_TRY(co_await reconcile());
     // Readers see the commits of other engines once a tiering snapshot follows them.
     const bool follows_others = seen_.current != seen_.snapshot;
@@ -39,13 +40,17 @@ class Round {
       log_info("lake", "committed snapshot table={} snapshot={} records={}", table_.path, registered_->id,
                written.records);
     }
+    // LAKE-13: a removal waits for a round that reaches the high watermarks.
+    const bool removes = removal != nullptr && !written.more && removal->schema == table_.schema_id;
+    if (removes && !STROM_CO_TRY(co_await remove(removal, written.commits))) co_return true;
     if (!registered_) co_return written.more;
     // Expiry goes on while compaction fails.
-    const Status compacted = co_await compact(written.commits);
+    const Status compacted = co_await compact(written.commits || removes);
     const Status cleaned = co_await lake_.clean_up(registered_->id);
     if (!compacted.ok()) co_return in_step("compaction failed", compacted.error());
     if (!cleaned.ok()) co_return in_step("snapshot expiry failed", cleaned.error());
-    co_return written.more;
+    // Paimon's manifests describe the removed files until the next commit.
+    co_return written.more || removes;
   }
 
   // Records of a newer schema would lose its new columns.
@@ -115,15 +120,46 @@ class Round {
     co_return make_error(ErrorCode::kFencedTieringEpoch, "another worker is tiering the table");
   }
 
+  Task<Result<std::string>> prepare(client::LakePrepareOptions options) {
+    options.losses = record_.losses;
+    return coordinator_.prepare(table_.path, table_.table_id, record_.offsets, options, deadline());
+  }
+
   Task<Status> commit(bool has_lake_only_rows) {
-    const std::string path = STROM_CO_TRY(co_await coordinator_.prepare(
-        table_.path, table_.table_id, record_.offsets,
-        {.losses = record_.losses, .has_lake_only_rows = has_lake_only_rows}, deadline()));
+    std::string path = STROM_CO_TRY(co_await prepare({.has_lake_only_rows = has_lake_only_rows}));
+    co_return co_await commit_prepared(std::move(path));
+  }
+
+  Task<Status> commit_prepared(std::string path) {
     const int64_t id = STROM_CO_TRY(co_await lake_.commit(path));
     STROM_CO_TRY(
         co_await coordinator_.commit({table_.path, table_.table_id, id, path, record_.offsets}, deadline()));
     registered_ = model::LakeSnapshotEntry{id, path};
     co_return Status();
+  }
+
+  // Returns false if the removal's client is gone, or the table's schema has changed. A snapshot is committed
+  // even if no row matches, because it lets the earlier ones expire, which may have matching rows.
+  Task<Result<bool>> remove(model::RemovalOrderPtr order, bool has_committed) {
+    client::LakePrepareOptions options;
+    if (registered_) {
+      if (has_committed) seen_ = STROM_CO_TRY(co_await lake_.refresh(record_.owner));
+      if (!shows_registered())
+        co_return make_error(ErrorCode::kFencedTieringEpoch, "the lake table changed during the round");
+      const int64_t rows = STROM_CO_TRY(co_await lake_.remove(order));
+      if (!STROM_CO_TRY(co_await schema_is_current())) co_return false;
+      if (rows > 0) options.removed = model::RemovedRows{order->id, rows};
+      const Result<std::string> path = co_await prepare(options);
+      if (path.code() == ErrorCode::kFencedTieringEpoch) co_return false;
+      if (!path.ok()) co_return path.error();
+      STROM_CO_TRY(co_await commit_prepared(*path));
+      log_info("lake", "committed removal table={} snapshot={} rows={}", table_.path, registered_->id, rows);
+    }
+    if (!options.removed) {
+      STROM_CO_TRY(co_await client::report_empty_removal(connection_, table_.path, table_.table_id, order->id,
+                                                         deadline()));
+    }
+    co_return true;
   }
 
   // LAKE-1: a compaction is committed with the offsets of the snapshot that it rewrites. So is the expiry of
@@ -153,9 +189,9 @@ class Round {
 }  // namespace
 
 Task<Result<bool>> run_round(client::Connection& connection, const model::TableInfo& table,
-                             TableTiering& lake, async::StopSource& stop) {
+                             TableTiering& lake, model::RemovalOrderPtr removal, async::StopSource& stop) {
   Round round(connection, table, lake, stop);
-  Result<bool> outcome = co_await round.run();
+  Result<bool> outcome = co_await round.run(std::move(removal));
   co_await lake.abort();
   if (!outcome.ok()) {
     // An ALTER can fail any step. The next round has the new schema.

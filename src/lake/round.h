@@ -7,6 +7,7 @@
 
 #include "client/connection.h"
 #include "model/lake_lineage.h"
+#include "model/lake_removal.h"
 #include "model/table_info.h"
 
 namespace strom::lake {
@@ -34,6 +35,8 @@ class TableTiering {
   // that follow the record's offsets, and with `always` opens one even without records.
   virtual async::Task<Result<Written>> write(model::LakeRecord record, bool always) = 0;
   virtual async::Task<Result<bool>> compact() = 0;
+  // Opens a transaction on the last refresh(), even if no row matches. Returns how many rows it removes.
+  virtual async::Task<Result<int64_t>> remove(model::RemovalOrderPtr order) = 0;
   // Commits the open transaction, unless another tiering snapshot came first; returns the snapshot's ID.
   virtual async::Task<Result<int64_t>> commit(std::string offsets_path) = 0;
   // Discards the open transaction, if any.
@@ -46,8 +49,9 @@ class TableTiering {
   virtual size_t cached_bytes() const = 0;
 };
 
-// Returns whether the table is due again at once.
+// Returns whether the table is due again at once. `removal` may be null.
 async::Task<Result<bool>> run_round(client::Connection& connection, const model::TableInfo& table,
-                                    TableTiering& lake, async::StopSource& stop);
+                                    TableTiering& lake, model::RemovalOrderPtr removal,
+                                    async::StopSource& stop);
 
 }  // namespace strom::lake

@@ -139,8 +139,9 @@ Task<Result<bool>> Worker::open_and_run(client::TieringClaim claim) {
   if (table.lake == nullptr || info.schema_id != table.info.schema_id ||
       info.descriptor() != table.info.descriptor())
     table.lake = open_table_(info);
-  const bool may_skip =
-      info.modified == table.info.modified && may_skip_idle_round(claim, table.previous, std::ssize(tables_));
+  model::RemovalOrderPtr removal = std::move(claim.removal);
+  const bool may_skip = removal == nullptr && info.modified == table.info.modified &&
+                        may_skip_idle_round(claim, table.previous, std::ssize(tables_));
   table.info = std::move(info);
   table.previous = std::move(claim);
   if (may_skip && co_await table.lake->is_idle()) co_return false;
@@ -148,7 +149,8 @@ Task<Result<bool>> Worker::open_and_run(client::TieringClaim claim) {
   const client::TieringHeartbeat empty{.worker = options_.name};
   STROM_CO_TRY(
       co_await client::LakeClient(connection_).heartbeat(empty, scope_.deadline_after(kHeartbeatTimeout)));
-  co_return co_await run_round(connection_, table.info, *table.lake, scope_.stop_source());
+  co_return co_await run_round(connection_, table.info, *table.lake, std::move(removal),
+                               scope_.stop_source());
 }
 
 void Worker::evict() {

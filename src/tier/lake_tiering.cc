@@ -6,6 +6,7 @@
 #include "model/lake_path.h"
 #include "tier/bucket_copy.h"
 #include "tier/lake_rows.h"
+#include "tier/removal.h"
 #include "tier/repair/comparison.h"
 #include "tier/sighting.h"
 
@@ -256,6 +257,19 @@ Task<Result<bool>> LakeTiering::compact() {
     transaction_ = STROM_TRY(lake_->compact(timer()));
     if (transaction_ == nullptr) compacted_ = base;
     return transaction_ != nullptr;
+  });
+}
+
+Task<Result<int64_t>> LakeTiering::remove(model::RemovalOrderPtr order) {
+  return blocking([this, order = std::move(order)]() -> Result<int64_t> {
+    STROM_CHECK(transaction_ == nullptr, "LAKE-13: rows of {} are removed before its commit", table_.path);
+    const auto keep_going = [this] {
+      return cancelled_ ? Error{ErrorCode::kFencedTieringEpoch, "the round was cancelled"} : Status();
+    };
+    columnar::PendingRemoval pending =
+        STROM_TRY(remove_lake_rows(resources_.connection(), table_, *lake_, *order, keep_going));
+    transaction_ = std::move(pending.transaction);
+    return pending.rows;
   });
 }
 

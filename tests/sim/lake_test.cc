@@ -1,16 +1,18 @@
 // Real tiering workers and a real cluster, with a lake in memory: the lake has every acknowledged row exactly
 // once, although workers, the coordinator and leaders are killed and paused at every step of a round.
-#include <numeric>
 #include <set>
 
 #include <gtest/gtest.h>
 
 #include "client/admin.h"
 #include "client/append_writer.h"
+#include "client/lake_removal.h"
 #include "client/log_scanner.h"
 #include "coordinator/lake/ports.h"
 #include "lake/tiering_snapshot.h"
 #include "lake/worker.h"
+#include "rpc/codec.h"
+#include "rpc/predicate_decoding.h"
 #include "tests/sim/object_store.h"
 #include "tests/sim/seeds.h"
 #include "tests/sim/sim_cluster.h"
@@ -80,6 +82,18 @@ class ModelTiering final : public lake::TableTiering {
     STROM_CO_TRY(co_await step("compact"));
     co_return process_.world().chance(0.3);
   }
+  Task<Result<int64_t>> remove(model::RemovalOrderPtr order) override {
+    const Slice encoded = Slice::copy(as_bytes(order->predicate.value()));
+    const format::Predicate where =
+        rpc::decode_predicate(rpc::parse_message<proto::PbPredicate>(encoded).value(), table_.schema).value();
+    for (const auto& [bucket, ids] : lake_.rows) {
+      for (const int64_t id : ids) {
+        if (where.matches({{id}})) removed_.insert(id);
+      }
+    }
+    STROM_CO_TRY(co_await step("remove"));
+    co_return static_cast<int64_t>(removed_.size());
+  }
   Task<Result<int64_t>> commit(std::string offsets_path) override {
     STROM_CO_TRY(co_await step("commit"));
     if (lake_.newest != base_) co_return Error{ErrorCode::kFencedTieringEpoch, "another snapshot came first"};
@@ -87,11 +101,15 @@ class ModelTiering final : public lake::TableTiering {
     lake_.newest = lake::TieringSnapshot{id, std::move(offsets_path)};
     for (const auto& [bucket, ids] : std::exchange(uncommitted_, {}))
       std::ranges::copy(ids, std::back_inserter(lake_.rows[bucket]));
+    for (auto& [bucket, ids] : lake_.rows)
+      std::erase_if(ids, [this](int64_t row) { return removed_.contains(row); });
+    removed_.clear();
     STROM_CO_TRY(co_await step("register"));
     co_return id;
   }
   Task<void> abort() override {
     uncommitted_.clear();
+    removed_.clear();
     co_return;
   }
   Task<Status> clean_up(int64_t) override { return step("clean up"); }
@@ -132,6 +150,7 @@ class ModelTiering final : public lake::TableTiering {
   const model::TableInfo table_;
   std::optional<lake::TieringSnapshot> base_;
   LakeRows uncommitted_;
+  std::set<int64_t> removed_;
 };
 
 // A client process on a machine of its own, optionally with a tiering worker.
@@ -194,10 +213,23 @@ Task<Status> append_lake_rows(client::Connection* connection, int64_t first, int
   co_return status;
 }
 
+// Removes two rows, and names a third that is written only afterwards.
+Task<void> remove_model_rows(client::Connection* connection, int64_t first, async::Duration patience,
+                             std::optional<Result<client::LakeRemovalResult>>* outcome) {
+  const auto table = co_await client::Admin(*connection).table(kLakeTable, lake_deadline(*connection));
+  const std::vector<format::Value> ids = {format::Value(first), format::Value(first + 1),
+                                          format::Value(kLakeRows + first)};
+  client::LakeRemoval removal{
+      table.value(), format::Predicate::compare(table->schema, 0, format::Operator::kIn, ids).value()};
+  *outcome = co_await client::remove_from_lake(*connection, std::move(removal),
+                                               Deadline::after(connection->loop(), patience));
+}
+
 class LakeScenario {
  public:
-  explicit LakeScenario(uint64_t seed)
-      : world_(seed),
+  LakeScenario(uint64_t seed, bool removes)
+      : removes_(removes),
+        world_(seed),
         store_(world_),
         cluster_(world_, 3, {.replication_factor = 3, .object_store = &store_, .lake = &catalog_}),
         client_(world_, "client"),
@@ -213,10 +245,14 @@ class LakeScenario {
     for (size_t i = 0; i < workers_.size(); ++i) workers_[i].start_worker(lake_, i);
     constexpr int64_t kRowsPerFault = 20;
     for (int64_t first = 0; first < kLakeRows; first += kRowsPerFault) {
-      EXPECT_TRUE(client_.await(append_lake_rows(&client_.connection(), first, first + kRowsPerFault)).ok());
+      append(first, first + kRowsPerFault);
       constexpr std::array kSteps{"refresh", "write", "prepare", "commit", "register", "compact", "clean up"};
       wanted_step_ = kSteps[world_.random(0, kSteps.size() - 1)];
       reached_by_.reset();
+      if (removes_) {
+        remove_under_fault(first);
+        continue;
+      }
       if (world_.run_until([&] { return reached_by_.has_value(); }, 5s))
         faults.insert(fmt::format("{} at {}", inject_fault(), wanted_step_));
     }
@@ -226,6 +262,33 @@ class LakeScenario {
   }
 
  private:
+  void append(int64_t first, int64_t end) {
+    EXPECT_TRUE(client_.await(append_lake_rows(&client_.connection(), first, end)).ok());
+    for (int64_t id = first; id < end; ++id) expected_.insert(id);
+    appended_ += end - first;
+  }
+
+  // Some clients give up while the round runs.
+  void remove_under_fault(int64_t first) {
+    if (world_.chance(0.3)) wanted_step_ = "remove";
+    const async::Duration patience =
+        std::chrono::milliseconds(world_.chance(0.7) ? 300'000 : world_.random(0, 500));
+    std::optional<Result<client::LakeRemovalResult>> outcome;
+    async::TaskScope scope(client_.connection().loop());
+    scope.spawn(remove_model_rows(&client_.connection(), first, patience, &outcome));
+    std::string fault;
+    if (world_.run_until([&] { return reached_by_ || outcome; }, 5s) && !outcome) fault = inject_fault();
+    EXPECT_TRUE(world_.run_until([&] { return outcome.has_value(); }, 10min));
+    client_.await(then_true(scope.stop()));
+    append(kLakeRows + first, kLakeRows + first + 1);
+    for (const int64_t id : {first, first + 1}) {
+      expected_.erase(id);
+      if (!outcome.value().ok()) doubtful_.insert(id);
+    }
+    // The PREPARE of a worker that was paused can replace the count of its successor.
+    if (outcome->ok() && fault != "worker paused") EXPECT_EQ((*outcome)->rows, 2) << fault;
+  }
+
   void create_table() {
     const model::TableDescriptor table{
         .schema = model::SchemaBuilder().column("id", model::DataType::big_int()).build().value(),
@@ -274,7 +337,7 @@ class LakeScenario {
   void check_lake() {
     client::LakeClient coordinator(client_.connection());
     int64_t registered_rows = 0;
-    for (int attempt = 0; attempt < 60 && registered_rows != kLakeRows; ++attempt) {
+    for (int attempt = 0; attempt < 60 && registered_rows != appended_; ++attempt) {
       world_.run_for(5s);
       const auto snapshot =
           client_.await(coordinator.readable_snapshot(kLakeTable, lake_deadline(client_.connection())));
@@ -283,16 +346,19 @@ class LakeScenario {
       for (const auto& [bucket, offset] : (*snapshot)->offsets) registered_rows += offset.value;
     }
     for (LakeProcess& worker : workers_) worker.stop();
-    EXPECT_EQ(registered_rows, kLakeRows);
+    EXPECT_EQ(registered_rows, appended_);
     EXPECT_NE(store_.find(lake_.newest.value().offsets_path), nullptr);
     std::vector<int64_t> ids;
     for (const auto& [bucket, rows] : lake_.rows) std::ranges::copy(rows, std::back_inserter(ids));
     std::ranges::sort(ids);
-    std::vector<int64_t> expected(kLakeRows);
-    std::iota(expected.begin(), expected.end(), 0);
-    EXPECT_EQ(ids, expected);
+    std::erase_if(ids, [this](int64_t id) { return doubtful_.contains(id); });
+    EXPECT_EQ(ids, std::vector(expected_.begin(), expected_.end()));
+    if (removes_) EXPECT_LT(doubtful_.size(), 40) << "no removal has succeeded";
   }
 
+  const bool removes_;
+  std::set<int64_t> expected_, doubtful_;  // The latter were named by a removal that failed.
+  int64_t appended_ = 0;
   async::SimWorld world_;
   AcceptingCatalog catalog_;
   SimObjectStore store_;
@@ -310,9 +376,19 @@ TEST(LakeTiering, EveryRowIsInTheLakeOnceOverManySeeds) {
   std::set<std::string> faults;
   for (const uint64_t seed : seeds(10, 300)) {
     SCOPED_TRACE(run_again(seed));
-    LakeScenario(seed).play(faults);
+    LakeScenario(seed, false).play(faults);
   }
   if (many_seeds()) EXPECT_GE(faults.size(), 36);  // of 42 combinations of victim, fault and step
+}
+
+// A client removes rows meanwhile. No removal takes a row that was written after it had ended.
+TEST(LakeTiering, RemovalsTakeOnlyEarlierRowsOverManySeeds) {
+  set_up_logging();
+  std::set<std::string> faults;
+  for (const uint64_t seed : seeds(5, 150)) {
+    SCOPED_TRACE(run_again(seed));
+    LakeScenario(seed, true).play(faults);
+  }
 }
 
 }  // namespace

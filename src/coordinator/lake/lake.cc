@@ -117,6 +117,7 @@ Status Lake::advance() {
   STROM_TRY(coordinator_.check_leads());
   if (!loaded_) refresh_tables();
   schedule_.advance(now());
+  removals_.abandon_lapsed(loop_.now());
   log_failures();
   return {};
 }
@@ -183,12 +184,18 @@ Result<LakeHeartbeatResult> Lake::heartbeat(const LakeHeartbeat& request) {
     result.failed.push_back(report(entry, [&] { return schedule_.fail(entry.round, entry.error, time); }));
     verifier_.note_round(entry.round.table, false);
   }
-  for (const auto& entry : request.running)
-    result.running.push_back(report(entry, [&] { return schedule_.renew(entry.round, time); }));
+  for (const auto& entry : request.running) {
+    result.running.push_back(report(entry, [&]() -> Status {
+      STROM_TRY(schedule_.renew(entry.round, time));
+      if (!removals_.take_abandoned(entry.round)) return {};
+      return make_error(ErrorCode::kFencedTieringEpoch, "no client waits for the round's removal any more");
+    }));
+  }
   for (const auto& entry : request.finished) {
     result.finished.push_back(
         report(entry, [&] { return schedule_.finish(entry.round, entry.more, entry.size, time); }));
     if (request.worker.is_strom) verifier_.note_round(entry.round.table, true);
+    note_finished_round(entry);
   }
   if (!request.failed.empty() || !request.finished.empty()) log_failures();
   // The Flink job maps columns by position, and would write into a lake table of an older schema.
@@ -196,6 +203,7 @@ Result<LakeHeartbeatResult> Lake::heartbeat(const LakeHeartbeat& request) {
   const auto round = assigns ? schedule_.assign(request.worker, time) : std::nullopt;
   const TableState* table = round ? coordinator_.state().find_table(round->table) : nullptr;
   if (table != nullptr) result.assigned.emplace(table->path, *round);
+  if (table != nullptr && request.worker.is_strom) result.removal = assign_removal(*round);
   return result;
 }
 
@@ -280,6 +288,7 @@ Task<Result<std::string>> Lake::prepare(TableId table, model::LakeOffsets offset
     const LakeDoubt* doubt = verifier_.doubt(table);
     if (!verified.ok() && doubt != nullptr && doubt->has_diverged) co_return verified.error();
   }
+  if (how.removed) STROM_CO_TRY(co_await confirm_removal({table, how.removed->removal}));
   co_return co_await registry_.prepare(table, std::move(offsets), how);
 }
 

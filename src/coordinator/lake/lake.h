@@ -10,6 +10,7 @@
 #include "coordinator/lake/config.h"
 #include "coordinator/lake/ports.h"
 #include "coordinator/lake/registry.h"
+#include "coordinator/lake/removal_queue.h"
 #include "coordinator/lake/schedule.h"
 #include "coordinator/lake/supervisor.h"
 #include "coordinator/lake/verifier.h"
@@ -34,6 +35,7 @@ struct LakeHeartbeatResult {
   CoordinatorEpoch coordinator_epoch;
   std::vector<Status> failed, running, finished;  // in the order of the request
   std::optional<std::pair<TablePath, TieringRound>> assigned;
+  model::RemovalOrderPtr removal = nullptr;  // for the assigned round
 };
 
 struct LakeOverview {
@@ -100,6 +102,15 @@ class Lake {
   async::Task<Status> verify(TablePath path, TableId table);
   async::Task<Status> pause(TablePath path, TableId table, Millis duration, bool hold_writes);
 
+  // Returns the table's schema if rows can be removed from its lake now, or else the reason and the remedy.
+  async::Task<Result<model::Schema>> check_removal(TablePath path, TableId id, model::SchemaId schema);
+  // After check_removal(). It can be repeated.
+  Status start_removal(TableId table, model::RemovalOrder order);
+  // Renews the removal's lease, and waits briefly for its outcome.
+  async::Task<Result<RemovalProgress>> await_removal(TablePath path, RemovalKey key);
+  // The worker has found no row to remove, or else the client has given up.
+  Status end_removal(const TablePath& path, RemovalKey key, bool is_empty);
+
   // Of all lake tables, or of one: kTableNotExist, kLakeStorageNotConfigured. Does no I/O.
   Result<LakeOverview> overview(const std::optional<TablePath>& path);
   // The same with the tiered offsets.
@@ -131,6 +142,15 @@ class Lake {
   async::Task<Result<std::optional<LakeOperation>>> operation_for(LakeDdl ddl);
   async::Task<void> follow_schema(TablePath path);  // the caller has the catalog's turn
   async::Task<void> finish_schema_changes();
+  // lake_removal.cc
+  Result<const TableState*> find_removal_table(const TablePath& path, TableId id);
+  bool is_complete(const RemovalQueue::Removal& removal) const;
+  std::string why_no_removal_round(const TableState& table) const;
+  std::optional<Error> removal_failure(const TableState& table, RemovalQueue::Removal& removal) const;
+  Result<RemovalProgress> removal_progress(const TablePath& path, RemovalKey key);
+  model::RemovalOrderPtr assign_removal(TieringRound round);
+  void note_finished_round(const LakeHeartbeat::Entry& entry);
+  async::Task<Status> confirm_removal(RemovalKey key);
   // lake_expiry.cc
   async::Task<void> expire_partitions();
   async::Task<void> expire_partition(DropPartition event);
@@ -152,6 +172,8 @@ class Lake {
   async::Instant strom_worker_expires_{INT64_MIN}, flink_job_expires_{INT64_MIN};
   async::Instant flink_job_logged_{INT64_MIN};
   std::map<TableId, std::string> logged_errors_;
+  RemovalQueue removals_;
+  async::WaitList removals_changed_{loop_};
 };
 
 }  // namespace strom::coordinator

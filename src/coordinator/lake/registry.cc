@@ -195,6 +195,10 @@ Task<Result<std::string>> LakeRegistry::note_prepared(TableId table, bool lake_o
   STROM_CHECK(after.find_prepared(stem + ".offsets") != nullptr, "the lake node does not name {}", stem);
   if (lake_only || (before.lake_only_since == 0 && model::has_lake_only_rows(before, found.is_partitioned())))
     after.lake_only_since = after.prepared_count;
+  if (how.removed) {
+    after.removal = model::PreparedRemoval{how.removed->removal, how.removed->rows, after.prepared_count,
+                                           Timestamp(runtime_.clock().wall_ms())};
+  }
   STROM_CO_TRY(co_await coordinator_.submit(CommitLakeSnapshot{table, before, std::move(after), losses}));
   co_return stem;
 }
@@ -302,6 +306,8 @@ Task<Status> LakeRegistry::commit(TableId table, model::LakeSnapshotEntry entry,
   const model::PreparedOffsets* prepared = before.find_prepared(model::offsets_file_name(entry.tiered_file));
   STROM_CHECK(after.latest() != nullptr, "a commit leaves table {} without a lake snapshot", table);
   if (prepared != nullptr && prepared->is_repair) after.holds_writes = false;
+  if (after.removal && after.removal->number == model::offsets_file_number(entry.tiered_file))
+    after.removal->is_registered = true;
   STROM_CO_TRY(co_await coordinator_.submit(CommitLakeSnapshot{
       table, before, after, prepared != nullptr ? std::optional(prepared->losses) : std::nullopt}));
   turn.end();

@@ -7,6 +7,7 @@
 #include "coordinator/coordinator.h"
 #include "coordinator/lake/snapshot_reader.h"
 #include "model/lake_lineage.h"
+#include "model/lake_removal.h"
 
 namespace strom::coordinator {
 
@@ -15,6 +16,7 @@ struct LakePreparation {
   std::optional<int64_t> losses = std::nullopt;  // lake_losses() before the worker read the logs
   bool is_repair = false;                        // the registered offsets do not matter
   bool has_lake_only_rows = false;
+  std::optional<model::RemovedRows> removed = std::nullopt;
 };
 
 class LakeRegistry {

@@ -86,6 +86,7 @@ class TieringSchedule {
   void request_sync(model::TableId table, TieringTime now);
   void pause(model::TableId table, async::Instant until);
 
+  bool is_builtin() const { return config_.builtin; }
   bool may_get(const TieringWorker& worker, const Table& table) const;
   async::Duration timeout_of(const TieringWorker& worker) const;
   const std::map<model::TableId, Table>& tables() const { return tables_; }

@@ -9,6 +9,7 @@
 #include "rpc/proto/ingest.pb.h"
 #include "rpc/proto/lake.pb.h"
 #include "rpc/proto/lake_record.pb.h"
+#include "rpc/proto/lake_removal.pb.h"
 #include "rpc/proto/log.pb.h"
 #include "rpc/proto/metadata.pb.h"
 #include "rpc/proto/snapshot.pb.h"
@@ -17,6 +18,7 @@
 #include "server/access/guard.h"
 #include "server/access/secret_properties.h"
 #include "server/convert/names.h"
+#include "server/metadata/metadata_reader.h"
 
 namespace strom::server {
 
@@ -163,6 +165,27 @@ Task<rpc::Response> guard_cluster_configs(GuardedCall call) {
   co_return co_await call.pass();
 }
 
+// The count of a removal reveals what its predicate matches. Emptying a log table is like dropping it.
+Task<rpc::Response> guard_lake_removal(GuardedCall call) {
+  using Request = proto::LakeRemoveRequest;
+  const auto request = STROM_CO_TRY(rpc::parse_message<Request>(call.body));
+  const Resource resource = table_resource(request.table_path());
+  STROM_CO_TRY(call.require(resource));
+  if (request.action() != Request::CHECK && request.action() != Request::START)
+    co_return co_await call.pass();
+  if (request.has_predicate()) {
+    STROM_CO_TRY(call.require(resource, auth::Operation::kRead));
+  } else if (!request.has_partition()) {
+    const auto read = [path = table_path(request.table_path())](Home& home) {
+      return read_table(home.metastore, path);
+    };
+    const auto table = STROM_CO_TRY(co_await call.services.home(read));
+    if (!table->has_primary_key() || table->table_id.value != request.table_id())
+      STROM_CO_TRY(call.require(resource, auth::Operation::kDrop));
+  }
+  co_return co_await call.pass();
+}
+
 // For handlers whose check depends on stored state.
 Task<rpc::Response> checked_by_handler(GuardedCall call) { return call.pass(); }
 
@@ -184,6 +207,7 @@ void add_metadata_rules(AccessRules& rules) {
   rules[kGetLakeSnapshot] = guard_named<proto::GetLakeSnapshotRequest>;
   rules[kLakePause] = guard_named<proto::LakePauseRequest>;
   rules[kLakeRecord] = guard_named<proto::LakeRecordRequest>;
+  rules[kLakeRemove] = guard_lake_removal;
   rules[kLakeVerify] = guard_named<proto::LakeVerifyRequest>;
   rules[kLakeSync] = guard_named<proto::LakeSyncRequest>;
   rules[kCheckRead] = guard_named<proto::CheckReadRequest>;

@@ -39,6 +39,8 @@ Task<Result<proto::PrepareLakeTableSnapshotResponse>> prepare_lake_snapshots(
                                    .is_repair = request.strom_repair(),
                                    .has_lake_only_rows = request.strom_lake_only_rows()};
   if (request.has_strom_losses()) how.losses = request.strom_losses();
+  if (request.has_strom_removal_id())
+    how.removed = model::RemovedRows{request.strom_removal_id(), request.strom_removed_rows()};
   for (const auto& entry : request.bucket_offsets()) {
     const model::TableId table(entry.table_id());
     const auto uri = co_await lake.prepare(table, lake_offsets_of(table, entry.bucket_offsets()), how);

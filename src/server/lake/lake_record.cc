@@ -5,6 +5,7 @@
 #include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/core/handlers.h"
+#include "server/lake/lake_removal.h"
 #include "server/lake/on_lake.h"
 #include "server/metadata/metadata_reader.h"
 
@@ -77,6 +78,7 @@ void serve_lake_verification(rpc::Dispatcher& dispatcher, Services& services) {
                                                               const proto::LakePauseRequest& request) {
     return on_lake(services, [request](coordinator::Lake& lake) { return pause_lake_table(lake, request); });
   });
+  serve_lake_removal(dispatcher, services);
 }
 
 }  // namespace strom::server

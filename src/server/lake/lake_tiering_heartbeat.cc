@@ -71,6 +71,13 @@ void write_heartbeat_outcomes(const std::vector<LakeHeartbeat::Entry>& entries,
   }
 }
 
+void write_removal_order(const model::RemovalOrder& order, proto::PbLakeRemoval& to) {
+  to.set_removal_id(order.id);
+  to.set_schema_id(order.schema.value);
+  if (order.predicate) to.set_predicate(*order.predicate);
+  if (order.partition) to.set_partition(*order.partition);
+}
+
 Task<Result<proto::LakeTieringHeartbeatResponse>> handle_lake_heartbeat(coordinator::Lake& lake,
                                                                         LakeHeartbeat heartbeat) {
   const coordinator::LakeHeartbeatResult result = STROM_CO_TRY(co_await lake.guarded_heartbeat(heartbeat));
@@ -84,6 +91,7 @@ Task<Result<proto::LakeTieringHeartbeatResponse>> handle_lake_heartbeat(coordina
   write(result.assigned->first, *table->mutable_table_path());
   table->set_table_id(result.assigned->second.table.value);
   table->set_tiering_epoch(result.assigned->second.epoch);
+  if (result.removal != nullptr) write_removal_order(*result.removal, *table->mutable_strom_removal());
   co_return response;
 }
 

@@ -101,6 +101,7 @@ def requests(table):
         "STROM_LAKE_RECORD": Request(path),
         "STROM_LAKE_VERIFY": Request(path + number(2, 0)),
         "STROM_LAKE_PAUSE": Request(path + number(2, 0) + number(3, 0)),
+        "STROM_LAKE_REMOVE": Request(path + number(2, 0) + number(3, 2)),
         "STROM_TRUNCATE_LOG": Request(path + number(2, 0)),
         "STROM_CHECK_READ": Request(path),
         "STROM_INGEST_WARNING": Request(path),
