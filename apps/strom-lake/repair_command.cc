@@ -80,6 +80,11 @@ std::string repair_plan_text(const tier::RepairPlan& plan, const model::TableInf
   if (!plan.differences) return text;
   add_repair_list(text, "Lost:", plan.differences->losses);
   add_repair_list(text, "Set aside:", plan.bad_rows);
+  if (plan.differences->restores_removed) {
+    text +=
+        "Warning: this may restore rows that DELETE, TRUNCATE or a purge removed from the lake; run those "
+        "statements again afterwards\n";
+  }
   if (plan.differences->stay_deleted == 0) return text;
   return text +
          fmt::format(
@@ -103,6 +108,7 @@ Json repair_plan_json(const tier::RepairPlan& plan, const model::TableInfo& tabl
                   {"lake_only", found.lake_only},
                   {"left_out", found.stay_deleted}};
   json["lost"] = found.losses;
+  json["restores_deleted_rows"] = found.restores_removed;
   return json;
 }
 

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "client/lake.h"
+#include "query/history/timeline.h"
 #include "query/pruning.h"
 #include "tier/sighting.h"
 
@@ -14,6 +15,19 @@ using model::LakeLineage;
 using tier::SourceBucket;
 
 namespace {
+
+// Whether a log table's servers may still have rows that were removed from its lake.
+Result<bool> log_has_removed_rows(const ScanParts& parts, const model::LakeRecord& record) {
+  if (!record.node.removal || parts.request().table.has_primary_key()) return false;
+  for (const SourceBucket& bucket : STROM_TRY(parts.reader().buckets())) {
+    const auto tiered = record.offsets.find(bucket.id);
+    if (record.offsets_error.empty() && (tiered == record.offsets.end() || tiered->second <= bucket.start))
+      continue;
+    const std::optional<int64_t> oldest_ms = STROM_TRY(first_commit_time(parts, bucket, bucket.start));
+    if (oldest_ms && *oldest_ms <= record.node.removal->time.value) return true;
+  }
+  return false;
+}
 
 class SnapshotOpener {
  public:
@@ -101,11 +115,13 @@ class SnapshotOpener {
     if (latest.ok() && *latest && *(*latest)->node.latest() != entry)
       return Error{ErrorCode::kLakeSnapshotNotExist, reason};
     const bool may_be_ahead = lineage_ == LakeLineage::kAhead || lineage_ == LakeLineage::kDiverged;
-    if (may_be_ahead || !STROM_TRY(servers_hold_everything())) {
+    const bool has_removed_rows = record_.node.removal && !table_.has_primary_key();
+    if (may_be_ahead || has_removed_rows || !STROM_TRY(servers_hold_everything())) {
       // kLakeSnapshotNotExist would make the scan try again.
       return make_error(
           error.code == ErrorCode::kLakeSnapshotNotExist ? ErrorCode::kInvalidTable : error.code,
-          "{}. Use --no-lake to read only what the servers hold", reason);
+          "{}. Use --no-lake to read only what the servers hold{}", reason,
+          has_removed_rows ? ", which may include deleted rows" : "");
     }
     warn(reason + ". Reading all rows from the servers instead");
     return {};
@@ -138,6 +154,13 @@ Result<std::optional<model::LakeRecord>> usable_snapshot(const ScanParts& parts)
   }
   if (record.node.latest() == nullptr) return std::optional<model::LakeRecord>();
   if (table.options.lake_enabled) return std::optional(std::move(record));
+  if (STROM_TRY(log_has_removed_rows(parts, record))) {
+    return make_error(
+        ErrorCode::kInvalidTable,
+        "the lake of {} is disabled, and its log still has rows that were deleted from the lake; "
+        "set {}=true, or use --no-lake to read them too",
+        table.path, model::kLakeEnabledKey);
+  }
   if (source.warn)
     source.warn(fmt::format("the lake of {} is disabled, so rows that are only in the lake are not read",
                             table.path));

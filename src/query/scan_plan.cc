@@ -288,7 +288,9 @@ class Planner {
       const int64_t first = firsts.at(bucket.id.bucket.value);
       return first >= bucket.start.value && (first > 0 || !has_earlier_rows || counts_back);
     };
-    if (!partition.buckets.empty() && std::ranges::all_of(partition.buckets, on_server)) return std::nullopt;
+    // The log may have rows that were removed from the lake.
+    const bool may_skip_lake = !partition.buckets.empty() && !snapshot_->node.removal;
+    if (may_skip_lake && std::ranges::all_of(partition.buckets, on_server)) return std::nullopt;
     if (from.kind == Position::Kind::kOffset && from.value == 0) return filter;
     if (from.kind == Position::Kind::kTime) {
       filter.first_timestamp = from.value;

@@ -105,6 +105,15 @@ Status check_group_scan(const ScanArguments& arguments, const model::TableInfo& 
                     "that is negative or `snapshot`; to start elsewhere, use `strom group reset`");
 }
 
+// The union scan knows whether the log of a disabled lake still has rows that were deleted from that lake.
+bool may_log_deleted_rows(const ScanArguments& arguments, const model::TableInfo& table, Session& session) {
+  if (arguments.no_lake || arguments.group || table.has_primary_key()) return false;
+  if (!table.properties.contains(model::kLakeEnabledKey)) return false;
+  client::LakeClient lake(session.connection());
+  const auto record = session.run([&](async::Deadline until) { return lake.readable_record(table, until); });
+  return record.ok() && record->node.removal;
+}
+
 void warn_of_disabled_lake(const model::TableInfo& table, Session& session) {
   if (table.options.lake_enabled || !table.properties.contains(model::kLakeEnabledKey)) return;
   client::LakeClient lake(session.connection());
@@ -143,7 +152,8 @@ Status scan(const ScanArguments& arguments, Session& session) {
   STROM_TRY(validate_scan(arguments, table));
   STROM_TRY(check_rescaled_buckets(arguments, table, session));
   if (arguments.group) STROM_TRY(check_group_scan(arguments, table));
-  if (needs_strom_lake(arguments, table)) return exec_strom_lake(own_command_line());
+  if (needs_strom_lake(arguments, table) || may_log_deleted_rows(arguments, table, session))
+    return exec_strom_lake(own_command_line());
   if (!arguments.no_lake) warn_of_disabled_lake(table, session);
   if (arguments.group) return scan_log_in_group(arguments, table, session);
   const bool log = !table.has_primary_key() || arguments.print.changes;

@@ -1,6 +1,7 @@
 #include "query/history/lake_alone.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "client/lake.h"
 #include "query/history/lake_history.h"
@@ -51,8 +52,14 @@ Result<model::LakeRecord> open_lake_alone(const Source& source, const model::Tab
 }
 
 Status check_snapshot_id(const ScanRequest& request, const std::vector<SnapshotSummary>& snapshots,
-                         int64_t id) {
-  if (std::ranges::count(snapshots, id, &SnapshotSummary::id) > 0) return {};
+                         const model::LakeTableNode& node, int64_t id) {
+  const auto found = std::ranges::find(snapshots, id, &SnapshotSummary::id);
+  if (found != snapshots.end()) {
+    if (std::cmp_less(found - snapshots.begin(), snapshots_since_removal(snapshots, node))) return {};
+    return make_error(ErrorCode::kInvalidTable,
+                      "cannot read lake snapshot {} of {}: rows were deleted from its lake since then", id,
+                      request.table.path);
+  }
   return make_error(
       ErrorCode::kInvalidTable,
       "lake snapshot {} of {} not found; it may have expired. `strom lake snapshots {}` lists the snapshots",
@@ -81,7 +88,7 @@ Result<std::shared_ptr<ScanPlan>> plan_lake_alone(const ScanParts& parts) {
     ranges.push_back(timestamp_range(request.timestamps));
   std::vector<columnar::Split> splits;
   if (const std::optional<int64_t> id = request.lake_snapshot) {
-    STROM_TRY(check_snapshot_id(request, STROM_TRY(own_snapshots(*plan->lake, record)), *id));
+    STROM_TRY(check_snapshot_id(request, STROM_TRY(own_snapshots(*plan->lake, record)), record.node, *id));
     splits = STROM_TRY(plan->lake->plan(*id, ranges));
     plan->snapshot = id;
   } else if (const model::LakeSnapshotEntry* registered = record.node.latest()) {

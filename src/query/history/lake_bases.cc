@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <span>
 
 namespace strom::query {
 
@@ -53,7 +54,8 @@ Result<std::optional<Route>> LakeBases::nearer_route(const SourceBucket& bucket,
   records -= rows_of(splits_of(registered, bucket.partition.value_or(""), bucket.id.bucket.value));
   std::optional<Route> best;
   if (records <= 0) return best;
-  const std::vector<SnapshotSummary>& snapshots = *STROM_TRY(history_.snapshots());
+  const std::vector<SnapshotSummary>& all = *STROM_TRY(history_.snapshots());
+  const auto snapshots = std::span(all).first(snapshots_since_removal(all, record_.node));
   auto before = std::ranges::find_if(
       snapshots, [&](const SnapshotSummary& snapshot) { return snapshot.time_ms <= time_ms; });
   // A delete leaves no row that would show a snapshot to be past the cut, so its time must rule that out.

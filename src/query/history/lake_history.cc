@@ -32,6 +32,25 @@ Result<std::vector<SnapshotSummary>> own_snapshots(columnar::LakeTable& lake,
   return snapshots;
 }
 
+size_t snapshots_since_removal(const std::vector<SnapshotSummary>& snapshots,
+                               const model::LakeTableNode& node) {
+  if (!node.removal) return snapshots.size();
+  size_t count = 0;
+  for (size_t i = 0; i < snapshots.size(); ++i) {
+    const std::optional<lake::TieringSnapshot>& tiering = snapshots[i].tiering;
+    const bool is_registered = node.latest() != nullptr && node.latest()->id == snapshots[i].id;
+    if (is_registered ||
+        (tiering && model::offsets_file_number(tiering->offsets_path) >= node.removal->number))
+      count = i + 1;
+  }
+  return count;
+}
+
+std::string removal_since(const model::LakeTableNode& node, int64_t time_ms) {
+  const bool is_earlier = node.removal && time_ms < node.removal->time.value;
+  return is_earlier ? "rows were deleted from its lake since then" : "";
+}
+
 Result<const std::vector<SnapshotSummary>*> LakeHistory::snapshots() {
   if (snapshots_) return &std::as_const(*snapshots_);
   std::vector<SnapshotSummary> all = STROM_TRY(own_snapshots(lake_, record_));

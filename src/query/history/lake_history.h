@@ -21,6 +21,13 @@ inline constexpr size_t kMaxHistorySnapshots = 100'000;
 Result<std::vector<lake::SnapshotSummary>> own_snapshots(columnar::LakeTable& lake,
                                                          const model::LakeRecord& record);
 
+// Returns how many of these snapshots, given newest first, cannot have rows that were removed. The registered
+// one counts, since a removal may have failed after its PREPARE.
+size_t snapshots_since_removal(const std::vector<lake::SnapshotSummary>& snapshots,
+                               const model::LakeTableNode& node);
+// Returns why time travel cannot go back this far, or an empty string if no removal is in the way.
+std::string removal_since(const model::LakeTableNode& node, int64_t time_ms);
+
 // The rows of some splits that have a commit time.
 struct LakeRowSurvey {
   int64_t oldest_ms = INT64_MAX;

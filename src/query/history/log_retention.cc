@@ -77,12 +77,16 @@ Result<Offset> LogRetention::first_missing_offset(const SourceBucket& bucket) {
 
 // Rows can expire without reaching the lake only while it is disabled, and so before the last ALTER.
 Result<std::string> LogRetention::check_lake(LakeHistory& history, int64_t time_ms) const {
+  if (std::string reason = removal_since(timeline_.registration()->node, time_ms); !reason.empty())
+    return reason;
   // As with the TTL, it is enough that the rows were past their retention at that time.
   const lake::ExpiredRows expired = history.expired_rows();
   if (time_ms < expired.due_ms) return std::string("partitions of the lake have expired since then");
   if (time_ms >= table_.modified.value || before_ms_ >= table_.modified.value) return std::string();
   // Counting rows cannot tell expired ones from a gap.
   if (expired.rows > 0) return std::string("it has expired partitions, and was altered since then");
+  if (timeline_.registration()->node.removal)
+    return std::string("it has deleted rows, and was altered since then");
   const PartitionSplits& splits = *STROM_TRY(history.splits(std::nullopt, false));
   for (const auto& [name, buckets] : timeline_.partitions()) {
     if (name == model::kHistoricalPartition) continue;

@@ -102,6 +102,9 @@ class AsOfPlanner {
         });
       }
     }
+    if (const model::LakeRecord* record = timeline_.registration())
+      all.emplace_back(
+          [record](int64_t time_ms) -> Result<std::string> { return removal_since(record->node, time_ms); });
     for (const auto& [name, buckets] : timeline_.partitions()) {
       for (const SourceBucket& bucket : buckets) {
         all.emplace_back([this, &bucket](int64_t time_ms) -> Result<std::string> {
@@ -151,7 +154,8 @@ class AsOfPlanner {
     if (inherited == Inheritance::kSome && time_ms < STROM_TRY(bases_->settled_since())) return choice;
     const bool reversible = choice.obstacle.empty();
     // The changelog alone does not explain the rows of such a bucket.
-    const bool needs_lake = inherited != Inheritance::kNone || (late_rows && bases_);
+    const bool logs_removed_rows = bases_ && table_.options.kv_ttl && timeline_.registration()->node.removal;
+    const bool needs_lake = inherited != Inheritance::kNone || (late_rows && bases_) || logs_removed_rows;
     std::optional<Offset> tiered = timeline_.lake_end(bucket);
     if (!tiered && needs_lake) tiered = Offset(0);
     if (tiered && *tiered >= bucket.start && (*tiered <= cut || reversible))

@@ -32,6 +32,7 @@ class TableComparison {
       if (is_missing(sources)) found_.missing_partitions.push_back(name);
     }
     add_losses_of_dropped_partitions();
+    found_.restores_removed = found_.restores_removed || was_rolled_back_past_removal();
     return std::move(found_);
   }
 
@@ -102,6 +103,14 @@ class TableComparison {
         known->second.expired_tails[bucket.second] = tail;
     }
     return {};
+  }
+
+  // The repair keeps the rows that such a lake has again.
+  bool was_rolled_back_past_removal() const {
+    const std::optional<model::PreparedRemoval>& removal = how_.record.node.removal;
+    if (!removal || how_.lineage != LakeLineage::kBehind || how_.lake == nullptr) return false;
+    const std::optional<lake::TieringSnapshot> kept = how_.lake->head().tiering;
+    return kept && model::offsets_file_number(kept->offsets_path) < removal->number;
   }
 
   // Nothing lists such rows any more, so the node's record of when the lake first had them must decide.

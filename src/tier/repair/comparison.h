@@ -37,8 +37,9 @@ struct Differences {
   int64_t from_snapshot = 0;  // rows that it gets from the registered snapshot
   int64_t deleted = 0;        // keys that it loses because the servers have deleted them
   int64_t lake_only = 0;      // rows that it keeps although the servers do not have them
-  int64_t stay_deleted = 0;   // rows of a log that expired in it, or that another engine deleted
+  int64_t stay_deleted = 0;   // rows of a log that expired in it, or that were deleted from it
   bool has_gap = false;       // a changelog no longer reaches back to the registered offset
+  bool restores_removed = false;    // Rows that a removal took out of the lake may return.
   std::vector<std::string> losses;  // rows that are nowhere, or that match_servers deletes
 
   // The lake has rows of these from after a backup, or of a table that is taken over, but the servers lack

@@ -184,7 +184,17 @@ class KeyedComparison {
   // The row TTL has removed such a row from the KV store, or it belongs to the historical partition.
   bool wants_last_upsert(const KeyedRow& row) {
     const bool is_last = !row.key.is_decided && row.offset == row.key.last_offset;
-    return is_last && row.change != format::ChangeType::kDelete && wants_server_row(row);
+    if (!is_last || row.change == format::ChangeType::kDelete) return false;
+    const bool may_be_removed = partition_.precedes_removal(row.timestamp) && !row.key.in_snapshot &&
+                                (!is_untiered(row.key) || !how_.record.offsets_error.empty());
+    if (!may_be_removed || row.key.in_lake) return wants_server_row(row);
+    if (!is_untiered(row.key) && partition_.was_removed(row.timestamp)) {
+      ++found_.stay_deleted;
+      row.key.is_decided = true;
+      return false;
+    }
+    found_.restores_removed = true;
+    return wants_server_row(row);
   }
 
   bool wants_last_delete(const KeyedRow& row) {
@@ -263,7 +273,8 @@ class KeyedComparison {
     if (unexplained_ > 0)
       found_.losses.push_back(fmt::format("{} rows of {} that only the lake has", unexplained_, place));
     if (!knows_registered_rows() && !is_ahead() && registered_ > Offset(0) && lake_end_ < registered_) {
-      if (how_.table.options.kv_ttl && log_->start > lake_end_)
+      if (how_.table.options.kv_ttl && log_->start > lake_end_ &&
+          !partition_.was_removed(partition_.newest_timestamp))
         found_.losses.push_back(
             fmt::format("the rows of {} that the row TTL has removed from the servers", place));
       if (registered_ > end_)

@@ -180,13 +180,17 @@ class LogComparison {
     const bool trusts_registration = partition_.is_sound() && !partition_.is_lake_newer(bucket) &&
                                      (bucket.is_historical() || !partition_.with_offsets);
     const Batch wanted = STROM_TRY(rows_where(rows, [&](size_t row) {
-      if (how_.rebuild) return true;
-      if (in_lake_.contains(ids[row])) return false;
+      if (in_lake_.contains(ids[row])) return how_.rebuild;
       const bool was_tiered = places.offsets[row] < registered;
-      const bool deleted =
-          trusts_registration ? was_tiered : !bucket.is_historical() && was_deleted(ids[row]);
+      const bool may_be_removed =
+          partition_.precedes_removal(places.timestamps[row]) && !in_snapshot_.contains(ids[row]);
+      const bool deleted = (may_be_removed && was_tiered && partition_.was_removed(places.timestamps[row])) ||
+                           (trusts_registration ? was_tiered && !how_.rebuild
+                                                : !bucket.is_historical() && was_deleted(ids[row]));
       found_.stay_deleted += deleted ? 1 : 0;
-      found_.overdue += !deleted && was_tiered ? 1 : 0;
+      found_.overdue += !deleted && was_tiered && !how_.rebuild ? 1 : 0;
+      if (!deleted && may_be_removed && (was_tiered || !how_.record.offsets_error.empty()))
+        found_.restores_removed = true;
       return !deleted;
     }));
     found_.from_servers += STROM_TRY(partition_.write(wanted));
@@ -204,7 +208,10 @@ class LogComparison {
                                           to.value - 1, describe(bucket)));
     };
     // Rows that expired before the table was first tiered were never promised to the lake.
-    if (registered || !how_.record.offsets_error.empty()) lose(reach, bucket.start);
+    const bool was_promised = registered || !how_.record.offsets_error.empty();
+    // A removal can take the end of a bucket, unless the lake has later rows.
+    if (was_promised && (has_registered || !partition_.was_removed(partition_.newest_timestamp)))
+      lose(reach, bucket.start);
     lose(std::max(reach, bucket.end), registered.value_or(Offset(0)));
     partition_.conclude(bucket, partition_.is_lake_newer(bucket) ? lake_end : bucket.end);
   }

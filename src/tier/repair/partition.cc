@@ -31,6 +31,16 @@ bool PartitionSources::is_lake_newer(const SourceBucket& bucket) const {
          registered(bucket) > bucket.end;
 }
 
+bool PartitionSources::precedes_removal(int64_t timestamp) const {
+  const std::optional<model::PreparedRemoval>& removal = how.record.node.removal;
+  return removal && timestamp <= removal->time.value;
+}
+
+bool PartitionSources::was_removed(int64_t timestamp) const {
+  const bool can_tell = is_sound() || snapshot || how.lineage == LakeLineage::kUnproven;
+  return can_tell && !how.rebuild && precedes_removal(timestamp);
+}
+
 Status PartitionSources::read(const std::vector<columnar::Split>& splits, std::optional<int32_t> bucket,
                               const RowConsumer& consume) {
   for (const columnar::Split& split : splits) {

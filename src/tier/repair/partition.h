@@ -36,6 +36,12 @@ class PartitionSources {
   std::optional<model::Offset> registered(const SourceBucket& bucket) const;
   // The lake may have changes of this bucket that the servers have lost.
   bool is_lake_newer(const SourceBucket& bucket) const;
+  // Whether a removal came after a row with this commit time.
+  bool precedes_removal(int64_t timestamp) const;
+  // Whether a tiered row of that time is missing because of the removal, given that neither the lake nor the
+  // registered snapshot has it. A lake that was rolled back or emptied does not tell, unless that snapshot is
+  // readable. One that has only lost its history is trusted.
+  bool was_removed(int64_t timestamp) const;
 
   // Of one bucket, or of all.
   Status read(const std::vector<columnar::Split>& splits, std::optional<int32_t> bucket,
