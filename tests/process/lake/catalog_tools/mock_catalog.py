@@ -69,6 +69,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         self.do_GET()
 
+    def do_DELETE(self):
+        self.do_GET()
+
     def log_message(self, *_):
         """The server keeps its own log."""
 
@@ -148,6 +151,9 @@ class MockCatalog(http.server.ThreadingHTTPServer):
             return self.create(body)
         name = parts[2]
         require(name in self.tables, 404, "no such table")
+        if request.command == "DELETE":
+            del self.tables[name]
+            return {}
         if len(parts) == 4:
             return {"storage-credentials": self.access(name)["storage-credentials"]}
         if body:
