@@ -56,7 +56,7 @@ struct Destination {
 
   Status copy_files(Fixture& original) {
     return original.catalog->copies()->visit_files(
-        original.info, request.description, [&](const lake::CopyFile& file) -> Status {
+        original.info, request.description, [&](const lake::CopyFile& file) {
           const Buffer content = STROM_TRY(read_existing(*file.store, file.path));
           EXPECT_EQ(content.size(), file.bytes);
           EXPECT_TRUE(copy.create(file.path, content).value()) << file.path << " is listed twice";
@@ -79,7 +79,8 @@ struct Destination {
     for (const std::string& path : fixture.store.memory.paths()) {
       Buffer content = *fixture.store.read(path).value();
       if (path.ends_with(".avro")) content = Json::to_cbor(Json(avro::read_avro(content).value().records));
-      EXPECT_FALSE(as_text(content).contains("/lake/db/t") || as_text(content).contains("/elsewhere")) << path;
+      EXPECT_FALSE(as_text(content).contains("/lake/db/t") || as_text(content).contains("/elsewhere"))
+          << path;
     }
   }
 
@@ -117,7 +118,8 @@ std::unique_ptr<Fixture> lived_table(uint64_t seed, std::mt19937_64& random, int
   fixture->time_of_id = [](int64_t id) { return id % 3 * 86'400'000; };
   for (int round = 0; round < 6; ++round) {
     if ((seed & 2) != 0 && round == static_cast<int>(seed % 5)) upgrade_by_other_engine(*fixture);
-    if ((seed & 5) == 4 && round == 2) fixture->alter("table.datalake.partition-by", "day(__timestamp)").value();
+    if ((seed & 5) == 4 && round == 2)
+      fixture->alter("table.datalake.partition-by", "day(__timestamp)").value();
     fixture->round(random_changes_of(*fixture, random, next_id));
     if (random() % 3 == 0) fixture->maintain().value();
   }
@@ -201,7 +203,8 @@ TEST(IcebergCopies, APinOutlastsExpiryUntilItIsRemovedOrLapses) {
     if (lapses) original.store.memory.clock_ms += lake::kCopyPinTime.count();
     if (!lapses) original.catalog->copies()->unpin(original.info).value();
     original.maintain().value();
-    EXPECT_EQ(original.catalog->copies()->pin(original.info, pinned).code(), ErrorCode::kLakeSnapshotNotExist);
+    EXPECT_EQ(original.catalog->copies()->pin(original.info, pinned).code(),
+              ErrorCode::kLakeSnapshotNotExist);
   }
 }
 

@@ -104,11 +104,14 @@ TEST_F(PaimonCopy, AnImportThatFailsAtAnyStepCanBeRepeatedOrDiscarded) {
   for (int step = 0;; ++step) {
     lose_original();
     std::atomic<int> changes = 0;
-    store.on_change = [&](const std::string&) { return changes++ < step / 2 ? Fault::kNone : Fault::kFailBefore; };
+    store.on_change = [&](const std::string&) {
+      return changes++ < step / 2 ? Fault::kNone : Fault::kFailBefore;
+    };
     const bool is_done = restore().ok();
     store.on_change = nullptr;
     if (step % 2 == 1) {
-      ASSERT_DONE(catalog->purge_table(info.path, [&](const std::string& owner) { return owner == request.owner; }));
+      ASSERT_DONE(
+          catalog->purge_table(info.path, [&](const std::string& owner) { return owner == request.owner; }));
       EXPECT_EQ(count_files(""), 0U);
     }
     ASSERT_DONE(restore());

@@ -2,6 +2,7 @@
 
 #include "avro/file.h"
 #include "lake/column_map.h"
+#include "paimon/copied_table.h"
 #include "paimon/index_manifest.h"
 #include "paimon/partition_path.h"
 #include "paimon/snapshot.h"
@@ -38,6 +39,8 @@ void paimon_files(ByteView input) {
   (void)paimon::parse_consumer(input);
   if (const auto map = lake::ColumnMap::parse(as_text(input)))
     STROM_CHECK(lake::ColumnMap::parse(map->to_text()).value() == *map, "a column map does not read back");
+  if (const auto copied = paimon::CopiedTable::parse(as_text(input)))
+    STROM_CHECK(paimon::CopiedTable::parse(copied->to_text()).ok(), "a copied table does not read back");
   if (const auto schema = paimon::TableSchema::parse(input)) {
     (void)paimon::parse_options(*schema);
     (void)paimon::check_writable(*schema);
@@ -72,14 +75,18 @@ std::vector<Buffer> paimon_file_seeds() {
   const paimon::Manifest manifest = paimon::describe_manifest("m", 1, entries, partition_type).value();
   paimon::IndexManifest index;
   index.buckets[file.location] = {{.name = "index-0", .bytes = 31, .vectors = {{file.name, 1, 22, 1}}}};
+  const Buffer snapshot =
+      seed({},
+           R"({"version":3,"id":1,"schemaId":0,"baseManifestList":"a","deltaManifestList":"b","timeMillis":1,
+                       "commitUser":"__fluss_lake_tiering","properties":{"fluss-offsets":"/o"}})");
   return {
       uncompressed_avro(index.serialize().value()),
       schema.serialize(0),
       paimon::serialize_consumer(1),
       seed({}, R"({"table":"1@2","schema":3,"highest":4,"fields":[[0,1],[4,7]]})"),
+      snapshot,
       seed({},
-           R"({"version":3,"id":1,"schemaId":0,"baseManifestList":"a","deltaManifestList":"b","timeMillis":1,
-                       "commitUser":"__fluss_lake_tiering","properties":{"fluss-offsets":"/o"}})"),
+           paimon::CopiedTable{"/t", "1@2", {schema}, paimon::Snapshot::parse(snapshot).value()}.to_text()),
       uncompressed_avro(paimon::serialize_manifest(entries).value()),
       uncompressed_avro(paimon::serialize_manifest_list({manifest}).value())};
 }

@@ -21,6 +21,7 @@
 #include "server/storage/remote_storage.h"
 #include "strom/backup/commands.h"
 #include "strom/backup/new_cluster.h"
+#include "strom/backup/restore_lakes.h"
 #include "strom/server/private_files.h"
 
 namespace strom::app {
@@ -122,6 +123,8 @@ Result<backup::RestorePlan> RestoreRun::make_plan() {
   if (new_cluster_) return new_cluster_->fill(request_, existing_);
   backup::RestorePlan plan = STROM_TRY(
       wait_for([&] { return backup::plan_restore(*files_, runtime_.loop(0), request_, existing_); }));
+  if (plan.is_copy || arguments_.dry_run)
+    STROM_TRY(relocate_lake_tables(options_, files_->root(), plan, true, arguments_.accept_loss));
   return plan;
 }
 
@@ -156,6 +159,11 @@ Result<backup::RestorePlan> RestoreRun::take_over(backup::RestorePlan plan) {
   auto taken = wait_for([&] {
     return backup::take_over_backup(*files_, runtime_.loop(0), request_, existing_, std::move(plan));
   });
+  if (taken.ok() && taken->is_copy) {
+    const Status relocated =
+        relocate_lake_tables(options_, files_->root(), *taken, false, arguments_.accept_loss);
+    if (!relocated.ok()) taken = relocated.error();
+  }
   if (taken.ok()) return taken;
   return reword(taken.error(), "{}\nThe old cluster may already be fenced, so repeat the restore",
                 taken.error().message);

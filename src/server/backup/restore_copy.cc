@@ -113,18 +113,22 @@ Task<Status> Separation::check_not_shared(const Locations& roots,
 // Both clusters have the same owner stamps, so only this mark keeps the copy from deleting those lake tables.
 Status Separation::mark_shared_lakes(const std::vector<std::string>& written) {
   for (const auto& [path, table] : STROM_TRY(tables_in(nodes_))) {
-    const auto node = nodes_.find(model::node_paths::lake_table(table.table_id));
-    if (node == nodes_.end() || node->second.empty()) continue;
-    const auto format = STROM_TRY(model::TableOptions::parse(table.properties)).lake_format;
+    const std::string node = model::node_paths::lake_table(table.table_id);
+    const std::string stored(data_of(nodes_, node));
+    const auto options = STROM_TRY(model::TableOptions::parse(table.properties));
+    const auto format = options.lake_format;
+    // The original may yet write to a lake table that is empty now.
+    if (stored.empty() && !options.lake_enabled) continue;
     if (!format || !request_.lakes.contains(*format) || !contains(written, request_.lakes.at(*format)))
       continue;
-    auto lake = STROM_TRY(model::LakeTableNode::parse_json(node->second));
+    model::LakeTableNode lake;
+    if (!stored.empty()) lake = STROM_TRY(model::LakeTableNode::parse_json(stored));
     lake.is_shared = true;
-    node->second = lake.to_json();
+    nodes_[node] = lake.to_json();
     findings_.warnings.push_back(
         fmt::format("the lake table of {0} is still the original cluster's, in {1}; it cannot be purged or "
                     "moved, and no rows can be removed from it, until you run `strom lake repair {0} "
-                    "--take-over`",
+                    "--take-over --yes`",
                     path, request_.lakes.at(*format)));
   }
   return {};
