@@ -28,7 +28,7 @@ Result<CsvHeader> peek_header(text::CsvReader& reader, const ReadOptions& option
   std::optional<CsvHeader> best;
   Error failure;
   for (const char candidate : options.delimiter ? std::string(1, *options.delimiter) : std::string(",;\t|")) {
-    text::CsvDialect dialect{.delimiter = candidate, .quotes = !options.no_quotes};
+    text::CsvDialect dialect = options.dialect(candidate);
     auto cells = peek_record(reader, dialect);
     const auto padded = [](const text::CsvCell& cell) { return !cell.quoted && cell.text.starts_with(' '); };
     if (cells.ok() && cells->size() > 1 && std::ranges::all_of(cells->subspan(1), padded)) {

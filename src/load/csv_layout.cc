@@ -43,7 +43,7 @@ Result<CsvSample> sample_csv(const std::string& head, char delimiter, const Read
   for (uint64_t i = 0; i < options.skip_lines && reader.line() == i + 1; ++i) STROM_TRY(reader.skip_line());
   CsvSample sample;
   for (; sample.lines.size() < kSampledLines; reader.advance()) {
-    const auto cells = reader.peek({.delimiter = delimiter, .quotes = !options.no_quotes});
+    const auto cells = reader.peek(options.dialect(delimiter));
     if (!cells.ok() || cells->empty()) break;
     SampleLine line = sample_line(*cells, reader.line(), delimiter);
     if (line.filled == 0) continue;

@@ -11,8 +11,9 @@ namespace strom::load {
 Result<std::span<const text::CsvCell>> peek_record(text::CsvReader& reader, text::CsvDialect dialect) {
   auto cells = reader.peek(dialect);
   if (cells.cause() != Cause::kQuoting) return cells;
-  return reword(cells.error(), "{}; use --no-quotes if quotes are ordinary characters in this file",
-                cells.error().message);
+  return reword(cells.error(), "{}; use --no-quotes if quotes are ordinary characters in this file{}",
+                cells.error().message,
+                dialect.escape == 0 ? R"(, or --escape '\' if it writes them as \")" : "");
 }
 
 Status check_record_width(std::span<const text::CsvCell> cells, CsvWidth width, const ReadOptions& options) {

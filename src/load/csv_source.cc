@@ -63,8 +63,7 @@ class CsvSource final : public RowSource {
     all_nullable_ = std::ranges::all_of(
         columns.expected(), [&](size_t at) { return columns.schema().columns()[at].type.nullable; });
     if (context_.options.no_header) {
-      dialect_ = {.delimiter = context_.options.delimiter.value_or(','),
-                  .quotes = !context_.options.no_quotes};
+      dialect_ = context_.options.dialect(context_.options.delimiter.value_or(','));
       positions_.assign(columns.expected().begin(), columns.expected().end());
       fields_ = positions_.size();
       return {};

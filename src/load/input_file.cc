@@ -63,6 +63,18 @@ Result<std::optional<char>> parse_delimiter(const std::string& text, FileFormat 
                     excerpt(text));
 }
 
+// A doubled quote is always one quote, so the quote as an escape character is the default.
+Result<char> parse_escape(const std::string& text, std::optional<char> delimiter) {
+  if (text.empty() || text == "\"") return '\0';
+  if (text.size() == 1 && std::ispunct(static_cast<unsigned char>(text[0])) != 0 && text[0] != delimiter &&
+      !std::string_view(",;|").contains(text[0]))
+    return text[0];
+  return make_error(
+      ErrorCode::kInvalidConfig,
+      R"(--escape: expected one punctuation character that is no delimiter, such as '\', found '{}')",
+      excerpt(text));
+}
+
 }  // namespace
 
 FileFormat format_by_name(const std::string& name) {
@@ -108,6 +120,7 @@ Result<InputFile> InputFile::open(FileArguments arguments) {
   STROM_TRY(file.recognize());
   FileArguments& chosen = file.arguments_;
   chosen.read.delimiter = STROM_TRY(parse_delimiter(chosen.delimiter, chosen.format));
+  chosen.read.escape = STROM_TRY(parse_escape(chosen.escape, chosen.read.delimiter));
   if (chosen.format == FileFormat::kTsv) chosen.format = FileFormat::kCsv;
   const bool columnar = chosen.format == FileFormat::kArrow || chosen.format == FileFormat::kParquet;
   if (arrow_readers == nullptr && (columnar || file.compression_ != FileCompression::kNone)) {

@@ -18,6 +18,7 @@ struct FileArguments {
   std::string file = "-";
   FileFormat format = FileFormat::kByName;
   std::string delimiter;
+  std::string escape;
   std::string encoding;
   ReadOptions read;
   uint64_t skip_rows = 0;

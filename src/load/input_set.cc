@@ -1,18 +1,35 @@
 #include "load/input_set.h"
 
 #include <filesystem>
+#include <set>
 
 #include "base/display_text.h"
+#include "base/strings.h"
 #include "load/file_list.h"
 #include "load/file_warnings.h"
 #include "load/schema_guess.h"
 
 namespace strom::load {
 
+namespace {
+
+// A file that cannot be read has no columns here; inference then reports its error.
+std::set<std::string> folded_columns(InputFile file) {
+  LoadNotices ignored;
+  std::set<std::string> names;
+  const auto columns = file.infer_columns(ignored);
+  if (!columns.ok()) return names;
+  for (const model::Column& column : *columns) names.insert(folded_name(column.name));
+  return names;
+}
+
+}  // namespace
+
 Result<InputSet> InputSet::open(const FileArguments& arguments, const std::vector<std::string>& paths) {
   if (paths.empty()) return open(arguments, {"-"});
   const FileList list = STROM_TRY(list_files(paths));
   InputSet input;
+  input.formats_by_name_ = arguments.format == FileFormat::kByName;
   input.single_file_ = paths.size() == 1 && list.paths == paths;
   for (const std::string& path : list.paths) {
     FileArguments own = arguments;
@@ -68,7 +85,32 @@ Result<std::unique_ptr<RowSource>> InputSet::read(const ColumnMatcher& columns, 
   return read_in_sequence(*this, columns, notices);
 }
 
+// A .txt file counts as CSV, but one that shares no column with the files of other types is not their data.
+Status InputSet::refuse_notes() const {
+  const auto is_txt = [](const Member& member) { return to_lower(member.file.name()).ends_with(".txt"); };
+  if (!formats_by_name_ || std::ranges::all_of(members_, is_txt) || std::ranges::none_of(members_, is_txt))
+    return {};
+  std::set<std::string> data_columns;
+  for (const Member& member : members_) {
+    if (!is_txt(member)) data_columns.merge(folded_columns(member.file));
+  }
+  for (const Member& member : members_) {
+    if (!is_txt(member)) continue;
+    const std::set<std::string> own = folded_columns(member.file);
+    if (own.empty() || data_columns.empty() ||
+        std::ranges::any_of(own, [&](const auto& name) { return data_columns.contains(name); }))
+      continue;
+    return make_error(
+        ErrorCode::kInvalidConfig,
+        "{} shares no column with the other files, and may be a note. Nothing was loaded; a glob "
+        "such as 'data/**/*.csv' selects files, and --format csv reads all of them",
+        printable(member.file.name()));
+  }
+  return {};
+}
+
 Result<std::vector<model::Column>> InputSet::infer_columns(LoadNotices& notices) {
+  STROM_TRY(refuse_notes());
   inferred_ = true;
   SchemaGuess guess;
   FileWarnings warnings(notices.warnings);

@@ -43,9 +43,11 @@ class InputSet {
  private:
   InputSet() = default;
   void weigh_members();
+  Status refuse_notes() const;
 
   std::vector<Member> members_;
   bool single_file_ = true;
+  bool formats_by_name_ = false;
   bool inferred_ = false;
 };
 

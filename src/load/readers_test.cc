@@ -69,6 +69,33 @@ TEST(CsvReader, ReadsWhatIsWritten) {
   }
 }
 
+TEST(CsvReader, ReadsEscapedFieldsInAnyChunks) {
+  for (unsigned seed = 1; seed <= 500; ++seed) {
+    std::mt19937 random(seed);
+    std::vector<std::string> cells(1 + random() % 4);
+    std::string text;
+    for (std::string& cell : cells) {
+      const bool quoted = random() % 2 == 0;
+      if (quoted) text += '"';
+      for (size_t i = random() % 5; i > 0; --i) {
+        cell += "a,\"\\\n "[random() % 6];
+        if (std::string_view(quoted ? "\"\\" : ",\"\\\n").contains(cell.back())) text += '\\';
+        text += cell.back();
+      }
+      if (quoted) text += '"';
+      text += &cell == &cells.back() ? '\n' : ',';
+    }
+    const auto bytes = text::bytes_of(text, 1 + random() % 4);
+    text::CsvReader reader(*bytes);
+    std::vector<std::string> read;
+    for (const auto found = reader.peek({.escape = '\\'}).value(); const text::CsvCell& cell : found)
+      read.emplace_back(cell.text);
+    EXPECT_EQ(read, cells) << "seed " << seed;
+    reader.advance();
+    EXPECT_EQ(reader.line(), 1 + std::ranges::count(text, '\n')) << "seed " << seed;
+  }
+}
+
 TEST(JsonReader, FindsRecordsAndTheirLines) {
   for (const size_t chunk : {size_t{1}, size_t{100}}) {
     EXPECT_EQ(json_records("{}\n\n{\"a\":[\n{\"b\":\"}\\\"\"}", chunk),

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -28,17 +29,24 @@ struct ReadOptions {
   bool header = false;            // The first row is the header even if it looks like data.
   bool keep_header_rows = false;  // A row that repeats the header is data.
   bool no_quotes = false;
+  char escape = 0;  // See text::CsvDialect.
   bool pad_rows = false;
   uint64_t skip_lines = 0;
   bool skip_empty_rows = false;
   bool skip_bad_rows = false;
   bool json_as_text = false;  // a STRING column takes any JSON value, and Arrow's numbers and times
+
+  text::CsvDialect dialect(char with) const {
+    return {.delimiter = with, .quotes = !no_quotes, .escape = escape};
+  }
 };
 
 // What a user should know although the load goes on.
 struct LoadNotices {
   std::vector<std::string> warnings;
   std::vector<bool> supplied;  // For each column of the table, whether any record so far had it.
+  // By inferred column, a text such as 1.10 that would become the same number as a shorter one.
+  std::map<std::string, std::string> padded_fractions;
   uint64_t empty_rows_kept = 0;
   uint64_t empty_rows_skipped = 0;
   uint64_t headers_skipped = 0;

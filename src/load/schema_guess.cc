@@ -148,6 +148,8 @@ model::DataType SchemaGuess::text_type(size_t position, LoadNotices& notices) co
     return model::DataType::string();
   }
   column.scalars.explain_string(column.name, notices.warnings);
+  if (std::string padded = column.scalars.padded_fraction(); !padded.empty())
+    notices.padded_fractions[column.name] = std::move(padded);
   if (column.has_nan && holds_text(column.type())) {
     notices.warnings.push_back(
         fmt::format("column {} is a STRING and keeps NaN as text; use --null NaN if that means null",

@@ -28,7 +28,25 @@ std::string_view take_digits(std::string_view& text) {
   return digits;
 }
 
+// Returns the number of digits after the point, or 0 unless they end the text.
+size_t fraction_size(std::string_view number) {
+  const size_t point = number.find_last_not_of("0123456789");
+  return point != std::string_view::npos && number[point] == '.' ? number.size() - point - 1 : 0;
+}
+
 }  // namespace
+
+void TypeGuess::note_fraction(std::string_view text) {
+  const size_t size = fraction_size(text);
+  if (size == 0) return;
+  shortest_fraction_ = std::min(shortest_fraction_, size);
+  if (text.ends_with('0') && size > fraction_size(padded_fraction_)) padded_fraction_ = text;
+}
+
+std::string TypeGuess::padded_fraction() const {
+  const bool is_lost = fraction_size(padded_fraction_) > shortest_fraction_;
+  return is_lost && type().root != model::TypeRoot::kString ? padded_fraction_ : "";
+}
 
 bool TypeGuess::add_unread_number(std::string_view text) {
   const auto reads_with = [&](const text::CellRules& other) {
@@ -86,6 +104,7 @@ bool TypeGuess::add_number(std::string_view text, const text::CellRules& rules) 
     has_decimal_point_ = !point_may_group(text);
     if (grouping_point_.empty()) grouping_point_ = text;
   }
+  if (!rules.typed && !rules.decimal_comma) note_fraction(text);
   kinds_ |= parse_integer(*number) ? kInteger : kNumber;
   const std::optional<std::string> digits = text::plain_digits(*number);
   finite_ = finite_ && digits.has_value();
@@ -184,6 +203,8 @@ void TypeGuess::merge(const TypeGuess& other) {
   largest_precision_ = std::min(largest_precision_, other.largest_precision_);
   if (!other.null_text_.empty()) null_text_ = other.null_text_;
   if (grouping_point_.empty()) grouping_point_ = other.grouping_point_;
+  shortest_fraction_ = std::min(shortest_fraction_, other.shortest_fraction_);
+  note_fraction(other.padded_fraction_);
   if (unread_number_.empty()) unread_number_ = other.unread_number_;
   if (unread_date_.empty() || (date_format_.empty() && !other.date_format_.empty())) {
     unread_date_ = other.unread_date_;

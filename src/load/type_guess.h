@@ -23,6 +23,8 @@ class TypeGuess {
   bool has_decimal_comma() const { return has_decimal_comma_; }
   // Returns a value such as "1.500" if every point in this column of numbers could separate thousands.
   std::string ambiguous_point() const;
+  // Returns a value such as "1.10" if this column of numbers also has a shorter fraction, as versions do.
+  std::string padded_fraction() const;
   // Adds a warning for each option that could make the column something other than a STRING.
   void explain_string(std::string_view column, std::vector<std::string>& warnings) const;
 
@@ -45,6 +47,7 @@ class TypeGuess {
   void count_only(std::string_view text, const text::CellRules& rules, bool is_string);
   bool is_clearly_text() const { return other_values_ > typed_values_ + kOtherValuesExamined; }
   bool add_number(std::string_view text, const text::CellRules& rules);
+  void note_fraction(std::string_view text);
   bool add_unread_number(std::string_view text);
   bool add_unread_date(std::string_view text);
   bool add_time(std::string_view text, const text::CellRules& rules);
@@ -64,6 +67,8 @@ class TypeGuess {
   bool has_decimal_comma_ = false;
   bool has_decimal_point_ = false;  // A point was seen that cannot separate thousands.
   std::string grouping_point_;
+  size_t shortest_fraction_ = SIZE_MAX;
+  std::string padded_fraction_;  // This has the longest fraction that ends with a zero.
   std::string unread_number_;
   std::string unread_date_;
   std::string date_format_;  // This is empty until a date shows whether the day or the month is first.

@@ -62,6 +62,32 @@ Result<bool> CsvReader::add_quoted(std::string_view text, size_t& at) {
   return true;
 }
 
+// Adds a field, and moves past its closing quote or else to its end.
+Result<bool> CsvReader::add_escaped(std::string_view text, size_t& at, CsvDialect dialect) {
+  const bool quoted = at < text.size() && text[at] == '"' && dialect.quotes;
+  const std::string escapable{'"', '\r', '\n', dialect.delimiter, dialect.escape};
+  std::string& plain = unescaped_.emplace_back();
+  for (at += quoted ? 1 : 0; at < text.size(); ++at) {
+    const bool has_next = at + 1 < text.size();
+    if (has_next && text[at] == dialect.escape && escapable.contains(text[at + 1])) {
+      ++at;
+    } else if (quoted && text[at] == '"') {
+      if (!has_next || text[at + 1] != '"') break;
+      ++at;
+    } else if (!quoted && (text[at] == dialect.delimiter || line_end_size(text, at) != 0)) {
+      break;
+    }
+    if (text[at] == newline_.value_or('\n')) ++record_lines_;
+    plain += text[at];
+  }
+  if (quoted && at++ == text.size()) {
+    if (!buffer_.ended()) return false;
+    return make_error(ErrorCode::kCorruptRecord, Cause::kQuoting, "unterminated quote");
+  }
+  cells_.push_back({plain, quoted});
+  return true;
+}
+
 Result<bool> CsvReader::split(std::string_view text, CsvDialect dialect) {
   cells_.clear();
   if (!unescaped_.empty()) unescaped_.clear();
@@ -70,7 +96,10 @@ Result<bool> CsvReader::split(std::string_view text, CsvDialect dialect) {
     while (dialect.padded && at > 0 && at < text.size() && text[at] == ' ') ++at;
     const size_t first = at;
     bool quoted = at < text.size() && text[at] == '"' && dialect.quotes;
-    if (quoted) {
+    if (dialect.escape != 0) {
+      if (!STROM_TRY(add_escaped(text, at, dialect))) return false;
+      quoted = true;  // The cell is complete, so only a delimiter or a line end may follow.
+    } else if (quoted) {
       const uint64_t lines_before = record_lines_;
       if (!STROM_TRY(add_quoted(text, at))) return false;
       if (dialect.delimiter == '\t' && at < text.size() && !std::string_view("\t\r\n").contains(text[at])) {

@@ -23,6 +23,9 @@ struct CsvDialect {
   char delimiter = ',';
   bool padded = false;  // spaces follow each delimiter and are not data
   bool quotes = true;   // If false, a quote is an ordinary character.
+  // If it is not 0, it makes a following quote, delimiter, line end or itself part of the field. Before any
+  // other character it stays, as in \N.
+  char escape = 0;
 };
 
 class CsvReader {
@@ -46,6 +49,7 @@ class CsvReader {
   // These return false if they need more text.
   Result<bool> split(std::string_view text, CsvDialect dialect);
   Result<bool> add_quoted(std::string_view text, size_t& at);
+  Result<bool> add_escaped(std::string_view text, size_t& at, CsvDialect dialect);
   std::optional<size_t> line_end_size(std::string_view text, size_t at);
 
   TextBuffer buffer_;

@@ -39,7 +39,8 @@ void input_files(ByteView input) {
   if (!text().ok()) return;
   const load::ReadOptions options{.cells = {.decimal_comma = chosen(1),
                                             .date_format = chosen(2) ? "%d/%m/%Y" : "",
-                                            .epoch_unit = chosen(3) ? "ms" : ""}};
+                                            .epoch_unit = chosen(3) ? "ms" : ""},
+                                  .escape = chosen(6) ? '\\' : '\0'};
   load::LoadNotices notices;
   (void)load::infer_csv_layout(**text(), options);
   load::SchemaGuess guess;
@@ -73,6 +74,7 @@ std::vector<Buffer> input_file_seeds() {
   std::vector<Buffer> seeds;
   for (const std::string_view text : std::initializer_list<std::string_view>{
            "0out/day=2024-02-29/a%3Db=x+%2f%/k=__HIVE_DEFAULT_PARTITION__/../p.csv", "0i,d\n1,2\ni,d\nd,i\n",
+           "@i,s\n1,\"a \\\"b\\\"\"\n2,c\\,d\\",
            "0title\ni;d;t;z;b\n1.0;\"1,234.5\";1:05 PM;29 Feb 2024 13:00:00+01;\\x00\n",
            "=i,z,m\r\n1,01/02/2024,\"{\"\"2024-01-01\"\":[1e3]}\"\r\n2,1700000000000,\r\n",
            R"(0[{"i": 1, "d": 1.5e2, "m": {"2024-01-01": [null, 2]}}, {"z": "2024-02-29T13:00:00Z"}])"}) {

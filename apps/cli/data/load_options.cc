@@ -51,6 +51,9 @@ void add_file_options(CLI::App& command, load::FileArguments& arguments, const s
       ->excludes(no_header);
   flag("--keep-header-rows", read.keep_header_rows, "CSV rows that repeat the header are data.");
   flag("--no-quotes", read.no_quotes, "Quotes in a CSV file are ordinary characters.");
+  option("--escape", arguments.escape,
+         "Character, such as \\, that makes a following quote, delimiter, line end or itself part of a CSV "
+         "field.");
   flag("--pad-rows", read.pad_rows, "Fill CSV rows that have too few fields with nulls.");
   option("--skip-lines", read.skip_lines, "Ignore this many lines at the start of a CSV file.")
       ->check(CLI::Range(int64_t{0}, INT64_MAX).description("NONNEGATIVE"));

@@ -38,6 +38,10 @@ std::string whole_csv_records(const std::string& part, const load::ReadOptions& 
   size_t whole = 0;
   bool quoted = false;
   for (size_t i = 0; i < part.size(); ++i) {
+    if (options.escape != 0 && part[i] == options.escape) {
+      ++i;
+      continue;
+    }
     if (part[i] == '"' && !options.no_quotes) quoted = !quoted;
     if ((part[i] == '\n' || part[i] == '\r') && !quoted) whole = i + 1;
   }

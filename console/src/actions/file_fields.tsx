@@ -23,6 +23,7 @@ const TEXTS = [
   ["delimiter", "Delimiter", "Detect"],
   ["encoding", "Encoding", "utf-8"],
   ["skip-lines", "Lines above the header", "Detect"],
+  ["escape", "Escape character", "Such as \\"],
   ["null", "Text for null", "Such as NA"],
   ["date-format", "Date format", "Such as %d/%m/%Y"],
   ["epoch", "Unit of epoch times", "Such as s or ms"],

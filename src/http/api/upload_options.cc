@@ -41,7 +41,7 @@ struct UploadParameters {
                                       "pad-rows",      "decimal-comma", "thousands-comma",  "skip-empty-rows",
                                       "skip-bad-rows", "json-as-text",  "dry-run"};
   std::vector<std::string_view> values{"filename", "format",      "delimiter", "skip-lines", "encoding",
-                                       "null",     "date-format", "epoch",     "skip-rows"};
+                                       "null",     "date-format", "epoch",     "skip-rows",  "escape"};
 };
 
 Result<std::string_view> upload_format(const Request& request) {
