@@ -39,11 +39,12 @@ constexpr std::string_view kCustomPropertiesSection = R"(
 ## Custom properties
 
 An unknown key that starts with `table.` is rejected. Any other key is stored as a custom property, and
-these have an effect:
+these have an effect. Strom's tools warn of any other that looks like an option, and of an option that the table does not use.
 
 | Key | Description |
 |---|---|
 | `strom.schema.layout-changes` | `true` allows [dropping, widening and moving columns](../guides/tables.md#running-clients). |
+| `fields.SEQUENCE.sequence-group` | The comma-separated columns of a [sequence group](../guides/tables.md#sequence-groups). |
 | `paimon.X`, `iceberg.X` | Becomes the option `X` of the lake table. |
 )";
 

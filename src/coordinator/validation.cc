@@ -12,6 +12,7 @@
 #include "model/lake_layout.h"
 #include "model/names.h"
 #include "model/schema_mapping.h"
+#include "model/sequence_groups.h"
 #include "model/store_settings.h"
 
 namespace strom::coordinator {
@@ -43,6 +44,18 @@ Status apply_primary_key_defaults(TableDescriptor& table) {
     table.properties.set(model::kKvValueLayoutKey, fmt::to_string(model::kTaggedValueLayout));
   if (!options.kv_standby_replica) table.properties.set(model::kKvStandbyReplicaKey, "true");
   return {};
+}
+
+// A descriptor that was read from another table has that table's column IDs, so its record is replaced.
+Status record_new_sequence_groups(TableDescriptor& table) {
+  const bool had_record = table.properties.erase(model::kSequenceGroupsKey);
+  std::vector<std::string> keys;
+  for (const auto& [key, value] : table.custom_properties) keys.push_back(key);
+  STROM_TRY(model::record_sequence_groups(table, keys));
+  if (!had_record || table.properties.contains(model::kSequenceGroupsKey)) return {};
+  return make_error(ErrorCode::kInvalidConfig,
+                    "'{}' is set by the server; set fields.SEQUENCE.sequence-group",
+                    model::kSequenceGroupsKey);
 }
 
 Status check_known(const Properties& properties) {
@@ -84,6 +97,7 @@ Result<TableDescriptor> apply_system_defaults(TableDescriptor table, const Clust
     table.properties.set(model::kAutoPartitionNumPrecreateKey, "0");
   }
   if (table.has_primary_key()) STROM_TRY(apply_primary_key_defaults(table));
+  STROM_TRY(record_new_sequence_groups(table));
   return table;
 }
 

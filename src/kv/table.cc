@@ -1,5 +1,7 @@
 #include "kv/table.h"
 
+#include "kv/merge/sequence_groups.h"
+
 namespace strom::kv {
 
 namespace {
@@ -68,7 +70,8 @@ Result<std::shared_ptr<const Merger>> Table::merger(const MergeRequest& request)
   std::pair key(request.target_columns, request.overwrite);
   auto found = mergers_.find(key);
   if (found != mergers_.end()) return found->second;
-  std::shared_ptr<const Merger> merger = STROM_TRY(make_merger(rows_, request));
+  auto groups = STROM_TRY(model::sequence_groups(info_->properties, *schemas().latest().schema));
+  std::shared_ptr<const Merger> merger = STROM_TRY(make_merger(rows_, request, std::move(groups)));
   if (mergers_.size() >= kMaxMergers) mergers_.erase(mergers_.begin());
   mergers_.emplace(std::move(key), merger);
   return merger;

@@ -9,6 +9,7 @@
 #include "base/quantity.h"
 #include "model/lake_layout.h"
 #include "model/lake_path.h"
+#include "model/sequence_groups.h"
 
 namespace strom::model {
 namespace {
@@ -86,6 +87,10 @@ constexpr auto kDocumentedKvOptions = std::to_array<DocumentedOption>({
      "last write wins."},
     {kMergeVersionColumnKey, table_member<&TableOptions::merge_version_column>,
      "Version column of the `versioned` merge engine: INT, BIGINT, TIMESTAMP or TIMESTAMP_LTZ."},
+    {kSequenceGroupsKey, no_member,
+     "The table's [sequence groups](../guides/tables.md#sequence-groups) by column ID. The coordinator "
+     "derives "
+     "it from the properties `fields.SEQUENCE.sequence-group`."},
     {kDeleteBehaviorKey, table_member<&TableOptions::delete_behavior>,
      "Effect of a delete: `allow`, `ignore`, or `disable`, which returns an error. If not set, it is "
      "`ignore` with a merge engine and `allow` without. `first_row` and `versioned` reject `allow`."},

@@ -13,6 +13,7 @@
 #include "model/lake_layout.h"
 #include "model/lake_path.h"
 #include "model/names.h"
+#include "model/sequence_groups.h"
 
 namespace strom::model {
 namespace {
@@ -117,6 +118,12 @@ Status check_layout_option(std::string_view key, const std::string& value, Table
   return {};
 }
 
+// sequence_groups() reads the value.
+Status check_sequence_groups(std::string_view key, const std::string& value) {
+  STROM_TRY(sequence_groups({{std::string(key), value}}, Schema()));
+  return {};
+}
+
 // A known key: how its value is read into the options, and whether ALTER TABLE may change it.
 struct Option {
   std::string_view key;
@@ -157,6 +164,7 @@ constexpr auto kOptions = std::to_array<Option>({
     {kKvStandbyReplicaKey, true, STROM_READ(read_enum(key, value, kBooleans, to.kv_standby_replica))},
     {kMergeEngineKey, false, STROM_READ(read_enum(key, value, kMergeEngines, to.merge_engine))},
     {kMergeVersionColumnKey, false, STROM_READ(read_text(key, value, to.merge_version_column))},
+    {kSequenceGroupsKey, false, STROM_READ(((void)to, check_sequence_groups(key, value)))},
     {kDeleteBehaviorKey, false, STROM_READ(read_enum(key, value, kDeleteBehaviors, to.delete_behavior))},
     {kAutoIncrementCacheSizeKey, false, STROM_READ(read_number(key, value, to.auto_increment_cache_size))},
     {kChangelogImageKey, false, STROM_READ(read_enum(key, value, kChangelogImages, to.changelog_image))},

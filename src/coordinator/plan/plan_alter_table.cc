@@ -13,6 +13,7 @@
 #include "coordinator/validation.h"
 #include "model/lake_layout.h"
 #include "model/node_paths.h"
+#include "model/sequence_groups.h"
 
 namespace strom::coordinator {
 
@@ -95,19 +96,34 @@ Result<Plan> alter_columns(const State& state, const Settings& settings, const T
   model::TableDescriptor descriptor = previous;
   descriptor.schema = altered.schema;
   descriptor.custom_properties = custom;
+  STROM_TRY(model::adapt_sequence_groups(descriptor, table.schema));
+  custom = descriptor.custom_properties;
+  altered.registration.properties = descriptor.properties;
   STROM_TRY(check_table_limits(table.path, descriptor, &previous, settings.max_partition_num));
   auto ddl = STROM_TRY(required_lake_ddl(table.path, &previous, descriptor));
   if (ddl && ddl != event.applied) return Plan{.answer = *std::move(ddl)};
   altered.schema_id = table.schema_id.next();
   plan.writes.push_back(Operation::create(model::node_paths::schema(table.path, altered.schema_id),
                                           to_buffer(altered.schema.to_json())));
-  if (custom != table.registration.custom_properties) {
+  if (custom != table.registration.custom_properties || descriptor.properties != previous.properties) {
     plan.writes.push_back(
         Operation::set(model::node_paths::table(table.path), to_buffer(altered.registration.to_json())));
   }
   tell_table(state, altered, plan);
   plan.changes.push_back(PutTable{std::move(altered)});
   return plan;
+}
+
+// Only the properties that the event names take effect, so those that an older release has ignored stay so.
+Status alter_sequence_groups(TableState& table, const AlterTable& event) {
+  std::vector<std::string> keys = event.reset;
+  for (const auto& [key, value] : event.set) keys.push_back(key);
+  model::TableDescriptor descriptor{.schema = table.schema};
+  descriptor.properties = table.registration.properties;
+  descriptor.custom_properties = table.registration.custom_properties;
+  STROM_TRY(model::record_sequence_groups(descriptor, keys));
+  table.registration.properties = std::move(descriptor.properties);
+  return {};
 }
 
 Result<Plan> alter_properties(const State& state, const Settings& settings, const TableState& table,
@@ -131,6 +147,7 @@ Result<Plan> alter_properties(const State& state, const Settings& settings, cons
   std::erase(table_keys, model::kLakeFormatKey);  // may be set when the lake is first enabled
   STROM_TRY(validate_alter_properties(current, table_keys));
   STROM_TRY(check_bucket_count_property(table, event.set));
+  STROM_TRY(alter_sequence_groups(altered, event));
   Plan plan;
   if (altered.registration.properties == table.registration.properties &&
       altered.registration.custom_properties == table.registration.custom_properties) {

@@ -4,6 +4,7 @@
 #include "client/admin.h"
 #include "ingest/database/columns.h"
 #include "ingest/database/key_types.h"
+#include "model/sequence_groups.h"
 
 namespace strom::ingest::database {
 
@@ -40,8 +41,11 @@ Status check_usable_target(const model::TableInfo& target, const SourceTable& ta
   if (target.is_topic() || !target.schema.auto_increment_columns().empty())
     return make_error(kTableBroken, "the target is a topic, or has an auto-increment column");
   if (target.is_partitioned() || target.options.merge_engine ||
+      target.properties.contains(model::kSequenceGroupsKey) ||
       target.options.delete_behavior.value_or(model::DeleteBehavior::kAllow) != model::DeleteBehavior::kAllow)
-    return make_error(kTableBroken, "the target has partitions or a merge engine, or does not allow deletes");
+    return make_error(
+        kTableBroken,
+        "the target has partitions, a merge engine or sequence groups, or does not allow deletes");
   if (table.append_only && target.options.log_ttl > Millis(0))
     return make_error(kTableBroken, "the rows of the target expire, because its {} is not 0",
                       model::kLogTtlKey);

@@ -3,6 +3,7 @@
 // afterwards, so its replay repeats an interrupted copy.
 #include "client/kv_scanner.h"
 #include "ingest/topic/sink.h"
+#include "model/sequence_groups.h"
 
 namespace strom::ingest::topic {
 
@@ -51,7 +52,8 @@ Task<Status> copy_values(Worker& worker, client::KvScanner& scanner, client::Sou
 }  // namespace
 
 Task<Status> Sink::rescale(model::Column column) {
-  if (rows_->table().options.merge_engine || std::ssize(state_.partitions) > kRescalingSource) {
+  if (rows_->table().options.merge_engine || rows_->table().properties.contains(model::kSequenceGroupsKey) ||
+      std::ssize(state_.partitions) > kRescalingSource) {
     co_return make_error(kTableStops,
                          "column '{}' must become {}, but this table's rows cannot be rewritten; rename it",
                          column.name, column.type);

@@ -128,6 +128,10 @@ FieldBytes list(const std::string& delimiter, FieldBytes old, FieldBytes input, 
 
 }  // namespace
 
+Result<int> compare_fields(const DataType& type, RowFormat format, FieldBytes a, FieldBytes b) {
+  return compare(type, format, a, b);
+}
+
 Result<FieldBytes> aggregate_field(const AggregatedColumn& column, RowFormat format, FieldBytes old,
                                    FieldBytes input, Buffer& made) {
   const AggregateKind kind = column.aggregate.kind;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "kv/merge/engines.h"
+#include "kv/merge/sequence_groups.h"
 
 namespace strom::kv {
 
@@ -47,6 +48,12 @@ Status check_auto_increment(const model::Schema& schema, const std::vector<int32
 
 Result<std::unique_ptr<Merger>> make_merger(std::shared_ptr<const TableRows> table,
                                             const MergeRequest& request) {
+  return make_merger(std::move(table), request, {});
+}
+
+Result<std::unique_ptr<Merger>> make_merger(std::shared_ptr<const TableRows> table,
+                                            const MergeRequest& request,
+                                            std::vector<model::SequenceGroup> groups) {
   const model::Schema& schema = *table->schemas->latest().schema;
   STROM_TRY(check_auto_increment(schema, request.target_columns));
   std::optional<TargetColumns> targets;
@@ -59,6 +66,8 @@ Result<std::unique_ptr<Merger>> make_merger(std::shared_ptr<const TableRows> tab
   const DeleteBehavior deletes =
       request.overwrite ? DeleteBehavior::kAllow : table->options.delete_behavior.value_or(by_default);
   if (!engine) {
+    if (!groups.empty() && !request.overwrite)
+      return make_sequence_merger(std::move(table), std::move(groups), targets, deletes);
     if (targets) return make_partial_merger(std::move(table), *std::move(targets), deletes);
     return make_last_row_merger(deletes);
   }

@@ -8,6 +8,7 @@
 #include "coordinator/wal/rules.h"
 #include "model/topic.h"
 #include "server/coordinator/system_database.h"
+#include "server/coordinator/table_properties.h"
 #include "server/wal/keeper.h"
 
 namespace strom::server {
@@ -60,7 +61,10 @@ async::Task<Status> submit_at_home(Home& home, coordinator::Event event, std::st
     const model::TablePath path = std::holds_alternative<coordinator::CreateTable>(event)
                                       ? std::get<coordinator::CreateTable>(event).path
                                       : std::get<coordinator::AlterTable>(event).path;
+    const model::Properties given = properties_given(event);
+    STROM_CO_TRY(co_await enable_sequence_groups(*coordinator, event));
     STROM_CO_TRY(co_await lake->submit_ddl(std::move(event), std::move(client)));
+    log_idle_properties(*coordinator, path, given);
     co_await await_historical_partition(*coordinator, path);
     co_return Status();
   }

@@ -1,0 +1,64 @@
+#include "server/coordinator/table_properties.h"
+
+#include <fmt/ranges.h>
+
+#include "base/display_text.h"
+#include "base/logging.h"
+#include "coordinator/feature_gate.h"
+#include "coordinator/plan.h"
+#include "model/property_effects.h"
+#include "model/sequence_groups.h"
+
+namespace strom::server {
+
+model::Properties properties_given(const coordinator::Event& event) {
+  if (const auto* alter = std::get_if<coordinator::AlterTable>(&event)) return alter->set;
+  const model::TableDescriptor& table = std::get<coordinator::CreateTable>(event).descriptor;
+  model::Properties given = table.properties;
+  for (const auto& [key, value] : table.custom_properties) given.set(key, value);
+  return given;
+}
+
+async::Task<Status> enable_sequence_groups(coordinator::Coordinator& active, coordinator::Event event) {
+  model::Properties groups;
+  for (const auto& [key, value] : properties_given(event)) {
+    if (model::is_sequence_group_property(key)) groups.set(key, value);
+  }
+  if (groups.empty()) co_return Status();
+  model::TableDescriptor table;
+  std::vector<std::string> keys;
+  if (const auto* create = std::get_if<coordinator::CreateTable>(&event)) {
+    table = create->descriptor;
+    table.properties.erase(model::kSequenceGroupsKey);
+  } else {
+    const auto& alter = std::get<coordinator::AlterTable>(event);
+    const coordinator::TableState* found = active.state().find_table(alter.path);
+    if (found == nullptr) co_return Status();
+    table = table_info(*found).descriptor();
+    keys = alter.reset;
+    for (const std::string& key : keys) table.custom_properties.erase(key);
+  }
+  for (const auto& [key, value] : groups) {
+    table.custom_properties.set(key, value);
+    keys.push_back(key);
+  }
+  STROM_CO_TRY(model::record_sequence_groups(table, keys));
+  co_return co_await coordinator::require_feature(active, model::feature::kSequenceGroups);
+}
+
+void log_idle_properties(const coordinator::Coordinator& active, const model::TablePath& path,
+                         const model::Properties& given) {
+  const coordinator::TableState* found = active.state().find_table(path);
+  if (found == nullptr || given.empty() || found->registration.properties.contains(model::kKafkaTopicKey))
+    return;
+  const model::TableDescriptor table = table_info(*found).descriptor();
+  std::vector<std::string_view> idle;
+  for (const auto& [key, value] : given) {
+    if (model::reason_for_no_effect(table, key)) idle.emplace_back(key);
+  }
+  if (idle.empty()) return;
+  log_warn("coordinator", "table properties have no effect table={} properties={}", path,
+           excerpt(fmt::to_string(fmt::join(idle, ",")), 400));
+}
+
+}  // namespace strom::server
