@@ -1,5 +1,6 @@
 #include "client/admin.h"
 #include "client/call.h"
+#include "client/new_partitions.h"
 #include "rpc/proto/partition.pb.h"
 
 namespace strom::client {
@@ -66,6 +67,17 @@ Task<Status> Admin::create_partition(model::TablePath path, model::PartitionSpec
   request.set_ignore_if_not_exists(ignore);
   co_return co_await order<ApiKey::kCreatePartition>(
       connection_, std::move(request), ignore ? Repeat::kAlways : Repeat::kUnlessSent, deadline);
+}
+
+Task<Status> create_partition_before_others(Connection& connection, model::TablePath path,
+                                            model::PartitionSpec spec, int32_t further, Deadline deadline) {
+  proto::CreatePartitionRequest request;
+  set_path(request.mutable_table_path(), path);
+  set_spec(request.mutable_partition_spec(), spec);
+  request.set_ignore_if_not_exists(true);
+  request.set_strom_further_partitions(further);
+  co_return co_await order<ApiKey::kCreatePartition>(connection, std::move(request), Repeat::kAlways,
+                                                     deadline);
 }
 
 Task<Status> Admin::drop_partition(model::TablePath path, model::PartitionSpec spec, IfMissing if_missing,
