@@ -38,7 +38,8 @@ using sql::SandboxRequest;
                                                     .sandbox = true,
                                                     .memory_bytes = request.memory_limit_bytes,
                                                     .write = request.write,
-                                                    .acknowledged = &limits.acknowledged()});
+                                                    .acknowledged = &limits.acknowledged(),
+                                                    .shows_warnings = !request.arrow});
   if (!engine.ok()) end_query(request, Error{sql::kQueryFailed, engine.error().message});
   const Result<std::string> response = respond_to_query(request, parameters, **engine, limits, warnings);
   end_query(request, response.ok() ? response : limits.explain(response.error()));

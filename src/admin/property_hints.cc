@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 
 #include "base/display_text.h"
+#include "model/lake_warnings.h"
+#include "model/property_effects.h"
 #include "model/schema_mapping.h"
 #include "model/table_options.h"
 #include "model/topic_options.h"
@@ -33,13 +35,30 @@ bool is_kafka_topic_setting(const std::string& key) {
 
 }  // namespace
 
-std::optional<std::string> mistaken_property_warning(const std::string& key) {
-  if (model::is_table_property(key) || key == model::kLayoutChangesKey) return std::nullopt;
+std::optional<std::string> mistaken_property_warning(const model::TableDescriptor& stored,
+                                                     const std::string& key) {
+  const auto reason = model::reason_for_no_effect(stored, key);
+  if (reason && !reason->empty()) return fmt::format("{} has no effect: {}", printable(key), *reason);
+  const std::string warning = fmt::format("{} is a custom property and has no effect", printable(key));
+  if (model::is_table_property(key) || key == model::kLayoutChangesKey || (!reason && key.contains('.')))
+    return std::nullopt;
   if (const auto intended = intended_property(key))
-    return fmt::format("{} is a custom property and has no effect; did you mean {}?", printable(key),
-                       *intended);
-  if (!is_kafka_topic_setting(key)) return std::nullopt;
-  return fmt::format("{} is a custom property and has no effect; only Kafka topics have this setting", key);
+    return fmt::format("{}; did you mean {}?", warning, *intended);
+  if (is_kafka_topic_setting(key)) return warning + "; only Kafka topics have this setting";
+  if (key.starts_with("fields.") && key.contains("sequence"))
+    return warning + "; did you mean fields.SEQUENCE.sequence-group?";
+  return reason ? std::optional(warning) : std::nullopt;
+}
+
+std::vector<std::string> new_table_warnings(const model::TableDescriptor& stored,
+                                            const model::TableDescriptor& requested) {
+  std::vector<std::string> warnings = model::connector_warnings(stored);
+  for (const model::Properties* properties : {&requested.properties, &requested.custom_properties}) {
+    for (const auto& [key, value] : *properties) {
+      if (auto warning = mistaken_property_warning(stored, key)) warnings.push_back(*std::move(warning));
+    }
+  }
+  return warnings;
 }
 
 }  // namespace strom::admin

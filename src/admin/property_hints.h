@@ -1,13 +1,21 @@
-// Warnings about custom properties that were probably meant as table options.
+// Warnings about properties that were probably meant to have an effect, but have none.
 #pragma once
 
 #include <optional>
 #include <string>
+#include <vector>
+
+#include "model/table_descriptor.h"
 
 namespace strom::admin {
 
-// Returns a warning if `key` is a Kafka topic setting, or resembles a property that has an effect. The
-// servers store any key that does not start with `table.`, so they cannot report such a mistake.
-std::optional<std::string> mistaken_property_warning(const std::string& key);
+// Returns a warning if the property `key` of the stored table looks like an option, but has no effect.
+std::optional<std::string> mistaken_property_warning(const model::TableDescriptor& stored,
+                                                     const std::string& key);
+
+// Returns the warnings for a table that was created from `requested`: those of its lake, and of its
+// properties.
+std::vector<std::string> new_table_warnings(const model::TableDescriptor& stored,
+                                            const model::TableDescriptor& requested);
 
 }  // namespace strom::admin

@@ -51,6 +51,13 @@ class AlterSteps {
     }
     STROM_CO_TRY(co_await admin_.alter_columns(path_, change_.columns, deadline_));
     applied_.emplace_back("the columns");
+    if (change_.columns.add.empty()) co_return Status();
+    const auto table = co_await admin_.table(path_, deadline_);
+    if (!table.ok()) co_return Status();
+    for (const model::AddColumn& added : change_.columns.add) {
+      if (auto warning = model::lake_precision_warning(table->options, added.column.name, added.column.type))
+        warnings_.push_back(*std::move(warning));
+    }
     co_return Status();
   }
 
@@ -81,8 +88,9 @@ class AlterSteps {
     STROM_CO_TRY(co_await admin_.alter_table(path_, change_.properties, deadline_));
     applied_.emplace_back("the properties");
     const auto table = co_await admin_.table(path_, deadline_);
-    warn_of_custom_properties(table.ok() && table->is_topic());
-    if (table.ok()) warn_of_lake_options(*table);
+    if (!table.ok()) co_return Status();
+    warn_of_idle_properties(*table);
+    warn_of_lake_options(*table);
     co_return Status();
   }
 
@@ -99,12 +107,13 @@ class AlterSteps {
   }
 
   // The coordinator refuses only the names of the topic settings that have a table option.
-  void warn_of_custom_properties(bool is_topic) {
+  void warn_of_idle_properties(const model::TableInfo& table) {
+    const model::TableDescriptor stored = table.descriptor();
     for (const auto& [key, value] : change_.properties) {
-      if (!value || model::is_table_property(key)) continue;
-      if (is_topic) {
+      if (!value) continue;
+      if (table.is_topic() && !model::is_table_property(key)) {
         warnings_.push_back(key + " is a custom property; change topic settings with Kafka's tools");
-      } else if (auto warning = mistaken_property_warning(key)) {
+      } else if (auto warning = mistaken_property_warning(stored, key)) {
         warnings_.push_back(*std::move(warning));
       }
     }

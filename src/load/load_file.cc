@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "admin/new_table.h"
 #include "base/contains.h"
 #include "base/display_text.h"
 #include "base/options.h"
@@ -88,6 +89,24 @@ Status check_before_creating(const model::TablePath& path, const model::TableDes
   return {};
 }
 
+Status upsert_with(client::UpsertWriter& writer, const InputSet& input,
+                   const std::vector<std::string>& columns, admin::Session& session) {
+  const model::Schema& schema = writer.table().schema;
+  const ColumnMatcher matcher =
+      columns.empty() ? ColumnMatcher(schema, writable_columns(schema), ColumnMatcher::Use::kReplace)
+                      : ColumnMatcher(schema, columns, ColumnMatcher::Use::kChosen);
+  return load_into(writer, &client::UpsertWriter::upsert_rows, input, matcher, "upserted", "into", session);
+}
+
+Status upsert_into_new_table(const InputSet& input, const model::TableInfo& table, admin::Session& session) {
+  const auto writer = STROM_TRY(open_upsert_writer(input, table, {}, session));
+  STROM_TRY(upsert_with(*writer, input, {}, session));
+  const int64_t written = static_cast<int64_t>(writer->totals().rows_written);
+  if (const auto warning = session.ask(admin::duplicate_key_warning, table, written))
+    fmt::print(stderr, "warning: {}\n", *warning);
+  return {};
+}
+
 }  // namespace
 
 std::optional<size_t> server_partition_limit(admin::Session& session) {
@@ -121,11 +140,7 @@ Status append_file(const InputSet& input, const model::TableInfo& table,
 Status upsert_file(const InputSet& input, const model::TableInfo& table,
                    const std::vector<std::string>& columns, admin::Session& session) {
   const auto writer = STROM_TRY(open_upsert_writer(input, table, columns, session));
-  const model::Schema& schema = writer->table().schema;
-  const ColumnMatcher matcher =
-      columns.empty() ? ColumnMatcher(schema, writable_columns(schema), ColumnMatcher::Use::kReplace)
-                      : ColumnMatcher(schema, columns, ColumnMatcher::Use::kChosen);
-  return load_into(*writer, &client::UpsertWriter::upsert_rows, input, matcher, "upserted", "into", session);
+  return upsert_with(*writer, input, columns, session);
 }
 
 std::string kept_row_warning(const model::TablePath& path) {
@@ -155,8 +170,6 @@ Result<std::vector<model::Column>> columns_for_file(InputSet& input, const std::
   LoadNotices notices;
   auto columns = input.infer_columns(notices);
   if (!columns.ok()) return columns;
-  for (const std::string& warning : notices.warnings) fmt::print(stderr, "warning: {}\n", printable(warning));
-  if (LoadHook* hook = input.arguments().hook) hook->warnings = notices.warnings;
   // As numbers, the keys 1.1 and 1.10 would be one.
   for (model::Column& column : *columns) {
     if (input.is_text() && contains(key, column.name) && column.type.root == model::TypeRoot::kDouble)
@@ -171,9 +184,19 @@ Result<std::vector<model::Column>> columns_for_file(InputSet& input, const std::
     if (inferred == columns->end()) {
       columns->push_back(column);
     } else {
+      notices.padded_fractions.erase(inferred->name);
       *inferred = column;
     }
   }
+  for (const auto& [name, text] : notices.padded_fractions) {
+    if (contains(key, name)) continue;
+    notices.warnings.push_back(
+        fmt::format("column {0} is a number, so '{1}' loses its trailing zero; if it is a version or a code, "
+                    "use --column to make it a STRING",
+                    excerpt(name), excerpt(text)));
+  }
+  for (const std::string& warning : notices.warnings) fmt::print(stderr, "warning: {}\n", printable(warning));
+  if (LoadHook* hook = input.arguments().hook) hook->warnings = notices.warnings;
   return columns;
 }
 
@@ -186,7 +209,8 @@ Status create_and_load(const model::TablePath& path, const model::TableDescripto
   if (input.arguments().dry_run) return {};
   STROM_TRY(session.ask(&client::Admin::create_table, path, descriptor, client::IfExists::kFail));
   const model::TableInfo table = STROM_TRY(table_of(session, path));
-  const Status loaded = table.has_primary_key() ? upsert_file(input, table, {}, session)
+  if (const auto notice = admin::expiry_notice(table)) fmt::print(stderr, "warning: {}\n", *notice);
+  const Status loaded = table.has_primary_key() ? upsert_into_new_table(input, table, session)
                                                 : append_file(input, table, {}, session);
   if (loaded.ok()) return {};
   return reword(loaded.error(), "created {}, but loading stopped at {}. Load the rest with `strom {}`", path,

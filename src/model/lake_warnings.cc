@@ -1,10 +1,29 @@
 #include "model/lake_warnings.h"
 
+#include <algorithm>
+
 #include "model/lake_layout.h"
 #include "model/lake_path.h"
 #include "model/table_options.h"
 
 namespace strom::model {
+
+namespace {
+
+bool holds_nanoseconds(const DataType& type) {
+  const bool is_timestamp = type.root == TypeRoot::kTimestamp || type.root == TypeRoot::kTimestampLtz;
+  return (is_timestamp && type.precision > 6) || std::ranges::any_of(type.children, holds_nanoseconds) ||
+         std::ranges::any_of(type.fields, holds_nanoseconds, &DataField::type);
+}
+
+}  // namespace
+
+std::optional<std::string> lake_precision_warning(const TableOptions& options, std::string_view column,
+                                                  const DataType& type) {
+  if (!options.lake_enabled || options.lake_format != LakeFormat::kIceberg || !holds_nanoseconds(type))
+    return std::nullopt;
+  return fmt::format("Iceberg keeps only microseconds of column '{}'; use precision 6, or Paimon", column);
+}
 
 std::vector<std::string> connector_warnings(const TableDescriptor& table) {
   const auto options = TableOptions::parse(table.properties);
@@ -27,11 +46,8 @@ std::vector<std::string> connector_warnings(const TableDescriptor& table) {
         "the table's $lake view, or Paimon");
   }
   for (const Column& column : table.schema.columns()) {
-    const bool is_timestamp =
-        column.type.root == TypeRoot::kTimestamp || column.type.root == TypeRoot::kTimestampLtz;
-    if (iceberg && is_timestamp && column.type.precision > 6)
-      warnings.push_back(fmt::format(
-          "Iceberg keeps only microseconds of column '{}'; use precision 6, or Paimon", column.name));
+    if (auto warning = lake_precision_warning(*options, column.name, column.type))
+      warnings.push_back(*std::move(warning));
   }
   if (table.properties.contains(kLakeDatabaseNameKey) || table.properties.contains(kLakeTableNameKey)) {
     warnings.emplace_back(

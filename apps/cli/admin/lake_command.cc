@@ -3,7 +3,6 @@
 #include "cli/admin/lake_snippets.h"
 #include "cli/commands.h"
 #include "cli/lake_process.h"
-#include "model/lake_warnings.h"
 
 namespace strom::app {
 
@@ -32,13 +31,6 @@ Status run_lake_sync(const LakeArguments& arguments, Session& session) {
 }
 
 }  // namespace
-
-void print_lake_warnings(Session& session, const model::TablePath& path) {
-  const auto table = table_of(session, path);  // the server has chosen the format
-  if (!table.ok()) return;
-  for (const std::string& warning : model::connector_warnings(table->descriptor()))
-    fmt::print(stderr, "warning: {}\n", warning);
-}
 
 Command add_lake_command(CLI::App& app) {
   auto arguments = std::make_shared<LakeArguments>();

@@ -18,7 +18,5 @@ Status print_lake_status(Session& session, const std::optional<model::TablePath>
                          const std::string& catalog_url, Output output);
 // Returns when the lake has all rows that were acknowledged before the call.
 Status sync_lake_table(Session& session, const model::TablePath& path, Output output);
-// Tells the user which faults of the Flink connector a table that was just given a lake is exposed to.
-void print_lake_warnings(Session& session, const model::TablePath& path);
 
 }  // namespace strom::app

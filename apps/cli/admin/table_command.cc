@@ -8,7 +8,6 @@
 #include "cli/admin/column_arguments.h"
 #include "cli/admin/dropped_tables.h"
 #include "cli/admin/health_report.h"
-#include "cli/admin/lake_commands.h"
 #include "cli/admin/table_info.h"
 #include "cli/admin/table_list.h"
 #include "cli/commands.h"
@@ -17,6 +16,7 @@
 #include "cli/output/row_sink.h"
 #include "cli/session.h"
 #include "load/load_file.h"
+#include "model/sequence_groups.h"
 #include "model/type_text.h"
 
 namespace strom::app {
@@ -71,6 +71,11 @@ Status info(const Arguments& arguments, Session& session) {
   const auto path = STROM_TRY(parse_table(arguments.name));
   const auto table = STROM_TRY(session.ask(&Admin::table, path));
   if (!arguments.show_buckets) warn_of_unhealthy_buckets(path, session);
+  for (const auto& [key, value] : table.custom_properties) {
+    if (!model::is_sequence_group_property(key)) continue;
+    if (const auto warning = admin::mistaken_property_warning(table.descriptor(), key))
+      fmt::print(stderr, "warning: {}\n", *warning);
+  }
   if (arguments.show_sizes) return print_sizes(arguments.output, table, session);
   return arguments.show_buckets ? print_buckets(arguments.output, table, session)
                                 : print_table(arguments.output, table);
@@ -116,6 +121,14 @@ Result<model::TableDescriptor> descriptor_of(const Arguments& arguments, std::ve
   return model::normalize(std::move(table));
 }
 
+void warn_of_new_table(const model::TablePath& path, const model::TableDescriptor& requested,
+                       Session& session) {
+  const auto table = table_of(session, path);  // The server has chosen the lake format.
+  if (!table.ok()) return;
+  for (const std::string& warning : admin::new_table_warnings(table->descriptor(), requested))
+    fmt::print(stderr, "warning: {}\n", warning);
+}
+
 Status create_from_file(const Arguments& arguments, const model::TablePath& path, Session& session) {
   load::InputSet file = STROM_TRY(load::InputSet::open(arguments.from, arguments.paths));
   // A second run must not load the rows again.
@@ -127,26 +140,20 @@ Status create_from_file(const Arguments& arguments, const model::TablePath& path
   }
   auto columns = STROM_TRY(
       load::columns_for_file(file, STROM_TRY(parse_columns(arguments.columns)), arguments.primary_key));
-  return load::create_and_load(path, STROM_TRY(descriptor_of(arguments, std::move(columns))), file, session);
+  const auto descriptor = STROM_TRY(descriptor_of(arguments, std::move(columns)));
+  STROM_TRY(load::create_and_load(path, descriptor, file, session));
+  if (!arguments.from.dry_run) warn_of_new_table(path, descriptor, session);
+  return {};
 }
 
-Status create_table(const Arguments& arguments, Session& session) {
+Status create(const Arguments& arguments, Session& session) {
   const auto path = STROM_TRY(parse_table(arguments.name));
   if (!arguments.paths.empty()) return create_from_file(arguments, path, session);
   if (arguments.from.dry_run) return make_error(ErrorCode::kInvalidConfig, "--dry-run needs --from");
   const auto descriptor = STROM_TRY(descriptor_of(arguments, STROM_TRY(parse_columns(arguments.columns))));
   const auto if_exists = arguments.ignore ? client::IfExists::kIgnore : client::IfExists::kFail;
   STROM_TRY(session.ask(&Admin::create_table, path, descriptor, if_exists));
-  if (descriptor.properties.contains(model::kLakeEnabledKey)) print_lake_warnings(session, path);
-  return {};
-}
-
-Status create(const Arguments& arguments, Session& session) {
-  STROM_TRY(create_table(arguments, session));
-  for (const std::string& text : arguments.set) {
-    if (const auto warning = admin::mistaken_property_warning(text.substr(0, text.find('='))))
-      fmt::print(stderr, "warning: {}\n", *warning);
-  }
+  if (!arguments.set.empty()) warn_of_new_table(path, descriptor, session);
   return {};
 }
 

@@ -116,7 +116,8 @@ export function LoadNewTableForm({ databases, database, onClose }: NewTableFormP
         "Checking",
         apiUrl(["preview"], { ...input.query, ...checkQuery(table, inferred.current) }),
       );
-      return { ...(await send<Warned>("POST", apiUrl(["tables"]), table)), parameters };
+      const { warnings, expiry } = await send<Warned & { expiry?: string }>("POST", apiUrl(["tables"]), table);
+      return { warnings: expiry ? [...warnings, expiry] : warnings, parameters };
     };
     const { parameters, warnings } = created ?? (await create());
     setCreated({ parameters, warnings });

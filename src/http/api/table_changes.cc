@@ -1,12 +1,12 @@
 // The routes that change databases, tables and partitions, and that start a lake sync.
 #include "admin/lake_worker.h"
+#include "admin/new_table.h"
 #include "admin/property_hints.h"
 #include "base/display_text.h"
 #include "client/truncation.h"
 #include "http/api/json_body.h"
 #include "http/api/routes.h"
 #include "http/api/table_bodies.h"
-#include "model/lake_warnings.h"
 
 namespace strom::http {
 
@@ -47,15 +47,13 @@ ApiTask create_table(ApiCall& call) {
   auto cluster = STROM_CO_TRY(co_await call.admin());
   STROM_CO_TRY(co_await cluster.create_table(table.path, table.descriptor, if_exists_of(table.if_not_exists),
                                              call.deadline));
+  const auto created = co_await call.table(table.path);  // The server has chosen the lake format.
   std::vector<std::string> warnings;
-  if (table.descriptor.properties.contains(model::kLakeEnabledKey)) {
-    const auto created = co_await call.table(table.path);  // The server has chosen the lake format.
-    if (created.ok()) warnings = model::connector_warnings(created->descriptor());
-  }
-  for (const auto& [key, value] : table.descriptor.custom_properties) {
-    if (auto warning = admin::mistaken_property_warning(key)) warnings.push_back(*std::move(warning));
-  }
-  co_return changed_table_json(table.path, warnings);
+  if (created.ok()) warnings = admin::new_table_warnings(created->descriptor(), table.descriptor);
+  Json response = changed_table_json(table.path, warnings);
+  if (auto notice = created.ok() ? admin::expiry_notice(*created) : std::nullopt)
+    response["expiry"] = *notice;
+  co_return response;
 }
 
 ApiTask alter_table(ApiCall& call) {

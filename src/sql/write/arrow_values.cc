@@ -69,6 +69,16 @@ InputValues uuid_texts(const arrow::Array& bytes) {
   return values;
 }
 
+// DuckDB exports the fields of ROW(1, 'x') as element1, element2 and so on, unless they have no name at all.
+bool has_unnamed_fields(const arrow::DataType& given, const model::DataType& row) {
+  for (int i = 0; i < given.num_fields(); ++i) {
+    const std::string& name = given.field(i)->name();
+    if (!name.empty() && name != fmt::format("element{}", i + 1)) return false;
+    if (std::ranges::count(row.fields, name, &model::DataField::name) > 0) return false;
+  }
+  return given.num_fields() > 0;
+}
+
 class InputConverter {
  public:
   InputConverter(const text::CellRules& rules, bool& rounded, const ConversionOverride& first)
@@ -171,10 +181,15 @@ class InputConverter {
       if (array.IsValid(static_cast<int64_t>(row)))
         values[row] = format::RowValue{InputValues(type.fields.size())};
     }
+    const bool by_position = has_unnamed_fields(*array.type(), type);
+    if (by_position && children.size() != type.fields.size()) {
+      return make_error(ErrorCode::kCorruptRecord, "expected {} fields for {}, found {}", type.fields.size(),
+                        type, children.size());
+    }
     for (size_t child = 0; child < children.size(); ++child) {
-      const std::string& name = array.type()->fields()[child]->name();
+      const std::string& name = by_position ? type.fields[child].name : array.type()->fields()[child]->name();
       const auto field = std::ranges::find(type.fields, name, &model::DataField::name);
-      if (field == type.fields.end() || array.struct_type()->GetFieldIndex(name) < 0) {
+      if (field == type.fields.end() || (!by_position && array.struct_type()->GetFieldIndex(name) < 0)) {
         return make_error(ErrorCode::kCorruptRecord, "the field '{}' is repeated or not part of {}",
                           excerpt(name), type);
       }

@@ -18,8 +18,8 @@ namespace strom::sql {
 using ConversionOverride = std::function<Result<std::optional<std::vector<format::Value>>>(
     const std::shared_ptr<arrow::Array>&, const model::DataType&)>;
 
-// kCorruptRecord if the type or any value does not fit. Fields of structs are matched by name. Sets `rounded`
-// if a TIME had digits below a millisecond.
+// kCorruptRecord if the type or any value does not fit. Fields of structs are matched by name, or by position
+// if they have none. Sets `rounded` if a TIME had digits below a millisecond.
 Result<std::vector<format::Value>> arrow_values(const std::shared_ptr<arrow::Array>& array,
                                                 const model::DataType& type, const text::CellRules& rules,
                                                 bool& rounded, const ConversionOverride& first = {});

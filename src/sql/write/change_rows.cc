@@ -138,8 +138,8 @@ class ChangeRun {
 
   Status select(StagedRows& staged, const OnMissing& on_missing) {
     StatementRows result = STROM_TRY(open_rows(context_, statement_));
-    const RowConverter converter =
-        STROM_TRY(RowConverter::make(plan_, std::move(result.targets), options_.utc));
+    RowConverter converter = STROM_TRY(RowConverter::make(plan_, std::move(result.targets), options_.utc));
+    converter.warn_with(control_.source.warn);
     return converter.convert_all(result.batches, [&](TableRows rows) -> Status {
       STROM_TRY(control_.check_running());
       if (looks_first()) STROM_TRY(keep_existing(rows, on_missing));

@@ -72,8 +72,8 @@ Status Conflicts::look_up(TableRows keys, Group& group) {
 
 Status Conflicts::query(Group& group, StagedRows& staged) {
   StatementRows result = STROM_TRY(open_rows(context_, statement_, QueryUse::kRetry));
-  const RowConverter converter =
-      STROM_TRY(RowConverter::make(plan_, std::move(result.targets), options_.utc));
+  RowConverter converter = STROM_TRY(RowConverter::make(plan_, std::move(result.targets), options_.utc));
+  converter.warn_with([](const std::string& /*warning*/) {});  // The first evaluation has warned.
   return converter.convert_all(result.batches, [&](TableRows rows) -> Status {
     STROM_TRY(control_.check_running());
     // Arrow and DuckDB do not hold every stored value exactly, and the leader compares with the stored one.

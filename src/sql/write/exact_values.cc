@@ -11,6 +11,7 @@
 #include "columnar/arrow_status.h"
 #include "sql/query_errors.h"
 #include "sql/write/arrow_values.h"
+#include "sql/write/assigned_values.h"
 #include "text/storable.h"
 #include "text/value_text.h"
 
@@ -85,16 +86,59 @@ Result<Overridden> values_of_text(const arrow::Array& array, const DataType& typ
   return Overridden(std::move(values));
 }
 
+// What a conversion has given up, and whether it may.
+struct Loss {
+  bool allowed = false;
+  bool allowed_for_floats = false;
+  bool rounded = false;       // A number has lost digits.
+  bool inexact_text = false;  // A time that was given as text has lost digits.
+};
+
 // A DOUBLE fits a FLOAT if they are equal or have the same shortest text, as 0.1 does.
-Status check_narrowing(const arrow::DoubleArray& array) {
+Status check_narrowing(const arrow::DoubleArray& array, Loss& loss) {
   for (int64_t row = 0; row < array.length(); ++row) {
     const double wide = array.Value(row);
     if (array.IsNull(row) || !std::isfinite(wide)) continue;
     const float narrow = std::abs(wide) <= std::numeric_limits<float>::max() ? static_cast<float>(wide) : 0;
-    if (narrow == wide || fmt::format("{}", narrow) == fmt::format("{}", wide)) continue;
-    return make_error(kQueryInvalid, "FLOAT cannot hold the DOUBLE {} exactly", wide);
+    if (narrow == wide || (loss.rounded && narrow != 0)) continue;
+    if (fmt::format("{}", narrow) == fmt::format("{}", wide)) continue;
+    if (!loss.allowed_for_floats || narrow == 0)
+      return make_error(kQueryInvalid, "FLOAT cannot hold the DOUBLE {} exactly", wide);
+    loss.rounded = true;
   }
   return {};
+}
+
+Result<Overridden> rounded_decimals(const arrow::Array& array, const DataType& type, Loss& loss) {
+  const ArrayPointer cast = STROM_TRY(columnar::from_arrow(arrow::compute::Cast(array, arrow::large_utf8())));
+  const auto& texts = static_cast<const arrow::LargeStringArray&>(*cast);
+  std::vector<format::Value> values(static_cast<size_t>(texts.length()));
+  for (int64_t row = 0; row < texts.length(); ++row) {
+    if (texts.IsNull(row)) continue;
+    const std::string digits = text::plain_digits(texts.GetView(row)).value_or(texts.GetString(row));
+    const std::string kept = round_digits(digits, type.scale);
+    loss.rounded = loss.rounded || kept != digits;
+    values[static_cast<size_t>(row)] = STROM_TRY(value_of_text(kept, type, loss.inexact_text));
+  }
+  return Overridden(std::move(values));
+}
+
+Overridden interval_values(const arrow::Array& array) {
+  std::vector<format::Value> values(static_cast<size_t>(array.length()));
+  for (int64_t row = 0; row < array.length(); ++row) {
+    if (array.IsValid(row)) values[static_cast<size_t>(row)] = interval_text(array, row);
+  }
+  return values;
+}
+
+// In UTC, the local time of an instant has the same number.
+Result<Overridden> local_times(const arrow::Array& array, const DataType& type, bool utc) {
+  if (!utc)
+    return make_error(kQueryInvalid, "expected a TIMESTAMP; cast it, since the time zone setting is not UTC");
+  const auto unit = static_cast<const arrow::TimestampType&>(*array.type()).unit();
+  bool ignored = false;
+  const ArrayPointer local = STROM_TRY(columnar::from_arrow(array.View(arrow::timestamp(unit))));
+  return Overridden(STROM_TRY(arrow_values(local, type, {}, ignored)));
 }
 
 // DuckDB has infinite dates and timestamps, which are the extreme integers, and the time 24:00:00.
@@ -115,7 +159,7 @@ Status check_finite(const arrow::Array& array) {
   return {};
 }
 
-Result<Overridden> convert_exactly(const arrow::Array& array, const DataType& type, bool utc, bool& rounded) {
+Result<Overridden> convert_exactly(const arrow::Array& array, const DataType& type, bool utc, Loss& loss) {
   using enum TypeRoot;
   const arrow::Type::type id = array.type_id();
   if (array.null_count() == array.length()) return Overridden(std::in_place, array.length());
@@ -127,7 +171,13 @@ Result<Overridden> convert_exactly(const arrow::Array& array, const DataType& ty
   if (arrow::is_date(id) || arrow::is_time(id) || id == arrow::Type::TIMESTAMP)
     STROM_TRY(check_finite(array));
   if (id == arrow::Type::DOUBLE && type.root == kFloat)
-    STROM_TRY(check_narrowing(static_cast<const arrow::DoubleArray&>(array)));
+    STROM_TRY(check_narrowing(static_cast<const arrow::DoubleArray&>(array), loss));
+  if (zoned && type.root == kTimestamp) return local_times(array, type, utc);
+  if (is_interval_type(*array.type()) && type.root == kString) return interval_values(array);
+  const bool has_more_digits =
+      arrow::is_floating(id) ||
+      (arrow::is_decimal(id) && static_cast<const arrow::DecimalType&>(*array.type()).scale() > type.scale);
+  if (loss.allowed && has_more_digits && type.root == kDecimal) return rounded_decimals(array, type, loss);
   if ((arrow::is_numeric(id) || arrow::is_decimal(id)) &&
       (type.root == kDate || type.root == kTimestamp || type.root == kTimestampLtz))
     return make_error(kQueryInvalid, "expected {}, found a number", type);
@@ -136,7 +186,7 @@ Result<Overridden> convert_exactly(const arrow::Array& array, const DataType& ty
       arrow::is_integer(id) || arrow::is_decimal(id) || id == arrow::Type::BOOL || id == arrow::Type::DATE32;
   if (is_text || (to_text && printable_exactly) ||
       (arrow::is_decimal(id) && (type.root == kFloat || type.root == kDouble)))
-    return values_of_text(array, type, rounded);
+    return values_of_text(array, type, loss.inexact_text);
   return Overridden();
 }
 
@@ -147,17 +197,19 @@ Status check_length(const format::Value& value, const DataType& type) {
   return make_error(kQueryInvalid, "'{}' is too long for {}", excerpt(text), type);
 }
 
-Result<std::vector<format::Value>> checked_values(const ArrayPointer& array, const DataType& type, bool utc) {
+Result<std::vector<format::Value>> checked_values(const ArrayPointer& array, const DataType& type, bool utc,
+                                                  Loss& loss) {
   bool rounded = false;
   auto values = STROM_TRY(arrow_values(array, type, {}, rounded, [&](const auto& plain, const DataType& as) {
-    return convert_exactly(*plain, as, utc, rounded);
+    return convert_exactly(*plain, as, utc, loss);
   }));
   for (const format::Value& value : values) {
     if (value.is_null()) continue;
     STROM_TRY(text::check_storable(value, type, rounded));
     STROM_TRY(check_length(value, type));
   }
-  if (!rounded) return values;
+  loss.rounded = loss.rounded || rounded;
+  if (!loss.inexact_text && (loss.allowed || !rounded)) return values;
   return make_error(kQueryInvalid,
                     "a time has more fractional digits than {} stores; drop them, as with "
                     "date_trunc('millisecond', …)",
@@ -171,8 +223,14 @@ bool holds_instants(const model::DataType& type) {
          std::ranges::any_of(type.fields, holds_instants, &model::DataField::type);
 }
 
-Result<std::vector<format::Value>> exact_values(const ArrayPointer& array, const DataType& type, bool utc) {
-  auto values = checked_values(array, type, utc);
+Result<std::vector<format::Value>> exact_values(const ArrayPointer& array, const DataType& type, bool utc,
+                                                Rounding* rounding) {
+  // The precision of a time is checked after it was parsed, where it is no longer known to be a text.
+  const bool is_text = arrow::is_string(array->type_id()) || array->type_id() == arrow::Type::STRING_VIEW;
+  Loss loss{.allowed = rounding != nullptr && !rounding->only_floats && !is_text,
+            .allowed_for_floats = rounding != nullptr};
+  auto values = checked_values(array, type, utc, loss);
+  if (loss.rounded && rounding != nullptr) rounding->happened = true;
   if (values.ok()) return values;
   // The shared converters recommend options of the commands that load files.
   std::string message = values.error().message;

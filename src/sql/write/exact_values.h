@@ -16,9 +16,16 @@ namespace strom::sql {
 // Whether the type is TIMESTAMP_LTZ or contains one.
 bool holds_instants(const model::DataType& type);
 
+// Lets a number be rounded to the digits of a DECIMAL or FLOAT, and a time be truncated to its precision.
+struct Rounding {
+  bool only_floats = false;
+  bool happened = false;  // The conversion sets this.
+};
+
 // Every value fits the type, except that it may be null. If `utc` is false, an instant must come with its
-// time zone. Errors are kQueryInvalid.
+// time zone. A text is never rounded, and without `rounding` nothing is. Errors are kQueryInvalid.
 Result<std::vector<format::Value>> exact_values(const std::shared_ptr<arrow::Array>& array,
-                                                const model::DataType& type, bool utc);
+                                                const model::DataType& type, bool utc,
+                                                Rounding* rounding = nullptr);
 
 }  // namespace strom::sql

@@ -7,6 +7,7 @@
 #include "base/display_text.h"
 #include "sql/query_errors.h"
 #include "sql/write/arrow_values.h"
+#include "sql/write/assigned_values.h"
 #include "sql/write/table_definition.h"
 #include "sql/write/table_writer.h"
 
@@ -58,6 +59,7 @@ Result<model::TableDescriptor> ingest_descriptor(const arrow::Schema& schema, co
   create.columns = STROM_TRY(columns_for(schema));
   create.primary_key = table.primary_key;
   create.options = table.options;
+  keep_rows_by_default(create);
   return table_descriptor(std::move(create));
 }
 
@@ -70,7 +72,7 @@ Result<std::vector<model::Column>> columns_for(const arrow::Schema& schema) {
   }
   std::vector<model::Column> columns;
   for (const auto& field : schema.fields()) {
-    auto type = column_type_of(*field->type());
+    auto type = is_interval_type(*field->type()) ? model::DataType::string() : column_type_of(*field->type());
     if (!type.ok()) {
       return make_error(kQueryInvalid, "column {}: no column type holds {}; cast it", excerpt(field->name()),
                         excerpt(field->type()->ToString()));

@@ -2,6 +2,9 @@
 #include <fmt/ranges.h>
 
 #include "base/display_text.h"
+#include "base/strings.h"
+#include "model/lake_layout.h"
+#include "model/table_options.h"
 #include "sql/query_errors.h"
 #include "sql/write/statement_parts.h"
 
@@ -82,19 +85,66 @@ Status take_distribution(SqlCursor& in, model::Distribution& distribution) {
   return in.expect("BUCKETS");
 }
 
+// Takes the columns of PARTITIONED BY, and at most one transform such as day(ts), which it returns.
+Result<std::string> take_partitioning(SqlCursor& in, CreateTableStatement& create) {
+  std::string transform;
+  STROM_TRY(in.expect("("));
+  do {
+    if (create.partition_keys.size() == kMaxStatementColumns) return in.unexpected("fewer columns");
+    std::string name = STROM_TRY(in.name());
+    if (!in.take("(")) {
+      create.partition_keys.push_back(std::move(name));
+      continue;
+    }
+    // Spark writes the plural.
+    std::string unit = equal_ignoring_case(name, "date") ? "day" : to_lower(name);
+    if (unit.ends_with('s')) unit.pop_back();
+    if (!transform.empty() || !model::parse_time_transform(unit)) {
+      return make_error(
+          kQueryInvalid,
+          "PARTITIONED BY takes columns, and one of year(c), month(c), day(c) and hour(c); found {}",
+          excerpt(name));
+    }
+    std::string column = STROM_TRY(in.name());
+    for (const model::Column& defined : create.columns) {
+      if (equal_ignoring_case(defined.name, column)) column = defined.name;
+    }
+    STROM_TRY(in.expect(")"));
+    const bool is_plain = column.find_first_of(" \t\n,()") == std::string::npos;
+    transform = fmt::format("{0}({1}{2}{1})", unit, is_plain ? "" : "`", column);
+  } while (in.take(","));
+  STROM_TRY(in.expect(")"));
+  return transform;
+}
+
+// Only an Iceberg table has time partitions, so they imply that lake.
+Status partition_lake_by(const std::string& transform, CreateTableStatement& create) {
+  model::Properties& options = create.options;
+  if (options.contains(model::kLakePartitionByKey))
+    return make_error(kQueryInvalid, "time partitions are given twice, by PARTITIONED BY and by an option");
+  options.set(model::kLakePartitionByKey, transform);
+  if (!options.contains(model::kLakeFormatKey)) options.set(model::kLakeFormatKey, "iceberg");
+  if (options.contains(model::kLakeEnabledKey)) return {};
+  options.set(model::kLakeEnabledKey, "true");
+  create.warnings.push_back(
+      fmt::format("{} partitions the table's Iceberg lake, which is therefore enabled", excerpt(transform)));
+  return {};
+}
+
 // Each clause may appear once, in any order.
 Status take_table_clauses(SqlCursor& in, CreateTableStatement& create) {
+  std::string transform;
   while (true) {
     if (!create.comment && in.take("COMMENT")) {
       create.comment = STROM_TRY(in.string());
-    } else if (create.partition_keys.empty() && in.take("PARTITIONED BY")) {
-      create.partition_keys = STROM_TRY(in.name_list());
+    } else if (create.partition_keys.empty() && transform.empty() && in.take("PARTITIONED BY")) {
+      transform = STROM_TRY(take_partitioning(in, create));
     } else if (create.distribution == model::Distribution() && in.take("DISTRIBUTED")) {
       STROM_TRY(take_distribution(in, create.distribution));
     } else if (create.options.empty() && in.take("WITH")) {
       create.options = STROM_TRY(parse_option_list(in));
     } else {
-      return {};
+      return transform.empty() ? Status() : partition_lake_by(transform, create);
     }
   }
 }

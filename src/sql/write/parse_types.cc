@@ -5,6 +5,8 @@
 
 #include <fmt/ranges.h>
 
+#include "base/contains.h"
+#include "base/strings.h"
 #include "model/type_text.h"
 #include "sql/query_errors.h"
 #include "sql/write/statement_parts.h"
@@ -21,6 +23,7 @@ struct TypeSpelling {
   std::string_view words;               // separated by '|'; of two that begin alike, the longer comes first
   std::string_view plain;               // the type without parameters
   std::string_view parameterized = {};  // its name if it has parameters; empty if it takes none
+  bool substitutes = false;             // Strom lacks the type, and stores its values in a wider one.
 };
 
 constexpr std::string_view kUnenforcedLength = "STRING";
@@ -48,6 +51,12 @@ constexpr auto kTypeSpellings = std::to_array<TypeSpelling>({
     {"TIMESTAMP_NS", "TIMESTAMP(9)"},
     {"TIMESTAMPTZ|TIMESTAMP_LTZ", "TIMESTAMP_LTZ(6)", "TIMESTAMP_LTZ"},
     {"TIMESTAMPTZ_NS", "TIMESTAMP_LTZ(9)"},
+    {"UUID|JSON|JSONB|INTERVAL", "STRING", {}, true},
+    {"UTINYINT|UINT8", "SMALLINT", {}, true},
+    {"USMALLINT|UINT16", "INT", {}, true},
+    {"UINTEGER|UINT32", "BIGINT", {}, true},
+    {"UBIGINT|UINT64", "DECIMAL(20, 0)", {}, true},
+    {"HUGEINT|INT128", "DECIMAL(38, 0)", {}, true},
 });
 
 bool take_one_of(SqlCursor& in, std::string_view words) {
@@ -67,17 +76,25 @@ class SqlTypeParser {
     if (depth > kMaxSqlTypeDepth) return too_deep();
     DataType result =
         STROM_TRY(in_.next_is_any({"ARRAY", "MAP", "STRUCT", "ROW"}) ? nested(depth) : scalar());
-    while (in_.take("[ ]") || in_.take("ARRAY")) {
+    while (in_.next_is_any({"[", "ARRAY"})) {
       if (++depth > kMaxSqlTypeDepth) return too_deep();
       result = DataType::array(std::move(result));
+      in_.take("ARRAY");
+      if (!in_.take("[") || in_.take("]")) continue;
+      STROM_TRY(in_.integer());
+      STROM_TRY(in_.expect("]"));
+      warn("an array of a fixed length is an ARRAY of any length");
     }
-    if (in_.next_is("[")) return in_.unexpected("[], since an array has no fixed length");
     return result;
   }
 
  private:
   static Error too_deep() {
     return make_error(kQueryInvalid, "a type is nested more than {} levels deep", kMaxSqlTypeDepth);
+  }
+
+  void warn(std::string warning) {
+    if (!contains(warnings_, warning)) warnings_.push_back(std::move(warning));
   }
 
   Result<std::string> parameterized(const TypeSpelling& spelling) {
@@ -89,20 +106,23 @@ class SqlTypeParser {
     if (spelling.parameterized == "FLOAT") return std::string(numbers[0] <= kFloatBits ? "FLOAT" : "DOUBLE");
     if (spelling.parameterized != kUnenforcedLength)
       return fmt::format("{}({})", spelling.parameterized, fmt::join(numbers, ", "));
-    if (warnings_.empty()) warnings_.emplace_back("VARCHAR(n) is a STRING of any length, as in DuckDB");
+    warn("VARCHAR(n) is a STRING of any length, as in DuckDB");
     return std::string(spelling.plain);
   }
 
   Result<DataType> scalar() {
+    const std::string name = to_upper(in_.peek().text);
     const auto* spelling = std::ranges::find_if(
         kTypeSpellings, [&](const auto& known) { return take_one_of(in_, known.words); });
     if (spelling == kTypeSpellings.end()) {
       return in_.unexpected(
-          "a type that Strom can store: BOOLEAN, a signed integer up to BIGINT, FLOAT, DOUBLE, DECIMAL, "
+          "a type that Strom can store: BOOLEAN, an integer, FLOAT, DOUBLE, DECIMAL, "
           "VARCHAR, "
           "BLOB, DATE, TIME, TIMESTAMP, TIMESTAMPTZ, a list, MAP or STRUCT");
     }
     std::string text(spelling->plain);
+    if (spelling->substitutes)
+      warn(fmt::format("{} is stored as {}, which takes any value of that type", name, text));
     if (!spelling->parameterized.empty() && in_.take("(")) text = STROM_TRY(parameterized(*spelling));
     auto parsed = model::parse_type(text);
     if (!parsed.ok()) return Error{kQueryInvalid, parsed.error().message};

@@ -5,6 +5,7 @@
 #include <arrow/array.h>
 #include <arrow/record_batch.h>
 
+#include "base/contains.h"
 #include "base/display_text.h"
 #include "model/names.h"
 #include "sql/query_errors.h"
@@ -16,6 +17,9 @@ namespace strom::sql {
 
 namespace {
 
+constexpr std::string_view kPartitionAdvice =
+    "; Fluss clients know no other partitions, so use an expression such as regexp_replace(value, "
+    "'[^A-Za-z0-9-]', '_', 'g')";
 constexpr int64_t kConvertedCells = 65'536;
 constexpr int64_t kConvertedRows = 2048;
 constexpr int64_t kConvertedBytes = int64_t{64} << 20;
@@ -73,18 +77,32 @@ Result<TableRows> RowConverter::convert(const arrow::RecordBatch& slice) const {
   const size_t written = targets_.size() - plan_.read.size();
   for (size_t i = 0; i < targets_.size(); ++i) {
     const model::Column& column = columns[targets_[i]];
+    // Rounding could merge two keys. Where no warning is shown, only a FLOAT, which is approximate, is
+    // rounded.
+    Rounding rounding{.only_floats = !warn_};
     const auto array = slice.column(static_cast<int>(i));
-    auto values = i < written ? exact_values(array, column.type, utc_) : values_read(array, column.type);
+    auto values = i < written ? exact_values(array, column.type, utc_,
+                                             contains(plan_.key, targets_[i]) ? nullptr : &rounding)
+                              : values_read(array, column.type);
     const size_t place = i < written ? targets_[i] : columns.size() + i - written;
     if (!values.ok()) return make_error(kQueryInvalid, "column {}: {}", column.name, values.error().message);
+    if (rounding.happened && rounded_.insert(targets_[i]).second && warn_) {
+      warn_(fmt::format("column {} is {}, so some of its new values lose their last digits", column.name,
+                        column.type));
+    }
     for (size_t row = 0; row < rows.size(); ++row) {
       if (!(*values)[row].is_null()) rows[row].fields[place] = std::move((*values)[row]);
     }
   }
   for (const size_t position : plan_.given) STROM_TRY(check_nulls(rows, position));
   for (const format::RowValue& row : rows) {
-    if (const auto partition = router_.partition(row); !partition.ok())
-      return Error{kQueryInvalid, excerpt(partition.error().message, 300)};
+    const auto partition = router_.partition(row);
+    if (partition.ok()) continue;
+    const bool has_null = std::ranges::any_of(plan_.table.partition_keys, [&](const std::string& key) {
+      return row.fields[plan_.table.schema.index_of(key).value()].is_null();
+    });
+    return make_error(kQueryInvalid, "{}{}", excerpt(partition.error().message, 300),
+                      has_null ? "" : kPartitionAdvice);
   }
   return rows;
 }

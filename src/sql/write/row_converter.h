@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 #include <vector>
 
 #include "client/row_router.h"
@@ -21,6 +22,9 @@ class RowConverter {
   // converter. See exact_values() for `utc`.
   static Result<RowConverter> make(const WritePlan& plan, std::vector<size_t> targets, bool utc);
 
+  // Receives a warning for each column whose values are rounded.
+  void warn_with(std::function<void(const std::string&)> warn) { warn_ = std::move(warn); }
+
   // Passes all rows of the stream to `consume`, in their order and a few thousand at a time.
   Status convert_all(columnar::BatchStream& batches, const std::function<Status(TableRows)>& consume) const;
   const client::RowRouter& router() const { return router_; }
@@ -35,6 +39,8 @@ class RowConverter {
   std::vector<size_t> targets_;
   client::RowRouter router_;
   bool utc_;
+  std::function<void(const std::string&)> warn_;
+  mutable std::set<size_t> rounded_;  // These columns have had their warning.
 };
 
 }  // namespace strom::sql

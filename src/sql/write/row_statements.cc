@@ -9,6 +9,7 @@
 #include "sql/write/staged_write.h"
 #include "sql/write/statement_rows.h"
 #include "sql/write/table_definition.h"
+#include "sql/write/table_warnings.h"
 
 namespace strom::sql {
 
@@ -69,8 +70,9 @@ class RowStatement {
     return write.send(writer, table);
   }
 
-  static Result<model::TableDescriptor> descriptor_for(CreateTableStatement create,
-                                                       const arrow::Schema& result) {
+  Result<model::TableDescriptor> descriptor_for(CreateTableStatement create,
+                                                const arrow::Schema& result) const {
+    if (!context_.options().shows_warnings) keep_rows_by_default(create);
     if (!create.columns.empty()) return table_descriptor(std::move(create));
     create.columns = STROM_TRY(columns_for(result));
     if (create.names.size() > create.columns.size()) {
@@ -113,7 +115,9 @@ class RowStatement {
     const WritePlan plan = STROM_TRY(plan_of(statement_, *table, draft.given));
     TableWriter writer(control_, plan);
     STROM_TRY(writer.open());
-    return write.send(writer, *table);
+    WriteOutcome outcome = write.send(writer, *table);
+    if (outcome.status.ok()) warn_of_filled_table(control_.source, *table, outcome.rows);
+    return outcome;
   }
 
   StatementContext& context_;

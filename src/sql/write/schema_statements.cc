@@ -1,10 +1,11 @@
 #include "sql/write/schema_statements.h"
 
 #include "base/display_text.h"
-#include "model/lake_layout.h"
+#include "model/sequence_groups.h"
 #include "sql/query_errors.h"
 #include "sql/write/drop_statements.h"
 #include "sql/write/table_definition.h"
+#include "sql/write/table_warnings.h"
 #include "sql/write/write_control.h"
 #include "sql/write/write_plan.h"
 
@@ -19,14 +20,6 @@ namespace {
 
 void print_warning(const query::Source& source, const std::string& text) {
   if (source.warn) source.warn(text);
-}
-
-void print_layout_warnings(const query::Source& source, const model::Properties& options,
-                           bool has_primary_key) {
-  for (const auto& [key, value] : options) {
-    if (const auto warning = model::lake_layout_warning(key, value, has_primary_key))
-      print_warning(source, *warning);
-  }
 }
 
 // A request that was sent is not cancelled, so that its outcome is known.
@@ -98,7 +91,9 @@ class TableAlteration {
       STROM_TRY(check_unused(renamed.to, renamed.from));
     }
     for (model::ModifyColumn& modified : changes.modify) STROM_TRY(complete(modified));
-    return request_change(source_, &Admin::alter_columns, table_.path, changes);
+    STROM_TRY(request_change(source_, &Admin::alter_columns, table_.path, changes));
+    warn_of_added_columns(source_, table_, changes);
+    return {};
   }
 
   Status change_options() const {
@@ -106,18 +101,18 @@ class TableAlteration {
     for (const auto& [key, value] : alter_.set) changes.push_back({key, value});
     for (const std::string& key : alter_.reset) changes.push_back({key, std::nullopt});
     for (const client::PropertyChange& change : changes) {
-      if (change.key.starts_with("bucket.") || change.key.starts_with("fields.") ||
-          change.key == "auto-increment.fields")
+      const bool is_aggregation =
+          change.key.starts_with("fields.") && !model::is_sequence_group_property(change.key);
+      if (change.key.starts_with("bucket.") || is_aggregation || change.key == "auto-increment.fields")
         return make_error(kQueryInvalid, "{} can be given only in CREATE TABLE", excerpt(change.key));
       const auto warning = change.value ? custom_option_warning(change.key) : std::nullopt;
       if (warning && table_.is_topic()) {
         return make_error(kQueryInvalid, "{} would have no effect; set a table option, such as table.log.ttl",
                           excerpt(change.key));
       }
-      if (warning) print_warning(source_, *warning);
     }
     STROM_TRY(request_change(source_, &Admin::alter_table, table_.path, changes));
-    print_layout_warnings(source_, alter_.set, table_.has_primary_key());
+    warn_of_set_options(source_, table_.path, alter_.set);
     return {};
   }
 
@@ -183,11 +178,7 @@ Result<bool> create_described_table(SqlCatalog& catalog, const ClusterStatement&
   }
   for (const std::string& warning : std::get<CreateTableStatement>(statement.body).warnings)
     print_warning(source, warning);
-  for (const auto& [key, value] : descriptor.custom_properties) {
-    if (const auto warning = custom_option_warning(key)) print_warning(source, *warning);
-  }
-  for (const auto* options : {&descriptor.properties, &descriptor.custom_properties})
-    print_layout_warnings(source, *options, descriptor.has_primary_key());
+  warn_of_new_table(source, statement.path, descriptor);
   if (const Status filled = fill ? fill() : Status(); !filled.ok()) {
     if (replacement) return replacement->roll_back(filled.error());
     return in_context(filled.error(), "table {} was created, but not filled", statement.path);

@@ -1,5 +1,6 @@
 #include "sql/write/staged_write.h"
 
+#include "client/new_partitions.h"
 #include "model/historical.h"
 #include "sql/query_errors.h"
 
@@ -13,7 +14,8 @@ Status StagedWrite::note_partitions(const TableRows& rows, const client::RowRout
 }
 
 Status StagedWrite::stage(columnar::BatchStream batches, std::vector<size_t> targets, bool utc) {
-  const RowConverter converter = STROM_TRY(RowConverter::make(plan_, std::move(targets), utc));
+  RowConverter converter = STROM_TRY(RowConverter::make(plan_, std::move(targets), utc));
+  converter.warn_with(control_.source.warn);
   return converter.convert_all(batches, [&](TableRows rows) -> Status {
     STROM_TRY(control_.check_running());
     STROM_TRY(note_partitions(rows, converter.router()));
@@ -28,15 +30,19 @@ Status StagedWrite::create_partitions(const model::TableInfo& table) {
       control_.source.ask(&client::Admin::list_partitions, table.path, model::PartitionSpec());
   if (!existing.ok()) return write_failure(existing.error());
   for (const client::PartitionInfo& known : *existing) partitions_.erase(known.partition.name());
-  client::Admin admin(control_.source.connection);
   const model::Timestamp now(control_.source.connection.runtime().clock().wall_ms());
+  // The writer sends these rows to the historical partition.
+  std::erase_if(partitions_, [&](const std::string& name) {
+    return table.options.lake_historical_partition && model::is_expired_partition(table, name, now);
+  });
+  auto further = static_cast<int32_t>(partitions_.size());
   for (const std::string& name : partitions_) {
     STROM_TRY(control_.check_running());
-    // The writer sends these rows to the historical partition.
-    if (table.options.lake_historical_partition && model::is_expired_partition(table, name, now)) continue;
     const auto partition = STROM_TRY(model::ResolvedPartition::from_name(table.partition_keys, name));
+    // Only the first request checks that all fit, since other writers may create some of the later ones.
     STROM_TRY(control_.run([&](async::Deadline until) {
-      return admin.create_partition(table.path, partition.spec(), client::IfExists::kIgnore, until);
+      return client::create_partition_before_others(control_.source.connection, table.path, partition.spec(),
+                                                    std::max(std::exchange(further, 0) - 1, 0), until);
     }));
   }
   return {};

@@ -11,6 +11,7 @@
 #include "base/contains.h"
 #include "base/display_text.h"
 #include "columnar/arrow_status.h"
+#include "model/sequence_groups.h"
 #include "sql/write/change_inputs.h"
 
 namespace strom::sql {
@@ -121,9 +122,11 @@ Error without_query_text(Error error) {
 Result<WriteQuery> insert_query(const ClusterStatement& statement, const InsertStatement& insert,
                                 QueryUse use, const std::vector<std::string>& value_types) {
   const model::TableInfo& table = *statement.table;
-  if (statement.head.replace && (!table.has_primary_key() || table.options.merge_engine)) {
-    return make_error(kQueryInvalid,
-                      "OR REPLACE needs a primary key and no merge engine; use a plain INSERT");
+  if (statement.head.replace && (!table.has_primary_key() || table.options.merge_engine ||
+                                 table.properties.contains(model::kSequenceGroupsKey))) {
+    return make_error(
+        kQueryInvalid,
+        "OR REPLACE needs a primary key and no merge engine or sequence groups; use a plain INSERT");
   }
   if (insert.values.empty()) return WriteQuery{std::string(insert.query)};
   const auto targets = STROM_TRY(insert_targets(table, insert, insert.values.front().size()));

@@ -6,6 +6,7 @@
 #include "base/options_dynamic.h"
 #include "base/parse_integer.h"
 #include "base/strings.h"
+#include "model/sequence_groups.h"
 #include "sql/query_errors.h"
 #include "sql/write/write_plan.h"
 #include "text/cell_text.h"
@@ -119,6 +120,13 @@ Result<model::TableDescriptor> table_descriptor(CreateTableStatement create) {
   return as_invalid_statement(model::normalize(std::move(table)));
 }
 
+void keep_rows_by_default(CreateTableStatement& create) {
+  const auto options = model::TableOptions::parse(create.options);
+  if (create.primary_key.empty() && !create.options.contains(model::kLogTtlKey) && options.ok() &&
+      !options->lake_enabled)
+    create.options.set(model::kLogTtlKey, "0ms");
+}
+
 Result<model::TableInfo> provisional_table(const model::TablePath& path,
                                            const model::TableDescriptor& descriptor) {
   model::TableInfo table;
@@ -135,6 +143,7 @@ Result<int32_t> parse_bucket_count(std::string_view text) {
 }
 
 std::optional<std::string> custom_option_warning(std::string_view key) {
+  if (model::is_sequence_group_property(key)) return std::nullopt;
   for (const std::string_view known : {"table.", "strom.", "paimon.", "iceberg.", "lance."}) {
     if (key.starts_with(known)) return std::nullopt;
   }

@@ -6,6 +6,7 @@
 #include "base/display_text.h"
 #include "model/aggregate_function.h"
 #include "model/names.h"
+#include "model/sequence_groups.h"
 #include "sql/query_errors.h"
 #include "sql/sql_tokens.h"
 
@@ -27,7 +28,9 @@ Status check_insert(const WritePlan& plan) {
     return make_error(kQueryInvalid, "column {} of {} needs a value, since it is {}", columns[i].name,
                       plan.table.path, contains(plan.key, i) ? "in the primary key" : "NOT NULL");
   }
-  return {};
+  const auto groups = STROM_TRY(model::sequence_groups(plan.table.properties, plan.table.schema));
+  const Status whole = model::check_whole_groups(groups, plan.table.schema, plan.given);
+  return whole.ok() ? whole : Error{kQueryInvalid, whole.error().message};
 }
 
 Status check_update(const WritePlan& plan) {
@@ -110,7 +113,9 @@ Result<WritePlan> WritePlan::make(TableInfo table, Action action, std::vector<si
   if (action == Action::kUpdate) STROM_TRY(check_update(plan));
   if (action == Action::kDelete) STROM_TRY(check_delete(plan.table));
   if (action != Action::kInsert) plan.given.insert(plan.given.begin(), plan.key.begin(), plan.key.end());
-  plan.overwrite = action == Action::kUpdate && plan.table.options.merge_engine == MergeEngine::kAggregation;
+  plan.overwrite =
+      action == Action::kUpdate && (plan.table.options.merge_engine == MergeEngine::kAggregation ||
+                                    plan.table.properties.contains(model::kSequenceGroupsKey));
   if (plan.table.has_primary_key() && action != Action::kDelete) keep_other_columns(plan);
   return plan;
 }

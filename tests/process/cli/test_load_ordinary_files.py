@@ -272,3 +272,22 @@ def test_a_workbook_is_recognized_by_its_content(tables, content):
         done = subprocess.run([*command, *options], input=content, capture_output=True, check=False, timeout=60)
         assert done.returncode == 1
         assert b"save the sheet as CSV" in done.stderr
+
+
+def test_backslash_escapes_need_the_option_that_the_error_names(tables):
+    text = 'id,name\n1,"say \\"hi\\", ok"\n2,a\\,b\\\\\n3,"C:\\temp"\n4,\\N\n'
+    assert "--escape '\\'" in refusal(tables, "e.csv", text)
+    rows, _ = create(tables, "e.csv", text, "--escape", "\\", "--null", "\\N")
+    assert [row["name"] for row in rows] == ['say "hi", ok', "a,b\\", "C:\\temp", None]
+    assert tables.load(PEOPLE, "e.csv", text, "--escape", "\\", "--null", "\\N") == rows
+    assert "no delimiter" in refusal(tables, "e.csv", text, "--escape", ",")
+
+
+def test_versions_that_would_become_one_number_get_a_warning(tables):
+    text = "version,price\n1.1,9.50\n1.10,20.25\n"
+    _, said = create(tables, "v.csv", text)
+    assert "column version is a number, so '1.10' loses its trailing zero" in said
+    assert "column price" not in said
+    rows, said = create(tables, "v.csv", text, "--column", "version STRING")
+    assert [row["version"] for row in rows] == ["1.1", "1.10"]
+    assert "trailing zero" not in said

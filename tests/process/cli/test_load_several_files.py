@@ -290,3 +290,12 @@ def test_every_pass_shows_progress_on_a_terminal(tables, save, extension, files)
     os.close(terminal)
     assert process.returncode == 0, shown
     assert set(re.findall(rb"\d+ rows (\w+), \d+/s, \d+ %", shown)) == {b"inspected", b"checked", b"read"}
+
+
+def test_a_note_beside_the_data_is_refused_but_data_in_a_txt_file_is_not(tables, save):
+    save({"d/a.csv": people(1), "d/more.txt": people(2), "d/notes.txt": "Exported on Monday\nAsk the shop\n"})
+    assert "d/notes.txt shares no column" in failure(tables.server, "table", "create", tables.name(), "--from", "d")
+    assert [row["id"] for row in create_from(tables, "d/**/*.csv")[0]] == [1]
+    assert len(create_from(tables, "d", "--format", "csv")[0]) == 3
+    os.remove("d/notes.txt")
+    assert [row["id"] for row in create_from(tables, "d")[0]] == [1, 2]

@@ -57,6 +57,14 @@ def test_pandas_polars_and_adbc_ingest_in_every_mode(shop):
         subprocess.run(check_command(endpoint, "ingest_modes"), check=True)
 
 
+def test_a_large_data_frame_is_stored_and_a_failed_replacement_is_undone(server):
+    with flight(server, "--write") as endpoint:
+        subprocess.run(check_command(endpoint, "large_frames"), check=True)
+    for table in ("frame", "copied"):
+        info = json.loads(cli.strom(server, "table", "info", table, "--output", "json"))
+        assert info["properties"]["table.log.ttl"] == "0ms"
+
+
 def test_requests_and_calls_are_limited(server):
     with flight(server, "--max-queries", "1") as endpoint:
         client = subprocess.Popen(check_command(endpoint, "request_limits", str(endpoint.pid)), stdout=subprocess.PIPE, text=True)

@@ -2,6 +2,7 @@
 
 import json
 import pathlib
+import re
 import subprocess
 
 import cli
@@ -9,6 +10,10 @@ from server import BINARY, ROOT
 
 STROM_LAKE = pathlib.Path(BINARY).with_name("strom-lake")
 CLIENTS = ROOT / "tests/support/sql/sql_clients"
+# These lines follow statements that have done exactly what was asked. The tests of those statements check them.
+NOTICES = re.compile("|".join([
+    r"^warning: the rows of \S+ expire after 7 d; .*\n",
+]), re.MULTILINE)
 ENDLESS = "SELECT count(*) FROM range(1_000_000_000_000_000) WHERE range % 7 = 8"
 
 
@@ -19,7 +24,7 @@ def create(target, table, columns, *arguments):
 def rows(target, *arguments):
     """Returns the rows of `strom sql` as dictionaries. A warning, such as that about an unreadable lake, is an error."""
     done = cli.run(target, "sql", "--output", "json", *arguments)
-    assert (done.returncode, done.stderr) == (0, ""), done.stderr
+    assert (done.returncode, NOTICES.sub("", done.stderr)) == (0, ""), done.stderr
     return [json.loads(line) for line in done.stdout.split("\n") if line]
 
 

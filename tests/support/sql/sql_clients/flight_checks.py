@@ -161,6 +161,25 @@ def ingest_modes(connection, _):
     assert rows(connection, "FROM users ORDER BY id") == [(1, "Ada"), (2, "a"), (3, "b")]
 
 
+def large_frames(connection, _):
+    """The connection of the manual takes a frame above the driver's default limit, and its table keeps its rows."""
+    import pandas  # noqa: PLC0415
+
+    large = pandas.DataFrame({"s": ["x" * 1000] * 20_000})
+    with warnings.catch_warnings(), connect(**{"adbc.flight.sql.client_option.with_max_msg_size": str(64 << 20)}) as raised:
+        warnings.simplefilter("ignore")
+        assert large.to_sql("frame", raised, index=False) == 20_000
+        # With the driver's own limit, pandas drops the table and then fails.
+        contains(error_of(large.to_sql, "frame", connection, index=False, if_exists="replace"), "larger than max")
+    rows(connection, "UNDROP TABLE frame")
+    assert rows(connection, "SELECT count(*), sum(length(s))::BIGINT FROM frame") == [(20_000, 20_000_000)]
+    rows(connection, "CREATE TABLE copied AS FROM frame LIMIT 1")
+    rows(connection, "CREATE TABLE narrow (f FLOAT, v FLOAT[3], wait INTERVAL)")
+    data = pyarrow.table({"f": [1 / 3], "v": [[1 / 3, 1.0, 2.0]], "wait": [datetime.timedelta(days=2, milliseconds=500)]})
+    assert ingest(connection, "narrow", data, "append") == 1
+    assert rows(connection, "SELECT f = (1 / 3)::FLOAT, v[1] = f, wait FROM narrow") == [(True, True, "48:00:00.5")]
+
+
 def updates(connection, client):
     """`log` is a log table, which would show a repeated write."""
     with connection.cursor() as cursor:
