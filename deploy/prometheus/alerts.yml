@@ -42,6 +42,14 @@ groups:
           summary: "The backup's recovery point is missing, or older than twice strom.backup.max-lag."
           manual: docs/operations/backup.md
 
+      - alert: StromBackupCopyOld
+        expr: time() - max by (job) (fluss_coordinator_backupCopyTimeSeconds > 0) > 25 * 3600
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "The newest copy of the backup is older than 25 hours."
+          manual: docs/operations/backup.md#copy-the-backup
+
   - name: strom-availability
     rules:
       - alert: StromServerDown

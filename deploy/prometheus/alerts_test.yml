@@ -612,3 +612,20 @@ tests:
             exp_annotations:
               summary: "The backup's recovery point is missing, or older than twice strom.backup.max-lag."
               manual: docs/operations/backup.md
+
+  - name: StromBackupCopyOld
+    interval: 1m
+    input_series:
+      - series: 'fluss_coordinator_backupCopyTimeSeconds{job="strom"}'
+        values: 60x1520
+      - series: 'fluss_coordinator_backupCopyTimeSeconds{job="strom-without-copies"}'
+        values: 0x1520
+    alert_rule_test:
+      - { alertname: StromBackupCopyOld, eval_time: 25h, exp_alerts: [] }
+      - alertname: StromBackupCopyOld
+        eval_time: 25h10m
+        exp_alerts:
+          - exp_labels: { job: strom, severity: critical }
+            exp_annotations:
+              summary: "The newest copy of the backup is older than 25 hours."
+              manual: docs/operations/backup.md#copy-the-backup
