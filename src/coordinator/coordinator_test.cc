@@ -230,8 +230,9 @@ TEST_F(CoordinatorTest, ARestartLosesNothing) {
 TEST_F(CoordinatorTest, AStartOfTheWholeClusterMovesNoBuckets) {
   for (int32_t id : {0, 1}) server_up(id);
   Instance one = start();
-  for (const char* name : {"a", "b", "c", "d", "e", "f"})
-    run(one.coordinator->submit(table(name, 2))).value();
+  CreateTable spread = table("t", 2);
+  spread.descriptor.distribution = model::Distribution{.bucket_count = 6};
+  run(one.coordinator->submit(spread)).value();
   const State before = one.coordinator->state();
   stop(one);
   servers_down({0, 1});
@@ -242,11 +243,11 @@ TEST_F(CoordinatorTest, AStartOfTheWholeClusterMovesNoBuckets) {
   for (int32_t id : {0, 1}) server_up(id, 1);
   ASSERT_TRUE(world_.run_until([&] { return started.has_value(); }, 1min));
   std::set<ServerId> leaders;
-  for (int64_t id = 0; id < 6; ++id) {
-    const ServerId leader = before.find_bucket(bucket(id))->bucket->leadership.leader;
-    EXPECT_EQ(two.coordinator->state().find_bucket(bucket(id))->bucket->leadership.leader, leader);
+  before.each_bucket([&](const BucketPlace& place, const TableBucket& name) {
+    const ServerId leader = place.bucket->leadership.leader;
+    EXPECT_EQ(two.coordinator->state().find_bucket(name)->bucket->leadership.leader, leader);
     leaders.insert(leader);
-  }
+  });
   EXPECT_EQ(leaders.size(), 2u);
   stop(two);
 }

@@ -12,7 +12,7 @@
 //
 //   state      prints the state
 //
-//   restart    a new coordinator loads the tree; prints what it knows then
+//   restart [skip=N]    a new coordinator loads the tree, after N of an older release; prints what it knows
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
@@ -23,6 +23,7 @@
 #include "async/scope.h"
 #include "async/sim.h"
 #include "base/source_tree_testing.h"
+#include "coordinator/dropped/nodes.h"
 #include "coordinator/load.h"
 #include "coordinator/transcript_testing.h"
 #include "metastore/simulated.h"
@@ -34,9 +35,9 @@ using testing::Command;
 
 std::filesystem::path testdata() { return source_path("src/coordinator/testdata"); }
 
-async::Task<void> load_into(metastore::Metastore& store, fs::FileSystem& files, async::EventLoop& loop,
-                            std::optional<Result<State>>& result) {
-  result = co_await load_state(store, files, loop);
+template <class T>
+async::Task<void> keep_outcome(async::Task<T> task, std::optional<T>& result) {
+  result.emplace(co_await std::move(task));
 }
 
 // Writes the files that a lease names, as whoever saves one does before.
@@ -62,16 +63,16 @@ class Transcript {
   std::string run(const Command& command) {
     if (command.name() == "settings") return change_settings(command);
     if (command.name() == "state") return testing::print(state_);
-    if (command.name() == "restart") return restart();
+    if (command.name() == "restart") return restart(command.number("skip", 0));
     auto event = testing::parse_event(command);
     if (!event) return "no such command\n";
     if (const auto* lease = std::get_if<SaveLease>(&*event)) write_files(lease->lease);
+    await(read_moved_nodes(*service_.connect(loop()), loop(), state_, *event)).value();
     const Plan made = plan(state_, settings_, {*event, now_, random_});
-    std::vector<metastore::Tree::Change> nodes;
-    const auto outcome = service_.tree().plan(made.writes, nodes);
+    auto outcome = commit(made.writes);
+    if (outcome.committed()) outcome = commit(made.removals);
     std::string text = testing::print(made);
     if (!outcome.committed()) return text + fmt::format("the store refused write {}\n", outcome.failed);
-    service_.tree().apply(nodes, metastore::kNoSession);
     for (const Change& change : made.changes) apply(state_, change);
     return text + differences();
   }
@@ -102,19 +103,32 @@ class Transcript {
     world_.run_for(std::chrono::milliseconds(1));
   }
 
-  State load() {
-    auto store = service_.connect(runtime_->loop(0));
-    std::optional<Result<State>> loaded;
-    async::TaskScope scope(runtime_->loop(0));
-    scope.spawn(load_into(*store, *files_, runtime_->loop(0), loaded));
-    STROM_CHECK(world_.run_until([&] { return loaded.has_value(); }, std::chrono::minutes(1)),
-                "loading does not end");
+  async::EventLoop& loop() { return runtime_->loop(0); }
+
+  template <class T>
+  T await(async::Task<T> task) {
+    std::optional<T> outcome;
+    async::TaskScope scope(loop());
+    scope.spawn(keep_outcome(std::move(task), outcome));
+    STROM_CHECK(world_.run_until([&] { return outcome.has_value(); }, std::chrono::minutes(1)),
+                "reading the store does not end");
     world_.run_for(std::chrono::milliseconds(1));
-    return std::move(*loaded).value();
+    return *std::move(outcome);
   }
 
-  std::string restart() {
-    const CoordinatorEpoch epoch = state_.epoch.next();
+  metastore::CommitOutcome commit(const std::vector<metastore::Operation>& writes) {
+    std::vector<metastore::Tree::Change> nodes;
+    const auto outcome = service_.tree().plan(writes, nodes);
+    if (outcome.committed()) service_.tree().apply(nodes, metastore::kNoSession);
+    return outcome;
+  }
+
+  State load() { return await(load_state(*service_.connect(loop()), *files_, loop())).value(); }
+
+  std::string restart(int64_t skipped) {
+    const CoordinatorEpoch epoch(state_.epoch.value + 1 + static_cast<int32_t>(skipped));
+    STROM_CHECK(commit(await(continue_keeping(*service_.connect(loop()), epoch)).value()).committed(),
+                "the store refused the epochs of dropped tables");
     state_ = load();
     state_.epoch = epoch;
     return testing::print(state_);

@@ -126,11 +126,37 @@ AlterClusterConfigs parse_alter_configs(const Command& command) {
   return event;
 }
 
+DropTable parse_drop_table(const Command& command) {
+  DropTable event{parse_path(command.word(0)), command.has("ignore")};
+  if (!command.option("keep")) return event;
+  event.keep = KeepDropped{.expires = Timestamp(command.number("keep", 0)),
+                           .protected_until = Timestamp(command.number("protect", model::kNoTimestamp.value)),
+                           .seal = {.valid_until = Timestamp(INT64_MAX)}};
+  for (const std::string& bucket : command.list("sealed"))
+    event.keep->seal.leaders[parse_bucket(bucket)] =
+        LeaderEpoch(static_cast<int32_t>(command.number("epoch", 0)));
+  return event;
+}
+
+std::optional<Event> parse_dropped_event(const Command& command) {
+  using enum ChangeDropped::Kind;
+  if (command.name() == "drop-table") return parse_drop_table(command);
+  if (command.name() == "undrop-table")
+    return UndropTable{TableId(parse_number(command.word(0))), command.has("accept-loss")};
+  if (command.name() != "change-dropped") return std::nullopt;
+  const std::map<std::string, ChangeDropped::Kind> kinds{{"expire", kExpire},
+                                                         {"early", kExpireEarly},
+                                                         {"delete", kDeleteData},
+                                                         {"forget", kForget},
+                                                         {"protect", kProtect}};
+  return ChangeDropped{TableId(parse_number(command.word(0))), kinds.at(command.word(1)),
+                       Timestamp(command.number("until", model::kNoTimestamp.value))};
+}
+
 std::optional<Event> parse_table_event(const Command& command) {
   const TablePath path = parse_path(command.word(0));
   const bool ignore = command.has("ignore");
   if (command.name() == "create-table") return CreateTable{path, parse_descriptor(command), ignore};
-  if (command.name() == "drop-table") return DropTable{path, ignore};
   if (command.name() == "create-partition") return CreatePartition{path, {command.options()}, ignore};
   if (command.name() == "drop-partition") return DropPartition{path, {command.options()}, ignore};
   AlterTable alter{.path = path, .ignore_if_missing = ignore};
@@ -338,6 +364,7 @@ std::optional<Event> parse_event(const Command& command) {
   if (auto event = parse_server_event(command)) return event;
   if (auto event = parse_remote_event(command)) return event;
   if (auto event = parse_wal_event(command)) return event;
+  if (auto event = parse_dropped_event(command)) return event;
   return parse_table_event(command);
 }
 

@@ -37,7 +37,8 @@ class Command {
 //   alter-database D [comment=..] [set.KEY=VALUE].. [reset=KEY,..] [ignore]
 //   create-table D.T [columns=NAME:TYPE,..] [key=NAME,..] [partitioned=NAME,..]
 //                [bucket-key=NAME,..] [buckets=N] [rf=N] [KEY=VALUE].. [ignore]
-//   drop-table D.T [ignore]
+//   drop-table D.T [ignore] [keep=MS] [protect=MS] [sealed=BUCKET,.. [epoch=N]]       MS: until that time
+//   undrop-table ID [accept-loss]           change-dropped ID expire|early|delete|forget|protect [until=MS]
 //   alter-table D.T [set.KEY=VALUE].. [reset=KEY,..] [ignore]
 //   add-column D.T NAME:TYPE.. [ignore]        TYPE: int, bigint, string, date, decimal, int-not-null
 //   create-partition D.T [KEY=VALUE].. [ignore]              drop-partition D.T [KEY=VALUE].. [ignore]

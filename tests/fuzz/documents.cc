@@ -10,6 +10,7 @@
 #include "model/bucket_numbers.h"
 #include "model/cluster_marker.h"
 #include "model/column_change_text.h"
+#include "model/dropped_table.h"
 #include "model/features.h"
 #include "model/kv_snapshot.h"
 #include "model/kv_snapshot_node.h"
@@ -130,6 +131,9 @@ const std::vector<Kind>& kinds() {
       kind<PartitionRegistration>({PartitionRegistration{TableId(1), PartitionId(2), "s3://b"}.to_json()}),
       kind<ServerTags>({ServerTags{{{ServerId(0), ServerTag::kTemporaryOffline}}}.to_json()}),
       kind<KnownServers>({KnownServers{{{ServerId(0), Incarnation(7)}}}.to_json()}),
+      kind<DroppedTable>(
+          {DroppedTable{.path = {"d", "t"}, .incarnations = {{ServerId(0), Incarnation(7)}}}.to_json()}),
+      kind<KeepingEpochs>({KeepingEpochs{CoordinatorEpoch(1), CoordinatorEpoch(4)}.to_json()}),
       kind<ClusterMarker>({ClusterMarker{"3f2a"}.to_json(), ClusterMarker{"3f2a"}.to_gated_json()}),
       kind<FeatureList>({FeatureList{supported_features()}.to_json()}),
       kind<Rebalance>({Rebalance{"r",

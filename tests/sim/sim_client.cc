@@ -3,6 +3,7 @@
 #include "model/table_descriptor.h"
 #include "model/table_options.h"
 #include "rpc/proto/database.pb.h"
+#include "rpc/proto/dropped.pb.h"
 #include "rpc/proto/log.pb.h"
 #include "rpc/proto/metadata.pb.h"
 #include "rpc/proto/partition.pb.h"
@@ -202,6 +203,22 @@ Task<Status> SimClient::drop_table(model::TablePath path) {
   set_path(request.mutable_table_path(), path);
   request.set_ignore_if_not_exists(true);
   co_return status_of(co_await call<ApiKey::kDropTable>(coordinator(), std::move(request)));
+}
+
+Task<Status> SimClient::drop_and_keep(model::TablePath path) {
+  proto::DropTableRequest request;
+  set_path(request.mutable_table_path(), path);
+  request.set_ignore_if_not_exists(true);
+  request.mutable_options()->set_purge(false);
+  co_return status_of(co_await call<ApiKey::kDropTable>(coordinator(), std::move(request)));
+}
+
+Task<Status> SimClient::undrop_table(model::TablePath path, model::TableId id, bool accept_loss) {
+  proto::UndropTableRequest request;
+  set_path(request.mutable_table_path(), path);
+  request.set_table_id(id.value);
+  request.set_accept_loss(accept_loss);
+  co_return status_of(co_await call<ApiKey::kUndropTable>(coordinator(), std::move(request)));
 }
 
 Task<Status> SimClient::create_partition(model::TablePath path, std::string value) {

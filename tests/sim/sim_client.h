@@ -72,6 +72,9 @@ class SimClient {
   // The table of keyed_table.h.
   async::Task<Status> create_keyed_table(model::TablePath path, int32_t buckets);
   async::Task<Status> drop_table(model::TablePath path);
+  // Drops the table, if it exists, so that it can be undropped.
+  async::Task<Status> drop_and_keep(model::TablePath path);
+  async::Task<Status> undrop_table(model::TablePath path, model::TableId id, bool accept_loss = false);
   async::Task<Status> create_partition(model::TablePath path, std::string value);
   async::Task<Status> drop_partition(model::TablePath path, std::string value);
   async::Task<Result<bool>> table_exists(model::TablePath path);
