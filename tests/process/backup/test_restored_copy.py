@@ -5,7 +5,7 @@ import struct
 
 import pytest
 
-from cli import failure, strom, write
+from cli import strom, write
 from harness import expect, find, poll
 from lake import sync
 from restoring import BUSY, COLUMNS, ON_DEMAND, Tables, fingerprint, refused_restore, restore, rows, storage
@@ -190,7 +190,9 @@ def test_a_copy_uses_neither_the_directories_nor_the_lake_of_the_original(sites)
     for table in (tables.log, tables.keyed):
         sync(copy, table)
     poll(lambda: not find(sites.copy, "paimon/*/events/snapshot/snapshot-1"), "no lake snapshot expires", LIMIT_S)
-    expect(failure(copy, "lake", "repair", "ice", "--yes"), "cannot be moved or copied")
+    write(copy, "append", "ice", rows(3, 4))
+    sync(copy, "ice")
+    expect(strom(copy, "lake", "repair", "ice"), "needs no repair")
     for table in ("ice", tables.keyed, tables.log):
         strom(copy, "table", "drop", table)
     poll(lambda: not find(sites.copy, "second/log/*/*") + find(sites.copy, "remote/lake/*/*"), "files stay", LIMIT_S)

@@ -6,13 +6,16 @@ and expire.
 """
 
 import contextlib
+import json
 import os
 
 import pytest
 
+import cli
 import sql
 from http_api import ANY_PORT
 from json_tool import JsonTool, tool_output
+from lake import create_lake_table, sync
 from lake_site import FAST_RETENTION, LakeSite
 from minio_server import ROOT_KEYS, Minio
 from server import ROOT
@@ -82,3 +85,25 @@ def share_a_log_table(site):
     assert not site.plan(*site.flags)["needed"]
     assert site.status()["state"] != "failed"
     assert not site.issues()
+
+
+def restore_a_keyed_table(site, vault):
+    """A table with position deletes is restored from a copy under another name, and is tiered from there."""
+
+    def values():
+        return {row["k"]: row["v"] for row in site.other("read", name="earlier")}
+
+    columns, properties = ["k INT", "v STRING"], {"iceberg.strom.rewrite-deleted-percent": 90}
+    create_lake_table(site.server, "copied", columns, "--primary-key", "k", properties=properties)
+    for keys, value in ((range(4), "a"), ([1], "b")):
+        cli.write(site.server, "upsert", "copied", [{"k": key, "v": value} for key in keys])
+        sync(site.server, "copied")
+    cli.strom(site.server, "backup", "copy", vault, *site.flags)
+    assert "strom-copy" not in site.other("metadata", name="copied")["refs"]
+    cli.strom(site.server, "table", "restore", "copied", "--as", "earlier", "--from", vault, *site.server.arguments())
+    assert values() == {0: "a", 1: "b", 2: "a", 3: "a"}
+    assert site.other("metadata", name="copied")["location"] not in json.dumps(site.other("metadata", name="earlier"))
+    cli.write(site.server, "upsert", "earlier", [{"k": 2, "v": "c"}])
+    sync(site.server, "earlier")
+    assert values() == {0: "a", 1: "b", 2: "c", 3: "a"}
+    assert "needs no repair" in cli.strom(site.server, "lake", "repair", "earlier", *site.flags)

@@ -5,7 +5,7 @@ import pytest
 import cli
 from catalog_servers import call, nessie, seaweedfs
 from lake import create_lake_table, sync
-from rest_catalogs import CatalogSite, share_a_log_table, store_and_tool, store_at
+from rest_catalogs import CatalogSite, restore_a_keyed_table, share_a_log_table, store_and_tool, store_at
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
 NO_HISTORY = {"iceberg.history.expire.max-snapshot-age-ms": 0, "iceberg.history.expire.min-snapshots-to-keep": 1,
@@ -54,6 +54,14 @@ def test_nessie(services, make_server, tmp_path):
         assert "rolled back" in cli.failure(site.server, "lake", "sync", "t")
         site.repair()
         assert site.union_keys() == site.lake_keys() == [0, 1, 2, 4, 5, 6, 100, 101, 102]
+
+
+@pytest.mark.needs_minio("the credentials that Nessie vends")
+def test_nessie_registers_a_restored_table(services, make_server, tmp_path):
+    minio, tool = services
+    with nessie(tmp_path, minio) as address:
+        server = make_server({"strom.backup.dir": str(tmp_path / "backup")})
+        restore_a_keyed_table(CatalogSite(server, tool, address, store_at(minio.endpoint), {}), tmp_path / "vault")
 
 
 def test_seaweedfs(services, make_server, tmp_path):

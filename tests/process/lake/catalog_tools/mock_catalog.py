@@ -17,8 +17,10 @@ import botocore.awsrequest
 import botocore.credentials
 import botocore.session
 from pyiceberg.exceptions import CommitFailedException
+from pyiceberg.io.pyarrow import PyArrowFileIO
 from pyiceberg.partitioning import PartitionSpec
 from pyiceberg.schema import Schema
+from pyiceberg.serializers import FromInputFile
 from pyiceberg.table import CommitTableRequest
 from pyiceberg.table.metadata import new_table_metadata
 from pyiceberg.table.sorting import SortOrder
@@ -35,7 +37,7 @@ ADDRESSES = {
 }
 TABLES = "/v1/{prefix}/namespaces/{namespace}/tables"
 ENDPOINTS = ["POST /v1/{prefix}/namespaces", f"POST {TABLES}", f"GET {TABLES}/{{table}}", f"POST {TABLES}/{{table}}",
-             f"GET {TABLES}/{{table}}/credentials"]
+             f"GET {TABLES}/{{table}}/credentials", "POST /v1/{prefix}/namespaces/{namespace}/register"]
 
 
 class RefusedError(Exception):
@@ -148,7 +150,7 @@ class MockCatalog(http.server.ThreadingHTTPServer):
         if len(parts) == 1:
             return {"namespace": parts, "properties": self.namespaces[parts[0]]}
         if len(parts) == 2:
-            return self.create(body)
+            return self.register(body) if parts[1] == "register" else self.create(body)
         name = parts[2]
         require(name in self.tables, 404, "no such table")
         if request.command == "DELETE":
@@ -170,6 +172,13 @@ class MockCatalog(http.server.ThreadingHTTPServer):
         self.tables[body["name"]] = new_table_metadata(
             Schema.model_validate(body["schema"]), PartitionSpec.model_validate(body["partition-spec"]),
             SortOrder.model_validate(body["write-order"]), location, body["properties"])
+        return self.load(body["name"])
+
+    def register(self, body):
+        overwrites = self.flavor == "polaris" and body.get("overwrite")
+        require(overwrites or body["name"] not in self.tables, 409, "the table exists")
+        file = PyArrowFileIO(self.store).new_input(body["metadata-location"])
+        self.tables[body["name"]] = FromInputFile.table_metadata(file)
         return self.load(body["name"])
 
     def commit(self, name, body):
