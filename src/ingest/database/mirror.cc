@@ -1,20 +1,11 @@
 #include "ingest/database/mirror.h"
 
 #include "ingest/database/table_target.h"
-#include "model/lake_path.h"
 
 namespace strom::ingest::database {
 
 std::string replacement_steps(const model::TableInfo& target) {
-  std::string steps = fmt::format("run `strom table drop {}`", target.path);
-  if (!target.options.lake_enabled) return steps;
-  const model::TablePath lake = model::lake_path(target.path, target.properties);
-  if (target.options.lake_format == model::LakeFormat::kIceberg)
-    return fmt::format(
-        "{}, rename the table {} in the Iceberg catalog (in a Hadoop warehouse, the directory {}/{})", steps,
-        lake, lake.database, lake.table);
-  return fmt::format("{}, rename the directory {}.db/{} in the Paimon warehouse", steps, lake.database,
-                     lake.table);
+  return fmt::format("run `strom table drop {}`", target.path);
 }
 
 model::SourcePoint Mirror::point(model::SourcePosition count) const {

@@ -1,7 +1,7 @@
 #include "ingest/database/table_plan.h"
 
 #include "base/contains.h"
-#include "client/admin.h"
+#include "client/dropped_tables.h"
 #include "ingest/database/column_check.h"
 #include "ingest/database/mirror.h"
 #include "ingest/database/table_target.h"
@@ -112,7 +112,7 @@ async::Task<Status> TablePlanner::plan_table(const SourceTable& table, model::Pl
     if (planned.ok() || !stops_table(planned.code())) co_return planned;
     refuse(plan, {fmt::format("table {}: {}", plan.source, planned.error().message),
                   planned.code() == ErrorCode::kLakeTableAlreadyExist
-                      ? "the lake has a table of that name; move it, or choose another --database"
+                      ? "the lake has a table of that name; purge or move it, or choose another --database"
                       : "the target cannot be created"});
   } else if (const Status usable = check_usable_target(*target, table, is_known(plan)); !usable.ok()) {
     refuse(plan, {fmt::format("table {} does not fit the existing table {}: {}; {}", plan.source,
@@ -143,8 +143,14 @@ async::Task<Status> TablePlanner::plan_new_target(const SourceTable& table, mode
   }
   if (!target.bucket_count())
     target.distribution->bucket_count = worker_.options().get(option::kDefaultBucketNumber);
-  co_return co_await worker_.blocking(
+  const Status checked = co_await worker_.blocking(
       [&] { return worker_.lake().check_new_table(target_lake_format(worker_), path, target); });
+  if (checked.code() != ErrorCode::kLakeTableAlreadyExist) co_return checked;
+  // The coordinator moves a dropped table's lake table out of the way.
+  const auto dropped =
+      co_await client::list_dropped_tables(worker_.connection(), path.database, worker_.deadline());
+  const auto had_name = [&](const client::DroppedTable& one) { return one.has_lake && one.path == path; };
+  co_return dropped.ok() && std::ranges::any_of(*dropped, had_name) ? Status() : checked;
 }
 
 void TablePlanner::describe(const SourceTable& table, const model::TableDescriptor& target,
