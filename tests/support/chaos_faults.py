@@ -115,6 +115,44 @@ def change_tables(run):
     run.extra_tables.append(name)
 
 
+def drop_and_undrop(run):
+    """The first drop meets a running writer and a killed server. During the second, a new table takes the lake table's name."""
+    cluster, writer = run.cluster, run.random.choice([one for one in run.table_writers if one in run.replicated])
+    cluster.admin.strom("table", "drop", writer.table)
+    run.random.choice(cluster.tablets).kill()
+    cluster.start_missing()
+    cluster.retry("table", "undrop", writer.table)
+    run.await_writes([writer])
+    with run.writers_paused([writer]):
+        cluster.admin.strom("table", "drop", writer.table)
+        cluster.retry("table", "create", writer.table, "--column", "other INT", "--set", "table.datalake.enabled=true")
+        cluster.admin.strom("table", "drop", writer.table, "--purge")
+        cluster.retry("table", "undrop", writer.table)
+
+
+def delete_from_lake(run):
+    """The writer goes on, with greater numbers than those that are deleted."""
+    cluster, writer = run.cluster, run.table_writers[0]
+    with run.writers_paused([writer]):
+        end, remainder = writer.batches * 100, run.random.randrange(7)
+        deleted = {row for row in writer.certain if row[0] % 7 == remainder}
+    cluster.retry("sql", "--write", f"DELETE FROM {writer.table} WHERE n IN ({', '.join(map(str, range(remainder, end, 7)))})",
+                  *cluster.s3_flags())
+    with run.writers_paused([writer]):
+        writer.certain -= deleted
+        writer.possible -= deleted
+
+
+def restore_table(run):
+    cluster, writer, name = run.cluster, run.random.choice(run.table_writers), f"restored{run.step}"
+    copy, flags = cluster.minio.root("copy"), cluster.s3_flags()
+    with run.writers_paused([writer]):
+        cluster.retry("backup", "copy", copy, *flags)
+        cluster.admin.strom("table", "restore", writer.table, "--from", copy, "--as", name, *flags)
+        writer.check(sorted(tuple(row[column] for column in writer.columns) for row in cluster.admin.rows("scan", name, *flags)))
+    cluster.admin.strom("table", "drop", name, "--purge")
+
+
 def rebalance(run):
     """Moves replicas too, by lowering and raising the replication factor of a table."""
     admin, table = run.cluster.admin, run.random.choice(run.replicated).table
@@ -153,7 +191,9 @@ def restore_without_disks(cluster):
 
 
 STALLS = [fill_disk, hang_disk, cut_off_from_object_store, cut_off_from_coordinator, close_firewall]
+UNDOING = [drop_and_undrop, delete_from_lake, restore_table]
 ALL = [
+    *UNDOING,
     kill_tablet_server,
     stop_tablet_server,
     kill_two_processes,
