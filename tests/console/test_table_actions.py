@@ -60,6 +60,24 @@ def test_a_table_is_created_altered_and_dropped(page, office):
     assert "hr.staff" in office.owner.failure("table", "info", "hr.staff")
 
 
+def test_a_dropped_table_is_undropped_and_purged(page, office):
+    office.create("mistake", "n INT", rows=[{"n": 1}])
+    office.visit(page, "tables/fluss/mistake/schema")
+    button(page, "Drop table").click()
+    submit(page, "It can be undropped until", confirm="fluss.mistake")
+    listed = rows(page, "Dropped").filter(has_text="fluss.mistake")
+    button(listed, "Undrop").click()
+    submit(page, "Undropped fluss.mistake")
+    expect(listed).to_have_count(0)
+    assert office.scan("mistake") == [{"n": 1}]
+
+    office.owner.strom("table", "drop", "mistake")
+    page.reload()
+    button(listed, "Purge fluss.mistake").click()
+    submit(page, "Purged fluss.mistake", confirm="fluss.mistake")
+    assert "mistake" not in office.owner.strom("table", "list", "--dropped")
+
+
 @pytest.mark.full
 def test_a_confirmation_does_not_drop_a_recreated_table(page, office):
     office.create("reborn", "n INT")

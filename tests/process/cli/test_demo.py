@@ -11,6 +11,7 @@ import subprocess
 import pytest
 
 import cli
+import ddl
 import lake
 import secured
 from harness import poll
@@ -21,6 +22,12 @@ TABLES = ["customers", "products", "orders", "page_views"]
 BRIEF = ["--history", "2000", "--rows", "0"]
 NO_LAKE = {"datalake.enabled": "false"}
 STAGES = {"placed": 0, "paid": 1, "shipped": 2, "delivered": 3, "returned": 3}
+
+
+def drop_as_fluss(server):
+    """This leaves the lake tables in the way."""
+    with server.client() as client:
+        ddl.drop_database(client, "demo")
 
 
 class Demo:
@@ -109,9 +116,14 @@ def test_printed_commands_work_and_the_demo_starts_again_after_its_removal(serve
         assert demo.stop(signal.SIGINT) == 0
     assert stored_writes(server) == acknowledged(demo.text())
     removal = printed_commands(demo.text())[-1]
-    assert "database drop demo --cascade" in removal and "remote.data/warehouse" in demo.text()
+    assert "database drop demo --cascade --purge" in removal
     paste(removal)
+    assert not [path for path in server.directory.glob("data/remote.data/warehouse/**/*") if path.is_file()]
 
+    again = cli.run(server, "demo", *BRIEF)
+    assert again.returncode == 0 and "the lake already has" not in again.stderr
+    lake.sync(server, "demo.orders")
+    drop_as_fluss(server)
     again = cli.run(server, "demo", *BRIEF)
     assert again.returncode == 0 and "the lake already has a table demo.orders" in again.stderr
     lake.sync(server, "demo.orders")
@@ -121,9 +133,9 @@ def test_printed_commands_work_and_the_demo_starts_again_after_its_removal(serve
 
 def test_an_iceberg_table_that_outlived_its_removal_gets_a_remedy(make_server):
     server = make_server({"datalake.format": "iceberg"}).start()
-    removal = printed_commands(cli.strom(server, "demo", "--history", "0", "--rows", "0"))[-1]
+    cli.strom(server, "demo", "--history", "0", "--rows", "0")
     lake.sync(server, "demo.customers")
-    paste(removal)
+    drop_as_fluss(server)
     error = cli.failure(server, "demo", *BRIEF)
     assert "Iceberg table demo.customers already exists" in error and "--database" in error
 

@@ -182,6 +182,44 @@ def test_a_drop_ignores_no_argument(api):
     api.change("DELETE", path, status=404)
 
 
+def test_dropped_tables_are_listed_undropped_and_purged(server, api):
+    path, entry, admin = create(api, "undone"), "dropped-tables/fluss/undone", User(server, "admin")
+    admin.write("undone", [{"k": 1, "v": "kept"}])
+    response = api.change("DELETE", path)
+    first = response["dropped"]
+    assert first["deadline"] - first["dropped"] == 86_400_000 and "can undo this for 1 d" in response["notices"][0]
+    second = api.change("DELETE", create(api, "undone"))["dropped"]
+    listed = api.get("dropped-tables", search="UNDONE")["tables"]
+    assert listed == [one | {"can": {"undrop": True, "purge": True}} for one in (second, first)]
+    assert UserApi(server, "nobody").get("dropped-tables")["tables"] == []
+    assert api.get("dropped-tables", database="other")["tables"] == []
+    for query in [{"id": ""}, {"purge": "true"}, {"dry-run": "true"}]:
+        api.change("DELETE", entry, status=400, **query)
+    api.change("POST", f"{entry}/undrop", {"table_id": first["id"]}, 400)
+    assert api.change("POST", f"{entry}/undrop", {"id": first["id"]})["id"] == first["id"]
+    assert admin.rows("scan", "undone") == [{"k": 1, "v": "kept"}]
+    api.change("POST", f"{entry}/undrop", status=409)
+    api.change("DELETE", path, status=400, purge="yes")
+    assert api.change("DELETE", path, purge="true")["dropped"]["deadline"] is None
+    assert [one["id"] for one in api.change("DELETE", entry)["tables"]] == [second["id"]]
+    api.change("DELETE", entry, status=404)
+    api.change("POST", f"{entry}/undrop", status=404)
+
+
+def test_an_undrop_needs_create_and_drop_and_a_purge_needs_drop(server, api):
+    admin, carol, entry = User(server, "admin"), UserApi(server, "carol"), "dropped-tables/fluss/guarded"
+    ids = [api.change("DELETE", create(api, "guarded"))["dropped"]["id"] for _ in range(2)]
+    carol.change("DELETE", entry, status=403)
+    admin.grant("carol", "drop", "--table", "fluss.guarded")
+    assert [one["can"] for one in carol.get("dropped-tables")["tables"]] == [{"undrop": False, "purge": True}] * 2
+    carol.change("POST", f"{entry}/undrop", status=403)
+    carol.change("DELETE", entry, id=ids[1])
+    admin.grant("carol", "create", "--database", "fluss")
+    assert carol.change("POST", f"{entry}/undrop")["id"] == ids[0]
+    admin.revoke("carol", "create", "--database", "fluss")
+    admin.revoke("carol", "drop", "--table", "fluss.guarded")
+
+
 def test_sync_and_rebalance(api):
     path = create(api, "lake", options=fake_lake.LAKE)
     assert api.get(f"{path}/storage")["lake"]["state"] == "scheduled"

@@ -198,7 +198,8 @@ def test_the_lake_table_of_a_dropped_table_keeps_its_columns(site):
     old = Evolving(site, "reborn", integers(*"ab"), keyed=False)
     old.write()
     sync(site, "reborn")
-    cli.strom(site, "table", "drop", "reborn")
+    with site.client() as client:  # A Fluss client's drop leaves the lake table in the way.
+        client.drop_table("fluss.reborn")
     new = Evolving(site, "reborn", integers(*"ab"), keyed=False,
                    properties={"table.datalake.enabled": "false", "table.datalake.format": site.format})
     new.drop("b")

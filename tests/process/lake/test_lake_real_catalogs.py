@@ -55,6 +55,14 @@ def test_nessie(services, make_server, tmp_path):
         site.repair()
         assert site.union_keys() == site.lake_keys() == [0, 1, 2, 4, 5, 6, 100, 101, 102]
 
+        cli.strom(site.server, "table", "drop", "t")
+        site.create().round([7])
+        assert site.lake_keys() == [7]
+        cli.strom(site.server, "table", "drop", "t", "--purge")
+        cli.strom(site.server, "table", "undrop", "t")
+        site.round([8])
+        assert site.union_keys() == site.lake_keys() == [0, 1, 2, 4, 5, 6, 8, 100, 101, 102]
+
 
 @pytest.mark.needs_minio("the credentials that Nessie vends")
 def test_nessie_registers_a_restored_table(services, make_server, tmp_path):

@@ -125,7 +125,8 @@ def test_rows_that_were_written_before_a_restore_was_noticed_are_merged(site, tm
 @pytest.mark.parametrize("keyed", [FULL_LOG, FULL_KEYED])
 def test_a_new_table_takes_over_the_lake_table_of_a_dropped_one(site, keyed):
     site.create(keyed).round(range(3))
-    cli.strom(site.server, "table", "drop", "t")
+    with site.server.client() as client:  # A Fluss client's drop leaves the lake table in the way.
+        client.drop_table("fluss.t")
     site.create(keyed, table__datalake__enabled="false")
     site.write([3])
     assert "dropped table" in cli.failure(site.server, "table", "alter", "t", "--set", "table.datalake.enabled=true")

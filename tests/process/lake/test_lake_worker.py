@@ -141,7 +141,8 @@ def test_a_lake_table_that_is_not_the_registered_one_is_not_written(make_server,
     shutil.move(tmp_path / "away", location)
     sync(server, "t")
     assert scan(server, "t") == [{"id": 1}, {"id": 2}]
-    strom(server, "table", "drop", "t")
+    with server.client() as client:  # A Fluss client's drop leaves the lake table in the way.
+        client.drop_table("fluss.t")
     strom(server, "table", "create", "t", "--column", "id INT")
     assert "dropped table of this name" in failure(server, "table", "alter", "t", "--set", "table.datalake.enabled=true")
 

@@ -49,7 +49,6 @@ def test_create_table_takes_keys_buckets_and_options(server):
                      "primary key +id, day, line", "buckets +3", "table.log.ttl.*30d", "sold"]:
         assert re.search(expected, info), info
     assert "already exists" in refused(server, "CREATE TABLE shop.items (a INT)")
-    assert "DROP TABLE first" in refused(server, "CREATE OR REPLACE TABLE shop.items AS SELECT 1 AS a")
     assert "still has tables" in refused(server, "DROP DATABASE shop")
     run(server, "DROP SCHEMA shop CASCADE; DROP DATABASE IF EXISTS shop; DROP TABLE IF EXISTS shop.items")
     assert "Shop" not in cli.strom(server, "database", "list")

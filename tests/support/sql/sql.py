@@ -13,6 +13,9 @@ CLIENTS = ROOT / "tests/support/sql/sql_clients"
 # These lines follow statements that have done exactly what was asked. The tests of those statements check them.
 NOTICES = re.compile("|".join([
     r"^warning: the rows of \S+ expire after 7 d; .*\n",
+    r"^warning: dropped tables? .* can undo this for .*\n",
+    r"^warning: the lake keeps the tiered rows of .* until `strom table purge`\n",
+    r"^warning: database \S+ was undropped too\n",
 ]), re.MULTILINE)
 ENDLESS = "SELECT count(*) FROM range(1_000_000_000_000_000) WHERE range % 7 = 8"
 

@@ -74,6 +74,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_DELETE(self):
         self.do_GET()
 
+    def do_DELETE(self):
+        self.do_GET()
+
     def log_message(self, *_):
         """The server keeps its own log."""
 
@@ -133,6 +136,8 @@ class MockCatalog(http.server.ThreadingHTTPServer):
         if path == "config":
             require(urllib.parse.parse_qs(query) == {"warehouse": [self.warehouse]}, 404, "unknown warehouse")
             return self.config()
+        if path == f"{self.prefix}/tables/rename":
+            return self.rename(**json.loads(request.body))
         require(path.startswith(f"{self.prefix}/namespaces"), 400, "wrong prefix")
         return self.route(request, path.removeprefix(f"{self.prefix}/").split("/")[1:], json.loads(request.body or "{}"))
 
@@ -153,6 +158,9 @@ class MockCatalog(http.server.ThreadingHTTPServer):
             return self.register(body) if parts[1] == "register" else self.create(body)
         name = parts[2]
         require(name in self.tables, 404, "no such table")
+        if request.command == "DELETE":
+            del self.tables[name]
+            return {}
         if request.command == "DELETE":
             del self.tables[name]
             return {}
@@ -180,6 +188,16 @@ class MockCatalog(http.server.ThreadingHTTPServer):
         file = PyArrowFileIO(self.store).new_input(body["metadata-location"])
         self.tables[body["name"]] = FromInputFile.table_metadata(file)
         return self.load(body["name"])
+
+    @property
+    def names(self):
+        return sorted(self.tables)
+
+    def rename(self, source, destination):
+        require(source["name"] in self.tables, 404, "no such table")
+        require(destination["name"] not in self.tables, 409, "the table exists")
+        self.tables[destination["name"]] = self.tables.pop(source["name"])
+        return {}
 
     def commit(self, name, body):
         has_snapshot = any(update["action"] == "add-snapshot" for update in body["updates"])

@@ -150,9 +150,14 @@ def ingest_modes(connection, _):
     assert ingest(connection, "T", data, "create_append") == 3
     assert rows(connection, "SELECT count(*) FROM t") == [(12,)]
     late = [pyarrow.record_batch({"n": pyarrow.array([0], pyarrow.time64("us"))}), *too_fine.to_batches()]
-    contains(error_of(ingest, connection, "t", pyarrow.Table.from_batches(late), "replace"), "old table fluss.t was dropped")
+    contains(error_of(ingest, connection, "t", pyarrow.Table.from_batches(late), "replace"), "t was not replaced")
+    assert rows(connection, "SELECT count(*) FROM t") == [(12,)]
     rows(connection, "CREATE TABLE tiered WITH ('table.datalake.enabled' = true) AS SELECT 1 AS n")
-    contains(error_of(ingest, connection, "tiered", data, "replace"), "has a lake")
+    assert ingest(connection, "tiered", data, "replace") == 3
+    rows(connection, "DROP TABLE tiered PURGE")
+    rows(connection, "UNDROP TABLE tiered")
+    assert rows(connection, "FROM tiered") == [(1,)]
+    contains(rows(connection, "SHOW CREATE TABLE tiered")[0][0], "'table.datalake.enabled' = 'true'")
     assert ingest(connection, "t", data.to_batches()[0].slice(0, 0), "replace") == 0
     assert rows(connection, "FROM t") == []
     batches = [pyarrow.record_batch({"id": ids, "name": ["a", "b"]}) for ids in ([2, 3], [4, None])]
