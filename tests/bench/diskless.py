@@ -63,7 +63,7 @@ class Benchmark:
             for number in range(self.arguments.rounds):
                 for storage in sorted(rates, reverse=number % 2 == 1):
                     rates[storage].append(append_and_tier(site, storage, self.arguments.mb))
-                    strom(site, "table", "drop", "bench.rows")
+                    strom(site, "table", "drop", "bench.rows", "--purge")
                     poll(lambda: not site.files("log/"), "the remote log is not deleted", LIMIT_S, 0.2)
         for end in ("acknowledged", "tiered"):
             ours, theirs = ([rate[end] for rate in side] for side in rates.values())

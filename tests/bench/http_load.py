@@ -69,7 +69,7 @@ def load(server: Server, path: pathlib.Path, side: str, keyed: bool) -> dict[str
             time.sleep(0.05)
         assert client.returncode == 0, client.communicate()[0]
     figures = {"cpu_s": cpu_s(server) - before, "loader_mb": memory}
-    cli.strom(server, "table", "drop", table)
+    cli.strom(server, "table", "drop", table, "--purge")
     return figures
 
 

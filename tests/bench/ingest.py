@@ -132,7 +132,7 @@ class Side:
 
     def drop(self) -> None:
         self.stop()
-        cli.strom(self.server, "table", "drop", TABLE)
+        cli.strom(self.server, "table", "drop", TABLE, "--purge")
         self.table_id = None
 
     def follow(self) -> None:

@@ -169,7 +169,7 @@ class Parts:
             table = f"loaded{next(numbers)}"
             site.create(table, "log")
             cost = site.run("append", table, file)
-            site.run("table", "drop", table)
+            site.run("table", "drop", table, "--purge")
             return {"s": cost.seconds, "cpu_s": cost.cpu}
 
         def parse():

@@ -120,8 +120,8 @@ class Processes:
         return json.loads(done.stdout)
 
     def drop(self, table):
-        subprocess.run([STROM, "table", "drop", table, "--server", self.address], stdin=subprocess.DEVNULL,
-                       stdout=subprocess.DEVNULL, check=True)
+        subprocess.run([STROM, "table", "drop", table, "--purge", "--server", self.address], stdin=subprocess.DEVNULL,
+                       capture_output=True, check=True)
 
     def drain(self):
         """Waits up to 10 s for background work, which would disturb another server's slice. Returns the CPU seconds that it took."""

@@ -60,7 +60,7 @@ def test_dropped_tables_and_replaced_snapshots(make_diskless, backup):
     poll(lambda: sum(key.endswith("_METADATA") for key in site.files("kv/")) == 2, "no snapshots", 60, 0.2)
     garbage = {key for key in site.files("") if "/dropped-" in key or key.endswith(("_METADATA", "descriptors/table-0"))}
     with denying(site):
-        strom(site, "table", "drop", "dropped")
+        strom(site, "table", "drop", "dropped", "--purge")
         write(site, "upsert", "kept", rows(1, 2))
         await_issue(site, "deletions_failing", "coordinator", "AccessDenied")
         # A diskless bucket waits for the descriptors, of which one cannot be deleted.

@@ -258,8 +258,8 @@ def test_files_outlive_checkpoints_and_a_failing_backup_is_reported(make_server,
     poll(lambda: set(find(remote, "kv/fluss/orders-*/*/*/_METADATA")) - known, "no snapshot was added")
     snapshot = max(set(find(remote, "kv/fluss/orders-*/*/*/_METADATA")) - known)
     segments = find(remote, "log/fluss/*2-*/**/*.log")
-    strom(server, "table", "drop", dropped.log)
-    strom(server, "table", "drop", dropped.keyed)
+    strom(server, "table", "drop", dropped.log, "--purge")
+    strom(server, "table", "drop", dropped.keyed, "--purge")
     for _ in range(2):
         count = len(find(snapshot.parent.parent, "*/_METADATA"))
         tables.fill(200)

@@ -117,8 +117,8 @@ class Scene:
     def release_in_background(self):
         server = self.server
         strom(server, "table", "alter", "events", "--set", "table.log.ttl=1ms")
-        strom(server, "table", "drop", "dropped")
-        strom(server, "table", "drop", "diskless")
+        strom(server, "table", "drop", "dropped", "--purge")
+        strom(server, "table", "drop", "diskless", "--purge")
         strom(server, "partition", "drop", "daily", "v=a")
         with server.client() as client:
             client.call(DELETE_PRODUCER_OFFSETS, wire.text(1, "job"))
@@ -203,10 +203,10 @@ def test_a_restore_without_diskless_tables_fences_only_the_running_original(make
     old = start_with_uploads(make_server(), tmp_path)
     new = make_server(storage(tmp_path, backup=False))
     restore(new)
-    strom(old, "table", "drop", "t")
+    strom(old, "table", "drop", "t", "--purge")
     poll(lambda: re.search("garbage=.*a newer copy|finished cleanup", old.text()), "no cleanup is tried")
     assert segments(tmp_path)
-    strom(new.start(), "table", "drop", "t")
+    strom(new.start(), "table", "drop", "t", "--purge")
     poll(lambda: not segments(tmp_path), "the restored server deletes nothing")
 
 
@@ -237,7 +237,7 @@ def test_a_restored_copy_does_not_fence_its_original(make_server, tmp_path):
     original.stop()
     shutil.copytree(tmp_path / "remote", tmp_path / "copy/remote")
     restore(make_server(storage(tmp_path / "copy", backup=False)))
-    strom(original.start(), "table", "drop", "t")
+    strom(original.start(), "table", "drop", "t", "--purge")
     poll(lambda: not segments(tmp_path), "the original deletes nothing")
 
 
@@ -246,7 +246,7 @@ def test_a_deletion_is_retried_until_the_fence_can_be_read(make_server, tmp_path
     obstacle = tmp_path / "remote/wal/restores"
     obstacle.parent.mkdir()
     obstacle.touch()
-    strom(server, "table", "drop", "t")
+    strom(server, "table", "drop", "t", "--purge")
     poll(lambda: re.search("garbage=.*wal/restores|finished cleanup", server.text()), "no cleanup is tried")
     assert segments(tmp_path)
     obstacle.unlink()

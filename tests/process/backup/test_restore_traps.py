@@ -230,6 +230,6 @@ def test_a_mistyped_remote_directory_fails_the_startup(make_server, tmp_path):
     server.kill()
     (tmp_path / "empty").mkdir(exist_ok=True)
     shutil.copy(server.directory / "data/.strom_cluster", tmp_path / "empty")
-    strom(server.with_options({"remote.data.dir": tmp_path / "empty"}).start(), "table", "drop", "t")
+    strom(server.with_options({"remote.data.dir": tmp_path / "empty"}).start(), "table", "drop", "t", "--purge")
     assert "all tables are diskless" in report
     assert "losing the disks loses rows" not in report

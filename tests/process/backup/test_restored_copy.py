@@ -27,7 +27,7 @@ class Sites:
 
     def server(self, directory, options=None, backup=True):
         prompt = PROMPT_DELETION if directory == self.copy else {}
-        return self.make_server({**storage(directory, backup), **CHURN, **prompt, **(options or {})})
+        return self.make_server({**storage(directory, backup), **CHURN, **prompt, "strom.drop.keep-time": "0s", **(options or {})})
 
     def take_copy(self, server):
         strom(server, "backup", "now")
@@ -124,7 +124,7 @@ def test_a_copy_inside_the_original_prefix_of_an_object_store(make_server, minio
     restore(copy)
     tables.target = copy.start()
     tables.check_and_continue()
-    strom(copy, "table", "drop", tables.keyed)
+    strom(copy, "table", "drop", tables.keyed, "--purge")
     poll(lambda: not minio.objects(f"{inner}a/data/kv"), "the copy keeps its snapshots", LIMIT_S)
     strom(copy, "backup", "now")
     copy.stop()

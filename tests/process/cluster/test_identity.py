@@ -187,7 +187,7 @@ def test_replaced_remote_directory_is_left_alone(make_server, tmp_path, replacem
     away = own.rename(tmp_path / "away")
     other.rename(own)
 
-    strom(server, "table", "drop", "t")
+    strom(server, "table", "drop", "t", "--purge")
     server.wait_for(lambda: "failed to delete remote files" in server.text(), "does not refuse the deletion")
     await_issue(server, "remote_storage_mismatch", cluster_id(own) if replacement == "foreign" else "is missing")
     assert files(own) == before

@@ -29,7 +29,7 @@ def test_errors_name_live_and_dropped_tables(server):
         expect(message(client.produce, table, BATCH, bucket=3), r"bucket 3 of fluss\.t not found")
         expect(failure(server, "cluster", "elect", "t", 0, "--leader", 9), r"bucket 0 of fluss\.t: server 9 has no online")
 
-        strom(server, "table", "drop", "t")
+        strom(server, "table", "drop", "t", "--purge")
         client.drop_partition("fluss.p", "b", "eu")
         poll(lambda: not find(server.options["data.dir"], "fluss/**/log-*"), "the replicas are not deleted")
         expect(message(client.produce, table, BATCH), r"table fluss\.t was dropped")

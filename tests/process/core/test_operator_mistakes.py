@@ -100,7 +100,7 @@ def test_a_copy_of_a_data_directory_leaves_the_original_alone(make_server):
         write(copy, "upsert", "t", rows(first, first + 50))
         poll(lambda first=first: f"offset={first + 50} " in copy.text(), "no snapshot")
     poll(lambda: "keeping remote files" in copy.text(), "no snapshot of the original expired")
-    strom(copy, "table", "drop", "t")
+    strom(copy, "table", "drop", "t", "--purge")
     poll(lambda: f"path={original}/remote.data/kv/fluss/t-0\n" in copy.text(), "no cleanup after the drop")
     assert sorted(find(original, "remote.data/**")) == before
 

@@ -6,6 +6,7 @@ import sql
 from cli import scan, strom, write
 from diskless_site import CONSOLIDATING, DISKLESS, LIMIT_S, STORAGE, wipe
 from diskless_writers import Kafka, Python, writing
+from dropping import check_and_continue, create_filled, dropped, records
 from harness import find, poll
 from ingest_fixtures import Pipeline
 from lake import FORMATS, TierWorker, lake_options, sync
@@ -51,6 +52,25 @@ def test_leaders_follow_the_leader_rack(make_diskless):
     cluster.start()
     expect_leader(1)
     await_green(cluster)
+
+
+def test_dropped_tables_return_from_the_remote_log_alone(make_diskless):
+    cluster = make_diskless(error_rate=0).start()
+    expected = {}
+    for kind in ("keyed", "partitioned"):
+        create_filled(cluster, kind, *DISKLESS)
+        expected[kind] = records(cluster, kind)
+        strom(cluster, "table", "drop", kind)
+    assert [(entry["incomplete"], entry["remote_bytes"] > 0) for entry in dropped(cluster)] == [(False, True)] * 2
+    wipe(cluster.tablets[0])
+    cluster.start()
+    for kind, before in expected.items():
+        strom(cluster, "table", "undrop", kind)
+        check_and_continue(cluster, kind, before)
+        expected[kind] = records(cluster, kind)
+    cluster.destroy()
+    cluster.restore()
+    assert {kind: records(cluster, kind) for kind in expected} == expected
 
 
 @pytest.mark.full

@@ -103,6 +103,9 @@ def requests(table):
         "STROM_LAKE_PAUSE": Request(path + number(2, 0) + number(3, 0)),
         "STROM_LAKE_REMOVE": Request(path + number(2, 0) + number(3, 2)),
         "STROM_TRUNCATE_LOG": Request(path + number(2, 0)),
+        "STROM_LIST_DROPPED_TABLES": Request(b"", has(1)),
+        "STROM_UNDROP_TABLE": Request(path + number(2, 999)),
+        "STROM_PURGE_TABLE": Request(path + number(2, 999)),
         "STROM_CHECK_READ": Request(path),
         "STROM_INGEST_WARNING": Request(path),
         "STROM_LIST_TABLE_OFFSETS": Request(by_id + blob(2, number(2, 0) + number(3, 1))),
@@ -141,6 +144,7 @@ def rules():
     for operation, resource in PERMISSIONS:
         yield acl(user_with(operation, resource), operation, RESOURCES[resource])
     yield acl(user_with("READ", "Group"), "READ", RESOURCES["Table"])  # a commit needs both
+    yield acl(user_with("DROP", "Table"), "CREATE", RESOURCES["Database"])  # So does an undrop.
     for missing in access.OPERATIONS:
         yield acl(user_without(missing), "ALL", access.database("vault2"))
         yield acl(user_without(missing), "ALL", access.table("vault.t2"))
@@ -156,6 +160,8 @@ def world(tmp_path_factory):
         access.secure(server, *users, options={"kv.snapshot.interval": "100ms", "kv.snapshot.num-retained": "100"})
         with access.log_in(server.port, "root") as root:
             root.create_database("vault")
+            root.create_table(TABLE)
+            root.call(wire.DROP_TABLE, blob(1, wire.path(TABLE)) + number(2, False) + blob(1001, b""))  # It is kept.
             table = rows.Table(root, TABLE, {"k": "INTEGER", "v": "STRING"}, key=["k"])
             table.put([(1, "a")])
             server.wait_for(lambda: 1 not in root.call(1056, lease("held", table.id)), "has no snapshot to lease")

@@ -299,3 +299,36 @@ def test_quotas_delay_one_principal_until_they_are_lifted(server, root, alice):
         assert len(root.read(table_id)) == 2
         assert not has_response(second)
         server.stop()  # does not wait for the delay
+
+
+def test_an_undrop_needs_create_and_drop_and_keeps_the_rules(make_server, tmp_path):
+    file = tmp_path / "audit.log"
+    server = access.secure(make_server(), "alice", "bob", options={"strom.audit.file": file})
+    admin, alice, bob = (Shell(server.port, user) for user in ("root", "alice", "bob"))
+    admin.strom("database", "create", "db")
+    for name in ("db.t", "db.secret"):
+        admin.strom("table", "create", name, "--column", "k INT")
+    admin.strom("append", "db.t", "--format", "json", stdin='{"k": 1}')
+    admin.strom("database", "drop", "db", "--cascade")
+    with log_in(server.port, "root") as root:
+        grant(root, acl("alice", "DROP", access.table("db.t")), acl("bob", "READ", access.table("db.t")))
+        assert [entry["table"] for entry in alice.json("table", "list", "--dropped")] == ["t"]
+        for needed in (access.database("db"), CLUSTER):  # The database is created too.
+            assert "not authorized" in alice.failure("table", "undrop", "db.t")
+            grant(root, acl("alice", "CREATE", needed))
+    assert "not authorized" in bob.failure("table", "purge", "db.t")
+    with log_in(server.port, "alice") as client:
+        on_full_disk = blob(1, wire.path("db.t")) + wire.number(4, 1)
+        assert code_of(client.call, 20142, on_full_disk) == access.NOT_AUTHORIZED
+    alice.strom("table", "undrop", "db.t", "--accept-loss")
+    assert bob.json("scan", "db.t") == {"k": 1}
+    alice.strom("table", "drop", "db.t", "--purge")
+    admin.strom("table", "purge", "db.secret", "--id", 1)
+    server.stop()
+    events = [json.loads(line) for line in file.read_text().splitlines()]
+    shown = ("request", "table", "accept_loss", "purge", "table_id")
+    assert [{key: event[key] for key in shown if key in event} for event in events[-3:]] == [
+        {"request": "STROM_UNDROP_TABLE", "table": "db.t", "accept_loss": "true"},
+        {"request": "DROP_TABLE", "table": "db.t", "purge": "true"},
+        {"request": "STROM_PURGE_TABLE", "table": "db.secret", "table_id": "1"},
+    ]
