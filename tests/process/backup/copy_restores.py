@@ -1,0 +1,154 @@
+"""Tables of every kind, and the commands that copy and restore them."""
+
+import json
+import re
+import subprocess
+import threading
+
+from cli import failure, scan, strom, write
+from harness import find
+from lake import FORMATS, create_lake_table, sync
+from restoring import BUSY, COLUMNS, ON_DEMAND, by_key, rows
+from s3_relay import RejectingRelay
+from server import BINARY
+
+SITE = {**BUSY, **ON_DEMAND, "strom.shards": 1, "kv.snapshot.interval": "500ms"}
+KEYED, DISKLESS = ["--primary-key", "k"], ["--set", "table.storage=object"]
+KINDS = {
+    "events": [],
+    "orders": KEYED,
+    "daily": ["--primary-key", "k,v", "--partition-by", "v"],
+    "cloud": DISKLESS,
+    "cloud_orders": [*KEYED, *DISKLESS],
+    "paimon": ["--partition-by", "v"],
+    "iceberg": ["--partition-by", "v"],
+    "paimon_orders": KEYED,
+    "iceberg_orders": KEYED,
+}
+
+
+def lake_format(kind):
+    return next((name for name in FORMATS if kind.startswith(name)), None)
+
+
+class Table:
+    """A table of one of KINDS, and its acknowledged rows."""
+
+    def __init__(self, kind, name=None, known=()):
+        self.kind, self.name, self.rows = kind, name or kind, {row["k"]: row for row in known}
+
+    def create(self, target):
+        flags = [*KINDS[self.kind], "--buckets", 1 if self.is_partitioned() else 2]
+        if name := lake_format(self.kind):
+            create_lake_table(target, self.name, ["k INT", "v STRING"], *flags, properties={"table.datalake.format": name})
+        else:
+            strom(target, "table", "create", self.name, *COLUMNS, *flags)
+        return self
+
+    def is_partitioned(self):
+        return "--partition-by" in KINDS[self.kind]
+
+    def fill(self, target):
+        """Adds rows, in a new partition too, and updates some rows of a primary-key table."""
+        end, is_keyed = len(self.rows), "--primary-key" in KINDS[self.kind]
+        if self.is_partitioned():
+            added = [{"k": k, "v": f"p{end // 30 + k % 2}"} for k in range(end, end + 30)]
+        else:
+            added = rows(max(end - 10, 0) if is_keyed else end, end + 30, end)
+        write(target, "upsert" if is_keyed else "append", self.name, added)
+        self.rows.update({row["k"]: row for row in added})
+        return self
+
+    def populate(self, target):
+        """A lake table gets rows that are only in the log, and a partitioned one also rows that are only in the lake."""
+        self.create(target).fill(target)
+        if lake_format(self.kind):
+            sync(target, self.name)
+            sync(target, self.fill(target).name)
+            if self.is_partitioned():
+                strom(target, "partition", "drop", self.name, "v=p0")
+        return self.fill(target)
+
+    def copy(self, name=None):
+        return Table(self.kind, name or self.name, self.rows.values())
+
+    def expected(self):
+        return by_key(self.rows.values())
+
+    def check(self, target, *arguments):
+        assert by_key(scan(target, self.name, *arguments)) == self.expected(), self.name
+
+    def check_and_continue(self, target, *arguments):
+        self.check(target, *arguments)
+        self.fill(target)
+        if lake_format(self.kind):
+            sync(target, self.name)
+        self.check(target, *arguments)
+
+
+def on_store(relay, prefix):
+    roots = {"remote.data.dir": relay.minio.root(f"{prefix}/data"), "strom.backup.dir": relay.minio.root(f"{prefix}/backup")}
+    return relay.options() | SITE | roots
+
+
+def config_of(server):
+    config = server.directory / "site.yaml"
+    config.write_text("".join(f"{key}: {value}\n" for key, value in server.options.items() if value != ""))
+    return config
+
+
+def take_copy(target, vault, config=None):
+    return json.loads(strom(target, "backup", "copy", vault, "--config", config or config_of(target), "--output", "json"))
+
+
+def restore_table(target, table, vault, *arguments, config=None):
+    words = ["table", "restore", table, "--from", vault, "--config", config or config_of(target), *arguments]
+    return json.loads(strom(target, *words, "--output", "json"))
+
+
+def refused_table(target, table, vault, *arguments):
+    return failure(target, "table", "restore", table, "--from", vault, "--config", config_of(target), *arguments)
+
+
+def files_naming(text, *directories):
+    """Avro files are compressed, so other readers have to show that theirs name nothing that is gone."""
+    files = [path for directory in directories for path in find(directory, "**/*") if path.is_file()]
+    return [path for path in files if str(text).encode() in path.read_bytes()]
+
+
+def object_of(vault, pattern):
+    """Returns the object that holds a file of the newest checkpoint."""
+    checkpoint = max(find(vault, "checkpoints/*")).read_bytes().decode(errors="replace")
+    entries = [json.loads(entry) for entry in re.findall(r'\{[^{}]*"object":[^{}]*\}', checkpoint)]
+    return vault / next(entry["object"] for entry in entries if re.search(pattern, entry["path"]))
+
+
+class Interrupter(RejectingRelay):
+    """Kills a command at its first write that no earlier run has sent. The write still reaches the store."""
+
+    def __init__(self, minio):
+        super().__init__(minio, self.watch)
+        self.process, self.seen, self.skipped, self.lock = None, set(), 0, threading.Lock()
+
+    def watch(self, request):
+        # The metadata of a lake table has random names.
+        name = re.sub(r"(/(metadata|manifest)/)[^/]*-[^/]*$", r"\1", request.head.split()[1])
+        with self.lock:
+            if request.method == "PUT" and self.process is not None and name not in self.seen:
+                self.seen.add(name)
+                if len(self.seen) > self.skipped:
+                    self.process.kill()
+
+    def run(self, *arguments, skipped=0):
+        """Lets `skipped` different writes pass. Returns whether the command has ended by itself."""
+        self.skipped = skipped
+        with self.lock:
+            self.process = subprocess.Popen([BINARY, *map(str, arguments)], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
+        errors = self.process.communicate(timeout=120)[1]
+        status, self.process = self.process.returncode, None
+        assert status in (0, -9), errors.decode()
+        return status == 0
+
+    def take_writes(self):
+        requests, self.requests = self.requests, []
+        return [request.head.split()[1] for request in requests if request.method == "PUT"]
