@@ -33,6 +33,7 @@ struct TableRestoreArguments {
   CopyArguments copy;
   std::vector<std::string> configs;
   std::vector<std::string> overrides;
+  std::vector<std::string> retention;
   bool dry_run = false;
   bool skip_schemas = false;
   Output output = Output::kTable;
@@ -57,6 +58,21 @@ Result<std::string> describe_readers(Session& session, const model::TablePath& p
     readers.insert(acl.host == auth::kWildcard ? name : fmt::format("{} from {}", name, acl.host));
   }
   return fmt::format("{}{}super users", fmt::join(readers, ", "), readers.empty() ? "" : ", ");
+}
+
+// Only these options can change without regard to the table's files.
+Status set_retention(const std::vector<std::string>& settings, model::Properties& properties) {
+  for (const std::string& setting : settings) {
+    const auto [key, value] = STROM_TRY(parse_setting(setting));
+    if (key != model::kLogTtlKey && key != model::kAutoPartitionNumRetentionKey &&
+        (key != model::kKvTtlKey || !properties.contains(key))) {
+      return make_error(ErrorCode::kInvalidConfig,
+                        "--set: invalid key '{}'; valid values: {}, {}, and {} if the table has it", key,
+                        model::kLogTtlKey, model::kAutoPartitionNumRetentionKey, model::kKvTtlKey);
+    }
+    properties.set(key, value);
+  }
+  return {};
 }
 
 class TableRestoreRun {
@@ -146,6 +162,10 @@ Status TableRestoreRun::place_table() {
 
 Status TableRestoreRun::send(AttachStep action, backup::Nodes nodes) {
   const vault::Checkpoint& checkpoint = source_->checkpoint();
+  std::string& registration = nodes[model::node_paths::table(path_)];
+  auto table = STROM_TRY(model::TableRegistration::parse_json(registration));
+  STROM_TRY(set_retention(arguments_.retention, table.properties));
+  registration = table.to_json();
   if (path_.database == old_->path.database) {
     const std::string database = model::node_paths::database(path_.database);
     nodes[database] = backup::data_of(checkpoint.nodes, database);
@@ -250,6 +270,16 @@ Status TableRestoreRun::report() {
     fmt::print(stderr, "warning: table {} had {} replicas, and is restored with {}\n", old_->path, had,
                status_.replication_factor);
   }
+  const auto oldest = tables_->oldest_segment();
+  const int64_t ttl = old_->options.log_ttl.count();
+  if (arguments_.retention.empty() && oldest && ttl > 0 && runtime_.clock().wall_ms() - oldest->value > ttl &&
+      !old_->has_primary_key() && !old_->options.lake_enabled) {
+    fmt::print(
+        stderr,
+        "warning: rows of the copy are older than {0}, and expire once they are restored; to keep them, "
+        "restore with --set {0}=0s\n",
+        model::kLogTtlKey);
+  }
   const backup::RestoredTable table = STROM_TRY(tables_->describe()).front();
   const auto readers = describe_readers(session_, path_);
   Report report(arguments_.output, stdout);
@@ -292,6 +322,10 @@ Command with_table_restore(CLI::App& app, Command others) {
                      "A server's configuration file, for the credentials of its storage; may be repeated.");
   command->add_flag("--dry-run", arguments->dry_run,
                     "Verify the table's files and its name, without changing anything.");
+  add_repeated(
+      *command, "--set", arguments->retention,
+      "Change table.log.ttl, table.kv.ttl or table.auto-partition.num-retention (key=value), so that "
+      "old rows do not expire at once; may be repeated.");
   command->add_flag("--skip-schemas", arguments->skip_schemas,
                     "Restore a topic without its subjects in the schema registry.");
   add_server_options(*command, arguments->server);

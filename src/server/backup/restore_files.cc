@@ -14,6 +14,7 @@
 #include "model/local_paths.h"
 #include "model/node_paths.h"
 #include "model/remote_log.h"
+#include "model/remote_log_paths.h"
 #include "model/remote_paths.h"
 
 namespace strom::server::backup {
@@ -237,6 +238,17 @@ Result<std::vector<model::LakeRebase>> CopiedTables::lake_imports(const std::str
     imports.push_back(std::move(request));
   }
   return imports;
+}
+
+std::optional<model::Timestamp> CopiedTables::oldest_segment() const {
+  std::optional<model::Timestamp> oldest;
+  for (const auto& [uri, content] : documents_) {
+    if (!uri.ends_with(model::remote_paths::kManifestSuffix)) continue;
+    const auto manifest = model::RemoteLogManifest::parse_json(content).value();
+    for (const model::RemoteSegment& segment : manifest.segments)
+      oldest = std::min(oldest.value_or(segment.max_timestamp), segment.max_timestamp);
+  }
+  return oldest;
 }
 
 Result<std::vector<RestoredTable>> CopiedTables::describe() const {

@@ -39,6 +39,8 @@ class CopiedTables {
   const std::vector<std::string>& warnings() const { return warnings_; }
   // Returns what creates the lake tables for `cluster`, except for LakeRebase::copy.
   Result<std::vector<model::LakeRebase>> lake_imports(const std::string& cluster) const;
+  // Returns the earliest time at which a remote segment ends, once verify() has read the manifests.
+  std::optional<model::Timestamp> oldest_segment() const;
   // Describes the tables as the checkpoint has them.
   Result<std::vector<RestoredTable>> describe() const;
 
