@@ -17,7 +17,7 @@ from kafka_clients import Clients
 from kafka_fixtures import with_kafka_listener
 from lake import table_location
 from registry_api import REGISTRY, Registry, record
-from restoring import COLUMNS, by_key, fingerprint, keys, refused_restore, restore, rows, storage, try_restore, wait_until_green
+from restoring import by_key, fingerprint, keys, refused_restore, restore, rows, storage, try_restore, wait_until_green
 from role_cluster import RoleCluster
 from server import command
 from sql_engines import SqlEngine
@@ -106,7 +106,8 @@ def test_users_rules_topics_groups_and_schemas_return(site, tmp_path):
     original = secured.start(start("prod"))
     admin = secured.User(original, "admin")
     admin.fill("t", rows(0, 5), "--buckets", 1)
-    admin.strom("user", "create", "erin", "--password-stdin", stdin=secured.password("erin") + "\n")
+    (tmp_path / "password").write_text(secured.password("erin"))
+    admin.strom("user", "create", "erin", "--new-password-file", tmp_path / "password")
     admin.grant("erin", "READ", "--table", "t")
     assert len(admin.rows("scan", "t", "--group", "readers", "--limit", 2)) == 2
     kafka(original).create("clicks")
@@ -263,9 +264,8 @@ def test_a_pipeline_is_paused_and_then_applies_each_record_once(site, tmp_path):
 
     original = with_kafka_listener(site("prod")).start()
     Clients(original.kafka_address, original).create("clicks")
-    strom(original, "table", "create", "t", *COLUMNS)
     produce(original, 0, 5)
-    strom(original, "ingest", "create", "feed", "--from", "topic:clicks", "--into", "t", "--format", "json")
+    strom(original, "ingest", "create", "feed", "--topics", "clicks")
     strom(original, "ingest", "sync", "feed")
     take_copy(original, tmp_path / "vault")
     server = with_kafka_listener(site("new"))
@@ -274,4 +274,4 @@ def test_a_pipeline_is_paused_and_then_applies_each_record_once(site, tmp_path):
     expect(strom(server, "ingest", "list"), "feed .*paused")
     strom(server, "ingest", "resume", "feed", "--force")
     strom(server, "ingest", "sync", "feed")
-    assert (keys(server, "t"), keys(original, "t")) == (list(range(8)), list(range(5)))
+    assert (keys(server, "feed.clicks"), keys(original, "feed.clicks")) == (list(range(8)), list(range(5)))

@@ -7,7 +7,7 @@ import time
 import pytest
 
 import secured
-from cli import failure, scan, strom, write
+from cli import failure, run, scan, strom, write
 from copy_restores import (
     KINDS,
     SITE,
@@ -129,6 +129,22 @@ def test_columns_and_generated_ids_continue(site, vault):
     assert scan(server, "other.u") == scan(server, "t")
     write(server, "upsert", "other.u", rows(4, 9))
     assert len({row["n"] for row in scan(server, "other.u")}) == 9
+
+
+def test_rows_that_have_expired_since_can_be_kept(site, vault, tmp_path):
+    clock = set_clock(tmp_path, int(time.time() * 1000) - 2 * DAY_MS)
+    server = site("prod", clock | {"log.retention.check-interval": "50ms"}).start()
+    strom(server, "table", "create", "t", *COLUMNS, "--set", "table.log.ttl=1d")
+    write(server, "append", "t", rows(0, 3))
+    take_copy(server, vault)
+    set_clock(tmp_path, int(time.time() * 1000))
+    expect(refused_table(server, "t", vault, "--as", "u", "--set", "table.storage=object"), "invalid key")
+    expect(refused_table(server, "t", vault, "--as", "u", "--set", "table.log.ttl=soon"), "soon")
+    restore_table(server, "t", vault, "--as", "kept", "--set", "table.log.ttl=0s")
+    done = run(server, "table", "restore", "t", "--from", vault, "--as", "u", "--config", config_of(server))
+    expect(done.stderr, "rows of the copy are older", "--set table.log.ttl=0s")
+    poll(lambda: scan(server, "u") == [], "the rows do not expire")
+    assert scan(server, "kept") == rows(0, 3)
 
 
 def test_a_refusal_changes_nothing(site, make_server, vault, tmp_path):

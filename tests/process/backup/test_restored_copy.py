@@ -1,18 +1,24 @@
 """A cluster that is restored from a copy changes no file of the original. A moved or restored original still cleans up."""
 
+import re
 import shutil
 import struct
+import threading
 
 import pytest
 
-from cli import strom, write
+import ddl
+from cli import failure, strom, write
+from copy_restores import files_naming
 from harness import expect, find, poll
 from lake import sync
 from restoring import BUSY, COLUMNS, ON_DEMAND, Tables, fingerprint, refused_restore, restore, rows, storage
+from s3_relay import RejectingRelay
+from server import command
 from wire import crc32c
 
 LIMIT_S = 90
-CHURN = {**BUSY, **ON_DEMAND, "kv.snapshot.num-retained": 1, "strom.wal.consolidation-interval": "1s"}
+CHURN = {**BUSY, **ON_DEMAND, "kv.snapshot.num-retained": 1, "strom.wal.consolidation-interval": "1s", "strom.drop.keep-time": "0s"}
 PROMPT_DELETION = {"strom.backup.interval": "100ms"}
 LAKE = ["--set", "table.datalake.enabled=true", "--set", "table.datalake.auto-expire-snapshot=true"]
 ONE_SNAPSHOT = ["--set", "paimon.snapshot.num-retained.min=1", "--set", "paimon.snapshot.num-retained.max=1"]
@@ -89,6 +95,8 @@ def test_retention_and_drops_spare_the_original(sites, source, release):
     copy = sites.server(sites.copy, backup=source == "checkpoint")
     warnings = restore(copy)["stderr"]
     inherited = snapshots(sites.copy)
+    assert command("metadata", "export", copy.directory / "data", copy.directory / "export")[0] == 0
+    assert not re.search(rf'{sites.original}/remote(/log|/kv|\\?")', (copy.directory / "export").read_text(errors="replace"))
     tables.target = copy.start()
     tables.check_and_continue()
     strom(copy, "partition", "drop", "other.daily", "v=a")
@@ -99,7 +107,7 @@ def test_retention_and_drops_spare_the_original(sites, source, release):
     expect(warnings, f"changes nothing in {sites.original}/remote")
 
     shutil.rmtree(copy.directory / "data/metadata.store")
-    restore(copy)  # This one is in place, but the tables still name the original.
+    restore(copy)
     copy.start()
     tables.check()
     drop_all(copy, sites.copy)
@@ -129,6 +137,108 @@ def test_a_copy_inside_the_original_prefix_of_an_object_store(make_server, minio
     strom(copy, "backup", "now")
     copy.stop()
     assert {key: content for key, content in objects("a/").items() if not key.startswith(inner)} == before
+
+
+RESPONSES = {"deleted": (404, "NoSuchBucket"), "denied": (403, "AccessDenied"), "down": (503, "SlowDown"),
+             "elsewhere": (301, "PermanentRedirect"), "silent": (503, "SlowDown")}
+
+
+@pytest.mark.parametrize("original", [name if name == "denied" else pytest.param(name, marks=pytest.mark.full) for name in RESPONSES])
+def test_a_copied_bucket_needs_nothing_from_the_original(make_server, minio, original):
+    def site(prefix):
+        return {**relay.options(), "remote.data.dir": minio.root(f"{prefix}/data"), "strom.backup.dir": minio.root(f"{prefix}/backup")}
+
+    def fail(request):
+        if not re.search(r"\bprod\b", request.head.split()[1]):
+            return None
+        refused.append(request.head)
+        if original == "silent":
+            ended.wait()
+        return RESPONSES[original]
+
+    refused, ended = [], threading.Event()
+    with RejectingRelay(minio) as relay:
+        server = make_server(site("prod") | CHURN).start()
+        tables = Tables(server)
+        tables.fill()
+        poll(lambda: any(key.endswith("_METADATA") for key in minio.objects("prod/data/kv")), "no snapshot", LIMIT_S)
+        with server.client() as client:
+            ddl.register_producer(client, "job", [client.table_id("fluss.events")])
+        strom(server, "backup", "now")
+        server.stop()
+        for key in minio.objects("prod/"):
+            content = minio.request("GET", f"/{minio.bucket}/{key}")[1]
+            assert minio.request("PUT", f"/{minio.bucket}/{key.replace('prod', 'copy', 1)}", body=content)[0] == 200
+        relay.reject = fail
+        copy = make_server(site("copy") | CHURN | PROMPT_DELETION)
+        for flags in (["--dry-run"], [], []):
+            restore(copy, *flags)
+        documents = [key for key in minio.objects("copy/data/kv") if key.endswith("_METADATA")]
+        assert documents and not [key for key in documents if b"prod" in minio.request("GET", f"/{minio.bucket}/{key}")[1]]
+        tables.target = copy.start()
+        tables.check_and_continue()
+        strom(copy, "table", "drop", tables.keyed)
+        poll(lambda: not minio.objects("copy/data/kv"), "the copy keeps its snapshots", LIMIT_S)
+        copy.stop()
+        assert refused == []
+        # Only a configuration that shares a location makes the restore ask, and no response counts as being in use.
+        for key in minio.objects("prod/data/strom/descriptors"):
+            content = minio.request("GET", f"/{minio.bucket}/{key}")[1]
+            minio.request("PUT", f"/{minio.bucket}/{key.replace('prod', 'bare', 1)}", body=content)
+        minio.request("PUT", f"/{minio.bucket}/bare/data/.strom_cluster", body=(copy.directory / "data/.strom_cluster").read_bytes())
+        shared = {"strom.backup.dir": "", "datalake.paimon.warehouse": minio.root("prod/data/warehouse")}
+        expect(refused_restore(make_server(site("bare") | shared)), "also names", "--take-over")
+        ended.set()
+
+
+def test_options_cannot_lead_a_restored_copy_back_to_the_original(sites):
+    theirs, ours = further_directories(sites.original), further_directories(sites.copy)
+    server = sites.server(sites.original, theirs).start()
+    tables = snapshotted_tables(server, sites.original)
+    sites.take_copy(server)
+    copy = sites.server(sites.copy, ours)
+    restore(copy)
+    assert files_naming(f"{sites.original}/", sites.copy / "second") == []
+    own = dict(copy.options)
+    for key, value in (theirs | storage(sites.original)).items():
+        expect(copy.with_options(own | {key: value}).refusal(), f"original cluster keeps its files in {value}", "--take-over")
+    tables.target = copy.with_options(own).start()
+    for key, value in theirs.items():
+        expect(failure(copy, "cluster", "config", "--set", f"{key}=file://{value}/"), f"keeps its files in {value}")
+    strom(copy, "cluster", "config", "--set", f"remote.data.dirs={sites.copy}/second,{sites.copy}/third")
+    tables.check_and_continue()
+    strom(copy, "backup", "now")
+    copy.stop()
+    warehouse = {"datalake.paimon.warehouse": theirs["datalake.paimon.warehouse"]}
+    expect(refused_restore(copy.with_options(warehouse)), "--take-over")
+    sites.assert_original_is_unchanged()
+    restore(copy, "--take-over")
+    copy.start().stop()
+
+    shutil.rmtree(sites.original / "remote")
+    shutil.copytree(sites.copy / "remote", sites.original / "remote")
+    copy.with_options({"remote.data.dir": sites.original / "remote"}).start()
+    tables.check_and_continue()
+
+
+def test_a_copy_that_an_earlier_release_has_restored_spares_the_original(sites):
+    """Such a restore rewrote and recorded nothing, like one in place whose files are then moved."""
+    server = sites.server(sites.original).start()
+    tables = snapshotted_tables(server, sites.original)
+    sites.take_copy(server)
+    copy = sites.server(sites.original, PROMPT_DELETION)
+    restore(copy)
+    aside = sites.original.rename(sites.original.with_name("aside"))
+    sites.copy.rename(sites.original)
+    aside.rename(sites.copy)
+    tables.target = copy.with_options(storage(sites.copy)).start()
+    tables.check()
+    strom(copy, "table", "drop", tables.keyed)
+    poll(lambda: not find(sites.copy, "*/kv/*/orders-*"), "the dropped table's files stay", LIMIT_S)
+    poll(lambda: "keeping remote files of the original" in copy.text(), "the original is not recognized", LIMIT_S)
+    strom(copy, "backup", "now")
+    copy.stop()
+    sites.assert_original_is_unchanged()
 
 
 def test_garbage_in_the_checkpoint_spares_the_original(sites):
@@ -227,7 +337,7 @@ def test_a_copy_that_cannot_see_the_original_spares_its_other_directories(sites)
     tables.check_and_continue()
     for table in (tables.keyed, tables.log):
         strom(copy, "table", "drop", table)
-    poll(lambda: not find(sites.copy, "second/log/*/*"), "the dropped tables' logs stay", LIMIT_S)
+    poll(lambda: not find(sites.copy, "second/log/*/*") + find(sites.copy, "second/kv/*/*"), "their files stay", LIMIT_S)
     copy.stop()
     unmounted.rename(sites.original / "remote")
     sites.assert_original_is_unchanged()
