@@ -269,11 +269,16 @@ def test_monitoring(reader, standalone, local_cluster):
 
 
 @follows("operations/backup")
-def test_backup_and_restore(reader, standalone, local_cluster):
+def test_backup_and_restore(reader, standalone, local_cluster, make_server):
     home = reader.directory
     standalone.with_options({"remote.data.dir": home / "remote", "strom.backup.dir": home / "backup"})
     (home / "server.yaml").write_text("".join(f"{key}: {value}\n" for key, value in standalone.options.items() if value))
+    new = make_server({"remote.data.dir": home / "new-remote"})
+    (home / "new.yaml").write_text("".join(f"{key}: {value}\n" for key, value in new.options.items() if value))
     create_orders(standalone.start(), "trips")
+    reader.run(until="strom backup now")
+    assert rows_by_id(standalone, "trips_old") == rows_by_id(new.start(), "trips") == ORDERS
+    strom(standalone, "table", "drop", "trips_old", "--purge")
     reader.run(until="strom cluster restore")
     standalone.stop()
     shutil.rmtree(home / "strom-data")
