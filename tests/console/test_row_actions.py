@@ -90,6 +90,32 @@ def test_a_truncated_cell_is_never_written_back(page, office):
     expect_refusal(page, "has been deleted")
 
 
+def test_a_change_between_the_lookup_and_the_write_is_not_overwritten(page, office):
+    office.create("raced", "k INT, mine INT NOT NULL, theirs INT", "--primary-key", "k", rows=[{"k": 1, "mine": 1, "theirs": 1}])
+
+    def race(row):
+        def write_first(route):
+            office.owner.write("raced", [row], "upsert")
+            route.continue_()
+
+        page.route(lambda url: url.endswith(("/raced/rows", "/raced/rows/delete")), write_first, times=1)
+
+    open_editor(page, office, "raced")
+    fill(dialog(page), mine=2)
+    race({"k": 1, "mine": 1, "theirs": 2})
+    submit(page, "Saved the row")
+    assert office.scan("raced") == [{"k": 1, "mine": 2, "theirs": 2}]
+
+    expect(column(page, "Rows", 3)).to_have_text(["2"])
+    button(page, "Show row").click()
+    button(page, "Delete").click()
+    race({"k": 1, "mine": 2, "theirs": 3})
+    dialog(page).get_by_label("to confirm").fill("fluss.raced")
+    expect_refusal(page, "Another writer has changed theirs")
+    expect(dialog(page)).to_contain_text("Conflict: nothing was changed")
+    assert office.scan("raced") == [{"k": 1, "mine": 2, "theirs": 3}]
+
+
 def lose_response(route, **request):
     assert route.fetch(headers=route.request.headers | basic(OWNER), **request).ok
     route.abort()

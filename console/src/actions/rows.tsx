@@ -1,11 +1,21 @@
 // Adds, edits and deletes one row.
 import { useRef, useState } from "preact/hooks";
 import type { Written } from "../api/change_types";
-import { get, tableUrl, toApiError } from "../api/client";
+import { ApiError, get, tableUrl, toApiError } from "../api/client";
 import type { Cell, Table, Values } from "../api/types";
-import { upload, useIdempotencyKey } from "../api/upload";
+import { type UploadOptions, upload, useIdempotencyKey } from "../api/upload";
 import { tableName } from "../lib/format";
-import { editWrite, keyOf, mergeEngine, type Row, rowBody, toRow, updatesPartially } from "../lib/row_edit";
+import {
+  Conflict,
+  checkUnchanged,
+  editWrite,
+  keyOf,
+  mergeEngine,
+  type Row,
+  rowBody,
+  toRow,
+  updatesPartially,
+} from "../lib/row_edit";
 import { ActionForm } from "../ui/action";
 import { Fact } from "../ui/basics";
 import { ShortValue } from "../ui/value";
@@ -14,15 +24,33 @@ import type { TableFormProps } from "./tables";
 
 type RowFormProps = TableFormProps & { row: Row; onDone: () => void };
 
-async function lookUp(table: Table, row: Row): Promise<Row | undefined> {
+type Stored = { row: Row; etag: string };
+const MAX_ATTEMPTS = 5;
+
+async function lookUp(table: Table, row: Row): Promise<Stored | undefined> {
   try {
-    const { columns, rows } = await get<Values>(tableUrl(table, "lookup", { key: keyOf(table, row) }));
-    return rows[0] && toRow(columns, rows[0]);
+    const { columns, rows, etag } = await get<Values>(tableUrl(table, "lookup", { key: keyOf(table, row) }));
+    return rows[0] && { row: toRow(columns, rows[0]), etag: etag ?? "" };
   } catch (error) {
     if (toApiError(error).status === 404) return undefined;
     throw error;
   }
 }
+
+/** Runs `change` on the stored row, and again if the server refuses its If-Match. Returns its warnings. */
+async function changeStored(table: Table, row: Row, change: (stored?: Stored) => Promise<string[]>): Promise<string[]> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await change(await lookUp(table, row));
+    } catch (error) {
+      if (error instanceof Conflict) throw new ApiError(error.message, 412);
+      if (toApiError(error).status !== 412 || attempt === MAX_ATTEMPTS) throw error;
+    }
+  }
+}
+
+const writeIf = async (url: string, body: string, { etag }: Stored) =>
+  (await upload<Written>(url, body, { condition: ["If-Match", etag] })).warnings;
 
 function useRowFields(table: Table, initial: Row, exists: boolean) {
   const [edits, setEdits] = useState<Row>(new Map());
@@ -67,12 +95,17 @@ export function AddRowForm({ table, onClose }: TableFormProps) {
     const written = columns.filter(({ name }) => !partial || edits.has(name) || table.primary_key.includes(name));
     const url = tableUrl(table, "rows", { columns: partial ? written.map(({ name }) => name).join(",") : null });
     const body = rowBody(written, row);
-    // A retry would find its own row.
-    if (replaces && table.can.read && body !== unconfirmed.current && (await lookUp(table, row))) {
-      throw new Error("A row with this key already exists. To change it, open it under Lookup and choose Edit.");
-    }
-    unconfirmed.current = body;
-    const { warnings } = await upload<Written>(url, body, { idempotencyKey: keyFor(url, body) });
+    const onlyIfNew = replaces && table.can.read;
+    const isRetry = body === unconfirmed.current;
+    const options: UploadOptions = onlyIfNew ? { condition: ["If-None-Match", "*"] } : { idempotencyKey: keyFor(url, body) };
+    const { warnings } = await upload<Written>(url, body, options).catch((error: unknown) => {
+      const { status } = toApiError(error);
+      if (status === 0 || status >= 500) unconfirmed.current = body;
+      if (status !== 412) throw error;
+      if (isRetry)
+        return { warnings: ["The key already had a row, probably from the unconfirmed attempt. It was left as it is."] };
+      throw new ApiError("A row with this key already exists. To change it, open it under Lookup and choose Edit.", 412);
+    });
     return { title: `Wrote a row to ${tableName(table)}`, warnings };
   };
   return (
@@ -87,18 +120,20 @@ export function AddRowForm({ table, onClose }: TableFormProps) {
 
 export function EditRowForm({ table, row, onDone, onClose }: RowFormProps) {
   const { edits, fields } = useRowFields(table, row, true);
-  const keyFor = useIdempotencyKey();
-  const run = async () => {
-    const current = await lookUp(table, row);
-    if (!current) throw new Error("This row has been deleted since it was read.");
-    const { body, columns } = editWrite(table, { shown: row, current, edits });
+  const save = async (stored?: Stored) => {
+    if (!stored) throw new Conflict("This row has been deleted since it was read.");
+    const { body, columns } = editWrite(table, { shown: row, current: stored.row, edits });
+    // A retry whose first attempt was stored has nothing left to write.
+    if ([...edits].every(([name, cell]) => cell !== row.get(name) && stored.row.get(name) === cell)) return [];
     if (!columns) {
       // The loader warns if it would round a value, which may be one that the user left alone.
       const { warnings } = await upload<Written>(tableUrl(table, "rows", { "dry-run": "true" }), body);
       if (warnings.length > 0) throw new Error(`The row cannot be stored exactly: ${warnings.join(" ")}`);
     }
-    const url = tableUrl(table, "rows", { columns });
-    const { warnings } = await upload<Written>(url, body, { idempotencyKey: keyFor(url, body) });
+    return writeIf(tableUrl(table, "rows", { columns }), body, stored);
+  };
+  const run = async () => {
+    const warnings = await changeStored(table, row, save);
     onDone();
     return { title: "Saved the row", warnings };
   };
@@ -107,8 +142,8 @@ export function EditRowForm({ table, row, onDone, onClose }: RowFormProps) {
       <p class="muted">
         {updatesPartially(table)
           ? "Only the cells that you change are written."
-          : "This table accepts only whole rows. Saving reads the row again and writes it back, which can overwrite a simultaneous write to this key."}
-        {mergeEngine(table) && " An edit that lowers the version is ignored."}
+          : "This table accepts only whole rows. Saving reads the row again, and writes it back unless it changes in between."}
+        {mergeEngine(table) && " An edit that lowers the version is refused."}
       </p>
       {fields}
     </ActionForm>
@@ -116,12 +151,15 @@ export function EditRowForm({ table, row, onDone, onClose }: RowFormProps) {
 }
 
 export function DeleteRowForm({ table, row, onDone, onClose }: RowFormProps) {
-  const keyFor = useIdempotencyKey();
   const key = table.columns.filter(({ name }) => table.primary_key.includes(name));
   const keepsKey = table.columns.some((column) => column.auto_increment);
+  const remove = async (stored?: Stored) => {
+    if (!stored) return ["The row had already been deleted."];
+    checkUnchanged(row, stored.row);
+    return writeIf(`${tableUrl(table, "rows")}/delete`, rowBody(key, row), stored);
+  };
   const run = async () => {
-    const [url, body] = [`${tableUrl(table, "rows")}/delete`, rowBody(key, row)];
-    const { warnings } = await upload<Written>(url, body, { idempotencyKey: keyFor(url, body) });
+    const warnings = await changeStored(table, row, remove);
     onDone();
     return { title: keepsKey ? "Cleared the row" : "Deleted the row", warnings };
   };

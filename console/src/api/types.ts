@@ -288,7 +288,10 @@ export interface Result {
   truncated: boolean;
 }
 
-export interface Values extends Result, Incomplete {}
+export interface Values extends Result, Incomplete {
+  /** Only a lookup that has found the row of a whole key has it. */
+  etag?: string;
+}
 
 export interface SqlResult extends Result {
   /** The acknowledged rows of a write, and null for a query. */

@@ -4,19 +4,22 @@ import { ApiError, absoluteUrl, bodyOrError, noResponse } from "./client";
 
 export interface UploadOptions {
   idempotencyKey?: string;
+  /** If-Match or If-None-Match, which rule out an idempotency key. */
+  condition?: [header: string, value: string];
   signal?: AbortSignal;
   onProgress?: (bytes: number) => void;
 }
 
 /** A string is JSON. The server detects the format of a file. */
 export async function upload<T>(url: string, body: Blob | string, options: UploadOptions = {}): Promise<T> {
-  const { idempotencyKey, signal, onProgress } = options;
+  const { idempotencyKey, condition, signal, onProgress } = options;
   if (typeof body !== "string") await checkReadable(body);
   const request = new XMLHttpRequest();
   request.open("POST", absoluteUrl(url));
   request.responseType = "json";
   request.setRequestHeader("Content-Type", typeof body === "string" ? "application/json" : "application/octet-stream");
   if (idempotencyKey) request.setRequestHeader("Idempotency-Key", idempotencyKey);
+  if (condition) request.setRequestHeader(...condition);
   request.upload.onprogress = ({ loaded }) => onProgress?.(loaded);
   signal?.addEventListener("abort", () => request.abort());
   if (!signal?.aborted) {

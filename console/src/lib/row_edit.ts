@@ -12,6 +12,9 @@ export interface RowWrite {
   columns?: string;
 }
 
+/** Another writer has changed or deleted the row that the user sees. */
+export class Conflict extends Error {}
+
 export const toRow = (columns: ResultColumn[], values: Cell[]): Row =>
   new Map(columns.map(({ name }, index) => [name, values[index] ?? null]));
 export const keyOf = (table: Schema, row: Row) => table.primary_key.map((name) => row.get(name) ?? "");
@@ -64,7 +67,7 @@ export function editWrite(table: Schema, { shown, current, edits }: Record<"show
   for (const [name, cell] of edits) {
     // The second case is a retry whose first attempt was stored.
     if (current.get(name) !== shown.get(name) && current.get(name) !== cell) {
-      throw new Error(`Another writer has changed ${name} since this row was read. Refresh the rows, and edit it again.`);
+      throw new Conflict(`Another writer has changed ${name} since this row was read. Refresh the rows, and edit it again.`);
     }
     if (isCut(cell) && cell === shown.get(name)) throw new Error(`The new value of ${name} is its truncated text.`);
     if (cell?.includes("\uFFFD") && shown.get(name)?.includes("\uFFFD")) {
@@ -83,6 +86,13 @@ export function editWrite(table: Schema, { shown, current, edits }: Record<"show
   }
   const body = rowBody(columns, new Map([...current, ...edits]));
   return partial ? { body, columns: columns.map(({ name }) => name).join(",") } : { body };
+}
+
+/** Throws unless the stored row is still the one that the user has chosen to delete. */
+export function checkUnchanged(shown: Row, current: Row): void {
+  const changed = [...current.keys()].find((name) => current.get(name) !== (shown.get(name) ?? null));
+  if (changed === undefined) return;
+  throw new Conflict(`Another writer has changed ${changed} since this row was read. Refresh the rows, and look at it again.`);
 }
 
 /** A text area reports every line break as LF. This restores the original ones outside the changed part. */

@@ -80,7 +80,7 @@ interface FormProps extends Omit<DialogProps, "busy"> {
   /** The name that the user must type, for a destructive action. */
   confirm?: string | false;
   ready?: boolean;
-  /** The request has an idempotency key. */
+  /** The request has an idempotency key or a condition. */
   repeatable?: boolean;
   status?: ComponentChildren;
   /** Aborts the running request. */
@@ -96,7 +96,7 @@ function Failure({ error: { message, status }, repeatable }: { error: ApiError; 
     ? "Rows may have been written. Submitting this form again, unchanged, writes none twice."
     : "The change may have been applied. Check before you repeat it.";
   return (
-    <Notice tone="bad" title={uncertain ? "Not confirmed" : "Failed"}>
+    <Notice tone="bad" title={uncertain ? "Not confirmed" : status === 412 ? "Conflict: nothing was changed" : "Failed"}>
       <p class="text">{message}</p>
       {uncertain && <p>{advice}</p>}
     </Notice>
@@ -107,7 +107,7 @@ export function ActionForm({ verb, confirm, ready = true, repeatable, status, on
   const [typed, setTyped] = useState("");
   const [{ busy, error }, setState] = useState<{ busy?: boolean; error?: ApiError }>({});
   const running = useRef(false);
-  // A failed action may have changed something. Refreshing at once could remove the dialog.
+  // After a failure or a conflict, the page may be stale. Refreshing at once could remove the dialog.
   const failed = useRef(false);
   useEffect(
     () => () => {
@@ -131,7 +131,7 @@ export function ActionForm({ verb, confirm, ready = true, repeatable, status, on
       refreshAll();
     } catch (thrown) {
       const failure = toApiError(thrown);
-      failed.current ||= isUncertain(failure.status);
+      failed.current ||= isUncertain(failure.status) || failure.status === 412;
       setState({ error: failure });
       // The browser's Back button can remove the dialog.
       if (!form.isConnected) announce({ title: `Failed: ${dialog.title}`, warnings: [failure.message] });
