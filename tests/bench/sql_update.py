@@ -44,7 +44,8 @@ def execute(server: Server, script: str) -> str:
 
 def run_slice(server: Server, name: str, rows: int) -> dict[str, float]:
     kind, statement = STATEMENTS[name]
-    execute(server, f"""CREATE TABLE t (id INT PRIMARY KEY, state STRING, owner STRING, n {kind}) DISTRIBUTED BY (id) INTO 4 BUCKETS;
+    execute(server, f"""CREATE TABLE t (id INT PRIMARY KEY, state STRING, owner STRING, n {kind})
+                        DISTRIBUTED BY (id) INTO 4 BUCKETS;
                         INSERT INTO t SELECT range, 'open', md5(range::VARCHAR), 0 FROM range({rows})""")
     before = cpu_s(server)
     count = json.loads(execute(server, statement))["Count"]
@@ -56,7 +57,7 @@ def run_slice(server: Server, name: str, rows: int) -> dict[str, float]:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--baseline", required=True, metavar="BINARY", help="the other build's strom, with its strom-lake beside it")
+    parser.add_argument("--baseline", required=True, metavar="BINARY", help="the other build's strom, beside its strom-lake")
     parser.add_argument("--rows", type=int, default=1_000_000, help="rows per statement")
     parser.add_argument("--pairs", type=int, default=paired.DEFAULT_PAIRS, help="number of rounds")
     parser.add_argument("--only", nargs="+", choices=STATEMENTS, default=list(STATEMENTS), help="statements to measure")

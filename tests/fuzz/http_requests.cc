@@ -2,6 +2,7 @@
 
 #include "client/basic_credentials.h"
 #include "http/api/cursor.h"
+#include "http/api/preconditions.h"
 #include "http/api/upload_options.h"
 #include "http/origin.h"
 #include "http/parser.h"
@@ -22,6 +23,12 @@ void check_upload_options(const http::Request& request) {
     for (const std::string& word : options->arguments)
       STROM_CHECK(word.empty() || word.starts_with("--"), "'{}' is not an option", word);
   }
+  const auto condition = http::precondition_arguments(request);
+  if (!condition.ok()) return;
+  const bool conditional = request.header("if-match") || request.header("if-none-match");
+  STROM_CHECK(condition->empty() != conditional, "a condition was ignored or invented");
+  for (const std::string& word : *condition)
+    STROM_CHECK(word.starts_with("--if-") && !word.contains(' '), "'{}' is not a condition", word);
 }
 
 // Returns the complete requests, uploads with their bodies.
@@ -75,6 +82,10 @@ std::vector<Buffer> http_request_seeds() {
           "POST /api/v1/tables/d/t/rows?null=&pad-rows=true&filename=a.csv HTTP/1.1\r\nIdempotency-Key: k\r\n"
           "Content-Type: text/csv\r\nTransfer-Encoding: chunked\r\n\r\n2\r\na\n\r\n1;x\r\n1\r\n0\r\n\r\n"
           "POST /rows HTTP/1.1\r\nContent-Type: application/json\r\nContent-Length: 2\r\n\r\n{}"),
+      seed({1},
+           "POST /rows HTTP/1.1\r\nIf-Match: W/\"a,b\", \"0f\"\r\nIf-Match: \"\"\r\nContent-Length: "
+           "2\r\n\r\n{}"
+           "POST /rows HTTP/1.1\r\nIf-None-Match: *\r\nContent-Length: 2\r\n\r\n{}"),
       seed({2},
            "POST /api/v1/sql HTTP/1.1\r\nHost: localhost\r\nOrigin: http://localhost\r\n"
            "Content-Length: 2\r\n\r\n{}"),

@@ -24,6 +24,7 @@
 #include "rpc/proto/metadata.pb.h"
 #include "rpc/proto/partition.pb.h"
 #include "rpc/proto/producer.pb.h"
+#include "rpc/proto/put_if.pb.h"
 #include "rpc/proto/registry.pb.h"
 #include "rpc/proto/remote_log.pb.h"
 #include "rpc/proto/remote_loss.pb.h"

@@ -1,7 +1,9 @@
 #include "tests/fuzz/puts.h"
 
 #include "kv/merge/bitmap.h"
+#include "kv/put_condition.h"
 #include "kv/put_merge.h"
+#include "rpc/messages/put_if.h"
 #include "tests/fuzz/tables.h"
 
 namespace strom::fuzz {
@@ -120,7 +122,84 @@ Buffer batch_of(const Table& table, const std::vector<RowValue>& rows) {
   return std::move(batch).finish();
 }
 
+// Returns the batch with a writer and a valid checksum, which a mutation would not keep.
+Slice resealed(ByteView bytes) {
+  const auto batch = format::KvBatchView::parse(bytes);
+  const auto records = batch.ok() ? batch->records() : batch.error();
+  if (!records.ok()) return Slice::copy(bytes);
+  format::KvBatchBuilder builder({model::SchemaId(1), model::WriterId(1), model::BatchSequence(0)});
+  for (const KvRecord& record : *records) builder.put(record.key, record.row);
+  return Slice::own(std::move(builder).finish());
+}
+
+// Each key has the row of its own record, so the expected rows are compared with valid ones.
+void check_conditional_put(Table& table, const Slice& put, kv::PutCondition& condition) {
+  const auto batch = kv::parse_put(put.view());
+  const auto records = batch.ok() ? batch->records() : batch.error();
+  const std::shared_ptr<const Table> unowned(std::shared_ptr<void>(), &table);
+  if (!records.ok() || batch->schema() != model::SchemaId(1) || !condition.bind(unowned, put).ok()) return;
+  kv::StoredValues old;
+  for (const KvRecord& record : *records) {
+    old.emplace_back();
+    if (!record.is_delete())
+      old.back() = Slice::own(format::KvValue{model::SchemaId(1), record.row}.encode());
+  }
+  const auto merger = table.merger({.overwrite = true}).value();
+  kv::PutMerge merge(table, *merger, model::SchemaId(1), *records, kv::kNothingExpired, {}, &condition);
+  kv::ChangelogBuilder changelog(table.rows(), model::kNoWriter, model::kNoSequence);
+  kv::IdPool ids;
+  if (!merge.run(old, ids, changelog).ok()) return;
+  int32_t matching = 0;
+  for (size_t i = 0; i < records->size(); ++i) {
+    const KvRecord& record = (*records)[i];
+    if (!record.is_delete() && condition.holds(i, kv::StoredRow{model::SchemaId(1), record.row}).value())
+      ++matching;
+  }
+  STROM_CHECK(changelog.record_count() == 2 * matching, "{} changes for {} matching rows",
+              changelog.record_count(), matching);
+}
+
 }  // namespace
+
+void conditional_puts(ByteView input) {
+  Choices choices(input);
+  Table& table = choose(choices);
+  const Slice body = Slice::copy(choices.rest());
+  if (const auto response = rpc::PutIfResponse::decode(body); response.ok()) {
+    STROM_CHECK(rpc::PutIfResponse::decode(response->encode().flatten()).value().skipped == response->skipped,
+                "a response names other records when it is read again");
+  }
+  const auto request = rpc::PutIfRequest::decode(body);
+  if (!request.ok()) return;
+  const Slice written = request->encode().flatten();
+  check_same(written.view(), rpc::PutIfRequest::decode(written).value().encode().flatten().view(),
+             "a request");
+  for (size_t i = 0; i < request->expected.size(); ++i) {
+    kv::PutCondition condition(request->checked_columns, resealed(request->expected[i].view()));
+    check_conditional_put(table, resealed(request->put.buckets[i].records.view()), condition);
+  }
+}
+
+std::vector<Buffer> conditional_put_seeds() {
+  const rpc::PutIfResponse response{{{{.bucket = model::BucketId(1)}}}, {{0, 3, 400}}};
+  std::vector<Buffer> seeds{seed({0, 0, 0, 0}, response.encode().flatten().view())};
+  for (size_t number = 0; number < table_names().size(); ++number) {
+    const golden::Table& golden = golden::table(table_names()[number]);
+    std::vector<RowValue> rows = golden.rows;
+    rows.resize(std::min<size_t>(rows.size(), 3));  // Further rows would repeat a key.
+    for (size_t format = 0; format < 2; ++format) {
+      const auto table = make_table(golden.schema, Key::kId, kFormats[format], nullptr);
+      rpc::PutIfRequest request{.put = {.acks = -1}};
+      request.put.buckets.push_back({.records = Slice::own(batch_of(*table, rows))});
+      std::ranges::reverse(rows);
+      request.expected.push_back(Slice::own(batch_of(*table, rows)));
+      for (size_t column = 0; column < golden.schema.columns().size(); ++column)
+        request.checked_columns.push_back(static_cast<int32_t>(column + 1));
+      seeds.push_back(seed({number, format, 0, 0}, request.encode().flatten().view()));
+    }
+  }
+  return seeds;
+}
 
 void puts(ByteView input) {
   Choices choices(input);

@@ -10,6 +10,10 @@ namespace strom::fuzz {
 void puts(ByteView input);
 std::vector<Buffer> put_seeds();
 
+// Requests and responses of STROM_PUT_IF: a skipped record logs nothing, and every other one is logged.
+void conditional_puts(ByteView input);
+std::vector<Buffer> conditional_put_seeds();
+
 // Unions of two bitmaps: what comes out is one, and has both.
 void bitmaps(ByteView input);
 std::vector<Buffer> bitmap_seeds();

@@ -63,6 +63,7 @@ std::span<const Target> targets() {
       {"keys", keys, key_seeds},
       {"kv_batches", kv_batches, kv_batch_seeds},
       {"puts", puts, put_seeds},
+      {"conditional_puts", conditional_puts, conditional_put_seeds},
       {"bitmaps", bitmaps, bitmap_seeds},
       {"log_files", log_files, log_file_seeds},
       {"small_files", small_files, small_file_seeds},

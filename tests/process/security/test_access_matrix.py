@@ -69,6 +69,8 @@ def requests(table):
         "INIT_WRITER": Request(path),
         "PRODUCE_LOG": Request(wire.produce_body(table.id, wire.indexed_batch([(1, "a")]))),
         "PUT_KV": Request(table.put_body({0: table.batch([(1, "a")])})),
+        "STROM_PUT_IF": Request(table.put_body({0: table.batch([(1, "a")], writer=1 << 59, sequence=0)})
+                                + blob(1001, table.batch([rows.Gone(1)]))),
         "FETCH_LOG": Request(wire.fetch_body(table.id, 0)),
         "LOOKUP": Request(table.lookup_body([(1,)])),
         "PREFIX_LOOKUP": Request(table.lookup_body([(1,)])),
@@ -227,6 +229,10 @@ def test_request_needs_its_permission(world, row):
     else:
         assert not allowed(user_without(row.operation))
         assert not allowed(user_without(row.operation), world.internal_port)
-        assert allowed(user_with(row.operation, row.resource))
+        if row.name == "STROM_PUT_IF":  # Its outcome reveals stored values, so it needs READ too.
+            assert not allowed(user_without("READ"))
+            assert allowed(user_without("ALTER"))
+        else:
+            assert allowed(user_with(row.operation, row.resource))
         assert allowed("root")
     assert allowed("peer", world.internal_port)

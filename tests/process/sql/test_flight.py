@@ -9,6 +9,7 @@ import cli
 import sql
 from flight_endpoint import flight
 from json_tool import tool_output
+from racing_relay import RacingRelay
 from secured import SECURED, User, password, start
 from server import BINARY, ROOT
 
@@ -50,6 +51,16 @@ def test_adbc_lists_describes_and_binds_parameters_but_cannot_write_by_default(s
 def test_every_way_to_send_a_write_runs_it_once(shop):
     with flight(shop, "--write") as endpoint:
         subprocess.run(check_command(endpoint, "updates"), check=True)
+
+
+def test_a_conflict_is_evaluated_again_with_the_same_parameters(make_server):
+    server = make_server()
+    with RacingRelay(server) as relay:
+        cli.strom(server.start(), "table", "create", "users", *USERS)
+        cli.write(server, "upsert", "users", [{"id": 1, "name": "Ada"}, {"id": 2, "name": "Zoë"}])
+        relay.steps = [lambda: cli.write(server, "upsert", "users", [{"id": 1, "name": "Eve"}, {"id": 2, "name": "Eve"}])]
+        with flight(server, "--write") as endpoint:
+            subprocess.run(check_command(endpoint, "conflicts"), check=True)
 
 
 def test_pandas_polars_and_adbc_ingest_in_every_mode(shop):

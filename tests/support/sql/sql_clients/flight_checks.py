@@ -209,6 +209,12 @@ def updates(connection, client):
     contains(error_of(rows, connection, "COPY log TO 'stolen.csv'"), "allowed")
 
 
+def conflicts(connection, _):
+    """Another writer renames both users to Eve before the statement's first write."""
+    assert rows(connection, "UPDATE users SET name = name || ? WHERE name <> ? OR id = ?", ("!", "Eve", 2)) == [(1,)]
+    assert rows(connection, "FROM users ORDER BY id") == [(1, "Eve"), (2, "Eve!")]
+
+
 def time_limits(connection, _):
     """Every row that an error counts is in the table."""
     batch = pyarrow.record_batch({"id": [10], "name": ["a"]})
