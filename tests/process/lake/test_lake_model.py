@@ -99,7 +99,7 @@ class Model:
 
     def run_removal(self, statement, keys):
         """A failure may leave some of the rows, and has no effect on any other."""
-        was_healthy = self.sync() and not self.site.issues()
+        was_healthy = self.is_healthy()
         done = cli.run(self.site.server, "sql", "--write", statement)
         assert done.returncode == 0 or not was_healthy, done.stderr
         self.expected = {key: version for key, version in self.expected.items() if key not in keys}
@@ -121,6 +121,18 @@ class Model:
         elif not self.site.issues():
             self.assert_is_right(self.in_lake(), "the lake of a green cluster")
         return synced
+
+    def is_healthy(self):
+        return self.sync() and not self.site.issues()
+
+    def undrop(self):
+        """Meanwhile another table may take the name, which moves the lake table away."""
+        recreates = self.random.random() < 0.5 and self.is_healthy()
+        cli.strom(self.site.server, "table", "drop", "t")
+        if recreates:
+            self.site.create(self.site.keyed, **self.properties).round([OTHER_KEYS - 1], "0")
+            cli.strom(self.site.server, "table", "drop", "t", "--purge")
+        cli.strom(self.site.server, "table", "undrop", "t")
 
     def round(self):
         self.write()
@@ -211,6 +223,18 @@ class Model:
         self.forget_deletions()
         return self.give_up_destroyed_rows()
 
+    def restore_table(self):
+        """The copy has rows that the lake lacks, and is restored after the table and its lake are gone."""
+        if not self.is_healthy():
+            return
+        self.write()
+        server, config = self.site.server, self.site.server.directory / "server.yaml"
+        config.write_text("".join(f"{key}: {value}\n" for key, value in server.options.items() if value != ""))
+        cli.strom(server, "backup", "copy", server.directory / "vault", "--config", config)
+        cli.strom(server, "table", "drop", "t", "--purge")
+        cli.strom(server, "table", "restore", "t", "--from", server.directory / "vault", "--config", config)
+        self.assert_is_right(self.versions(cli.scan(server, "t")), "a scan of the restored table")
+
     def lose_log(self):
         if not self.sync():
             return
@@ -247,7 +271,9 @@ class Model:
         weights = {self.write: 3, self.round: 8, self.delete: 2, self.expire_log: 2, self.repair: 3, self.insert: 2,
                    self.erase: 1, self.compact: 2, self.expire: 2, self.branch: 1, self.roll_back: 3, self.change_column: 1,
                    self.restore: 3, self.lose_log: 1, self.reinstall: 1, self.repoint: 1, self.delete_lake: 1,
-                   self.remove: 4, self.truncate: 1}
+                   self.remove: 4, self.truncate: 1, self.undrop: 2}
+        if "strom.backup.dir" in self.site.server.options:  # Servers with a backup refuse to go back in time.
+            weights |= {self.restore_table: 5, self.restore: 0, self.reinstall: 0}
         for step in [self.round, *self.random.choices(list(weights), list(weights.values()), k=steps), self.repair]:
             print(step.__name__)
             step()
@@ -287,8 +313,7 @@ def test_the_lake_never_loses_or_hides_a_row_over_many_seeds(site, keyed, seed):
 @pytest.mark.parametrize("keyed", [False, True])
 def test_a_table_from_a_backup_copy_loses_or_hides_no_row(site, keyed, seed):
     site.server.stop()
-    shutil.rmtree(site.data)
-    site.server.with_options(storage(site.server.directory)).start()
+    site.server.with_options({"strom.backup.dir": str(site.server.directory / "backup")}).start()
     play(site, keyed, seed, steps=25)
 
 
