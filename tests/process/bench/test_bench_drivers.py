@@ -4,6 +4,7 @@ import json
 import os
 import runpy
 import sys
+import unittest.mock
 
 import pytest
 
@@ -100,6 +101,15 @@ def test_every_figure_of_the_page_is_measured_once(drive, tmp_path, options, gro
     [file] = tmp_path.glob("*.json")
     measured = [row.name for row in page.rows_of(groups, json.loads(file.read_text()))]
     assert measured == [figure[0] for figures in groups.values() for figure in figures]
+
+
+@pytest.mark.full
+@pytest.mark.needs_minio("the benchmark")
+def test_backup_benchmark_prints_a_row_per_size(drive, capsys):
+    with unittest.mock.patch.dict(os.environ):
+        drive("backup_copy.py", "--mb", 2, "--segment", "1mb", "--rounds", 1)
+    head, _, row = capsys.readouterr().out.splitlines()
+    assert len(head.split("|")) == len(row.split("|")) and int(row.split("|")[2]) > 4
 
 
 @pytest.mark.full
