@@ -7,12 +7,9 @@
 #include <map>
 #include <mutex>
 #include <span>
-#include <system_error>
-
-#include <unistd.h>
 
 #include "async/thread_worker.h"
-#include "columnar/temporary_file.h"
+#include "columnar/file_transfer.h"
 
 namespace strom::columnar {
 
@@ -48,22 +45,6 @@ Status for_each_file(std::span<const MovedFile> files, const std::function<Statu
     for (size_t i = 0; i < kMoveThreads; ++i) threads.submit([&drain] { drain(); });
   }
   return result;
-}
-
-Status spool_file(lake::Store& store, const std::string& path, int fd) {
-  for (uint64_t offset = 0;; offset += kMoveChunkBytes) {
-    const Buffer chunk = STROM_TRY(store.read_range(path, offset, kMoveChunkBytes));
-    for (size_t done = 0; done < chunk.size();) {
-      const ssize_t written = ::write(fd, chunk.data() + done, chunk.size() - done);
-      if (written < 0 && errno == EINTR) continue;
-      if (written < 0) {
-        return make_error(ErrorCode::kStorage, "failed to copy {} through TMPDIR: {}", path,
-                          std::generic_category().message(errno));
-      }
-      done += static_cast<size_t>(written);
-    }
-    if (chunk.size() < kMoveChunkBytes) return {};
-  }
 }
 
 class DroppedDirectories final : public DroppedTables {
@@ -118,11 +99,7 @@ class DroppedDirectories final : public DroppedTables {
       std::optional<Buffer> content = STROM_TRY(store_.read(from));
       return content ? store_.write(to, *std::move(content)) : Status();
     }
-    const int fd = STROM_TRY(open_temporary_file());
-    Status copied = spool_file(store_, from, fd);
-    if (copied.ok()) copied = store_.upload(fmt::format("/proc/self/fd/{}", fd), to);
-    ::close(fd);
-    return copied;
+    return copy_file(store_, store_, {from, to, size});
   }
 
   Status move(const std::string& from, const std::string& to) const {

@@ -23,6 +23,18 @@ Result<Buffer> read_transfer_part(lake::Store& source, const FileMove& move, uin
 
 }  // namespace
 
+Status copy_file(lake::Store& source, lake::Store& target, const FileMove& move) {
+  if (move.bytes <= kTransferPartBytes)
+    return target.write(move.to, STROM_TRY(read_transfer_part(source, move, 0)));
+  const int fd = STROM_TRY(open_temporary_file());
+  const auto spool = STROM_TRY(from_arrow(arrow::io::FileOutputStream::Open(fd)));
+  for (uint64_t offset = 0; offset < move.bytes; offset += kTransferPartBytes) {
+    const Buffer part = STROM_TRY(read_transfer_part(source, move, offset));
+    STROM_TRY(from_arrow(spool->Write(part.data(), std::ssize(part))));
+  }
+  return target.upload(fmt::format("/proc/self/fd/{}", fd), move.to);
+}
+
 FileTransfer::FileTransfer(lake::Store& source, lake::Store& target)
     : source_(source), target_(target), threads_(kThreads, "lake-transfer") {}
 
@@ -31,15 +43,7 @@ Status FileTransfer::copy_unless_present(const FileMove& move) {
     const Result<Buffer> last_byte = target_.read_range(move.to, move.bytes - 1, 2);
     if (last_byte.ok() && last_byte->size() == 1) return {};
   }
-  if (move.bytes <= kTransferPartBytes)
-    return target_.write(move.to, STROM_TRY(read_transfer_part(source_, move, 0)));
-  const int fd = STROM_TRY(open_temporary_file());
-  const auto spool = STROM_TRY(from_arrow(arrow::io::FileOutputStream::Open(fd)));
-  for (uint64_t offset = 0; offset < move.bytes; offset += kTransferPartBytes) {
-    const Buffer part = STROM_TRY(read_transfer_part(source_, move, offset));
-    STROM_TRY(from_arrow(spool->Write(part.data(), std::ssize(part))));
-  }
-  return target_.upload(fmt::format("/proc/self/fd/{}", fd), move.to);
+  return copy_file(source_, target_, move);
 }
 
 Status FileTransfer::first_error() {

@@ -16,6 +16,9 @@ struct FileMove {
   uint64_t bytes = 0;
 };
 
+// kCorruptRecord if the file has another size.
+Status copy_file(lake::Store& source, lake::Store& target, const FileMove& move);
+
 // Copies several files at a time. The stores outlive it.
 class FileTransfer {
  public:
