@@ -112,6 +112,11 @@ bool Descriptors::note_write(const Operation& write) {
     index_changed_ = true;
     return true;
   }
+  // A restore must know the IDs of a table that is being restored, since its directories exist already.
+  if (!removes && write.path.starts_with(node_paths::garbage("table-"))) {
+    index_changed_ = true;
+    return true;
+  }
   if (write.path.starts_with(node_paths::kDatabases)) {
     const auto schema = node_paths::parse_schema(write.path);
     const auto path = schema ? schema->path : node_paths::parse_table(write.path);

@@ -266,7 +266,9 @@ def test_a_killed_restore_resumes_and_an_abandoned_one_is_deleted(make_server, m
         for name in ("resumed", "abandoned"):
             assert not relay.run(*restore_words(server, relay, "orders", name), skipped=len(relay.seen) + 3)
         poll(lambda: minio.objects("prod/data/log/fluss/abandoned-") or minio.objects("prod/data/kv/fluss/abandoned-"), "no file")
-        server.stop()
+        server.kill()
+        shutil.rmtree(server.directory / "data")
+        restore(server)
         server.start()
         written = {f"/{minio.bucket}/{key}" for key in minio.objects("prod/data") if "/resumed-" in key}
         relay.take_writes()
