@@ -1,7 +1,10 @@
 #include "sql/write/current_rows.h"
 
+#include <map>
+
 #include "base/display_text.h"
 #include "client/lookuper.h"
+#include "client/table_keys.h"
 #include "sql/query_errors.h"
 
 namespace strom::sql {
@@ -45,11 +48,20 @@ Task<Status> CurrentRows::look_up(TableRows keys, Found* found, Deadline deadlin
 
 Task<Status> CurrentRows::search_buckets(TableRows keys, Deadline deadline) {
   if (lookuper_ == nullptr) STROM_CO_TRY(co_await open(deadline));
-  const TableRows elsewhere =
-      STROM_CO_TRY(co_await lookuper_->lookup_in_every_bucket(std::move(keys), deadline));
+  const client::TableKeys encoder = STROM_CO_TRY(client::TableKeys::whole(plan_.table));
+  std::map<std::string, TableRows> by_partition;
+  for (RowValue& key : keys) {
+    const std::string partition = STROM_CO_TRY(encoder.partition(key));
+    by_partition[partition].push_back(std::move(key));
+  }
   TableRows suspects;
-  for (const RowValue& row : elsewhere)
-    suspects.push_back({{row.fields.end() - std::ssize(plan_.key), row.fields.end()}});
+  for (auto& [partition, own] : by_partition) {
+    const auto elsewhere = co_await lookuper_->lookup_in_every_bucket(std::move(own), deadline);
+    if (elsewhere.code() == ErrorCode::kPartitionNotExists) continue;  // Only the lake has it.
+    if (!elsewhere.ok()) co_return elsewhere.error();
+    for (const RowValue& row : *elsewhere)
+      suspects.push_back({{row.fields.end() - std::ssize(plan_.key), row.fields.end()}});
+  }
   // A key that is in its own bucket by now was inserted again.
   const Found again = STROM_CO_TRY(co_await lookuper_->lookup_all(suspects, deadline));
   for (size_t i = 0; i < again.size(); ++i) {
