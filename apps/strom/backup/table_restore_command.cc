@@ -60,6 +60,17 @@ Result<std::string> describe_readers(Session& session, const model::TablePath& p
   return fmt::format("{}{}super users", fmt::join(readers, ", "), readers.empty() ? "" : ", ");
 }
 
+// A topic with a dot in its name has a table with another name.
+Result<model::TablePath> find_table_or_topic(const vault::Checkpoint& checkpoint, const std::string& name) {
+  Result<model::TablePath> parsed = parse_table(name);
+  if (parsed.ok() && checkpoint.find_table(*parsed) != nullptr) return parsed;
+  for (const auto& [path, table] : STROM_TRY(backup::tables_in(checkpoint.nodes))) {
+    const std::string* topic = table.properties.find(model::kKafkaTopicKey);
+    if (topic != nullptr && *topic == name) return model::TablePath(path);
+  }
+  return parsed;
+}
+
 // Only these options can change without regard to the table's files.
 Status set_retention(const std::vector<std::string>& settings, model::Properties& properties) {
   for (const std::string& setting : settings) {
@@ -112,11 +123,11 @@ class TableRestoreRun {
 };
 
 Status TableRestoreRun::choose_table() {
-  const model::TablePath old = STROM_TRY(parse_table(arguments_.table));
-  const std::string& name = arguments_.new_name;
-  path_ = name.empty() ? old : STROM_TRY(parse_table(name.contains('.') ? name : old.database + "." + name));
   source_.emplace(STROM_TRY(CopySource::open(runtime_, arguments_.copy, options_)));
   const vault::Checkpoint& checkpoint = source_->checkpoint();
+  const model::TablePath old = STROM_TRY(find_table_or_topic(checkpoint, arguments_.table));
+  const std::string& name = arguments_.new_name;
+  path_ = name.empty() ? old : STROM_TRY(parse_table(name.contains('.') ? name : old.database + "." + name));
   if (checkpoint.find_table(old) == nullptr) {
     return make_error(
         ErrorCode::kTableNotExist,

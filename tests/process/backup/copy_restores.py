@@ -9,7 +9,7 @@ from cli import failure, scan, strom, write
 from harness import find
 from lake import FORMATS, create_lake_table, sync
 from restoring import BUSY, COLUMNS, ON_DEMAND, by_key, rows
-from s3_relay import RejectingRelay
+from s3_relay import RejectingConnection, RejectingRelay
 from server import BINARY
 
 SITE = {**BUSY, **ON_DEMAND, "strom.shards": 1, "kv.snapshot.interval": "500ms"}
@@ -123,29 +123,45 @@ def object_of(vault, pattern):
     return vault / next(entry["object"] for entry in entries if re.search(pattern, entry["path"]))
 
 
+class InterruptedConnection(RejectingConnection):
+    is_fatal = False
+
+    def on_http_request(self, head, body):
+        self.is_fatal = self.server.is_fatal(*head.decode().split()[:2])
+        yield from super().on_http_request(head, body)
+
+    def on_response(self, data):
+        if self.is_fatal and not data.startswith(b"HTTP/1.1 100"):
+            self.is_fatal = False
+            self.server.process.kill()
+        return data
+
+
 class Interrupter(RejectingRelay):
-    """Kills a command at its first write that no earlier run has sent. The write still reaches the store."""
+    """Kills a command when the store has taken its first write that has not killed an earlier run."""
 
     def __init__(self, minio):
-        super().__init__(minio, self.watch)
-        self.process, self.seen, self.skipped, self.lock = None, set(), 0, threading.Lock()
+        super().__init__(minio)
+        self.RequestHandlerClass = InterruptedConnection
+        self.process, self.is_armed, self.seen, self.skipped, self.lock = None, False, set(), 0, threading.Lock()
 
-    def watch(self, request):
+    def is_fatal(self, method, path):
         # The metadata of a lake table has random names.
-        name = re.sub(r"(/(metadata|manifest)/)[^/]*-[^/]*$", r"\1", request.head.split()[1])
+        name = re.sub(r"(/(metadata|manifest)/)[^/]*-[^/]*$", r"\1", path)
         with self.lock:
-            if request.method == "PUT" and self.process is not None and name not in self.seen:
-                self.seen.add(name)
-                if len(self.seen) > self.skipped:
-                    self.process.kill()
+            if method != "PUT" or not self.is_armed or name in self.seen:
+                return False
+            self.seen.add(name)
+            self.is_armed = len(self.seen) <= self.skipped
+            return not self.is_armed
 
     def run(self, *arguments, skipped=0):
         """Lets `skipped` different writes pass. Returns whether the command has ended by itself."""
-        self.skipped = skipped
         with self.lock:
+            self.skipped, self.is_armed = skipped, True
             self.process = subprocess.Popen([BINARY, *map(str, arguments)], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
         errors = self.process.communicate(timeout=120)[1]
-        status, self.process = self.process.returncode, None
+        status, self.is_armed = self.process.returncode, False
         assert status in (0, -9), errors.decode()
         return status == 0
 

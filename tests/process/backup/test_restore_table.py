@@ -189,11 +189,11 @@ def test_a_topic_brings_its_schemas(site, vault):
     key = registry.register("web.clicks-key", '["null", "Row"]', references=[{"name": "Row", "subject": "shared", "version": 1}])
     registry.register("unrelated-value", record("u"))
     take_copy(original, vault)
-    assert restore_table(original, "web_clicks", vault, "--as", "old")["subjects"] == "old-key, old-value"
+    assert restore_table(original, "web.clicks", vault, "--as", "old")["subjects"] == "old-key, old-value"
     assert (kafka.values("old"), registry.get("/subjects/old-value/versions/latest")["id"]) == ([b"a", b"b"], ids[1])
 
     server, kafka, registry = start("new")
-    restore_table(server, "web_clicks", vault)
+    restore_table(server, "web.clicks", vault)
     assert kafka.produce("web.clicks", [b"c"]) == [2]
     assert kafka.values("web.clicks") == [b"a", b"b", b"c"]
     assert registry.get("/subjects") == ["shared", "web.clicks-key", "web.clicks-value"]
@@ -204,9 +204,9 @@ def test_a_topic_brings_its_schemas(site, vault):
 
     server, kafka, registry = start("other")
     registry.register("own-value", record("z"))
-    expect(refused_table(server, "web_clicks", vault), "belongs to another schema", "--skip-schemas")
+    expect(refused_table(server, "web.clicks", vault), "belongs to another schema", "--skip-schemas")
     assert table_names(server) == []
-    restore_table(server, "web_clicks", vault, "--skip-schemas")
+    restore_table(server, "web.clicks", vault, "--skip-schemas")
     assert (kafka.values("web.clicks"), registry.get("/subjects")) == ([b"a", b"b"], ["own-value"])
 
 
@@ -265,7 +265,6 @@ def test_a_killed_restore_resumes_and_an_abandoned_one_is_deleted(make_server, m
         take_copy(server, minio.root("vault"))
         for name in ("resumed", "abandoned"):
             assert not relay.run(*restore_words(server, relay, "orders", name), skipped=len(relay.seen) + 3)
-        poll(lambda: minio.objects("prod/data/log/fluss/abandoned-") or minio.objects("prod/data/kv/fluss/abandoned-"), "no file")
         server.kill()
         shutil.rmtree(server.directory / "data")
         restore(server)
