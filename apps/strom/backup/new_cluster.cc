@@ -53,9 +53,9 @@ Result<backup::RestorePlan> NewCluster::fill(backup::RestoreRequest request, con
   backup::CopiedTables tables(source->vault(), source->checkpoint(), files, loop);
   backup::RestorePlan plan;
   plan.cluster = attempt.cluster;
-  const backup::Nodes nodes = STROM_TRY(backup::rebase_cluster(source->checkpoint(), request,
-                                                               STROM_TRY(roots_for_tables(options, files)),
-                                                               attempt.cluster, tables, plan.warnings));
+  backup::Nodes nodes = STROM_TRY(backup::rebase_cluster(source->checkpoint(), request,
+                                                         STROM_TRY(roots_for_tables(options, files)),
+                                                         attempt.cluster, tables, plan.warnings));
   plan.warnings.insert(plan.warnings.end(), tables.warnings().begin(), tables.warnings().end());
   plan.tables = STROM_TRY(tables.describe());
   STROM_TRY(wait_for([&] { return tables.skip_written(); }));
@@ -66,6 +66,10 @@ Result<backup::RestorePlan> NewCluster::fill(backup::RestoreRequest request, con
         "Put the files back, choose an earlier checkpoint with --at, or restore the rest with --accept-loss");
   }
   plan.warnings.insert(plan.warnings.end(), damage.begin(), damage.end());
+  // The verification has read the offsets files, which can change the lake nodes.
+  for (const auto& [path, data] : tables.nodes()) {
+    if (path.ends_with("/laketable")) nodes[path] = data;
+  }
   std::vector<model::LakeRebase> lakes = STROM_TRY(tables.lake_imports(attempt.cluster));
   STROM_TRY(source->import_lakes(options, files.root(), lakes, true));
   if (dry_run) return plan;

@@ -58,6 +58,23 @@ Status cut_tails(Nodes& nodes) {
   return {};
 }
 
+// Until the next commit, only the offsets of a dropped partition say that the lake has rows which the servers
+// lack. The restored offsets cannot name that partition, so the lake node records it now.
+Status note_dropped_partitions(const TableRebase& rebase, std::string_view old_offsets, Nodes& nodes) {
+  const auto is_dropped = [&](const auto& entry) {
+    return entry.second > model::Offset(0) && entry.first.partition &&
+           !rebase.target().partitions.contains(*entry.first.partition);
+  };
+  const auto old = STROM_TRY(model::LakeOffsetsFile::parse_json(old_offsets));
+  const auto stored = nodes.find(node_paths::lake_table(rebase.target().id));
+  if (stored == nodes.end() || std::ranges::none_of(old.offsets, is_dropped)) return {};
+  auto node = STROM_TRY(model::LakeTableNode::parse_json(stored->second));
+  if (node.latest() == nullptr) return {};
+  node.lake_only_since = std::max<int64_t>(model::offsets_file_number(node.latest()->tiered_file), 1);
+  stored->second = node.to_json();
+  return {};
+}
+
 }  // namespace
 
 Result<model::TableInfo> table_info_in(const Nodes& nodes, const model::TablePath& path) {
@@ -168,7 +185,8 @@ Task<Status> CopiedTables::load_document(Document document) {
   auto rebased = tables_[document.table].rebase.document(document.to, as_text(*content));
   if (!rebased.ok()) co_return make_error(kCode, "{} is invalid: {}", original, rebased.error().message);
   documents_[document.to] = *std::move(rebased);
-  co_return Status();
+  if (!document.to.ends_with(".offsets")) co_return Status();
+  co_return note_dropped_partitions(tables_[document.table].rebase, as_text(*content), nodes_);
 }
 
 Task<Status> CopiedTables::load_documents(std::vector<std::string>& damage) {

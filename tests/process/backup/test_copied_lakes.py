@@ -19,7 +19,6 @@ from other_engine import OtherEngine
 from restoring import ON_DEMAND, by_key, fingerprint, refused_restore, restore, rows, storage
 from sql_engines import SqlEngine
 
-pytestmark = pytest.mark.timeout(900)
 LIMIT_S = 90
 MAINTAINED = {"table.datalake.auto-compaction": "true", "table.datalake.auto-expire-snapshot": "true"}
 OWN_OPTIONS = {
@@ -46,6 +45,11 @@ class Site:
 
     def copy_to(self, vault):
         return json.loads(strom(self.server, "backup", "copy", vault, "--output", "json"))
+
+    def count_tables_with_lake_only_rows(self):
+        """A repair needs this record to tell that a rollback has lost a dropped partition."""
+        strom(self.server, "backup", "now")
+        return sum(b"lake_only_since" in file.read_bytes() for file in find(self.directory, "remote/strom/descriptors/table-*"))
 
     def lose(self):
         self.server.stop()
@@ -130,9 +134,8 @@ class LakeTable:
         assert lists and not any(path.exists() for path in lists)
 
 
-def tables_of_both_formats(site):
-    return [LakeTable(site, f"{lake_format}_{'keyed' if keyed else 'log'}", lake_format, keyed).round().leave_a_partition_to_the_lake()
-            for lake_format, keyed in [("iceberg", True), ("paimon", True), ("iceberg", False), ("paimon", False)]]
+def tables_of_both_formats(site, keyed=True):
+    return [LakeTable(site, lake_format, lake_format, keyed).round().leave_a_partition_to_the_lake() for lake_format in FORMATS]
 
 
 def inflated_blocks(avro):
@@ -149,10 +152,11 @@ def assert_not_named(old, warehouse):
         assert not any(f"{old}/".encode() in part for part in parts), path
 
 
-def test_a_cluster_is_restored_from_a_copy(make_server, tmp_path, engines):
+@pytest.mark.parametrize("keyed", [pytest.param(True, id="keyed"), pytest.param(False, id="log", marks=pytest.mark.full)])
+def test_a_cluster_is_restored_from_a_copy(make_server, tmp_path, engines, keyed):
     original, new = Site(make_server, tmp_path / "old"), Site(make_server, tmp_path / "new")
     original.server.start()
-    tables = [table.change() for table in tables_of_both_formats(original)]
+    tables = [table.change() for table in tables_of_both_formats(original, keyed)]
     empty = LakeTable(original, "empty", "iceberg", False)
     original.copy_to(tmp_path / "vault")
     assert original.copy_to(tmp_path / "vault")["copied_files"] == 0
@@ -167,6 +171,7 @@ def test_a_cluster_is_restored_from_a_copy(make_server, tmp_path, engines):
     for table in tables:
         table.site = new
         table.check_and_continue(engines)
+    assert new.count_tables_with_lake_only_rows() == len(tables)
     empty.site = new
     empty.round().check(engines)
 
@@ -191,6 +196,10 @@ def test_a_table_is_restored_beside_its_original(make_server, tmp_path, engines,
     table.name = "earlier"
     assert_not_named(location, site.warehouse)
     table.check_and_continue(engines)
+    assert site.count_tables_with_lake_only_rows() == 1
+    strom(site.server, "sql", "--write", "DELETE FROM earlier WHERE k = -1")
+    del table.rows[-1]
+    table.check(engines)
     strom(site.server, "table", "drop", "earlier", "--purge")
     assert not find(site.warehouse, "**/*.parquet")
 
@@ -222,11 +231,9 @@ def copied_bucket(make_server, tmp_path, make_tables, options=None):
 
 
 def test_a_copied_bucket_is_checked_and_relocated(make_server, tmp_path, engines):
-    copy, tables = copied_bucket(make_server, tmp_path, lambda site: [
-        LakeTable(site, lake_format, lake_format, True).round().leave_a_partition_to_the_lake() for lake_format in FORMATS])
+    copy, tables = copied_bucket(make_server, tmp_path, tables_of_both_formats)
     for table in tables:
-        (file,) = find(table.location, "**/p=c/*/*strom-*.parquet") if table.format == "iceberg" else find(
-            table.location, "p=c/*/data-*")
+        (file,) = find(table.location, "data/p=c/*/*.parquet") + find(table.location, "p=c/*/data-*")
         aside = file.rename(tmp_path / "aside")
         expect(refused_restore(copy.server, "--dry-run"), f"table fluss.{table.name}", file.name, "--accept-loss")
         aside.rename(file)
@@ -290,7 +297,7 @@ def test_a_shared_lake_table_is_spared_until_it_is_taken_over(make_server, tmp_p
     expect(restore(copy.server)["stderr"], "strom lake repair fluss.t --take-over --yes", "fluss.empty")
     assert fingerprint(tmp_path / "lake") == before
     copy.server.start()
-    for refused in (["table", "drop", "t", "--purge"], ["table", "drop", "empty", "--purge"], ["sql", "DELETE FROM t WHERE k = 1"]):
+    for refused in (["table", "drop", "t", "--purge"], ["table", "drop", "empty", "--purge"], ["sql", "--write", "DELETE FROM t WHERE k = 1"]):
         expect(failure(copy.server, *refused), "--take-over --yes")
     expect(strom(copy.server, "lake", "repair", "t", "--yes"), "add --take-over --yes")
     assert by_key(scan(copy.server, "t")) == by_key(table.rows.values())

@@ -3,6 +3,7 @@
 import pytest
 
 from rest_catalogs import CatalogSite, restore_a_keyed_table, store_and_tool, store_at
+from restoring import storage
 
 LOGINS = {
     "polaris": {"credential": "strom:client-secret", "scope": "PRINCIPAL_ROLE:ALL", "header.Polaris-Realm": "the-realm"},
@@ -18,7 +19,7 @@ def test_the_catalog_registers_a_restored_table(make_server, tmp_path, flavor):
     with store_and_tool(tmp_path) as (minio, tool):
         store = store_at(minio.endpoint)
         address = tool.send({"op": "start", "flavor": flavor, "store": store, "identities": {}})
-        server = make_server({"strom.backup.dir": str(tmp_path / "backup")})
+        server = make_server(storage(tmp_path))
         site = CatalogSite(server, tool, address, store, LOGINS[flavor])
         restore_a_keyed_table(site, tmp_path / "vault")
         assert any(line.startswith("200 DELETE") and "earlier" in line for line in site.mock("log")) == (flavor != "polaris")

@@ -6,6 +6,7 @@ import cli
 from catalog_servers import call, nessie, seaweedfs
 from lake import create_lake_table, sync
 from rest_catalogs import CatalogSite, restore_a_keyed_table, share_a_log_table, store_and_tool, store_at
+from restoring import storage
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
 NO_HISTORY = {"iceberg.history.expire.max-snapshot-age-ms": 0, "iceberg.history.expire.min-snapshots-to-keep": 1,
@@ -68,7 +69,7 @@ def test_nessie(services, make_server, tmp_path):
 def test_nessie_registers_a_restored_table(services, make_server, tmp_path):
     minio, tool = services
     with nessie(tmp_path, minio) as address:
-        server = make_server({"strom.backup.dir": str(tmp_path / "backup")})
+        server = make_server(storage(tmp_path))
         restore_a_keyed_table(CatalogSite(server, tool, address, store_at(minio.endpoint), {}), tmp_path / "vault")
 
 
