@@ -90,7 +90,7 @@ def test_an_invalid_group_creates_no_table(server):
         columns = ",".join([*COLUMNS, "flag BOOLEAN", "n INT NOT NULL"])
         assert reason in cli.failure(server, "table", "create", "t", "--column", columns, "--primary-key", "id", *arguments)
     assert "needs a primary-key table" in cli.failure(server, "table", "create", "t", "--column", ",".join(COLUMNS), *GROUPS)
-    assert cli.strom(server, "table", "list", "--output", "json") == ""
+    assert json.loads(cli.strom(server, "table", "list", "--output", "json")) == []
 
 
 @pytest.mark.parametrize(("settings", "warning"), [

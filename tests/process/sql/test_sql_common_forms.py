@@ -87,7 +87,7 @@ def test_a_time_transform_partitions_the_lake(server):
 def test_a_statement_creates_all_its_partitions_or_none(server):
     warned(server, "CREATE TABLE cities (city STRING) PARTITIONED BY (city); INSERT INTO cities VALUES ('0'), ('Oslo')")
     assert "need 19 new partitions" in refused(server, "INSERT INTO cities SELECT range FROM range(20)")
-    assert len(cli.strom(server, "partition", "list", "cities", "--output", "json").splitlines()) == 2
+    assert len(json.loads(cli.strom(server, "partition", "list", "cities", "--output", "json"))) == 2
     advice = re.search(r"regexp_replace\(.*\)", refused(server, "INSERT INTO cities VALUES ('New York')"))[0]
     row, _ = warned(server, f"""INSERT INTO cities SELECT {advice} FROM (VALUES ('New York')) v(value);
         INSERT INTO cities SELECT range FROM range(18); SELECT count(DISTINCT city), bool_or(city = 'New_York') FROM cities""")
