@@ -7,6 +7,7 @@ import contextlib
 import functools
 import json
 import pathlib
+import random
 import shutil
 import zlib
 
@@ -215,6 +216,31 @@ def test_a_dropped_table_is_restored_under_its_name(make_server, tmp_path, engin
     strom(site.server, "table", "restore", "t", *site.server.arguments(), "--from", tmp_path / "vault")
     strom(site.server, "table", "purge", "t")
     table.check_and_continue(engines)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("lake_format", FORMATS)
+def test_a_large_file_is_restored_between_buckets(make_server, minio, lake_format):
+    """A file of several parts passes from S3 through S3 to S3."""
+    original, new = (make_server({**minio.options(f"{name}/data"), "strom.backup.dir": minio.root(f"{name}/backup"), **ON_DEMAND})
+                     for name in ("old", "new"))
+    flags = [word for key, value in minio.options().items() if key.startswith("s3.") for word in ("-D", f"{key}={value}")]
+    create_lake_table(original.start(), "t", ["k INT", "v STRING", "p STRING"], "--partition-by", "p", "--buckets", 1,
+                      properties={"table.datalake.format": lake_format})
+    generator = random.Random(1)
+    written = [{"k": k, "v": generator.randbytes(50_000).hex(), "p": "a"} for k in range(200)]
+    write(original, "append", "t", written)
+    sync(original, "t")
+    strom(original, "partition", "drop", "t", "p=a")
+    strom(original, "backup", "copy", minio.root("vault"), *flags)
+    original.stop()
+    for key in minio.objects("old/"):
+        minio.request("DELETE", f"/{minio.bucket}/{key}")
+    restore(new, "--from", minio.root("vault"))
+    files = [key for key in minio.objects("new/data/warehouse") if key.endswith(".parquet")]
+    assert max(len(minio.request("GET", f"/{minio.bucket}/{key}")[1]) for key in files) > 8 << 20
+    assert by_key(scan(new.start(), "t", *flags)) == written
+    assert not minio.objects("old/")
 
 
 def copied_bucket(make_server, tmp_path, make_tables, options=None):
