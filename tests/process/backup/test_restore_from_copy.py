@@ -24,6 +24,7 @@ from sql_engines import SqlEngine
 from stores import Store
 
 full = pytest.mark.full
+pytestmark = pytest.mark.timeout(900)  # Every step of some cases starts several processes.
 
 
 @pytest.fixture
@@ -230,8 +231,8 @@ def test_a_cluster_is_restored_on_other_servers(site, tmp_path, servers):
 
     def start(cluster):
         cluster.start(cluster.coordinator, *cluster.tablets)
-        count = len(cluster.tablets)
-        poll(lambda: len(json.loads(strom(cluster, "cluster", "status", "--output", "json"))["tablet_servers"]) == count, "no servers")
+        count, status = len(cluster.tablets), ["cluster", "status", "--output", "json"]
+        poll(lambda: len(json.loads(strom(cluster, *status))["tablet_servers"]) == count, "a server has not registered")
         return cluster
 
     with contextlib.ExitStack() as stack:

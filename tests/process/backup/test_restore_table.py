@@ -29,6 +29,7 @@ from restoring import COLUMNS, fingerprint, restore, rows, storage, wait_until_g
 from short_writers import DAY_MS, set_clock
 
 full = pytest.mark.full
+pytestmark = pytest.mark.timeout(900)  # Every step of some cases starts several processes.
 
 
 @pytest.fixture

@@ -9,7 +9,7 @@ import pytest
 
 import ddl
 from cli import failure, strom, write
-from copy_restores import files_naming
+from copy_restores import files_naming, on_store
 from harness import expect, find, poll
 from lake import sync
 from restoring import BUSY, COLUMNS, ON_DEMAND, Tables, fingerprint, refused_restore, restore, rows, storage
@@ -18,7 +18,8 @@ from server import command
 from wire import crc32c
 
 LIMIT_S = 90
-CHURN = {**BUSY, **ON_DEMAND, "kv.snapshot.num-retained": 1, "strom.wal.consolidation-interval": "1s", "strom.drop.keep-time": "0s"}
+CHURN = {**BUSY, **ON_DEMAND, "kv.snapshot.num-retained": 1, "strom.wal.consolidation-interval": "1s"}
+CHURN["strom.drop.keep-time"] = "0s"
 PROMPT_DELETION = {"strom.backup.interval": "100ms"}
 LAKE = ["--set", "table.datalake.enabled=true", "--set", "table.datalake.auto-expire-snapshot=true"]
 ONE_SNAPSHOT = ["--set", "paimon.snapshot.num-retained.min=1", "--set", "paimon.snapshot.num-retained.max=1"]
@@ -33,7 +34,7 @@ class Sites:
 
     def server(self, directory, options=None, backup=True):
         prompt = PROMPT_DELETION if directory == self.copy else {}
-        return self.make_server({**storage(directory, backup), **CHURN, **prompt, "strom.drop.keep-time": "0s", **(options or {})})
+        return self.make_server({**storage(directory, backup), **CHURN, **prompt, **(options or {})})
 
     def take_copy(self, server):
         strom(server, "backup", "now")
@@ -143,11 +144,8 @@ RESPONSES = {"deleted": (404, "NoSuchBucket"), "denied": (403, "AccessDenied"), 
              "elsewhere": (301, "PermanentRedirect"), "silent": (503, "SlowDown")}
 
 
-@pytest.mark.parametrize("original", [name if name == "denied" else pytest.param(name, marks=pytest.mark.full) for name in RESPONSES])
+@pytest.mark.parametrize("original", [pytest.param(name, marks=[pytest.mark.full] * (name != "denied")) for name in RESPONSES])
 def test_a_copied_bucket_needs_nothing_from_the_original(make_server, minio, original):
-    def site(prefix):
-        return {**relay.options(), "remote.data.dir": minio.root(f"{prefix}/data"), "strom.backup.dir": minio.root(f"{prefix}/backup")}
-
     def fail(request):
         if not re.search(r"\bprod\b", request.head.split()[1]):
             return None
@@ -158,7 +156,7 @@ def test_a_copied_bucket_needs_nothing_from_the_original(make_server, minio, ori
 
     refused, ended = [], threading.Event()
     with RejectingRelay(minio) as relay:
-        server = make_server(site("prod") | CHURN).start()
+        server = make_server(on_store(relay, "prod") | CHURN).start()
         tables = Tables(server)
         tables.fill()
         poll(lambda: any(key.endswith("_METADATA") for key in minio.objects("prod/data/kv")), "no snapshot", LIMIT_S)
@@ -170,7 +168,7 @@ def test_a_copied_bucket_needs_nothing_from_the_original(make_server, minio, ori
             content = minio.request("GET", f"/{minio.bucket}/{key}")[1]
             assert minio.request("PUT", f"/{minio.bucket}/{key.replace('prod', 'copy', 1)}", body=content)[0] == 200
         relay.reject = fail
-        copy = make_server(site("copy") | CHURN | PROMPT_DELETION)
+        copy = make_server(on_store(relay, "copy") | CHURN | PROMPT_DELETION)
         for flags in (["--dry-run"], [], []):
             restore(copy, *flags)
         documents = [key for key in minio.objects("copy/data/kv") if key.endswith("_METADATA")]
@@ -185,9 +183,10 @@ def test_a_copied_bucket_needs_nothing_from_the_original(make_server, minio, ori
         for key in minio.objects("prod/data/strom/descriptors"):
             content = minio.request("GET", f"/{minio.bucket}/{key}")[1]
             minio.request("PUT", f"/{minio.bucket}/{key.replace('prod', 'bare', 1)}", body=content)
-        minio.request("PUT", f"/{minio.bucket}/bare/data/.strom_cluster", body=(copy.directory / "data/.strom_cluster").read_bytes())
+        marker = (copy.directory / "data/.strom_cluster").read_bytes()
+        minio.request("PUT", f"/{minio.bucket}/bare/data/.strom_cluster", body=marker)
         shared = {"strom.backup.dir": "", "datalake.paimon.warehouse": minio.root("prod/data/warehouse")}
-        expect(refused_restore(make_server(site("bare") | shared)), "also names", "--take-over")
+        expect(refused_restore(make_server(on_store(relay, "bare") | shared)), "also names", "--take-over")
         ended.set()
 
 
