@@ -168,7 +168,7 @@ def ingest_modes(connection, _):
 
 def large_frames(connection, _):
     """The connection of the manual takes a frame above the driver's default limit, and its table keeps its rows."""
-    import pandas  # noqa: PLC0415
+    import pandas
 
     large = pandas.DataFrame({"s": ["x" * 1000] * 20_000})
     with warnings.catch_warnings(), connect(**{"adbc.flight.sql.client_option.with_max_msg_size": str(64 << 20)}) as raised:
