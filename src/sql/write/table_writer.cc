@@ -3,6 +3,7 @@
 #include "client/append_writer.h"
 #include "client/upsert_writer.h"
 #include "sql/query_errors.h"
+#include "sql/write/completing_writer.h"
 
 namespace strom::sql {
 
@@ -71,6 +72,13 @@ Task<void> TableWriter::close() {
 }
 
 Status TableWriter::open() {
+  if (CompletingWriter::suits(plan_)) {
+    auto completer = std::make_unique<CompletingWriter>(control_, plan_);
+    if (STROM_TRY(completer->open())) {
+      completer_ = std::move(completer);
+      return {};
+    }
+  }
   return control_.run([this](Deadline until) { return connect(until); });
 }
 
@@ -85,6 +93,7 @@ Status TableWriter::copy_kept_columns(TableRows& rows) {
 }
 
 Status TableWriter::write(TableRows rows) {
+  if (completer_ != nullptr) return completer_->write(std::move(rows));
   STROM_CHECK(appender_ != nullptr || upserter_ != nullptr, "the writer is not open");
   STROM_TRY(control_.check_running());
   STROM_TRY(copy_kept_columns(rows));
@@ -92,6 +101,7 @@ Status TableWriter::write(TableRows rows) {
 }
 
 WriteOutcome TableWriter::finish(const Status& so_far) {
+  if (completer_ != nullptr) return std::exchange(completer_, nullptr)->finish(so_far);
   Status status = so_far;
   if (appender_ != nullptr || upserter_ != nullptr) {
     const Status flushed = control_.run(

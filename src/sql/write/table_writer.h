@@ -14,6 +14,8 @@ class UpsertWriter;
 
 namespace strom::sql {
 
+class CompletingWriter;
+
 // How long a cancelled statement waits for its buffered rows. The buffer is small enough for that to suffice.
 inline constexpr Millis kCancelGrace{1500};
 inline constexpr size_t kWriteBufferBytes = size_t{16} << 20;
@@ -42,7 +44,8 @@ class TableWriter {
   CurrentRows current_;
   std::unique_ptr<client::AppendWriter> appender_;
   std::unique_ptr<client::UpsertWriter> upserter_;
-  int64_t taken_ = 0;  // These two are set by close().
+  std::unique_ptr<CompletingWriter> completer_;  // If it is set, it does all the work.
+  int64_t taken_ = 0;                            // These two are set by close().
   int64_t written_ = 0;
 };
 

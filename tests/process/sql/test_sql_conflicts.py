@@ -134,6 +134,19 @@ def test_merge_engines(server, relay, make_table):
     assert versioned.first() == [(1, "d", 9)]
 
 
+def test_an_insert_keeps_a_concurrent_change_to_an_omitted_column(server, relay, make_table):
+    table = make_table([(1, "a", 1), (3, "a", 1), (4, "a", 1)],
+                       **{"table.merge-engine": "versioned", "table.merge-engine.versioned.ver-column": "n"})
+    relay.steps = [lambda: table.put([(1, "theirs", 2), (2, "new", 0), (3, "a", 9)])]
+    assert changed(server, f"INSERT INTO {table.name} (id, n) VALUES (1, 5), (2, 5), (3, 5), (4, 0), (1, 6), (5, 1)") == 6
+    assert sorted(table.first()) == [(1, "theirs", 6), (2, "new", 5), (3, "a", 9), (4, "a", 1), (5, None, 1)]
+    create = "CREATE TABLE strict (id INT PRIMARY KEY, state STRING, n INT NOT NULL) WITH ('bucket.num' = 1)"
+    sql.values(server, "--write", create)
+    relay.steps = [lambda: cli.write(server, "upsert", "strict", [{"id": 1, "state": "theirs", "n": 0}])]
+    assert changed(server, "INSERT INTO strict (id, n) VALUES (1, 2), (2, 1), (1, 1)") == 3
+    assert sql.values(server, "FROM strict ORDER BY id") == [(1, "theirs", 1), (2, None, 1)]
+
+
 def test_values_of_every_type_match_what_was_read(server, relay):
     values = ["true", "-1::TINYINT", "'nan'::DOUBLE", "'-0.0'::FLOAT", "1.5::DECIMAL(38, 9)", "''", "' NULL '", "'\\x00'::BLOB",
               "DATE '0001-01-01'", "TIME '01:02:03.004'", "TIMESTAMP_NS '1969-12-31 23:59:59.999999999'",
