@@ -4,6 +4,7 @@
 #include "client/conditional_writer.h"
 #include "client/lookuper.h"
 #include "client/row_tag.h"
+#include "model/sequence_groups.h"
 
 namespace strom::app {
 
@@ -45,6 +46,26 @@ Task<Result<bool>> apply_change(client::Connection* connection, const model::Tab
   co_return applied;
 }
 
+// Sequence groups skip a write that changes nothing, which is no conflict if its condition holds.
+Result<bool> is_stored_already(const UploadJob& job, const model::TableInfo& table,
+                               const format::RowValue& row, admin::Session& session) {
+  if (!job.if_exists || job.action == "delete" || !table.properties.contains(model::kSequenceGroupsKey))
+    return false;
+  const auto stored = STROM_TRY(
+      session.run([&](Deadline until) { return stored_row(&session.connection(), &table, &row, until); }));
+  if (!stored) return false;
+  const std::string tag = STROM_TRY(client::row_tag(table, *stored));
+  if (!job.if_match.empty() && !contains(job.if_match, tag)) return false;
+  const std::vector<model::Column>& columns = table.schema.columns();
+  for (size_t i = 0; i < columns.size(); ++i) {
+    const bool is_written = job.columns.empty()
+                                ? !contains(table.schema.auto_increment_columns(), columns[i].name)
+                                : contains(job.columns, columns[i].name);
+    if (is_written && row.fields[i] != stored->fields[i]) return false;
+  }
+  return true;
+}
+
 // The leader reports a write that it ignores like one whose condition does not hold.
 std::string_view other_cause(const UploadJob& job, const model::TableInfo& table) {
   if (job.action == "delete") {
@@ -79,9 +100,9 @@ Result<std::optional<std::string>> write_if_matching(const UploadJob& job, const
     }
   }
   const bool applied = STROM_TRY(session.run([&](Deadline until) {
-    return apply_change(&session.connection(), &table, std::move(options), std::move(change), until);
+    return apply_change(&session.connection(), &table, std::move(options), change, until);
   }));
-  if (applied) return Conflict();
+  if (applied || STROM_TRY(is_stored_already(job, table, change.row, session))) return Conflict();
   if (job.if_absent) return Conflict("a row with this key already exists");
   return Conflict(fmt::format("the row has just been changed or deleted{}", other_cause(job, table)));
 }

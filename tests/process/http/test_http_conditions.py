@@ -80,6 +80,17 @@ def test_the_leader_checks_what_the_lookup_has_seen(site):
     assert stored(server, table) == [{"k": 1, "v": "theirs", "n": 2}]
 
 
+def test_a_write_that_changes_no_sequence_group_is_no_conflict(site):
+    server, api, _ = site
+    table = new_table(server, "--column", "n INT", "--primary-key", "k", "--set", "fields.n.sequence-group=v")
+    row = {"k": 1, "v": "a", "n": 2}
+    assert write(api, table, row, ABSENT)[0] == 200
+    tag = matching(api, table)
+    assert [write(api, table, row, headers)[0] for headers in (tag, {"If-Match": "*"}, ABSENT)] == [200, 200, 412]
+    assert write(api, table, {"k": 1, "v": "late", "n": 1}, tag)[0] == 412
+    assert stored(server, table) == [row]
+
+
 def test_an_invalid_condition_writes_nothing(site):
     server, api, _ = site
     table, log, row = new_table(server, "--primary-key", "k"), new_table(server), {"k": 1, "v": "a"}
