@@ -9,6 +9,7 @@ import {
   Conflict,
   checkUnchanged,
   editWrite,
+  hasSequenceGroups,
   keyOf,
   mergeEngine,
   type Row,
@@ -144,6 +145,7 @@ export function EditRowForm({ table, row, onDone, onClose }: RowFormProps) {
           ? "Only the cells that you change are written."
           : "This table accepts only whole rows. Saving reads the row again, and writes it back unless it changes in between."}
         {mergeEngine(table) && " An edit that lowers the version is refused."}
+        {hasSequenceGroups(table) && " A sequence group keeps its values if you lower its sequence or leave it null."}
       </p>
       {fields}
     </ActionForm>

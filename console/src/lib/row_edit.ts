@@ -19,6 +19,7 @@ export const toRow = (columns: ResultColumn[], values: Cell[]): Row =>
   new Map(columns.map(({ name }, index) => [name, values[index] ?? null]));
 export const keyOf = (table: Schema, row: Row) => table.primary_key.map((name) => row.get(name) ?? "");
 export const mergeEngine = (table: Schema) => table.options["table.merge-engine"]?.toLowerCase();
+export const hasSequenceGroups = (table: Schema) => "table.sequence-groups" in table.options;
 
 /** The API truncates long values, and replaces invalid UTF-8. */
 const isInexact = (cell?: Cell) => isCut(cell) || !!cell?.includes("\uFFFD");
@@ -54,6 +55,7 @@ export const rowBody = (columns: Column[], row: Row) =>
 
 /** The server refuses a partial update with a merge engine other than aggregation, or a NOT NULL column outside the key. */
 export function updatesPartially(table: Schema): boolean {
+  if (hasSequenceGroups(table)) return false; // It also refuses one with part of a group.
   const allows = ({ name, nullable, auto_increment }: Column) =>
     !name.includes(",") && (nullable || auto_increment || table.primary_key.includes(name));
   return [undefined, "aggregation"].includes(mergeEngine(table)) && table.columns.every(allows);
