@@ -62,6 +62,9 @@ Result<std::string> TableRebase::file(std::string_view uri) const {
   }
   if (kind.empty()) return make_error(ErrorCode::kCorruptRecord, "{} is not a file of table {}", uri, path_);
   const std::string_view rest = std::string_view(path).substr(found + kind.size() + directory.size() + 3);
+  // The restored cluster deletes what its nodes and documents name.
+  if (fmt::format("/{}/", rest).contains("/../"))
+    return make_error(ErrorCode::kCorruptRecord, "{} is outside the directories of table {}", uri, path_);
   const std::string table = model::local_paths::table_dir(target_.path, target_.id);
   if (kind == "lake") return fmt::format("{}/lake/{}/{}", target_.lake_root, table, rest);
   const std::string_view first = rest.substr(0, rest.find('/'));

@@ -142,8 +142,9 @@ TEST(TableRebase, RefusesTheFilesOfOtherTablesAndPartitions) {
   const TablePlace place{{"d", "t"}, model::TableId(1), 5, "/a", "/a"};
   const TableRebase rebase = rebase_between(store_table(place, 0), place, place);
   EXPECT_EQ(rebase.file("log/d/t-1/0/s/0.log").value(), "/a/log/d/t-1/0/s/0.log");
-  for (const char* other : {"/a/log/d/t-12/0/s/0.log", "/a/log/e/t-1/0/s/0.log", "/a/blog/d/t-1/0/s/0.log",
-                            "/a/kv/d/t-1/x-p99/0/shared/x", ""}) {
+  for (const char* other :
+       {"/a/log/d/t-12/0/s/0.log", "/a/log/e/t-1/0/s/0.log", "/a/blog/d/t-1/0/s/0.log",
+        "/a/kv/d/t-1/x-p99/0/shared/x", "/a/kv/d/t-1/0/../../../../../x", "/a/lake/d/t-1/..", ""}) {
     EXPECT_EQ(rebase.file(other).code(), ErrorCode::kCorruptRecord) << other;
   }
   const model::TableBucket dropped{place.id, model::PartitionId(99), model::BucketId(0)};
