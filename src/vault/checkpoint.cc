@@ -45,6 +45,13 @@ bool stays_below(std::string_view path) {
   return !path.empty() && !path.contains('\0') && !fmt::format("/{}/", path).contains("/../");
 }
 
+// Expiry compares names, and deletes whole directories, so an object has one spelling and one depth.
+bool is_object_name(std::string_view name) {
+  const std::string closed = fmt::format("{}/", name);
+  return stays_below(name) && name.starts_with("files/") && std::ranges::count(name, '/') == 2 &&
+         !closed.contains("//") && !closed.contains("/./");
+}
+
 std::vector<File> files_in(const Document& parent) {
   std::vector<File> files;
   for (const Document& entry : parent.objects("files")) {
@@ -54,8 +61,7 @@ std::vector<File> files_in(const Document& parent) {
                           .crc32c = static_cast<uint32_t>(entry.int64("crc32c", {0, UINT32_MAX}))},
               .version = entry.int64("version")};
     if (!stays_below(file.path)) entry.reject("path", "expected a path without `..`");
-    if (!stays_below(file.object) || !file.object.starts_with("files/"))
-      entry.reject("object", "expected a path below files/");
+    if (!is_object_name(file.object)) entry.reject("object", "expected files/RUN/NUMBER");
     files.push_back(std::move(file));
   }
   return files;

@@ -45,7 +45,9 @@ TEST(CheckpointTest, RefusesEveryFlippedBitAndEveryTruncation) {
 TEST(CheckpointTest, RefusesPathsThatLeaveTheirDirectories) {
   for (const File& file :
        {File{"/r \xff%/../etc", "files/a/0", {}, 0}, File{"/elsewhere/x", "files/a/0", {}, 0},
-        File{"/r \xff%/x", "files/../../x", {}, 0}, File{"/r \xff%/x", "/etc/x", {}, 0}}) {
+        File{"/r \xff%/x", "files/../../x", {}, 0}, File{"/r \xff%/x", "/etc/x", {}, 0},
+        File{"/r \xff%/x", "files/./0", {}, 0}, File{"/r \xff%/x", "files//0", {}, 0},
+        File{"/r \xff%/x", "files/a/b/0", {}, 0}}) {
     Checkpoint checkpoint = sample_checkpoint();
     checkpoint.tables[0].files = {file};
     EXPECT_EQ(Checkpoint::parse(checkpoint.encode()).code(), ErrorCode::kCorruptRecord) << file.object;

@@ -177,8 +177,9 @@ Task<Result<Expired>> Run::expire(const Checkpoint& committed, Millis keep) {
   STROM_CO_TRY(co_await remove_files(std::move(notes_)));
   Expired expired;
   std::vector<Timestamp> kept;
+  // The age counts from the recovery point, because one misnamed file can raise the time by years.
   for (const Timestamp time : checkpoints_) {
-    if (committed.time.value - time.value <= keep.count()) {
+    if (keep.count() > 0 && committed.recovery_point.value - time.value <= keep.count()) {
       kept.push_back(time);
       continue;
     }
