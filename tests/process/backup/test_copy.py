@@ -5,10 +5,12 @@ import os
 import pty
 import shutil
 import subprocess
+import time
 
 import pytest
 
 import secured
+import wire
 from backup_copies import GatedVault, RunningCopy, checkpoints, copy, restored, verify
 from cli import failure, scan, strom, write
 from diskless_site import DISKLESS
@@ -25,6 +27,7 @@ from status_api import await_green, await_issue, metric
 from topic_ingest import numbered, numbers
 
 SNAPSHOTS = {"kv.snapshot.interval": "100ms"}
+BACKUP_HOLD, TAKE, RELEASE = 20073, 0, 3
 
 
 def await_snapshots(directory):
@@ -101,6 +104,16 @@ def test_old_checkpoints_expire_and_then_their_files(make_server, tmp_path):
     assert verify(vault)[0] == ["ok"]
 
 
+def test_a_checkpoint_named_after_the_future_expires_no_other(make_server, tmp_path):
+    vault = tmp_path / "vault"
+    server = make_server({**storage(tmp_path), **ON_DEMAND}).start()
+    copy(server, vault)
+    (real,) = find(vault, "checkpoints/*.checkpoint")
+    shutil.copy(real, real.with_stem(f"{real.stem}0"))
+    assert (copy(server, vault)["expired_checkpoints"], real.exists()) == (0, True)
+    assert copy(server, vault, "--keep", "0s")["expired_checkpoints"] == 3
+
+
 def test_the_next_copy_repairs_what_verify_has_found(make_server, tmp_path):
     vault = tmp_path / "vault"
     server = make_server({**storage(tmp_path), **ON_DEMAND}).start()
@@ -142,8 +155,8 @@ def test_a_reused_file_name_leaves_older_checkpoints_alone(make_server, tmp_path
         times.append(copy(server, vault)["checkpoint"])
         server.stop()
     assert [path.read_bytes().count(b"snap-0/_METADATA") for path in find(vault, "checkpoints/*")] == [2, 2]
-    for version, time in enumerate(times, 1):
-        assert by_key(scan(restored(make_server, vault, "--at", time).start(), "t")) == rows(0, 5, version)
+    for version, at in enumerate(times, 1):
+        assert by_key(scan(restored(make_server, vault, "--at", at).start(), "t")) == rows(0, 5, version)
 
 
 def test_refuses_unsafe_destinations(make_server, tmp_path):
@@ -223,6 +236,26 @@ def test_scheduled_copies_need_no_login_and_report_failures(make_server, tmp_pat
     erin = secured.User(new, "erin")
     assert by_key(erin.rows("scan", "t")) == rows(0, 3)
     expect(erin.failure("table", "drop", "t"), "not authorized")
+
+
+def test_health_shows_a_copy_that_is_overdue(make_server, tmp_path):
+    """The last copy is four hours old, and the next one has the hold but does not end."""
+    vault = tmp_path / "vault"
+    server = make_server({**storage(tmp_path), **ON_DEMAND, "strom.backup.copy.hold-timeout": "1h"}).start()
+
+    def hold(action, fields=b""):
+        with server.client() as client:
+            client.call(BACKUP_HOLD, wire.number(1, action) + wire.number(2, 1) + wire.text(3, str(vault)) + fields)
+
+    hold(TAKE)
+    hold(RELEASE, wire.number(4, (time.time() - 4 * 3600) * 1000))
+    hold(TAKE)
+    server.stop()
+    server.with_options({"strom.backup.copy.dir": vault}).start()
+    await_issue(server, "backup_copy_overdue", f"the newest copy in {vault} is 24")
+    hold(RELEASE)
+    await_green(server)
+    assert len(checkpoints(vault)) == 1
 
 
 @pytest.mark.full

@@ -13,8 +13,9 @@ from s3_relay import RecordingRelay
 from secured import SECURED, User, UserApi, start
 from server import ROOT
 from snapshot_steps import QUICK, ROWS, new_table, wait_for_snapshot
-from test_s3_tokens import GET_TOKEN, keys_of
+from test_s3_tokens import GET_TOKEN, SECURITY_TOKEN_EXCEPTION, keys_of
 from tiering import ONE_LOCAL, TIERING, append, assert_whole, wait_until_tiered
+from wire import ServerError
 
 AUTHORIZATION = 48
 DOWNLOAD = {**TIERING, "strom.remote.read-through": "false"}
@@ -95,6 +96,30 @@ def test_special_names_do_not_widen_a_token(make_server, minio, root):
     plant(minio, f"{root}/log/db/t-2/x", "aXYb/log/log/t-1/x", f"{root}/kv/log2/t-3/x")
     found = readable(minio, token(server, "alice"))
     assert found == own or ("*" in root and not found)  # MinIO does not know IAM's escapes, and then denies
+
+
+def test_no_token_is_issued_while_it_would_cover_a_backup_or_its_copies(make_server, minio):
+    directories = {"strom.backup.dir": "backup", "strom.backup.copy.dir": "vault"}
+    options = {key: minio.root(f"{parent}/prod") for key, parent in directories.items()}
+    server = start(make_server(SECURED | minio.options() | options))
+    admin = User(server, "admin")
+    admin.grant("alice", "read", "--cluster")
+
+    def complaint():
+        try:
+            token(server, "alice")
+        except ServerError as error:
+            if error.code != SECURITY_TOKEN_EXCEPTION:
+                raise
+            return error.message
+        return ""
+
+    assert complaint() == ""
+    for key, parent in directories.items():
+        admin.strom("cluster", "config", "--set", f"datalake.iceberg.warehouse={minio.root(parent)}")
+        poll(lambda key=key: f"while {key} is inside" in complaint(), f"a token covers {key}")
+    admin.strom("cluster", "config", "--set", f"datalake.iceberg.warehouse={minio.root('lake')}")
+    poll(lambda: complaint() == "", "no token is issued")
 
 
 def tiered_log(server):
