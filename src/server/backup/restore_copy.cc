@@ -16,6 +16,7 @@
 #include "server/backup/descriptor_files.h"
 #include "server/backup/directory.h"
 #include "server/storage/original_roots.h"
+#include "vault/vault.h"
 
 namespace strom::server::backup {
 
@@ -104,7 +105,8 @@ Task<Status> Separation::check_not_shared(const Locations& roots,
         ErrorCode::kInvalidConfig,
         "remote.data.dir {} is a copy, but the configuration also names {}, where the original cluster keeps "
         "its files. Nothing was changed. Set remote.data.dirs, strom.backup.dir and the lake's warehouse to "
-        "copies too, or add --take-over if the original will never run again",
+        "copies too, and any strom.backup.copy.dir to a new directory, or add --take-over if the original "
+        "will never run again",
         request_.remote_roots.front(), fmt::join(shared, " and "));
   }
   co_return Status();
@@ -203,6 +205,9 @@ std::vector<std::string> written_locations(const Options& options, const fs::Fil
   const auto roots = remote_roots(options, files);
   std::vector<std::string> locations = roots.ok() ? *roots : std::vector{files.root()};
   if (!options.get(option::kBackupDir).empty()) locations.push_back(options.get(option::kBackupDir));
+  // Two clusters with one ID would expire each other's files there.
+  if (const std::string& copies = options.get(option::kBackupCopyDir); !copies.empty())
+    locations.push_back(vault::Address::parse(copies).directory);
   for (std::string& directory : locations) directory = canonical_location(files, directory);
   for (const auto& [format, lake] : lake_locations(options, files)) locations.push_back(lake);
   return locations;

@@ -115,6 +115,15 @@ def test_retention_and_drops_spare_the_original(sites, source, release):
     sites.assert_original_is_unchanged()
 
 
+def test_a_copy_may_not_share_the_directory_of_scheduled_copies(sites, tmp_path):
+    vault = tmp_path / "vault"
+    sites.take_copy(sites.server(sites.original, {"strom.backup.copy.dir": vault}).start())
+    copy = sites.server(sites.copy, {"strom.backup.copy.dir": vault})
+    expect(refused_restore(copy), f"also names {vault}, where the original")
+    restore(copy.with_options({"strom.backup.copy.dir": tmp_path / "own"}))
+    expect(copy.with_options({"strom.backup.copy.dir": vault}).refusal(), f"keeps its files in {vault}")
+
+
 def test_a_copy_inside_the_original_prefix_of_an_object_store(make_server, minio):
     def objects(prefix):
         return {key: minio.request("GET", f"/{minio.bucket}/{key}")[1] for key in minio.objects(prefix)}
