@@ -87,7 +87,8 @@ fs::TokenScope token_scope(const ReadableData& data, const StorageLayout& layout
   for (const auto& table : data.tables) {
     // With the ID, because a pattern for any ID of table `t` would also match table `t-1`.
     add(model::local_paths::table_dir(table->path, table->table_id), table->has_primary_key());
-    if (table->options.lake_format)
+    // A table that has never had a lake leaves a dropped table's files in the directory of its name.
+    if (table->options.lake_format && table->properties.contains(model::kLakeEnabledKey))
       add_lake_directory(scope, layout, *table->options.lake_format,
                          model::lake_path(table->path, table->properties));
   }
