@@ -5,6 +5,7 @@
 #include "coordinator/lake/lake.h"
 #include "coordinator/lake/rules.h"
 #include "coordinator/lake/snapshot_reader.h"
+#include "coordinator/reservations.h"
 #include "model/lake_path.h"
 #include "model/lake_rebase.h"
 
@@ -156,6 +157,11 @@ Task<Result<std::optional<TableId>>> Lake::purge_orphan(TablePath path, std::opt
   if (!config.unavailable().empty() || !path.validate().ok()) co_return purged;
   const auto deadline = catalog_deadline();
   const auto turn = co_await catalog_.next();
+  // The lake table of a running restore has no table yet either, so only its ID selects it.
+  const Reservations restores =
+      reservations_of(coordinator_.state(), coordinator_.settings(),
+                      ReserveTable{path, "", 0, model::kNoTimestamp}, model::kNoTimestamp);
+  if (!table && !restores.others.empty()) co_return purged;
   for (const model::LakeFormat format : {model::LakeFormat::kPaimon, model::LakeFormat::kIceberg}) {
     if (!config.cluster_format().empty() && config.cluster_format() != to_string(format)) continue;
     STROM_CO_TRY(co_await coordinator_.permit_release(deadline));
