@@ -282,6 +282,27 @@ def test_a_killed_restore_resumes_and_an_abandoned_one_is_deleted(make_server, m
 
 
 @full
+def test_a_purge_spares_the_lake_table_of_an_unfinished_restore(make_server, minio):
+    with Interrupter(minio) as relay:
+        server = start_on_store(make_server, relay)
+        table = Table("paimon").populate(server)
+        take_copy(server, minio.root("vault"))
+
+        def copied():
+            return {key for key in minio.objects("prod/data/warehouse") if "/again/" in key}
+
+        relay.is_fatal = lambda method, path: method == "PUT" and path.endswith(".parquet")
+        assert not relay.run(*restore_words(server, relay, "paimon", "again"))
+        del relay.is_fatal
+        before = copied()
+        assert any(key.endswith(".parquet") for key in before)
+        expect(failure(server, "table", "purge", "again"), "not found")
+        assert copied() >= before
+        assert relay.run(*restore_words(server, relay, "paimon", "again"), skipped=10**6)
+        table.copy("again").check_and_continue(server, "--config", config_of(server))
+
+
+@full
 @pytest.mark.parametrize("kind", ["paimon", "iceberg"])
 def test_a_restore_replaces_an_interrupted_one_of_another_checkpoint(make_server, minio, kind):
     with Interrupter(minio) as relay:

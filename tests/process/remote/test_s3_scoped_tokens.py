@@ -86,6 +86,19 @@ def test_a_token_reads_the_files_of_its_tables_and_nothing_else(make_server, min
             assert minio.request(method, f"/strom/{path}", keys=keys)[0] == 403
 
 
+@pytest.mark.needs_minio("access policies")
+def test_a_token_for_a_table_without_a_lake_does_not_read_a_dropped_tables_lake(make_server, minio):
+    server = start(make_server(SECURED | minio.options() | {"datalake.format": "iceberg"}))
+    admin = User(server, "admin")
+    admin.fill("t", [{"k": 1, "v": "old"}], "--set", "table.datalake.enabled=true")
+    admin.strom("table", "drop", "t")
+    admin.fill("t", [{"k": 1, "v": "new"}])
+    admin.grant("alice", "read", "--table", "t")
+    lake = set(minio.objects("root/warehouse/fluss/t/"))
+    assert lake
+    assert not readable(minio, token(server, "alice")) & lake
+
+
 @pytest.mark.parametrize("root", ["aéb", "a*?b"])
 @pytest.mark.needs_minio("access policies")
 def test_special_names_do_not_widen_a_token(make_server, minio, root):
