@@ -175,7 +175,7 @@ Task<rpc::Response> guard_lake_removal(GuardedCall call) {
     co_return co_await call.pass();
   if (request.has_predicate()) {
     STROM_CO_TRY(call.require(resource, auth::Operation::kRead));
-  } else if (!request.has_partition()) {
+  } else if (request.partition().empty()) {  // The empty name matches all rows of an unpartitioned table.
     const auto read = [path = table_path(request.table_path())](Home& home) {
       return read_table(home.metastore, path);
     };

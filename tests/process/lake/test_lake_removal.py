@@ -258,7 +258,7 @@ def test_a_predicate_needs_read_and_a_whole_log_needs_drop(make_server, tmp_path
         return {user for user, code in codes.items() if not code}
 
     is_null = blob(5, number(1, 0) + blob(2, number(1, 6) + number(2, 0)))
-    assert allowed("log") == {"owner"}
+    assert allowed("log") == allowed("log", text(7, "")) == {"owner"}
     assert allowed("log", is_null) == allowed("keyed", is_null) == {"editor"}
     assert allowed("keyed") == allowed("log", text(7, "a")) == {"writer", "editor", "owner"}
 
