@@ -105,6 +105,8 @@ class Overwrite {
       STROM_TRY(check_partition(targets.back()));
     }
     if (!statement_.head.overwrite) return {};
+    // The table may have been altered, or have lost its worker, during the query.
+    if (removal_) STROM_TRY(check_removal(context_, *removal_));
     std::vector<client::PartitionInfo> old;
     if (!spec_.entries.empty()) {
       auto listed = source_.ask(&client::Admin::list_partitions, table_.path, spec_);

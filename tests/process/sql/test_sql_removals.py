@@ -2,8 +2,10 @@
 
 import itertools
 import json
+import os
 import struct
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -237,6 +239,23 @@ def test_a_refused_statement_changes_nothing(site):
         assert reason in site.refused(statement), statement
     assert "without --no-lake" in site.refused(f"TRUNCATE {table}", "--no-lake")
     assert site.keys(table) == site.keys(plain) == [1, 2, 3, 4]
+
+
+@one_format_by_default
+def test_an_overwrite_keeps_the_old_rows_if_the_table_is_altered_during_its_query(site, tmp_path):
+    table = site.days(keyed=False)
+    os.mkfifo(pipe := tmp_path / "rows")
+    statement = f"""INSERT OVERWRITE {table} PARTITION (day = 'd1')
+                    FROM read_csv('{pipe}', columns = {{k: 'INT', v: 'VARCHAR'}}, auto_detect = false,
+                                  buffer_size = 65536, max_line_size = 4096)"""
+    with ThreadPoolExecutor() as pool:
+        refusal = pool.submit(site.refused, statement)
+        with pipe.open("w") as rows:
+            # This exceeds all buffers, so the statement has begun to stage rows when the write returns.
+            rows.write(f"5,{'x' * 500}\n" * 30_000)
+            site.write(f"ALTER TABLE {table} ADD COLUMN extra INT")
+        assert "columns have changed" in refusal.result()
+    assert site.keys(table) == [1, 2, 3, 4]
 
 
 @pytest.mark.full
