@@ -40,7 +40,8 @@ def run_script(target, statements, *arguments):
     done = cli.run(target, "sql", "--output", "json", *arguments, stdin=script)
     outputs = done.stdout.split(END)[:-1]
     failed = f"\nin: {statements[len(outputs)]}" if len(outputs) < len(statements) else ""
-    assert (done.returncode, done.stderr) == (0, ""), f"strom sql exited with {done.returncode}: {done.stderr}{failed}"
+    warnings = sql.NOTICES.sub("", done.stderr)
+    assert (done.returncode, warnings) == (0, ""), f"strom sql exited with {done.returncode}: {done.stderr}{failed}"
     return [[list(json.loads(line).values()) for line in output.split("\n") if line] for output in outputs]
 
 

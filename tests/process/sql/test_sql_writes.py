@@ -99,9 +99,11 @@ def test_random_writes_match_a_temporary_table(server, constraint):
 
 
 def test_the_last_row_of_a_key_wins(server):
-    assert run(server, """CREATE TABLE latest (PRIMARY KEY (k)) DISTRIBUTED INTO 2 BUCKETS AS
-                              SELECT range % 3 AS k, range AS n FROM range(20000) ORDER BY n DESC;
-                          INSERT INTO latest VALUES (7, 1), (7, 2)""") == [(20000,), (2,)]
+    done = cli.run(server, "sql", "--write", "--output", "csv", """CREATE TABLE latest (PRIMARY KEY (k))
+        DISTRIBUTED INTO 2 BUCKETS AS SELECT range % 3 AS k, range AS n FROM range(20000) ORDER BY n DESC""")
+    assert (done.returncode, done.stdout) == (0, "Count\n20000\n")
+    assert "keeps only 3 of them" in done.stderr
+    assert run(server, "INSERT INTO latest VALUES (7, 1), (7, 2)") == [(2,)]
     assert stored(server, "latest") == [(0, 0), (1, 1), (2, 2), (7, 2)]
 
 
@@ -286,7 +288,7 @@ def test_a_failed_script_names_the_statement_and_what_came_before(server):
     alone = refused(server, "INSERT INTO scripted VALUES ('one')")
     assert "Statement" not in alone
     assert "round or cast" not in alone
-    assert "round or cast" in refused(server, "CREATE TABLE narrow (f FLOAT); INSERT INTO narrow VALUES (0.1::DOUBLE / 3)")
+    assert "round or cast" in refused(server, "CREATE TABLE narrow (f FLOAT); INSERT INTO narrow VALUES (1e-300::DOUBLE)")
 
 
 def test_a_condition_on_timestamp_warns_of_rows_without_one(server):
@@ -363,7 +365,8 @@ def test_rows_in_the_lake(server, lake_format):
                     WITH ('table.datalake.enabled' = true, 'table.datalake.format' = '{lake_format}')
                     AS SELECT range AS k, 'p' || range % 2 AS p, 0 AS v FROM range(6)""")
     lake.sync(server, table)
-    assert run(server, f"ALTER TABLE {table} DROP PARTITION (p = 'p0'); DELETE FROM {table} WHERE k = 1") == [(1,)]
+    assert "the lake keeps 3 rows" in cli.run(server, "sql", "--write", f"ALTER TABLE {table} DROP PARTITION (p = 'p0')").stderr
+    assert run(server, f"DELETE FROM {table} WHERE k = 1") == [(1,)]
     assert "only in the lake" in refused(server, f"UPDATE {table} SET v = 1")
     assert sql.values(server, "--write", "--no-lake", f"UPDATE {table} SET v = 2") == [(2,)]
     assert sql.values(server, f"SELECT k, v FROM {table} ORDER BY k") == [(0, 0), (2, 0), (3, 2), (4, 0), (5, 2)]
