@@ -51,7 +51,8 @@ def test_types_that_strom_lacks_keep_their_values(server):
 
 def test_intervals_and_rounded_numbers_are_those_of_duckdb(server):
     row, said = warned(server, """SELECT setseed(0.5); CREATE TEMP TABLE given AS SELECT range AS id,
-            to_months((random() * 60 - 30)::INT) + to_days(range % 5 - 2) + to_microseconds((range % 3 - 1) * range * 250_001) AS i,
+            to_months((random() * 60 - 30)::INT) + to_days(range % 5 - 2)
+                + to_microseconds((range % 3 - 1) * range * 250_001) AS i,
             ((random() - 0.5) * 200)::DECIMAL(8, 3) * 1.07 AS d, (range - 500) * 0.005 AS tie FROM range(1000);
         CREATE TABLE computed (id INT PRIMARY KEY, i INTERVAL, d DECIMAL(8, 2), tie DECIMAL(8, 2), f FLOAT);
         INSERT INTO computed SELECT *, id / 3 FROM given;
@@ -98,7 +99,8 @@ def test_a_new_table_reports_its_expiry_and_duplicate_keys(server, tmp_path):
     (tmp_path / "keys.csv").write_text("k,p\n" + "".join(f"{n % 2},a\n" for n in range(10)))
     from_file = ["--from", tmp_path / "keys.csv"]
     row, said = warned(server, "CREATE TABLE twice (PRIMARY KEY (k)) AS SELECT range % 2 AS k FROM range(10)")
-    assert (row, said) == ((10,), "warning: the 10 rows have duplicate primary keys, so fluss.twice keeps only 2 of them, one per key\n")
+    assert row == (10,)
+    assert said == "warning: the 10 rows have duplicate primary keys, so fluss.twice keeps only 2 of them, one per key\n"
     said = cli.run(server, "table", "create", "loaded", *from_file, "--primary-key", "k,p", "--partition-by", "p").stderr
     assert "keeps only 2 of them" in said
     assert "expire" not in said

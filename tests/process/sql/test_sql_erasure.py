@@ -17,7 +17,8 @@ QUICK = {"log.retention.check-interval": "100ms", "log.retention.roll-active-seg
          "remote.log.task-interval-duration": "100ms", "kv.snapshot.interval": "100ms", "strom.backup.interval": "100ms",
          "strom.backup.max-lag": "200ms"}
 OPTIONS = "WITH ('table.datalake.enabled' = true, 'table.log.arrow.compression.type' = 'none')"
-SNAPSHOT_AGE = {"iceberg": "'iceberg.history.expire.max-snapshot-age-ms' = 1", "paimon": "'paimon.snapshot.time-retained' = '1ms'"}
+SNAPSHOT_AGE = {"iceberg": "'iceberg.history.expire.max-snapshot-age-ms' = 1",
+                "paimon": "'paimon.snapshot.time-retained' = '1ms'"}
 
 
 def holders(server):
