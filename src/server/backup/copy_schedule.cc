@@ -105,9 +105,13 @@ void CopySchedule::add_issues(proto::GetClusterStatusResponse& response) const {
   if (!outcome_.ok()) {
     add_issue(response, Severity::kYellow, "backup_copy_failing",
               fmt::format("copies of the backup fail, and {}: {}", state, outcome_.error().message));
-  } else if (passed && (*passed - kCopyGrace) / 3 > interval_) {
-    add_issue(response, Severity::kYellow, "backup_copy_overdue", state);
+    return;
   }
+  // A first copy that hangs is as old as its hold.
+  const std::optional<CopyRecord>& holder = hold_.holder();
+  const Millis waited = passed.value_or(holder ? Millis(home_.now().value - holder->time.value) : Millis(0));
+  if ((waited - kCopyGrace) / 3 > interval_)
+    add_issue(response, Severity::kYellow, "backup_copy_overdue", state);
 }
 
 }  // namespace strom::server::backup

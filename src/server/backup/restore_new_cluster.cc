@@ -97,8 +97,10 @@ Task<Status> check_target(fs::FileSystem& files, async::EventLoop& loop, const R
     written.push_back(canonical_location(files, directory));
   for (const std::string& location : written) {
     if (vault::is_within(location, canonical_location(files, copy_root)))
-      co_return make_error(ErrorCode::kInvalidConfig, "{} is inside the copy; choose another location",
-                           location);
+      co_return make_error(
+          ErrorCode::kInvalidConfig,
+          "{} is inside the copy; give the new cluster other directories, also for strom.backup.copy.dir",
+          location);
   }
   std::vector<std::string> roots = request.remote_roots;
   if (!request.backup_root.empty()) roots.push_back(request.backup_root);
