@@ -107,6 +107,10 @@ class Overwrite {
     if (!statement_.head.overwrite) return {};
     // The table may have been altered, or have lost its worker, during the query.
     if (removal_) STROM_TRY(check_removal(context_, *removal_));
+    const auto current = source_.ask(&client::Admin::table, table_.path);
+    if (!current.ok()) return write_failure(current.error());
+    if (current->table_id != table_.table_id || current->schema_id != table_.schema_id)
+      return make_error(kQueryFailed, "table {} was altered or recreated during the statement", table_.path);
     std::vector<client::PartitionInfo> old;
     if (!spec_.entries.empty()) {
       auto listed = source_.ask(&client::Admin::list_partitions, table_.path, spec_);

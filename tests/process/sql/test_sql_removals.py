@@ -258,6 +258,21 @@ def test_an_overwrite_keeps_the_old_rows_if_the_table_is_altered_during_its_quer
     assert site.keys(table) == [1, 2, 3, 4]
 
 
+def test_an_overwrite_spares_a_table_that_took_the_name_during_its_query(server, tmp_path):
+    create = "CREATE TABLE plain (v VARCHAR, day VARCHAR) PARTITIONED BY (day); INSERT INTO plain VALUES ('kept', 'd1')"
+    sql.values(server, "--write", create)
+    os.mkfifo(pipe := tmp_path / "rows")
+    statement = f"""INSERT OVERWRITE plain PARTITION (day = 'd1') FROM read_csv('{pipe}', columns = {{v: 'VARCHAR'}},
+                    auto_detect = false, buffer_size = 65536, max_line_size = 4096)"""
+    with ThreadPoolExecutor() as pool:
+        refusal = pool.submit(cli.failure, server, "sql", "--write", statement)
+        with pipe.open("w") as rows:
+            rows.write(f"{'x' * 500}\n" * 30_000)
+            sql.values(server, "--write", f"DROP TABLE plain; {create}")
+        assert "altered or recreated" in refusal.result()
+    assert sql.values(server, "SELECT v FROM plain") == [("kept",)]
+
+
 @pytest.mark.full
 @both_kinds
 def test_nothing_changes_unless_a_worker_can_remove_the_rows(site, make_server, keyed):
