@@ -255,6 +255,12 @@ Plan plan_undrop_table(const State& state, const Settings& settings, const Undro
   }
   const DroppedState& dropped = found->second;
   const TablePath& path = dropped.entry.path;
+  // Once the other table is dropped, it is the latest of that name.
+  if (state.find_table(path) != nullptr) {
+    return refuse_attachment(make_error(
+        ErrorCode::kTableAlreadyExist,
+        "table {0} already exists; drop it, and run `strom table undrop {0} --id {1}`", path, event.table));
+  }
   if (const Status free = check_names_are_free(state, dropped.table); !free.ok())
     return refuse_attachment(free.error());
   const auto risk = undrop_risk(state, dropped);

@@ -127,7 +127,8 @@ void TableReplacement::commit() const {
   if (!tables.ok()) return;
   const auto old = std::ranges::find(*tables, old_id_, &client::DroppedTable::id);
   const client::DroppedTable entry = old != tables->end() ? *old : client::DroppedTable{path_, old_id_, {}};
-  const std::string undo = fmt::format("DROP TABLE and then UNDROP TABLE with ID {}", old_id_);
+  const std::string undo = fmt::format(R"(`DROP TABLE "{0}"."{1}"; UNDROP TABLE "{0}"."{1}" ID {2}`)",
+                                       path_.database, path_.table, old_id_);
   print_notices(*source_, admin::drop_notices({.tables = {entry}}, false, undo));
 }
 

@@ -1,6 +1,7 @@
 // Parses INSERT, UPDATE and DELETE after the table's name.
 #include <algorithm>
 
+#include "base/strings.h"
 #include "base/text_cursor.h"
 #include "sql/query_errors.h"
 #include "sql/write/statement_parts.h"
@@ -187,8 +188,14 @@ Result<ChangeStatement> parse_delete(SqlCursor& in) {
   ChangeStatement removal;
   const auto take_purge = [&] { return in.peek(1).kind == Lexeme::Kind::kEnd && in.take("PURGE"); };
   removal.purge = take_purge();
+  const bool purge_is_early = in.next_is("PURGE WHERE");
   STROM_TRY(take_alias(in, removal));
   STROM_TRY(take_selection(in, "USING", removal));
+  // An alias of that name which the condition never uses is the keyword.
+  if (purge_is_early && !to_lower(removal.condition).contains("purge")) {
+    removal.alias.reset();
+    removal.purge = true;
+  }
   removal.purge = removal.purge || take_purge() || take_final_purge(removal.condition);
   return removal;
 }

@@ -149,7 +149,8 @@ void warn_of_kept_rows(StatementContext& context, const TableInfo& table, const 
   if (rows.ok() && *rows == 0) return;
   const std::string kept =
       !rows.ok() || *rows < 0 ? "the tiered rows" : fmt::format("{} {}", *rows, *rows == 1 ? "row" : "rows");
-  warn_of_removal(source, fmt::format("the lake keeps {} of partition {} of {}, which queries still return; "
+  warn_of_removal(source, fmt::format("the lake keeps {} of partition {} of {} as last tiered, without later "
+                                      "updates and deletes, and queries still return them; "
                                       "to remove them, add PURGE to the statement",
                                       kept, spec.to_string(), table.path));
 }

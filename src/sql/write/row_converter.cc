@@ -8,6 +8,7 @@
 #include "base/contains.h"
 #include "base/display_text.h"
 #include "model/names.h"
+#include "model/sequence_groups.h"
 #include "sql/query_errors.h"
 #include "sql/write/arrow_values.h"
 #include "sql/write/decoded_size.h"
@@ -49,6 +50,20 @@ Result<std::vector<format::Value>> values_read(const std::shared_ptr<arrow::Arra
                       });
 }
 
+// Returns the columns with an inserted value that the leader will ignore, whatever the stored row.
+Result<std::set<size_t>> columns_without_sequence(const WritePlan& plan, const TableRows& rows) {
+  std::set<size_t> positions;
+  if (plan.action != WritePlan::Action::kInsert) return positions;
+  for (const auto& group : STROM_TRY(model::sequence_groups(plan.table.properties, plan.table.schema))) {
+    for (const format::RowValue& row : rows) {
+      const auto has_value = [&](size_t position) { return !row.fields[position].is_null(); };
+      if (std::ranges::any_of(group.sequence, has_value)) continue;
+      std::ranges::copy_if(group.members, std::inserter(positions, positions.end()), has_value);
+    }
+  }
+  return positions;
+}
+
 }  // namespace
 
 Result<RowConverter> RowConverter::make(const WritePlan& plan, std::vector<size_t> targets, bool utc) {
@@ -86,7 +101,7 @@ Result<TableRows> RowConverter::convert(const arrow::RecordBatch& slice) const {
                               : values_read(array, column.type);
     const size_t place = i < written ? targets_[i] : columns.size() + i - written;
     if (!values.ok()) return make_error(kQueryInvalid, "column {}: {}", column.name, values.error().message);
-    if (rounding.happened && rounded_.insert(targets_[i]).second && warn_) {
+    if (rounding.happened && warned_.insert(targets_[i]).second && warn_) {
       warn_(fmt::format("column {} is {}, so some of its new values lose their last digits", column.name,
                         column.type));
     }
@@ -95,6 +110,11 @@ Result<TableRows> RowConverter::convert(const arrow::RecordBatch& slice) const {
     }
   }
   for (const size_t position : plan_.given) STROM_TRY(check_nulls(rows, position));
+  for (const size_t position : STROM_TRY(columns_without_sequence(plan_, rows))) {
+    if (!warn_ || !warned_.insert(columns.size() + position).second) continue;
+    warn_(fmt::format("some values of column {} are not stored, because the sequence of its group is NULL",
+                      columns[position].name));
+  }
   for (const format::RowValue& row : rows) {
     const auto partition = router_.partition(row);
     if (partition.ok()) continue;

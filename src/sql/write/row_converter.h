@@ -22,7 +22,7 @@ class RowConverter {
   // converter. See exact_values() for `utc`.
   static Result<RowConverter> make(const WritePlan& plan, std::vector<size_t> targets, bool utc);
 
-  // Receives a warning for each column whose values are rounded.
+  // Receives a warning for each column whose values are rounded or ignored.
   void warn_with(std::function<void(const std::string&)> warn) { warn_ = std::move(warn); }
 
   // Passes all rows of the stream to `consume`, in their order and a few thousand at a time.
@@ -40,7 +40,8 @@ class RowConverter {
   client::RowRouter router_;
   bool utc_;
   std::function<void(const std::string&)> warn_;
-  mutable std::set<size_t> rounded_;  // These columns have had their warning.
+  // These columns have had a warning of rounding or, counted from the last column on, of ignored values.
+  mutable std::set<size_t> warned_;
 };
 
 }  // namespace strom::sql

@@ -134,6 +134,12 @@ Result<model::TableInfo> provisional_table(const model::TablePath& path,
   table.schema = descriptor.schema;
   table.partition_keys = descriptor.partition_keys;
   table.options = STROM_TRY(as_invalid_statement(model::TableOptions::parse(descriptor.properties)));
+  // The coordinator records the groups likewise, and reports an invalid one.
+  model::TableDescriptor recorded = descriptor;
+  recorded.properties = {};
+  std::vector<std::string> keys;
+  for (const auto& [key, value] : descriptor.custom_properties) keys.push_back(key);
+  if (model::record_sequence_groups(recorded, keys).ok()) table.properties = std::move(recorded.properties);
   return table;
 }
 

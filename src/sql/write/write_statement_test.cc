@@ -103,6 +103,7 @@ TEST(WriteStatement, PurgeEndsADeleteUnlessItIsAnOperand) {
       {"DELETE FROM t WHERE purge purge", "purge", true},
       {"DELETE FROM t WHERE a IS NULL PURGE", "a IS NULL", true},
       {"DELETE FROM t purge WHERE purge.a", "purge.a", false},
+      {"DELETE FROM t PURGE WHERE t.a", "t.a", true},
       {"DELETE FROM t WHERE purge", "purge", false},
       {"DELETE FROM t WHERE a AND NOT purge", "a AND NOT purge", false},
       {"DELETE FROM t WHERE a = t.purge", "a = t.purge", false}};

@@ -3,6 +3,7 @@
 import json
 import os
 import random
+import re
 
 import pytest
 
@@ -75,6 +76,23 @@ def test_groups_follow_their_columns_and_can_be_added(server):
     cli.strom(server, "table", "alter", "t", "--unset", "fields.version.sequence-group")
     upsert(server, "t", [{"id": 1, "n": 1, "version": 9}, {"id": 1, "n": 2, "version": 1}])
     assert sql.values(server, "SELECT n FROM t") == [(2,)]
+
+
+def test_sql_warns_of_values_without_a_sequence_and_an_update_undoes_a_newer_write(server):
+    create(server, "t")
+    upsert(server, "t", [{"id": 1, "b": 1, "b_at": None}, {"id": 2, "b": 2, "b_at": 5}])
+    done = cli.run(server, "sql", "--write", """CREATE OR REPLACE TABLE t (PRIMARY KEY (id))
+                                                WITH ('fields.b_at.sequence-group' = 'b') AS FROM t""")
+    assert "some values of column b are not stored" in done.stderr
+    assert sql.values(server, "--write", """CREATE TEMP TABLE old AS FROM t; UPDATE t SET b = 0, b_at = 99;
+        UPDATE t SET b = old.b, b_at = old.b_at FROM old WHERE t.id = old.id;
+        SELECT b, b_at FROM t ORDER BY id""")[-2:] == [(None, None), (2, 5)]
+    cli.strom(server, "sql", "--write", re.search("`(DROP TABLE [^`]*)`", done.stderr)[1])
+    assert sql.values(server, "SELECT b FROM t ORDER BY id") == [(1,), (2,)]
+    taken = cli.failure(server, "table", "undrop", "t")
+    cli.strom(server, "table", "drop", "t")
+    cli.strom(server, *re.search("`strom (.*)`", taken)[1].split())
+    assert sql.values(server, "SELECT b FROM t ORDER BY id") == [(None,), (2,)]
 
 
 def test_an_invalid_group_creates_no_table(server):
