@@ -144,7 +144,8 @@ Result<int64_t> KvTablet::row_count() const {
 }
 
 Task<Result<int64_t>> KvTablet::count_rows() {
-  if (!spec_.table->info()->options.kv_ttl) co_return row_count();
+  const bool has_lost_count = spec_.table->maintains_row_count() && !mark_.row_count;
+  if (!spec_.table->info()->options.kv_ttl && !has_lost_count) co_return row_count();
   const std::shared_ptr<Scan> rows = STROM_CO_TRY(scan());
   int64_t count = 0;
   Result<ScanPage> page = ScanPage{.rows = {}, .more = true};

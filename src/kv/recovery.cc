@@ -29,6 +29,7 @@ struct Replayed {
   ChangeCopier changes;
   Offset end{0};
   int64_t added_rows = 0;
+  bool lacks_changes = false;
   std::optional<int64_t> last_id;  // that an inserted row has
 };
 
@@ -58,6 +59,11 @@ Result<std::optional<int64_t>> Decoder::id_of(ByteView value) const {
 
 Status Decoder::decode_batch(const format::LogBatchView& batch, Replayed& replayed) const {
   replayed.end = batch.next_offset();
+  // A restore puts such batches in the place of lost ones. Later changes may then miscount the rows.
+  if (batch.header().is_empty() && batch.append_only()) {
+    replayed.lacks_changes = true;
+    return {};
+  }
   for (const StateChange& change : STROM_TRY(read_changes(batch, *rows, keys))) {
     if (change.value) {
       const StoredRow row = STROM_TRY(format::KvValue::parse(*change.value));
@@ -99,6 +105,7 @@ std::optional<IdRange> rest_behind(int64_t id, const Table& table) {
 // The mark behind the changes, from the one before them.
 void advance(StateMark& mark, const Replayed& replayed, const Table& table) {
   mark.applied = replayed.end;
+  if (replayed.lacks_changes) mark.row_count.reset();
   if (mark.row_count) *mark.row_count += replayed.added_rows;
   if (!replayed.last_id || (mark.ids && *replayed.last_id < mark.ids->next)) return;
   if (mark.ids && *replayed.last_id < mark.ids->end - 1) {

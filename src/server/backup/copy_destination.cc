@@ -1,8 +1,11 @@
 #include "server/backup/copy_destination.h"
 
+#include <filesystem>
+
 #include "base/contains.h"
 #include "base/data_dirs.h"
 #include "coordinator/lake/config.h"
+#include "fs/uri.h"
 #include "s3/address.h"
 #include "server/backup/directory.h"
 #include "vault/vault.h"
@@ -16,6 +19,19 @@ Result<std::string> normal_directory(const std::string& uri, const fs::FileSyste
   if (s3::is_s3_uri(uri)) return STROM_TRY(s3::parse_location(uri)).uri();
   if (uri.empty()) return Error{ErrorCode::kInvalidConfig, "the directory is empty"};
   return files.resolve_root(uri);
+}
+
+// Resolves the symbolic links in the part of a local path that exists.
+std::string without_links(const std::string& uri) {
+  const auto path = fs::local_path(uri);
+  if (!path.ok()) return uri;
+  std::error_code error;
+  const std::filesystem::path resolved = std::filesystem::weakly_canonical(*path, error);
+  return error ? *path : resolved.string();
+}
+
+bool is_nested(std::string_view one, std::string_view other) {
+  return vault::is_within(one, other) || vault::is_within(other, one);
 }
 
 }  // namespace
@@ -49,7 +65,7 @@ Result<std::string> copy_destination(std::string_view address, const Options& op
   for (const std::string& path : STROM_TRY(data_dirs(options)))
     taken.emplace_back("the data directory", STROM_TRY(files.resolve_root(path)));
   for (const auto& [what, other] : taken) {
-    if (!vault::is_within(directory, other) && !vault::is_within(other, directory)) continue;
+    if (!is_nested(directory, other) && !is_nested(without_links(directory), without_links(other))) continue;
     return make_error(kCode,
                       "the copy's directory {} overlaps {} {}; a copy holds secrets and all rows, and must "
                       "outlive the original, so choose another",

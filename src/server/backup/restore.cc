@@ -25,6 +25,7 @@
 #include "server/backup/restore_copy.h"
 #include "server/backup/restore_in_place.h"
 #include "server/backup/restore_local.h"
+#include "server/backup/restore_new_cluster.h"
 #include "server/backup/restore_schemas.h"
 #include "server/backup/restore_tables.h"
 #include "server/backup/restore_wal.h"
@@ -95,6 +96,10 @@ class Planner {
 };
 
 Task<Status> Planner::identify_cluster() {
+  bool has_run = !cluster_of(existing_).empty();
+  for (const std::string& directory : request_.data_dirs)
+    has_run |= STROM_CO_TRY(co_await read_marker(files_, loop_, directory)).has_value();
+  if (!has_run) STROM_CO_TRY(co_await check_no_unfinished_attempt(files_, loop_));
   const std::string& root = request_.remote_roots.front();
   const auto marked = STROM_CO_TRY(co_await read_marker(files_, loop_, root));
   if (!marked) {

@@ -90,6 +90,19 @@ Task<Result<std::optional<RestoreAttempt>>> find_attempt(fs::FileSystem& files, 
                                          model::Timestamp(STROM_CO_TRY(counter_of(*nodes, "/checkpoint")))});
 }
 
+Task<Status> check_no_unfinished_attempt(fs::FileSystem& files, async::EventLoop& loop) {
+  const auto attempt = co_await find_attempt(files, loop);
+  if (!attempt.ok() || !attempt->has_value()) co_return Status();
+  if (STROM_CO_TRY(
+          co_await files.read(loop, fmt::format("{}/{}/{}", files.root(), kDescriptorDir, kIndexFile))))
+    co_return Status();
+  co_return make_error(
+      ErrorCode::kInvalidConfig,
+      "remote.data.dir {} holds an unfinished restore from a copy of cluster {}. To finish it, "
+      "repeat `strom cluster restore --from COPY` with the same copy and configuration",
+      files.root(), (*attempt)->original);
+}
+
 Task<Status> check_target(fs::FileSystem& files, async::EventLoop& loop, const RestoreRequest& request,
                           const Nodes& existing, RestoreAttempt attempt, std::string copy_root) {
   std::vector<std::string> written = request.locations;

@@ -18,6 +18,10 @@ struct RestoreAttempt {
 async::Task<Result<std::optional<RestoreAttempt>>> find_attempt(fs::FileSystem& files,
                                                                 async::EventLoop& loop);
 
+// Fails with kInvalidConfig if remote.data.dir holds an attempt on which no cluster has run. For callers that
+// have found no metadata and no used data directory.
+async::Task<Status> check_no_unfinished_attempt(fs::FileSystem& files, async::EventLoop& loop);
+
 // Fails with kInvalidConfig unless the directories of `request` and the store's `existing` nodes are empty or
 // hold only what this attempt has written, and none of them is inside the copy. Only reads.
 async::Task<Status> check_target(fs::FileSystem& files, async::EventLoop& loop, const RestoreRequest& request,

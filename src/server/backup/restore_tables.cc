@@ -13,6 +13,7 @@
 #include "model/table_info.h"
 #include "server/backup/bucket_files.h"
 #include "server/backup/descriptor_files.h"
+#include "server/backup/restore_salvage.h"
 
 namespace strom::server::backup {
 
@@ -285,6 +286,11 @@ Task<Result<std::vector<RestoredTable>>> TableRestore::run() {
       });
   for (size_t i = 0; i < queries_.size(); ++i) {
     BucketFiles files = STROM_CO_TRY(std::move(found[i]));
+    // Another manifest than the copy's is left from an interrupted salvage.
+    if (request_.is_new_cluster && (!files.damage.empty() || files.log != queries_[i].named_log)) {
+      files = STROM_CO_TRY(co_await salvage_bucket(files_, loop_, request_.remote_roots, queries_[i],
+                                                   request_.now.value_or(model::Timestamp(0))));
+    }
     if (diskless_.contains(queries_[i].bucket)) STROM_CO_TRY(adopt_tail(queries_[i], files));
     STROM_CO_TRY(adopt(queries_[i].bucket, std::move(files)));
   }

@@ -165,7 +165,9 @@ def test_refuses_unsafe_destinations(make_server, tmp_path):
     (tmp_path / "used/notes.txt").touch()
     copy(make_server(storage(tmp_path / "other")).start(), tmp_path / "foreign")
     foreign = fingerprint(tmp_path / "foreign")
+    (tmp_path / "link").symlink_to(tmp_path / "home/remote")
     for destination, complaint in {
+        tmp_path / "link/new/vault": "overlaps the remote directory",
         tmp_path / "home/remote/vault": "overlaps the remote directory",
         tmp_path / "home/backup": "overlaps strom.backup.dir",
         tmp_path / "home": "overlaps",

@@ -17,7 +17,7 @@ from kafka_clients import Clients
 from kafka_fixtures import with_kafka_listener
 from lake import table_location
 from registry_api import REGISTRY, Registry, record
-from restoring import by_key, fingerprint, keys, refused_restore, restore, rows, storage, try_restore, wait_until_green
+from restoring import COLUMNS, by_key, fingerprint, keys, refused_restore, restore, rows, storage, try_restore, wait_until_green
 from role_cluster import RoleCluster
 from server import command
 from sql_engines import SqlEngine
@@ -187,6 +187,53 @@ def test_a_damaged_copy_is_restored_if_the_loss_is_accepted(site, tmp_path):
     intact.check_and_continue(server.start())
 
 
+def test_every_bucket_serves_what_is_left_after_an_accepted_loss(site, tmp_path):
+    vault, original = tmp_path / "vault", site("prod", {"kv.snapshot.interval": "1h"}).start()
+    keyed, log = ["--primary-key", "k"], []
+    iceberg = ["--set", "table.datalake.enabled=true", "--set", "table.datalake.format=iceberg"]
+    diskless = ["--set", "table.storage=object"]
+    first, middle, last, manifest = r"/0+\.log", r"/0+2\.log", r"/0+4\.log", r"\.manifest"
+    cases = [  # the table's flags, its lost files, and the keys that are left
+        (keyed, [first], [2, 3, 4, 5]),
+        (keyed, [middle], [0, 1, 4, 5]),
+        (keyed, [last, manifest], [0, 1, 2, 3]),
+        (keyed, [first, middle, last], []),
+        (keyed + diskless, [middle], [0, 1, 4, 5]),
+        (keyed + iceberg, [middle], [0, 1, 4, 5]),
+        (log, [first], [2, 3, 4, 5]),
+        (log, [middle], [4, 5]),
+        (log, [last], [0, 1, 2, 3]),
+        (log, [first, middle, last], []),
+        (log, [manifest], [0, 1, 2, 3, 4, 5]),
+        (log + diskless, [last], [0, 1, 2, 3]),
+    ]
+    tables = {f"t{number}": case for number, case in enumerate(cases)}
+
+    def add(server, name, first, end):
+        write(server, "upsert" if "k" in tables[name][0] else "append", name, rows(first, end))
+
+    for name, (flags, _, _) in tables.items():
+        strom(original, "table", "create", name, *COLUMNS, "--buckets", 1, *flags)
+    for start in (0, 2, 4):
+        for name in tables:
+            add(original, name, start, start + 2)
+        strom(original, "backup", "now")
+    take_copy(original, vault)
+    original.stop()
+    for name, (_, lost, _) in tables.items():
+        for pattern in lost:
+            object_of(vault, rf"/{name}-.*{pattern}$").write_bytes(b"corrupt")
+    server = site("new")
+    for _ in range(2):
+        expect(restore(server, "--from", vault, "--accept-loss")["stderr"], "t1: the changes at offsets 2 to 3 are left out")
+    wait_until_green(server.start())
+    for name, (_, _, left) in tables.items():
+        add(server, name, 9, 10)
+        assert sorted(keys(server, name)) == [*left, 9], name
+        assert sql.rows(server, f"SELECT count(*) AS n FROM {name}") == [{"n": len(left) + 1}], name
+    take_copy(server, tmp_path / "vault2")
+
+
 @pytest.mark.parametrize("kills", ["one", pytest.param("at every write", marks=full)])
 def test_a_killed_restore_resumes_and_sends_no_request_to_the_original(make_server, minio, kills):
     with Interrupter(minio) as relay:
@@ -205,7 +252,8 @@ def test_a_killed_restore_resumes_and_sends_no_request_to_the_original(make_serv
         relay.requests.clear()
         if kills == "one":
             assert written
-            expect(server.refusal(), "strom cluster restore")
+            for refusal in (server.refusal(), refused_restore(server), refused_restore(server, "-D", "strom.backup.dir=")):
+                expect(refusal, "repeat `strom cluster restore --from COPY`")
             relay.requests.clear()
         else:
             while not relay.run(*words):
