@@ -15,7 +15,7 @@ from copy_restores import KINDS, SITE, Interrupter, Table, config_of, files_nami
 from harness import expect, find, poll
 from kafka_clients import Clients
 from kafka_fixtures import with_kafka_listener
-from lake import table_location
+from lake import sync, table_location
 from registry_api import REGISTRY, Registry, record
 from restoring import COLUMNS, by_key, fingerprint, keys, refused_restore, restore, rows, storage, try_restore, wait_until_green
 from role_cluster import RoleCluster
@@ -198,14 +198,16 @@ def test_every_bucket_serves_what_is_left_after_an_accepted_loss(site, tmp_path)
         (keyed, [middle], [0, 1, 4, 5]),
         (keyed, [last, manifest], [0, 1, 2, 3]),
         (keyed, [first, middle, last], []),
-        (keyed + diskless, [middle], [0, 1, 4, 5]),
+        (keyed + diskless, [first], []),
         (keyed + iceberg, [middle], [0, 1, 4, 5]),
         (log, [first], [2, 3, 4, 5]),
         (log, [middle], [4, 5]),
         (log, [last], [0, 1, 2, 3]),
         (log, [first, middle, last], []),
         (log, [manifest], [0, 1, 2, 3, 4, 5]),
-        (log + diskless, [last], [0, 1, 2, 3]),
+        (log + diskless, [first], []),
+        (log + iceberg, [first, middle, last], []),
+        (log + iceberg, [first], [2, 3, 4, 5]),
     ]
     tables = {f"t{number}": case for number, case in enumerate(cases)}
 
@@ -215,8 +217,9 @@ def test_every_bucket_serves_what_is_left_after_an_accepted_loss(site, tmp_path)
     for name, (flags, _, _) in tables.items():
         strom(original, "table", "create", name, *COLUMNS, "--buckets", 1, *flags)
     for start in (0, 2, 4):
-        for name in tables:
-            add(original, name, start, start + 2)
+        for name, (flags, _, _) in tables.items():
+            if start == 0 or diskless[1] not in flags:  # Small segments of diskless tables are merged.
+                add(original, name, start, start + 2)
         strom(original, "backup", "now")
     take_copy(original, vault)
     original.stop()
@@ -225,13 +228,33 @@ def test_every_bucket_serves_what_is_left_after_an_accepted_loss(site, tmp_path)
             object_of(vault, rf"/{name}-.*{pattern}$").write_bytes(b"corrupt")
     server = site("new")
     for _ in range(2):
-        expect(restore(server, "--from", vault, "--accept-loss")["stderr"], "t1: the changes at offsets 2 to 3 are left out")
-    wait_until_green(server.start())
+        warnings = restore(server, "--from", vault, "--accept-loss")["stderr"]
+        expect(warnings, "t1: the changes at offsets 2 to 3 are left out", "`strom lake repair fluss.t13 --accept-loss`")
+    strom(server.start(), "lake", "repair", "fluss.t13", "--accept-loss", "--yes")
+    for name in ("t5", "t12", "t13"):
+        sync(server, name)
+    wait_until_green(server)
     for name, (_, _, left) in tables.items():
         add(server, name, 9, 10)
         assert sorted(keys(server, name)) == [*left, 9], name
         assert sql.rows(server, f"SELECT count(*) AS n FROM {name}") == [{"n": len(left) + 1}], name
     take_copy(server, tmp_path / "vault2")
+
+
+def test_a_changelog_or_a_lake_makes_up_for_lost_files(site, tmp_path):
+    vault, original = tmp_path / "vault", site("prod").start()
+    lost = {"orders": "/shared/.*", "cloud_orders": "/_METADATA", "iceberg_orders": r"/0+\.log", "paimon": r"-p1/0/.*/0+\.log"}
+    tables = [Table(kind).populate(original) for kind in lost]
+    poll(lambda: all(find(tmp_path, f"prod/remote/kv/fluss/{name}-*/*/*/_METADATA") for name in list(lost)[:3]), "no snapshot")
+    take_copy(original, vault)
+    original.stop()
+    for name, pattern in lost.items():
+        object_of(vault, rf"^(?=.*/{name}-).*{pattern}$").unlink()
+    server = site("new")
+    restore(server, "--from", vault, "--accept-loss")
+    wait_until_green(server.start())
+    for table in tables:
+        table.check_and_continue(server)
 
 
 @pytest.mark.parametrize("kills", ["one", pytest.param("at every write", marks=full)])
