@@ -20,6 +20,7 @@
 #include "server/backup/deferred_deletions.h"
 #include "server/backup/directory.h"
 #include "server/backup/restore_copy.h"
+#include "server/backup/restore_new_cluster.h"
 #include "server/backup/spool_adoption.h"
 #include "server/cluster/callers.h"
 #include "server/cluster/cluster_id.h"
@@ -272,7 +273,11 @@ Task<Result<std::unique_ptr<metastore::Metastore>>> Server::admit_session(
 Task<Status> Server::join_cluster(const ClusterStorage& storage, metastore::Metastore& store) {
   STROM_CO_TRY(co_await check_used_features(store, identity_));
   STROM_CO_TRY(co_await verify_s3(storage.remote, options_, store, runtime_.loop(0)));
-  identity_.set_cluster_id(STROM_CO_TRY(co_await check_cluster_id(storage, store)));
+  Result<std::string> cluster = co_await check_cluster_id(storage, store);
+  // An unfinished restore from a copy has marked the directories, and has a remedy of its own.
+  if (cluster.code() == ErrorCode::kInvalidConfig)
+    STROM_CO_TRY(co_await backup::check_no_unfinished_attempt(storage.remote, runtime_.loop(0)));
+  identity_.set_cluster_id(STROM_CO_TRY(std::move(cluster)));
   STROM_CO_TRY(co_await check_new_root(storage.remote, store, runtime_.loop(0)));
   store_generation_ = STROM_CO_TRY(co_await check_store_generation(storage, store));
   if (store_check_ != nullptr) store_check_->note_generation(store_generation_);

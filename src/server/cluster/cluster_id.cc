@@ -4,7 +4,6 @@
 #include "base/logging.h"
 #include "base/uuid.h"
 #include "model/cluster_marker.h"
-#include "server/backup/restore_new_cluster.h"
 
 namespace strom::server {
 
@@ -136,8 +135,6 @@ Task<Result<std::string>> check_cluster_id(const ClusterStorage& storage, Metast
   const std::vector<MarkedDirectory> marked = co_await marked_directories(storage);
   while (true) {
     const auto id = STROM_CO_TRY(co_await stored_cluster_id(store));
-    if (!id && !marked.empty() && marked.front().directory == storage.remote.root())
-      STROM_CO_TRY(co_await backup::check_no_unfinished_attempt(storage.remote, storage.runtime.loop(0)));
     for (const MarkedDirectory& directory : marked) {
       if (directory.id != id) co_return foreign_directory(directory, id);
     }
