@@ -21,7 +21,7 @@ std::optional<std::string> joined_header(const Request& request, std::string_vie
 Result<std::vector<std::string>> match_arguments(std::string_view list) {
   std::vector<std::string> arguments{"--if-exists"};
   if (trim(list) == "*") return arguments;
-  const Error invalid = make_error(
+  Error invalid = make_error(
       ErrorCode::kInvalidConfig,
       "invalid If-Match '{}'; expected * or up to {} ETags from lookup, each with its double quotes",
       excerpt(list), kMaxMatchTags);

@@ -48,6 +48,7 @@ CompletingWriter::CompletingWriter(const WriteControl& control, const WritePlan&
       current_(control, plan, copied_and(plan, version_)) {
   const std::vector<model::Column>& columns = plan.table.schema.columns();
   std::vector<model::DataField> key;
+  key.reserve(plan.key.size());
   for (const size_t position : plan.key) key.push_back({columns[position].name, columns[position].type});
   key_type_ = model::DataType::row(std::move(key));
 }

@@ -96,7 +96,7 @@ Status TableReplacement::drop_old(IfNotKept if_not_kept, bool has_lake) {
     dropped = ask_connection(*source_, client::drop_table, path_, options);
     if (dropped.ok()) return {};
   }
-  const Error failure = in_context(write_failure(dropped.error()), "cannot replace table {}", path_);
+  Error failure = in_context(write_failure(dropped.error()), "cannot replace table {}", path_);
   if (dropped.code() == ErrorCode::kInvalidConfig || dropped.code() == ErrorCode::kUnsupportedVersion)
     return reword(failure, "{}; run DROP TABLE first", failure.message);
   // The drop may have taken place although its response was lost.

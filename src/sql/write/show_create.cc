@@ -13,6 +13,7 @@ namespace {
 
 std::string name_list_text(const std::vector<std::string>& names) {
   std::vector<std::string> quoted;
+  quoted.reserve(names.size());
   for (const std::string& name : names) quoted.push_back(quoted_name(name));
   return fmt::format("({})", fmt::join(quoted, ", "));
 }
@@ -22,6 +23,7 @@ std::string sql_type_text(const model::DataType& type) {
   using enum model::TypeRoot;
   if (type.root != kArray && type.root != kMap && type.root != kRow) return type.to_string();
   std::vector<std::string> members;
+  members.reserve(type.children.size() + type.fields.size());
   for (const model::DataType& child : type.children) members.push_back(sql_type_text(child));
   for (const model::DataField& field : type.fields) {
     members.push_back(fmt::format("{} {}{}", quoted_name(field.name), sql_type_text(field.type),
@@ -66,6 +68,7 @@ std::vector<std::string> option_entries(const model::TableInfo& table) {
       options[fmt::format("fields.{}.{}.{}", column.name, column.agg_function->type, key)] = value;
   }
   std::vector<std::string> entries;
+  entries.reserve(options.size());
   for (const auto& [key, value] : options)
     entries.push_back(string_literal(key) + " = " + string_literal(value));
   return entries;
