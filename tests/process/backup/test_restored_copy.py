@@ -328,7 +328,10 @@ def test_a_log_that_was_not_copied_is_not_continued_in_the_original(sites):
     tables.target = copy.start()
     for _ in range(2):
         tables.fill(200)
-    poll(lambda: "refused to write" in copy.text() or "committed remote log" in copy.text(), "no upload is tried", LIMIT_S)
+    # The original has these files, but the copy looks only for its own.
+    poll(lambda: "bucket=1/b0 reason=fluss.orders bucket 0 has lost offsets" in copy.text(), "the loss is not noticed", LIMIT_S)
+    strom(copy, "cluster", "elect", tables.keyed, 0, "--accept-loss")
+    poll(lambda: "committed remote log" in copy.text(), "no upload is tried", LIMIT_S)
     drop_all(copy, sites.copy)
     sites.assert_original_is_unchanged()
 

@@ -8,6 +8,7 @@ import pytest
 import test_load_files
 from cli import failure, run, scan, strom
 from server import BINARY
+from sql import NOTICES
 from test_load_files import PEOPLE
 
 tables = test_load_files.tables
@@ -15,10 +16,11 @@ written = test_load_files.written
 
 
 def create_from(tables, path, *arguments):
-    """Returns the rows of a table created from the file, and the command's output."""
+    """Returns the rows of a table created from the file, and the command's output without the notice of its expiry."""
     table = tables.name()
     done = run(tables.server, "table", "create", table, "--from", path, *arguments)
     assert done.returncode == 0, done.stderr
+    done.stderr = NOTICES.sub("", done.stderr)
     return scan(tables.server, table), done
 
 
