@@ -69,6 +69,7 @@ class RunModel {
     for (const auto& [path, file] : files_)
       checkpoint.files.push_back({path, "", {file.text.size(), 0}, file.version});
     std::vector<File*> wanted;
+    wanted.reserve(checkpoint.files.size());
     for (File& file : checkpoint.files) wanted.push_back(&file);
     Progress progress;
     STROM_CO_TRY(co_await run.open());

@@ -180,7 +180,8 @@ Result<std::map<model::TableId, TableNodes>> tables_of(const Nodes& nodes) {
     if (!path || data.empty()) continue;
     auto table = read_table_nodes(nodes, *path, data);
     if (!table.ok()) return in_context(table.error(), "invalid metadata of table {}", *path);
-    tables.emplace(table->info.table_id, *std::move(table));
+    const model::TableId id = table->info.table_id;
+    tables.emplace(id, *std::move(table));
   }
   return tables;
 }

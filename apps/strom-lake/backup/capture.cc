@@ -99,6 +99,7 @@ class StateCapture {
     const ClusterState after = STROM_TRY(read_state());
     STROM_TRY(adopt_cluster_nodes(before, after));
     std::vector<model::TableId> ids;
+    ids.reserve(pending_.size());
     for (const auto& [id, reason] : pending_) ids.push_back(id);
     const auto survey = [&](model::TableId id) {
       const auto earlier = before.tables.find(id);
@@ -119,7 +120,7 @@ class StateCapture {
         pending_.erase(ids[i]);
         continue;
       }
-      const Error failure = in_context(added.error(), "failed to copy table {}", table.info.path);
+      Error failure = in_context(added.error(), "failed to copy table {}", table.info.path);
       // A table that was just dropped may fail in any way, but a store that is down is not tried ten times.
       const bool is_race = added.code() == ErrorCode::kLakeSnapshotNotExist;
       if (!is_race && pending_[ids[i]].code == added.code() && attempt_ > 1) return failure;

@@ -23,6 +23,7 @@ Result<Options> store_options_of(const model::Properties& given) {
 
 std::vector<vault::File*> files_to_store(vault::Checkpoint& checkpoint) {
   std::vector<vault::File*> files;
+  files.reserve(checkpoint.files.size());
   for (vault::File& file : checkpoint.files) files.push_back(&file);
   for (vault::TableCopy& table : checkpoint.tables) {
     for (vault::File& file : table.files) files.push_back(&file);

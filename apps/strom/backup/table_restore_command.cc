@@ -244,7 +244,7 @@ Status TableRestoreRun::verify() {
   const std::vector<std::string> damage = STROM_TRY(source_->verify(*tables_));
   if (!damage.empty())
     return backup::damaged_copy(damage, "Put the files back, or choose an earlier checkpoint with --at");
-  const Status free = import_lake(true);
+  Status free = import_lake(true);
   if (free.code() != ErrorCode::kLakeTableAlreadyExist) return free;
   if (!status_.abandoned.empty() || status_.lake_location) return {};
   return reword(free.error(), "{}. Nothing was changed; restore under another name with --as",
