@@ -118,10 +118,14 @@ def test_create_refuses_targets_that_cannot_start(mirror, lake_format):
     server, left_over = mirror.target, f"{mirror.name}.left_over"
     cli.strom(server, "database", "create", mirror.name)
     cli.strom(server, "table", "create", f"{mirror.name}.other_key", "--column", "v INT", "--primary-key", "v")
-    cli.strom(server, "table", "create", left_over, "--column", "id INT", *with_lake(lake_format))
-    cli.write(server, "append", left_over, [{"id": 1}])
-    lake.sync(server, left_over)
-    cli.strom(server, "table", "drop", left_over)
+    for table in (left_over, f"{mirror.name}.fine"):
+        cli.strom(server, "table", "create", table, "--column", "id INT", *with_lake(lake_format))
+        cli.write(server, "append", table, [{"id": 1}])
+        lake.sync(server, table)
+    # Only the drop of a Fluss client leaves its lake table in the way.
+    cli.strom(server, "table", "drop", f"{mirror.name}.fine")
+    with server.client() as client:
+        client.drop_table(left_over)
 
     create = ["create", *mirror.arguments, *with_lake(lake_format)]
     refusal = mirror.failure(*create)
