@@ -56,7 +56,7 @@ struct Destination {
 
   Status copy_files(Fixture& original) {
     return original.catalog->copies()->visit_files(
-        original.info, request.description, [&](const lake::CopyFile& file) {
+        original.info, request.description, [&](const lake::CopyFile& file) -> Status {
           const Buffer content = STROM_TRY(read_existing(*file.store, file.path));
           EXPECT_EQ(content.size(), file.bytes);
           EXPECT_TRUE(copy.create(file.path, content).value()) << file.path << " is listed twice";

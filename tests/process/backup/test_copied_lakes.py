@@ -323,7 +323,8 @@ def test_a_shared_lake_table_is_spared_until_it_is_taken_over(make_server, tmp_p
     expect(restore(copy.server)["stderr"], "strom lake repair fluss.t --take-over --yes", "fluss.empty")
     assert fingerprint(tmp_path / "lake") == before
     copy.server.start()
-    for refused in (["table", "drop", "t", "--purge"], ["table", "drop", "empty", "--purge"], ["sql", "--write", "DELETE FROM t WHERE k = 1"]):
+    purges = [["table", "drop", name, "--purge"] for name in ("t", "empty")]
+    for refused in [*purges, ["sql", "--write", "DELETE FROM t WHERE k = 1"]]:
         expect(failure(copy.server, *refused), "--take-over --yes")
     expect(strom(copy.server, "lake", "repair", "t", "--yes"), "add --take-over --yes")
     assert by_key(scan(copy.server, "t")) == by_key(table.rows.values())

@@ -313,7 +313,8 @@ def test_the_lake_never_loses_or_hides_a_row_over_many_seeds(site, keyed, seed):
 @pytest.mark.parametrize("keyed", [False, True])
 def test_a_table_from_a_backup_copy_loses_or_hides_no_row(site, keyed, seed):
     site.server.stop()
-    site.server.with_options({"strom.backup.dir": str(site.server.directory / "backup")}).start()
+    shutil.rmtree(site.data)
+    site.server.with_options(storage(site.server.directory)).start()
     play(site, keyed, seed, steps=25)
 
 

@@ -85,7 +85,7 @@ def test_server_takes_more_than_its_disk_holds(make_diskless, options, propertie
 
 def test_the_oldest_large_dropped_table_gives_way_unless_it_is_protected(make_server):
     server = make_server(OPTIONS | {"server.data-disk.check-interval": "200ms"})
-    give_small_disk(server)
+    give_small_disk(server, 40)
     server.start()
     for table, rounds in (("tiny", 0), ("protected", 3), ("old", 6), ("new", 3)):
         strom(server, "table", "create", table, *COLUMNS, "--buckets", 1)
@@ -93,7 +93,7 @@ def test_the_oldest_large_dropped_table_gives_way_unless_it_is_protected(make_se
         options = wire.blob(1001, wire.number(2, 3_600_000) if table == "protected" else b"")
         with server.client() as client:
             client.call(wire.DROP_TABLE, wire.blob(1, wire.path(f"fluss.{table}")) + wire.number(2, False) + options)
-    (disk_of(server) / "other").write_bytes(bytes(int((0.87 - usage(server)) * DISK_MB * 2**20)))
+    (disk_of(server) / "other").write_bytes(bytes(int((0.86 - usage(server)) * 40 * 2**20)))
     poll(lambda: "writes_rejected=false" in server.text(), "the disk stays locked", LIMIT_S)
     expect(server.text(), "deleted a dropped table early, because a disk is filling table=fluss.old ")
     assert [entry["table"] for entry in dropped(server)] == ["new", "protected", "tiny"]

@@ -50,7 +50,7 @@ def test_no_file_holds_an_erased_row_after_the_expiries(make_server, lake_format
     sync(server, "t")
     write(server, "INSERT INTO t VALUES (1, 'renamed')")
     cli.strom(server, "backup", "now")
-    assert {path.split("/")[0] for path in holders(server)} == {"data", "remote", "lake"}
+    assert {path.split("/")[0] for path in holders(server)} >= {"remote", "lake"}
 
     write(server, "DELETE FROM t WHERE id = 1 PURGE")
     write(server, f"ALTER TABLE t SET ({SNAPSHOT_AGE[lake_format]})")

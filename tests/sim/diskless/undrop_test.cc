@@ -64,7 +64,28 @@ TEST(DisklessUndrop, NeedsTheOperatorIfTheRowsWereNotUploaded) {
   EXPECT_EQ(cluster.undrop(bucket, false).code(), ErrorCode::kIneligibleReplica);
   ASSERT_TRUE(cluster.undrop(bucket, true).ok());
   EXPECT_GE(cluster.servers.leadership(bucket)->loss_epoch, model::LeaderEpoch(0));
-  cluster.wait_for("a leader", [&] { return cluster.tail(bucket).spans.back().stream.starts_with("0-"); });
+  cluster.wait_for("a leader", [&] { return cluster.health().empty(); });
+}
+
+TEST(DisklessUndrop, FencesALeaderThatMissedTheDrop) {
+  DroppingCluster cluster(seeds(1, 1).front());
+  const model::TableBucket bucket = cluster.create("log", 1).front();
+  const int32_t deposed = cluster.leader(bucket);
+  cluster.append(bucket);
+  cluster.wait_until_trimmed();
+  cluster.set_partitioned(deposed, true);
+  const coordinator::KeepDropped keep{.expires = model::Timestamp(INT64_MAX)};
+  ASSERT_TRUE(cluster.submit(coordinator::DropTable{.path = {"sim", "log"}, .keep = keep}).ok());
+  ASSERT_TRUE(cluster.undrop(bucket, true).ok());
+  cluster.wait_for("another leader", [&] {
+    const auto owner = model::wal_stream_owner(cluster.tail(bucket).spans.back().stream);
+    return owner && owner->value != deposed;
+  });
+  const DisklessCluster::Batch batch = cluster.next_batch(bucket);
+  EXPECT_FALSE(cluster.await(cluster.begin_send(deposed, batch)).ok());
+  cluster.set_partitioned(deposed, false);
+  cluster.deliver(batch);
+  cluster.read(bucket);
 }
 
 }  // namespace

@@ -74,9 +74,6 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_DELETE(self):
         self.do_GET()
 
-    def do_DELETE(self):
-        self.do_GET()
-
     def log_message(self, *_):
         """The server keeps its own log."""
 
@@ -158,9 +155,6 @@ class MockCatalog(http.server.ThreadingHTTPServer):
             return self.register(body) if parts[1] == "register" else self.create(body)
         name = parts[2]
         require(name in self.tables, 404, "no such table")
-        if request.command == "DELETE":
-            del self.tables[name]
-            return {}
         if request.command == "DELETE":
             del self.tables[name]
             return {}

@@ -12,7 +12,7 @@ import pyarrow.parquet as pq
 
 def decoded(content):
     if content.startswith(b"PAR1") and content.endswith(b"PAR1"):
-        return str(pq.read_table(io.BytesIO(content)).to_pydict())
+        return str(pq.ParquetFile(io.BytesIO(content)).read(use_threads=False).to_pydict())
     return str(list(fastavro.reader(io.BytesIO(content)))) if content.startswith(b"Obj\x01") else ""
 
 
