@@ -182,7 +182,8 @@ class ConditionParser {
       STROM_TRY(check_constant_part(previous));
       previous = in_.peek();
       if (previous.text != "?") continue;
-      text.append(copied, static_cast<size_t>(previous.text.data() - copied)).append(fmt::format(" ${} ", ++parameters_));
+      text.append(copied, static_cast<size_t>(previous.text.data() - copied))
+          .append(fmt::format(" ${} ", ++parameters_));
       copied = previous.text.data() + 1;
     }
     text.append(copied, whole.data() + whole.size());
