@@ -146,8 +146,8 @@ class Interrupter(RejectingRelay):
         self.process, self.is_armed, self.seen, self.skipped, self.lock = None, False, set(), 0, threading.Lock()
 
     def is_fatal(self, method, path):
-        # The metadata of a lake table has random names.
-        name = re.sub(r"(/(metadata|manifest)/)[^/]*-[^/]*$", r"\1", path)
+        # The metadata of a lake table and the probes of a store have random names.
+        name = re.sub(r"(/(metadata|manifest)/)[^/]*-[^/]*$", r"\1", path).split(".strom-probe-")[0]
         with self.lock:
             if method != "PUT" or not self.is_armed or name in self.seen:
                 return False
