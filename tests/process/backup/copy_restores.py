@@ -148,6 +148,7 @@ class Interrupter(RejectingRelay):
     def is_fatal(self, method, path):
         # The metadata of a lake table and the probes of a store have random names.
         name = re.sub(r"(/(metadata|manifest)/)[^/]*-[^/]*$", r"\1", path).split(".strom-probe-")[0]
+        name = re.sub(r"[^/]*(-deletes\.\w+)$", r"\1", name)  # Each attempt writes Iceberg's delete files again.
         with self.lock:
             if method != "PUT" or not self.is_armed or name in self.seen:
                 return False
