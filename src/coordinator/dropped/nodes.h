@@ -2,6 +2,7 @@
 // on: the store's loop. Format: docs/formats/nodes.md.
 #pragma once
 
+#include "async/event_loop.h"
 #include "coordinator/event.h"
 #include "metastore/metastore.h"
 
