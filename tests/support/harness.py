@@ -1,4 +1,5 @@
 """Cases: functions of one argument, an empty directory; one fails with an exception. Each has its time."""
+import contextlib
 import glob
 import os
 import pathlib
@@ -68,6 +69,15 @@ def poll(condition, complaint, limit_s=20, pause_s=0.01):
 def find(directory, pattern):
     """The paths that match, while a server adds and deletes others: pathlib's own glob fails when a directory goes as it looks."""
     return [pathlib.Path(path) for path in glob.glob(f"{directory}/{pattern}", recursive=True, include_hidden=True)]
+
+
+def contents(directory, pattern="**/*"):
+    """{path: bytes} of the files that match, without those that a server deletes meanwhile."""
+    found = {}
+    for path in find(directory, pattern):
+        with contextlib.suppress(FileNotFoundError, IsADirectoryError):
+            found[path] = path.read_bytes()
+    return found
 
 
 def overdue(*_):

@@ -6,7 +6,7 @@ import subprocess
 import threading
 
 from cli import failure, scan, strom, write
-from harness import find
+from harness import contents, find
 from lake import FORMATS, create_lake_table, sync
 from restoring import BUSY, COLUMNS, ON_DEMAND, by_key, rows
 from s3_relay import RejectingConnection, RejectingRelay
@@ -112,8 +112,7 @@ def refused_table(target, table, vault, *arguments):
 
 def files_naming(text, *directories):
     """Avro files are compressed, so other readers have to show that theirs name nothing that is gone."""
-    files = [path for directory in directories for path in find(directory, "**/*") if path.is_file()]
-    return [path for path in files if str(text).encode() in path.read_bytes()]
+    return [path for directory in directories for path, content in contents(directory).items() if str(text).encode() in content]
 
 
 def object_of(vault, pattern):

@@ -14,7 +14,7 @@ import zlib
 import pytest
 
 from cli import failure, scan, strom, write
-from harness import expect, find, poll
+from harness import contents, expect, find, poll
 from lake import FORMATS, create_lake_table, sync, table_location
 from other_engine import OtherEngine
 from restoring import ON_DEMAND, by_key, fingerprint, refused_restore, restore, rows, storage
@@ -50,7 +50,7 @@ class Site:
     def count_tables_with_lake_only_rows(self):
         """A repair needs this record to tell that a rollback has lost a dropped partition."""
         strom(self.server, "backup", "now")
-        return sum(b"lake_only_since" in file.read_bytes() for file in find(self.directory, "remote/strom/descriptors/table-*"))
+        return sum(b"lake_only_since" in content for content in contents(self.directory, "remote/strom/descriptors/table-*").values())
 
     def lose(self):
         self.server.stop()
@@ -147,8 +147,7 @@ def inflated_blocks(avro):
 
 
 def assert_not_named(old, warehouse):
-    for path in filter(pathlib.Path.is_file, find(warehouse, "**/*")):
-        content = path.read_bytes()
+    for path, content in contents(warehouse).items():
         parts = inflated_blocks(content) if path.suffix == ".avro" else [content]
         assert not any(f"{old}/".encode() in part for part in parts), path
 

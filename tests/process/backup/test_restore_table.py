@@ -266,6 +266,7 @@ def test_a_killed_restore_resumes_and_an_abandoned_one_is_deleted(make_server, m
         take_copy(server, minio.root("vault"))
         for name in ("resumed", "abandoned"):
             assert not relay.run(*restore_words(server, relay, "orders", name), skipped=len(relay.seen) + 3)
+        strom(server, "backup", "now")  # A reservation reaches the backup only after the interval.
         server.kill()
         shutil.rmtree(server.directory / "data")
         restore(server)

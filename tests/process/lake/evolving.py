@@ -9,6 +9,7 @@ import random
 
 import cli
 import sql
+from harness import find
 from iceberg_readers import metadata_file
 from lake import create_lake_table
 
@@ -54,7 +55,9 @@ def lake_schema(lake_format, location):
         schema = json.loads(newest.read_text())
         properties = schema["options"]
     else:
-        metadata = json.loads(metadata_file(location).read_text())
+        # The hint follows a commit, which may be the worker's while an ALTER returns.
+        newest = max(find(location, "metadata/v*.metadata.json"), key=lambda file: int(file.name[1:].split(".")[0]))
+        metadata = json.loads(newest.read_text())
         schema = next(one for one in metadata["schemas"] if one["schema-id"] == metadata["current-schema-id"])
         properties = metadata["properties"]
     fields = {field["name"]: field for field in schema["fields"] if not field["name"].startswith("__")}

@@ -8,7 +8,7 @@ import pytest
 import cli
 import sql
 import wire
-from harness import find, poll
+from harness import contents, poll
 from lake import sync
 from restoring import BUSY, ON_DEMAND, restore, storage
 
@@ -37,7 +37,7 @@ def test_truncated_rows_leave_every_read_and_the_disk(make_server):
         client.fetch(client.table_id("fluss.t"), 0)
 
     def holders():
-        return [path for path in find(server.directory / "data", "**/*.log") if b"truncated-text" in path.read_bytes()]
+        return [path for path, content in contents(server.directory / "data", "**/*.log").items() if b"truncated-text" in content]
 
     assert holders()
     server.kill()
