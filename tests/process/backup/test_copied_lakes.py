@@ -50,7 +50,8 @@ class Site:
     def count_tables_with_lake_only_rows(self):
         """A repair needs this record to tell that a rollback has lost a dropped partition."""
         strom(self.server, "backup", "now")
-        return sum(b"lake_only_since" in content for content in contents(self.directory, "remote/strom/descriptors/table-*").values())
+        descriptors = contents(self.directory, "remote/strom/descriptors/table-*")
+        return sum(b"lake_only_since" in content for content in descriptors.values())
 
     def lose(self):
         self.server.stop()
