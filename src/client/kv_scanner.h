@@ -50,6 +50,8 @@ class KvRows {
   const std::string* partition() const { return partition_.get(); }
   const std::vector<format::KvValue>& values() const { return values_; }  // before they are filtered
   const Slice& batch() const { return batch_; }
+  // They have the schema of each value. Only rows that a scanner has returned have them.
+  const RowMappings& mappings() const { return *mappings_; }
 
   // The rows that match, each with the chosen columns. kCorruptRecord.
   Result<std::vector<format::RowValue>> decode() const;
