@@ -10,7 +10,7 @@ std::vector<OptionSetting> memory_defaults(uint64_t memory_bytes) {
   std::vector<OptionSetting> settings;
   for (const Option<MemorySize> budget :
        {option::kRequestMemory, option::kAnswerMemory, option::kKvBlockCacheSize,
-        option::kKvSharedWriteBufferSize, option::kKvRowCacheSize}) {
+        option::kKvSharedWriteBufferSize, option::kKvRowCacheSize, option::kTransferMemory}) {
     if (share_mb >= defaults.get(budget).bytes >> 20) continue;
     settings.push_back(
         {std::string(option_rows()[budget.row].key), fmt::format("{}mb", share_mb), "memory limit"});

@@ -8,7 +8,7 @@
 
 namespace strom {
 
-// Settings that cap each of the five large budgets at a twelfth of `memory_bytes`; none if the catalogue's
+// Settings that cap each of the six large budgets at a twelfth of `memory_bytes`; none if the catalogue's
 // defaults are smaller. The rest of the memory is left for overhead and the page cache. Settings that follow
 // these take precedence.
 std::vector<OptionSetting> memory_defaults(uint64_t memory_bytes);

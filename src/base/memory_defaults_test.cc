@@ -9,8 +9,9 @@ TEST(MemoryDefaults, BudgetsAreValidAndFitHalfOfTheMemory) {
   for (uint64_t memory = 16 << 20; memory < uint64_t{64} << 30; memory += memory / 3) {
     const Options options = Options::from_settings(memory_defaults(memory)).value();
     uint64_t total = 0;
-    for (const auto budget : {option::kRequestMemory, option::kAnswerMemory, option::kKvBlockCacheSize,
-                              option::kKvSharedWriteBufferSize, option::kKvRowCacheSize})
+    for (const auto budget :
+         {option::kRequestMemory, option::kAnswerMemory, option::kKvBlockCacheSize,
+          option::kKvSharedWriteBufferSize, option::kKvRowCacheSize, option::kTransferMemory})
       total += options.get(budget).bytes;
     EXPECT_LE(total, memory / 2) << memory;
   }

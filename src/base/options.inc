@@ -56,9 +56,9 @@ STROM_OPTION(kS3SessionPolicies, "strom.s3.session-policies", bool, "true", kSer
 STROM_OPTION(kS3CaFile, "strom.s3.ca-file", std::string, "", kServer, {},
              "PEM file with the CA certificates that S3 and STS are verified against. Defaults to "
              "AWS_CA_BUNDLE, or the system's certificates.")
-STROM_OPTION(kS3MaxConnections, "strom.s3.max-connections", int32_t, "16", kServer, between(2, 1024),
-             "Maximum number of concurrent S3 requests. File transfers use at most half of them, with an 8 "
-             "MiB buffer each.")
+STROM_OPTION(kS3MaxConnections, "strom.s3.max-connections", int32_t, "32", kServer, between(2, 1024),
+             "Maximum number of concurrent S3 requests. File transfers and read-ahead use at most three "
+             "quarters of them, and fewer while the store throttles.")
 STROM_OPTION(kS3ClientTokens, "strom.s3.client-tokens", bool, "true", kServer, {},
              "Whether clients get S3 tokens. Set it to false for a store without a security token service.")
 STROM_OPTION(kS3RequestTimeout, "strom.s3.request-timeout", Duration, "30 s", kServer, between(1, 3600000),
@@ -413,6 +413,9 @@ STROM_OPTION(kControlMemory, "strom.memory.control-reserve", MemorySize, "16mb",
              "pending writes cannot starve them.")
 STROM_OPTION(kAnswerMemory, "strom.memory.answers", MemorySize, "256mb", kServer, at_least(1048576),
              "Memory budget for responses that are being built or sent.")
+STROM_OPTION(kTransferMemory, "strom.memory.transfers", MemorySize, "128mb", kServer, at_least(1048576),
+             "Memory budget for bytes in flight to and from remote storage: uploads, downloads and "
+             "read-ahead. Idle buffers are released after a few seconds.")
 STROM_OPTION(kSyncBeforeAck, "strom.log.sync-before-ack", bool, "false", kTablet, {},
              "Whether writes are fsynced before they are acknowledged. Concurrent appends share one fsync "
              "(group commit).")

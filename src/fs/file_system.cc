@@ -3,7 +3,19 @@
 
 #include <algorithm>
 
+#include "fs/transfer_budget.h"
+
 namespace strom::fs {
+
+FileSystem::FileSystem() : budget_(TransferBudget::create()) {}
+
+async::Task<Result<Slice>> FileSystem::read_into(async::EventLoop& loop, std::string path, uint64_t offset,
+                                                 SharedBuffer into, async::Deadline deadline) {
+  const Buffer bytes =
+      STROM_CO_TRY(co_await prefetch_range(loop, std::move(path), offset, into.size(), deadline));
+  std::ranges::copy(bytes, into.data());
+  co_return Slice(into).sub(0, bytes.size());
+}
 
 async::Task<Result<std::vector<FileEntry>>> FileSystem::list_after(async::EventLoop& loop,
                                                                    std::string directory, std::string name,

@@ -18,6 +18,8 @@
 
 namespace strom::fs {
 
+class TransferBudget;
+
 inline constexpr size_t kListingPageFiles = 1000;
 
 struct FileEntry {
@@ -59,7 +61,13 @@ struct TokenScope {
 
 class FileSystem {
  public:
+  FileSystem();
   virtual ~FileSystem() = default;
+
+  // The memory of its transfers (fs/transfer_budget.h); never null. It starts with a budget of its own.
+  const std::shared_ptr<TransferBudget>& budget() const { return budget_; }
+  // Shares a budget with other file systems. Call it before any transfer, and before wrapping this one.
+  virtual void use_budget(std::shared_ptr<TransferBudget> budget) { budget_ = std::move(budget); }
 
   // The directory that it was opened for, as all servers and clients find it: absolute, without a slash at
   // the end.
@@ -82,6 +90,12 @@ class FileSystem {
                                               async::Deadline deadline) {
     return write(loop, std::move(path), std::move(content), deadline);
   }
+  // Like write_immutable(), without copying the bytes or computing their checksum again.
+  virtual async::Task<Status> write_shared(async::EventLoop& loop, std::string path, Slice content,
+                                           uint32_t /*crc32c*/, async::Deadline deadline) {
+    return write_immutable(loop, std::move(path), Buffer(content.view().begin(), content.view().end()),
+                           deadline);
+  }
   // Like write(), unless the file exists. Of concurrent calls for one path, exactly one returns true.
   virtual async::Task<Result<bool>> create(async::EventLoop& loop, std::string path, Buffer content,
                                            async::Deadline deadline = {}) = 0;
@@ -98,6 +112,17 @@ class FileSystem {
   // error.
   virtual async::Task<Result<Buffer>> read_range(async::EventLoop& loop, std::string path, uint64_t offset,
                                                  uint64_t length, async::Deadline deadline = {}) = 0;
+  // Like read_range(), for bytes that no reader is waiting for yet. It leaves connections to the other calls,
+  // and yields first when the store throttles.
+  virtual async::Task<Result<Buffer>> prefetch_range(async::EventLoop& loop, std::string path,
+                                                     uint64_t offset, uint64_t length,
+                                                     async::Deadline deadline = {}) {
+    return read_range(loop, std::move(path), offset, length, deadline);
+  }
+  // Like prefetch_range(), into a buffer of the range's length. Returns the part that was filled. After an
+  // error the buffer must be dropped, because an abandoned read may still write to it.
+  virtual async::Task<Result<Slice>> read_into(async::EventLoop& loop, std::string path, uint64_t offset,
+                                               SharedBuffer into, async::Deadline deadline = {});
   // The entries directly below, by name; none when there is no such directory. An object store has no empty
   // directories.
   virtual async::Task<Result<std::vector<FileEntry>>> list(async::EventLoop& loop, std::string directory,
@@ -137,6 +162,9 @@ class FileSystem {
   }
   // Cancels the running and all later requests to an object store. Any thread.
   virtual void shutdown() {}
+
+ private:
+  std::shared_ptr<TransferBudget> budget_;
 };
 
 // Whether the same call may succeed later without a change of configuration.

@@ -82,7 +82,7 @@ Task<std::optional<Result<Response>>> Client::attempt(EventLoop& loop, const Req
 
 Task<Result<Response>> Client::send(EventLoop& loop, Request request, Deadline deadline) {
   // The permit is kept during backoff, which lowers the request rate when the store throttles.
-  const Semaphore::Permit permit = co_await requests_.acquire(loop, deadline);
+  const fs::Semaphore::Permit permit = co_await requests_.acquire(loop, deadline);
   if (permit == nullptr) co_return fs::interrupted(request.endpoint.url(), deadline);
   async::Backoff backoff({});
   std::string reason = "timed out";

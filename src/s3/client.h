@@ -8,8 +8,8 @@
 #include <mutex>
 
 #include "async/runtime.h"
+#include "fs/semaphore.h"
 #include "s3/config.h"
-#include "s3/semaphore.h"
 
 namespace strom::s3 {
 
@@ -48,7 +48,7 @@ class Client {
   async::Runtime& runtime_;
   const Config& config_;
   const std::shared_ptr<Transport> transport_;
-  Semaphore requests_;
+  fs::Semaphore requests_;
   std::atomic<size_t> hedges_ = 0;
 
   std::mutex mutex_;

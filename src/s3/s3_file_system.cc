@@ -115,6 +115,14 @@ Task<Status> S3FileSystem::write_immutable(EventLoop& loop, std::string path, Bu
       .put(std::move(object), Slice::own(std::move(content)), checksum, Hedging::kOn);
 }
 
+Task<Status> S3FileSystem::write_shared(EventLoop& loop, std::string path, Slice content, uint32_t crc32c,
+                                        Deadline deadline) {
+  if (!is_s3_uri(path))
+    co_return co_await local_.write_shared(loop, std::move(path), std::move(content), crc32c, deadline);
+  Location object = STROM_CO_TRY(parse_location(path));
+  co_return co_await objects(loop, deadline).put(std::move(object), std::move(content), crc32c, Hedging::kOn);
+}
+
 Task<Result<bool>> S3FileSystem::create(EventLoop& loop, std::string path, Buffer content,
                                         Deadline deadline) {
   if (!is_s3_uri(path)) co_return co_await local_.create(loop, std::move(path), std::move(content), deadline);

@@ -20,6 +20,8 @@ class S3FileSystem final : public fs::FileSystem {
                             async::Deadline deadline) override;
   async::Task<Status> write_immutable(async::EventLoop& loop, std::string path, Buffer content,
                                       async::Deadline deadline) override;
+  async::Task<Status> write_shared(async::EventLoop& loop, std::string path, Slice content, uint32_t crc32c,
+                                   async::Deadline deadline) override;
   async::Task<Result<bool>> create(async::EventLoop& loop, std::string path, Buffer content,
                                    async::Deadline deadline) override;
   async::Task<Result<std::optional<Buffer>>> read(async::EventLoop& loop, std::string path,
@@ -85,7 +87,7 @@ class S3FileSystem final : public fs::FileSystem {
   fs::LocalFileSystem local_;
   Client client_;
   Identity identity_;
-  Semaphore transfers_;      // each holds one part in memory
+  fs::Semaphore transfers_;  // each holds one part in memory
   const uint64_t probe_id_;  // the same for all attempts, so that a failed delete leaves one object
   mutable std::mutex roots_mutex_;
   std::vector<std::pair<Location, Error>> failed_roots_;

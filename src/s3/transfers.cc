@@ -141,7 +141,7 @@ Task<Result<fs::Content>> S3FileSystem::upload(async::EventLoop& loop, fs::Copy 
   if (!is_s3_uri(copy.to)) co_return co_await local_.upload(loop, std::move(copy), deadline);
   Location object = STROM_CO_TRY(parse_location(copy.to));
   std::string path = STROM_CO_TRY(fs::local_path(copy.from));
-  const Semaphore::Permit permit = co_await transfers_.acquire(loop, deadline);
+  const fs::Semaphore::Permit permit = co_await transfers_.acquire(loop, deadline);
   if (permit == nullptr) co_return fs::interrupted(copy.to, deadline);
   Transfer transfer(runtime_, loop, objects(loop, deadline), std::move(object), std::move(path));
   co_return co_await transfer.upload(config_.part_bytes);
@@ -152,7 +152,7 @@ Task<Result<fs::Content>> S3FileSystem::download(async::EventLoop& loop, fs::Cop
   if (!is_s3_uri(copy.from)) co_return co_await local_.download(loop, std::move(copy), deadline);
   Location object = STROM_CO_TRY(parse_location(copy.from));
   std::string path = STROM_CO_TRY(fs::local_path(copy.to));
-  const Semaphore::Permit permit = co_await transfers_.acquire(loop, deadline);
+  const fs::Semaphore::Permit permit = co_await transfers_.acquire(loop, deadline);
   if (permit == nullptr) co_return fs::interrupted(copy.from, deadline);
   Transfer transfer(runtime_, loop, objects(loop, deadline), std::move(object), std::move(path));
   co_return co_await transfer.download(config_.part_bytes);

@@ -188,8 +188,10 @@ Task<Status> Server::start(Backends backends) {
 }
 
 Result<std::unique_ptr<fs::FileSystem>> Server::open_remote(std::optional<size_t> connections) {
-  return uses_s3(options_) ? open_s3(runtime_, options_, cost_metrics(facts_), connections)
-                           : open_other_remote_(runtime_, options_.get(option::kRemoteDataDir));
+  auto files = uses_s3(options_) ? open_s3(runtime_, options_, cost_metrics(facts_), connections)
+                                 : open_other_remote_(runtime_, options_.get(option::kRemoteDataDir));
+  if (files.ok()) (*files)->use_budget(remote_ != nullptr ? remote_->budget() : transfer_budget(options_));
+  return files;
 }
 
 Task<Status> Server::open_storage(Backends backends) {

@@ -4,8 +4,8 @@
 
 #include "async/join.h"
 #include "base/crc32c.h"
+#include "fs/semaphore.h"
 #include "s3/s3_file_system.h"
-#include "s3/semaphore.h"
 
 namespace strom::vault {
 
@@ -44,7 +44,7 @@ class Mover {
   Status report() const { return options_.on_progress ? options_.on_progress() : Status(); }
 
   Task<Status> move_one(Move& move) {
-    s3::Semaphore::Permit permit;
+    fs::Semaphore::Permit permit;
     if (move.size > kLargeFileBytes) permit = co_await large_.acquire(loop_, {});
     fs::Content seen;
     const fs::NextPart next = [&](uint64_t length) { return read_part(move, seen, length); };
@@ -89,7 +89,7 @@ class Mover {
   std::vector<Move>& moves_;
   Progress& progress_;
   const TransferOptions options_;
-  s3::Semaphore large_{kConcurrentLargeFiles};
+  fs::Semaphore large_{kConcurrentLargeFiles};
   size_t next_ = 0;
   Status outcome_;
 };

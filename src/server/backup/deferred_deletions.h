@@ -17,7 +17,9 @@ namespace strom::server::backup {
 class DeferredDeletions final : public fs::FileSystem {
  public:
   DeferredDeletions(async::EventLoop& home, std::unique_ptr<fs::FileSystem> files)
-      : files_(std::move(files)), deleted_(home) {}
+      : files_(std::move(files)), deleted_(home) {
+    FileSystem::use_budget(files_->budget());
+  }
 
   // The storage itself, for files that no checkpoint names.
   fs::FileSystem& direct() const { return *files_; }
@@ -65,6 +67,14 @@ class DeferredDeletions final : public fs::FileSystem {
   async::Task<Result<Buffer>> read_range(async::EventLoop& loop, std::string path, uint64_t offset,
                                          uint64_t length, async::Deadline deadline) override {
     return files_->read_range(loop, std::move(path), offset, length, deadline);
+  }
+  async::Task<Result<Buffer>> prefetch_range(async::EventLoop& loop, std::string path, uint64_t offset,
+                                             uint64_t length, async::Deadline deadline) override {
+    return files_->prefetch_range(loop, std::move(path), offset, length, deadline);
+  }
+  async::Task<Result<Slice>> read_into(async::EventLoop& loop, std::string path, uint64_t offset,
+                                       SharedBuffer into, async::Deadline deadline) override {
+    return files_->read_into(loop, std::move(path), offset, std::move(into), deadline);
   }
   async::Task<Result<uint64_t>> free_bytes(async::EventLoop& loop, std::string directory) override {
     return files_->free_bytes(loop, std::move(directory));

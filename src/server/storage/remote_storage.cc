@@ -6,6 +6,7 @@
 #include "base/logging.h"
 #include "base/remote_dirs.h"
 #include "base/strings.h"
+#include "fs/transfer_budget.h"
 #include "model/node_paths.h"
 #include "model/registration.h"
 #include "s3/aws_transport.h"
@@ -81,6 +82,11 @@ Result<std::unique_ptr<fs::FileSystem>> open_s3(async::Runtime& runtime, const O
   if (metrics) *transport = s3::count_requests(*transport, *metrics);
   return s3::S3FileSystem::open(runtime, options.get(option::kRemoteDataDir), std::move(config),
                                 *std::move(transport));
+}
+
+std::shared_ptr<fs::TransferBudget> transfer_budget(const Options& options) {
+  return fs::TransferBudget::create(static_cast<uint64_t>(options.get(option::kTransferMemory).bytes),
+                                    static_cast<size_t>(options.get(option::kRemoteIoThreads)));
 }
 
 Task<Status> verify_s3(fs::FileSystem& files, const Options& options, metastore::Metastore& store,

@@ -14,6 +14,9 @@ Result<std::unique_ptr<fs::FileSystem>> open_s3(async::Runtime& runtime, const O
                                                 const std::optional<MetricScope>& metrics = std::nullopt,
                                                 std::optional<size_t> connections = std::nullopt);
 
+// A new budget of the configured size, for all file systems of one server.
+std::shared_ptr<fs::TransferBudget> transfer_budget(const Options& options);
+
 // Checks the roots of `files`, if it uses S3. A root that is unreachable or rejects requests fails
 // only if this cluster has never used that endpoint or root: a full bucket must not keep servers down.
 async::Task<Status> verify_s3(fs::FileSystem& files, const Options& options, metastore::Metastore& store,

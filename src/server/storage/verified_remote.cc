@@ -38,6 +38,7 @@ bool is_below_root(std::string_view path, std::string_view root) {
 
 VerifiedRemote::VerifiedRemote(std::unique_ptr<fs::FileSystem> inner, Identity& identity)
     : inner_(std::move(inner)), identity_(identity) {
+  FileSystem::use_budget(inner_->budget());
   roots_[inner_->root()].configured = true;
 }
 

@@ -78,6 +78,14 @@ class VerifiedRemote final : public fs::FileSystem {
                                          uint64_t length, async::Deadline deadline) override {
     return inner_->read_range(loop, std::move(path), offset, length, deadline);
   }
+  async::Task<Result<Buffer>> prefetch_range(async::EventLoop& loop, std::string path, uint64_t offset,
+                                             uint64_t length, async::Deadline deadline) override {
+    return inner_->prefetch_range(loop, std::move(path), offset, length, deadline);
+  }
+  async::Task<Result<Slice>> read_into(async::EventLoop& loop, std::string path, uint64_t offset,
+                                       SharedBuffer into, async::Deadline deadline) override {
+    return inner_->read_into(loop, std::move(path), offset, std::move(into), deadline);
+  }
   async::Task<Result<uint64_t>> free_bytes(async::EventLoop& loop, std::string directory) override {
     return inner_->free_bytes(loop, std::move(directory));
   }

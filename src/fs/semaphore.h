@@ -7,16 +7,17 @@
 
 #include "fs/pending.h"
 
-namespace strom::s3 {
+namespace strom::fs {
 
 class Semaphore {
  public:
   struct Release {
     void operator()(Semaphore* semaphore) const { semaphore->release(); }
   };
+  // It may be dropped on any thread.
   using Permit = std::unique_ptr<Semaphore, Release>;
 
-  explicit Semaphore(size_t permits) : free_(permits) {}
+  explicit Semaphore(size_t permits) : permits_(permits) {}
 
   // Null if the deadline passed or its owner stopped.
   async::Task<Permit> acquire(async::EventLoop& loop, async::Deadline deadline) {
@@ -27,29 +28,39 @@ class Semaphore {
     co_return Permit(granted ? this : nullptr);
   }
 
+  // Permits that are held beyond a lower number stay valid.
+  void resize(size_t permits) {
+    const std::scoped_lock lock(mutex_);
+    permits_ = permits;
+    serve();
+  }
+
  private:
-  using Waiter = std::shared_ptr<fs::Pending<bool>>;
+  using Waiter = std::shared_ptr<Pending<bool>>;
 
   Waiter take_or_enqueue(async::EventLoop& loop) {
     const std::scoped_lock lock(mutex_);
-    if (free_ == 0) return waiters_.emplace_back(std::make_shared<fs::Pending<bool>>(loop));
-    --free_;
+    if (held_ >= permits_) return waiters_.emplace_back(std::make_shared<Pending<bool>>(loop));
+    ++held_;
     return nullptr;
   }
 
   void release() {
     const std::scoped_lock lock(mutex_);
-    while (!waiters_.empty()) {
-      const Waiter waiter = std::move(waiters_.front());
-      waiters_.pop_front();
-      if (waiter->set(true)) return;
+    --held_;
+    serve();
+  }
+
+  void serve() {
+    for (; held_ < permits_ && !waiters_.empty(); waiters_.pop_front()) {
+      if (waiters_.front()->set(true)) ++held_;
     }
-    ++free_;
   }
 
   std::mutex mutex_;
-  size_t free_;
+  size_t permits_;
+  size_t held_ = 0;
   std::deque<Waiter> waiters_;
 };
 
-}  // namespace strom::s3
+}  // namespace strom::fs
