@@ -27,7 +27,8 @@ struct FileEntry {
   uint64_t size = 0;  // of a file
   bool is_directory = false;
   int64_t modified_ms = 0;  // of a file: when it was written, since the epoch, by the store's clock
-  // Ignores the modification time.
+  uint64_t etag_hash = 0;   // of a file: a hash of its ETag, or 0 if the store has none
+  // Ignores the modification time and the ETag.
   friend bool operator==(const FileEntry& a, const FileEntry& b) {
     return a.name == b.name && a.size == b.size && a.is_directory == b.is_directory;
   }

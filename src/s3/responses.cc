@@ -149,6 +149,8 @@ Result<Listing> parse_listing(std::string_view xml) {
     if (object.key.empty() || !take_number(digits, object.size, "") || !digits.empty() || !modified)
       return invalid;
     object.modified_ms = *modified;
+    if (const std::string etag = xml_text(*element, "ETag"); !etag.empty())
+      object.etag_hash = std::hash<std::string>()(etag);
     listing.objects.push_back(std::move(object));
   }
   rest = xml;

@@ -22,6 +22,7 @@ struct ListedObject {
   std::string key;
   uint64_t size = 0;
   int64_t modified_ms = 0;
+  uint64_t etag_hash = 0;  // It is 0 if the listing has no ETag.
 };
 
 // One page of ListObjectsV2.

@@ -50,8 +50,10 @@ Task<Result<std::vector<fs::FileEntry>>> list_entries(Objects store, std::string
   do {
     page = STROM_CO_TRY(co_await store.list(parent, recursive, page.next_token, after));
     for (const ListedObject& object : page.objects)
-      entries.push_back(
-          {.name = object.key.substr(skipped), .size = object.size, .modified_ms = object.modified_ms});
+      entries.push_back({.name = object.key.substr(skipped),
+                         .size = object.size,
+                         .modified_ms = object.modified_ms,
+                         .etag_hash = object.etag_hash});
     for (const std::string& prefix : page.prefixes)
       entries.push_back(
           {.name = prefix.substr(skipped, prefix.find('/', skipped) - skipped), .is_directory = true});
