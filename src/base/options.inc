@@ -421,6 +421,9 @@ STROM_OPTION(kControlMemory, "strom.memory.control-reserve", MemorySize, "16mb",
              "pending writes cannot starve them.")
 STROM_OPTION(kAnswerMemory, "strom.memory.answers", MemorySize, "256mb", kServer, at_least(1048576),
              "Memory budget for responses that are being built or sent.")
+STROM_OPTION(kFetchSessionMemory, "strom.memory.fetch-sessions", MemorySize, "64mb", kTablet, at_least(0),
+             "Memory budget for the fetch sessions of followers and clients, about 400 bytes per bucket and "
+             "session. A reader without a session names all its buckets in every fetch; 0 disables sessions.")
 STROM_OPTION(kTransferMemory, "strom.memory.transfers", MemorySize, "128mb", kServer, at_least(1048576),
              "Memory budget for bytes in flight to and from remote storage: uploads, downloads and "
              "read-ahead. Idle buffers are released after a few seconds.")

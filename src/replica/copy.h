@@ -3,6 +3,7 @@
 // entity/FetchReqInfo, FetchLogResultForBucket.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -13,6 +14,8 @@
 #include "replica/log_match.h"
 
 namespace strom::replica {
+
+class Subscription;
 
 struct Follower {
   model::ServerId server;
@@ -26,6 +29,7 @@ struct NextCopy {
   model::ServerId leader;
   model::LeaderEpoch epoch;
   model::Offset from;
+  bool is_matching = false;  // the follower still compares its log, and needs a response even without news
 };
 
 struct CopyRequest {
@@ -34,6 +38,8 @@ struct CopyRequest {
   size_t max_bytes = 0;
   size_t largest_batch = 0;  // the first batch may be larger than max_bytes, if it is no larger than this
   bool accepts_file_ranges = false;
+  // Of a fetch session. It is armed, and the session's later requests count as fetches at `from`.
+  std::shared_ptr<Subscription> subscription = nullptr;
 };
 
 struct CopyAnswer {
@@ -48,6 +54,9 @@ struct CopyAnswer {
   bool is_news = false;           // the follower has not heard of this watermark yet
   size_t too_large = 0;           // see log::ReadResult
   async::FileRange range = {};    // on the leader, instead of `records`, if the request accepts one
+  // The follower is in the ISR and has the whole log, and all of it is committed. Until the replica changes,
+  // another request at this offset would have no effect but to show that the follower is alive.
+  bool is_settled = false;
 };
 
 }  // namespace strom::replica

@@ -83,6 +83,19 @@ Task<bool> FetchWaits::wait(std::vector<FetchPosition> positions, async::Deadlin
   co_return result == async::WaitResult::kReady && !known.closed.stop_requested();
 }
 
+Task<bool> FetchWaits::wait(ChangedBuckets& changed, async::Deadline deadline) {
+  Known& known = *known_;
+  if (known.closed.stop_requested()) co_return false;
+  const auto woken = std::make_shared<async::WaitList>(known.loop);
+  if (!changed.set_waiter(woken)) co_return true;
+  async::StopCallback on_close;
+  on_close.arm(
+      &known.closed, [](void* list) { static_cast<async::WaitList*>(list)->notify_all(); }, woken.get());
+  const async::WaitResult result = co_await woken->wait(deadline);
+  changed.set_waiter(nullptr);
+  co_return result == async::WaitResult::kReady && !known.closed.stop_requested();
+}
+
 void FetchWaits::cancel_all() { known_->closed.request_stop(); }
 
 }  // namespace strom::replica

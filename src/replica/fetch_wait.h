@@ -44,6 +44,8 @@ class FetchWaits {
   // True when the reader must read again: a bucket has something behind its position, or is not watched
   // (any more). False at the deadline and after cancel_all().
   async::Task<bool> wait(std::vector<FetchPosition> positions, async::Deadline deadline);
+  // The same for a fetch session: true when its list is not empty, or is closed.
+  async::Task<bool> wait(ChangedBuckets& changed, async::Deadline deadline);
   // Ends all waits, when the server stops.
   void cancel_all();
 

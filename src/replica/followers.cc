@@ -3,11 +3,25 @@
 #include <algorithm>
 
 #include "base/contains.h"
+#include "replica/changed_buckets.h"
 
 namespace strom::replica {
 
 using model::Offset;
 using model::ServerId;
+
+Followers::Times Followers::Follower::times() const {
+  Times times = heard;
+  for (const auto& session : sessions) {
+    const async::Instant last = session->last_fetch();
+    if (last <= heard.fetched) continue;
+    if (const async::Instant since = session->steady_since(); since > heard.fetched)
+      times.steady_since = std::max(times.steady_since, since);
+    times.fetched = std::max(times.fetched, last);
+    times.caught_up = std::max(times.caught_up, last);
+  }
+  return times;
+}
 
 Status Followers::hear(const Claim& claim, Offset end, async::Instant now) {
   if (claim.epoch != term_.epoch) {
@@ -16,32 +30,45 @@ Status Followers::hear(const Claim& claim, Offset end, async::Instant now) {
                       "follower {} is in leader epoch {}, but this leader is in epoch {}", claim.server,
                       claim.epoch, term_.epoch);
   }
-  const Follower unheard{.caught_up = term_.began, .fetched = term_.began};
+  const Follower unheard{.heard = {.caught_up = term_.began, .fetched = term_.began}};
   Follower& follower = followers_.try_emplace(claim.server, unheard).first->second;
   if (claim.incarnation < follower.incarnation) {
     return make_error(ErrorCode::kFencedLeaderEpoch,
                       "stale incarnation {} of server {} in fetch request; the current incarnation is {}",
                       claim.incarnation, claim.server, follower.incarnation);
   }
+  Times& heard = follower.heard;
+  heard = follower.times();
+  std::erase_if(follower.sessions,
+                [&](const auto& session) { return session == claim.subscription || session->has_ended(); });
   if (claim.incarnation > follower.incarnation) {
     follower.incarnation = claim.incarnation;
     // It may have lost what it had, and knows nothing of what it was told.
     follower.position.reset();
     follower.told = Offset(-1);
+    follower.sessions.clear();
   }
   // A longer log than the leader's is not the same.
   if (claim.position > end) return {};
   if (claim.position >= term_.start)
     follower.position = std::max(follower.position, std::optional(claim.position));
   if (claim.position == end) {
-    follower.caught_up = now;
+    heard.caught_up = now;
+    if (claim.subscription != nullptr) follower.sessions.push_back(claim.subscription);
   } else if (claim.position >= follower.end_then) {
-    follower.caught_up = std::max(follower.caught_up, follower.fetched);
+    heard.caught_up = std::max(heard.caught_up, heard.fetched);
   }
-  if (now - follower.fetched > rules_.silence) follower.steady_since = now;
-  follower.fetched = now;
+  if (now - heard.fetched > rules_.silence) heard.steady_since = now;
+  heard.fetched = now;
   follower.end_then = end;
   return {};
+}
+
+void Followers::note_append() {
+  for (auto& [server, follower] : followers_) {
+    follower.heard = follower.times();
+    follower.sessions.clear();
+  }
 }
 
 bool Followers::tell(ServerId server, Offset watermark) {
@@ -76,7 +103,8 @@ bool Followers::is_followed(const model::LeaderAndIsr& state, async::Instant now
     const Follower* follower = find(member);
     if (follower == nullptr) return now - term_.began <= rules_.silence;
     // A process that stood still finds fetches from before: it waits whether others come.
-    return now - follower->fetched <= rules_.silence && now - follower->steady_since >= rules_.silence;
+    const Times times = follower->times();
+    return now - times.fetched <= rules_.silence && now - times.steady_since >= rules_.silence;
   };
   return std::ranges::all_of(state.isr, follows);
 }
@@ -106,7 +134,8 @@ std::optional<std::vector<Followers::Member>> Followers::change(const std::vecto
 
 bool Followers::is_active_at(ServerId server, Offset offset, async::Instant now) const {
   const Follower* follower = find(server);
-  return follower != nullptr && follower->position >= offset && now - follower->fetched <= rules_.silence;
+  return follower != nullptr && follower->position >= offset &&
+         now - follower->times().fetched <= rules_.silence;
 }
 
 void Followers::ask(const std::vector<Member>& isr) {
@@ -122,7 +151,7 @@ const Followers::Follower* Followers::find(ServerId server) const {
 // D-23: nobody is late before it had its time since the election.
 bool Followers::is_late(ServerId server, async::Instant now) const {
   const Follower* follower = find(server);
-  return now - (follower == nullptr ? term_.began : follower->caught_up) > rules_.max_lag;
+  return now - (follower == nullptr ? term_.began : follower->times().caught_up) > rules_.max_lag;
 }
 
 // INV-11. A position is known from the start of the epoch on only.

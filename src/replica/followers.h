@@ -9,6 +9,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -17,6 +18,8 @@
 #include "model/isr_change.h"
 
 namespace strom::replica {
+
+class Subscription;
 
 struct InSyncRules {
   size_t min_in_sync = 1;                              // log.replica.min-in-sync-replicas-number
@@ -41,6 +44,8 @@ class Followers {
     model::Incarnation incarnation;
     model::LeaderEpoch epoch;
     model::Offset position;
+    // Of a fetch session. At the log's end, its later requests repeat the claim, until note_append().
+    std::shared_ptr<const Subscription> subscription = nullptr;
   };
 
   Followers(Term term, InSyncRules rules) : term_(term), rules_(rules) {}
@@ -51,6 +56,8 @@ class Followers {
   // be answered: kFencedLeaderEpoch when it is old, kNotLeaderOrFollower when this server has not heard of
   // its epoch yet.
   Status hear(const Claim& claim, model::Offset end, async::Instant now);
+  // The leader's log has grown: no session is at its end any more, until it is heard again.
+  void note_append();
   // A follower is answered, and hears of the watermark. False: it knew that already.
   bool tell(model::ServerId server, model::Offset watermark);
   // The bucket has these replicas now: what others claimed is forgotten.
@@ -76,16 +83,23 @@ class Followers {
   void settle() { asked_.clear(); }
 
  private:
-  struct Follower {
-    model::Incarnation incarnation = model::kNoIncarnation;
-    std::optional<model::Offset> position;  // nothing: it did not reach the start of the epoch
+  struct Times {
     // It last had all that there was at this time. Whoever is new to the leader has time until it must.
     async::Instant caught_up;
-    // Its last fetch, and where the leader's log ended then.
     async::Instant fetched;
     async::Instant steady_since;  // from then on it was never silent for too long
-    model::Offset end_then{INT64_MAX};
-    model::Offset told{-1};  // the last watermark that it heard of
+  };
+  struct Follower {
+    // Returns `heard`, advanced by the requests that its sessions have made since.
+    Times times() const;
+
+    model::Incarnation incarnation = model::kNoIncarnation;
+    std::optional<model::Offset> position;  // nothing: it did not reach the start of the epoch
+    Times heard;
+    model::Offset end_then{INT64_MAX};  // of the leader's log, at its last fetch
+    model::Offset told{-1};             // the last watermark that it heard of
+    // Those that stand at the log's end. One may belong to a connection that the follower has given up.
+    std::vector<std::shared_ptr<const Subscription>> sessions = {};
   };
 
   const Follower* find(model::ServerId server) const;

@@ -53,6 +53,7 @@ size_t IsrDurability::min_in_sync() const {
 }
 
 void IsrDurability::note_append() {
+  followers_->note_append();
   replica_.wake_followers();
   replica_.advance_high_watermark();
 }

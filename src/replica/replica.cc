@@ -67,6 +67,7 @@ Task<Status> Replica::lead_or_follow(Leadership leadership, async::StopSource& s
   STROM_CO_TRY(check_order(next));
   if (leadership.bucket_count > 0) bucket_count_ = leadership.bucket_count;
   changes_role_ = true;
+  end_copy();
   while (copying_) co_await copied_.wait(async::Deadline{});
   const bool leads = next.leader == config_.server;
   if (next.leader_epoch > state_.leader_epoch) {
@@ -147,6 +148,8 @@ void Replica::wake() {
   moved_.notify_all();
   for (Watcher& watcher : watchers_) watcher.changed();
   watchers_.clear();
+  client_sessions_.notify();
+  follower_sessions_.notify();
 }
 
 Task<Result<AppendAnswer>> Replica::append(Slice records, Acks acks, async::Instant deadline,
@@ -194,7 +197,10 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
                                         .follows = source ? std::optional(source->follows) : std::nullopt,
                                         .may_resume = may_resume});
   auto appended = co_await std::move(append);
-  if (!appended.ok()) co_return co_await durability_->refusal(std::move(appended).error());
+  if (!appended.ok()) {
+    wake_followers();  // A write that fails may still have reached the log.
+    co_return co_await durability_->refusal(std::move(appended).error());
+  }
   if (is_leader()) durability_->note_append();
   if (durability_->awaits_commit(acks) && high_watermark_ < appended->next_offset) {
     Status replicated = co_await wait_until_committed(appended->next_offset, deadline);
@@ -211,11 +217,17 @@ bool Replica::watch(const void* who, Reader reader, std::move_only_function<void
   return true;
 }
 
+// A closed replica notifies nobody any more, and its successor must be able to list the subscription.
+void Replica::subscribe(const std::shared_ptr<Subscription>& subscription) {
+  if (!closed_) client_sessions_.arm(subscription);
+}
+
 Task<Status> Replica::close(bool remove_data) {
   auto self = shared_from_this();
   if (closed_) co_return Status();
   closed_ = true;
   durability_->close();
+  end_copy();
   wake();
   co_await scope_.stop();
   // The state first: its calls use the log.

@@ -17,6 +17,7 @@
 #include "model/partition.h"
 #include "model/table_info.h"
 #include "remote/tiered_log.h"
+#include "replica/changed_buckets.h"
 #include "replica/copy.h"
 #include "replica/durability.h"
 #include "replica/ingest_holds.h"
@@ -197,6 +198,11 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // Takes what the leader of that epoch has answered to the last next_copy(); one call at a time.
   // kLogStorage: the replica can't go on, and must be closed. Other errors: the answer can't be used.
   async::Task<Status> follow(model::LeaderEpoch epoch, CopyAnswer answer);
+  // Calls `ended` once, when the replica closes or begins to change its role. It must not call the replica.
+  void on_copy_end(std::move_only_function<void()> ended) { on_copy_end_ = std::move(ended); }
+  // The response that follow() took last was still the leader's word at `*confirmed`, which a fetch session
+  // advances with each response that leaves the bucket out. Null ends that.
+  void confirm_with(std::shared_ptr<const async::Instant> confirmed);
 
   // --- of a primary-key table
   // Merges the rows of one KV batch into the state, and waits as `acks` says; with kAll, lookups see them
@@ -223,7 +229,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   async::Task<Status> refresh_state();
   // The changelog from `offset` on is kept: the newest snapshot needs it (INV-7). Until the first call all of
   // it is kept.
-  void set_min_retain_offset(model::Offset offset) { min_retain_ = std::max(min_retain_, offset); }
+  void set_min_retain_offset(model::Offset offset);
 
   // --- of a lake table
   LakeState& lake() { return lake_; }
@@ -255,6 +261,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // reader.
   enum class Reader { kClient, kFollower };
   bool watch(const void* who, Reader reader, std::move_only_function<void()> changed);
+  // The same for a client's fetch session, which must call it before each read. For followers, see copy().
+  void subscribe(const std::shared_ptr<Subscription>& subscription);
 
   // Ends all waits with kNotLeaderOrFollower and closes or deletes the log.
   async::Task<Status> close(bool remove_data);
@@ -266,7 +274,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   async::Task<Status> recover_from_remote_log(const model::LeaderAndIsr& role);
   async::Task<Status> skip_deleted_offsets();
   void commit_recovered(model::Offset end) { high_watermark_ = end; }
-  void adopt_isr(const model::LeaderAndIsr& state) { state_ = state; }
+  void adopt_isr(const model::LeaderAndIsr& state);
   void advance_high_watermark();
   void wake_followers();
 
@@ -288,14 +296,17 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // replica_leader.cc
   void begin_term();
   bool decides_alone(const model::LeaderAndIsr& role) const;
-  Status hear(const Follower& follower, model::Offset position);
+  Status hear(const CopyRequest& request);
+  bool is_settled(const CopyRequest& request) const;
   async::Task<Result<log::ReadResult>> read_projected(log::ReadRequest request, ReadSchema target);
   // replica_rack_reads.cc
   bool is_local_read(model::Offset from) const;
+  std::optional<async::Instant> had_all_committed() const;
   bool serves_as_follower(const FetchSpec& spec) const;
   std::optional<model::ServerId> redirect(const FetchSpec& spec);
   // replica_follower.cc
   void begin_to_follow();
+  void end_copy();
   OwnLog own_log() const { return {log_->start_offset(), log_->end_offset()}; }
   async::Task<Status> take(CopyAnswer answer);
   async::Task<Result<bool>> match(CopyAnswer& answer);
@@ -336,6 +347,9 @@ class Replica : public std::enable_shared_from_this<Replica> {
   async::WaitList copied_;         // copying_ has ended
   // When its log last reached the high watermark in a leader's response.
   std::optional<async::Instant> had_all_committed_;
+  bool has_all_committed_ = false;                   // by the last response
+  std::shared_ptr<const async::Instant> confirmed_;  // see confirm_with()
+  std::move_only_function<void()> on_copy_end_;
   RecentRedirects redirects_;
   bool ahead_of_leader_ = false;
   bool closed_ = false;
@@ -349,6 +363,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
     Reader reader;
     std::move_only_function<void()> changed;  // must not call the replica
   };
+  Subscribers client_sessions_;
+  Subscribers follower_sessions_;
   std::vector<Watcher> watchers_;     // in the order in which they came
   std::shared_ptr<kv::KvTablet> kv_;  // see state_if_open()
   std::shared_ptr<Standby> standby_;  // never together with kv_

@@ -13,6 +13,7 @@ using Kind = MatchStep::Kind;
 // INV-3: up to where the log is that of the leader has to be found out in each epoch, and after each start.
 void Replica::begin_to_follow() {
   match_.emplace(own_log(), high_watermark_, trusts_watermark());
+  has_all_committed_ = false;
   if (state_.leader == model::kNoServer) return;
   log_info("replica", "became follower bucket={} table={} leader={} epoch={} high_watermark={} end={}",
            bucket(), path_, state_.leader, state_.leader_epoch, high_watermark_, log_->end_offset());
@@ -22,11 +23,19 @@ bool Replica::trusts_watermark() const { return watermark_epoch_ >= state_.loss_
 
 std::optional<NextCopy> Replica::next_copy() const {
   if (closed_ || leads_ || changes_role_ || state_.leader == model::kNoServer) return std::nullopt;
-  return NextCopy{state_.leader, state_.leader_epoch, match_ ? match_->next() : log_->end_offset()};
+  return NextCopy{state_.leader, state_.leader_epoch, match_ ? match_->next() : log_->end_offset(),
+                  match_.has_value()};
+}
+
+void Replica::end_copy() {
+  confirm_with(nullptr);
+  if (auto ended = std::exchange(on_copy_end_, nullptr)) ended();
 }
 
 Task<Status> Replica::follow(model::LeaderEpoch epoch, CopyAnswer answer) {
   auto self = shared_from_this();
+  confirm_with(nullptr);
+  has_all_committed_ = false;
   if (!next_copy() || leader_epoch() != epoch) co_return Status();
   copying_ = true;
   Status taken = co_await take(std::move(answer));
@@ -52,7 +61,8 @@ Task<Status> Replica::take(CopyAnswer answer) {
   const Offset before = high_watermark_;
   high_watermark_ = trusts_watermark() ? std::max(high_watermark_, certain) : certain;
   watermark_epoch_ = leader_epoch();
-  if (certain == answer.high_watermark) had_all_committed_ = loop_.now();
+  has_all_committed_ = certain == answer.high_watermark;
+  if (has_all_committed_) had_all_committed_ = loop_.now();
   if (high_watermark_ != before) wake();
   set_min_retain_offset(answer.min_retain);
   update_standby();

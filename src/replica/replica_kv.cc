@@ -98,6 +98,13 @@ Task<Status> Replica::refresh_state() {
   co_return Status();
 }
 
+// Followers learn the offset from the leader's responses.
+void Replica::set_min_retain_offset(Offset offset) {
+  if (offset <= min_retain_) return;
+  min_retain_ = offset;
+  wake_followers();
+}
+
 Task<Status> Replica::close_tablet() {
   loop_.cancel(std::exchange(ask_store_again_, async::kNoTimer));
   if (auto kv = std::exchange(kv_, nullptr)) co_return co_await kv->close();
@@ -141,7 +148,10 @@ Task<Result<kv::PutResult>> Replica::put(kv::PutRequest request, Acks acks, asyn
   const WalRequest waiting(durability_->wal_load(), request.records.size());
   request.routing = key_routing_of(*this);
   auto put = co_await kv->put(std::move(request));
-  if (!put.ok()) co_return co_await durability_->refusal(std::move(put).error());
+  if (!put.ok()) {
+    wake_followers();  // A write that fails may still have reached the log.
+    co_return co_await durability_->refusal(std::move(put).error());
+  }
   if (is_leader()) durability_->note_append();
   if (durability_->awaits_commit(acks)) STROM_CO_TRY(co_await wait_until_committed(put->end, deadline));
   timer.succeed(rows);
@@ -154,7 +164,9 @@ Task<Result<kv::StoredValues>> Replica::lookup_or_insert(std::vector<Slice> keys
   auto kv = STROM_CO_TRY(this->kv());
   STROM_CO_TRY(admit_write(acks, std::nullopt));
   const LakeState::RunningWrite running(lake_);
-  auto found = STROM_CO_TRY(co_await kv->lookup_or_insert(std::move(keys), key_routing_of(*this)));
+  auto looked_up = co_await kv->lookup_or_insert(std::move(keys), key_routing_of(*this));
+  if (!looked_up.ok()) wake_followers();  // A write that fails may still have reached the log.
+  auto found = STROM_CO_TRY(std::move(looked_up));
   if (is_leader()) durability_->note_append();
   if (durability_->awaits_commit(acks) && found.end)
     STROM_CO_TRY(co_await wait_until_committed(*found.end, deadline));

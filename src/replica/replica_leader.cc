@@ -45,25 +45,43 @@ void Replica::wake_followers() {
     if (watcher.reader == Reader::kFollower) watcher.changed();
   }
   std::erase_if(watchers_, [](const Watcher& watcher) { return watcher.reader == Reader::kFollower; });
+  follower_sessions_.notify();
 }
 
-Status Replica::hear(const Follower& follower, Offset position) {
+// A follower that has left the ISR asks to return with each fetch, so its session must read the bucket again.
+void Replica::adopt_isr(const model::LeaderAndIsr& state) {
+  state_ = state;
+  follower_sessions_.notify();
+}
+
+bool Replica::is_settled(const CopyRequest& request) const {
+  return request.from == log_->end_offset() && high_watermark_ == request.from && state_.eligible.empty() &&
+         contains(state_.isr, request.follower.server);
+}
+
+Status Replica::hear(const CopyRequest& request) {
+  const Follower& follower = request.follower;
   if (!follower.epoch || follower.incarnation == model::kNoIncarnation) return {};
   if (!contains(replicas_, follower.server)) {
     return make_error(ErrorCode::kNotLeaderOrFollower, "server {} has no replica of bucket {}",
                       follower.server, bucket());
   }
-  return durability_->hear({follower.server, follower.incarnation, *follower.epoch, position});
+  return durability_->hear(
+      {follower.server, follower.incarnation, *follower.epoch, request.from, request.subscription});
 }
 
 Task<Result<CopyAnswer>> Replica::copy(CopyRequest request) {
   auto self = shared_from_this();
-  STROM_CO_TRY(check_leads());
-  STROM_CO_TRY(hear(request.follower, request.from));
+  // The response has the high watermark that this fetch itself moves, and the session hears of later changes.
+  if (request.subscription != nullptr) Subscribers::disarm(*request.subscription);
+  const Status heard = is_leader() ? hear(request) : Status(not_leader());
+  if (request.subscription != nullptr && !closed_) follower_sessions_.arm(request.subscription);
+  if (!heard.ok()) co_return heard.error();
   const model::LeaderEpoch epoch = leader_epoch();
   CopyAnswer answer{.leader = {log_->start_offset(), log_->end_offset(), leader_start_},
                     .high_watermark = high_watermark_,
-                    .min_retain = min_retain_};
+                    .min_retain = min_retain_,
+                    .is_settled = is_settled(request)};
   answer.is_news = durability_->tell(request.follower.server);
   if (request.from < answer.leader.start) {
     auto writers = STROM_CO_TRY(co_await log_->writers_at_start());

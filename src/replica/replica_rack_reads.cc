@@ -17,11 +17,22 @@ bool Replica::is_local_read(model::Offset from) const {
          from >= tiers_.base_end();
 }
 
+std::optional<async::Instant> Replica::had_all_committed() const {
+  return confirmed_ != nullptr ? std::max(had_all_committed_, std::optional(*confirmed_))
+                               : had_all_committed_;
+}
+
+void Replica::confirm_with(std::shared_ptr<const async::Instant> confirmed) {
+  had_all_committed_ = had_all_committed();
+  confirmed_ = has_all_committed_ && next_copy() ? std::move(confirmed) : nullptr;
+}
+
 // INV-3: no leader makes a follower truncate below a high watermark that it trusts.
 bool Replica::serves_as_follower(const FetchSpec& spec) const {
   if (spec.rack_reader == nullptr || !contains(spec.rack_reader->servers, config_.server)) return false;
-  return !closed_ && !leads_ && trusts_watermark() && had_all_committed_.has_value() &&
-         loop_.now() - *had_all_committed_ <= kMaxFollowerStaleness && is_local_read(spec.from);
+  const std::optional<async::Instant> current_at = had_all_committed();
+  return !closed_ && !leads_ && trusts_watermark() && current_at.has_value() &&
+         loop_.now() - *current_at <= kMaxFollowerStaleness && is_local_read(spec.from);
 }
 
 std::optional<model::ServerId> Replica::redirect(const FetchSpec& spec) {

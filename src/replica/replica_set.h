@@ -117,6 +117,7 @@ class ReplicaSet {
   std::optional<model::Offset> sealed_end(const model::TableBucket& bucket) const;
   // The last epoch in which such a log failed to open as leader. It will never lead in that epoch.
   std::optional<model::LeaderEpoch> refused_epoch(const model::TableBucket& bucket) const;
+  const InSyncRules& in_sync_rules() const { return config_.in_sync; }
   bool keeps_standbys() const { return config_.standby_stores; }
   ReplicaCounts counts() const;
   // See kv::RowCache::rebalance().

@@ -70,7 +70,8 @@ ServerConnection::ServerConnection(ConnectionShared& shared, MovingConnection fr
       answers_(shared.answers->open_account()),
       requests_(shared.loop),
       affinity_(shared.shard),
-      protocol_(info_->other_protocol ? shared.protocol : nullptr) {
+      protocol_(info_->other_protocol ? shared.protocol : nullptr),
+      fetch_sessions_(std::move(from.fetch_sessions)) {
   STROM_CHECK(!info_->other_protocol || protocol_ != nullptr, "listener {} has no protocol", info_->listener);
 }
 
@@ -100,7 +101,8 @@ void ServerConnection::log_closed(const Error& reason) {
 
 MovingConnection ServerConnection::move_to(async::EventLoop& target) {
   const ByteView received = transport_.buffered();
-  return {transport_.move_to(target), info_, Buffer(received.begin(), received.end())};
+  return {transport_.move_to(target), info_, Buffer(received.begin(), received.end()),
+          std::move(fetch_sessions_)};
 }
 
 Task<ServerConnection::End> ServerConnection::read_requests() {
@@ -259,7 +261,8 @@ RequestContext ServerConnection::context_for(const RequestHeader& header,
           .memory = std::move(memory),
           .affinity = &affinity_,
           .current = &info_,
-          .accepts_file_ranges = transport_.is_zero_copy()};
+          .accepts_file_ranges = transport_.is_zero_copy(),
+          .fetch_sessions = &fetch_sessions_};
 }
 
 Task<Response> ServerConnection::dispatch(const RequestHeader& header, Slice body,

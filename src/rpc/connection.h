@@ -82,6 +82,7 @@ struct MovingConnection {
   std::unique_ptr<async::Connection> connection;
   std::shared_ptr<const ConnectionInfo> info;
   Buffer received = {};  // what nobody has looked at yet
+  std::shared_ptr<void> fetch_sessions = nullptr;
 };
 
 class ServerConnection {
@@ -153,7 +154,8 @@ class ServerConnection {
   std::optional<size_t> leaves_for_;
   Protocol* const protocol_;  // null for Fluss's, which needs neither of the next two
   uint64_t answered_ = 0;
-  bool runs_alone_ = false;  // the request in progress is not pipelined
+  bool runs_alone_ = false;               // the request in progress is not pipelined
+  std::shared_ptr<void> fetch_sessions_;  // see RequestContext
 };
 
 }  // namespace strom::rpc

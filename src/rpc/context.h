@@ -1,5 +1,5 @@
 // What a handler knows about the request it answers, besides the body. Values: they may cross threads, except
-// the stop source of the deadline, the memory and the affinity, which belong to the loop of the connection
+// the stop source of the deadline, the memory and the pointers, which belong to the loop of the connection
 // (take deadline.at to another shard).
 #pragma once
 
@@ -58,6 +58,8 @@ struct RequestContext {
   std::shared_ptr<const ConnectionInfo>* current = nullptr;  // likewise
   // The response goes to a socket that sends file ranges without copying them.
   bool accepts_file_ranges = false;
+  // Where the connection keeps its fetch sessions, which move and end with it. Null without a connection.
+  std::shared_ptr<void>* fetch_sessions = nullptr;
 };
 
 }  // namespace strom::rpc

@@ -29,6 +29,7 @@
 #include "server/cluster/store_moves.h"
 #include "server/core/batch_order.h"
 #include "server/core/costs.h"
+#include "server/core/fetch_session_pool.h"
 #include "server/core/handlers.h"
 #include "server/core/id_ranges.h"
 #include "server/groups/restored_offsets.h"
@@ -153,6 +154,11 @@ Task<Result<std::unique_ptr<Server>>> Server::start(async::Runtime& runtime, con
 Task<Status> Server::start(Backends backends) {
   facts_.standalone = roles_.both();
   facts_.batch_order = std::make_shared<BatchOrder>(facts_.standalone);
+  if (roles_.tablet_server) {
+    facts_.fetch_sessions = std::make_shared<FetchSessionPool>(
+        static_cast<size_t>(options_.get(option::kFetchSessionMemory).bytes),
+        metrics_.scope("strom", {{"server_id", fmt::format("{}", facts_.server)}}));
+  }
   facts_.lake = backends.lake;
   facts_.catalog = backends.catalog;
   facts_.rack = options_.get(option::kTabletServerRack);

@@ -102,6 +102,11 @@ void TabletRole::add_parts(Shard& shard, size_t index, model::ServerId server) {
   replica::ReplicaSet::Config config = replica_config(options_, server, life().incarnation);
   config.metrics = replica::ReplicationMetrics(
       metrics_.scope("fluss_tabletserver", {{"server_id", fmt::format("{}", server)}}));
+  config.fetch.bucket_visits =
+      metrics_.scope("strom", {{"server_id", fmt::format("{}", server)}})
+          .counter(
+              "fetch_follower_bucket_visits_total",
+              "Number of times that a follower on this server examined, requested or received a bucket.");
   config.failed = [this](replica::ReplicaFailure failure) { failures_->add(std::move(failure)); };
   config.inventory = inventory_->inventory();
   config.persist_inventory = [this, &shard] {

@@ -27,6 +27,7 @@ struct FetchLogRequest {
     int32_t max_fetch_bytes = 0;
     std::optional<int32_t> routing_bucket_count;
     std::optional<model::LeaderEpoch> leader_epoch = std::nullopt;  // in which the follower follows
+    friend bool operator==(const Bucket&, const Bucket&) = default;
   };
   struct Table {
     model::TableId table;
@@ -37,6 +38,13 @@ struct FetchLogRequest {
     std::optional<model::SchemaId> filter_schema;
     std::optional<model::SchemaId> reader_schema = std::nullopt;  // absent: the newest
   };
+  // See docs/formats/fetch-sessions.md.
+  struct Session {
+    int64_t id = 0;  // 0: the request has no session
+    int64_t epoch = 0;
+    bool is_incremental = false;
+    std::vector<model::TableBucket> forgotten = {};
+  };
 
   model::ServerId follower = model::kNoServer;  // kNoServer: a client
   int32_t max_bytes = 0;
@@ -46,6 +54,7 @@ struct FetchLogRequest {
   std::optional<int32_t> read_preference;
   model::Incarnation follower_incarnation = model::kNoIncarnation;
   bool read_through = false;  // the client does not download remote segments
+  Session session = {};
 
   // Malformed, or a required field missing: kUnknownServerError.
   static Result<FetchLogRequest> decode(const Slice& body);
@@ -92,6 +101,7 @@ struct FetchLogResponse {
   };
 
   std::vector<Table> tables;
+  std::optional<int64_t> session_epoch = std::nullopt;  // that of the request, if the server has its session
 
   static Result<FetchLogResponse> decode(const Slice& body);
   Payload encode() const;

@@ -83,6 +83,29 @@ FetchLogRequest::Table read_table(Reader reader, const Slice& body) {
   return table;
 }
 
+model::TableBucket read_forgotten(Reader reader) {
+  std::optional<int64_t> table;
+  std::optional<model::PartitionId> partition;
+  std::optional<int32_t> bucket;
+  while (reader.next()) {
+    switch (reader.tag_and_type()) {
+      case tag(1, kVarint):
+        table = reader.get_int64();
+        break;
+      case tag(2, kVarint):
+        partition.emplace(reader.get_int64());
+        break;
+      case tag(3, kVarint):
+        bucket = reader.get_int32();
+        break;
+      default:
+        reader.skip();
+    }
+  }
+  return {model::TableId(wire::required(table, "table_id")), partition,
+          model::BucketId(wire::required(bucket, "bucket_id"))};
+}
+
 FetchLogRequest read_request(const Slice& body) {
   FetchLogRequest request;
   std::optional<int32_t> follower;
@@ -113,6 +136,18 @@ FetchLogRequest read_request(const Slice& body) {
         break;
       case tag(1010, kVarint):
         request.read_through = reader.get_uint64() != 0;
+        break;
+      case tag(1020, kVarint):
+        request.session.id = reader.get_int64();
+        break;
+      case tag(1021, kVarint):
+        request.session.epoch = reader.get_int64();
+        break;
+      case tag(1022, kVarint):
+        request.session.is_incremental = reader.get_uint64() != 0;
+        break;
+      case tag(1023, kBytes):
+        wire::push(request.session.forgotten, read_forgotten(reader.get_message()));
         break;
       default:
         reader.skip();
@@ -158,6 +193,16 @@ static void write_fields(Sink& sink, const FetchLogRequest& request) {
   if (request.follower_incarnation != model::kNoIncarnation)
     wire::put(sink, 1001, request.follower_incarnation);
   if (request.read_through) wire::put(sink, 1010, request.read_through);
+  if (request.session.id != 0) wire::put(sink, 1020, request.session.id);
+  if (request.session.epoch != 0) wire::put(sink, 1021, request.session.epoch);
+  if (request.session.is_incremental) wire::put(sink, 1022, request.session.is_incremental);
+  for (const model::TableBucket& bucket : request.session.forgotten) {
+    wire::put_nested(sink, 1023, [&bucket](auto& nested) {
+      wire::put(nested, 1, bucket.table);
+      wire::put(nested, 2, bucket.partition);
+      wire::put(nested, 3, bucket.bucket);
+    });
+  }
 }
 
 Result<FetchLogRequest> FetchLogRequest::decode(const Slice& body) {

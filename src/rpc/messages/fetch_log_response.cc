@@ -128,7 +128,23 @@ FetchLogResponse::Table read_table(Reader reader, const Slice& body) {
   return table;
 }
 
-FetchLogResponse read_response(const Slice& body) { return {.tables = wire::read_list(body, read_table)}; }
+FetchLogResponse read_response(const Slice& body) {
+  FetchLogResponse response;
+  Reader reader = wire::reader_of(body.view());
+  while (reader.next()) {
+    switch (reader.tag_and_type()) {
+      case tag(1, kBytes):
+        wire::push(response.tables, read_table(reader.get_message(), body));
+        break;
+      case tag(1021, kVarint):
+        response.session_epoch = reader.get_int64();
+        break;
+      default:
+        reader.skip();
+    }
+  }
+  return response;
+}
 
 }  // namespace
 
@@ -173,6 +189,7 @@ static void write_fields(Sink& sink, const FetchLogResponse::Table& table) {
 template <class Sink>
 static void write_fields(Sink& sink, const FetchLogResponse& response) {
   for (const auto& table : response.tables) wire::put_message(sink, 1, table);
+  wire::put(sink, 1021, response.session_epoch);
 }
 
 Result<FetchLogResponse> FetchLogResponse::decode(const Slice& body) {

@@ -87,7 +87,10 @@ Task<rpc::Response> guard_fetch(GuardedCall call) {
   }
   request = {};
   rpc::Response response = co_await call.pass();
-  if (response.ok() && call.access().generation() != generation) {
+  const bool rules_changed = call.access().generation() != generation;
+  // A session may have been opened under the new rules, with tables that only the old ones allow.
+  if (rules_changed && call.context.fetch_sessions != nullptr) call.context.fetch_sessions->reset();
+  if (response.ok() && rules_changed) {
     const Result<rpc::Payload> body = co_await rpc::load_file_ranges(call.services.loop(), response.body());
     if (!body.ok()) co_return body.error();
     response = without_revoked_tables(call, *body);

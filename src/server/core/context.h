@@ -57,6 +57,7 @@ class AccessStore;
 class DroppedTables;
 class DynamicOptions;
 class FailedDeletions;
+class FetchSessionPool;
 class GroupShard;
 class HistoricalBuckets;
 class CatalogListener;
@@ -157,10 +158,11 @@ struct ServerFacts {
   backup::DeferredDeletions* deletions = nullptr;
   FailedDeletions* failed_deletions = nullptr;  // any thread
   std::shared_ptr<WriteGate> write_gate = std::make_shared<WriteGate>();
-  bool writes_descriptors = false;                    // see Backends
-  coordinator::IngestPort* ingest = nullptr;          // home shard; may be null
-  std::shared_ptr<BatchOrder> batch_order = nullptr;  // never null in a started server
-  StoreActivity* store_activity = nullptr;            // of `remote`
+  bool writes_descriptors = false;                             // see Backends
+  coordinator::IngestPort* ingest = nullptr;                   // home shard; may be null
+  std::shared_ptr<BatchOrder> batch_order = nullptr;           // never null in a started server
+  StoreActivity* store_activity = nullptr;                     // of `remote`
+  std::shared_ptr<FetchSessionPool> fetch_sessions = nullptr;  // never null in a started tablet server
 };
 
 class Services {

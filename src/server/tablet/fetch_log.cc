@@ -1,6 +1,7 @@
 // FETCH_LOG: whole batches of many buckets in one answer, or a wait until there are some. With a filter each
 // look goes on where the one before ended, and the answer tells the client how far that was. A follower gets
-// all that its leader has, and says by its offsets what it has itself.
+// all that its leader has, and says by its offsets what it has itself. A request in a fetch session is read
+// by session_reader.h.
 #include "rpc/messages/fetch_log.h"
 
 #include <algorithm>
@@ -12,6 +13,7 @@
 #include "server/core/handlers.h"
 #include "server/tablet/fetch_reader.h"
 #include "server/tablet/fetch_turns.h"
+#include "server/tablet/session_reader.h"
 
 namespace strom::server {
 
@@ -34,19 +36,52 @@ bool has_downloads(const FetchPartAnswers& answers) {
 class FetchLogHandler {
  public:
   explicit FetchLogHandler(Services& services)
-      : services_(services), filters_(services), layouts_(services), reader_(services) {}
+      : services_(services), filters_(services), layouts_(services), reader_(services), sessions_(services) {}
 
   Task<Result<FetchLogResponse>> fetch(rpc::RequestContext context, FetchLogRequest request) {
     // The Rust and Python clients drop the session token, so their downloads from S3 would never succeed.
     if (context.connection->client_software == "fluss-rust" &&
         services_.facts().remote_data_dir.starts_with("s3"))
       request.read_through = true;
+    if (auto session = FetchSession::join(services_, context, request))
+      return fetch_in_session(std::move(context), std::move(request), std::move(session));
+    // A response that does not confirm the session makes the reader send a full request.
+    if (request.session.is_incremental) return async::ready<Result<FetchLogResponse>>(FetchLogResponse());
+    return fetch_all(std::move(context), std::move(request));
+  }
+
+ private:
+  Task<Result<FetchLogResponse>> fetch_in_session(rpc::RequestContext context, FetchLogRequest request,
+                                                  std::shared_ptr<FetchSession> session) {
+    if (layouts_.is_due(context, request)) {
+      const Status verified = co_await layouts_.verify(context, request);
+      if (!verified.ok()) {
+        session->close();
+        co_return verified.error();
+      }
+    }
+    const SessionReader::Terms terms{.min_bytes = min_bytes_of(request),
+                                     .until = wait_until(context, request)};
+    FetchPartAnswers answers = STROM_CO_TRY(co_await sessions_.read(context, *session, request, terms));
+    if (request.follower == model::kNoServer) count_traffic(answers);
+    count_rack_traffic(request.follower, answers);
+    FetchLogResponse response;
+    for (FetchPartAnswer& part : answers) {
+      if (response.tables.empty() || response.tables.back().table != part.part.key.table)
+        response.tables.push_back({.table = part.part.key.table});
+      response.tables.back().buckets.push_back(std::move(part.answer));
+    }
+    if (request.follower == model::kNoServer) adapt_errors(response);
+    if (!session->is_closed()) response.session_epoch = request.session.epoch;
+    co_return response;
+  }
+
+  Task<Result<FetchLogResponse>> fetch_all(rpc::RequestContext context, FetchLogRequest request) {
     if (layouts_.is_due(context, request)) STROM_CO_TRY(co_await layouts_.verify(context, request));
     const std::vector<FetchFilters::Filter> filters = STROM_CO_TRY(co_await filters_.of(request));
     const async::Instant until = wait_until(context, request);
-    // More than fits is never there.
     const int32_t at_most = std::max(1, request.max_bytes);
-    const size_t min_bytes = static_cast<size_t>(std::clamp(request.min_bytes.value_or(0), 0, at_most));
+    const size_t min_bytes = min_bytes_of(request);
     const size_t first = turns_.next(context.connection->id, request);
     bool last_look = false;
     while (true) {
@@ -84,7 +119,11 @@ class FetchLogHandler {
     }
   }
 
- private:
+  // More than fits is never there.
+  static size_t min_bytes_of(const FetchLogRequest& request) {
+    return static_cast<size_t>(std::clamp(request.min_bytes.value_or(0), 0, std::max(1, request.max_bytes)));
+  }
+
   // Counted here, because a long poll may read the same records several times.
   void count_traffic(const FetchPartAnswers& answers) const {
     for (const FetchPartAnswer& part : answers) {
@@ -169,6 +208,7 @@ class FetchLogHandler {
   FetchFilters filters_;
   LayoutVerifier layouts_;
   FetchReader reader_;
+  SessionReader sessions_;
   FetchTurns turns_;
   RackTraffic racks_{services_};
 };

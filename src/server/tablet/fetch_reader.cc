@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "async/join.h"
+#include "server/core/fetch_session_pool.h"
 #include "server/tablet/fetch_quota.h"
 #include "server/tablet/remote_fetch.h"
 #include "server/tablet/routing.h"
@@ -56,7 +57,8 @@ Task<FetchPartAnswer> read_copy(std::shared_ptr<replica::Replica> replica, Fetch
                                       .from = part.from,
                                       .max_bytes = std::min(part.max_bytes, budget),
                                       .largest_batch = largest_first,
-                                      .accepts_file_ranges = part.accepts_file_ranges});
+                                      .accepts_file_ranges = part.accepts_file_ranges,
+                                      .subscription = part.subscription});
   if (!copy.ok()) co_return failed(std::move(done), std::move(copy).error());
   done.answer.high_watermark = copy->high_watermark;
   done.answer.log_start_offset = copy->leader.start;
@@ -69,6 +71,7 @@ Task<FetchPartAnswer> read_copy(std::shared_ptr<replica::Replica> replica, Fetch
     co_return failed(std::move(done), error);
   }
   done.can_wait = !copy->is_news;
+  done.is_settled = copy->is_settled;
   done.next = copy->leader.end;
   done.too_large = copy->too_large;
   done.answer.records = std::move(copy->records);
@@ -95,6 +98,7 @@ Task<FetchPartAnswer> read_part(TabletShard& shard, FetchPart part, size_t budge
   if (part.follower) {
     co_return co_await read_copy(std::move(*replica), std::move(done), budget, largest_first);
   }
+  if (part.subscription != nullptr) (*replica)->subscribe(part.subscription);
   if (Status routed = check_routing(shard, **replica, part.routing_bucket_count); !routed.ok())
     co_return failed(std::move(done), std::move(routed).error());
   if (Status current = check_reader_layout(shard.metadata, part.key.table, part.origin); !current.ok())
@@ -266,11 +270,11 @@ FetchLimits divide(size_t memory, size_t max_bytes, const FetchPart& lead, size_
 
 }  // namespace
 
-Task<Result<FetchPartAnswers>> FetchReader::read(const rpc::RequestContext& context,
-                                                 const FetchLogRequest& request,
-                                                 const std::vector<FetchFilters::Filter>& filters,
-                                                 size_t first, bool may_wait,
-                                                 std::shared_ptr<const replica::RackReader> rack_reader) {
+Task<Result<FetchPartAnswers>> FetchReader::read(
+    const rpc::RequestContext& context, const FetchLogRequest& request,
+    const std::vector<FetchFilters::Filter>& filters, size_t first, bool may_wait,
+    std::shared_ptr<const replica::RackReader> rack_reader,
+    std::span<const std::shared_ptr<replica::Subscription>> subscriptions) {
   const size_t max_bytes = static_cast<size_t>(std::max(0, request.max_bytes));
   const replica::FetchWaits& waits = services_.tablet().waits;
   std::optional<FetchPart> lead;
@@ -282,6 +286,8 @@ Task<Result<FetchPartAnswers>> FetchReader::read(const rpc::RequestContext& cont
     for (FetchPart& part : parts_in_turn(context, request, filters, first)) {
       part.read = read_;
       part.rack_reader = rack_reader;
+      if (!subscriptions.empty())
+        part.subscription = subscriptions[(first + part.turn) % subscriptions.size()];
       // A follower's fetch is also its heartbeat for each bucket.
       if (may_wait && !part.follower && waits.is_idle_at(part.key, part.from)) {
         idle.push_back(idle_answer(std::move(part)));
@@ -290,6 +296,7 @@ Task<Result<FetchPartAnswers>> FetchReader::read(const rpc::RequestContext& cont
         parts.push_back(std::move(part));
       }
     }
+    services_.facts().fetch_sessions->bucket_reads.add(static_cast<double>(parts.size() + idle.size()));
     if (parts.empty()) co_return idle;
     const size_t least = std::max(kLeastAnswer, batch);
     const size_t most = std::max(least, std::min(max_bytes, asked) + kUsualBatch);

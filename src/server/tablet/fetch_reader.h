@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "rpc/context.h"
@@ -37,6 +38,7 @@ struct FetchPart {
   bool accepts_file_ranges = false;  // see rpc::RequestContext
   ReadBucket read = nullptr;
   std::shared_ptr<const replica::RackReader> rack_reader = nullptr;
+  std::shared_ptr<replica::Subscription> subscription = nullptr;  // of a fetch session; the read arms it
 };
 
 struct FetchPartAnswer {
@@ -53,6 +55,7 @@ struct FetchPartAnswer {
   size_t too_large = 0;                                        // likewise
   int64_t rows = 0;                                            // the offsets that a client's records span
   std::optional<model::ServerId> read_replica = std::nullopt;  // see replica::FetchAnswer
+  bool is_settled = true;                                      // see replica::CopyAnswer
 };
 using FetchPartAnswers = std::vector<FetchPartAnswer>;
 
@@ -64,11 +67,13 @@ class FetchReader {
 
   // Reads as much as there is memory for, and waits when that is not enough for a batch. The buckets have
   // their turn from the `first` on; those of shards that stop are missing. If the fetch `may_wait`, the
-  // buckets are watched from then on, and a client's idle ones are not read.
+  // buckets are watched from then on, and a client's idle ones are not read. A session passes
+  // its `subscriptions` instead, one for each bucket in the order of the request.
   async::Task<Result<FetchPartAnswers>> read(
       const rpc::RequestContext& context, const rpc::FetchLogRequest& request,
       const std::vector<FetchFilters::Filter>& filters, size_t first, bool may_wait,
-      std::shared_ptr<const replica::RackReader> rack_reader = nullptr);
+      std::shared_ptr<const replica::RackReader> rack_reader = nullptr,
+      std::span<const std::shared_ptr<replica::Subscription>> subscriptions = {});
 
   // Some readers know that they have reached an offset only by a batch that does: `to_arrow` of the Python
   // client would wait for ever. So a log's last batch comes with the answer, whether it can match or not.
