@@ -88,6 +88,14 @@ std::shared_ptr<FetchSession> FetchSession::join(const Services& services, const
   return nullptr;
 }
 
+std::shared_ptr<FetchSession> FetchSession::find(const rpc::RequestContext& context, int64_t id) {
+  const ConnectionSessions* sessions = sessions_of(context);
+  if (sessions == nullptr) return nullptr;
+  const auto found = sessions->slots.find(id);
+  return found == sessions->slots.end() || found->second.session->is_closed() ? nullptr
+                                                                              : found->second.session;
+}
+
 void FetchSession::close(const rpc::RequestContext& context, int64_t id) {
   if (ConnectionSessions* sessions = sessions_of(context)) sessions->remove(id);
 }

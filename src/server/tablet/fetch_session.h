@@ -24,6 +24,8 @@ class FetchSession {
   // incremental one must be told to send a full one.
   static std::shared_ptr<FetchSession> join(const Services& services, const rpc::RequestContext& context,
                                             const rpc::FetchLogRequest& request);
+  // Returns the connection's open session with this ID, or null.
+  static std::shared_ptr<FetchSession> find(const rpc::RequestContext& context, int64_t id);
   // Closes the connection's session with this ID, if there is one.
   static void close(const rpc::RequestContext& context, int64_t id);
 
@@ -35,6 +37,8 @@ class FetchSession {
 
   void close();
   bool is_closed() const { return is_closed_; }
+  // Of the last request that joined it.
+  int64_t epoch() const { return epoch_; }
   size_t size() const { return entries_.size(); }
 
  private:
