@@ -78,6 +78,12 @@ class OperationAwaiter {
   boost::system::error_code error_;
 };
 
+// Java's clients send through a buffer of 128 KiB, so that each megabyte would wake the loop a dozen times.
+// Of the bytes that are expected, a read waits for this many, and at most this long.
+constexpr size_t kMinGathered = 64 << 10;
+constexpr size_t kMaxGathered = 512 << 10;
+constexpr Duration kMaxGatherTime = std::chrono::milliseconds(100);
+
 class AsioConnection final : public Connection {
   auto writable(Deadline deadline) {
     auto start = [this](auto handler) { socket_.async_wait(tcp::socket::wait_write, std::move(handler)); };
@@ -86,7 +92,7 @@ class AsioConnection final : public Connection {
 
  public:
   AsioConnection(EventLoop& loop, tcp::socket socket, std::string peer)
-      : socket_(loop, std::move(socket)), peer_(std::move(peer)), writing_(loop) {
+      : loop_(loop), socket_(loop, std::move(socket)), peer_(std::move(peer)), writing_(loop) {
     boost::system::error_code ignored;
     socket_.native_non_blocking(true, ignored);
     socket_.set_option(tcp::no_delay(true), ignored);
@@ -98,18 +104,30 @@ class AsioConnection final : public Connection {
       // At the deadline, data may have arrived whose event the loop has not seen yet.
       if (socket_.may_be_readable() || waited == WaitResult::kTimeout) {
         const ssize_t count = socket_.receive_now(into);
-        if (count >= 0) co_return static_cast<size_t>(count);
+        if (count >= 0) {
+          expected_ -= std::min(expected_, static_cast<size_t>(count));
+          co_return static_cast<size_t>(count);
+        }
         if (errno == EINTR) continue;
         if (errno != EAGAIN) co_return network_error("read from", peer_, std::strerror(errno));
       }
       if (waited == WaitResult::kTimeout)
         co_return network_error("read from", peer_, std::strerror(ETIMEDOUT));
-      waited = co_await socket_.readable(deadline);
+      const bool gathers = expected_ >= kMinGathered;
+      socket_.set_low_water(gathers ? static_cast<int>(std::min(expected_, kMaxGathered)) : 1);
+      if (socket_.may_be_readable()) continue;
+      waited = co_await socket_.readable(gathers ? deadline.earlier(loop_.now() + kMaxGatherTime) : deadline);
       if (waited == WaitResult::kStopped)
         co_return network_error("read from", peer_, std::strerror(ECANCELED));
+      if (gathers && waited == WaitResult::kTimeout) {
+        expected_ = 0;  // A slow sender's bytes are read as they come.
+        waited = WaitResult::kReady;
+      }
     }
     co_return network_error("read from", peer_, "the connection is closed");
   }
+
+  void expect(size_t bytes) override { expected_ = bytes; }
 
   Task<Status> write(std::vector<Slice> parts, Deadline deadline) override {
     return write_all(std::move(parts), deadline, 0);
@@ -150,6 +168,7 @@ class AsioConnection final : public Connection {
 
   std::unique_ptr<Connection> move_to(EventLoop& target) override {
     boost::system::error_code error;
+    socket_.set_low_water(1);
     const auto protocol = socket_.local_endpoint(error).protocol();
     tcp::socket moved(context_of(target));
     if (!error) {
@@ -215,9 +234,11 @@ class AsioConnection final : public Connection {
     offset += count;
   }
 
+  EventLoop& loop_;
   WatchedSocket socket_;
   std::string peer_;
   Alarm writing_;
+  size_t expected_ = 0;  // see expect()
   bool zero_copy_ = true;
   bool sigpipe_blocked_ = false;
 };

@@ -34,6 +34,9 @@ class Connection {
   virtual ~Connection() = default;
   // At least one byte, or 0 when the other side has closed. An error when the deadline passes.
   virtual Task<Result<size_t>> read(MutableBytes into, Deadline deadline) = 0;
+  // A hint that the other side is sending at least `bytes` that have not been read, and that parts of them
+  // are of no use. Reads may then wait a moment for many bytes, instead of waking the loop for each packet.
+  virtual void expect(size_t /*bytes*/) {}
   // All of `parts`, in one vectored call when the system takes it. The slices are kept until it is done.
   virtual Task<Status> write(std::vector<Slice> parts, Deadline deadline) = 0;
   // The same for bytes that another write follows at once, with which they may share a packet.

@@ -108,6 +108,14 @@ ssize_t WatchedSocket::receive_now(MutableBytes into) {
   return count;
 }
 
+void WatchedSocket::set_low_water(int bytes) {
+  if (bytes == low_water_) return;
+  ::setsockopt(native_handle(), SOL_SOCKET, SO_RCVLOWAT, &bytes, sizeof(bytes));
+  // What has arrived below the old mark has raised no event.
+  if (bytes < low_water_) state_->readable = true;
+  low_water_ = bytes;
+}
+
 void WatchedSocket::wake() {
   if (state_->waiter) state_->loop.resume_later(std::exchange(state_->waiter, nullptr));
 }

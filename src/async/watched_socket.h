@@ -23,6 +23,8 @@ class WatchedSocket : public boost::asio::ip::tcp::socket {
   bool may_be_readable() const;
   // As recv(2) on a non-blocking socket.
   ssize_t receive_now(MutableBytes into);
+  // Makes readable() wait for this many bytes, or for the end of the connection (SO_RCVLOWAT).
+  void set_low_water(int bytes);
 
   class Awaiter {
    public:
@@ -51,6 +53,7 @@ class WatchedSocket : public boost::asio::ip::tcp::socket {
   const std::shared_ptr<State> state_;
   Alarm alarm_;
   bool watching_ = false;
+  int low_water_ = 1;
 };
 
 }  // namespace strom::async

@@ -74,5 +74,29 @@ TEST(WatchedSocket, RemembersEventsBetweenReads) {
   test->run([&] { return read_between_events(test.get()); });
 }
 
+Task<void> read_less_than_expected(TestRuntime* test) {
+  EventLoop& loop = test->runtime().loop(0);
+  auto listener = test->runtime().network().listen(loop, {"127.0.0.1", 0}).value();
+  const int peer = connect_raw(listener->local().port);
+  auto connection = (co_await listener->accept(loop)).value();
+  Buffer buffer(100);
+  // The sender stalls in a large message, the connection moves, and the sender stalls again and gives up.
+  for (const int step : {0, 1, 2, 3}) {
+    if (step == 2) connection = connection->move_to(loop);
+    if (step != 2) connection->expect(1 << 20);
+    auto reading = start(loop, connection->read(buffer, {}));
+    EXPECT_EQ(::send(peer, "ab", 2, 0), 2);
+    if (step == 3) ::close(peer);
+    EXPECT_EQ((co_await reading.join()).value(), 2u);
+  }
+  EXPECT_EQ((co_await connection->read(buffer, {})).value(), 0u);
+  listener->close();
+}
+
+TEST(WatchedSocket, ReadsBytesThatFallShortOfTheExpectedOnes) {
+  const auto test = make_test_runtime("system");
+  test->run([&] { return read_less_than_expected(test.get()); });
+}
+
 }  // namespace
 }  // namespace strom::async

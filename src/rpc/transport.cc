@@ -46,6 +46,7 @@ async::Task<Result<Slice>> Transport::read_body(size_t size, async::Account& mem
                                                 async::StopSource& stop) {
   auto owner = std::make_shared<ReservedBody>(async::Reservation(), SharedBuffer(size));
   const MutableBytes bytes = owner->bytes.bytes();
+  connection_->expect(size - std::min(size, buffered().size()));
   for (size_t done = 0; done < size;) {
     if (done == owner->reservation.amount()) {
       const size_t next = std::clamp(std::max(done, buffered().size()), kFirstBodyPiece, kTransportPiece);

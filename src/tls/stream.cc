@@ -90,6 +90,11 @@ class Stream final : public Connection {
     co_return closed();
   }
 
+  // The engine may hold some of the bytes already.
+  void expect(size_t bytes) override {
+    inner_->expect(bytes - std::min(bytes, engine_->input().size() + Engine::kRecordSize));
+  }
+
   Task<Status> write(std::vector<Slice> parts, Deadline deadline) override {
     Plaintext plaintext(parts);
     while (plaintext.left() > 0) {
