@@ -35,12 +35,12 @@ Status check_produced_header(const BatchHeader& header) {
 Result<int64_t> check_produced_records(const RecordBatch& batch, const ProduceRules& rules,
                                        RawBuffer& scratch) {
   RecordReader reader = STROM_TRY(RecordReader::open(batch, scratch, rules.max_decompressed_bytes));
-  int64_t max_timestamp = INT64_MIN;
+  int64_t max_timestamp = reader.skip_plain(rules.needs_keys);
   for (Record record; reader.next(record);) {
     if (rules.needs_keys && !record.key)
       return error(Code::kInvalidRecord, "the record at index {} has no key, which a compacted topic needs",
                    record.offset);
-    max_timestamp = std::max(max_timestamp, record.timestamp);
+    max_timestamp = std::max({max_timestamp, record.timestamp, reader.skip_plain(rules.needs_keys)});
   }
   STROM_TRY(reader.status());
   if (max_timestamp <= rules.now.value + kMaxFutureMs) return max_timestamp;

@@ -1,5 +1,7 @@
 #include "kafka/record_batch.h"
 
+#include <algorithm>
+
 #include "base/crc32c.h"
 #include "base/endian.h"
 
@@ -61,6 +63,27 @@ class FieldCursor {
   const uint8_t* end_;
   bool ok_ = true;
 };
+
+// What take_short() returns for a longer number. As a size it is odd, so negative, and fits no batch.
+constexpr uint32_t kLongNumber = UINT32_MAX;
+constexpr int64_t kShortNumberLimit = 1 << 20;
+// A plain record is checked without bounds if this many bytes follow each place where numbers begin.
+constexpr ptrdiff_t kPlainHeadBytes = 16;
+// Each record's place depends on the one before, so a walk would wait for memory at every step.
+constexpr ptrdiff_t kPrefetchedRecords = 8;
+
+// Reads a varint of up to three bytes, which must be readable, and leaves it in zigzag encoding.
+inline uint32_t take_short(const uint8_t*& at) {
+  uint32_t value = *at++;
+  if (value < 0x80) return value;
+  value += (uint32_t{*at} << 7) - 0x80;
+  if (*at++ < 0x80) return value;
+  value += (uint32_t{*at} << 14) - (0x80 << 7);
+  return *at++ < 0x80 ? value : kLongNumber;
+}
+
+// Whether a number in zigzag encoding is a size or -1, which stands for null. Half of it is then the size.
+inline bool is_nullable_size(uint32_t zigzag) { return zigzag == 1 || zigzag % 2 == 0; }
 
 Error truncated_batch(size_t size) {
   return error(Code::kCorruptMessage, "a record batch of {} bytes is truncated", size);
@@ -168,6 +191,43 @@ Status RecordReader::status() const {
   if (failure_ == nullptr) return {};
   return error(Code::kInvalidRecord, "invalid record at index {} in a batch of {}: {}", count_,
                header_.record_count, failure_);
+}
+
+int64_t RecordReader::skip_plain(bool needs_key) {
+  const int64_t base = header_.base_timestamp;
+  if (failure_ != nullptr || base < INT64_MIN + kShortNumberLimit || base > INT64_MAX - kShortNumberLimit)
+    return INT64_MIN;
+  const uint8_t* start = rest_.data();
+  const uint8_t* const end = start + rest_.size();
+  int64_t last_delta = last_delta_;
+  int64_t max_time_delta = INT64_MIN;
+  int32_t count = count_;
+  for (; count < header_.record_count && end - start >= kPlainHeadBytes; ++count) {
+    const uint8_t* at = start;
+    const uint32_t length = take_short(at);
+    if (length % 2 != 0 || length / 2 > end - at - kPlainHeadBytes) break;
+    const uint8_t* const next = at + length / 2;
+    __builtin_prefetch(next + std::min((next - start) * kPrefetchedRecords, end - next));
+    if (next[-1] != 0) break;  // the number of headers
+    ++at;                      // unused attributes
+    const uint32_t time = take_short(at);
+    const uint32_t offset = take_short(at);
+    const uint32_t key = take_short(at);
+    if (time == kLongNumber || offset % 2 != 0 || !is_nullable_size(key) || (needs_key && key == 1)) break;
+    if (offset / 2 <= last_delta || int64_t{offset / 2} > header_.last_offset_delta || key / 2 > next - at)
+      break;
+    at += key / 2;
+    const uint32_t value = take_short(at);
+    if (!is_nullable_size(value) || int64_t{value / 2} + 1 != next - at) break;
+    max_time_delta = std::max(max_time_delta, int64_t{time / 2} ^ -int64_t{time % 2});
+    last_delta = offset / 2;
+    start = next;
+  }
+  if (count == count_) return INT64_MIN;
+  rest_ = {start, end};
+  last_delta_ = last_delta;
+  count_ = count;
+  return base + max_time_delta;
 }
 
 bool RecordReader::next(Record& record) {

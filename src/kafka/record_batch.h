@@ -87,6 +87,10 @@ class RecordReader {
 
   // Returns false at the end, and at a malformed record. Call status() then.
   bool next(Record& record);
+  // Steps over the valid records that come next, as long as they have no headers, only numbers of up to three
+  // bytes, and a key if it is needed. Several times faster than next(), which decides about any other record.
+  // Returns their highest timestamp, or INT64_MIN.
+  int64_t skip_plain(bool needs_key);
   // INVALID_RECORD if a record was malformed, or bytes followed the last one.
   Status status() const;
   // The size of all records, decompressed.

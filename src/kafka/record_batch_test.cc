@@ -154,6 +154,61 @@ TEST(RecordBatch, AcceptedMutationsAreReadable) {
   EXPECT_LT(accepted, 1500);
 }
 
+// Returns the verdict on a batch, the highest timestamp before it, and the first record without a needed key.
+std::tuple<std::string, int64_t, int64_t> walk_records(const RecordBatch& batch, bool needs_key, bool skips) {
+  RawBuffer scratch;
+  RecordReader reader = RecordReader::open(batch, scratch).value();
+  int64_t latest = INT64_MIN;
+  for (Record record;;) {
+    if (skips) latest = std::max(latest, reader.skip_plain(needs_key));
+    if (!reader.next(record)) break;
+    if (needs_key && !record.key) return {"no key", latest, record.offset.value};
+    latest = std::max(latest, record.timestamp);
+  }
+  return {reader.status().ok() ? "valid" : reader.status().error().message, latest, -1};
+}
+
+TEST(RecordBatch, SkippingPlainRecordsGivesTheVerdictOfReadingThem) {
+  std::mt19937_64 random(7);
+  size_t valid = 0;
+  for (size_t round = 0; round < 600; ++round) {
+    TestRecords records = random_records(random, 0, 2 + random() % 12, round % 50 == 0 ? 20'000 : 20, 20);
+    const int64_t base = std::array<int64_t, 4>{0, 1'000'000, INT64_MAX - (1 << 23), -5}[round % 4];
+    for (TestRecord& record : records) {
+      if (random() % 8 != 0) record.headers.clear();
+      if (random() % 8 != 0) record.key = std::string(random() % 70, 'k');
+      record.timestamp = base + static_cast<int64_t>(random() % (uint64_t{1} << (random() % 23)));
+    }
+    const Buffer intact = make_batch(records);
+    for (size_t edits = 0; edits < 60; ++edits) {
+      Buffer bytes = intact;
+      for (size_t i = 0; i < std::min<size_t>(edits, 1 + edits % 3); ++i) {
+        const size_t at =
+            kBatchHeaderBytes + random() % std::min<size_t>(bytes.size() - kBatchHeaderBytes, 300);
+        bytes[at] = static_cast<uint8_t>(random() % 2 == 0 ? random() : bytes[at] + random() % 5 - 2);
+      }
+      const RecordBatch batch = RecordBatch::parse(bytes).value();
+      const auto expected = walk_records(batch, edits % 2 == 1, false);
+      ASSERT_EQ(walk_records(batch, edits % 2 == 1, true), expected) << to_hex(bytes);
+      if (std::get<0>(expected) == "valid") ++valid;
+    }
+  }
+  EXPECT_GT(valid, 600U);
+}
+
+TEST(RecordBatch, SkipsAllPlainRecordsButTheLast) {
+  TestRecords records;
+  for (int64_t i = 0; i < 10'000; ++i) records.push_back({i, 5000 - i, std::nullopt, std::string(100, 'v')});
+  const Buffer bytes = make_batch(records);
+  RawBuffer scratch;
+  RecordReader reader = RecordReader::open(RecordBatch::parse(bytes).value(), scratch).value();
+  EXPECT_EQ(reader.skip_plain(true), INT64_MIN);
+  EXPECT_EQ(reader.skip_plain(false), 5000);
+  Record record;
+  ASSERT_TRUE(reader.next(record));
+  EXPECT_EQ(record.offset, Offset(9999));
+}
+
 TEST(RecordBatch, CuttingABatchKeepsTimestampsThatAreFarApart) {
   const TestRecords records{{0, -1, "a"}, {1, 5, "b"}, {2, INT64_MIN + 1, "c"}};
   const Slice stored = accept_bytes(make_batch(records)).value().stored;
