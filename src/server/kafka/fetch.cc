@@ -1,5 +1,6 @@
 // Fetch: whole batches of many partitions, or a wait until there are some. It reads as FETCH_LOG does, and
-// remote segments come through the server. There are no fetch sessions, so each request names all partitions.
+// remote segments come through the server. In a fetch session (KIP-227), requests and responses name only
+// the partitions that have changed. Format: docs/formats/kafka.md.
 #include "kafka/messages/fetch.h"
 
 #include <algorithm>
@@ -11,6 +12,7 @@
 #include "server/kafka/read_replicas.h"
 #include "server/kafka/requests.h"
 #include "server/tablet/fetch_reader.h"
+#include "server/tablet/session_reader.h"
 
 namespace strom::server {
 
@@ -22,6 +24,9 @@ namespace {
 
 // Clients accept responses of about 100 MB by default.
 constexpr int32_t kMaxFetchBytes = 55 << 20;
+// The session epochs of a full request: it opens a session, or wants none.
+constexpr int32_t kOpeningEpoch = 0;
+constexpr int32_t kSessionlessEpoch = -1;
 
 // One request, with a table of `read` for each of its topics.
 struct KafkaFetch {
@@ -31,10 +36,12 @@ struct KafkaFetch {
   size_t buckets = 0;                       // of `read`
   bool has_errors = false;
   std::string rack = {};  // of the consumer
+  size_t min_bytes = 0;
+  async::Deadline until = {};
 };
 
 // Whether more data may come soon enough to be worth waiting for.
-bool should_wait(const KafkaFetch& fetch, const FetchPartAnswers& answers, size_t min_bytes) {
+bool should_wait(const KafkaFetch& fetch, const FetchPartAnswers& answers) {
   size_t bytes = 0;
   bool can_grow = false;
   for (const FetchPartAnswer& part : answers) {
@@ -42,7 +49,7 @@ bool should_wait(const KafkaFetch& fetch, const FetchPartAnswers& answers, size_
     bytes += part.bytes();
     can_grow = can_grow || !part.held_back;
   }
-  return bytes < min_bytes && can_grow && answers.size() == fetch.buckets;
+  return bytes < fetch.min_bytes && can_grow && answers.size() == fetch.buckets;
 }
 
 // Whatever keeps a follower from serving, the leader may not have that problem. The Java consumer returns to
@@ -75,46 +82,142 @@ rpc::Payload fetch_frame(const kafka::RequestHeader& header, FetchResponse& resp
   return frame;
 }
 
+// After either error, a client sends a full request.
+rpc::Response session_error(const KafkaCall& call, kafka::Code code) {
+  return kafka::encode_response(call.header, FetchResponse{.error = code});
+}
+
+kafka::Code check_session(const KafkaCall& call, const FetchRequest& request) {
+  const auto session = FetchSession::find(call.context, request.session_id);
+  if (session == nullptr) return kafka::Code::kFetchSessionIdNotFound;
+  return request.session_epoch == session->epoch() + 1 ? kafka::Code::kNone
+                                                       : kafka::Code::kInvalidFetchSessionEpoch;
+}
+
+int32_t unused_session_id(const KafkaCall& call) {
+  while (true) {
+    const auto id = static_cast<int32_t>(call.services().runtime().random() % INT32_MAX) + 1;
+    if (FetchSession::find(call.context, id) == nullptr) return id;
+  }
+}
+
+// Opens or continues a session. Returns null if there is no room for it. A session holds buckets, so
+// a request with a partition that is missing or denied gets none either.
+std::shared_ptr<FetchSession> join_session(const KafkaCall& call, const FetchRequest& request,
+                                           KafkaFetch& fetch) {
+  if (fetch.has_errors) return nullptr;
+  const bool is_incremental = request.session_epoch != kOpeningEpoch;
+  rpc::FetchLogRequest read = fetch.read;
+  std::erase_if(read.tables, [](const auto& table) { return table.buckets.empty(); });
+  read.session = {.id = is_incremental ? request.session_id : unused_session_id(call),
+                  .epoch = request.session_epoch,
+                  .is_incremental = is_incremental};
+  for (const FetchRequest::ForgottenTopic& forgotten : request.forgotten) {
+    const Result<Topic> topic = call.topic(forgotten.name);
+    if (!is_incremental || !topic.ok()) continue;
+    for (const int32_t index : forgotten.partitions)
+      read.session.forgotten.push_back({topic->table->table_id, std::nullopt, model::BucketId(index)});
+  }
+  std::shared_ptr<FetchSession> session = FetchSession::join(call.services(), call.context, read);
+  if (session != nullptr) fetch.read = std::move(read);
+  return session;
+}
+
+// Makes the response list the partitions of `answers`, which are ordered by bucket. Returns false if one of
+// their topics has been deleted, or may no longer be read.
+bool list_partitions(const KafkaCall& call, KafkaFetch& fetch, FetchPartAnswers& answers) {
+  fetch.response.topics.clear();
+  fetch.places.clear();
+  for (size_t i = 0; i < answers.size(); ++i) {
+    FetchPart& part = answers[i].part;
+    if (i == 0 || answers[i - 1].part.key.table != part.key.table) {
+      const std::optional<Topic> topic = call.shard.topics.resolve(part.key.table);
+      if (!topic || !call.topic(topic->name).ok()) return false;
+      fetch.response.topics.push_back({topic->name});
+      fetch.places.emplace_back();
+    }
+    part.table = fetch.places.size() - 1;
+    part.bucket = fetch.places.back().size();
+    part.turn = i;
+    fetch.places.back().push_back(part.bucket);
+    fetch.response.topics.back().partitions.push_back({part.key.bucket.value});
+  }
+  return true;
+}
+
 class KafkaFetchHandler {
  public:
   explicit KafkaFetchHandler(KafkaShard& shard)
       : services_(shard.services),
         reader_(shard.services, fetch_partition),
+        session_reader_(shard.services, fetch_partition),
         errors_(shard, kafka::ApiKey::kFetch, 6) {}
 
   Task<rpc::Response> serve(KafkaCall call, FetchRequest request) {
-    if (request.session_id != 0)
-      co_return kafka::encode_response(call.header,
-                                       FetchResponse{.error = kafka::Code::kFetchSessionIdNotFound});
+    const bool is_full = request.session_epoch == kOpeningEpoch || request.session_epoch == kSessionlessEpoch;
+    if (is_full) {
+      FetchSession::close(call.context, request.session_id);
+    } else if (const kafka::Code code = check_session(call, request); code != kafka::Code::kNone) {
+      co_return session_error(call, code);
+    }
     KafkaFetch fetch = plan(call, request);
+    const auto session =
+        request.session_epoch == kSessionlessEpoch ? nullptr : join_session(call, request, fetch);
+    if (session != nullptr) co_return co_await serve_in_session(call, fetch, *session);
+    if (is_full) co_return co_await serve_alone(call, fetch);
+    FetchSession::close(call.context, request.session_id);
+    co_return session_error(call, kafka::Code::kFetchSessionIdNotFound);
+  }
+
+ private:
+  Task<rpc::Response> serve_in_session(const KafkaCall& call, KafkaFetch& fetch, FetchSession& session) {
+    const auto id = static_cast<int32_t>(fetch.read.session.id);
+    if (session.size() == 0) {
+      FetchSession::close(call.context, id);
+      co_return kafka::encode_response(call.header, FetchResponse{});
+    }
+    auto answers = co_await session_reader_.read(call.context, session, fetch.read,
+                                                 {.min_bytes = fetch.min_bytes,
+                                                  .until = fetch.until.at,
+                                                  .errors_end_wait = true,
+                                                  .rack_reader = rack_reader_of(call, fetch.rack)});
+    if (!answers.ok()) co_return std::move(answers).error();
+    if (session.is_closed() || !list_partitions(call, fetch, *answers)) {
+      FetchSession::close(call.context, id);
+      co_return session_error(call, kafka::Code::kFetchSessionIdNotFound);
+    }
+    fetch.response.session_id = id;
+    co_return respond(call, fetch, *answers);
+  }
+
+  Task<rpc::Response> serve_alone(const KafkaCall& call, KafkaFetch& fetch) {
     const rpc::RequestContext& context = call.context;
-    const async::Deadline until =
-        context.deadline.earlier(services_.loop().now() + Millis(std::max(request.max_wait_ms, 0)));
-    const auto min_bytes = static_cast<size_t>(std::clamp(request.min_bytes, 0, fetch.read.max_bytes));
     const std::vector<FetchFilters::Filter> no_filters(fetch.read.tables.size());
-    const auto rack_reader = rack_reader_of(call, request.rack);
-    bool is_last = fetch.has_errors || min_bytes == 0;
+    const auto rack_reader = rack_reader_of(call, fetch.rack);
+    bool is_last = fetch.has_errors || fetch.min_bytes == 0;
     while (true) {
       // The last read asks every shard, so a response that is short of min_bytes is never out of date.
-      is_last = is_last || until.passed(services_.loop());
+      is_last = is_last || fetch.until.passed(services_.loop());
       auto answers = co_await reader_.read(context, fetch.read, no_filters, 0, !is_last, rack_reader);
       if (!answers.ok()) co_return std::move(answers).error();
-      if (is_last || !should_wait(fetch, *answers, min_bytes)) co_return respond(call, fetch, *answers);
+      if (is_last || !should_wait(fetch, *answers)) co_return respond(call, fetch, *answers);
       std::vector<replica::FetchPosition> positions;
       for (const FetchPartAnswer& part : *answers)
         positions.push_back(
             {part.part.key, std::max(part.next, part.answer.high_watermark.value_or(part.next))});
       answers->clear();
       context.memory->release();
-      is_last = !co_await services_.tablet().waits.wait(std::move(positions), until);
+      is_last = !co_await services_.tablet().waits.wait(std::move(positions), fetch.until);
     }
   }
 
- private:
   KafkaFetch plan(const KafkaCall& call, const FetchRequest& request) {
     KafkaFetch fetch{
         .read = {.max_bytes = std::clamp(request.max_bytes, 1, kMaxFetchBytes), .read_through = true},
         .rack = request.rack};
+    fetch.min_bytes = static_cast<size_t>(std::clamp(request.min_bytes, 0, fetch.read.max_bytes));
+    fetch.until =
+        call.context.deadline.earlier(services_.loop().now() + Millis(std::max(request.max_wait_ms, 0)));
     for (const FetchRequest::Topic& asked : request.topics) {
       const Result<Topic> topic = call.topic(asked.name);
       auto& partitions = fetch.response.topics.emplace_back(FetchResponse::Topic{asked.name}).partitions;
@@ -172,6 +275,7 @@ class KafkaFetchHandler {
 
   Services& services_;
   FetchReader reader_;
+  SessionReader session_reader_;
   PartitionErrors errors_;
   RackTraffic racks_{services_};
 };

@@ -15,7 +15,7 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** Uses kafka-clients on partition 0 of a topic. The arguments are ADDRESS TOPIC and `data` or `unsupported`. */
+/** Uses kafka-clients on a topic. The arguments are ADDRESS TOPIC and `data`, `session` or `unsupported`. */
 public class KafkaRoundTrip {
   // Timestamps are relative to this, because Kafka's retention would delete old ones.
   static final long START = System.currentTimeMillis() - 60_000;
@@ -27,6 +27,10 @@ public class KafkaRoundTrip {
     partition = new TopicPartition(arguments[1], 0);
     if (arguments[2].equals("unsupported")) {
       printRefusals();
+      return;
+    }
+    if (arguments[2].equals("session")) {
+      followAllPartitions();
       return;
     }
     int count = 0;
@@ -81,6 +85,52 @@ public class KafkaRoundTrip {
       }
       System.out.println(consumer.offsetsForTimes(Map.of(partition, START + 250)).get(partition).offset());
     }
+  }
+
+  /** Sends and reads one record at a time, and at last prints the consumer's bytes per fetch in the steady part. */
+  static void followAllPartitions() throws Exception {
+    String topic = partition.topic();
+    try (var producer = producer("linger.ms", "0");
+        var consumer = consumer(settings("fetch.max.wait.ms", "50"))) {
+      var all = consumer.partitionsFor(topic).stream().map(one -> new TopicPartition(topic, one.partition())).toList();
+      consumer.assign(all);
+      all.forEach(one -> consumer.seek(one, 0));
+      double bytes = 0;
+      double requests = 0;
+      for (int n = 0; n < 20; n++) {
+        producer.send(new ProducerRecord<>(topic, 7 * n, null, "" + n)).get();
+        printNext(consumer);
+        if (n == 2 || n == 19) {
+          bytes = total(consumer, "incoming-byte-total") + total(consumer, "outgoing-byte-total") - bytes;
+          requests = total(consumer, "response-total") - requests;
+        }
+      }
+      System.out.println("paused");
+      consumer.pause(List.of(partition));
+      producer.send(new ProducerRecord<>(topic, 0, null, "21")).get();
+      producer.send(new ProducerRecord<>(topic, 1, null, "20")).get();
+      printNext(consumer);
+      System.out.println("resumed");
+      consumer.resume(List.of(partition));
+      printNext(consumer);
+      System.out.println("rewound");
+      consumer.seek(new TopicPartition(topic, 7), 0);
+      printNext(consumer);
+      System.out.println(bytes / requests);
+    }
+  }
+
+  static void printNext(KafkaConsumer<String, String> consumer) {
+    for (ConsumerRecord<String, String> record : consumer.poll(Duration.ofSeconds(60))) {
+      System.out.printf("%d %d %s%n", record.partition(), record.offset(), record.value());
+    }
+  }
+
+  static double total(KafkaConsumer<String, String> consumer, String name) {
+    return consumer.metrics().entrySet().stream()
+        .filter(one -> one.getKey().group().equals("consumer-metrics") && one.getKey().name().equals(name))
+        .mapToDouble(one -> (Double) one.getValue().metricValue())
+        .sum();
   }
 
   static void printRefusals() {
