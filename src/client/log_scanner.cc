@@ -46,7 +46,7 @@ Task<Result<std::unique_ptr<LogScanner>>> LogScanner::open_range(Connection& con
                                                             .backoff = Backoff(connection.options().retry)}));
   std::unique_ptr<LogScanner> scanner(new LogScanner(connection, std::move(table), std::move(options)));
   STROM_CO_TRY(scanner->choose_columns());
-  scanner->sources_.push_back(std::move(source));
+  scanner->adopt(std::move(source));
   scanner->scope_.spawn(scanner->run());
   co_return scanner;
 }
@@ -136,8 +136,13 @@ Task<Status> LogScanner::add_source(model::PhysicalTablePath path, Position from
     bucket.from_earliest = false;
   }
   source->bucket_count = source->placement->bucket_count();
-  sources_.push_back(std::move(source));
+  adopt(std::move(source));
   co_return Status();
+}
+
+void LogScanner::adopt(std::unique_ptr<Source> source) {
+  for (const auto& bucket : source->buckets) unassigned_.push_back(bucket.get());
+  sources_.push_back(std::move(source));
 }
 
 // Partitions that come while the log is followed.
@@ -231,6 +236,7 @@ Task<void> LogScanner::close() {
   if (!failed_) failed_ = make_error(ErrorCode::kNetwork, "the scan of {} was closed", table_.path);
   arrived_.notify_all();
   co_await scope_.stop();
+  co_await close_sessions();
 }
 
 void LogScanner::fail(const Error& error) {

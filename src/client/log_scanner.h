@@ -8,7 +8,8 @@
 //     }
 //     co_await (*scanner)->close();
 // Records of one bucket come in their order; buckets are mixed. While batches are checked and the caller
-// works on them, the next ones are on their way. Lives on: the connection's loop; LogRows may go to any
+// works on them, the next ones are on their way. A scan that follows uses fetch sessions if the servers have
+// them, so quiet buckets cost nothing. Lives on: the connection's loop; LogRows may go to any
 // thread. Upstream counterpart: client/table/scanner/log/LogScanner.
 #pragma once
 
@@ -109,15 +110,24 @@ class LogScanner {
   Status choose_columns();
   async::Task<Status> add_sources(Position from, async::Deadline deadline);
   async::Task<Status> add_source(model::PhysicalTablePath path, Position from, async::Deadline deadline);
+  void adopt(std::unique_ptr<Source> source);
   async::Task<void> discover();
 
   async::Task<void> run();
   async::Instant start_fetches();
+  bool assign(Bucket& bucket, async::Instant now, async::Instant& wake);
+  Fetch* idle_fetch(model::ServerId leader);
+  void release(Fetch& fetch, Bucket& bucket);
+  void release_moved(Fetch& fetch);
   static std::optional<model::ServerId> leader_of(const Bucket& bucket);
   async::Task<void> locate(Source* source);
-  async::Task<void> fetch(Fetch fetch);
-  rpc::FetchLogRequest request_for(const Fetch& fetch) const;
-  async::Task<Result<rpc::FetchLogResponse>> ask(model::ServerId leader, rpc::FetchLogRequest request);
+  void want(Fetch& fetch, const Bucket& bucket) const;
+  async::Task<void> fetch(Fetch* fetch);
+  rpc::FetchLogRequest request_for(Fetch& fetch) const;
+  async::Task<Result<rpc::FetchLogResponse>> ask(Fetch* fetch, rpc::FetchLogRequest request);
+  async::Task<void> receive_all(Fetch* fetch, rpc::FetchLogResponse response);
+  void settle(Fetch& fetch, Bucket& bucket, const Status& outcome);
+  async::Task<void> close_sessions();
   async::Task<Status> receive(Bucket* bucket, rpc::FetchLogResponse::Bucket answer, bool projected);
   async::Task<Status> accept(Bucket* bucket, Slice records, bool projected);
   async::Task<void> download(Bucket* bucket);
@@ -138,7 +148,9 @@ class LogScanner {
   std::optional<Slice> encoded_filter_;
   std::vector<std::unique_ptr<Source>> sources_;
   std::map<std::pair<model::SchemaId, bool>, std::shared_ptr<const RowMapping>> mappings_;
-  std::map<model::ServerId, size_t> open_fetches_;
+  std::vector<std::unique_ptr<Fetch>> fetches_;
+  std::vector<Bucket*> unassigned_;         // in no Fetch: new, failing or downloading
+  uint64_t placements_ = 0;                 // how often a source was located
   std::shared_ptr<RemoteStorage> storage_;  // null until the first download
   size_t open_downloads_ = 0;
   bool download_failed_ = false;

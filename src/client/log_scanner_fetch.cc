@@ -1,4 +1,6 @@
+// How a LogScanner sends a fetch, and what it does with the response.
 #include <algorithm>
+#include <utility>
 
 #include "client/admin.h"
 #include "client/log_scanner.h"
@@ -14,135 +16,98 @@ using async::Task;
 
 namespace {
 
-// Requests that may be open to one server: while one waits for new records, others fetch.
-constexpr size_t kFetchesPerServer = 4;
-constexpr size_t kMaxOpenDownloads = 4;
+// A server ends a session with its connection anyway, so close() does not wait long for it.
+constexpr async::Duration kCloseSessionsTimeout = std::chrono::milliseconds(200);
 
 }  // namespace
 
-Task<void> LogScanner::run() {
-  while (!scope_.stopping() && !failed_) {
-    woken_ = false;
-    const Instant wake = start_fetches();
-    if (!woken_) co_await work_.wait(Deadline{wake, &scope_.stop_source()});
-  }
-}
-
-// One request to each leader for the buckets that want more. Returns when there may be work without anybody
-// saying so.
-Instant LogScanner::start_fetches() {
-  if (ready_bytes_ >= static_cast<size_t>(options_.request_bytes)) return Instant::never();  // until poll()
-  const Instant now = connection_.loop().now();
-  Instant wake = Instant::never();
-  std::map<model::ServerId, std::vector<Bucket*>> wanted;
-  for (auto& source : sources_) {
-    bool located = true;
-    for (auto& bucket : source->buckets) {
-      if (bucket->fetching || bucket->done()) continue;
-      if (bucket->retry_at > now) {
-        wake = std::min(wake, bucket->retry_at);
-      } else if (bucket->download) {
-        if (open_downloads_ >= kMaxOpenDownloads) continue;
-        ++open_downloads_;
-        bucket->fetching = true;
-        scope_.spawn(download(bucket.get()));
-      } else if (const auto leader = leader_of(*bucket)) {
-        wanted[*leader].push_back(bucket.get());
-      } else {
-        located = false;
-      }
-    }
-    if (located || source->locating) continue;
-    source->locating = true;
-    scope_.spawn(locate(source.get()));
-  }
-  for (auto& [leader, buckets] : wanted) {
-    if (open_fetches_[leader] >= kFetchesPerServer) continue;
-    ++open_fetches_[leader];
-    const bool read_through = download_failed_ || !connection_.options().file_systems;
-    for (Bucket* bucket : buckets) {
-      bucket->fetching = true;
-      bucket->read_through = read_through;
-    }
-    scope_.spawn(fetch({leader, std::move(buckets), project_, read_through}));
-  }
-  return wake;
-}
-
-std::optional<model::ServerId> LogScanner::leader_of(const Bucket& bucket) {
-  return bucket.source.placement ? bucket.source.placement->leader(bucket.key.bucket) : std::nullopt;
-}
-
-Task<void> LogScanner::locate(Source* source) {
-  connection_.metadata().forget(source->path);
-  auto placement = co_await connection_.metadata().placement(source->path, table_.table_id,
-                                                             connection_.attempt(scope_.until_stopped()));
-  if (placement.ok() && (*placement)->partition != source->buckets.front()->key.partition) {
-    placement = make_error(ErrorCode::kPartitionNotExists, "{} was dropped and recreated", source->path);
-  }
-  source->placement = placement.ok() ? *placement : nullptr;
-  // Old partitions go while a log is followed.
-  source->gone = options_.follow && placement.code() == ErrorCode::kPartitionNotExists;
-  const Error missing = placement.ok()
-                            ? make_error(ErrorCode::kLeaderNotAvailable, "the bucket has no leader")
-                            : placement.error();
-  for (auto& bucket : source->buckets) {
-    if (source->gone) bucket->end = bucket->next;
-    if (!bucket->fetching && !bucket->done() && !leader_of(*bucket)) retry(*bucket, missing, false);
-  }
-  source->locating = false;
-  wake();
-}
-
-rpc::FetchLogRequest LogScanner::request_for(const Fetch& fetch) const {
-  rpc::FetchLogRequest::Table table{.table = table_.table_id, .projection_enabled = fetch.projected};
-  table.reader_schema = table_.schema_id;
-  if (fetch.projected) table.projected_fields = needed_;
-  if (encoded_filter_) {
+rpc::FetchLogRequest LogScanner::request_for(Fetch& fetch) const {
+  if (std::exchange(fetch.projected, project_) != project_ || fetch.buckets.empty()) fetch.requester.reset();
+  fetch.read_through = download_failed_ || !connection_.options().file_systems;
+  rpc::FetchLogRequest request{.max_bytes = options_.request_bytes,
+                               .max_wait = std::chrono::duration_cast<Millis>(options_.max_wait),
+                               .min_bytes = 1,
+                               .read_through = fetch.read_through};
+  fetch.requester.fill(request);
+  if (!options_.follow) request.session = {};  // A bucket leaves such a scan before it is quiet.
+  for (rpc::FetchLogRequest::Table& table : request.tables) {
+    table.reader_schema = table_.schema_id;
+    table.projection_enabled = fetch.projected;
+    if (fetch.projected) table.projected_fields = needed_;
     table.filter_predicate = encoded_filter_;
-    table.filter_schema = table_.schema_id;
+    if (encoded_filter_) table.filter_schema = table_.schema_id;
   }
-  for (const Bucket* bucket : fetch.buckets) {
-    table.buckets.push_back({.partition = bucket->key.partition,
-                             .bucket = bucket->key.bucket,
-                             .fetch_offset = bucket->next,
-                             .max_fetch_bytes = options_.bucket_bytes,
-                             .routing_bucket_count = bucket->source.bucket_count});
-  }
-  return {.max_bytes = options_.request_bytes,
-          .tables = {std::move(table)},
-          .max_wait = std::chrono::duration_cast<Millis>(options_.max_wait),
-          .min_bytes = 1,
-          .read_through = fetch.read_through};
+  return request;
 }
 
-Task<Result<rpc::FetchLogResponse>> LogScanner::ask(model::ServerId leader, rpc::FetchLogRequest request) {
+Task<Result<rpc::FetchLogResponse>> LogScanner::ask(Fetch* fetch, rpc::FetchLogRequest request) {
   const Deadline deadline = connection_.attempt(scope_.until_stopped());
-  Channel channel = STROM_CO_TRY(co_await connection_.metadata().server(leader, deadline));
+  Channel channel = STROM_CO_TRY(co_await connection_.metadata().server(fetch->leader, deadline));
+  if (request.session.id != 0) fetch->session_channel = channel;
   co_return co_await rpc::call_as<rpc::FetchLogResponse>(*channel, rpc::ApiKey::kFetchLog, std::move(request),
                                                          deadline);
 }
 
-Task<void> LogScanner::fetch(Fetch fetch) {
-  auto response = co_await ask(fetch.leader, request_for(fetch));
-  for (Bucket* bucket : fetch.buckets) {
-    Status status = make_error(ErrorCode::kNetwork, "the response is missing the bucket");
-    if (!response.ok()) {
-      status = response.error();
-    } else if (!response->tables.empty()) {
-      for (auto& answer : response->tables[0].buckets) {
-        const bool mine = answer.bucket == bucket->key.bucket && answer.partition == bucket->key.partition;
-        if (mine) status = co_await receive(bucket, std::move(answer), fetch.projected);
-      }
+Task<void> LogScanner::fetch(Fetch* fetch) {
+  rpc::FetchLogRequest request = request_for(*fetch);
+  std::vector<Bucket*> named;
+  for (const auto& table : request.tables) {
+    for (const auto& asked : table.buckets) {
+      named.push_back(fetch->buckets.at({table.table, asked.partition, asked.bucket}));
+      named.back()->awaited = true;
     }
-    bucket->fetching = false;
-    if (status.ok()) continue;
-    retry(*bucket, status.error(), fetch.projected);
-    if (means_stale_metadata(status.code())) bucket->source.placement = nullptr;
   }
-  --open_fetches_[fetch.leader];
+  const bool closes = fetch->buckets.empty();
+  auto response = co_await ask(fetch, std::move(request));
+  if (!response.ok()) {
+    while (!fetch->buckets.empty()) settle(*fetch, *fetch->buckets.begin()->second, response.error());
+  } else if (fetch->requester.accept(*response)) {  // Otherwise the next request names all buckets again.
+    if (!fetch->requester.is_open()) fetch->session_channel = nullptr;
+    co_await receive_all(fetch, *std::move(response));
+    for (Bucket* bucket : named) {
+      if (bucket->awaited && fetch->buckets.contains(bucket->key))
+        settle(*fetch, *bucket, make_error(ErrorCode::kNetwork, "the response is missing the bucket"));
+    }
+  }
+  if (closes) fetch->requester.reset();
+  fetch->running = false;
   wake();
   arrived_.notify_all();
+}
+
+Task<void> LogScanner::receive_all(Fetch* fetch, rpc::FetchLogResponse response) {
+  for (auto& table : response.tables) {
+    for (auto& answer : table.buckets) {
+      const auto found = fetch->buckets.find({table.table, answer.partition, answer.bucket});
+      if (found == fetch->buckets.end()) continue;
+      Bucket* bucket = found->second;
+      bucket->read_through = fetch->read_through;
+      const Status outcome = co_await receive(bucket, std::move(answer), fetch->projected);
+      settle(*fetch, *bucket, outcome);
+    }
+  }
+}
+
+// Keeps the bucket in its fetch, at its new offset, or releases it.
+void LogScanner::settle(Fetch& fetch, Bucket& bucket, const Status& outcome) {
+  bucket.awaited = false;
+  if (outcome.ok() && !bucket.download && !bucket.done()) return want(fetch, bucket);
+  release(fetch, bucket);
+  if (outcome.ok()) return;
+  retry(bucket, outcome.error(), fetch.projected);
+  if (means_stale_metadata(outcome.code())) bucket.source.placement = nullptr;
+}
+
+// The connection may outlive the scanner by far.
+Task<void> LogScanner::close_sessions() {
+  const Deadline deadline = Deadline::after(connection_.loop(), kCloseSessionsTimeout);
+  for (const auto& one : fetches_) {
+    const Channel channel = std::exchange(one->session_channel, nullptr);
+    if (channel == nullptr) continue;
+    while (!one->buckets.empty()) release(*one, *one->buckets.begin()->second);
+    (void)co_await rpc::call_as<rpc::FetchLogResponse>(*channel, rpc::ApiKey::kFetchLog, request_for(*one),
+                                                       deadline);
+  }
 }
 
 Task<Status> LogScanner::receive(Bucket* bucket, rpc::FetchLogResponse::Bucket answer, bool projected) {

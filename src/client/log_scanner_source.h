@@ -4,6 +4,7 @@
 
 #include "client/log_scanner.h"
 #include "client/segment_download.h"
+#include "rpc/fetch_requester.h"
 
 namespace strom::client {
 
@@ -25,7 +26,8 @@ struct LogScanner::Bucket {
   model::Offset end{INT64_MAX};  // of the scan
   bool from_earliest = false;    // nothing was read yet, so the start may still move on
   Backoff backoff;
-  bool fetching = false;
+  bool fetching = false;  // it is in a Fetch, or a download runs
+  bool awaited = false;   // the response to the open request must have it
   async::Instant retry_at{0};
   async::Instant failing_since = async::Instant::never();
   Error last_error = {};      // while it is failing
@@ -35,10 +37,16 @@ struct LogScanner::Bucket {
   bool done() const { return next >= end; }
 };
 
-// For one leader.
+// Buckets that are fetched together from one leader, one request at a time. They stay until they fail, end or
+// are downloaded.
 struct LogScanner::Fetch {
   model::ServerId leader;
-  std::vector<Bucket*> buckets;
+  rpc::FetchRequester requester;  // has the same buckets
+  std::map<model::TableBucket, Bucket*> buckets = {};
+  bool running = false;
+  uint64_t placements = 0;            // LogScanner::placements_ when its buckets' leaders were last checked
+  Channel session_channel = nullptr;  // on which the server may have its session
+  // Of the last request.
   bool projected = false;
   bool read_through = true;
 };

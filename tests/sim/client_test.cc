@@ -1,5 +1,6 @@
 // The C++ client against a whole server in one simulated world: what it was told to be written is there once
 // and in order, whatever breaks in between. STROM_SIM_SEED runs one seed alone.
+#include <array>
 #include <set>
 
 #include <gtest/gtest.h>
@@ -172,6 +173,46 @@ TEST_F(ClientTest, FollowsTheLog) {
   ASSERT_TRUE(w.world.run_until([&] { return rows && scope.running() == 0; }, 1min));
   ASSERT_TRUE(rows->ok()) << rows->error().message;
   expect_all(**rows, 200);
+}
+
+// Its fetch sessions are lost with the connection or the server, at any step.
+TEST_F(ClientTest, FollowsTheLogThroughFaults) {
+  for (const uint64_t seed : seeds(4, 500)) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    World w(seed);
+    w.create("ARROW", seed % 2 == 0, {"id"});
+    std::optional<Result<std::vector<SeenRow>>> rows;
+    std::optional<Result<client::WriterTotals>> written;
+    async::TaskScope scope(w.loop());
+    w.loop().post([&] {
+      scope.spawn(keep_result(scan(w.connection.get(), {.follow = true, .bucket_bytes = 500}, 300), rows));
+      scope.spawn(keep_result(append(w.connection.get(), 0, 300, 40ms), written));
+    });
+    w.break_things(5);
+    ASSERT_TRUE(w.world.run_until([&] { return rows && written && scope.running() == 0; }, 5min));
+    ASSERT_TRUE(rows->ok()) << rows->error().message;
+    expect_all(**rows, 300);
+  }
+}
+
+TEST_F(ClientTest, ScannersShareAConnectionAndCloseTheirSessions) {
+  World w(5);
+  w.create("ARROW", false, {"id"});
+  const auto metric = [&w](const std::string& name) {
+    return w.server.metrics().values(name).begin()->second;
+  };
+  std::array<std::optional<Result<std::vector<SeenRow>>>, 2> rows;
+  async::TaskScope scope(w.loop());
+  w.loop().post([&] {
+    for (auto& one : rows) scope.spawn(keep_result(scan(w.connection.get(), {.follow = true}, 50), one));
+  });
+  w.world.run_for(2s);
+  EXPECT_GT(metric("strom_fetch_session_bytes"), 0);
+  ASSERT_TRUE(w.run(append(w.connection.get(), 0, 50, 20ms)).ok());
+  ASSERT_TRUE(w.world.run_until([&] { return scope.running() == 0; }, 1min));
+  for (const auto& one : rows) expect_all(one->value(), 50);
+  EXPECT_EQ(metric("strom_fetch_sessions_opened_total"), 2);
+  EXPECT_EQ(metric("strom_fetch_session_bytes"), 0);
 }
 
 // The rows as text, sorted; what was read for them goes to `totals`.

@@ -66,7 +66,8 @@ class SimServer {
   bool responds() const { return server_ != nullptr && machine_.responds(runtime_->process()); }
 
   bool running() const { return server_ != nullptr; }
-  server::Server& server() { return *server_; }  // while it runs
+  server::Server& server() { return *server_; }                // while it runs
+  const MetricRegistry& metrics() const { return *metrics_; }  // likewise
   // Its data directory is offline.
   bool failed() const { return !server_->health().ok(); }
   async::Instant started_at() const { return started_at_; }
