@@ -3,11 +3,15 @@
 
 #include <algorithm>
 
-#include "fs/transfer_budget.h"
+#include "fs/parts.h"
 
 namespace strom::fs {
 
 FileSystem::FileSystem() : budget_(TransferBudget::create()) {}
+
+Result<std::unique_ptr<PartSink>> FileSystem::open_sink(async::EventLoop&, const std::string& path) {
+  return make_error(ErrorCode::kStorage, "failed to write {}: its file system does not accept parts", path);
+}
 
 async::Task<Result<Slice>> FileSystem::read_into(async::EventLoop& loop, std::string path, uint64_t offset,
                                                  SharedBuffer into, async::Deadline deadline) {

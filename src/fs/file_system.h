@@ -18,6 +18,7 @@
 
 namespace strom::fs {
 
+class PartSink;
 class TransferBudget;
 
 inline constexpr size_t kListingPageFiles = 1000;
@@ -103,6 +104,8 @@ class FileSystem {
   // Like write(), with a local file's content.
   virtual async::Task<Result<Content>> upload(async::EventLoop& loop, Copy copy,
                                               async::Deadline deadline = {}) = 0;
+  // A new file for copy_parts() in fs/parts.h. A wrapper that checks writes does not support this.
+  virtual Result<std::unique_ptr<PartSink>> open_sink(async::EventLoop& loop, const std::string& path);
   // Makes a local file, which survives a power loss.
   virtual async::Task<Result<Content>> download(async::EventLoop& loop, Copy copy,
                                                 async::Deadline deadline = {}) = 0;

@@ -2,6 +2,7 @@
 
 #include "base/crc32c.h"
 #include "fs/limits.h"
+#include "fs/local_parts.h"
 #include "fs/pending.h"
 #include "fs/uri.h"
 
@@ -134,6 +135,19 @@ auto on_disk(async::Runtime& runtime, async::EventLoop& loop, const std::string&
                        [&disk = runtime.disk(), work = std::move(work)] { return as_storage(work(disk)); });
 }
 
+// A copy that is abandoned at its deadline keeps its thread, and therefore its permit.
+Task<Result<Content>> copy_on_bulk_thread(BulkIo io, std::string name, Copy copy, Deadline deadline) {
+  struct Thread {
+    std::shared_ptr<TransferBudget> budget;
+    Semaphore::Permit permit;
+  };
+  Semaphore::Permit permit = co_await io.budget.bulk_threads().acquire(io.loop, deadline);
+  if (permit == nullptr) co_return interrupted(name, deadline);
+  auto work = [copy = std::move(copy), thread = Thread{io.budget.shared_from_this(), std::move(permit)}](
+                  Disk& disk) { return copy_file(disk, copy); };
+  co_return co_await on_disk(io.runtime, io.loop, name, deadline, std::move(work));
+}
+
 Result<std::string> absolute_root(Disk& disk, const std::string& root) {
   const std::string_view scheme = scheme_of(root);
   if (!scheme.empty() && scheme != "file") {
@@ -172,11 +186,11 @@ Task<Result<bool>> LocalFileSystem::create(async::EventLoop& loop, std::string p
 }
 
 Task<Result<Content>> LocalFileSystem::upload(async::EventLoop& loop, Copy copy, Deadline deadline) {
-  return on_disk(runtime_, loop, copy.to, deadline, [copy](Disk& disk) { return copy_file(disk, copy); });
+  return copy_on_bulk_thread({runtime_, loop, *budget()}, copy.to, copy, deadline);
 }
 
 Task<Result<Content>> LocalFileSystem::download(async::EventLoop& loop, Copy copy, Deadline deadline) {
-  return on_disk(runtime_, loop, copy.from, deadline, [copy](Disk& disk) { return copy_file(disk, copy); });
+  return copy_on_bulk_thread({runtime_, loop, *budget()}, copy.from, copy, deadline);
 }
 
 Task<Result<std::optional<Buffer>>> LocalFileSystem::read(async::EventLoop& loop, std::string path,
@@ -188,6 +202,22 @@ Task<Result<Buffer>> LocalFileSystem::read_range(async::EventLoop& loop, std::st
                                                  uint64_t length, Deadline deadline) {
   return on_disk(runtime_, loop, path, deadline,
                  [path, offset, length](Disk& disk) { return read_file_range(disk, path, offset, length); });
+}
+
+Task<Result<Slice>> LocalFileSystem::read_into(async::EventLoop& loop, std::string path, uint64_t offset,
+                                               SharedBuffer into, Deadline deadline) {
+  auto read = [path, offset, into = std::move(into)](Disk& disk) -> Result<Slice> {
+    const auto file = STROM_TRY(disk.open(STROM_TRY(local_path(path)), OpenMode::kRead));
+    if (offset >= STROM_TRY(file->size())) return Slice();
+    const size_t count = STROM_TRY(file->read(offset, into.bytes()));
+    return Slice(into).sub(0, count);
+  };
+  return on_disk(runtime_, loop, path, deadline, std::move(read));
+}
+
+Result<std::unique_ptr<PartSink>> LocalFileSystem::open_sink(async::EventLoop& loop,
+                                                             const std::string& path) {
+  return make_local_sink({runtime_, loop, *budget()}, STROM_TRY(local_path(path)), kDefaultPartBytes);
 }
 
 Task<Result<std::vector<FileEntry>>> LocalFileSystem::list(async::EventLoop& loop, std::string directory,

@@ -4,7 +4,6 @@
 #pragma once
 
 #include "fs/file_system.h"
-#include "fs/parts.h"
 
 namespace strom::fs {
 
@@ -37,8 +36,9 @@ class LocalFileSystem final : public FileSystem {
   async::Task<Status> remove_all(async::EventLoop& loop, std::string directory,
                                  async::Deadline deadline = {}) override;
   async::Task<Result<uint64_t>> free_bytes(async::EventLoop& loop, std::string directory) override;
-  // Like write(), for `size` bytes that arrive in parts. Only `next` can interrupt it.
-  async::Task<Status> write_parts(async::EventLoop& loop, std::string path, uint64_t size, NextPart next);
+  async::Task<Result<Slice>> read_into(async::EventLoop& loop, std::string path, uint64_t offset,
+                                       SharedBuffer into, async::Deadline deadline = {}) override;
+  Result<std::unique_ptr<PartSink>> open_sink(async::EventLoop& loop, const std::string& path) override;
 
  private:
   async::Runtime& runtime_;

@@ -49,7 +49,6 @@ class Lease {
 class TransferBudget : public std::enable_shared_from_this<TransferBudget> {
  public:
   static constexpr uint64_t kDefaultBytes = uint64_t{128} << 20;
-  static constexpr size_t kDefaultIoThreads = 4;
 
   struct Usage {
     uint64_t leased_bytes = 0;
@@ -58,9 +57,8 @@ class TransferBudget : public std::enable_shared_from_this<TransferBudget> {
     uint64_t allocated_bytes = 0;  // of all buffers so far that were not reused ones
   };
 
-  // `io_threads` is the size of the runtime's remote pool.
-  static std::shared_ptr<TransferBudget> create(uint64_t bytes = kDefaultBytes,
-                                                size_t io_threads = kDefaultIoThreads);
+  // `io_threads` is the size of the runtime's remote pool, if bulk transfers must not occupy all of it.
+  static std::shared_ptr<TransferBudget> create(uint64_t bytes = kDefaultBytes, size_t io_threads = SIZE_MAX);
 
   // Waits in the order of the calls of one priority. Nothing if the deadline passed or its owner stopped.
   async::Task<std::optional<Lease>> reserve(async::EventLoop& loop, uint64_t bytes, Priority priority,

@@ -4,6 +4,7 @@
 
 #ifdef STROM_WITH_S3
 
+#include <algorithm>
 #include <charconv>
 #include <mutex>
 
@@ -15,12 +16,15 @@
 #include <aws/http/connection.h>
 #include <aws/http/connection_manager.h>
 #include <aws/http/request_response.h>
+#include <aws/io/channel.h>
 #include <aws/io/channel_bootstrap.h>
 #include <aws/io/event_loop.h>
 #include <aws/io/host_resolver.h>
 #include <aws/io/socket.h>
 #include <aws/io/stream.h>
 #include <aws/io/tls_channel_handler.h>
+
+#include "async/resource_limits.h"
 
 namespace strom::s3 {
 namespace {
@@ -29,6 +33,9 @@ constexpr size_t kMaxHeaders = 256;
 constexpr size_t kMaxHosts = 16;
 constexpr uint32_t kConnectTimeoutMs = 3000;
 constexpr uint64_t kMaxIdleMs = 15'000;  // S3 closes idle connections after about 20 s
+constexpr size_t kMaxBackgroundThreads = 4;
+// Each fragment costs a round of the event loop and three system calls. The library's default is 16 KiB.
+constexpr size_t kFragmentBytes = size_t{256} << 10;
 constexpr uint64_t kJoinTimeoutNs = 4'000'000'000;
 
 template <auto release>
@@ -186,16 +193,31 @@ class Exchange {
   }
 
   static int on_body(aws_http_stream* /*stream*/, const aws_byte_cursor* data, void* context) {
-    Response& response = static_cast<Exchange*>(context)->response_;
-    if (response.body.size() + data->len > kMaxResponseBytes)
-      return aws_raise_error(AWS_ERROR_OVERFLOW_DETECTED);
-    if (response.body.empty()) {
+    auto& self = *static_cast<Exchange*>(context);
+    Response& response = self.response_;
+    const ByteView bytes(data->ptr, data->len);
+    if (response.body.empty() && response.bytes_in_place == 0) {
       const std::string length = response.header("content-length");
       size_t expected = 0;
       std::from_chars(length.data(), length.data() + length.size(), expected);
-      response.body.reserve(std::min(expected, kMaxResponseBytes));
+      self.in_place_ = response.status == 206 && expected > 0 && expected <= self.request_.into.size();
+      if (!self.in_place_) response.body.reserve(std::min(expected, kMaxResponseBytes));
     }
-    append(response.body, ByteView(data->ptr, data->len));
+    if (self.in_place_) return self.write_in_place(bytes);
+    if (response.body.size() + bytes.size() > std::max(kMaxResponseBytes, self.request_.into.size()))
+      return aws_raise_error(AWS_ERROR_OVERFLOW_DETECTED);
+    append(response.body, bytes);
+    return AWS_OP_SUCCESS;
+  }
+
+  // After cancel(), the buffer belongs to the next attempt.
+  int write_in_place(ByteView bytes) {
+    const std::scoped_lock lock(mutex_);
+    if (cancelled_) return aws_raise_error(AWS_ERROR_HTTP_CONNECTION_CLOSED);
+    if (bytes.size() > request_.into.size() - response_.bytes_in_place)
+      return aws_raise_error(AWS_ERROR_OVERFLOW_DETECTED);
+    std::ranges::copy(bytes, request_.into.data() + response_.bytes_in_place);
+    response_.bytes_in_place += bytes.size();
     return AWS_OP_SUCCESS;
   }
 
@@ -230,6 +252,7 @@ class Exchange {
   Owned<aws_signable, aws_signable_destroy> signable_;
   aws_http_connection* connection_ = nullptr;
   Response response_;
+  bool in_place_ = false;
 
   std::mutex mutex_;
   bool cancelled_ = false;
@@ -265,6 +288,8 @@ class HandshakeWatch {
   std::mutex mutex_;
   std::vector<std::weak_ptr<Exchange>> exchanges_;
 };
+
+enum class PoolKind : uint8_t { kForeground, kBackground, kSingleUse };
 
 struct Pool {
   Owned<aws_http_connection_manager, aws_http_connection_manager_release> connections;
@@ -329,7 +354,9 @@ class AwsTransport final : public Transport {
   }
 
   Cancel send(Request request, Done<Response> done) override {
-    const Pool* pool = pool_for(request.endpoint, request.new_connection);
+    PoolKind kind = request.background ? PoolKind::kBackground : PoolKind::kForeground;
+    if (request.new_connection) kind = PoolKind::kSingleUse;
+    const Pool* pool = pool_for(request.endpoint, kind);
     if (pool == nullptr) {
       done(library_error(aws_last_error()));
       return [] {};
@@ -369,10 +396,25 @@ class AwsTransport final : public Transport {
                       config_.ca_file.empty() ? "the system" : config_.ca_file, aws_error_str(error));
   }
 
-  const Pool* pool_for(const Endpoint& endpoint, bool single_use) {
+  // The threads start with the first background request. Null after an error.
+  aws_client_bootstrap* background_bootstrap() {
+    if (background_bootstrap_ != nullptr) return background_bootstrap_.get();
+    background_loops_.reset(
+        aws_event_loop_group_new_default(aws_default_allocator(), background_threads_, nullptr));
+    if (background_loops_ == nullptr) return nullptr;
+    const aws_client_bootstrap_options options{.event_loop_group = background_loops_.get(),
+                                               .host_resolver = resolver_.get()};
+    background_bootstrap_.reset(aws_client_bootstrap_new(aws_default_allocator(), &options));
+    return background_bootstrap_.get();
+  }
+
+  const Pool* pool_for(const Endpoint& endpoint, PoolKind kind) {
     const std::scoped_lock lock(mutex_);
-    Pool& pool = pools_[{endpoint.url(), single_use}];
+    Pool& pool = pools_[{endpoint.url(), kind}];
     if (pool.connections != nullptr) return &pool;
+    aws_client_bootstrap* bootstrap =
+        kind == PoolKind::kBackground ? background_bootstrap() : bootstrap_.get();
+    if (bootstrap == nullptr) return nullptr;
     pool.handshakes = new HandshakeWatch();
     const aws_socket_options socket{
         .type = AWS_SOCKET_STREAM, .domain = AWS_SOCKET_IPV4, .connect_timeout_ms = kConnectTimeoutMs};
@@ -385,13 +427,13 @@ class AwsTransport final : public Transport {
                                                pool.handshakes);
     }
     const aws_http_connection_manager_options options{
-        .bootstrap = bootstrap_.get(),
+        .bootstrap = bootstrap,
         .initial_window_size = SIZE_MAX,
         .socket_options = &socket,
         .tls_connection_options = endpoint.tls ? &tls : nullptr,
         .host = host,
         .port = endpoint.port,
-        .max_connections = single_use ? kMaxHedges : config_.max_connections,
+        .max_connections = kind == PoolKind::kSingleUse ? kMaxHedges : config_.max_connections,
         .shutdown_complete_user_data = pool.handshakes,
         .shutdown_complete_callback = HandshakeWatch::on_pool_closed,
         .max_connection_idle_in_milliseconds = kMaxIdleMs};
@@ -402,21 +444,28 @@ class AwsTransport final : public Transport {
 
   JoinThreads join_threads_;  // destroyed last
   const Config config_;
+  const uint16_t background_threads_ = static_cast<uint16_t>(
+      std::clamp<size_t>(async::read_resource_limits().cpu_cores / 2, 1, kMaxBackgroundThreads));
   Owned<aws_event_loop_group, aws_event_loop_group_release> loops_;
   Owned<aws_host_resolver, aws_host_resolver_release> resolver_;
   Owned<aws_client_bootstrap, aws_client_bootstrap_release> bootstrap_;
+  Owned<aws_event_loop_group, aws_event_loop_group_release> background_loops_;
+  Owned<aws_client_bootstrap, aws_client_bootstrap_release> background_bootstrap_;
   Owned<aws_tls_ctx, aws_tls_ctx_release> tls_;
   std::once_flag chain_created_;
   Owned<aws_credentials_provider, aws_credentials_provider_release> chain_;
   std::mutex mutex_;
-  std::map<std::pair<std::string, bool>, Pool> pools_;
+  std::map<std::pair<std::string, PoolKind>, Pool> pools_;
 };
 
 }  // namespace
 
 Result<std::shared_ptr<Transport>> make_aws_transport(const Config& config) {
   static std::once_flag initialized;
-  std::call_once(initialized, [] { aws_auth_library_init(aws_default_allocator()); });
+  std::call_once(initialized, [] {
+    g_aws_channel_max_fragment_size = kFragmentBytes;
+    aws_auth_library_init(aws_default_allocator());
+  });
   auto transport = std::make_shared<AwsTransport>(config);
   STROM_TRY(transport->open());
   return std::shared_ptr<Transport>(std::move(transport));

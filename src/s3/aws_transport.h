@@ -1,5 +1,6 @@
 // The Transport of a real server, on the AWS Common Runtime: HTTP/1.1 connection pools, TLS, Signature
-// Version 4 and the credential chain, on one thread of their own. See docs/decisions/0018-s3-client.md.
+// Version 4 and the credential chain, on one thread of their own. Background requests get up to four more.
+// See docs/decisions/0018-s3-client.md.
 #pragma once
 
 #include <memory>

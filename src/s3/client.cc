@@ -23,6 +23,9 @@ bool failed_after_status(const Request& request, const Response& response) {
   return request.method == "POST" && response.succeeded() && as_text(response.body).contains("<Error>");
 }
 
+// SlowDown has the status 503.
+bool is_throttled(const Response& response) { return response.status == 503 || response.status == 429; }
+
 }  // namespace
 
 template <class T>
@@ -48,7 +51,7 @@ void Client::shutdown() {
 Status Client::admit(const Request& request, async::Instant now) {
   const std::scoped_lock lock(mutex_);
   if (shut_down_) return shutting_down();
-  if (request.service == "s3" && now < fail_fast_until_) return outage_;
+  if (request.service == "s3" && !request.is_cleanup && now < fail_fast_until_) return outage_;
   return {};
 }
 
@@ -69,10 +72,19 @@ Task<std::optional<Result<Response>>> Client::attempt(EventLoop& loop, const Req
                                                       Deadline deadline) {
   auto pending = std::make_shared<fs::Pending<Result<Response>>>(loop);
   const auto done = [pending](Result<Response> response) { pending->set(std::move(response)); };
+  const uint64_t epoch = background_.epoch();
   const Transport::Cancel cancel = transport_->send(request, done);
   const Hedge hedge(loop, *transport_, hedges_, request, done);
   auto result = co_await wait<Response>(pending, deadline.earlier(loop.now() + config_.request_timeout));
-  if (!result || !result->ok() || hedge.was_sent()) {
+  const bool responded = result && result->ok();
+  // On a slow link, concurrent parts may take longer than the timeout, although fewer would not.
+  const bool timed_out = !result && request.background && !deadline.passed(loop) && !deadline.stopped();
+  if (timed_out || (responded && request.service == "s3" && is_throttled(**result))) {
+    background_.on_overload(epoch);
+  } else if (responded && request.background && (*result)->succeeded()) {
+    background_.on_success();
+  }
+  if (!responded || hedge.was_sent()) {
     cancel();
   } else if (failed_after_status(request, **result)) {
     (*result)->status = 400;
@@ -80,14 +92,28 @@ Task<std::optional<Result<Response>>> Client::attempt(EventLoop& loop, const Req
   co_return result;
 }
 
+Task<bool> Client::acquire(EventLoop& loop, bool background, Permits& permits, Deadline deadline) {
+  permits = {};
+  if (background) {
+    permits.background = co_await background_.acquire(loop, deadline);
+    if (permits.background == nullptr) co_return false;
+  }
+  permits.request = co_await requests_.acquire(loop, deadline);
+  co_return permits.request != nullptr;
+}
+
 Task<Result<Response>> Client::send(EventLoop& loop, Request request, Deadline deadline) {
-  // The permit is kept during backoff, which lowers the request rate when the store throttles.
-  const fs::Semaphore::Permit permit = co_await requests_.acquire(loop, deadline);
-  if (permit == nullptr) co_return fs::interrupted(request.endpoint.url(), deadline);
+  // The permits are kept during backoff, which lowers the request rate when the store throttles.
+  Permits permits;
   async::Backoff backoff({});
   std::string reason = "timed out";
   int timeouts = 0;
   for (int attempts = 1;; ++attempts) {
+    // The limit on background requests may have shrunk since the last attempt.
+    if (attempts == 1 || request.background) {
+      if (!co_await acquire(loop, request.background, permits, deadline))
+        co_return fs::interrupted(request.endpoint.url(), deadline);
+    }
     STROM_CO_TRY(admit(request, loop.now()));
     auto result = co_await attempt(loop, request, deadline);
     const bool responded = result && result->ok();

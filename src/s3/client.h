@@ -1,5 +1,6 @@
 // Client: adds timeouts, hedging, retries with exponential backoff, a bound on concurrent requests and
-// cancellation to a Transport. Any loop.
+// cancellation to a Transport. Background requests have a lower bound, which shrinks while the store
+// throttles or times out. Any loop.
 #pragma once
 
 #include <atomic>
@@ -8,7 +9,7 @@
 #include <mutex>
 
 #include "async/runtime.h"
-#include "fs/semaphore.h"
+#include "fs/adaptive_limit.h"
 #include "s3/config.h"
 
 namespace strom::s3 {
@@ -20,7 +21,8 @@ class Client {
       : runtime_(runtime),
         config_(config),
         transport_(std::move(transport)),
-        requests_(config.max_connections) {}
+        requests_(config.max_connections),
+        background_(config.max_background_requests()) {}
 
   // The first response that is not worth retrying, whatever its status. The request may reach the store
   // several times. Errors: transient if the attempts or the deadline ran out, kStorage if it was cancelled.
@@ -42,6 +44,13 @@ class Client {
   async::Task<std::optional<Result<T>>> wait(PendingResult<T> pending, async::Deadline deadline);
   async::Task<std::optional<Result<Response>>> attempt(async::EventLoop& loop, const Request& request,
                                                        async::Deadline deadline);
+  struct Permits {
+    fs::Semaphore::Permit background = nullptr;
+    fs::Semaphore::Permit request = nullptr;
+  };
+  // Gives up the permits that it holds, and waits for new ones. False at the deadline.
+  async::Task<bool> acquire(async::EventLoop& loop, bool background, Permits& permits,
+                            async::Deadline deadline);
   Status admit(const Request& request, async::Instant now);
   Error give_up(const Request& request, std::string_view reason, bool responded, async::Instant now);
 
@@ -49,6 +58,7 @@ class Client {
   const Config& config_;
   const std::shared_ptr<Transport> transport_;
   fs::Semaphore requests_;
+  fs::AdaptiveLimit background_;
   std::atomic<size_t> hedges_ = 0;
 
   std::mutex mutex_;

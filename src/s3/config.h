@@ -32,6 +32,9 @@ struct Config {
   // As from(), for the s3.* options of a lake's store and the environment of this process.
   static Result<Config> of_warehouse(std::span<const std::pair<std::string, std::string>> store);
 
+  // The other connections are left to small files, such as manifests, and to reads that a client waits for.
+  size_t max_background_requests() const { return max_connections > 1 ? max_connections * 3 / 4 : 1; }
+
   std::vector<Location> roots;  // those of remote.data.dir and remote.data.dirs that are on S3
   Endpoint endpoint;
   Endpoint sts_endpoint;
@@ -45,7 +48,7 @@ struct Config {
   bool session_policies = true;
   bool scoped_tokens = false;  // access control is on
   std::string ca_file;
-  size_t max_connections = 16;
+  size_t max_connections = 32;
   std::chrono::milliseconds request_timeout{30'000};
   uint64_t part_bytes = uint64_t{8} << 20;
 };

@@ -150,6 +150,8 @@ TEST_P(Contract, CopiesFilesOfEverySize) {
     EXPECT_EQ(fs::content_of(runtime().disk(), local("new/copy")).value(), expected);
     EXPECT_TRUE(read("f").value() == content);
     EXPECT_EQ(crc32c(range(size / 3, size)), crc32c(ByteView(content).subspan(size / 3)));
+    const Slice rest = run(files_->read_into(loop(), path("f"), size / 3, SharedBuffer(size))).value();
+    EXPECT_EQ(crc32c(rest.view()), crc32c(ByteView(content).subspan(size / 3)));
   }
   const auto missing = run(files_->download(loop(), {path("missing"), local("new/other")}));
   ASSERT_EQ(missing.code(), ErrorCode::kStorage);

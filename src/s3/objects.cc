@@ -1,5 +1,7 @@
 #include "s3/objects.h"
 
+#include <algorithm>
+
 #include "base/strings.h"
 
 namespace strom::s3 {
@@ -27,14 +29,15 @@ bool is_missing(const Response& response) {
 }
 
 Result<ObjectPart> part_of(Response response, uint64_t offset, uint64_t length) {
-  ObjectPart part{.bytes = std::move(response.body), .etag = response.header("etag")};
+  const uint64_t size = response.body.size() + response.bytes_in_place;
+  ObjectPart part{.bytes = std::move(response.body), .size = size, .etag = response.header("etag")};
   // Some stores ignore a range that covers the whole object.
-  if (response.status == 200 && !part.etag.empty() && offset == 0 && part.bytes.size() <= length) {
-    part.object_size = part.bytes.size();
+  if (response.status == 200 && !part.etag.empty() && offset == 0 && size <= length) {
+    part.object_size = size;
     return part;
   }
   const auto range = parse_content_range(response.header("content-range"));
-  if (!range || range->first != offset || part.bytes.size() != std::min(length, range->size - offset)) {
+  if (!range || range->first != offset || size != std::min(length, range->size - offset)) {
     return make_error(ErrorCode::kStorage, "the response does not hold the {} bytes requested at offset {}",
                       length, offset);
   }
@@ -49,6 +52,18 @@ std::string checksum_header(uint32_t crc32c) {
   std::string text;
   for (int shift = 30; shift >= 0; shift -= 6) text += kBase64[(bits >> shift) & 63];
   return text + "==";
+}
+
+Objects Objects::until(async::Deadline deadline) const {
+  Objects copy = *this;
+  copy.deadline_ = deadline;
+  return copy;
+}
+
+Objects Objects::in_background(async::Deadline deadline) const {
+  Objects copy = until(deadline);
+  copy.background_ = true;
+  return copy;
 }
 
 std::string Objects::new_writer_id() const {
@@ -66,7 +81,10 @@ Task<Result<Response>> Objects::send(const Location& object, Call call) {
                   .headers = std::move(call.headers),
                   .body = std::move(call.body),
                   .credentials = *std::move(credentials),
-                  .may_hedge = call.hedging == Hedging::kOn};
+                  .may_hedge = call.hedging == Hedging::kOn,
+                  .background = background_,
+                  .is_cleanup = call.is_cleanup,
+                  .into = std::move(call.into)};
   // A wildcard certificate does not cover a bucket name with dots.
   if (context_.config.path_style || object.bucket.contains('.')) {
     request.target = "/" + object.bucket + request.target;
@@ -113,12 +131,29 @@ Task<Result<bool>> Objects::is_written_by(const Location& object, std::string wr
 
 Task<Result<std::optional<ObjectPart>>> Objects::get(Location object, uint64_t offset, uint64_t length,
                                                      std::string etag, Hedging hedging) {
+  return get_range(std::move(object), offset, length, std::move(etag), {.hedging = hedging});
+}
+
+// It is never hedged, because two attempts would write to the same buffer.
+Task<Result<std::optional<ObjectPart>>> Objects::get_into(Location object, uint64_t offset, SharedBuffer into,
+                                                          std::string etag) {
+  Call call{.into = into};
+  auto part = STROM_CO_TRY(
+      co_await get_range(std::move(object), offset, into.size(), std::move(etag), std::move(call)));
+  if (part) {
+    const Buffer body = std::exchange(part->bytes, {});
+    std::ranges::copy(body, into.data());
+  }
+  co_return part;
+}
+
+Task<Result<std::optional<ObjectPart>>> Objects::get_range(Location object, uint64_t offset, uint64_t length,
+                                                           std::string etag, Call call) {
   // Stores parse the range as signed numbers.
   offset = std::min<uint64_t>(offset, INT64_MAX - length);
-  Call call{.verb = "read",
-            .method = "GET",
-            .headers = {{"range", fmt::format("bytes={}-{}", offset, offset + length - 1)}},
-            .hedging = hedging};
+  call.verb = "read";
+  call.method = "GET";
+  call.headers["range"] = fmt::format("bytes={}-{}", offset, offset + length - 1);
   if (!etag.empty()) call.headers["if-match"] = etag;
   Response response = STROM_CO_TRY(co_await send(object, std::move(call)));
   if (is_missing(response)) co_return std::optional<ObjectPart>();
@@ -176,27 +211,29 @@ Task<Result<MultipartUpload>> Objects::begin_upload(Location object) {
   co_return upload;
 }
 
-Task<Status> Objects::upload_part(MultipartUpload& upload, Slice body, uint32_t crc32c) {
+Task<Status> Objects::upload_part(MultipartUpload& upload, size_t number, Slice body, uint32_t crc32c) {
   const std::string checksum = checksum_header(crc32c);
   Call call{.verb = "upload",
             .method = "PUT",
-            .query = fmt::format("partNumber={}&uploadId={}", ++upload.parts, percent_encode(upload.id)),
+            .query = fmt::format("partNumber={}&uploadId={}", number, percent_encode(upload.id)),
             .headers = {{kChecksumHeader, checksum}},
             .body = std::move(body)};
   const Response response = STROM_CO_TRY(co_await send(upload.object, std::move(call)));
   if (!response.succeeded()) co_return rejected("upload", upload.object, response);
-  upload.manifest += fmt::format(
+  upload.parts[number] = fmt::format(
       "<Part><ChecksumCRC32C>{}</ChecksumCRC32C><ETag>{}</ETag><PartNumber>{}</PartNumber></Part>", checksum,
-      xml_escape(response.header("etag")), upload.parts);
+      xml_escape(response.header("etag")), number);
   co_return Status();
 }
 
 Task<Status> Objects::complete_upload(const MultipartUpload& upload) {
+  std::string manifest;
+  for (const auto& [number, element] : upload.parts) manifest += element;
   Call call{.verb = "upload",
             .method = "POST",
             .query = "uploadId=" + percent_encode(upload.id),
             .headers = {{"content-type", "application/xml"}},
-            .body = Slice::own("<CompleteMultipartUpload>" + upload.manifest + "</CompleteMultipartUpload>")};
+            .body = Slice::own("<CompleteMultipartUpload>" + manifest + "</CompleteMultipartUpload>")};
   const Response response = STROM_CO_TRY(co_await send(upload.object, std::move(call)));
   if (response.succeeded() && as_text(response.body).contains("</CompleteMultipartUploadResult>"))
     co_return Status();
@@ -207,8 +244,10 @@ Task<Status> Objects::complete_upload(const MultipartUpload& upload) {
 
 Task<void> Objects::abort_upload(const MultipartUpload& upload) {
   Objects briefly(context_, loop_, async::Deadline::after(loop_, kAbortTime));
-  (void)co_await briefly.send(
-      upload.object, {.verb = "abort", .method = "DELETE", .query = "uploadId=" + percent_encode(upload.id)});
+  (void)co_await briefly.send(upload.object, {.verb = "abort",
+                                              .method = "DELETE",
+                                              .query = "uploadId=" + percent_encode(upload.id),
+                                              .is_cleanup = true});
 }
 
 }  // namespace strom::s3

@@ -9,7 +9,8 @@ namespace strom::s3 {
 
 // A part of an object.
 struct ObjectPart {
-  Buffer bytes;
+  Buffer bytes;              // empty after get_into()
+  uint64_t size = 0;         // of the part
   uint64_t object_size = 0;  // at most the requested offset if that is past the end
   std::string etag;
 };
@@ -18,8 +19,7 @@ struct MultipartUpload {
   Location object;
   std::string writer;
   std::string id;
-  int parts = 0;
-  std::string manifest;  // the <Part> elements so far
+  std::map<size_t, std::string> parts;  // the <Part> elements so far, by their numbers
 };
 
 // See Request::may_hedge.
@@ -36,6 +36,10 @@ class Objects {
   };
   Objects(Context context, async::EventLoop& loop, async::Deadline deadline)
       : context_(context), loop_(loop), deadline_(deadline) {}
+  // A copy with another deadline.
+  Objects until(async::Deadline deadline) const;
+  // The same, whose requests are in the background (Request::background).
+  Objects in_background(async::Deadline deadline) const;
 
   // `crc32c` is that of `body`; the store verifies it.
   async::Task<Status> put(Location object, Slice body, uint32_t crc32c, Hedging hedging = Hedging::kOff);
@@ -44,6 +48,9 @@ class Objects {
   // and the object has another.
   async::Task<Result<std::optional<ObjectPart>>> get(Location object, uint64_t offset, uint64_t length,
                                                      std::string etag, Hedging hedging = Hedging::kOff);
+  // The same for the size of `into`, which may be larger. Nothing writes to it once the call has returned.
+  async::Task<Result<std::optional<ObjectPart>>> get_into(Location object, uint64_t offset, SharedBuffer into,
+                                                          std::string etag);
   async::Task<Status> remove(Location object);
   // One page of the keys below `directory`, after the page that returned `token`. Unless `recursive`, deeper
   // keys are grouped into prefixes. The first page starts after the relative key `after`, if that is set.
@@ -51,7 +58,8 @@ class Objects {
                                     std::string after = {});
 
   async::Task<Result<MultipartUpload>> begin_upload(Location object);
-  async::Task<Status> upload_part(MultipartUpload& upload, Slice body, uint32_t crc32c);
+  // Parts are numbered from 1, and may be sent concurrently.
+  async::Task<Status> upload_part(MultipartUpload& upload, size_t number, Slice body, uint32_t crc32c);
   async::Task<Status> complete_upload(const MultipartUpload& upload);
   // Best effort, also after the deadline.
   async::Task<void> abort_upload(const MultipartUpload& upload);
@@ -65,7 +73,11 @@ class Objects {
     Slice body;
     bool on_bucket = false;
     Hedging hedging = Hedging::kOff;
+    bool is_cleanup = false;
+    SharedBuffer into = {};
   };
+  async::Task<Result<std::optional<ObjectPart>>> get_range(Location object, uint64_t offset, uint64_t length,
+                                                           std::string etag, Call call);
   async::Task<Result<Response>> send(const Location& object, Call call);
   // Whether the object is the one that carried this writer ID: resolves a request whose response was lost.
   async::Task<Result<bool>> is_written_by(const Location& object, std::string writer);
@@ -73,7 +85,8 @@ class Objects {
 
   const Context context_;
   async::EventLoop& loop_;
-  const async::Deadline deadline_;
+  async::Deadline deadline_;
+  bool background_ = false;
 };
 
 // The value of an x-amz-checksum-crc32c header.

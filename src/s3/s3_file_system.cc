@@ -2,7 +2,9 @@
 
 #include "async/join.h"
 #include "base/crc32c.h"
+#include "fs/concurrent.h"
 #include "fs/limits.h"
+#include "fs/parts.h"
 #include "s3/session_policy.h"
 
 namespace strom::s3 {
@@ -25,20 +27,48 @@ Result<std::string> normalize_root(const fs::FileSystem& local, const std::strin
   return location->uri();
 }
 
-// Extends `first`, the part at `offset`, to `length` bytes or to the end of the same version of the object.
-Task<Result<Buffer>> read_rest(Objects& objects, Location object, ObjectPart first, uint64_t offset,
-                               uint64_t length, uint64_t part_bytes) {
-  length = std::min(length, first.object_size - std::min(offset, first.object_size));
-  Buffer bytes = std::move(first.bytes);
-  bytes.resize(std::min<uint64_t>(bytes.size(), length));
-  while (bytes.size() < length) {
-    const auto part = STROM_CO_TRY(co_await objects.get(
-        object, offset + bytes.size(), std::min(part_bytes, length - bytes.size()), first.etag));
-    if (!part || part->bytes.empty())
-      co_return make_error(ErrorCode::kStorage, "failed to read {}: it was deleted meanwhile", object.uri());
-    append(bytes, part->bytes);
+Task<Status> fill_from_object(Objects objects, Location object, uint64_t offset, SharedBuffer into,
+                              std::string etag) {
+  const auto part = STROM_CO_TRY(co_await objects.get_into(object, offset, into, std::move(etag)));
+  if (!part || part->size != into.size())
+    co_return make_error(ErrorCode::kStorage, "failed to read {}: it was deleted meanwhile", object.uri());
+  co_return Status();
+}
+
+// One call of read() or read_range().
+struct ObjectRead {
+  Objects objects;
+  EventLoop& loop;
+  Deadline deadline;
+  uint64_t part_bytes = 0;
+
+  // Extends `first`, the part at `offset`, to `length` bytes or to the end of the same version of the object.
+  Task<Result<Buffer>> rest(Location object, ObjectPart first, uint64_t offset, uint64_t length) const {
+    length = std::min(length, first.object_size - std::min(offset, first.object_size));
+    const uint64_t done = first.bytes.size();
+    const auto bytes = std::make_shared<Buffer>(std::move(first.bytes));
+    bytes->resize(length);
+    if (done >= length) co_return std::move(*bytes);
+    const auto fill = [&](size_t index, Deadline limit) {
+      const uint64_t at = done + index * part_bytes;
+      const SharedBuffer into(std::shared_ptr<uint8_t[]>(bytes, bytes->data() + at),
+                              std::min(part_bytes, length - at));
+      return fill_from_object(objects.until(limit), object, offset + at, into, first.etag);
+    };
+    const size_t parts = (length - done - 1) / part_bytes + 1;
+    STROM_CO_TRY(co_await fs::run_until_error(loop, parts, fs::kPartsInFlight, deadline, fill));
+    co_return std::move(*bytes);
   }
-  co_return bytes;
+};
+
+Task<Result<Buffer>> read_object_range(ObjectRead read, std::string path, uint64_t offset, uint64_t length) {
+  const Location object = STROM_CO_TRY(parse_location(path));
+  auto first = STROM_CO_TRY(
+      co_await read.objects.get(object, offset, std::clamp<uint64_t>(length, 1, read.part_bytes), "",
+                                length <= kMaxHedgedRangeBytes ? Hedging::kOn : Hedging::kOff));
+  if (!first)
+    co_return make_error(ErrorCode::kStorage, Cause::kNotFound, "failed to read {}: not found", path);
+  co_return co_await read.rest(object, *std::move(first), offset, length);
 }
 
 Task<Result<std::vector<fs::FileEntry>>> list_entries(Objects store, std::string directory, bool recursive,
@@ -86,8 +116,16 @@ S3FileSystem::S3FileSystem(async::Runtime& runtime, std::string root, Config con
       local_(runtime, root_),
       client_(runtime, config_, std::move(transport)),
       identity_(runtime, config_, client_),
-      transfers_(config_.max_connections / 2),
-      probe_id_(runtime.random()) {}
+      uploads_(config_.max_background_requests()),
+      downloads_(config_.max_background_requests()),
+      probe_id_(runtime.random()) {
+  local_.use_budget(budget());
+}
+
+void S3FileSystem::use_budget(std::shared_ptr<fs::TransferBudget> budget) {
+  local_.use_budget(budget);
+  FileSystem::use_budget(std::move(budget));
+}
 
 Result<std::unique_ptr<fs::FileSystem>> S3FileSystem::open(async::Runtime& runtime, const std::string& root,
                                                            Config config,
@@ -144,22 +182,24 @@ Task<Result<std::optional<Buffer>>> S3FileSystem::read(EventLoop& loop, std::str
     co_return make_error(ErrorCode::kStorage, "{} has {} bytes, expected at most {}", path,
                          first->object_size, fs::kMaxWholeReadBytes);
   }
-  Buffer bytes =
-      STROM_CO_TRY(co_await read_rest(store, object, *std::move(first), 0, UINT64_MAX, config_.part_bytes));
+  const ObjectRead whole{store, loop, deadline, config_.part_bytes};
+  Buffer bytes = STROM_CO_TRY(co_await whole.rest(object, *std::move(first), 0, UINT64_MAX));
   co_return std::optional(std::move(bytes));
 }
 
 Task<Result<Buffer>> S3FileSystem::read_range(EventLoop& loop, std::string path, uint64_t offset,
                                               uint64_t length, Deadline deadline) {
-  if (!is_s3_uri(path)) co_return co_await local_.read_range(loop, std::move(path), offset, length, deadline);
-  const Location object = STROM_CO_TRY(parse_location(path));
-  Objects store = objects(loop, deadline);
-  auto first =
-      STROM_CO_TRY(co_await store.get(object, offset, std::clamp<uint64_t>(length, 1, config_.part_bytes), "",
-                                      length <= kMaxHedgedRangeBytes ? Hedging::kOn : Hedging::kOff));
-  if (!first)
-    co_return make_error(ErrorCode::kStorage, Cause::kNotFound, "failed to read {}: not found", path);
-  co_return co_await read_rest(store, object, *std::move(first), offset, length, config_.part_bytes);
+  if (!is_s3_uri(path)) return local_.read_range(loop, std::move(path), offset, length, deadline);
+  return read_object_range({objects(loop, deadline), loop, deadline, config_.part_bytes}, std::move(path),
+                           offset, length);
+}
+
+Task<Result<Buffer>> S3FileSystem::prefetch_range(EventLoop& loop, std::string path, uint64_t offset,
+                                                  uint64_t length, Deadline deadline) {
+  if (!is_s3_uri(path)) return local_.prefetch_range(loop, std::move(path), offset, length, deadline);
+  return read_object_range(
+      {objects(loop, deadline).in_background(deadline), loop, deadline, config_.part_bytes}, std::move(path),
+      offset, length);
 }
 
 Task<Result<std::vector<fs::FileEntry>>> S3FileSystem::list(EventLoop& loop, std::string directory,

@@ -14,6 +14,7 @@ class S3FileSystem final : public fs::FileSystem {
   static Result<std::unique_ptr<fs::FileSystem>> open(async::Runtime& runtime, const std::string& root,
                                                       Config config, std::shared_ptr<Transport> transport);
 
+  void use_budget(std::shared_ptr<fs::TransferBudget> budget) override;
   const std::string& root() const override { return root_; }
   Result<std::string> resolve_root(const std::string& uri) const override;
   async::Task<Status> write(async::EventLoop& loop, std::string path, Buffer content,
@@ -28,6 +29,8 @@ class S3FileSystem final : public fs::FileSystem {
                                                   async::Deadline deadline) override;
   async::Task<Result<Buffer>> read_range(async::EventLoop& loop, std::string path, uint64_t offset,
                                          uint64_t length, async::Deadline deadline) override;
+  async::Task<Result<Buffer>> prefetch_range(async::EventLoop& loop, std::string path, uint64_t offset,
+                                             uint64_t length, async::Deadline deadline) override;
   async::Task<Result<std::vector<fs::FileEntry>>> list(async::EventLoop& loop, std::string directory,
                                                        async::Deadline deadline) override;
   async::Task<Result<std::vector<fs::FileEntry>>> list_after(async::EventLoop& loop, std::string directory,
@@ -51,9 +54,9 @@ class S3FileSystem final : public fs::FileSystem {
                                           async::Deadline deadline) override;
   async::Task<Result<fs::Content>> download(async::EventLoop& loop, fs::Copy copy,
                                             async::Deadline deadline) override;
-  // Like write(), for `size` bytes that arrive in parts.
-  async::Task<Status> write_parts(async::EventLoop& loop, std::string path, uint64_t size, fs::NextPart next,
-                                  async::Deadline deadline);
+  Result<std::unique_ptr<fs::PartSink>> open_sink(async::EventLoop& loop, const std::string& path) override;
+  async::Task<Result<Slice>> read_into(async::EventLoop& loop, std::string path, uint64_t offset,
+                                       SharedBuffer into, async::Deadline deadline) override;
 
   // checks.cc
   async::Task<Status> verify(async::EventLoop& loop) override;
@@ -87,7 +90,10 @@ class S3FileSystem final : public fs::FileSystem {
   fs::LocalFileSystem local_;
   Client client_;
   Identity identity_;
-  fs::Semaphore transfers_;  // each holds one part in memory
+  // These bound the open files. They are separate, so that a restore does not wait behind a backlog of
+  // uploads.
+  fs::Semaphore uploads_;
+  fs::Semaphore downloads_;
   const uint64_t probe_id_;  // the same for all attempts, so that a failed delete leaves one object
   mutable std::mutex roots_mutex_;
   std::vector<std::pair<Location, Error>> failed_roots_;

@@ -67,6 +67,10 @@ Transport::Cancel SimulatedStore::send(Request request, Done<Response> done) {
   if (fault == Fault::kThrottled) response = error(503, "SlowDown");
   if (fault == Fault::kNone || fault == Fault::kSlow) response = handle(request);
   if (fault == Fault::kResponseLost) (void)handle(request);
+  if (request.background) {  // The record must not keep a buffer from its budget.
+    request.body = Slice();
+    request.into = SharedBuffer();
+  }
   requests.push_back(std::move(request));
   const std::chrono::microseconds delay(fault == Fault::kSlow ? 60'000'000 : 1 + runtime_.random() % 2000);
   async::EventLoop& loop = runtime_.loop(0);

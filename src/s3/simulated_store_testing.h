@@ -23,7 +23,7 @@ class SimulatedStore final : public Transport {
   void inject_random_faults(int percent);
 
   int64_t credential_lifetime_ms = 60'000;
-  std::vector<Request> requests;  // all that were sent
+  std::vector<Request> requests;  // all that were sent; background requests without their bodies
   size_t open_uploads() const { return uploads_.size(); }
   // The content of an object, or null; and the keys of all. Not subject to faults.
   const Buffer* find(const std::string& key) const;

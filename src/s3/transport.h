@@ -34,6 +34,12 @@ struct Request {
   bool may_hedge = false;
   // Idle connections may share the fault of a slow one. At most kMaxHedges such requests run at once.
   bool new_connection = false;
+  // Part of a file transfer or of read-ahead. Such requests have connections and threads of their own.
+  bool background = false;
+  // It aborts an upload, and is therefore sent although the failed part has made the store look unavailable.
+  bool is_cleanup = false;
+  // A transport may write the body of a response with status 206 here, until it is done or cancelled.
+  SharedBuffer into = {};
 };
 
 inline constexpr size_t kMaxHedges = 4;
@@ -42,6 +48,7 @@ struct Response {
   int status = 0;
   Headers headers;
   Buffer body;
+  size_t bytes_in_place = 0;  // of a body that is in Request::into instead
 
   bool succeeded() const { return status / 100 == 2; }
   // Empty if there is none.
@@ -51,7 +58,7 @@ struct Response {
   }
 };
 
-// A larger response body is an error.
+// A larger Response::body is an error.
 inline constexpr size_t kMaxResponseBytes = size_t{16} << 20;
 
 class Transport {

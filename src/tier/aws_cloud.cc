@@ -1,10 +1,13 @@
 #include "tier/aws_cloud.h"
 
+#include <algorithm>
 #include <map>
 #include <mutex>
 #include <thread>
 
+#include "async/resource_limits.h"
 #include "async/run_blocking.h"
+#include "fs/transfer_budget.h"
 #include "lake/file_store.h"
 #include "model/store_settings.h"
 #include "s3/aws_transport.h"
@@ -30,6 +33,13 @@ s3::Request request_to_sign(const webclient::HttpRequest& request) {
     result.headers[to_lower(header.substr(0, colon))] = header.substr(colon + 2);
   }
   return result;
+}
+
+// All stores of a process share it. It is smaller on a machine with little memory.
+const std::shared_ptr<fs::TransferBudget>& process_transfer_budget() {
+  static const auto budget = fs::TransferBudget::create(
+      std::min(async::read_resource_limits().memory_bytes / 24, fs::TransferBudget::kDefaultBytes));
+  return budget;
 }
 
 class AwsCloud final : public lake::Cloud, public std::enable_shared_from_this<AwsCloud> {
@@ -100,7 +110,9 @@ class AwsCloud final : public lake::Cloud, public std::enable_shared_from_this<A
   Result<std::unique_ptr<fs::FileSystem>> open_s3(const model::Properties& options) {
     s3::Config config = STROM_TRY(config_with(options));
     auto transport = STROM_TRY(transport_for(config));
-    return s3::S3FileSystem::open(runtime_, "/", std::move(config), std::move(transport));
+    auto files = s3::S3FileSystem::open(runtime_, "/", std::move(config), std::move(transport));
+    if (files.ok()) (*files)->use_budget(process_transfer_budget());
+    return files;
   }
 
   Result<s3::Signer*> open_signer() {

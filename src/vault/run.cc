@@ -136,8 +136,7 @@ Task<Status> Run::store(std::vector<File*> files, Reader from, Progress& progres
     return check_();
   };
   const Status transferred = co_await transfer(
-      loop_, moves, progress,
-      {.from = std::move(from), .to = writer_of(vault_.files(), loop_), .on_progress = report});
+      loop_, moves, progress, {.from = std::move(from), .to = &vault_.files(), .on_progress = report});
   co_await scope.stop();
   const Status noted = co_await write_journal(moved, moves);
   co_return transferred.ok() ? noted : transferred;

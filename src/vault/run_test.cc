@@ -21,9 +21,8 @@ struct ModelFile {
 using ModelFiles = std::map<std::string, ModelFile>;
 
 Reader model_reader(const ModelFiles& files) {
-  return [&files](const std::string& path, uint64_t offset, uint64_t length) {
-    const std::string part = files.at(path).text.substr(offset, length);
-    return async::ready(Result<Buffer>(Buffer(part.begin(), part.end())));
+  return [&files](const std::string& path, uint64_t offset, const SharedBuffer& into, async::Deadline) {
+    return async::ready(Result<Slice>(Slice::own(files.at(path).text.substr(offset, into.size()))));
   };
 }
 
@@ -146,7 +145,7 @@ Task<void> transfer_in_parts(fs::FileSystem& files, async::EventLoop& loop) {
   const ModelFiles source{{"big", {std::string((size_t{8} << 20) + 5, 'x') + "end", 0}}};
   const std::string& text = source.at("big").text;
   const std::string to = files.root() + "/big";
-  const TransferOptions options{.from = model_reader(source), .to = writer_of(files, loop)};
+  const TransferOptions options{.from = model_reader(source), .to = &files};
   Progress progress;
   for (const Move& wrong : {Move{"big", to, text.size(), 1}, Move{"big", to, text.size() - 1},
                             Move{"big", to, text.size() + 1}}) {

@@ -4,8 +4,8 @@
 
 #include "async/join.h"
 #include "base/crc32c.h"
-#include "fs/semaphore.h"
-#include "s3/s3_file_system.h"
+#include "fs/parts.h"
+#include "s3/address.h"
 
 namespace strom::vault {
 
@@ -13,16 +13,31 @@ using async::Task;
 
 namespace {
 
-// Small files are bound by latency. Each large one holds a part of 8 MiB in memory.
-constexpr size_t kConcurrentFiles = 16;
-constexpr size_t kConcurrentLargeFiles = 6;
-constexpr uint64_t kLargeFileBytes = uint64_t{1} << 20;
-constexpr uint64_t kVerifiedPartBytes = uint64_t{8} << 20;
+// Small files are bound by latency, and large ones by the budget.
+constexpr size_t kConcurrentFiles = 24;
+
+class DiscardingSink final : public fs::PartSink {
+ public:
+  Task<Status> put_whole(fs::Part, async::Deadline) override { co_return Status(); }
+  Task<Status> put(fs::PartPosition, fs::Part, async::Deadline) override { co_return Status(); }
+  Task<Status> complete(async::Deadline) override { co_return Status(); }
+  Task<void> abort() override { co_return; }
+};
+
+Status check_moved_content(const Move& move, const fs::Content& seen) {
+  if (!move.crc32c || seen.crc32c == *move.crc32c) return {};
+  return make_error(ErrorCode::kCorruptRecord, "{} has the checksum {:08x}, expected {:08x}", move.from,
+                    seen.crc32c, *move.crc32c);
+}
 
 class Mover {
  public:
   Mover(async::EventLoop& loop, std::vector<Move>& moves, Progress& progress, TransferOptions options)
-      : loop_(loop), moves_(moves), progress_(progress), options_(std::move(options)) {}
+      : loop_(loop),
+        moves_(moves),
+        progress_(progress),
+        options_(std::move(options)),
+        budget_(options_.to != nullptr ? options_.to->budget() : fs::TransferBudget::create()) {}
 
   Task<Status> work() {
     while (outcome_.ok() && next_ < moves_.size()) {
@@ -44,17 +59,15 @@ class Mover {
   Status report() const { return options_.on_progress ? options_.on_progress() : Status(); }
 
   Task<Status> move_one(Move& move) {
-    fs::Semaphore::Permit permit;
-    if (move.size > kLargeFileBytes) permit = co_await large_.acquire(loop_, {});
-    fs::Content seen;
-    const fs::NextPart next = [&](uint64_t length) { return read_part(move, seen, length); };
-    if (options_.to) {
-      STROM_CO_TRY(co_await options_.to(move.to, move.size, next));
-    } else {
-      for (bool is_first = true; is_first || seen.size < move.size; is_first = false)
-        STROM_CO_TRY(co_await next(std::min(kVerifiedPartBytes, move.size - seen.size)));
-    }
-    STROM_CHECK(seen.size == move.size, "{} of {} bytes were written", seen.size, move.size);
+    std::unique_ptr<fs::PartSink> sink = std::make_unique<DiscardingSink>();
+    if (options_.to != nullptr) sink = STROM_CO_TRY(options_.to->open_sink(loop_, move.to));
+    fs::PartSource source{.name = move.from,
+                          .size = move.size,
+                          .read = std::bind_front(&Mover::read_part, this, std::cref(move)),
+                          .spare_bytes = 1,
+                          .check = std::bind_front(check_moved_content, std::cref(move))};
+    const fs::Content seen =
+        STROM_CO_TRY(co_await fs::copy_parts(loop_, *budget_, std::move(source), *sink, {}));
     move.crc32c = seen.crc32c;
     move.is_done = true;
     ++progress_.files;
@@ -62,11 +75,12 @@ class Mover {
   }
 
   // The last part asks for one more byte, which shows a file that is too long.
-  Task<Result<fs::Part>> read_part(const Move& move, fs::Content& seen, uint64_t length) {
+  Task<Result<fs::Part>> read_part(const Move& move, uint64_t offset, SharedBuffer into,
+                                   async::Deadline deadline) {
     constexpr ErrorCode kCode = ErrorCode::kCorruptRecord;
     STROM_CO_TRY(Status(outcome_));
-    const bool is_last = seen.size + length == move.size;
-    Result<Buffer> bytes = co_await options_.from(move.from, seen.size, length + (is_last ? 1 : 0));
+    const uint64_t length = std::min<uint64_t>(into.size(), move.size - offset);
+    Result<Slice> bytes = co_await options_.from(move.from, offset, std::move(into), deadline);
     if (bytes.cause() == Cause::kNotFound)
       co_return make_error(kCode, Cause::kNotFound, "{} is missing", move.from);
     if (!bytes.ok()) co_return bytes.error();
@@ -74,30 +88,25 @@ class Mover {
       co_return make_error(kCode, "{} is {} than the expected {} bytes", move.from,
                            bytes->size() < length ? "shorter" : "longer", move.size);
     }
-    const uint32_t checksum = crc32c(*bytes);
-    seen = {.size = seen.size + length, .crc32c = joined_crc32c(seen.crc32c, checksum, length)};
-    if (is_last && move.crc32c && seen.crc32c != *move.crc32c) {
-      co_return make_error(kCode, "{} has the checksum {:08x}, expected {:08x}", move.from, seen.crc32c,
-                           *move.crc32c);
-    }
+    const uint32_t checksum = crc32c(bytes->view());
     progress_.bytes += length;
     STROM_CO_TRY(report());
-    co_return fs::Part{Slice::own(*std::move(bytes)), checksum};
+    co_return fs::Part{*std::move(bytes), checksum};
   }
 
   async::EventLoop& loop_;
   std::vector<Move>& moves_;
   Progress& progress_;
   const TransferOptions options_;
-  fs::Semaphore large_{kConcurrentLargeFiles};
+  const std::shared_ptr<fs::TransferBudget> budget_;
   size_t next_ = 0;
   Status outcome_;
 };
 
 // A local file system does not say that a file is missing, so its directory is asked.
-Task<Result<Buffer>> read_or_miss(fs::FileSystem& files, async::EventLoop& loop, std::string path,
-                                  std::pair<uint64_t, uint64_t> range, async::Deadline deadline) {
-  Result<Buffer> bytes = co_await files.read_range(loop, path, range.first, range.second, deadline);
+Task<Result<Slice>> read_or_miss(fs::FileSystem& files, async::EventLoop& loop, std::string path,
+                                 uint64_t offset, SharedBuffer into, async::Deadline deadline) {
+  Result<Slice> bytes = co_await files.read_into(loop, path, offset, std::move(into), deadline);
   if (bytes.ok() || s3::is_s3_uri(path)) co_return bytes;
   const auto entries = co_await files.list(loop, async::parent_path(path), deadline);
   if (entries.ok() &&
@@ -108,23 +117,8 @@ Task<Result<Buffer>> read_or_miss(fs::FileSystem& files, async::EventLoop& loop,
 
 }  // namespace
 
-Reader reader_of(fs::FileSystem& files, async::EventLoop& loop, async::Deadline deadline) {
-  return [&files, &loop, deadline](std::string path, uint64_t offset, uint64_t length) {
-    return read_or_miss(files, loop, std::move(path), {offset, length}, deadline);
-  };
-}
-
-Writer writer_of(fs::FileSystem& files, async::EventLoop& loop, async::Deadline deadline) {
-  if (auto* store = dynamic_cast<s3::S3FileSystem*>(&files)) {
-    return [store, &loop, deadline](std::string path, uint64_t size, fs::NextPart next) {
-      return store->write_parts(loop, std::move(path), size, std::move(next), deadline);
-    };
-  }
-  auto* local = dynamic_cast<fs::LocalFileSystem*>(&files);
-  STROM_CHECK(local != nullptr, "the file system of {} cannot write parts", files.root());
-  return [local, &loop](std::string path, uint64_t size, fs::NextPart next) {
-    return local->write_parts(loop, std::move(path), size, std::move(next));
-  };
+Reader reader_of(fs::FileSystem& files, async::EventLoop& loop) {
+  return std::bind_front(read_or_miss, std::ref(files), std::ref(loop));
 }
 
 Task<Status> transfer(async::EventLoop& loop, std::vector<Move>& moves, Progress& progress,

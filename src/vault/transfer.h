@@ -1,14 +1,13 @@
-// Transfers files between two stores: several at a time, part by part, and without temporary files. A file
+// Transfers files between two stores: several files and parts at a time, and without temporary files. A file
 // whose size or checksum is wrong is not created. Lives on: one loop. Fluss has no counterpart.
 //     Progress progress;
 //     co_await skip_present(loop, target, directory, moves, progress);
-//     co_await transfer(loop, moves, progress, {.from = reader_of(…), .to = writer_of(…)});
+//     co_await transfer(loop, moves, progress, {.from = reader_of(…), .to = &target});
 #pragma once
 
 #include <functional>
 
 #include "fs/file_system.h"
-#include "fs/parts.h"
 
 namespace strom::vault {
 
@@ -30,18 +29,18 @@ struct Progress {
   uint64_t skipped_bytes = 0;
 };
 
-// Like fs::FileSystem::read_range().
-using Reader = std::function<async::Task<Result<Buffer>>(std::string path, uint64_t offset, uint64_t length)>;
-// Creates or replaces a file of `size` bytes, atomically and durably.
-using Writer = std::function<async::Task<Status>(std::string path, uint64_t size, fs::NextPart next)>;
+// Like fs::FileSystem::read_into().
+using Reader = std::function<async::Task<Result<Slice>>(std::string path, uint64_t offset, SharedBuffer into,
+                                                        async::Deadline deadline)>;
 
-// The arguments outlive the result. For a writer, `files` is a local or an S3 file system without a wrapper.
-Reader reader_of(fs::FileSystem& files, async::EventLoop& loop, async::Deadline deadline = {});
-Writer writer_of(fs::FileSystem& files, async::EventLoop& loop, async::Deadline deadline = {});
+// The arguments outlive the result.
+Reader reader_of(fs::FileSystem& files, async::EventLoop& loop);
 
 struct TransferOptions {
   Reader from;
-  Writer to = nullptr;  // Without one, the files are only read and verified.
+  // A file system without a wrapper, whose budget bounds the memory. Without one, the files are only read and
+  // verified.
+  fs::FileSystem* to = nullptr;
   // Is called after each part and each file. An error ends the transfer.
   std::function<Status()> on_progress = nullptr;
   // Takes each file that is missing or has another size or checksum. Without it, the first ends the transfer.

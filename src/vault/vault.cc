@@ -6,6 +6,7 @@
 #include <fmt/chrono.h>
 #include <sys/stat.h>
 
+#include "fs/transfer_budget.h"
 #include "fs/uri.h"
 #include "model/cluster_marker.h"
 #include "s3/aws_transport.h"
@@ -54,27 +55,44 @@ Status Address::validate() const {
                     directory.substr(0, directory.find('?')));
 }
 
-Result<std::unique_ptr<fs::FileSystem>> open_store(async::Runtime& runtime, const std::string& directory,
-                                                   const Options& options) {
-  if (!s3::is_s3_uri(directory) && !s3::Config::is_enabled(options))
-    return fs::open_file_system(runtime, directory);
+namespace {
+
+Result<std::unique_ptr<fs::FileSystem>> open_s3_store(async::Runtime& runtime, const std::string& directory,
+                                                      const Options& options) {
   s3::Config config = STROM_TRY(s3::Config::from(options, s3::process_environment));
   auto transport = STROM_TRY(s3::make_aws_transport(config));
   return s3::S3FileSystem::open(runtime, directory, std::move(config), std::move(transport));
+}
+
+Result<std::unique_ptr<fs::FileSystem>> with_budget(Result<std::unique_ptr<fs::FileSystem>> files,
+                                                    const Options& options) {
+  const auto bytes = static_cast<uint64_t>(options.get(option::kTransferMemory).bytes);
+  if (files.ok()) (*files)->use_budget(fs::TransferBudget::create(bytes));
+  return files;
+}
+
+}  // namespace
+
+Result<std::unique_ptr<fs::FileSystem>> open_store(async::Runtime& runtime, const std::string& directory,
+                                                   const Options& options) {
+  const bool is_local = !s3::is_s3_uri(directory) && !s3::Config::is_enabled(options);
+  return with_budget(
+      is_local ? fs::open_file_system(runtime, directory) : open_s3_store(runtime, directory, options),
+      options);
 }
 
 Result<Vault> Vault::open(async::Runtime& runtime, std::string_view address, const Options& options) {
   const Address parsed = Address::parse(address);
   STROM_TRY(parsed.validate());
   if (!s3::is_s3_uri(parsed.directory))
-    return Vault(STROM_TRY(fs::open_file_system(runtime, parsed.directory)));
+    return Vault(STROM_TRY(with_budget(fs::open_file_system(runtime, parsed.directory), options)));
   if (parsed.config_file.empty()) return Vault(STROM_TRY(open_store(runtime, parsed.directory, options)));
   const Options own = STROM_TRY(Options::from_settings(STROM_TRY(read_option_file(parsed.config_file))));
   if (!own.unknown_keys().empty()) {
     return make_error(ErrorCode::kInvalidConfig, "{} has the unknown key {}; expected s3.* options",
                       parsed.config_file, own.unknown_keys().front());
   }
-  return Vault(STROM_TRY(open_store(runtime, parsed.directory, own)));
+  return Vault(STROM_TRY(with_budget(open_s3_store(runtime, parsed.directory, own), options)));
 }
 
 std::string Vault::path_of(const File& file) const { return async::join_path(root(), file.object); }

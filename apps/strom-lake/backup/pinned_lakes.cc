@@ -1,5 +1,7 @@
 #include "pinned_lakes.h"
 
+#include <algorithm>
+
 #include "async/worker.h"
 
 namespace strom::app {
@@ -39,13 +41,17 @@ Result<vault::LakeCopy> PinnedLakes::describe(model::TableId table) {
 }
 
 vault::Reader PinnedLakes::reader(vault::Reader others) {
-  return [this, others = std::move(others)](std::string path, uint64_t offset, uint64_t length) {
+  return [this, others = std::move(others)](std::string path, uint64_t offset, SharedBuffer into,
+                                            async::Deadline deadline) {
     const auto found = stores_.find(path);
-    if (found == stores_.end()) return others(std::move(path), offset, length);
-    return async::run_on(runtime_.pool(), runtime_.loop(0),
-                         [store = found->second, path = std::move(path), offset, length] {
-                           return store->read_range(path, offset, length);
-                         });
+    if (found == stores_.end()) return others(std::move(path), offset, std::move(into), deadline);
+    auto read = [store = found->second, path = std::move(path), offset,
+                 into = std::move(into)]() -> Result<Slice> {
+      const Buffer bytes = STROM_TRY(store->read_range(path, offset, into.size()));
+      std::ranges::copy(bytes, into.data());
+      return Slice(into).sub(0, bytes.size());
+    };
+    return async::run_on(runtime_.pool(), runtime_.loop(0), std::move(read));
   };
 }
 

@@ -23,6 +23,7 @@
 #include "strom/backup/new_cluster.h"
 #include "strom/backup/restore_lakes.h"
 #include "strom/server/private_files.h"
+#include "vault/vault.h"
 
 namespace strom::app {
 
@@ -102,9 +103,7 @@ class RestoreRun {
 };
 
 Status RestoreRun::open_storage() {
-  files_ = STROM_TRY(server::uses_s3(options_)
-                         ? server::open_s3(runtime_, options_)
-                         : fs::open_file_system(runtime_, options_.get(option::kRemoteDataDir)));
+  files_ = STROM_TRY(vault::open_store(runtime_, options_.get(option::kRemoteDataDir), options_));
   request_.remote_roots = STROM_TRY(backup::remote_roots(options_, *files_));
   request_.backup_root = STROM_TRY(backup::backup_root(options_, *files_));
   request_.data_dirs = STROM_TRY(data_dirs(options_));

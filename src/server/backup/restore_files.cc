@@ -232,8 +232,7 @@ Task<Status> CopiedTables::write(OnProgress on_progress) {
   std::vector<std::string> damage;
   STROM_CO_TRY(co_await load_documents(damage));
   if (!damage.empty()) co_return Error{ErrorCode::kCorruptRecord, damage.front()};
-  vault::TransferOptions options{.from = vault::reader_of(vault_.files(), loop_),
-                                 .to = vault::writer_of(files_, loop_)};
+  vault::TransferOptions options{.from = vault::reader_of(vault_.files(), loop_), .to = &files_};
   options.on_progress = [&] {
     on_progress(progress_);
     return Status();
