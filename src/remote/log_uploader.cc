@@ -6,7 +6,9 @@
 #include "async/join.h"
 #include "base/logging.h"
 #include "base/uuid.h"
+#include "fs/concurrent.h"
 #include "fs/limits.h"
+#include "fs/uri.h"
 #include "model/remote_log_paths.h"
 #include "remote/log_audit.h"
 #include "remote/segment_files.h"
@@ -22,7 +24,9 @@ using model::local_paths::LogFileKind;
 
 namespace {
 
-constexpr size_t kUploadCheckBytes = 4 << 20;
+constexpr size_t kUploadCheckBytes = 1 << 20;
+// The parts of one keep an object store busy while the other is checked, begun or completed.
+constexpr size_t kSegmentUploadsAtOnce = 2;
 constexpr size_t kMaxInlineWritersBytes = 16 << 10;
 
 std::string file_name_of(const std::string& path) { return path.substr(path.rfind('/') + 1); }
@@ -73,20 +77,7 @@ Task<Status> LogUploader::run(bool remove_orphans) {
 
   RemoteLogManifest next = base_->manifest;
   std::vector<std::string> added;
-  // A power loss must not take offsets from the local log that the remote log has.
-  Status uploaded = pending.empty() ? Status() : co_await log_.local().flush();
-  for (size_t i = 0; uploaded.ok() && i < pending.size(); ++i) {
-    STROM_CHECK(pending[i].end_offset <= round_.high_watermark, "an upload passes the high watermark");
-    std::string writers = co_await writers_to_inline(pending[i]);
-    auto segment = co_await upload(pending[i], writers.empty());
-    if (segment.ok()) {
-      added.push_back(segment->id);
-      next.append(std::move(*segment));
-      if (next.copied_end == pending[i].end_offset) next.inline_writers = std::move(writers);
-    } else if (pending[i].end_offset > log_.local().start_offset()) {  // Otherwise retention has deleted it.
-      uploaded = std::move(segment).error();
-    }
-  }
+  Status uploaded = co_await upload_pending(std::move(pending), next, added);
   if (round_.keeps_writers && !added.empty())
     next.writers = STROM_CO_TRY(co_await read_writers(next.copied_end));
   Listing obsolete;
@@ -109,6 +100,44 @@ Task<Status> LogUploader::run(bool remove_orphans) {
            base_->manifest.bucket, base_->manifest.path, count, expired, obsolete.replaced.size() - expired,
            base_->manifest.copied_end);
   STROM_CO_TRY(co_await release(permit, std::move(obsolete)));
+  co_return uploaded;
+}
+
+Task<Status> LogUploader::upload_into(log::SegmentInfo segment, Uploaded& outcome) {
+  STROM_CHECK(segment.end_offset <= round_.high_watermark, "an upload passes the high watermark");
+  outcome.inline_writers = co_await writers_to_inline(segment);
+  Result<RemoteSegment> copy = co_await upload(segment, outcome.inline_writers.empty());
+  outcome.is_expired = !copy.ok() && segment.end_offset <= log_.local().start_offset();
+  if (!outcome.is_expired) outcome.segment = STROM_CO_TRY(std::move(copy));
+  co_return Status();
+}
+
+Task<Status> LogUploader::upload_pending(std::vector<log::SegmentInfo> pending, RemoteLogManifest& next,
+                                         std::vector<std::string>& added) {
+  if (pending.empty()) co_return Status();
+  // A power loss must not take offsets from the local log that the remote log has.
+  STROM_CO_TRY(co_await log_.local().flush());
+  std::vector<Uploaded> outcomes(pending.size());
+  const auto upload_one = [&](size_t i) { return upload_into(pending[i], outcomes[i]); };
+  const size_t at_once = fs::local_path(base_->directory).ok() ? 1 : kSegmentUploadsAtOnce;
+  Status uploaded = co_await fs::run_concurrently(store_.loop(), pending.size(), at_once, upload_one);
+  bool has_gap = false;
+  Listing stranded;
+  for (size_t i = 0; i < pending.size(); ++i) {
+    std::optional<RemoteSegment>& segment = outcomes[i].segment;
+    if (!segment) {
+      has_gap = has_gap || !outcomes[i].is_expired;
+    } else if (has_gap) {
+      stranded.segments.push_back(segment->id);
+    } else {
+      added.push_back(segment->id);
+      next.append(*std::move(segment));
+      if (next.copied_end == pending[i].end_offset)
+        next.inline_writers = std::move(outcomes[i].inline_writers);
+    }
+  }
+  STROM_CHECK(!has_gap || !uploaded.ok(), "a segment of {} was skipped without an error", base_->directory);
+  (void)co_await discard(std::move(stranded));  // Otherwise the next round's cleanup does it.
   co_return uploaded;
 }
 
@@ -198,16 +227,21 @@ Task<Status> LogUploader::upload_files(const RemoteSegment& segment, bool with_w
   auto has_writers = [&disk = runtime_.disk(), writers] { return disk.exists(writers); };
   if (with_writers && co_await async::run_on(runtime_.pool(), store_.loop(), std::move(has_writers)))
     files.emplace_back(writers, LogFileKind::kWriterSnapshot);
-  for (const auto& [path, kind] : files) {
-    if (round_.cancelled()) co_return cancelled_error();
-    const fs::Content content = STROM_CO_TRY(
-        co_await store_.files().upload(store_.loop(), {path, segment_file(base_->directory, segment, kind)}));
-    metrics_.bytes.add(static_cast<int64_t>(content.size));
-    log_.activity().uploaded_bytes += content.size;
-    if (kind == LogFileKind::kLog && content.size != segment.bytes) {
-      co_return make_error(ErrorCode::kLogStorage, "{} has {} bytes, expected {}", path, content.size,
-                           segment.bytes);
-    }
+  const auto upload_one = [&](size_t i) { return upload_file(segment, files[i].first, files[i].second); };
+  // A directory gains nothing from concurrent copies, which would only occupy more I/O threads.
+  const size_t at_once = fs::local_path(base_->directory).ok() ? 1 : files.size();
+  co_return co_await fs::run_concurrently(store_.loop(), files.size(), at_once, upload_one);
+}
+
+Task<Status> LogUploader::upload_file(const RemoteSegment& segment, std::string path, LogFileKind kind) {
+  if (round_.cancelled()) co_return cancelled_error();
+  const fs::Content content = STROM_CO_TRY(
+      co_await store_.files().upload(store_.loop(), {path, segment_file(base_->directory, segment, kind)}));
+  metrics_.bytes.add(static_cast<int64_t>(content.size));
+  log_.activity().uploaded_bytes += content.size;
+  if (kind == LogFileKind::kLog && content.size != segment.bytes) {
+    co_return make_error(ErrorCode::kLogStorage, "{} has {} bytes, expected {}", path, content.size,
+                         segment.bytes);
   }
   co_return Status();
 }

@@ -11,6 +11,7 @@
 #include "async/runtime.h"
 #include "base/metrics.h"
 #include "fs/release_permit.h"
+#include "model/local_paths.h"
 #include "remote/loss.h"
 #include "remote/merge/merger.h"
 #include "remote/tiered_log.h"
@@ -80,6 +81,11 @@ class LogUploader {
     std::vector<std::string> manifests;
     std::vector<model::RemoteSegment> replaced = {};  // These were committed, so their file names are known.
   };
+  struct Uploaded {
+    std::optional<model::RemoteSegment> segment = std::nullopt;
+    std::string inline_writers = {};
+    bool is_expired = false;  // Retention has deleted it meanwhile, so it needs no copy.
+  };
   struct Repair {
     model::RemoteLogManifest manifest;
     std::vector<std::string> added = {};  // the IDs of the uploaded segments
@@ -88,8 +94,14 @@ class LogUploader {
   async::Task<Result<Listing>> list_orphans();
   async::Task<Status> clean_up(bool has_work);
   async::Task<Result<std::optional<model::SchemaId>>> check_segment(log::SegmentInfo segment);
+  async::Task<Status> upload_file(const model::RemoteSegment& segment, std::string path,
+                                  model::local_paths::LogFileKind kind);
   async::Task<Status> upload_files(const model::RemoteSegment& segment, bool with_writers);
   async::Task<Result<model::RemoteSegment>> upload(log::SegmentInfo segment, bool with_writers = true);
+  async::Task<Status> upload_into(log::SegmentInfo segment, Uploaded& outcome);
+  // Appends the segments to `next` and their IDs to `added`, up to the first one that fails.
+  async::Task<Status> upload_pending(std::vector<log::SegmentInfo> pending, model::RemoteLogManifest& next,
+                                     std::vector<std::string>& added);
   // Returns the writer snapshot at the segment's end if the manifest may hold it instead of a file, else "".
   async::Task<std::string> writers_to_inline(log::SegmentInfo segment);
   async::Task<Result<std::string>> read_writers(model::Offset end);

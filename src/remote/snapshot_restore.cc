@@ -1,7 +1,7 @@
 #include "remote/snapshot_restore.h"
 
-#include "async/join.h"
 #include "base/logging.h"
+#include "fs/concurrent.h"
 
 namespace strom::remote {
 
@@ -11,7 +11,7 @@ using model::KvSnapshotFile;
 
 namespace {
 
-constexpr size_t kAtOnce = 4;
+constexpr size_t kRestoredFilesAtOnce = 8;
 
 kv::StateMark mark_of(const KvSnapshot& snapshot) {
   kv::StateMark mark{.applied = snapshot.log_offset,
@@ -27,19 +27,15 @@ kv::StateMark mark_of(const KvSnapshot& snapshot) {
 
 Task<Status> fetch_all(fs::FileSystem& files, async::EventLoop& loop, const KvSnapshot& snapshot,
                        const std::string& directory, async::Deadline deadline) {
-  std::vector<KvSnapshotFile> left = snapshot.files();
-  while (!left.empty()) {
+  const std::vector<KvSnapshotFile> wanted = snapshot.files();
+  const auto fetch = [&](size_t index) {
     // Only between files: an abandoned copy could go on writing into the directory of the next attempt.
-    if (deadline.stopped()) co_return make_error(ErrorCode::kRequestTimeOut, "the download was cancelled");
-    std::vector<Task<Status>> some;
-    while (!left.empty() && some.size() < kAtOnce) {
-      some.push_back(
-          download_verified(files, loop, left.back(), async::join_path(directory, left.back().local_name)));
-      left.pop_back();
-    }
-    for (Status& done : co_await async::when_all(loop, std::move(some))) STROM_CO_TRY(std::move(done));
-  }
-  co_return Status();
+    if (deadline.stopped())
+      return async::ready(Status(make_error(ErrorCode::kRequestTimeOut, "the download was cancelled")));
+    return download_verified(files, loop, wanted[index],
+                             async::join_path(directory, wanted[index].local_name));
+  };
+  co_return co_await fs::run_concurrently(loop, wanted.size(), kRestoredFilesAtOnce, fetch);
 }
 
 // A full disk would stop every bucket that it has (D-8).

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/uuid.h"
+#include "fs/concurrent.h"
 #include "model/remote_paths.h"
 
 namespace strom::remote {
@@ -15,11 +16,12 @@ namespace remote_paths = model::remote_paths;
 namespace {
 
 constexpr std::string_view kSortedTable = ".sst";
+constexpr size_t kSnapshotFilesAtOnce = 8;
 
 struct LocalFile {
   std::string name;
   uint64_t size = 0;
-  std::optional<KvSnapshotFile> known;  // it is there already
+  std::optional<KvSnapshotFile> known;  // set once it is in remote storage
 };
 
 const KvSnapshotFile* find(const KvSnapshot& base, std::string_view name) {
@@ -69,17 +71,14 @@ class Upload {
     auto local = STROM_CO_TRY(
         co_await async::run_on(runtime_.pool(), loop_, [this] { return look_at(runtime_.disk(), what_); }));
     STROM_CO_TRY(co_await check_room(local));
+    const auto copy_one = [&](size_t index) { return copy(local[index]); };
+    STROM_CO_TRY(co_await fs::run_concurrently(loop_, local.size(), kSnapshotFilesAtOnce, copy_one));
     for (LocalFile& file : local) {
-      const bool is_shared = file.name.ends_with(kSortedTable);
-      auto& files = is_shared ? snapshot_.shared : snapshot_.exclusive;
-      if (file.known) {
-        files.push_back(*std::move(file.known));
-        continue;
-      }
-      if (what_.stop != nullptr && what_.stop->stop_requested())
-        co_return make_error(ErrorCode::kStorage, "the server is shutting down");
-      files.push_back(STROM_CO_TRY(co_await copy(std::move(file), is_shared)));
+      auto& files = file.name.ends_with(kSortedTable) ? snapshot_.shared : snapshot_.exclusive;
+      if (file.known) files.push_back(*std::move(file.known));
     }
+    STROM_CHECK(snapshot_.shared.size() + snapshot_.exclusive.size() == local.size(),
+                "a file of snapshot {} was not uploaded", what_.id);
     co_return Status();
   }
 
@@ -94,7 +93,11 @@ class Upload {
         wanted, what_.bucket_dir, free);
   }
 
-  Task<Result<KvSnapshotFile>> copy(LocalFile file, bool is_shared) {
+  Task<Status> copy(LocalFile& file) {
+    if (file.known) co_return Status();
+    if (what_.stop != nullptr && what_.stop->stop_requested())
+      co_return make_error(ErrorCode::kStorage, "the server is shutting down");
+    const bool is_shared = file.name.ends_with(kSortedTable);
     const std::string directory =
         is_shared ? what_.bucket_dir + "/" + std::string(remote_paths::kSharedDir) : snapshot_.location;
     const std::string path = directory + "/" + make_uuid(runtime_.random(), runtime_.random());
@@ -103,7 +106,8 @@ class Upload {
     if (is_shared && what_.verify) STROM_CO_TRY(co_await what_.verify(from));
     const fs::Content content = STROM_CO_TRY(co_await files_.upload(loop_, {.from = from, .to = path}));
     snapshot_.incremental_bytes += content.size;
-    co_return KvSnapshotFile{path, content.size, std::move(file.name), content.crc32c};
+    file.known = KvSnapshotFile{path, content.size, file.name, content.crc32c};
+    co_return Status();
   }
 
   // Nobody was told of them. What can't be removed now goes when the directory is tidied.

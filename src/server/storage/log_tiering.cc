@@ -4,8 +4,8 @@
 #include <set>
 #include <utility>
 
-#include "async/join.h"
 #include "base/logging.h"
+#include "fs/concurrent.h"
 #include "fs/uri.h"
 #include "rpc/proto/remote_log.pb.h"
 #include "rpc/proto/wal.pb.h"
@@ -25,10 +25,8 @@ namespace {
 
 // With a directory as the store, each upload occupies an I/O thread.
 constexpr size_t kTieredBucketsAtOnce = 2;
-// Backups upload many small segments, whose time is the latency of the store.
-constexpr size_t kObjectStoreBucketsAtOnce = 16;
-// This leaves connections to the write-ahead log.
-constexpr size_t kConsolidatedBucketsAtOnce = 8;
+// The time of a small segment is the latency of the store. The transfer budget bounds the large ones.
+constexpr size_t kObjectStoreBucketsAtOnce = 32;
 constexpr async::Duration kManifestCommitTimeout = std::chrono::seconds(30);
 constexpr async::Duration kRemoteNotifyTimeout = std::chrono::seconds(10);
 
@@ -67,6 +65,12 @@ void record_round(remote::TieringActivity& activity, const Status& done) {
   activity.last_cause = done.cause();
   activity.unshared = done.code() == ErrorCode::kInvalidConfig;
   activity.failing = !done.ok() && !activity.unshared;
+}
+
+template <class T>
+Task<Status> assign_when_done(Task<T> task, T& result) {
+  result = co_await std::move(task);
+  co_return Status();
 }
 
 template <class Request>
@@ -174,9 +178,10 @@ Task<bool> LogTiering::run_round() {
   size_t at_once = kTieredBucketsAtOnce;
   if (std::ranges::none_of(*roots, [](const auto& root) { return fs::local_path(root.first).ok(); }))
     at_once = kObjectStoreBucketsAtOnce;
-  if (consolidates_ && services_.facts().s3 != nullptr) at_once = kConsolidatedBucketsAtOnce;
+  if (consolidates_ && services_.facts().s3 != nullptr) at_once = kObjectStoreBucketsAtOnce;
   choose_routine_audit(buckets);
-  buckets = co_await async::for_each(scope_.loop(), std::move(buckets), at_once, on_owner);
+  const auto tier_one = [&](size_t i) { return assign_when_done(on_owner(buckets[i]), buckets[i]); };
+  (void)co_await fs::run_concurrently(scope_.loop(), buckets.size(), at_once, tier_one);
   buckets_.clear();
   uint64_t backlog = 0;
   uint64_t size = 0;
