@@ -38,6 +38,7 @@ struct KafkaFetch {
   std::string rack = {};  // of the consumer
   size_t min_bytes = 0;
   async::Deadline until = {};
+  uint64_t access_generation = 0;  // before its topics were authorized
 };
 
 // Whether more data may come soon enough to be worth waiting for.
@@ -214,7 +215,8 @@ class KafkaFetchHandler {
   KafkaFetch plan(const KafkaCall& call, const FetchRequest& request) {
     KafkaFetch fetch{
         .read = {.max_bytes = std::clamp(request.max_bytes, 1, kMaxFetchBytes), .read_through = true},
-        .rack = request.rack};
+        .rack = request.rack,
+        .access_generation = call.access().generation()};
     fetch.min_bytes = static_cast<size_t>(std::clamp(request.min_bytes, 0, fetch.read.max_bytes));
     fetch.until =
         call.context.deadline.earlier(services_.loop().now() + Millis(std::max(request.max_wait_ms, 0)));
@@ -252,6 +254,11 @@ class KafkaFetchHandler {
     for (FetchPartAnswer& done : answers) {
       FetchResponse::Topic& topic = fetch.response.topics[done.part.table];
       FetchResponse::Partition& partition = topic.partitions[fetch.places[done.part.table][done.part.bucket]];
+      // A grant may have been revoked during the wait.
+      if (call.access().generation() != fetch.access_generation) {
+        if (const Result<Topic> readable = call.topic(topic.name); !readable.ok())
+          done.answer.error = readable.error();
+      }
       if (done.answer.error) {
         partition.error = errors_.report(call, topic.name, partition.index, *done.answer.error);
         send_back_to_leader(call, done.part, partition);

@@ -208,10 +208,15 @@ def test_a_session_belongs_to_its_login_and_ends_with_its_grant(make_server, top
         assert bob.fetch(from_start(topic, 1)).partitions[topic, 0].error == DENIED
         assert alice.fetch().batches() == {(topic, 0): [0]}
 
-        waiting = alice.begin({(topic, 0): 1}, wait_ms=LONG_MS)
-        admin.revoke("alice", "read", *table)
+        admin.grant("bob", "read", *table)
+        bob.id, bob.epoch = 0, -1
+        alice.open({(topic, 0): 1})
+        waiting, without_session = alice.begin(wait_ms=LONG_MS), bob.begin({(topic, 0): 1}, wait_ms=LONG_MS)
+        for user in ("alice", "bob"):
+            admin.revoke(user, "read", *table)
         root.produce(topic, [b"revoked"])
         assert alice.end(waiting).error == NOT_FOUND
+        assert bob.end(without_session).partitions[topic, 0].error == DENIED
         alice.epoch = 0
         response = alice.fetch(from_start(topic, 1))
         assert (response.session, response.partitions[topic, 0].error, response.batches()) == (0, DENIED, {})
