@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "async/turns.h"
 #include "base/uuid.h"
 #include "fs/concurrent.h"
+#include "fs/uri.h"
 #include "model/remote_paths.h"
 
 namespace strom::remote {
@@ -72,7 +74,9 @@ class Upload {
         co_await async::run_on(runtime_.pool(), loop_, [this] { return look_at(runtime_.disk(), what_); }));
     STROM_CO_TRY(co_await check_room(local));
     const auto copy_one = [&](size_t index) { return copy(local[index]); };
-    STROM_CO_TRY(co_await fs::run_concurrently(loop_, local.size(), kSnapshotFilesAtOnce, copy_one));
+    // A copy into a directory occupies an I/O thread, and cannot be cancelled by a shutdown.
+    const size_t at_once = fs::local_path(what_.bucket_dir).ok() ? 1 : kSnapshotFilesAtOnce;
+    STROM_CO_TRY(co_await fs::run_concurrently(loop_, local.size(), at_once, copy_one));
     for (LocalFile& file : local) {
       auto& files = file.name.ends_with(kSortedTable) ? snapshot_.shared : snapshot_.exclusive;
       if (file.known) files.push_back(*std::move(file.known));
@@ -103,7 +107,11 @@ class Upload {
     const std::string path = directory + "/" + make_uuid(runtime_.random(), runtime_.random());
     if (is_shared) new_shared_.push_back(path);
     const std::string from = async::join_path(what_.checkpoint, file.name);
-    if (is_shared && what_.verify) STROM_CO_TRY(co_await what_.verify(from));
+    if (is_shared && what_.verify) {
+      const auto turn =
+          co_await verifications_.next();  // Each takes a thread from the reads of local tables.
+      STROM_CO_TRY(co_await what_.verify(from));
+    }
     const fs::Content content = STROM_CO_TRY(co_await files_.upload(loop_, {.from = from, .to = path}));
     snapshot_.incremental_bytes += content.size;
     file.known = KvSnapshotFile{path, content.size, file.name, content.crc32c};
@@ -122,6 +130,7 @@ class Upload {
   const SnapshotUpload what_;
   KvSnapshot snapshot_;
   std::vector<std::string> new_shared_;
+  async::Turns verifications_{loop_};
 };
 
 }  // namespace

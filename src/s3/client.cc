@@ -50,8 +50,9 @@ void Client::shutdown() {
 
 Status Client::admit(const Request& request, async::Instant now) {
   const std::scoped_lock lock(mutex_);
+  if (request.is_cleanup) return {};
   if (shut_down_) return shutting_down();
-  if (request.service == "s3" && !request.is_cleanup && now < fail_fast_until_) return outage_;
+  if (request.service == "s3" && now < fail_fast_until_) return outage_;
   return {};
 }
 
@@ -75,7 +76,8 @@ Task<std::optional<Result<Response>>> Client::attempt(EventLoop& loop, const Req
   const uint64_t epoch = background_.epoch();
   const Transport::Cancel cancel = transport_->send(request, done);
   const Hedge hedge(loop, *transport_, hedges_, request, done);
-  auto result = co_await wait<Response>(pending, deadline.earlier(loop.now() + config_.request_timeout));
+  const Deadline timeout = deadline.earlier(loop.now() + config_.request_timeout);
+  auto result = co_await (request.is_cleanup ? pending->wait(timeout) : wait<Response>(pending, timeout));
   const bool responded = result && result->ok();
   // On a slow link, concurrent parts may take longer than the timeout, although fewer would not.
   const bool timed_out = !result && request.background && !deadline.passed(loop) && !deadline.stopped();

@@ -155,6 +155,18 @@ TEST_F(Transfers, CancellationAtAnyPartLeavesNoObjectAndNoFile) {
   }
 }
 
+TEST_F(Transfers, AShutdownAbortsTheRunningUploads) {
+  open_distant(16);
+  make_source(20 * kTestPartBytes);
+  store_->faults = [this](const Request& request) {
+    if (request.target.contains("partNumber=5&")) files_->shutdown();
+    return Fault::kNone;
+  };
+  for (const auto& uploaded : upload_all(3)) EXPECT_EQ(uploaded.code(), ErrorCode::kStorage);
+  expect_nothing_left();
+  EXPECT_TRUE(store_->keys().empty());
+}
+
 Task<Result<fs::Content>> replace_during(fs::FileSystem& files, async::EventLoop& loop, std::string path,
                                          Task<Result<fs::Content>> download) {
   auto running = async::start(loop, std::move(download));

@@ -36,7 +36,7 @@ struct Request {
   bool new_connection = false;
   // Part of a file transfer or of read-ahead. Such requests have connections and threads of their own.
   bool background = false;
-  // It aborts an upload, and is therefore sent although the failed part has made the store look unavailable.
+  // It aborts an upload, and is therefore sent also after a shutdown or while the store looks unavailable.
   bool is_cleanup = false;
   // A transport may write the body of a response with status 206 here, until it is done or cancelled.
   SharedBuffer into = {};
