@@ -272,6 +272,7 @@ Duration SimFabric::delay() {
 }
 
 void SimFabric::arrive(SimPipe& pipe, Buffer bytes, bool is_end) {
+  bytes_sent_[{pipe.from, pipe.to}] += bytes.size();
   SimPipe::News news{std::move(bytes), is_end};
   if (!holds(pipe)) return pipe.take(news);
   pipe.late.push_back(std::move(news));

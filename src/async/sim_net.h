@@ -44,6 +44,8 @@ class SimFabric {
   // Breaks all connections of a machine and forgets its listeners. Whoever is behind a stalled link does not
   // notice before that is released.
   void cut_machine(const std::string& machine);
+  // The bytes that have crossed the link in this direction.
+  size_t bytes_sent(const std::string& from, const std::string& to) { return bytes_sent_[{from, to}]; }
 
  private:
   friend class SimNetwork;
@@ -65,6 +67,7 @@ class SimFabric {
   std::set<std::pair<std::string, std::string>> refusing_;  // likewise
   std::set<std::pair<std::string, std::string>> blocked_;   // client, server
   std::vector<std::weak_ptr<SimPipe>> pipes_;
+  std::map<std::pair<std::string, std::string>, size_t> bytes_sent_;  // from, to
   int next_port_ = 20000;
 };
 

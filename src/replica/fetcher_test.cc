@@ -23,7 +23,8 @@ class FakeLeader {
 
   void come() {
     site_.leaders.answer = [this](model::ServerId, FetchLogRequest request, async::Deadline deadline) {
-      return answer(std::move(request), deadline);
+      return has_sessions ? answer_in_session(std::move(request), deadline)
+                          : answer(std::move(request), deadline);
     };
   }
   void go() { site_.leaders.answer = nullptr; }
@@ -35,8 +36,44 @@ class FakeLeader {
 
   std::map<int32_t, ErrorCode> errors;  // of buckets
   int requests = 0;
+  bool has_sessions = false;
+  int full_requests = 0;
+  size_t named = 0;                                    // buckets, in all requests
+  std::map<int32_t, FetchLogRequest::Bucket> session;  // clearing it evicts the session
 
  private:
+  // Returns the buckets that the request names, and those with records or an error.
+  Task<Result<FetchLogResponse>> answer_in_session(FetchLogRequest request, async::Deadline deadline) {
+    if (request.session.is_incremental && session.empty()) co_return FetchLogResponse();
+    if (!request.session.is_incremental) {
+      ++full_requests;
+      session.clear();
+    }
+    for (const auto& forgotten : request.session.forgotten) session.erase(forgotten.bucket.value);
+    std::set<int32_t> due;
+    for (const auto& table : request.tables) {
+      for (const auto& asked : table.buckets) {
+        session.insert_or_assign(asked.bucket.value, asked);
+        due.insert(asked.bucket.value);
+      }
+    }
+    named += due.size();
+    const async::Instant until = changed_.loop().now() + async::Duration(*request.max_wait);
+    while (true) {
+      FetchLogResponse response{.tables = {{.table = bucket(0).table}},
+                                .session_epoch = request.session.epoch};
+      bool has_records = false;
+      for (const auto& [number, asked] : session) {
+        FetchLogResponse::Bucket found = read(asked, has_records);
+        if (due.contains(number) || found.error || !found.records->empty())
+          response.tables[0].buckets.push_back(std::move(found));
+      }
+      if (has_records || changed_.loop().now() >= until) co_return response;
+      if (co_await changed_.wait({until, deadline.stop}) == async::WaitResult::kStopped)
+        co_return make_error(ErrorCode::kNetwork, "the caller has gone");
+    }
+  }
+
   Task<Result<FetchLogResponse>> answer(FetchLogRequest request, async::Deadline deadline) {
     ++requests;
     const async::Instant until = changed_.loop().now() + async::Duration(*request.max_wait);
@@ -189,6 +226,79 @@ TEST_F(FetcherTest, WhatCantFollowIsOffline) {
   ASSERT_EQ(site_.failed.size(), 1u);
   EXPECT_EQ(site_.failed[0].bucket, bucket(0));
   EXPECT_EQ(site_.failed[0].leader_epoch, model::LeaderEpoch(1));
+}
+
+class FetcherSessionTest : public FetcherTest {
+ protected:
+  FetcherSessionTest() {
+    leader_.has_sessions = true;
+    follow({0, 1, 2});
+    pass(2s);
+    leader_.named = 0;
+    leader_.full_requests = 0;
+  }
+
+  bool serves_its_rack(int32_t number) {
+    const auto reader = std::make_shared<const RackReader>(RackReader{"peer", {model::ServerId(0)}});
+    return site_.fetch(*site_.find(bucket(number)), {.from = Offset(0), .rack_reader = reader}).ok();
+  }
+};
+
+TEST_F(FetcherSessionTest, NamesOnlyTheBucketsThatHaveMoved) {
+  pass(1min);
+  EXPECT_EQ(leader_.named, 0u);
+  leader_.append(1);
+  pass(1min);
+  EXPECT_EQ(end(1), 1);
+  EXPECT_EQ(leader_.named, 1u);
+  EXPECT_EQ(leader_.session.at(1).fetch_offset, Offset(1));
+  EXPECT_EQ(leader_.full_requests, 0);
+}
+
+TEST_F(FetcherSessionTest, SendsAFullRequestAfterAnyDoubt) {
+  leader_.session.clear();
+  leader_.append(2);
+  pass(2s);
+  EXPECT_EQ(leader_.full_requests, 1) << "after an eviction";
+  EXPECT_EQ(end(2), 1);
+  leader_.go();
+  pass(1s);
+  leader_.come();
+  pass(3s);
+  EXPECT_EQ(leader_.full_requests, 2) << "after a failed request";
+  follow({3});
+  pass(2s);
+  EXPECT_EQ(leader_.full_requests, 3) << "after a cancelled request";
+  EXPECT_EQ(leader_.session.size(), 4u);
+}
+
+TEST_F(FetcherSessionTest, BucketsThatDoNotFetchLeaveTheSession) {
+  const auto leaves = [this](int32_t number) {
+    return site_.site.world.run_until([&] { return !leader_.session.contains(number); }, 3s);
+  };
+  leader_.errors[0] = ErrorCode::kNotLeaderOrFollower;
+  EXPECT_TRUE(leaves(0)) << "it pauses";
+  leader_.errors.clear();
+  site_.set->fetcher().hold_if([](const Replica& replica) { return replica.bucket() == bucket(1); });
+  EXPECT_TRUE(leaves(1)) << "it is held";
+  follow({2}, 1, -1);
+  EXPECT_TRUE(leaves(2)) << "it has no leader";
+  site_.set->fetcher().hold_if(nullptr);
+  for (const int32_t number : {0, 1, 2}) leader_.append(number);
+  pass(3s);
+  EXPECT_EQ((std::vector{end(0), end(1), end(2)}), (std::vector<int64_t>{1, 1, 0}));
+}
+
+TEST_F(FetcherSessionTest, AQuietFollowerServesItsRackWhileItsSessionLasts) {
+  pass(1min);
+  EXPECT_TRUE(serves_its_rack(0));
+  leader_.errors[1] = ErrorCode::kNotLeaderOrFollower;
+  pass(7s);
+  EXPECT_TRUE(serves_its_rack(0));
+  EXPECT_FALSE(serves_its_rack(1));
+  leader_.go();
+  pass(7s);
+  EXPECT_FALSE(serves_its_rack(0));
 }
 
 }  // namespace

@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include "replica/changed_buckets.h"
+
 namespace strom::replica {
 namespace {
 
@@ -170,6 +172,101 @@ TEST(Followers, ReplicasLeaveWhenTheyLag) {
   EXPECT_EQ(bucket.change(), "");
   bucket.now = bucket.now + 31s;
   EXPECT_EQ(bucket.change(), "0");
+}
+
+// Server 1 fetches in a session, which names the bucket only when the test says so.
+struct SessionBucket : Bucket {
+  SessionBucket() : Bucket({0, 1}) {
+    replicas = servers({0, 1});
+    name_at(10);
+  }
+
+  void name_at(int64_t position) {
+    const Followers::Claim claim{ServerId(1), Incarnation(100), LeaderEpoch(5), Offset(position),
+                                 subscription};
+    EXPECT_TRUE(followers.hear(claim, end, now).ok());
+  }
+  // Requests go on for this time.
+  void poll_for(async::Duration time) {
+    for (const async::Instant until = now + time; now < until;) {
+      now = now + 500ms;
+      session->note_request(now);
+    }
+  }
+
+  std::shared_ptr<ChangedBuckets> session = std::make_shared<ChangedBuckets>(now, 2s);
+  std::shared_ptr<Subscription> subscription = std::make_shared<Subscription>(session, model::TableBucket{});
+};
+
+TEST(Followers, RequestsOfASessionKeepAQuietBucketInSync) {
+  SessionBucket bucket;
+  bucket.poll_for(10min);
+  EXPECT_EQ(bucket.change(), "");
+  EXPECT_TRUE(bucket.followers.is_followed(bucket.state, bucket.now));
+  EXPECT_TRUE(bucket.followers.is_active_at(ServerId(1), Offset(10), bucket.now));
+  bucket.now = bucket.now + 30s;
+  EXPECT_EQ(bucket.change(), "");
+  EXPECT_FALSE(bucket.followers.is_active_at(ServerId(1), Offset(10), bucket.now));
+  bucket.now = bucket.now + 1ms;
+  EXPECT_EQ(bucket.change(), "0");
+}
+
+// The lag counts from the append, neither from the last read of the bucket nor from the last request.
+TEST(Followers, ASessionLagsFromTheFirstAppendThatItLacks) {
+  SessionBucket bucket;
+  bucket.poll_for(10min);
+  bucket.end = Offset(12);
+  bucket.followers.note_append();
+  for (int second = 0; second < 30; ++second) {
+    bucket.poll_for(1s);
+    bucket.name_at(10);
+    EXPECT_EQ(bucket.change(), "");
+  }
+  EXPECT_EQ(bucket.advance(), 10) << "INV-2";
+  bucket.poll_for(500ms);
+  EXPECT_EQ(bucket.change(), "0");
+}
+
+TEST(Followers, ABucketThatLeavesItsSessionLeavesTheIsr) {
+  SessionBucket bucket;
+  bucket.poll_for(10min);
+  bucket.subscription->end();
+  bucket.poll_for(30s);
+  EXPECT_EQ(bucket.change(), "");
+  EXPECT_FALSE(bucket.followers.is_followed(bucket.state, bucket.now));
+  bucket.poll_for(500ms);
+  EXPECT_EQ(bucket.change(), "0");
+}
+
+// A request from a connection that the follower has given up may be read last.
+TEST(Followers, AStaleSessionDoesNotDisplaceTheCurrentOne) {
+  SessionBucket bucket;
+  const auto stale =
+      std::make_shared<Subscription>(std::make_shared<ChangedBuckets>(bucket.now, 2s), model::TableBucket{});
+  const Followers::Claim claim{ServerId(1), Incarnation(100), LeaderEpoch(5), Offset(10), stale};
+  ASSERT_TRUE(bucket.followers.hear(claim, bucket.end, bucket.now).ok());
+  bucket.fetch(1, 9);
+  bucket.poll_for(10min);
+  EXPECT_EQ(bucket.change(), "");
+}
+
+TEST(Followers, TheSessionOfAnEarlierIncarnationCountsForNothing) {
+  SessionBucket bucket;
+  bucket.fetch(1, 0, 101);
+  bucket.poll_for(31s);
+  EXPECT_EQ(bucket.change(), "0");
+  EXPECT_EQ(bucket.advance(), 7);
+}
+
+// INV-4: after a pause, a request that was under way proves nothing yet.
+TEST(Followers, ASessionThatWasSilentMayFollowAnother) {
+  SessionBucket bucket;
+  bucket.poll_for(1min);
+  bucket.now = bucket.now + 5s;
+  bucket.poll_for(2s);
+  EXPECT_FALSE(bucket.followers.is_followed(bucket.state, bucket.now));
+  bucket.poll_for(500ms);
+  EXPECT_TRUE(bucket.followers.is_followed(bucket.state, bucket.now));
 }
 
 // A leader is sure that it leads while all that are in sync go on asking it, and at first, since it was just

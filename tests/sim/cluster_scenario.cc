@@ -16,6 +16,12 @@ constexpr Duration kFilesGoneWithin = 60s;
 
 int32_t servers(const ClusterSettings& settings) { return 3 + static_cast<int32_t>(settings.seed % 3); }
 
+// Some runs have no fetch sessions, and some have room for only a few.
+const char* fetch_session_memory(uint64_t seed) {
+  if (seed % 13 == 3) return "0";
+  return seed % 13 == 4 || seed % 13 == 9 ? "4kb" : "64mb";
+}
+
 ServerSettings server_settings(const ClusterSettings& settings, SimObjectStore* store) {
   const char* usual_segment_bytes = settings.seed % 4 == 0 ? "8kb" : "1024m";
   if (store != nullptr) usual_segment_bytes = "4kb";
@@ -30,7 +36,8 @@ ServerSettings server_settings(const ClusterSettings& settings, SimObjectStore* 
           .object_store = store,
           .fast_failover = settings.session_time > 2s || settings.seed % 7 != 0,
           .preferred_leader_delay = settings.seed % 2 == 0 ? "1 s" : "0 s",
-          .options = {{"strom.stall.timeout", stall_timeout_for(settings.faults)}}};
+          .options = {{"strom.stall.timeout", stall_timeout_for(settings.faults)},
+                      {"strom.memory.fetch-sessions", fetch_session_memory(settings.seed)}}};
 }
 
 }  // namespace

@@ -75,6 +75,33 @@ TEST(FetchLog, RequestOfAFollower) {
   EXPECT_EQ(to_hex(request.encode().flatten().view()), to_hex(body.view()));
 }
 
+TEST(FetchLog, SessionFieldsAsProtobufDoes) {
+  proto::FetchLogRequest message = sample_request();
+  message.set_session_id(-7);
+  message.set_session_epoch(3);
+  message.set_session_incremental(true);
+  for (const bool partitioned : {false, true}) {
+    proto::PbForgottenBucket& forgotten = *message.add_forgotten_buckets();
+    forgotten.set_table_id(5);
+    if (partitioned) forgotten.set_partition_id(0);
+    forgotten.set_bucket_id(2);
+  }
+  const Slice body = slice_of(message);
+  const FetchLogRequest request = *FetchLogRequest::decode(body);
+  EXPECT_EQ(request.session.id, -7);
+  EXPECT_EQ(request.session.epoch, 3);
+  EXPECT_TRUE(request.session.is_incremental);
+  const std::vector<model::TableBucket> forgotten{
+      {model::TableId(5), std::nullopt, model::BucketId(2)},
+      {model::TableId(5), model::PartitionId(0), model::BucketId(2)}};
+  EXPECT_TRUE(request.session.forgotten == forgotten);
+  EXPECT_EQ(to_hex(request.encode().flatten().view()), to_hex(body.view()));
+
+  const Slice response = FetchLogResponse{.session_epoch = 3}.encode().flatten();
+  EXPECT_EQ(parse_message<proto::FetchLogResponse>(response)->session_epoch(), 3);
+  EXPECT_EQ(FetchLogResponse::decode(response)->session_epoch, 3);
+}
+
 // Repeated numbers that were not packed are read, too; absent waits stay absent.
 TEST(FetchLog, UnpackedFieldsAndDefaults) {
   Slice body =
