@@ -171,9 +171,17 @@ BatchQueue& BatchSender::queue(Target& target, model::BucketId bucket) {
   return *queue;
 }
 
+BatchQueue& BatchSender::activate(Target& target, model::BucketId bucket) {
+  BatchQueue& found = queue(target, bucket);
+  if (found.filling()) return found;
+  if (target.active.empty()) active_targets_.push_back(&target);
+  target.active.insert(bucket);
+  return found;
+}
+
 Status BatchSender::add(Target& target, model::BucketId bucket, const format::RowValue& row,
                         format::ChangeType change) {
-  BatchQueue& to = queue(target, bucket);
+  BatchQueue& to = activate(target, bucket);
   const bool was_filling = to.filling();
   const size_t before = to.added_bytes();
   STROM_TRY(to.add(row, change, connection_.loop().now()));
@@ -185,7 +193,7 @@ Status BatchSender::add(Target& target, model::BucketId bucket, const format::Ro
 
 size_t BatchSender::add_block_rows(Target& target, model::BucketId bucket,
                                    const format::arrow::BlockRows& rows, std::span<const uint32_t> chosen) {
-  BatchQueue& to = queue(target, bucket);
+  BatchQueue& to = activate(target, bucket);
   const size_t before = to.added_bytes();
   const size_t added = to.add_block_rows(rows, chosen, connection_.loop().now());
   added_bytes_ += to.added_bytes() - before;
@@ -195,7 +203,7 @@ size_t BatchSender::add_block_rows(Target& target, model::BucketId bucket,
 }
 
 void BatchSender::add_batch(Target& target, model::BucketId bucket, const MakeBatch& make, int32_t rows) {
-  queue(target, bucket).add_batch(make, rows, connection_.loop().now());
+  activate(target, bucket).add_batch(make, rows, connection_.loop().now());
   totals_.rows_taken += static_cast<uint64_t>(rows);
   wake();
 }
@@ -207,10 +215,16 @@ model::BucketId BatchSender::any_bucket(Target& target) {
     return *target.chosen;
   }
   if (target.chosen && queue(target, *target.chosen).filling()) return *target.chosen;
+  const auto is_candidate = [&target](model::BucketId bucket) {
+    return bucket != target.chosen && target.placement->leader(bucket);
+  };
+  // Among many buckets, the first draw nearly always fits.
+  const model::BucketId drawn(
+      static_cast<int32_t>(connection_.random() % std::max<size_t>(target.queues.size(), 1)));
+  if (is_candidate(drawn)) return target.chosen.emplace(drawn);
   std::vector<model::BucketId> candidates;
   for (int32_t i = 0; i < target.placement->bucket_count(); ++i) {
-    const model::BucketId bucket(i);
-    if (bucket != target.chosen && target.placement->leader(bucket)) candidates.push_back(bucket);
+    if (is_candidate(model::BucketId(i))) candidates.emplace_back(i);
   }
   if (!candidates.empty()) {
     target.chosen = candidates[connection_.random() % candidates.size()];
@@ -221,10 +235,8 @@ model::BucketId BatchSender::any_bucket(Target& target) {
 }
 
 void BatchSender::seal_all() {
-  for (auto& [name, target] : targets_) {
-    for (auto& queue : target->queues) {
-      if (queue != nullptr) queue->seal();
-    }
+  for (const Target* target : active_targets_) {
+    for (const model::BucketId bucket : target->active) target->active_queue(bucket).seal();
   }
   wake();
 }
@@ -232,9 +244,10 @@ void BatchSender::seal_all() {
 Task<Status> BatchSender::flush(Deadline deadline) {
   seal_all();
   std::vector<std::pair<const BatchQueue*, model::BatchSequence>> wanted;
-  for (auto& [name, target] : targets_) {
-    for (auto& queue : target->queues) {
-      if (queue != nullptr && !queue->empty()) wanted.emplace_back(queue.get(), queue->next());
+  for (const Target* target : active_targets_) {
+    for (const model::BucketId bucket : target->active) {
+      const BatchQueue& open = target->active_queue(bucket);
+      if (!open.empty()) wanted.emplace_back(&open, open.next());
     }
   }
   for (const auto& [queue, end] : wanted) {

@@ -100,6 +100,8 @@ class BatchSender {
   bool is_full() const;
   async::Task<Status> room(async::Deadline deadline);
   BatchQueue& queue(Target& target, model::BucketId bucket);
+  // The same for a queue that is about to get rows.
+  BatchQueue& activate(Target& target, model::BucketId bucket);
   void seal_all();
   // Returns why the servers have not acknowledged a batch, as the end of a message, or nothing.
   std::string trouble_note() const;
@@ -111,7 +113,7 @@ class BatchSender {
   async::Task<void> send(Request request);
   async::Task<Result<std::vector<BatchAnswer>>> ask(model::ServerId leader, BatchRequest request);
   void hold(BatchQueue& queue, float pressure);
-  void settle(Target& target, BatchQueue& queue);
+  void settle(Target& target, model::BucketId bucket, BatchQueue& queue);
   void fail(const Error& error);
   void wake();
 
@@ -123,6 +125,7 @@ class BatchSender {
   WriterTotals totals_;
   std::optional<Error> failed_;
   std::map<std::string, std::unique_ptr<Target>> targets_;  // by partition name, "" for the table
+  std::vector<Target*> active_targets_;                     // those that have active queues
   size_t memory_ = 0;
   size_t added_bytes_ = 0;  // A repeatable writer flushes by this count of value bytes.
   bool woken_ = false;

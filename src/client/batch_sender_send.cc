@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <tuple>
 
 #include "client/batch_sender.h"
 #include "client/batch_sender_target.h"
@@ -23,9 +24,13 @@ Instant BatchSender::send_what_is_ready() {
   const Instant now = connection_.loop().now();
   Instant wake = Instant::never();
   std::vector<Request> requests;
-  for (auto& [name, target] : targets_) {
-    for (auto& queue : target->queues) {
-      if (queue == nullptr || !queue->filling() || options_.repeatable) continue;
+  for (Target* target : active_targets_) {
+    std::erase_if(target->active, [target](model::BucketId bucket) {
+      return target->active_queue(bucket).empty() && !target->active_queue(bucket).filling();
+    });
+    for (const model::BucketId bucket : target->active) {
+      BatchQueue* queue = &target->active_queue(bucket);
+      if (!queue->filling() || options_.repeatable) continue;
       // Otherwise small batches pile up whenever responses take longer than a few linger times.
       if (queue->is_window_full()) continue;
       const Instant due = queue->filling_since() + options_.linger;
@@ -37,8 +42,9 @@ Instant BatchSender::send_what_is_ready() {
     }
     if (collect(*target, requests, wake) || target->locating) continue;
     target->locating = true;
-    scope_.spawn(locate(target.get()));
+    scope_.spawn(locate(target));
   }
+  std::erase_if(active_targets_, [](const Target* target) { return target->active.empty(); });
   for (Request& request : requests) scope_.spawn(send(std::move(request)));
   return wake;
 }
@@ -47,9 +53,9 @@ Instant BatchSender::send_what_is_ready() {
 bool BatchSender::collect(Target& target, std::vector<Request>& requests, Instant& wake) {
   const Instant now = connection_.loop().now();
   bool located = true;
-  for (size_t i = 0; i < target.queues.size(); ++i) {
-    BatchQueue* queue = target.queues[i].get();
-    if (queue == nullptr || queue->empty()) continue;
+  for (const model::BucketId bucket : target.active) {
+    BatchQueue* queue = &target.active_queue(bucket);
+    if (queue->empty()) continue;
     // A repeatable batch may fill for any time, so only the caller's deadline limits its delivery.
     const Instant limit = options_.repeatable
                               ? Instant::never()
@@ -60,7 +66,6 @@ bool BatchSender::collect(Target& target, std::vector<Request>& requests, Instan
     }
     wake = std::min(wake, limit <= now ? Instant::never() : limit);
     if (queue->paused_until() > now) wake = std::min(wake, queue->paused_until());
-    const model::BucketId bucket(static_cast<int32_t>(i));
     const auto leader = target.placement->leader(bucket);
     if (!leader) located = false;
     if (!leader || target.locating) continue;
@@ -126,23 +131,29 @@ Task<void> BatchSender::send(Request request) {
     message.parts.push_back({part.bucket, part.batch->bytes, part.target->placement->bucket_count(),
                              part.target->original_partition});
   const auto answers = co_await ask(request.leader, std::move(message));
+  using Key = std::tuple<std::optional<model::PartitionId>, model::BucketId, std::optional<std::string>>;
+  std::map<Key, const BatchAnswer*> by_bucket;
+  if (answers.ok()) {
+    for (const BatchAnswer& answer : *answers)
+      by_bucket[Key(answer.partition, answer.bucket, answer.original_partition)] = &answer;
+  }
   for (const Request::Part& part : request.parts) {
-    Result<model::Offset> offset = make_error(ErrorCode::kNetwork, "the response is missing {}", part.bucket);
+    const auto found =
+        by_bucket.find(Key(part.bucket.partition, part.bucket.bucket, part.target->original_partition));
+    Result<model::Offset> offset = model::Offset(-1);
     float pressure = 0;
-    if (!answers.ok()) {
-      offset = answers.error();
+    if (found != by_bucket.end()) {
+      offset = found->second->offset;
+      pressure = found->second->pressure;
+    } else if (answers.ok()) {
+      offset = make_error(ErrorCode::kNetwork, "the response is missing {}", part.bucket);
     } else {
-      for (const BatchAnswer& answer : *answers) {
-        if (answer.bucket != part.bucket.bucket || answer.partition != part.bucket.partition) continue;
-        if (answer.original_partition != part.target->original_partition) continue;
-        offset = answer.offset;
-        pressure = answer.pressure;
-      }
+      offset = answers.error();
     }
     if (offset.code() == ErrorCode::kStorageBackpressure) ++totals_.refusals;
     part.queue->answered(*part.batch, std::move(offset));
     hold(*part.queue, pressure);
-    settle(*part.target, *part.queue);
+    settle(*part.target, part.bucket.bucket, *part.queue);
   }
   wake();
 }
@@ -156,11 +167,8 @@ void BatchSender::hold(BatchQueue& queue, float pressure) {
   queue.hold_until(connection_.loop().now() + std::chrono::duration_cast<async::Duration>(rest));
 }
 
-void BatchSender::settle(Target& target, BatchQueue& queue) {
+void BatchSender::settle(Target& target, model::BucketId bucket, BatchQueue& queue) {
   const Instant now = connection_.loop().now();
-  size_t index = 0;
-  while (target.queues[index].get() != &queue) ++index;
-  const model::BucketId bucket(static_cast<int32_t>(index));
   while (auto batch = queue.pop_acknowledged()) {
     totals_.rows_written += static_cast<uint64_t>(batch->rows);
     totals_.bytes_written += batch->bytes.size();
