@@ -71,6 +71,17 @@ struct SegmentInfo {
   bool active = false;
 };
 
+// Two equal versions of an open log have the same segments, offsets and synced part.
+struct LogVersion {
+  model::Offset start;
+  model::Offset end;
+  model::Offset durable;
+  model::Timestamp first_segment_time;
+  size_t segments = 0;
+  uint64_t generation = 0;
+  friend bool operator==(const LogVersion&, const LogVersion&) = default;
+};
+
 // Counts since the log was opened.
 struct LogCounters {
   uint64_t appended_bytes = 0;
@@ -111,6 +122,11 @@ class Log {
   model::Timestamp max_timestamp() const { return max_timestamp_; }
   uint64_t size_bytes() const;
   std::vector<SegmentInfo> segments() const;
+  size_t segment_count() const { return segments_.size(); }
+  LogVersion version() const {
+    return {start_offset(),   end_,       durable_, segments_.front()->max_timestamp(),
+            segments_.size(), generation_};
+  }
   size_t writer_count() const { return writers_.size(); }
   // The source positions at next_offset().
   const SourceState& sources() const { return writers_.sources(); }

@@ -88,6 +88,7 @@ Task<void> ReplicaSet::begin(TableBucket bucket) {
 
 void ReplicaSet::end(const TableBucket& bucket) {
   busy_.erase(bucket);
+  if (const auto found = replicas_.find(bucket); found != replicas_.end()) index_.update(*found->second);
   if (busy_.empty()) updated_tables_.clear();
   idle_.notify_all();
 }
@@ -189,11 +190,13 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::open(const Leadership& order,
   offline_.erase(order.bucket);
   STROM_CHECK(!replicas_.contains(order.bucket), "the log of bucket {} is open twice", order.bucket);
   replicas_[order.bucket] = replica;
+  index_.update(*replica);
   co_return replica;
 }
 
 std::shared_ptr<TableSchemas> ReplicaSet::schemas_of(const model::TableInfo& table) {
-  std::erase_if(schemas_, [](const auto& entry) { return entry.second.expired(); });
+  if (schemas_.size() > 2 * replicas_.size())
+    std::erase_if(schemas_, [](const auto& entry) { return entry.second.expired(); });
   auto& known = schemas_[table.table_id];
   auto schemas = known.lock();
   if (schemas == nullptr) {
@@ -245,6 +248,7 @@ Task<Status> ReplicaSet::carry_out(ReplicaStop stop) {
   }
   auto replica = found->second;
   replicas_.erase(found);
+  index_.erase(stop.bucket);
   caches_.erase(stop.bucket);
   log_info("replica", "stopping replica bucket={} table={} delete={}", stop.bucket, replica->path(),
            stop.delete_data);
@@ -277,9 +281,16 @@ Task<Status> ReplicaSet::remove_left_over(TableBucket bucket) {
 
 void ReplicaSet::update_table(std::shared_ptr<const model::TableInfo> table) {
   if (!busy_.empty()) updated_tables_[table->table_id] = table;
-  for (auto& [bucket, replica] : replicas_) {
-    if (bucket.table == table->table_id) replica->set_table(table);
+  for (const auto& replica : index_.of(table->table_id)) {
+    replica->set_table(table);
+    index_.update(*replica);
   }
+}
+
+void ReplicaSet::hold_writes(Replica& replica, bool hold) {
+  if (replica.lake().holds_writes() == hold) return;
+  replica.lake().hold_writes(hold);
+  index_.update(replica);
 }
 
 Task<void> ReplicaSet::refresh_states() {
@@ -342,11 +353,14 @@ ReplicaCounts ReplicaSet::counts() const {
   return counts;
 }
 
-void ReplicaSet::checkpoint_high_watermarks() {
-  for (const auto& [bucket, replica] : replicas_) {
-    replica->log().directory().high_watermarks().set(bucket, replica->high_watermark());
-    if (!busy_.contains(bucket)) record(*replica, false);
+// A busy replica counts as changed again after end(), and is recorded then.
+size_t ReplicaSet::checkpoint_high_watermarks() {
+  const ReplicaIndex::Replicas changed = index_.take_changed();
+  for (const auto& replica : changed) {
+    replica->log().directory().high_watermarks().set(replica->bucket(), replica->high_watermark());
+    if (!busy_.contains(replica->bucket())) record(*replica, false);
   }
+  return changed.size();
 }
 
 Task<void> ReplicaSet::flush() {
@@ -388,6 +402,7 @@ Task<void> ReplicaSet::close() {
   co_await scope_.stop();
   while (!busy_.empty()) co_await idle_.wait(async::Deadline{});
   checkpoint_high_watermarks();
+  index_ = ReplicaIndex();
   std::vector<Closing> all;
   for (auto& [bucket, replica] : std::exchange(replicas_, {})) all.push_back({bucket, std::move(replica)});
   // Failures are logged by the replicas; recovery mends them at the next start.

@@ -13,6 +13,7 @@
 #include "log/data_directories.h"
 #include "replica/fetcher.h"
 #include "replica/inventory.h"
+#include "replica/replica_index.h"
 
 namespace strom::replica {
 
@@ -127,10 +128,15 @@ class ReplicaSet {
   const std::unordered_map<model::TableBucket, std::shared_ptr<Replica>>& replicas() const {
     return replicas_;
   }
+  // Timers use it to visit only the replicas that concern them.
+  const ReplicaIndex& index() const { return index_; }
+  const remote::LogStore* remote_logs() const { return remote_logs_; }  // may be null
+  // See LakeState::hold_writes(). The replica is one of this set.
+  void hold_writes(Replica& replica, bool hold);
 
   // Puts the watermarks of all replicas into the checkpoints of their data directories, and into the
-  // inventory (in memory).
-  void checkpoint_high_watermarks();
+  // inventory (in memory). Returns the number of replicas that had changed.
+  size_t checkpoint_high_watermarks();
   // The same for the inventory records of these buckets. Returns when they are durable.
   async::Task<Status> persist_records(std::vector<model::TableBucket> buckets);
   // Syncs all logs, which moves their recovery points.
@@ -258,6 +264,7 @@ class ReplicaSet {
   Config config_;
   const model::ServerId server_;
   std::unordered_map<model::TableBucket, std::shared_ptr<Replica>> replicas_;
+  ReplicaIndex index_;
   std::map<model::TableBucket, Error> offline_;  // could not be opened, and why
   std::map<model::TableBucket, IncompleteLog> incomplete_;
   std::map<model::TableBucket, Activation> activations_;

@@ -24,6 +24,7 @@ Task<void> ReplicaSet::give_up(std::shared_ptr<Replica> replica, model::ServerId
 
 Task<void> ReplicaSet::close_replica(std::shared_ptr<Replica> replica) {
   const log::Log& log = replica->log();
+  index_.erase(replica->bucket());
   replicas_.erase(replica->bucket());
   // INV-3: reopened with an older watermark, it would truncate committed rows.
   log.directory().high_watermarks().set(replica->bucket(), replica->high_watermark());
