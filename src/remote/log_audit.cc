@@ -189,7 +189,12 @@ void LogAudit::suspect(const RemoteSegment& segment, Offset offset) {
   const auto known = damage_.find(segment.id);
   if (known != damage_.end() && known->second.overlaps({offset, offset + 1})) return;
   suspects_[segment.id] = offset;
+  request_check();
+}
+
+void LogAudit::request_check() {
   requested_ = true;
+  if (log_.store() != nullptr) log_.store()->note_audit_request();
 }
 
 bool LogAudit::needs_commit() const {

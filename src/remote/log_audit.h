@@ -45,7 +45,7 @@ class LogAudit {
   async::Task<Status> check(model::LeaderEpoch epoch, Depth depth);
   // Whether a check should not wait for the next round.
   bool is_requested() const { return requested_; }
-  void request_check() { requested_ = true; }
+  void request_check();
   // Leaves the requested check to the next round.
   void defer_request() {
     requested_ = false;

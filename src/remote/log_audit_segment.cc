@@ -176,7 +176,7 @@ Task<Result<uint64_t>> LogAudit::scrub_step() {
     const auto checked = co_await reader.check(from, kScrubStepBytes);
     if (!checked.ok()) {
       STROM_CO_TRY(co_await examine(*remote, *segment, {.failed_read = from}));
-      requested_ = true;  // The check repairs and reports it.
+      request_check();  // The check repairs and reports it.
       co_return bytes;
     }
     bytes += checked->bytes;

@@ -29,6 +29,13 @@ class LogStore {
   virtual uint64_t merge_bytes() const { return 0; }
   // The bucket's `remote_logs` node as it is now, if there is one.
   virtual async::Task<Result<std::optional<model::RemoteLogNode>>> read_node(model::TableBucket bucket) = 0;
+
+  // Counts the calls of LogAudit::request_check(), so that their watcher need not poll every log.
+  uint64_t audit_requests() const { return audit_requests_; }
+  void note_audit_request() { ++audit_requests_; }
+
+ private:
+  uint64_t audit_requests_ = 0;
 };
 
 }  // namespace strom::remote
