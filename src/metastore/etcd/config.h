@@ -20,6 +20,8 @@ struct EtcdConfig {
   // A reader takes no lease, so it can open a full etcd. Its commits fail.
   bool read_only = false;
   bool monitors = false;  // keeps Metastore::status() current
+  // Keeps the versions of the nodes that it reads and writes, so that replacing them needs no read.
+  bool caches_versions = false;
   // If set, the session compacts the revisions that are older than this.
   std::optional<async::Duration> history = std::nullopt;
 

@@ -42,6 +42,8 @@ class Session {
   int64_t lease() const { return lease_; }
   // The highest revision that a read or write has seen.
   int64_t revision() const { return known_.store; }
+  // The revision of the last write that was applied.
+  int64_t written_revision() const { return known_.key; }
   // The error of all calls once the session has ended.
   const std::optional<Error>& ended() const { return ended_; }
 
