@@ -18,16 +18,23 @@ class AdaptiveLimit {
     return permits_.acquire(loop, deadline);
   }
 
+  // Whether more permits are held than the limit allows since it has shrunk.
+  bool is_exceeded() const {
+    const std::scoped_lock lock(mutex_);
+    return permits_.held() > limit_;
+  }
+
   // Counts the decreases. Take it before a request is sent.
   uint64_t epoch() const {
     const std::scoped_lock lock(mutex_);
     return epoch_;
   }
 
-  // Halves the limit, but only once for all requests that were sent in the same epoch.
+  // Halves the limit, but only once for all requests that were sent in the same epoch, and not while
+  // no permit is held.
   void on_overload(uint64_t sent_in) {
     const std::scoped_lock lock(mutex_);
-    if (sent_in != epoch_) return;
+    if (sent_in != epoch_ || permits_.held() == 0) return;
     ++epoch_;
     set(std::max<size_t>(limit_ / 2, 1));
   }

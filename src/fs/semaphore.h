@@ -28,6 +28,11 @@ class Semaphore {
     co_return Permit(granted ? this : nullptr);
   }
 
+  size_t held() const {
+    const std::scoped_lock lock(mutex_);
+    return held_;
+  }
+
   // Permits that are held beyond a lower number stay valid.
   void resize(size_t permits) {
     const std::scoped_lock lock(mutex_);
@@ -57,7 +62,7 @@ class Semaphore {
     }
   }
 
-  std::mutex mutex_;
+  mutable std::mutex mutex_;
   size_t permits_;
   size_t held_ = 0;
   std::deque<Waiter> waiters_;

@@ -111,8 +111,7 @@ Task<Result<Response>> Client::send(EventLoop& loop, Request request, Deadline d
   std::string reason = "timed out";
   int timeouts = 0;
   for (int attempts = 1;; ++attempts) {
-    // The limit on background requests may have shrunk since the last attempt.
-    if (attempts == 1 || request.background) {
+    if (attempts == 1 || (request.background && background_.is_exceeded())) {
       if (!co_await acquire(loop, request.background, permits, deadline))
         co_return fs::interrupted(request.endpoint.url(), deadline);
     }

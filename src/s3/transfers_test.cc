@@ -231,6 +231,19 @@ TEST_F(Transfers, SlowDownLowersTheConcurrencyUntilItEnds) {
   EXPECT_GE(distant_->most_in_flight, 12U);
 }
 
+TEST_F(Transfers, AnOutageDoesNotTimeOutEachQueuedFile) {
+  open_distant(1000, 1, 200ms);
+  make_source(10);
+  store_->faults = [](const Request&) { return Fault::kSlow; };
+  // The limit on requests is down to one in the later rounds.
+  for (int round = 0; round < 8; ++round) {
+    const async::Instant begin = loop().now();
+    for (const auto& uploaded : upload_all(50)) EXPECT_EQ(uploaded.code(), ErrorCode::kRequestTimeOut);
+    EXPECT_LT(loop().now() - begin, 2s);
+    run(let_time_pass(loop(), 2s));
+  }
+}
+
 TEST_F(Transfers, RandomFaultsAndSizesKeepTheContent) {
   for (uint64_t seed = 1; seed <= 12; ++seed) {
     SCOPED_TRACE(seed);
