@@ -1,5 +1,6 @@
 #include "tier/batch_decoder.h"
 
+#include <map>
 #include <numeric>
 
 #include <arrow/api.h>
@@ -9,6 +10,7 @@
 #include "format/arrow/layout.h"
 #include "format/arrow/writer.h"
 #include "format/log_batch.h"
+#include "format/row/row_converter.h"
 
 namespace strom::tier {
 
@@ -107,20 +109,64 @@ Result<arrow::ArrayVector> read_columns(ByteView bytes, const model::DataType& s
   return columns;
 }
 
-Result<arrow::ArrayVector> columns_of_rows(const std::vector<format::RowValue>& rows,
-                                           const std::vector<model::Column>& columns,
-                                           const arrow::Schema& schema) {
-  std::vector<model::DataField> fields;
-  std::vector<std::optional<size_t>> sources;
-  for (const model::Column& column : columns) {
-    sources.emplace_back(fields.size());
-    fields.push_back({column.name, column.type.with_nullable(true)});
+// Collects rows of the wanted columns, and returns them as arrays.
+class ColumnBuilder {
+ public:
+  explicit ColumnBuilder(const std::vector<model::Column>& columns)
+      : row_type_(nullable_row(columns)),
+        writer_(row_type_),
+        wanted_(columns.size()),
+        widened_(columns.size()) {}
+
+  Status add(const format::RowValue& row) { return writer_.add(row); }
+
+  // Decodes only the wanted fields of a stored row. The mapping has no filter, and outlives the builder.
+  Status add_stored(const client::RowMapping& mapping, ByteView row) {
+    if (&mapping != mapping_) {
+      STROM_CHECK(!mapping.filter && mapping.sources.size() == wanted_.size(), "a mapping of other rows");
+      mapping_ = &mapping;
+      layout_ =
+          &layouts_.try_emplace(&mapping, format::row_format(mapping.format), mapping.stored).first->second;
+      stored_.resize(layout_->arity());
+    }
+    STROM_TRY(layout_->split(row, stored_));
+    for (size_t i = 0; i < wanted_.size(); ++i)
+      wanted_[i] = mapping.sources[i] ? stored_[*mapping.sources[i]] : format::FieldBytes();
+    for (const auto& [i, type] : mapping.widened) {
+      if (wanted_[i].is_null()) continue;
+      const model::DataType& narrow = mapping.stored.fields[*mapping.sources[i]].type;
+      wanted_[i] = STROM_TRY(format::widen_field(layout_->format(), narrow, type, wanted_[i], widened_[i]));
+    }
+    size_t bytes = 0;
+    for (const format::FieldBytes& field : wanted_) bytes += field.size;
+    return writer_.add_fields(layout_->format(), wanted_, bytes);
   }
-  const model::DataType row_type = model::DataType::row(std::move(fields));
-  format::arrow::ArrowWriter writer(row_type);
-  for (const format::RowValue& row : rows) STROM_TRY(writer.add(row));
-  return read_columns(writer.finish(), row_type, sources, schema, std::ssize(rows));
-}
+
+  Result<arrow::ArrayVector> finish(const arrow::Schema& schema) {
+    std::vector<std::optional<size_t>> sources;
+    while (sources.size() < wanted_.size()) sources.emplace_back(sources.size());
+    const int32_t rows = writer_.record_count();
+    return read_columns(writer_.finish(), row_type_, sources, schema, rows);
+  }
+
+ private:
+  static model::DataType nullable_row(const std::vector<model::Column>& columns) {
+    std::vector<model::DataField> fields;
+    fields.reserve(columns.size());
+    for (const model::Column& column : columns)
+      fields.push_back({column.name, column.type.with_nullable(true)});
+    return model::DataType::row(std::move(fields));
+  }
+
+  const model::DataType row_type_;
+  format::arrow::ArrowWriter writer_;
+  std::map<const client::RowMapping*, format::RowLayout> layouts_;
+  const client::RowMapping* mapping_ = nullptr;  // of the last row
+  const format::RowLayout* layout_ = nullptr;
+  std::vector<format::FieldBytes> stored_;
+  std::vector<format::FieldBytes> wanted_;
+  std::vector<Buffer> widened_;
+};
 
 struct RecordFacts {
   int32_t bucket = 0;
@@ -157,12 +203,12 @@ Result<Batch> decode_log_rows(const client::LogRows& rows, const std::vector<mod
   RecordFacts facts{
       rows.bucket().bucket.value, rows.first_offset().value, batch.commit_timestamp().value, {}};
   if (mapping.format != model::LogFormat::kArrow) {
-    std::vector<format::RowValue> values;
-    for (client::ChangedRow& changed : STROM_TRY(rows.decode_changes())) {
+    ColumnBuilder builder(columns);
+    for (const client::ChangedRow& changed : STROM_TRY(rows.decode_changes())) {
       facts.changes.push_back(static_cast<int8_t>(changed.change));
-      values.push_back(std::move(changed.row));
+      STROM_TRY(builder.add(changed.row));
     }
-    return change_batch(STROM_TRY(columns_of_rows(values, columns, *schema)), schema, std::move(facts));
+    return change_batch(STROM_TRY(builder.finish(*schema)), schema, std::move(facts));
   }
   const format::ArrowRecords records = STROM_TRY(batch.arrow_records());
   if (!std::ranges::all_of(records.change_types,
@@ -182,11 +228,14 @@ Result<Batch> decode_log_rows(const client::LogRows& rows, const std::vector<mod
 
 Result<Batch> decode_kv_rows(const client::KvRows& rows, const std::vector<model::Column>& columns,
                              const columnar::SchemaPtr& schema) {
-  const std::vector<format::RowValue> values = STROM_TRY(rows.decode());
+  const std::vector<format::KvValue>& values = rows.values();
   if (values.empty()) return from_arrow(arrow::RecordBatch::MakeEmpty(schema));
   RecordFacts facts{.bucket = rows.bucket().bucket.value};
   facts.changes.resize(values.size(), static_cast<int8_t>(format::ChangeType::kInsert));
-  return change_batch(STROM_TRY(columns_of_rows(values, columns, *schema)), schema, std::move(facts));
+  ColumnBuilder builder(columns);
+  for (const format::KvValue& value : values)
+    STROM_TRY(builder.add_stored(rows.mappings().at(value.schema), value.row));
+  return change_batch(STROM_TRY(builder.finish(*schema)), schema, std::move(facts));
 }
 
 }  // namespace strom::tier
