@@ -24,7 +24,9 @@ Status ChangelogTail::add(Batch changes) {
   columnar::Keys keys = STROM_TRY(columnar::Keys::of(*changes, key_columns_));
   memory_bytes_ += columnar::memory_of(*changes) + kBytesPerArray * changes->num_columns();
   for (size_t row = 0; row < keys.size(); ++row) {
-    last_change_[keys[row]] = {batches_.size(), row};
+    // The two records of an update have the same key, and only the second counts.
+    if (row + 1 == keys.size() || keys[row] != keys[row + 1])
+      last_change_[keys[row]] = {batches_.size(), row};
     memory_bytes_ += keys[row].size() + kIndexBytesPerRow;
   }
   sieve_.add(*changes);
