@@ -11,6 +11,7 @@
 #include <parquet/types.h>
 
 #include "columnar/arrow_status.h"
+#include "columnar/parquet_statistics.h"
 #include "columnar/store_file.h"
 
 namespace strom::columnar {
@@ -34,8 +35,8 @@ bool has_common_leaves(const parquet::SchemaDescriptor& schema, const parquet::a
 }
 
 Result<std::optional<FileColumns>> columns_in_footer(const parquet::FileMetaData& footer,
-                                                     const PlainFile& file,
-                                                     const arrow::FieldVector& wanted) {
+                                                     const PlainFile& file, const arrow::FieldVector& wanted,
+                                                     const std::set<size_t>& bounded) {
   const std::optional<FileColumns> uncertain;
   // With this key, some readers take binary columns for geometries.
   const auto& metadata = footer.key_value_metadata();
@@ -55,6 +56,11 @@ Result<std::optional<FileColumns>> columns_in_footer(const parquet::FileMetaData
     if (const auto position = resolved[i].stored) {
       if (!has_common_leaves(*footer.schema(), manifest.schema_fields[*position])) return uncertain;
       result.columns.push_back({stored[*position], resolved[i].type});
+      const parquet::arrow::SchemaField& field = manifest.schema_fields[*position];
+      if (!bounded.contains(i) || !field.is_leaf()) continue;
+      ColumnStatistics statistics = leaf_statistics(footer, field.column_index, *field.field->type());
+      result.columns.back().min = std::move(statistics.min);
+      result.columns.back().max = std::move(statistics.max);
     } else {
       if (rules.defaults.contains(field_id(*wanted[i])) || !wanted[i]->nullable()) return uncertain;
       result.columns.emplace_back();
@@ -66,10 +72,11 @@ Result<std::optional<FileColumns>> columns_in_footer(const parquet::FileMetaData
 }  // namespace
 
 Result<std::optional<FileColumns>> file_columns(lake::Store& store, const PlainFile& file,
-                                                const arrow::FieldVector& wanted) {
+                                                const arrow::FieldVector& wanted,
+                                                const std::set<size_t>& bounded) {
   try {
     const auto footer = parquet::ReadMetaData(open_store_file(store, file.path, file.bytes));
-    return columns_in_footer(*footer, file, wanted);
+    return columns_in_footer(*footer, file, wanted, bounded);
   } catch (const std::exception& thrown) {
     return make_error(ErrorCode::kCorruptRecord, "cannot read {}: {}", file.path, thrown.what());
   }

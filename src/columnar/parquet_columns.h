@@ -3,6 +3,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -13,6 +14,9 @@ namespace strom::columnar {
 struct FileColumn {
   FieldPtr stored;  // null if the file lacks the column, whose values are then null
   std::shared_ptr<arrow::DataType> resolved_type = nullptr;  // of ResolvedColumn
+  // Bounds of the stored values, which need not be among them. Null if unknown or not asked for.
+  format::Value min = {};
+  format::Value max = {};
 };
 
 struct FileColumns {
@@ -22,8 +26,10 @@ struct FileColumns {
 
 // Reads the footer. Returns nullopt if readers may disagree about the values of a wanted column: it has a
 // default value, INT96 timestamps, or an annotation that Strom's writer does not use. Also if the footer has
-// another row count than `file`.
+// another row count than `file`. `bounded` are the positions in `wanted` of the columns whose bounds are
+// needed.
 Result<std::optional<FileColumns>> file_columns(lake::Store& store, const PlainFile& file,
-                                                const arrow::FieldVector& wanted);
+                                                const arrow::FieldVector& wanted,
+                                                const std::set<size_t>& bounded = {});
 
 }  // namespace strom::columnar

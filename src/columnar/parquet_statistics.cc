@@ -76,8 +76,9 @@ bool bound_less(const format::Value& a, const format::Value& b) {
   return a != b && (a == format::Value(-0.0) || a == format::Value(-0.0F));
 }
 
-ColumnStatistics column_statistics(const parquet::FileMetaData& footer, int leaf,
-                                   const arrow::DataType& type) {
+}  // namespace
+
+ColumnStatistics leaf_statistics(const parquet::FileMetaData& footer, int leaf, const arrow::DataType& type) {
   ColumnStatistics column{.null_count = 0};
   bool bounded = true;
   for (int group = 0; group < footer.num_row_groups(); ++group) {
@@ -96,8 +97,6 @@ ColumnStatistics column_statistics(const parquet::FileMetaData& footer, int leaf
   }
   return bounded ? column : ColumnStatistics{.null_count = column.null_count};
 }
-
-}  // namespace
 
 ColumnStatistics chunk_statistics(const parquet::ColumnChunkMetaData& chunk, const arrow::DataType& type) {
   const auto statistics = chunk.is_stats_set() ? chunk.encoded_statistics() : nullptr;
@@ -118,7 +117,7 @@ std::vector<ColumnStatistics> footer_statistics(const parquet::FileMetaData& foo
     const parquet::schema::Node& root = *stored.GetColumnRoot(leaf);
     if (!root.is_primitive()) continue;
     const int field = stored.group_node()->FieldIndex(root);
-    columns[static_cast<size_t>(field)] = column_statistics(footer, leaf, *schema.field(field)->type());
+    columns[static_cast<size_t>(field)] = leaf_statistics(footer, leaf, *schema.field(field)->type());
   }
   return columns;
 }

@@ -63,6 +63,14 @@ bool scans_at_once(DUCKDB_V2_STATEMENT_TYPE type, const SqlTokens& tokens) {
          type == DUCKDB_V2_STATEMENT_TYPE_INSERT;
 }
 
+// Whether the statement seems to return the first rows of a table in some order. It affects only the speed.
+bool is_top_n(const SqlTokens& tokens) {
+  const auto has = [&](std::string_view word) {
+    return std::ranges::count(tokens, word, &SqlToken::word) > 0;
+  };
+  return has("ORDER") && has("LIMIT") && !has("GROUP") && !has("DISTINCT") && !has("JOIN") && !has("OVER");
+}
+
 // Whether a failed run may leave effects that no transaction undoes. EXPLAIN ANALYZE runs any statement.
 bool may_leave_effects(DUCKDB_V2_STATEMENT_TYPE type, const SqlTokens& tokens) {
   return std::ranges::any_of(tokens, [type](const SqlToken& token) {
@@ -95,7 +103,7 @@ Status QueryRunner::start() {
   duckdb_v2_connection_handle connection = session_.connection();
   STROM_TRY(register_tables(connection, access_));
   if (!settings_.locked) {
-    STROM_TRY(register_direct_streams(connection, access_.direct));
+    STROM_TRY(register_direct_functions(connection, access_.direct));
     STROM_TRY(register_switch(connection, kDirectScanSetting,
                               "Whether DuckDB reads the local lake files of Strom's tables itself"));
     STROM_TRY(
@@ -143,7 +151,7 @@ Result<SqlResult> QueryRunner::run_parsed(const DuckdbStatement& statement, cons
   const bool may_retry =
       direct && !may_leave_effects(type, tokens) && STROM_TRY(setting(kDirectRetrySetting));
   if (const Result<bool> learned = direct ? learn_filters(statement) : false; learned.ok() && *learned) {
-    access_.direct.begin_running();
+    access_.direct.begin_running(is_top_n(tokens) ? settings_.spill_directory : "");
   } else {
     access_.direct.end();
   }
@@ -151,7 +159,8 @@ Result<SqlResult> QueryRunner::run_parsed(const DuckdbStatement& statement, cons
   Result<SqlResult> result = session_.run(statement, types, parameters);
   if (!access_.direct.replaced_any()) return result;
   if (result.ok()) {
-    result->rows = [rows = std::move(result->rows)]() mutable -> Result<columnar::Batch> {
+    result->rows = [rows = std::move(result->rows),
+                    tail = access_.direct.tail_file()]() mutable -> Result<columnar::Batch> {
       Result<columnar::Batch> batch = rows();
       return batch.ok() ? batch : with_expiry_hint(batch.error());
     };

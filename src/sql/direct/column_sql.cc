@@ -90,6 +90,13 @@ bool needs_rounding(const arrow::DataType& from, const arrow::DataType& to) {
   return differ_at_most_in_unit(from, to) && time_unit_of(from) > time_unit_of(to);
 }
 
+// Whether DuckDB has one type for this Arrow type, in a batch and in a Parquet file.
+bool needs_no_cast(const arrow::DataType& type) {
+  const Type::type id = type.id();
+  return arrow::is_signed_integer(id) || id == Type::BOOL || id == Type::FLOAT || id == Type::DOUBLE ||
+         id == Type::STRING || id == Type::DATE32 || id == Type::DECIMAL128;
+}
+
 // DuckDB's casts round to the nearest unit, whereas Strom's reader rounds down.
 std::string rounded_down(const std::string& value, const arrow::DataType& type) {
   const bool seconds = time_unit_of(type) == arrow::TimeUnit::SECOND;
@@ -126,7 +133,8 @@ std::optional<std::string> column_expression(const DirectColumn& column, const c
                                         : casts_exactly(*stored.resolved_type, in_lake);
   if (!lake_keeps_enough || (!rounds && !casts_exactly(from, to))) return std::nullopt;
   if (!rounds && !casts_exactly(*stored.resolved_type, to)) return std::nullopt;
-  const std::string value = fmt::format("{}.{}", kFileAlias, quoted_name(stored.stored->name()));
+  std::string value = fmt::format("{}.{}", kFileAlias, quoted_name(stored.stored->name()));
+  if (from.Equals(to) && needs_no_cast(to)) return value;
   return fmt::format("CAST({} AS {})", rounds ? rounded_down(value, to) : value, column.type);
 }
 
@@ -147,6 +155,13 @@ std::vector<std::string> stored_bounds(const DirectColumn& column, const columna
   add(range.min, ">=", 0);
   add(range.max, "<", 1000);
   return bounds;
+}
+
+bool can_store(const arrow::DataType& in_table, const arrow::DataType& stored) {
+  if (arrow::is_nested(in_table.id())) return false;
+  if (arrow::is_signed_integer(in_table.id())) return arrow::is_signed_integer(stored.id());
+  if (time_unit_of(in_table)) return casts_exactly(in_table, stored);
+  return stored.Equals(in_table) || (in_table.id() == Type::FIXED_SIZE_BINARY && stored.id() == Type::BINARY);
 }
 
 bool is_joinable_key(const arrow::DataType& type) {

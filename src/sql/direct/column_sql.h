@@ -34,7 +34,11 @@ std::optional<std::string> column_expression(const DirectColumn& column, const c
 std::vector<std::string> stored_bounds(const DirectColumn& column, const columnar::FileColumn& stored,
                                        const columnar::ColumnRange& range);
 
-// Whether SQL's equality of values of this type is that of primary keys. Strings must be compared as bytes.
+// Whether a file that stores a column of the table's type as `stored` can take any of its values: each is
+// kept, or columnar::convert() fails.
+bool can_store(const arrow::DataType& in_table, const arrow::DataType& stored);
+
+// Whether values of this type, as DuckDB has them, are equal exactly if their primary keys are.
 bool is_joinable_key(const arrow::DataType& type);
 
 }  // namespace strom::sql

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include <arrow/type.h>
 
@@ -16,47 +17,44 @@ using columnar::Split;
 
 namespace {
 
-// DuckDB holds the keys and positions that hide rows in hash tables for the whole scan. Splits beyond this
+// The keys and positions that hide rows stay in memory for the whole scan. Splits beyond this
 // limit are left to Strom's reader, whose memory is bounded per bucket.
 constexpr int64_t kMaxHidingRecords = 4'000'000;
 // Planning reads each file's footer, and DuckDB reads it again. For small files that outweighs the faster
 // scan.
 constexpr int64_t kSmallSplitRows = 16'384;
 constexpr int64_t kMaxSmallSplits = 64;
-// Each further branch reads the keys of its buckets again.
+// DuckDB parses, binds and schedules each branch.
 constexpr size_t kMaxBranches = 32;
 // The size of rows in memory, relative to their size in a Parquet file.
 constexpr int64_t kAssumedCompression = 2;
-
-// Nullopt unless DuckDB, given the result, would open this very file and no other.
-std::optional<std::string> local_path_of(const std::string& path) {
-  std::string normal = lake::normalize_path(path);
-  const bool has_host = path.starts_with("file://") && !path.starts_with("file:///");
-  const bool has_pattern = normal.find_first_of(std::string_view("*?[\\\0", 5)) != std::string::npos;
-  if (!normal.starts_with('/') || has_host || has_pattern) return std::nullopt;
-  return normal;
-}
 
 // Files share a branch if this is the same. DuckDB casts every file to the types of the first in its call.
 struct BranchKey {
   std::vector<std::string> expressions;
   std::vector<std::string> conditions;
   std::vector<std::string> stored_types;
-  bool has_hidden_rows = false;  // Other files need no join.
 
   auto operator<=>(const BranchKey&) const = default;
 };
 
+// What a file's footer tells.
+struct FileLayout {
+  BranchKey branch;
+  std::vector<columnar::FieldPtr> stored;
+  std::vector<columnar::KeyBounds> key_bounds;
+};
+
 class DirectPlanner {
  public:
-  DirectPlanner(const query::ScanParts& parts, const std::vector<std::string>& types, DirectPlan& plan)
+  DirectPlanner(const query::ScanParts& parts, DirectPlan& plan)
       : parts_(parts),
-        types_(types),
+        types_(plan.types),
         plan_(plan),
         schema_(columnar::row_schema(plan.request.table.schema.columns())),
-        ranges_(query::column_ranges(plan.request.table, plan.request.filter)) {
-    const std::vector<std::string> key = query::bucket_local_key(plan.request.table);
-    has_joinable_key_ = !key.empty() && std::ranges::all_of(key, [this](const std::string& name) {
+        ranges_(query::column_ranges(plan.request.table, plan.request.filter)),
+        key_(query::bucket_local_key(plan.request.table)) {
+    has_joinable_key_ = !key_.empty() && std::ranges::all_of(key_, [this](const std::string& name) {
       return is_joinable_key(*schema_->GetFieldByName(name)->type());
     });
   }
@@ -125,49 +123,59 @@ class DirectPlanner {
   }
 
   // Nullopt if the file is not fit for DuckDB's reader. Strom's reader reports any error.
-  std::optional<BranchKey> branch_of(const columnar::SplitFiles& split, const PlainFile& file) const {
+  std::optional<FileLayout> layout_of(const columnar::SplitFiles& split, const PlainFile& file,
+                                      bool keyed) const {
     std::vector<DirectColumn> columns;
     arrow::FieldVector wanted;
+    std::set<size_t> bounded;
     for (size_t i = 0; i < types_.size(); ++i) {
       const Result<columnar::FieldPtr> in_lake = split.lake_field(schema_->fields()[i]);
       if (!in_lake.ok()) return std::nullopt;
       columns.push_back({schema_->fields()[i], *in_lake, types_[i]});
-      if (*in_lake != nullptr) wanted.push_back(*in_lake);
+      if (*in_lake == nullptr) continue;
+      if (keyed && std::ranges::count(key_, schema_->fields()[i]->name()) > 0) bounded.insert(wanted.size());
+      wanted.push_back(*in_lake);
     }
-    const auto found = columnar::file_columns(*split.store, file, wanted);
+    const auto found = columnar::file_columns(*split.store, file, wanted, bounded);
     if (!found.ok() || !*found || !has_distinct_names((*found)->stored_names)) return std::nullopt;
-    BranchKey key;
+    FileLayout layout{.key_bounds = std::vector<columnar::KeyBounds>(key_.size())};
+    BranchKey& key = layout.branch;
     auto next = (*found)->columns.begin();
     for (const DirectColumn& column : columns) {
       const columnar::FileColumn stored = column.in_lake != nullptr ? *next++ : columnar::FileColumn();
       std::optional<std::string> expression = column_expression(column, stored);
       if (!expression) return std::nullopt;
       key.expressions.push_back(*std::move(expression));
+      layout.stored.push_back(stored.stored);
+      if (const auto in_key = std::ranges::find(key_, column.in_table->name()); in_key != key_.end())
+        layout.key_bounds[static_cast<size_t>(in_key - key_.begin())] = {stored.min, stored.max};
       if (stored.stored != nullptr) key.stored_types.push_back(stored.stored->type()->ToString());
       const auto range = std::ranges::find(ranges_, column.in_table->name(), &columnar::ColumnRange::column);
       if (range != ranges_.end())
         std::ranges::move(stored_bounds(column, stored, *range), std::back_inserter(key.conditions));
     }
-    return key;
+    return layout;
   }
 
   // Adds all files of the split, or none.
   bool add_files(const Split& split, bool has_changes) {
     const bool keyed = has_changes || split.files->newer_records > 0;
-    std::vector<std::pair<BranchKey, DirectFile>> files;
+    std::vector<std::pair<FileLayout, DirectFile>> files;
     for (const PlainFile& file : split.files->files) {
       std::optional<std::string> path = local_path_of(file.path);
-      std::optional<BranchKey> key = path ? branch_of(*split.files, file) : std::nullopt;
-      if (!key) return false;
-      key->has_hidden_rows = keyed || file.deleted_rows != nullptr;
-      if (!branches_.contains(*key) && branches_.size() >= kMaxBranches) return false;
+      std::optional<FileLayout> layout = path ? layout_of(*split.files, file, keyed) : std::nullopt;
+      if (!layout || (!branches_.contains(layout->branch) && branches_.size() >= kMaxBranches)) return false;
       DirectFile direct{split.files, &file, *std::move(path)};
-      if (keyed) direct.group = plan_.groups.size();
-      files.emplace_back(*std::move(key), std::move(direct));
+      if (keyed) {
+        direct.group = plan_.groups.size();
+        direct.key_bounds = std::move(layout->key_bounds);
+      }
+      files.emplace_back(*std::move(layout), std::move(direct));
     }
-    for (auto& [key, file] : files) {
-      const auto [branch, added] = branches_.try_emplace(key, plan_.branches.size());
-      if (added) plan_.branches.push_back({key.expressions, key.conditions});
+    for (auto& [layout, file] : files) {
+      const auto [branch, added] = branches_.try_emplace(layout.branch, plan_.branches.size());
+      if (added)
+        plan_.branches.push_back({layout.branch.expressions, layout.branch.conditions, layout.stored});
       plan_.branches[branch->second].files.push_back(std::move(file));
     }
     return true;
@@ -178,6 +186,7 @@ class DirectPlanner {
   DirectPlan& plan_;
   const columnar::SchemaPtr schema_;
   const std::vector<columnar::ColumnRange> ranges_;
+  const std::vector<std::string> key_;
   bool has_joinable_key_ = false;
   int64_t hiding_records_ = 0;
   int64_t small_splits_ = 0;
@@ -185,6 +194,14 @@ class DirectPlanner {
 };
 
 }  // namespace
+
+std::optional<std::string> local_path_of(const std::string& path) {
+  std::string normal = lake::normalize_path(path);
+  const bool has_host = path.starts_with("file://") && !path.starts_with("file:///");
+  const bool has_pattern = normal.find_first_of(std::string_view("*?[\\\0", 5)) != std::string::npos;
+  if (!normal.starts_with('/') || has_host || has_pattern) return std::nullopt;
+  return normal;
+}
 
 bool is_direct_candidate(const query::Source& source, const model::TableInfo& table) {
   if (!source.use_lake || !table.options.lake_enabled || !table.options.lake_format) return false;
@@ -197,8 +214,8 @@ bool is_direct_candidate(const query::Source& source, const model::TableInfo& ta
 }
 
 Result<DirectPlan> plan_direct(const query::ScanParts& parts, const std::vector<std::string>& types) {
-  DirectPlan plan{STROM_TRY(query::plan_steps(parts)), parts.request()};
-  DirectPlanner planner(parts, types, plan);
+  DirectPlan plan{STROM_TRY(query::plan_steps(parts)), parts.request(), types};
+  DirectPlanner planner(parts, plan);
   for (query::PlanStep& step : std::exchange(plan.scan->steps, {})) STROM_TRY(planner.add(std::move(step)));
   return plan;
 }

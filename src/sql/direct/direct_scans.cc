@@ -5,6 +5,8 @@
 #include <arrow/type.h>
 
 #include "sql/direct/direct_sql.h"
+#include "sql/direct/hidden_rows.h"
+#include "sql/direct/tail_file.h"
 #include "sql/query_errors.h"
 
 namespace strom::sql {
@@ -13,9 +15,14 @@ using format::Predicate;
 
 namespace {
 
-constexpr std::string_view kStreamFunction = "strom_stream";
-
 using StreamPtr = std::shared_ptr<const DirectStream>;
+
+template <class T>
+std::string add_numbered(std::map<std::string, std::shared_ptr<const T>>& all, T value) {
+  std::string number = std::to_string(all.size());
+  all[number] = std::make_shared<const T>(std::move(value));
+  return number;
+}
 
 Status bind_stream(const DirectScans& scans, duckdb_v2_function_bind_info_handle info,
                    duckdb_v2_table_function_bind_info_handle result, duckdb_v2_context_handle context) {
@@ -45,11 +52,14 @@ void DirectScans::begin(Phase phase) {
   scans_.clear();
   replacements_.clear();
   streams_.clear();
+  filters_.clear();
+  tail_file_.reset();
 }
 
-void DirectScans::begin_running() {
+void DirectScans::begin_running(std::string tail_directory) {
   STROM_CHECK(phase_ == Phase::kLearn, "a statement runs directly before its filters are known");
   phase_ = Phase::kRun;
+  tail_directory_ = std::move(tail_directory);
 }
 
 void DirectScans::note_scan(const TableReference& reference, std::shared_ptr<const PushedFilters> filters) {
@@ -78,15 +88,26 @@ Result<std::optional<std::string>> DirectScans::plan_replacement(const model::Ta
   const auto parts = STROM_TRY(query::ScanParts::make(quiet, std::move(request), &catalog_.cancelled()));
   if (query::filter_names_keys(*parts)) return none;
   const auto types = STROM_TRY(imported_types(context, *columnar::row_schema(table.schema.columns())));
-  const auto plan = std::make_shared<const DirectPlan>(STROM_TRY(plan_direct(*parts, types)));
+  const auto plan = std::make_shared<DirectPlan>(STROM_TRY(plan_direct(*parts, types)));
   if (plan->branches.empty()) return none;
+  const DirectContext direct{catalog_.source(), catalog_.cancelled(), plan};
+  STROM_TRY(load_hidden_rows(direct, *plan));
+  if (!try_copy_tail(direct, *plan)) separate_hidden_rows(*plan);
   if (catalog_.source().warn) std::ranges::for_each(warnings, catalog_.source().warn);
-  return std::optional(
-      direct_query({catalog_.source(), catalog_.cancelled(), plan}, [this](DirectStream stream) {
-        const std::string number = std::to_string(streams_.size());
-        streams_[number] = std::make_shared<const DirectStream>(std::move(stream));
-        return fmt::format("system.main.{}('{}')", kStreamFunction, number);
-      }));
+  return std::optional(direct_query(
+      direct,
+      {.add_stream = [this](DirectStream stream) { return add_numbered(streams_, std::move(stream)); },
+       .add_filter = [this](RowFilter filter) { return add_numbered(filters_, std::move(filter)); }}));
+}
+
+bool DirectScans::try_copy_tail(const DirectContext& context, DirectPlan& plan) {
+  const bool is_only_scan = scans_.size() == 1 && scans_.begin()->second.size() == 1;
+  if (tail_directory_.empty() || !is_only_scan || !may_copy_tail(plan)) return false;
+  const auto path = local_path_of(fmt::format("{}/tail-{}.parquet", tail_directory_, tail_files_++));
+  if (!path) return false;
+  auto copied = copy_tail(context, plan, *path);
+  if (copied.ok()) tail_file_ = *std::move(copied);
+  return tail_file_ != nullptr;
 }
 
 std::optional<std::string> DirectScans::replacement(const TableReference& reference,
@@ -107,7 +128,14 @@ StreamPtr DirectScans::stream(const std::string& number) const {
   return found != streams_.end() ? found->second : nullptr;
 }
 
-Status register_direct_streams(duckdb_v2_connection_handle connection, DirectScans& scans) {
+std::shared_ptr<const RowFilter> DirectScans::filter(const std::string& number) const {
+  const auto found = filters_.find(number);
+  return found != filters_.end() ? found->second : nullptr;
+}
+
+Status register_direct_functions(duckdb_v2_connection_handle connection, DirectScans& scans) {
+  STROM_TRY(
+      register_visible_function(connection, scans.catalog(), std::bind_front(&DirectScans::filter, &scans)));
   return register_table_function(connection, kStreamFunction, {{"number", "VARCHAR"}},
                                  {.catalog = scans.catalog(),
                                   .bind = std::bind_front(bind_stream, std::cref(scans)),

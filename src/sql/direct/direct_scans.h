@@ -9,7 +9,9 @@
 #include <string>
 #include <vector>
 
+#include "columnar/scratch_parquet.h"
 #include "sql/direct/direct_streams.h"
+#include "sql/direct/visible_rows.h"
 #include "sql/sql_catalog.h"
 
 namespace strom::sql {
@@ -27,7 +29,8 @@ class DirectScans {
 
   void begin_binding() { begin(Phase::kBind); }
   void begin_learning() { begin(Phase::kLearn); }
-  void begin_running();
+  // For a top-N query, `tail_directory` is a private directory for copy_tail(). Otherwise it is empty.
+  void begin_running(std::string tail_directory);
   // Running scans keep what they need.
   void end() { begin(Phase::kOff); }
 
@@ -40,8 +43,11 @@ class DirectScans {
   std::optional<std::string> replacement(const TableReference& reference, duckdb_v2_context_handle context);
   bool replaced_any() const { return replaced_any_; }
 
-  // The stream that a replacement names by this number, or null.
+  // The stream or filter that a replacement names by this number, or null.
   std::shared_ptr<const DirectStream> stream(const std::string& number) const;
+  std::shared_ptr<const RowFilter> filter(const std::string& number) const;
+  // Whoever runs the statement keeps this file until its last row. It may be null.
+  std::shared_ptr<const columnar::ScratchParquet> tail_file() const { return tail_file_; }
 
  private:
   enum class Phase : uint8_t {
@@ -56,6 +62,8 @@ class DirectScans {
   format::Predicate learned_filter(const model::TablePath& table) const;
   Result<std::optional<std::string>> plan_replacement(const model::TableInfo& table,
                                                       duckdb_v2_context_handle context);
+  // Leaves the plan as it is and returns false if the statement would not gain, or the copy fails.
+  bool try_copy_tail(const DirectContext& context, DirectPlan& plan);
 
   SqlCatalog& catalog_;
   Phase phase_ = Phase::kOff;
@@ -63,9 +71,13 @@ class DirectScans {
   std::map<model::TablePath, std::vector<std::shared_ptr<const PushedFilters>>> scans_;
   std::map<model::TablePath, std::optional<std::string>> replacements_;
   std::map<std::string, std::shared_ptr<const DirectStream>> streams_;
+  std::map<std::string, std::shared_ptr<const RowFilter>> filters_;
+  std::string tail_directory_;
+  std::shared_ptr<const columnar::ScratchParquet> tail_file_;
+  size_t tail_files_ = 0;  // No name is used twice, because DuckDB may cache a file.
 };
 
-// Registers the table function that direct queries call. `scans` outlives the connection.
-Status register_direct_streams(duckdb_v2_connection_handle connection, DirectScans& scans);
+// Registers the functions that direct queries call. `scans` outlives the connection.
+Status register_direct_functions(duckdb_v2_connection_handle connection, DirectScans& scans);
 
 }  // namespace strom::sql

@@ -1,6 +1,6 @@
 // The query that stands for a table whose files DuckDB reads itself. Pure; any thread.
 //
-//   SELECT … FROM read_parquet([files]) [ANTI JOIN changed keys] [ANTI JOIN deleted positions]
+//   SELECT … FROM read_parquet([files]) [WHERE strom_visible(…)]
 //   UNION ALL … one such branch for each layout of files …
 //   UNION ALL SELECT … FROM the rest
 #pragma once
@@ -9,11 +9,17 @@
 #include <string>
 
 #include "sql/direct/direct_streams.h"
+#include "sql/direct/visible_rows.h"
 
 namespace strom::sql {
 
-// `publish` returns the call of a table function that reads the stream. The result has the table's columns.
-std::string direct_query(const DirectContext& context,
-                         const std::function<std::string(DirectStream)>& publish);
+// Each keeps its argument for the statement, and returns the number by which the query names it.
+struct DirectRegistry {
+  std::function<std::string(DirectStream)> add_stream;
+  std::function<std::string(RowFilter)> add_filter;
+};
+
+// The result has the table's columns.
+std::string direct_query(const DirectContext& context, const DirectRegistry& registry);
 
 }  // namespace strom::sql

@@ -1,4 +1,4 @@
-// The rows that Strom supplies to the query of a DirectPlan. Any thread except the connection's loop.
+// The rows that Strom reads for the query of a DirectPlan. Any thread except the connection's loop.
 #pragma once
 
 #include <atomic>
@@ -9,6 +9,8 @@
 #include "sql/duckdb_scan.h"
 
 namespace strom::sql {
+
+inline constexpr std::string_view kStreamFunction = "strom_stream";
 
 struct DirectStream {
   columnar::SchemaPtr schema;
@@ -26,9 +28,12 @@ struct DirectContext {
 
 // The table's rows that are not in the branches.
 DirectStream rest_stream(const DirectContext& context);
-// The group, as an INTEGER, and the bucket-local key of each record that overrides rows of the branch.
-DirectStream key_stream(const DirectContext& context, const FileBranch& branch);
-// The index in the branch and the position, both BIGINT, of each deleted row of the branch's files.
-DirectStream position_stream(const DirectContext& context, const FileBranch& branch);
+
+// Makes the parts of the plan's scan with these columns.
+Result<std::unique_ptr<query::ScanParts>> parts_for_columns(const DirectContext& context,
+                                                            std::vector<std::string> columns,
+                                                            bool dictionaries);
+// Starts the jobs in order, a few at a time, and none after a failure. Returns the first error.
+Status run_planning_jobs(const std::vector<std::function<Status()>>& jobs);
 
 }  // namespace strom::sql

@@ -1,0 +1,97 @@
+#include "sql/direct/hidden_rows.h"
+
+#include <array>
+
+#include <arrow/record_batch.h>
+
+namespace strom::sql {
+
+namespace {
+
+constexpr size_t kHidingMemoryFactor = 4;
+
+class HiddenRowLoader {
+ public:
+  explicit HiddenRowLoader(const query::ScanParts& keys) : keys_(keys) {}
+
+  // Loads the group's keys once, and gives them to those of its files whose key range has any.
+  Status load_keys(const KeyGroup& group, const std::vector<DirectFile*>& files) {
+    const auto set = std::make_shared<columnar::KeySet>(keys_.schema());
+    if (group.changes) STROM_TRY(add_keys(keys_.log(*group.changes, group.from)(), *set));
+    for (const auto& split : group.with_newer_records)
+      STROM_TRY(add_keys(split->newer_keys(keys_.schema()), *set));
+    bool needed = false;
+    for (DirectFile* file : files) {
+      if (!set->may_intersect(file->key_bounds)) continue;
+      file->changed_keys = set;
+      needed = true;
+    }
+    if (needed) {
+      set->build_index();
+    } else {
+      held_bytes_ -= set->memory_bytes() - empty_set_bytes_;
+    }
+    return {};
+  }
+
+  Status load_deletes(DirectFile& file) {
+    STROM_TRY(keys_.check_running());
+    file.deleted = std::make_shared<const std::vector<bool>>(STROM_TRY(file.file->deleted_rows()));
+    return hold(file.deleted->size() / 8);
+  }
+
+ private:
+  Status add_keys(Result<columnar::BatchStream> opened, columnar::KeySet& set) {
+    columnar::BatchStream batches = STROM_TRY(std::move(opened));
+    while (const columnar::Batch batch = STROM_TRY(batches())) {
+      STROM_TRY(keys_.check_running());
+      const size_t before = set.memory_bytes();
+      STROM_TRY(set.add(batch));
+      STROM_TRY(hold(set.memory_bytes() - before));
+    }
+    return {};
+  }
+
+  Status hold(size_t bytes) {
+    if ((held_bytes_ += bytes) / kHidingMemoryFactor <= keys_.source().merge_bytes) return {};
+    return make_error(ErrorCode::kRecordTooLarge, "the changed keys of {} exceed {} times --merge-memory",
+                      keys_.request().table.path, kHidingMemoryFactor);
+  }
+
+  const query::ScanParts& keys_;
+  const size_t empty_set_bytes_ = columnar::KeySet(keys_.schema()).memory_bytes();
+  std::atomic<size_t> held_bytes_ = 0;
+};
+
+}  // namespace
+
+Status load_hidden_rows(const DirectContext& context, DirectPlan& plan) {
+  const auto keys = STROM_TRY(parts_for_columns(context, query::bucket_local_key(plan.request.table), false));
+  HiddenRowLoader loader(*keys);
+  std::vector<std::function<Status()>> jobs;
+  std::vector<std::vector<DirectFile*>> by_group(plan.groups.size());
+  for (FileBranch& branch : plan.branches) {
+    for (DirectFile& file : branch.files) {
+      if (file.group) by_group.at(*file.group).push_back(&file);
+      if (file.file->deleted_rows) jobs.emplace_back([&loader, &file] { return loader.load_deletes(file); });
+    }
+  }
+  for (size_t i = 0; i < by_group.size(); ++i) {
+    if (!by_group[i].empty())
+      jobs.emplace_back([&, i] { return loader.load_keys(plan.groups[i], by_group[i]); });
+  }
+  return run_planning_jobs(jobs);
+}
+
+void separate_hidden_rows(DirectPlan& plan) {
+  for (FileBranch& branch : std::exchange(plan.branches, {})) {
+    std::array<std::vector<DirectFile>, 3> kinds;
+    for (DirectFile& file : std::exchange(branch.files, {}))
+      kinds[file.changed_keys ? 2 : file.deleted ? 1 : 0].push_back(std::move(file));
+    for (std::vector<DirectFile>& files : kinds) {
+      if (!files.empty()) plan.branches.emplace_back(branch).files = std::move(files);
+    }
+  }
+}
+
+}  // namespace strom::sql

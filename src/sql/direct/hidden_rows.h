@@ -1,0 +1,17 @@
+// Finds what hides rows of a DirectPlan's files: changed keys and deleted positions. Blocks; any thread
+// except the connection's loop.
+#pragma once
+
+#include "sql/direct/direct_streams.h"
+
+namespace strom::sql {
+
+// Sets `changed_keys` and `deleted` of the files that may need them. kRecordTooLarge if together they exceed
+// four times Source::merge_bytes.
+Status load_hidden_rows(const DirectContext& context, DirectPlan& plan);
+
+// Divides the branches, so that only files with changed keys read their key columns, and files without hidden
+// rows are not filtered.
+void separate_hidden_rows(DirectPlan& plan);
+
+}  // namespace strom::sql
