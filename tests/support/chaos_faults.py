@@ -73,6 +73,13 @@ def exchange_addresses(run):
         name.target = port
 
 
+def break_connections(run):
+    """Each break ends the fetch sessions with one server, at whatever step the writers have brought them to."""
+    for name in run.random.choices(run.cluster.names, k=6):
+        name.replace(name.target)
+        run.await_writes([run.random.choice(run.replicated)])
+
+
 def stall(run, fault, candidates=(0, 1, 2), expects_verdict=lambda _: True):
     """All writers must make progress while the fault lasts. A restart then ends the verdict without its backoff."""
     victim = run.random.choice(candidates)
@@ -204,6 +211,7 @@ ALL = [
     pause_metadata_store,
     wipe_disk,
     exchange_addresses,
+    break_connections,
     change_tables,
     rebalance,
     lose_metadata,

@@ -122,6 +122,7 @@ def test_a_few_faults_lose_nothing_and_a_planted_loss_is_found(tmp_path, minio, 
         run.start(backup_lag="1h", pipelines=pipelines)
         for fault in run.random.sample([faults.wipe_disk, faults.exchange_addresses, faults.change_tables], 3):
             run.inject(fault)
+        run.inject(faults.break_connections)
         for operation in faults.UNDOING if pipelines else [faults.drop_and_undrop]:
             run.inject(operation)
         run.inject(faults.lose_metadata_while_degraded)

@@ -9,6 +9,7 @@ import access
 import rows
 import wire
 from access import CLUSTER, MARKER, NOT_AUTHORIZED, Shell, acl, code_of, database, error_of, grant, log_in, revoke, table
+from fetch_session import Session
 from harness import poll
 from wire import blob, number, text
 
@@ -91,6 +92,25 @@ def test_revocation_reaches_writers_and_waiting_fetches(root, alice):
     assert code_of(wire.fetched, wire.answer(alice.receive())) == NOT_AUTHORIZED
     assert code_of(alice.produce, table_id, ROW) == NOT_AUTHORIZED
     assert len(root.read(table_id)) == 2
+
+
+@pytest.mark.parametrize("waiting", [False, True])
+def test_revocation_ends_a_fetch_session(root, alice, waiting):
+    table_id = root.new_table("fluss.t")
+    grant(root, acl("alice", "READ", table("fluss.t")), acl("alice", "DESCRIBE", database("fluss")))
+    session = Session(alice, table_id)
+    assert session.open([0]) is not None
+    if waiting:
+        session.send(wait_ms=60_000)
+        assert alice.tables("fluss") == ["t"]  # requests start in order, so the fetch is waiting now
+    revoke(root, access.EVERY_ACL)
+    root.produce(table_id, ROW)
+    if waiting:
+        assert session.receive() == {0: ([], None, NOT_AUTHORIZED)}
+    assert session.fetch() is None
+    assert session.buckets == {}
+    assert session.open([0]) is None
+    assert session.buckets == {0: ([], None, NOT_AUTHORIZED)}
 
 
 def test_revocation_and_ownership_of_scanners(server, root, alice):

@@ -7,13 +7,14 @@ import threading
 
 import pytest
 
+from access import with_http
 from cli import scan, strom
 from harness import poll
-from released import released_binary
+from released import format3_binary, released_binary
 from role_cluster import RoleCluster
 from roles import ZooKeeper
 from server import BINARY
-from status_api import await_green, await_issue
+from status_api import await_green, await_issue, metric
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(5400)]  # The release may have to be built first.
 
@@ -83,14 +84,15 @@ def test_rolling_upgrade_under_load(tmp_path, zookeeper):
         await_green(cluster)
 
 
-def upgrade(cluster, tablets, load, writing):
-    def await_writes():
-        wanted = load.batches + 3
-        poll(lambda: load.batches >= wanted or writing.done(), "the writers are stuck", 300)
+def await_writes(load, writing):
+    wanted = load.batches + 3
+    poll(lambda: load.batches >= wanted or writing.done(), "the writers are stuck", 300)
 
+
+def upgrade(cluster, tablets, load, writing):
     # This order runs the old coordinator with a new tablet server, and the new one with old tablet servers.
     for role in (tablets[0], cluster.coordinator, tablets[1], tablets[2]):
-        await_writes()
+        await_writes(load, writing)
         if role is tablets[2]:
             assert cluster.use_feature("peer-identity").endswith("support it: upgrade tablet server 2")
         role.stop()
@@ -98,7 +100,46 @@ def upgrade(cluster, tablets, load, writing):
         cluster.start(role)
         await_green(cluster)
     assert cluster.use_feature("peer-identity") == "ok"
-    await_writes()
+    await_writes(load, writing)
+
+
+def test_servers_with_and_without_fetch_sessions_replicate_each_other(tmp_path, zookeeper):
+    """Every server leads and follows at each stage."""
+    old = format3_binary()
+    options = OPTIONS | {"strom.preferred-leader.delay": "1s", "strom.shards": 1}
+    with RoleCluster(tmp_path / "cluster", zookeeper, options, old) as cluster:
+        tablets = [with_http(cluster.tablet(number)) for number in range(3)]
+        cluster.start(cluster.coordinator, *tablets)
+        strom(cluster, "table", "create", "events", "--column", "n INT", binary=old)
+        strom(cluster, "table", "create", "state", "--column", "k INT", "--column", "n INT", "--primary-key", "k", binary=old)
+        strom(cluster, "table", "create", "quiet", "--column", "n INT", "--buckets", "12", binary=old)
+        load = Load(tablets, [old, BINARY])
+
+        def all_lead():
+            with cluster.coordinator.client() as client:
+                return set(client.whereabouts("fluss.state").leaders.values()) == {0, 1, 2}
+
+        with concurrent.futures.ThreadPoolExecutor(1) as threads:
+            writing = threads.submit(load.run)
+            try:
+                for upgraded, role in enumerate([*tablets, cluster.coordinator], 1):
+                    role.stop()
+                    role.binary = BINARY
+                    cluster.start(role)
+                    poll(all_lead, "a server leads no bucket", 120, 0.2)
+                    await_green(cluster)
+                    await_writes(load, writing)
+                    await_green(cluster)
+                    # Only a follower of the new release opens a session.
+                    for tablet in tablets[:upgraded]:
+                        assert (metric(tablet.http_port, "strom_fetch_sessions_opened_total") > 0) == (upgraded > 1)
+            finally:
+                load.stopped.set()
+            writing.result()
+        for binary in (old, BINARY):
+            rows = strom(cluster, "scan", "events", "--output", "json", binary=binary).splitlines()
+            assert sorted(json.loads(row)["n"] for row in rows) == load.appended
+        assert {row["k"]: row["n"] for row in scan(cluster, "state")} == load.latest
 
 
 def test_old_server_loses_its_role_when_a_feature_is_recorded(tmp_path, zookeeper):
