@@ -7,6 +7,7 @@
 #include "async/resource_limits.h"
 #include "auth/loopback.h"
 #include "base/options_value.h"
+#include "process/cache_expiry.h"
 #include "process/memory_shares.h"
 #include "query_source.h"
 #include "sql/flight/server.h"
@@ -157,6 +158,7 @@ void warn_if_exposed(const FlightArguments& arguments, const sql::FlightOptions&
 
 Status run_flight(const FlightArguments& arguments) {
   sql::FlightOptions options = STROM_TRY(flight_options(arguments));
+  const process::CacheExpiry expiry(STROM_TRY(lake_cache_settings(options.sandbox.options)));
   STROM_TRY(load_listener_certificate(arguments, options));
   STROM_TRY(choose_login(arguments, options));
   // There is no state to save, and query processes end with their parent.

@@ -26,6 +26,19 @@ Result<model::Properties> load_lake_options(const LakeArguments& arguments) {
   return options;
 }
 
+Result<process::CacheSettings> lake_cache_settings(const model::Properties& options) {
+  std::vector<OptionSetting> settings;
+  for (const auto& [key, value] : options) {
+    if (key.starts_with("strom.lake.cache.")) settings.push_back({key, value, "--config or -D"});
+  }
+  const Options parsed = STROM_TRY(Options::from_settings(settings));
+  if (parsed.unknown_keys().empty()) return process::CacheSettings::of(parsed);
+  return make_error(ErrorCode::kInvalidConfig,
+                    "unknown option {}; valid keys: strom.lake.cache.dir, strom.lake.cache.size, "
+                    "strom.lake.cache.ttl",
+                    parsed.unknown_keys().front());
+}
+
 Result<model::Properties> parse_piped_options(const process::Message& document) {
   if (!document.is_object() || !document.contains("options") || !document["options"].is_object()) {
     return make_error(ErrorCode::kInvalidConfig, "expected a JSON object with \"options\" on standard input");

@@ -10,6 +10,7 @@
 #include "base/result.h"
 #include "model/properties.h"
 #include "model/table_info.h"
+#include "process/cache_directory.h"
 #include "process/envelope.h"
 
 namespace strom::app {
@@ -22,6 +23,8 @@ struct LakeArguments {
 void add_lake_options(CLI::App& command, LakeArguments& arguments);
 // The keys of the file, overridden by the settings.
 Result<model::Properties> load_lake_options(const LakeArguments& arguments);
+// The strom.lake.cache.* keys among them. kInvalidConfig names the key.
+Result<process::CacheSettings> lake_cache_settings(const model::Properties& options);
 // The member "options" of a JSON document that the server wrote to this process's standard input.
 Result<model::Properties> parse_piped_options(const process::Message& document);
 // The table that such a document describes. Throws nlohmann::json::exception if a member is missing.

@@ -8,6 +8,7 @@
 #include "async/resource_limits.h"
 #include "async/thread_worker.h"
 #include "base/logging.h"
+#include "query/lake_pool.h"
 #include "query_response.h"
 #include "query_source.h"
 #include "rpc/login_properties.h"
@@ -26,14 +27,21 @@ using sql::SandboxRequest;
       open_session({.servers = request.server, .login = {.resolved = rpc::take_login(options)}});
   if (!session.ok()) end_query(request, sql::query_failure(session.error()));
   QueryWarnings warnings;
+  // The parent process has checked the settings, and deletes expired files. A misspelled key turns the cache
+  // off rather than failing every query of a server.
+  auto cache = lake_cache_settings(options);
+  const size_t cores = async::read_resource_limits().cpu_cores;
+  const lake::ReadCacheOptions reads{.disk = cache.ok() ? *std::move(cache) : process::CacheSettings(),
+                                     .memory_bytes = request.scan_memory_bytes / 4,
+                                     .readers = cores};
   const query::Source source{
       .runtime = (*session)->runtime(),
       .connection = (*session)->connection(),
       .options = std::move(options),
-      .merge_bytes = std::min(size_t{64} << 20, static_cast<size_t>(request.scan_memory_bytes) / 2 /
-                                                    async::read_resource_limits().cpu_cores),
+      .merge_bytes = std::min(size_t{64} << 20, static_cast<size_t>(request.scan_memory_bytes) / 2 / cores),
       .warn = [&warnings](const std::string& text) { warnings.add(text); },
-      .delegated = true};
+      .delegated = true,
+      .lakes = std::make_shared<query::LakePool>(reads, (*session)->runtime().clock())};
   const auto engine = sql::SqlEngine::open(source, {.database = request.database,
                                                     .sandbox = true,
                                                     .memory_bytes = request.memory_limit_bytes,

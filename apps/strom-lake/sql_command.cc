@@ -4,6 +4,9 @@
 
 #include <unistd.h>
 
+#include "async/resource_limits.h"
+#include "process/cache_expiry.h"
+#include "query/lake_pool.h"
 #include "query_source.h"
 #include "shell/terminal_signals.h"
 #include "sql_shell.h"
@@ -12,6 +15,8 @@
 namespace strom::app {
 
 namespace {
+
+constexpr int64_t kPrefetchMemoryBytes = int64_t{128} << 20;
 
 struct SqlArguments {
   ServerArguments server;
@@ -31,6 +36,12 @@ Status run_sql(const SqlArguments& arguments, Session& session) {
   source.use_lake = !arguments.no_lake;
   source.merge_bytes =
       static_cast<size_t>(STROM_TRY(parse_size_option("--merge-memory", arguments.merge_memory)));
+  const process::CacheSettings cache = STROM_TRY(lake_cache_settings(source.options));
+  const process::CacheExpiry expiry(cache);
+  source.lakes = std::make_shared<query::LakePool>(
+      lake::ReadCacheOptions{cache, kPrefetchMemoryBytes, async::read_resource_limits().cpu_cores,
+                             source.warn},
+      source.runtime.clock());
   sql::SqlOptions options{.database = arguments.database, .write = arguments.write};
   if (arguments.memory)
     options.memory_bytes = STROM_TRY(parse_size_option("--memory-limit", *arguments.memory));

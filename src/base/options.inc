@@ -193,9 +193,9 @@ STROM_OPTION(kLakeWorkerTimeout, "strom.lake.worker-timeout", Duration, "15 s", 
 STROM_OPTION(kLakeExecutable, "strom.lake.executable", std::string, "", kServer, {},
              "Path of `strom-lake`. Defaults to the directory of `strom`, then PATH.")
 STROM_OPTION(kLakeCacheDir, "strom.lake.cache.dir", std::string, "", kServer, {},
-             "Directory in which SQL queries cache the files of a lake on S3. Defaults to "
-             "$STROM_LAKE_CACHE_DIR, then to strom/lake in the user's cache directory, or to a directory in "
-             "/tmp if that is not writable.")
+             "Directory below which SQL queries cache the files of a lake on S3. Defaults to "
+             "$STROM_LAKE_CACHE_DIR, then to the user's cache directory, or to the temporary directory if "
+             "that is not writable.")
 STROM_OPTION(kLakeCacheSize, "strom.lake.cache.size", MemorySize, "2gb", kServer, {},
              "Maximum disk space of the lake cache; 0 turns the cache off.")
 STROM_OPTION(kLakeCacheTtl, "strom.lake.cache.ttl", Duration, "1 d", kServer, at_least(1),

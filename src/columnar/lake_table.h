@@ -16,6 +16,7 @@
 #include "model/table_info.h"
 
 namespace strom::lake {
+class Store;
 class TableCopies;
 }  // namespace strom::lake
 
@@ -72,6 +73,7 @@ struct ColumnRange {
   format::Value max;
 };
 
+struct FileRead;
 struct PendingRemoval;
 struct RowRemoval;
 struct SplitFiles;
@@ -89,6 +91,8 @@ struct Split {
   std::shared_ptr<const SplitFiles> files = nullptr;  // the same rows; null if only open() can read them
   // Set if the splits of this bucket of a log table may be out of offset order. No row has a lower offset.
   std::optional<int64_t> unordered_from = std::nullopt;
+  // Lists what reading it fetches, in order (scan_prefetcher.h). It is set only for queries of a lake on S3.
+  std::function<std::vector<FileRead>()> reads = nullptr;
 };
 
 // Returns the server's name of the partition with these values.
@@ -207,6 +211,13 @@ class Catalog {
   virtual Status evolve_table(const model::TablePath& path, const lake::Evolution& evolution) = 0;
   // kTableNotExist. The catalog outlives the table.
   virtual Result<std::unique_ptr<LakeTable>> open_table(const model::TableInfo& table) = 0;
+  // Opens a table that is only read, through the store that `wrap` returns for the table's own. It may leave
+  // kTableNotExist to refresh(), which must come first, and plans from the metadata of the last refresh().
+  using StoreWrapper = std::function<lake::Store&(lake::Store&)>;
+  virtual Result<std::unique_ptr<LakeTable>> open_for_queries(const model::TableInfo& table,
+                                                              const StoreWrapper& /*wrap*/) {
+    return open_table(table);
+  }
 };
 
 }  // namespace strom::columnar

@@ -11,6 +11,7 @@
 #include <parquet/types.h>
 
 #include "columnar/arrow_status.h"
+#include "columnar/parquet_footer.h"
 #include "columnar/parquet_statistics.h"
 #include "columnar/store_file.h"
 
@@ -75,7 +76,8 @@ Result<std::optional<FileColumns>> file_columns(lake::Store& store, const PlainF
                                                 const arrow::FieldVector& wanted,
                                                 const std::set<size_t>& bounded) {
   try {
-    const auto footer = parquet::ReadMetaData(open_store_file(store, file.path, file.bytes));
+    const auto footer =
+        read_footer(store, file.path, file.bytes, open_store_file(store, file.path, file.bytes));
     return columns_in_footer(*footer, file, wanted, bounded);
   } catch (const std::exception& thrown) {
     return make_error(ErrorCode::kCorruptRecord, "cannot read {}: {}", file.path, thrown.what());

@@ -7,8 +7,10 @@
 #include <parquet/statistics.h>
 
 #include "columnar/arrow_status.h"
+#include "columnar/parquet_footer.h"
 #include "columnar/row_groups.h"
 #include "columnar/store_file.h"
+#include "lake/caching_store.h"
 
 namespace strom::columnar {
 
@@ -62,6 +64,10 @@ class ParquetCursor {
     auto file = open_store_file(store, path, bytes);
     schema_ = schema;
     deleted_ = selection.deleted;
+    if (store.caching() != nullptr) {
+      store.caching()->note_opened(path);
+      footer_ = read_footer(store, path, bytes, file);
+    }
     auto reader = STROM_TRY(open_reader(file, false, {}));
     if (footer_->num_rows() != selection.file_rows.value_or(footer_->num_rows())) {
       return make_error(ErrorCode::kCorruptRecord, "it does not have the {} rows that its manifest lists",
@@ -72,11 +78,15 @@ class ParquetCursor {
                                 selection.first_row, selection.end_row);
     for (const RowGroup& group : groups_) rows_left_ += group.rows;
     if (groups_.empty()) return {};
-    if (selection.coalesce_reads && bytes >= kMinCoalescedFileBytes) {
-      const auto ranges = coalesce_chunks(*footer_, groups_, stored_leaves(*reader, resolved), bytes);
+    if (bytes >= kMinCoalescedFileBytes) {
+      const std::vector<int> leaves = stored_leaves(*reader, resolved);
+      std::vector<CoalescedRange> ranges;
+      std::vector<lake::Extent> planned;
+      if (selection.coalesce_reads) ranges = coalesce_chunks(*footer_, groups_, leaves, bytes);
+      if (is_cached_file(store, path)) planned = planned_reads(*footer_, groups_, leaves, bytes);
       whole_chunks_ = !ranges.empty();
-      if (whole_chunks_) {
-        file = open_store_file(store, path, bytes, ranges);
+      if (whole_chunks_ || !planned.empty()) {
+        file = open_store_file(store, path, bytes, ranges, planned);
         reader = STROM_TRY(open_reader(file, false, {}));
       }
     }
@@ -269,12 +279,14 @@ class ParquetCursor {
 
 // Parquet reports some corruption by exceptions.
 template <class F, class R = std::invoke_result_t<F>>
-R reading(const std::string& path, F work) {
+R reading(lake::Store& store, const std::string& path, int64_t bytes, F work) {
   try {
     R result = work();
     if (result.ok()) return result;
+    forget_parquet_file(store, path, bytes);
     return in_context(result.error(), "cannot read {}", path);
   } catch (const std::exception& thrown) {
+    forget_parquet_file(store, path, bytes);
     return make_error(ErrorCode::kCorruptRecord, "cannot read {}: {}", path, thrown.what());
   }
 }
@@ -285,9 +297,11 @@ Result<BatchStream> read_parquet(lake::Store& store, const std::string& path, in
                                  const SchemaPtr& schema, const ColumnRules& rules,
                                  const ParquetSelection& selection) {
   auto cursor = std::make_unique<ParquetCursor>();
-  STROM_TRY(reading(path, [&] { return cursor->open(store, path, bytes, schema, rules, selection); }));
-  return BatchStream(
-      [cursor = std::move(cursor), path] { return reading(path, [&] { return cursor->next(); }); });
+  STROM_TRY(reading(store, path, bytes,
+                    [&] { return cursor->open(store, path, bytes, schema, rules, selection); }));
+  return BatchStream([cursor = std::move(cursor), &store, path, bytes] {
+    return reading(store, path, bytes, [&] { return cursor->next(); });
+  });
 }
 
 }  // namespace strom::columnar

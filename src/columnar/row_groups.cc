@@ -1,6 +1,7 @@
 #include "columnar/row_groups.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include <arrow/type.h>
@@ -20,6 +21,8 @@ constexpr int64_t kMaxPassedDictionaryBytes = 4096;
 // Transferring this many unwanted bytes costs less than another request.
 constexpr int64_t kMaxCoalescedGapBytes = int64_t{128} << 10;
 constexpr int64_t kMaxCoalescedGroupBytes = int64_t{16} << 20;
+constexpr int64_t kPlannedPieceBytes = int64_t{1} << 20;
+constexpr size_t kMaxPlannedPieces = 65'536;
 
 // Returns the chunks in file order, or none if one is outside the file.
 std::vector<CoalescedRange> chunk_ranges(const parquet::RowGroupMetaData& group,
@@ -126,6 +129,35 @@ std::vector<CoalescedRange> coalesce_chunks(const parquet::FileMetaData& footer,
     if (bytes == 0 || bytes > kMaxCoalescedGroupBytes) return {};
   }
   return ranges;
+}
+
+// A reader streams the chunks of a row group side by side, so each piece is ordered by its place in its
+// chunk.
+std::vector<lake::Extent> planned_reads(const parquet::FileMetaData& footer,
+                                        const std::vector<RowGroup>& groups, const std::vector<int>& leaves,
+                                        int64_t file_bytes) {
+  std::vector<lake::Extent> planned;
+  const auto add_side_by_side = [&planned](const std::vector<CoalescedRange>& ranges) {
+    std::multimap<double, lake::Extent> pieces;
+    for (const CoalescedRange& range : ranges) {
+      // The limit guards against a footer whose chunks overlap.
+      for (int64_t start = range.start;
+           start < range.end && planned.size() + pieces.size() < kMaxPlannedPieces;
+           start += kPlannedPieceBytes) {
+        pieces.emplace(
+            static_cast<double>(start - range.start) / static_cast<double>(range.end - range.start),
+            lake::Extent{start, std::min(start + kPlannedPieceBytes, range.end)});
+      }
+    }
+    for (const auto& [share, piece] : pieces) planned.push_back(piece);
+  };
+  const std::vector<CoalescedRange> joined = coalesce_chunks(footer, groups, leaves, file_bytes);
+  for (const CoalescedRange& range : joined) add_side_by_side({range});
+  if (!joined.empty()) return planned;
+  for (const RowGroup& group : groups) {
+    add_side_by_side(chunk_ranges(*footer.RowGroup(group.index), leaves, file_bytes));
+  }
+  return planned;
 }
 
 }  // namespace strom::columnar

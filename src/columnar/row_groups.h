@@ -38,4 +38,10 @@ std::vector<CoalescedRange> coalesce_chunks(const parquet::FileMetaData& footer,
                                             const std::vector<RowGroup>& groups,
                                             const std::vector<int>& leaves, int64_t file_bytes);
 
+// Returns the extents that hold these leaves, in pieces of one request, and about in the order in which a
+// reader needs them.
+std::vector<lake::Extent> planned_reads(const parquet::FileMetaData& footer,
+                                        const std::vector<RowGroup>& groups, const std::vector<int>& leaves,
+                                        int64_t file_bytes);
+
 }  // namespace strom::columnar

@@ -6,18 +6,28 @@
 #include <arrow/buffer.h>
 #include <arrow/io/interfaces.h>
 
+#include "lake/caching_store.h"
+
 namespace strom::columnar {
 
 namespace {
 
-// The least that one request fetches: the whole of a small file, or the neighbours of a small column.
-constexpr int64_t kReadAheadBytes = int64_t{256} << 10;
-
 class StoreFile final : public arrow::io::RandomAccessFile {
  public:
-  StoreFile(lake::Store& store, std::string path, int64_t size, const std::vector<CoalescedRange>& ranges)
+  StoreFile(lake::Store& store, std::string path, int64_t size, const std::vector<CoalescedRange>& ranges,
+            const std::vector<lake::Extent>& planned)
       : store_(store), path_(std::move(path)), size_(size) {
     for (const CoalescedRange& range : ranges) coalesced_[range.end] = {range};
+    if (planned.empty()) return;
+    std::vector<int64_t> sizes;
+    for (const lake::Extent& extent : planned) {
+      planned_[extent.end] = sizes.size();
+      sizes.push_back(extent.end - extent.start);
+    }
+    prefetcher_.emplace(store, std::move(sizes), [this, planned](size_t index) {
+      store_.caching()->prefetch_blocks(path_, size_, planned[index]);
+    });
+    prefetcher_->advance(0);
   }
 
   // NOLINTBEGIN(readability-identifier-naming)
@@ -27,7 +37,7 @@ class StoreFile final : public arrow::io::RandomAccessFile {
     count = std::min(count, size_ - position);
     ARROW_ASSIGN_OR_RAISE(auto slice, read_coalesced(position, count));
     if (slice != nullptr) return slice;
-    if (count >= kReadAheadBytes) return fetch(position, count);
+    if (count >= kReadAheadBytes || prefetcher_) return fetch(position, count);
     const std::scoped_lock lock(mutex_);
     if (window_ == nullptr || position < window_start_ ||
         position + count > window_start_ + window_->size()) {
@@ -86,11 +96,23 @@ class StoreFile final : public arrow::io::RandomAccessFile {
   }
 
   arrow::Result<std::shared_ptr<arrow::Buffer>> fetch(int64_t position, int64_t count) {
-    auto bytes = store_.read_range(path_, static_cast<uint64_t>(position), static_cast<uint64_t>(count));
+    prefetch_from(position);
+    auto bytes =
+        is_cached_file(store_, path_)
+            ? store_.caching()->read_blocks(path_, size_, {position, position + count})
+            : store_.read_range(path_, static_cast<uint64_t>(position), static_cast<uint64_t>(count));
     if (!bytes.ok()) return arrow::Status::IOError(bytes.error().message);
     if (std::ssize(*bytes) != count)
       return arrow::Status::IOError("the file is shorter than ", size_, " bytes");
+    prefetch_from(position + count - 1);
     return arrow::Buffer::FromVector(*std::move(bytes));
+  }
+
+  void prefetch_from(int64_t position) {
+    const auto found = planned_.upper_bound(position);
+    if (found == planned_.end()) return;
+    const std::scoped_lock lock(prefetcher_mutex_);
+    prefetcher_->advance(found->second);
   }
 
   lake::Store& store_;
@@ -101,14 +123,22 @@ class StoreFile final : public arrow::io::RandomAccessFile {
   std::shared_ptr<arrow::Buffer> window_;
   int64_t window_start_ = 0;
   std::map<int64_t, HeldRange> coalesced_;  // by end
+  std::map<int64_t, size_t> planned_;       // the index of each planned extent, by its end
+  std::mutex prefetcher_mutex_;
+  std::optional<lake::Prefetcher> prefetcher_;
 };
 
 }  // namespace
 
+bool is_cached_file(lake::Store& store, const std::string& path) {
+  return store.caching() != nullptr && lake::CachingStore::is_remote(path);
+}
+
 std::shared_ptr<arrow::io::RandomAccessFile> open_store_file(lake::Store& store, std::string path,
                                                              int64_t bytes,
-                                                             const std::vector<CoalescedRange>& ranges) {
-  return std::make_shared<StoreFile>(store, std::move(path), bytes, ranges);
+                                                             const std::vector<CoalescedRange>& ranges,
+                                                             const std::vector<lake::Extent>& planned) {
+  return std::make_shared<StoreFile>(store, std::move(path), bytes, ranges, planned);
 }
 
 }  // namespace strom::columnar

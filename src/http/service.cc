@@ -2,6 +2,7 @@
 
 #include "async/asio_loop.h"
 #include "async/run_blocking.h"
+#include "async/scope.h"
 #include "auth/loopback.h"
 #include "base/logging.h"
 #include "http/api/routes.h"
@@ -12,6 +13,7 @@
 #include "http/probes.h"
 #include "http/schemas/routes.h"
 #include "http/server.h"
+#include "process/cache_directory.h"
 #include "process/executable.h"
 
 namespace strom::http {
@@ -97,11 +99,26 @@ void log_listener(const Host& host, const async::Address& address, bool encrypte
   }
 }
 
+// Query processes live for one statement, so the server deletes what they have cached once it expires.
+async::Task<void> expire_lake_cache(const Host& host, async::TaskScope& scope) {
+  process::CacheDirectory cache(process::CacheSettings::of(host.options), host.runtime.clock());
+  const auto expire = [&cache] {
+    cache.expire();
+    return true;
+  };
+  while (!scope.stopping()) {
+    co_await async::run_on(host.runtime.pool(), scope.loop(), expire);
+    co_await async::sleep_for(scope.loop(), cache.settings().expiry_interval(), &scope.stop_source());
+  }
+}
+
 // The sockets are destroyed on their loop.
-async::Task<void> shut_down(std::unique_ptr<Server>& server, catalog::Warehouse& warehouse) {
+async::Task<void> shut_down(std::unique_ptr<Server>& server, catalog::Warehouse& warehouse,
+                            async::TaskScope& background) {
   warehouse.shutdown();
   co_await server->stop();
   server.reset();
+  co_await background.stop();
 }
 
 }  // namespace
@@ -121,6 +138,7 @@ struct Service::State {
   const Host host;
   SystemClock clock;
   async::AsioLoop loop{clock, "strom-http"};
+  async::TaskScope background{loop};
   Gate gate;
   catalog::Warehouse warehouse{host.runtime, loop};
   std::optional<async::Address> catalog_address;
@@ -155,6 +173,7 @@ Result<std::unique_ptr<Service>> Service::open(Host host) {
     state->catalog_address = async::Address{address->host, (*listener)->local().port};
   }
   log_listener(state->host, (*listener)->local(), tls != nullptr);
+  state->loop.post([&own = *state] { own.background.spawn(expire_lake_cache(own.host, own.background)); });
   state->serve(std::move(*listener), tls);
   return std::unique_ptr<Service>(new Service(std::move(state)));
 }
@@ -178,7 +197,8 @@ Service::Service(std::unique_ptr<State> state) : state_(std::move(state)) {}
 std::optional<async::Address> Service::catalog_address() const { return state_->catalog_address; }
 
 Service::~Service() {
-  async::run_blocking(state_->loop, [this] { return shut_down(state_->server, state_->warehouse); });
+  async::run_blocking(state_->loop,
+                      [this] { return shut_down(state_->server, state_->warehouse, state_->background); });
 }
 
 }  // namespace strom::http

@@ -107,6 +107,12 @@ class IcebergCatalog final : public columnar::Catalog {
     return open_lake_table(*metastore_, store_of(model::lake_path(table.path, table.properties)), table);
   }
 
+  Result<std::unique_ptr<columnar::LakeTable>> open_for_queries(const model::TableInfo& table,
+                                                                const StoreWrapper& wrap) override {
+    return open_query_table(*metastore_, wrap(store_of(model::lake_path(table.path, table.properties))),
+                            table);
+  }
+
  private:
   lake::Store& store_of(const model::TablePath& path) {
     lake::Store* own = metastore_->store_of(path);

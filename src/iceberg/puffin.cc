@@ -57,18 +57,22 @@ Result<FilePtr> write_encoded_vector(lake::Store& store, const std::string& path
   return std::make_shared<const ContentFile>(std::move(vector));
 }
 
+lake::Blob deletion_vector_blob(const ContentFile& vector) {
+  return {vector.path, vector.deletion_vector->bytes, vector.deletion_vector->offset};
+}
+
 Result<DeletedRows> read_deletion_vector(lake::Store& store, const ContentFile& vector,
                                          const ContentFile& data_file) {
   const BlobExtent extent = *vector.deletion_vector;
   const auto corrupt = [&](std::string_view reason) {
+    lake::forget_blob(store, deletion_vector_blob(vector));
     return make_error(ErrorCode::kCorruptRecord, "cannot read the deletion vector at byte {} of {}: {}",
                       extent.offset, vector.path, reason);
   };
   if (extent.bytes > lake::kMaxDeletionVectorBytes)
     return corrupt(
         fmt::format("it has {} bytes; the limit is {}", extent.bytes, lake::kMaxDeletionVectorBytes));
-  const Buffer blob = STROM_TRY(store.read_range(vector.path, static_cast<uint64_t>(extent.offset),
-                                                 static_cast<uint64_t>(extent.bytes)));
+  const Buffer blob = *STROM_TRY(lake::read_blob(store, deletion_vector_blob(vector)));
   auto decoded = lake::decode_deletion_vector(blob, data_file.rows);
   if (!decoded.ok()) return corrupt(decoded.error().message);
   if (decoded->width != lake::VectorWidth::k64 || decoded->bytes != extent.bytes ||

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "iceberg/manifest.h"
+#include "lake/immutable_reads.h"
 #include "lake/store.h"
 
 namespace strom::iceberg {
@@ -21,5 +22,6 @@ Result<FilePtr> write_encoded_vector(lake::Store& store, const std::string& path
 // Returns kCorruptRecord, naming the file, unless the blob is intact and matches both entries.
 Result<DeletedRows> read_deletion_vector(lake::Store& store, const ContentFile& vector,
                                          const ContentFile& data_file);
+lake::Blob deletion_vector_blob(const ContentFile& vector);
 
 }  // namespace strom::iceberg

@@ -8,12 +8,16 @@
 #include <arrow/type.h>
 
 #include "columnar/column_view.h"
+#include "columnar/scan_prefetcher.h"
 #include "columnar/split_files.h"
+#include "columnar/store_file.h"
 #include "iceberg/evolution.h"
 #include "iceberg/expiry.h"
 #include "iceberg/file_reader.h"
 #include "iceberg/layout_options.h"
 #include "iceberg/pruning.h"
+#include "iceberg/puffin.h"
+#include "lake/deletion_vector.h"
 #include "lake/missing_file.h"
 
 namespace strom::iceberg {
@@ -80,6 +84,25 @@ std::shared_ptr<const columnar::SplitFiles> files_of_split(lake::Store& store,
       columnar::SplitFiles{.store = &store, .files = {std::move(plain)}, .lake_field = lake_field});
 }
 
+std::vector<columnar::FileRead> reads_of_split(const BucketFiles& bucket, const ContentFile& file) {
+  using ReadKind = columnar::FileRead::Kind;
+  // Each split of a bucket lists its shared deletes, so their number is limited.
+  constexpr size_t kMaxSharedDeletes = 16;
+  std::vector<columnar::FileRead> reads;
+  if (const FilePtr vector = bucket.deletion_vector(file)) {
+    if (vector->deletion_vector->bytes <= lake::kMaxDeletionVectorBytes)
+      reads.push_back({ReadKind::kBlob, deletion_vector_blob(*vector)});
+  } else {
+    for (auto [entry, end] = bucket.position_deletes.equal_range(file.path); entry != end; ++entry)
+      reads.push_back({ReadKind::kAllColumns, {entry->second->path, entry->second->bytes}});
+  }
+  for (size_t i = 0; i < std::min(bucket.shared_deletes.size(), kMaxSharedDeletes); ++i)
+    reads.push_back(
+        {ReadKind::kAllColumns, {bucket.shared_deletes[i]->path, bucket.shared_deletes[i]->bytes}});
+  reads.push_back({ReadKind::kWantedColumns, {file.path, file.bytes}});
+  return reads;
+}
+
 Result<columnar::BatchStream> open_split(ScanSource& source, const BucketFiles& bucket,
                                          const ContentFile& file, const columnar::SchemaPtr& schema) {
   arrow::FieldVector fields = schema->fields();
@@ -132,10 +155,16 @@ class SpecPlanner {
 
   Result<std::vector<columnar::Split>> plan(const Snapshot& snapshot) {
     std::map<int32_t, std::vector<ManifestFile>> by_spec;
-    for (ManifestFile& manifest : STROM_TRY(handle_.manifests(&snapshot))) {
-      if (manifest.live_files() == 0 || !pruner_of(manifest.spec_id).may_match(manifest)) continue;
-      STROM_TRY(inspect(manifest));
-      by_spec[manifest.spec_id].push_back(std::move(manifest));
+    std::vector<ManifestFile> wanted = STROM_TRY(handle_.manifests(&snapshot));
+    std::erase_if(wanted, [this](const ManifestFile& manifest) {
+      return manifest.live_files() == 0 || !pruner_of(manifest.spec_id).may_match(manifest);
+    });
+    lake::Prefetcher prefetcher = handle_.prefetcher(wanted);
+    prefetcher.advance(0);
+    for (size_t i = 0; i < wanted.size(); ++i) {
+      if (wanted[i].has_deletes) prefetcher.advance(i);
+      STROM_TRY(inspect(wanted[i]));
+      by_spec[wanted[i].spec_id].push_back(wanted[i]);
     }
     for (const auto& [id, manifests] : by_spec) STROM_TRY(add_spec(id, manifests));
     return std::move(splits_);
@@ -200,6 +229,8 @@ class SpecPlanner {
           return open_split(*source, bucket, *file, schema);
         };
         split.files = files_of_split(handle_.store(), source, bucket, file);
+        if (columnar::is_cached_file(handle_.store(), file->path))
+          split.reads = [source, &bucket, file] { return reads_of_split(bucket, *file); };
         splits_.push_back(std::move(split));
       }
     }
@@ -265,8 +296,9 @@ std::vector<Range> to_ranges(const Layout& layout, const std::vector<columnar::C
 
 Result<std::vector<columnar::Split>> plan_scan(TableHandle& handle, const model::TableInfo& info,
                                                int64_t snapshot,
-                                               const std::vector<columnar::ColumnRange>& ranges) {
-  const MetadataPtr metadata = STROM_TRY(handle.reload());
+                                               const std::vector<columnar::ColumnRange>& ranges,
+                                               MetadataPtr metadata) {
+  if (metadata == nullptr) metadata = STROM_TRY(handle.reload());
   if (metadata->snapshot(snapshot) == nullptr) return snapshot_not_found(handle, snapshot);
   const model::TableDescriptor table = info.descriptor();
   const auto view = STROM_TRY(columnar::ColumnView::make(info, lake_columns(*metadata)));

@@ -12,9 +12,11 @@ namespace strom::iceberg {
 // Those of the ranges that the table's statistics can answer.
 std::vector<Range> to_ranges(const Layout& layout, const std::vector<columnar::ColumnRange>& ranges);
 
+// Without `metadata`, it loads the current one.
 Result<std::vector<columnar::Split>> plan_scan(TableHandle& handle, const model::TableInfo& table,
                                                int64_t snapshot,
-                                               const std::vector<columnar::ColumnRange>& ranges);
+                                               const std::vector<columnar::ColumnRange>& ranges,
+                                               MetadataPtr metadata = nullptr);
 // As columnar::LakeTable::plan_verified.
 Result<std::vector<columnar::Split>> plan_verified_scan(TableHandle& handle, const model::TableInfo& table,
                                                         const Snapshot& snapshot);

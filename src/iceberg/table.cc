@@ -17,8 +17,9 @@ constexpr int64_t kMaxPlausibleRows = int64_t{1} << 62;
 
 class IcebergTable final : public columnar::LakeTable {
  public:
-  IcebergTable(Metastore& metastore, lake::Store& store, const model::TableInfo& table)
-      : state_(std::make_shared<TableState>(TableState{
+  IcebergTable(Metastore& metastore, lake::Store& store, const model::TableInfo& table, bool for_queries)
+      : for_queries_(for_queries),
+        state_(std::make_shared<TableState>(TableState{
             TableHandle(metastore, store, model::lake_path(table.path, table.properties)), nullptr})),
         info_(table),
         table_(table.descriptor()) {}
@@ -61,7 +62,7 @@ class IcebergTable final : public columnar::LakeTable {
   }
 
   Result<std::optional<lake::TieringSnapshot>> tiering_snapshot(int64_t id) override {
-    const MetadataPtr metadata = STROM_TRY(state_->handle.poll());
+    const MetadataPtr metadata = for_queries_ ? state_->base : STROM_TRY(state_->handle.poll());
     const Snapshot* snapshot = metadata->snapshot(id);
     return snapshot != nullptr && snapshot->is_tiering() ? std::optional(snapshot->tiering()) : std::nullopt;
   }
@@ -145,7 +146,7 @@ class IcebergTable final : public columnar::LakeTable {
 
   Result<std::vector<columnar::Split>> plan(int64_t snapshot,
                                             const std::vector<columnar::ColumnRange>& ranges) override {
-    return plan_scan(state_->handle, info_, snapshot, ranges);
+    return plan_scan(state_->handle, info_, snapshot, ranges, for_queries_ ? state_->base : nullptr);
   }
 
   Result<std::vector<columnar::Split>> plan_verified(int64_t snapshot) override {
@@ -196,6 +197,7 @@ class IcebergTable final : public columnar::LakeTable {
     return transaction;
   }
 
+  const bool for_queries_;
   std::shared_ptr<TableState> state_;
   model::TableInfo info_;
   model::TableDescriptor table_;
@@ -208,9 +210,15 @@ class IcebergTable final : public columnar::LakeTable {
 
 Result<std::unique_ptr<columnar::LakeTable>> open_lake_table(Metastore& metastore, lake::Store& store,
                                                              const model::TableInfo& table) {
-  std::unique_ptr<columnar::LakeTable> opened = std::make_unique<IcebergTable>(metastore, store, table);
+  std::unique_ptr<columnar::LakeTable> opened =
+      std::make_unique<IcebergTable>(metastore, store, table, /*for_queries=*/false);
   STROM_TRY(opened->refresh());
   return opened;
+}
+
+std::unique_ptr<columnar::LakeTable> open_query_table(Metastore& metastore, lake::Store& store,
+                                                      const model::TableInfo& table) {
+  return std::make_unique<IcebergTable>(metastore, store, table, /*for_queries=*/true);
 }
 
 }  // namespace strom::iceberg

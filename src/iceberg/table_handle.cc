@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "iceberg/files.h"
-
 namespace strom::iceberg {
 namespace {
 
@@ -18,10 +16,19 @@ size_t estimated_bytes(const std::vector<FilePtr>& files) {
   return bytes;
 }
 
-template <class T>
-Result<T> naming_file(Result<T> result, const std::string& path) {
+template <class F, class R = std::invoke_result_t<F, const Buffer&>>
+R parse_manifest_file(lake::Store& store, const lake::Blob& file, F parse) {
+  const std::optional<Buffer> content = STROM_TRY(lake::read_blob(store, file));
+  if (!content) return make_error(ErrorCode::kStorage, "file {} not found", file.path);
+  R result = parse(*content);
   if (result.ok()) return result;
-  return in_context(result.error(), "{}", path);
+  lake::forget_blob(store, file);
+  return in_context(result.error(), "{}", file.path);
+}
+
+// The files of a manifest from before an upgrade inherit row IDs only in later snapshots.
+std::string manifest_key(const ManifestFile& manifest) {
+  return fmt::format("{}#{}", manifest.path, manifest.first_row_id.value_or(-1));
 }
 
 Status check_single_vector(const BucketFiles& bucket, const ContentFile& added) {
@@ -100,20 +107,30 @@ Result<MetadataPtr> TableHandle::update(const std::function<Result<Updates>(cons
 
 Result<std::vector<ManifestFile>> TableHandle::manifests(const Snapshot* snapshot) {
   if (snapshot == nullptr) return std::vector<ManifestFile>();
-  const Buffer content = STROM_TRY(read_existing(store_, snapshot->manifest_list));
-  return naming_file(read_manifest_list(content), snapshot->manifest_list);
+  return parse_manifest_file(store_, {snapshot->manifest_list},
+                             [](const Buffer& content) { return read_manifest_list(content); });
+}
+
+lake::Prefetcher TableHandle::prefetcher(const std::vector<ManifestFile>& manifests) {
+  std::vector<int64_t> sizes;
+  sizes.reserve(manifests.size());
+  for (const ManifestFile& manifest : manifests) sizes.push_back(manifest.bytes);
+  return {store_, std::move(sizes), [this, &manifests](size_t index) {
+            const ManifestFile& manifest = manifests[index];
+            if (manifest.live_files() > 0 && !cached_.contains(manifest_key(manifest)))
+              lake::prefetch_blob(store_, {manifest.path, manifest.bytes});
+          }};
 }
 
 Result<TableHandle::Files> TableHandle::live_files(const ManifestFile& manifest) {
-  // The files of a manifest from before an upgrade inherit row IDs only in later snapshots.
-  const std::string key = fmt::format("{}#{}", manifest.path, manifest.first_row_id.value_or(-1));
+  const std::string key = manifest_key(manifest);
   if (const auto found = cached_.find(key); found != cached_.end()) {
     cache_.splice(cache_.begin(), cache_, found->second);
     return cache_.front().files;
   }
-  const Buffer content = STROM_TRY(read_existing(store_, manifest.path));
+  const auto parse = [&manifest](const Buffer& content) { return read_manifest(content, manifest); };
   auto files = std::make_shared<const std::vector<FilePtr>>(
-      STROM_TRY(naming_file(read_manifest(content, manifest), manifest.path)));
+      STROM_TRY(parse_manifest_file(store_, {manifest.path, manifest.bytes}, parse)));
   cache_.push_front({key, files, estimated_bytes(*files)});
   cached_.emplace(cache_.front().key, cache_.begin());
   cached_bytes_ += cache_.front().bytes;
@@ -127,8 +144,11 @@ Result<TableHandle::Files> TableHandle::live_files(const ManifestFile& manifest)
 
 Result<Buckets> TableHandle::buckets(const std::vector<ManifestFile>& manifests, const Layout& layout) {
   Buckets buckets;
-  for (const ManifestFile& manifest : manifests) {
+  lake::Prefetcher ahead = prefetcher(manifests);
+  for (size_t i = 0; i < manifests.size(); ++i) {
+    const ManifestFile& manifest = manifests[i];
     if (manifest.live_files() == 0) continue;
+    ahead.advance(i);
     const Files files = STROM_TRY(live_files(manifest));
     for (const FilePtr& file : *files) {
       if (manifest.spec_id != layout.spec_id || file->partition.size() != layout.spec.size()) {

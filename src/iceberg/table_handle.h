@@ -11,6 +11,7 @@
 
 #include "iceberg/manifest.h"
 #include "iceberg/metastore.h"
+#include "lake/immutable_reads.h"
 
 namespace strom::iceberg {
 
@@ -58,6 +59,8 @@ class TableHandle {
   // Errors name the file. No snapshot has no manifests.
   Result<std::vector<ManifestFile>> manifests(const Snapshot* snapshot);
   Result<Files> live_files(const ManifestFile& manifest);
+  // Fetches ahead for a caller that reads these manifests in order. They outlive the result.
+  lake::Prefetcher prefetcher(const std::vector<ManifestFile>& manifests);
   // kInvalidTable if a live file has another partition spec.
   Result<Buckets> buckets(const std::vector<ManifestFile>& manifests, const Layout& layout);
 

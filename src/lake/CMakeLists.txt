@@ -1,1 +1,1 @@
-strom_module(lake PCH client DEPS base codec async json webclient model format fs client)
+strom_module(lake PCH client DEPS base codec async process json webclient model format fs client)

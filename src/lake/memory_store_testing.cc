@@ -67,7 +67,8 @@ Result<std::vector<fs::FileEntry>> MemoryStore::list(const std::string& director
     const size_t slash = at->first.find('/', prefix.size());
     const std::string name = at->first.substr(prefix.size(), slash - prefix.size());
     found[name] = slash == std::string::npos
-                      ? fs::FileEntry{name, at->second.content.size(), false, at->second.modified_ms}
+                      ? fs::FileEntry{name, at->second.content.size(), false, at->second.modified_ms,
+                                      std::hash<std::string_view>()(as_text(at->second.content))}
                       : fs::FileEntry{.name = name, .is_directory = true};
   }
   std::vector<fs::FileEntry> entries;

@@ -14,6 +14,8 @@
 
 namespace strom::lake {
 
+class CachingStore;
+
 class Store {
  public:
   virtual ~Store() = default;
@@ -40,6 +42,9 @@ class Store {
   }
   // Removes the directories without files at and below `directory`. An object store has none.
   virtual Status remove_empty_directories(const std::string& /*directory*/) { return {}; }
+
+  // Null unless this is the view that queries have (caching_store.h).
+  virtual CachingStore* caching() { return nullptr; }
 
   // Milliseconds since the epoch.
   virtual int64_t now_ms() = 0;

@@ -1,1 +1,1 @@
-strom_module(paimon PCH lake DEPS base avro model format fs lake columnar)
+strom_module(paimon PCH lake DEPS base async avro model format fs lake columnar)

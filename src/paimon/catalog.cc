@@ -131,6 +131,14 @@ class FileCatalog final : public columnar::Catalog {
         std::make_unique<Table>(std::move(directory), std::move(schema), table));
   }
 
+  Result<std::unique_ptr<columnar::LakeTable>> open_for_queries(const model::TableInfo& table,
+                                                                const StoreWrapper& wrap) override {
+    auto directory = std::make_shared<TableDirectory>(
+        wrap(store_), root_of(model::lake_path(table.path, table.properties)));
+    return std::unique_ptr<columnar::LakeTable>(
+        std::make_unique<Table>(std::move(directory), nullptr, table));
+  }
+
  private:
   std::string root_of(const model::TablePath& path) const {
     return fmt::format("{}/{}.db/{}", warehouse_, path.database, path.table);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "columnar/column_view.h"
+#include "columnar/store_file.h"
 #include "format/bucketing.h"
 #include "lake/missing_file.h"
 #include "paimon/evolution.h"
@@ -157,6 +158,8 @@ class ScanPlanner {
       if (!run.empty()) split.bucket_count = std::max(run.front()->total_buckets, 0);
     }
     split.files = reader_->files_of(runs);
+    if (columnar::is_cached_file(directory_->store(), directory_->root()))
+      split.reads = [reader = reader_, runs] { return reader->reads_of(runs); };
     split.open = [reader = reader_, runs = std::move(runs)](const columnar::SchemaPtr& wanted) {
       return reader->current_rows(runs, wanted);
     };
@@ -196,8 +199,9 @@ Result<DataFiles> files_within(const std::shared_ptr<TableDirectory>& directory,
 
 Result<std::vector<columnar::Split>> plan_scan(const std::shared_ptr<TableDirectory>& directory,
                                                const model::TableInfo& table, const Snapshot& snapshot,
-                                               const std::vector<ColumnRange>& ranges) {
-  const TableSchemaPtr schema = STROM_TRY(directory->latest_schema());
+                                               const std::vector<ColumnRange>& ranges,
+                                               TableSchemaPtr schema) {
+  if (schema == nullptr) schema = STROM_TRY(directory->latest_schema());
   STROM_TRY(check_readable(*schema));
   Manifests manifests = STROM_TRY(directory->manifests(snapshot));
   const lake::LakeColumns columns = STROM_TRY(load_lake_columns(*directory, *schema, table));
@@ -208,6 +212,7 @@ Result<std::vector<columnar::Split>> plan_scan(const std::shared_ptr<TableDirect
   const IndexManifestPtr index = STROM_TRY(directory->index_manifest(snapshot));
   const auto live =
       STROM_TRY(with_vectors(*directory, *schema, *index, STROM_TRY(directory->live_files(manifests))));
+  directory->prefetch_schemas(*live);
   const bool resolved = has_key_vectors(*schema) && STROM_TRY(is_resolved(*directory, snapshot));
   for (const auto& [bucket, files] : *live) STROM_TRY(planner.add_bucket(bucket, files, resolved));
   return view.adapt(planner.take_splits());

@@ -108,4 +108,33 @@ std::shared_ptr<const columnar::SplitFiles> SplitReader::files_of(const Section&
   return split;
 }
 
+// The newer records of a split are read first, and need the columns of a merge. So do the other files if the
+// newer ones are no small part.
+std::vector<columnar::FileRead> SplitReader::reads_of(const Section& runs) const {
+  const Result<Layers> layers =
+      layout_->keys.empty() ? Layers{.base = runs[0]} : section_layers(*layout_->schema, runs);
+  std::vector<columnar::FileRead> reads;
+  if (!layers) return reads;
+  std::vector<std::string> for_merge = layout_->keys;
+  for_merge.insert(for_merge.end(), {kSequenceColumn, kKindColumn});
+  const auto add = [&](const DataFile& file, bool merged) {
+    Result<std::string> path = directory_->data_path(*layout_->schema, file);
+    if (!path || file.is_external()) return;
+    if (file.vector != nullptr && !file.vector->index_path.empty())
+      reads.push_back({columnar::FileRead::Kind::kBlob, stored_vector_blob(*file.vector)});
+    reads.push_back({.file = {*std::move(path), file.bytes}});
+    if (merged) reads.back().extra_columns = for_merge;
+  };
+  int64_t excess_rows = 0;
+  for (const SortedRun& run : layers->newer) {
+    for (const DataFilePtr& file : run) {
+      add(*file, true);
+      excess_rows += file->rows;
+    }
+  }
+  for (const DataFilePtr& file : layers->base) excess_rows -= file->rows;
+  for (const DataFilePtr& file : layers->base) add(*file, excess_rows > 0);
+  return reads;
+}
+
 }  // namespace strom::paimon

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 
+#include "columnar/scan_prefetcher.h"
 #include "columnar/split_files.h"
 #include "paimon/data_reader.h"
 
@@ -20,6 +21,8 @@ class SplitReader : public std::enable_shared_from_this<SplitReader> {
   Result<columnar::BatchStream> current_rows(const Section& runs, const columnar::SchemaPtr& wanted) const;
   // Null if all files need a merge, or if one is unreadable, which current_rows() then reports.
   std::shared_ptr<const columnar::SplitFiles> files_of(const Section& runs);
+  // As Split::reads.
+  std::vector<columnar::FileRead> reads_of(const Section& runs) const;
 
  private:
   // Null if the table has no such column.

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "async/thread_worker.h"
 #include "base/strings.h"
+#include "lake/caching_store.h"
 #include "paimon/compaction.h"
 #include "paimon/evolution.h"
 #include "paimon/expiry.h"
@@ -32,11 +34,27 @@ Status check_vectors_apply(const TableVersion& version) {
 
 }  // namespace
 
+// A query of a remote lake makes both listings at once, and repeats the second only if it came too early.
+Result<TableSchemaPtr> Table::refresh_head() {
+  if (!for_queries_ || !lake::CachingStore::is_remote(directory_->root())) {
+    STROM_TRY(head_.refresh(*directory_));
+    return directory_->latest_schema();
+  }
+  Result<TableSchemaPtr> schema = TableSchemaPtr();
+  Status refreshed;
+  {
+    async::ThreadWorker beside(1, "schema");
+    beside.submit([&] { schema = directory_->latest_schema(); });
+    refreshed = head_.refresh(*directory_);
+  }
+  if (!schema) return schema;
+  STROM_TRY(refreshed);
+  return head_.latest && head_.latest->schema_id > (*schema)->id ? directory_->latest_schema() : schema;
+}
+
 Result<std::optional<lake::TieringSnapshot>> Table::refresh() {
   pin_.on_refresh();
-  STROM_TRY(head_.refresh(*directory_));
-  // Second, so that no file of the snapshot has a later schema.
-  const TableSchemaPtr previous = std::exchange(schema_, STROM_TRY(directory_->latest_schema()));
+  const TableSchemaPtr previous = std::exchange(schema_, STROM_TRY(refresh_head()));
   if (head_.latest || schema_ != previous) has_tags_.reset();
   if (!head_.latest && !has_tags_) has_tags_ = !STROM_TRY(tag_and_branch_paths(*directory_)).empty();
   if (auto state = std::pair(schema_, head_.tiering); state != tiered_fields_as_of_) {
@@ -170,6 +188,7 @@ Status Table::remove_orphans(int64_t older_than_ms) {
 }
 
 Result<Snapshot> Table::snapshot_to_plan(int64_t snapshot) const {
+  if (for_queries_ && head_.latest && head_.latest->id == snapshot) return *head_.latest;
   std::optional<Snapshot> found = STROM_TRY(directory_->snapshot(snapshot));
   // The caller means the snapshot that refresh() returned, not one that has taken its ID since.
   if (!found || (head_.tiering && head_.tiering->id == snapshot && found->tiering() != head_.tiering)) {
@@ -182,7 +201,8 @@ Result<Snapshot> Table::snapshot_to_plan(int64_t snapshot) const {
 
 Result<std::vector<columnar::Split>> Table::plan(int64_t snapshot,
                                                  const std::vector<columnar::ColumnRange>& ranges) {
-  return plan_scan(directory_, table_, STROM_TRY(snapshot_to_plan(snapshot)), ranges);
+  return plan_scan(directory_, table_, STROM_TRY(snapshot_to_plan(snapshot)), ranges,
+                   for_queries_ ? schema_ : nullptr);
 }
 
 Result<std::vector<columnar::Split>> Table::plan_verified(int64_t snapshot) {

@@ -9,8 +9,10 @@ namespace strom::paimon {
 
 class Table final : public columnar::LakeTable {
  public:
+  // Without a schema, it is a table of columnar::Catalog::open_for_queries().
   Table(std::shared_ptr<TableDirectory> directory, TableSchemaPtr schema, model::TableInfo table)
-      : directory_(std::move(directory)),
+      : for_queries_(schema == nullptr),
+        directory_(std::move(directory)),
         schema_(std::move(schema)),
         table_(std::move(table)),
         descriptor_(table_.descriptor()) {}
@@ -48,6 +50,10 @@ class Table final : public columnar::LakeTable {
 
   Result<TableVersion> writable_version();
 
+  // Refreshes the head, and returns a schema that is no older than any file of its snapshot.
+  Result<TableSchemaPtr> refresh_head();
+
+  const bool for_queries_;
   std::shared_ptr<TableDirectory> directory_;
   TableSchemaPtr schema_;
   model::TableInfo table_;

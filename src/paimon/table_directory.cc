@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/parse_integer.h"
+#include "lake/caching_store.h"
 #include "paimon/partition_path.h"
 #include "paimon/table_options.h"
 
@@ -42,6 +43,17 @@ Result<T> read_required(lake::Store& store, const std::string& path, Result<T> (
   std::optional<T> parsed = STROM_TRY(read_if_present(store, path, parse));
   if (!parsed) return make_error(missing, "Paimon file {} not found", path);
   return *std::move(parsed);
+}
+
+// Manifests and their lists have unique names, unlike snapshots and schemas.
+template <class T>
+Result<T> read_manifest_file(lake::Store& store, const lake::Blob& file, Result<T> (*parse)(ByteView)) {
+  const std::optional<Buffer> bytes = STROM_TRY(lake::read_blob(store, file));
+  if (!bytes) return make_error(ErrorCode::kLakeSnapshotNotExist, "Paimon file {} not found", file.path);
+  Result<T> parsed = parse(*bytes);
+  if (parsed) return parsed;
+  lake::forget_blob(store, file);
+  return in_context(parsed.error(), "cannot read {}", file.path);
 }
 
 }  // namespace
@@ -108,6 +120,15 @@ Result<TableSchemaPtr> TableDirectory::schema(int64_t id) const {
   return schemas_[id] = std::make_shared<const TableSchema>(std::move(schema));
 }
 
+void TableDirectory::prefetch_schemas(const LiveFiles& files) const {
+  if (!lake::wants_prefetch(store_)) return;
+  std::set<int64_t> ids;
+  for (const auto& [bucket, in_bucket] : files) {
+    for (const DataFilePtr& file : in_bucket) ids.insert(file->schema_id);
+  }
+  for (const int64_t id : ids) store_.caching()->prefetch_listed(schema_path(id));
+}
+
 Result<std::optional<Snapshot>> TableDirectory::snapshot_at(const std::string& file) const {
   return read_if_present(store_, file, Snapshot::parse);
 }
@@ -123,13 +144,15 @@ Result<Manifests> TableDirectory::manifest_list(const std::string& name) {
   for (const auto& [cached, list] : lists_) {
     if (cached == name) return list;
   }
-  Manifests list = STROM_TRY(
-      read_required(store_, manifest_path(name), parse_manifest_list, ErrorCode::kLakeSnapshotNotExist));
+  Manifests list = STROM_TRY(read_manifest_file(store_, {manifest_path(name)}, parse_manifest_list));
   remember(name, list);
   return list;
 }
 
 Result<Manifests> TableDirectory::manifests(const Snapshot& snapshot) {
+  for (const auto& name : {std::optional(snapshot.delta_list), snapshot.index_manifest}) {
+    if (name) lake::prefetch_blob(store_, {manifest_path(*name)});
+  }
   Manifests all = STROM_TRY(manifest_list(snapshot.base_list));
   Manifests delta = STROM_TRY(manifest_list(snapshot.delta_list));
   std::ranges::move(delta, std::back_inserter(all));
@@ -138,10 +161,11 @@ Result<Manifests> TableDirectory::manifests(const Snapshot& snapshot) {
 
 Result<std::shared_ptr<const ManifestEntries>> TableDirectory::entries(const Manifest& manifest) {
   if (!manifests_.contains(manifest.name)) {
-    ManifestEntries read = STROM_TRY(read_required(store_, manifest_path(manifest.name), parse_manifest,
-                                                   ErrorCode::kLakeSnapshotNotExist));
+    const lake::Blob file{manifest_path(manifest.name), manifest.bytes};
+    ManifestEntries read = STROM_TRY(read_manifest_file(store_, file, parse_manifest));
     // An Avro file that is truncated between blocks is well-formed.
     if (std::ssize(read) != manifest.added + manifest.deleted) {
+      lake::forget_blob(store_, file);
       return make_error(ErrorCode::kCorruptRecord, "{} has {} entries; its manifest list says {}",
                         manifest_path(manifest.name), read.size(), manifest.added + manifest.deleted);
     }
@@ -157,8 +181,8 @@ Result<IndexManifestPtr> TableDirectory::index_manifest(const Snapshot& snapshot
   for (const auto& [cached, index] : indexes_) {
     if (cached == name) return index;
   }
-  auto index = std::make_shared<const IndexManifest>(STROM_TRY(
-      read_required(store_, manifest_path(name), IndexManifest::parse, ErrorCode::kLakeSnapshotNotExist)));
+  auto index = std::make_shared<const IndexManifest>(
+      STROM_TRY(read_manifest_file(store_, {manifest_path(name)}, IndexManifest::parse)));
   remember(name, index);
   return index;
 }
@@ -214,7 +238,16 @@ Result<std::shared_ptr<const LiveFiles>> TableDirectory::live_files(const Manife
     live_manifests_.clear();
     live_ = std::make_shared<LiveFiles>();
   }
+  std::vector<int64_t> sizes;
+  sizes.reserve(manifests.size());
+  for (const Manifest& manifest : manifests) sizes.push_back(manifest.bytes);
+  lake::Prefetcher prefetcher(store_, std::move(sizes), [&](size_t index) {
+    const Manifest& manifest = manifests[index];
+    if (!manifests_.contains(manifest.name))
+      lake::prefetch_blob(store_, {manifest_path(manifest.name), manifest.bytes});
+  });
   while (live_manifests_.size() < manifests.size()) {
+    prefetcher.advance(live_manifests_.size());
     cached_bytes_.reset();
     if (live_.use_count() > 1) live_ = std::make_shared<LiveFiles>(*live_);
     const Manifest& next = manifests[live_manifests_.size()];

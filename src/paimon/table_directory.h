@@ -1,5 +1,6 @@
 // TableDirectory: reads the metadata files of one table, and caches the immutable ones. One thread at a time;
-// the const methods, any thread. Errors name the file.
+// the const methods, any thread; latest_schema() may also run beside the reads of manifests. Errors name the
+// file.
 #pragma once
 
 #include <deque>
@@ -36,6 +37,8 @@ class TableDirectory {
   // Takes one listing if the file is unchanged, and then returns the same pointer. kTableNotExist.
   Result<TableSchemaPtr> latest_schema();
   Result<TableSchemaPtr> schema(int64_t id) const;
+  // Starts to fetch the schemas that these files were written with.
+  void prefetch_schemas(const LiveFiles& files) const;
   Result<std::map<int64_t, fs::FileEntry>> schema_files() const { return list_numbered("schema"); }
 
   // In ascending order. The hint files may be stale, so they are never read.

@@ -21,10 +21,7 @@ DataFilePtr with_vector(DataFile file, FileVector vector) {
 
 Result<std::vector<bool>> read_stored_vector(lake::Store& store, const FileVector& stored, int64_t rows) {
   const VectorRange& range = stored.range;
-  const int64_t length =
-      std::min(range.length + lake::kDeletionVectorFrameBytes, lake::kMaxDeletionVectorBytes);
-  const Buffer bytes = STROM_TRY(store.read_range(stored.index_path, static_cast<uint64_t>(range.offset),
-                                                  static_cast<uint64_t>(length)));
+  const Buffer bytes = *STROM_TRY(lake::read_blob(store, stored_vector_blob(stored)));
   lake::DeletionVector vector = STROM_TRY(lake::decode_deletion_vector(bytes, rows));
   if (listed_length(vector.bytes, vector.width) != range.length ||
       vector.cardinality != range.cardinality.value_or(vector.cardinality))
@@ -88,6 +85,13 @@ DataFilePtr with_deleted_rows(const DataFile& file, std::vector<bool> deleted) {
   return with_vector(file, {.range = {.cardinality = count}, .unstored = std::move(deleted)});
 }
 
+lake::Blob stored_vector_blob(const FileVector& vector) {
+  const VectorRange& range = vector.range;
+  return {vector.index_path,
+          std::min(range.length + lake::kDeletionVectorFrameBytes, lake::kMaxDeletionVectorBytes),
+          range.offset};
+}
+
 Result<std::vector<bool>> read_deleted_rows(lake::Store& store, const DataFile& file) {
   if (file.vector == nullptr) return std::vector<bool>();
   if (file.vector->unstored) return *file.vector->unstored;
@@ -99,6 +103,7 @@ Result<std::vector<bool>> read_deleted_rows(lake::Store& store, const DataFile& 
   }
   Result<std::vector<bool>> deleted = read_stored_vector(store, *file.vector, file.rows);
   if (deleted) return deleted;
+  lake::forget_blob(store, stored_vector_blob(*file.vector));
   return in_context(deleted.error(), "cannot read the deletion vector of {} in {}", file.name,
                     file.vector->index_path);
 }

@@ -2,6 +2,7 @@
 // Format: docs/formats/paimon.md. Any thread.
 #pragma once
 
+#include "lake/immutable_reads.h"
 #include "paimon/table_directory.h"
 
 namespace strom::paimon {
@@ -35,5 +36,7 @@ Result<bool> is_resolved(const TableDirectory& directory, const Snapshot& snapsh
 
 // Returns the index files of a bucket that is to consist of `files`, and writes at most one new one.
 Result<IndexFiles> write_bucket_index(WriteContext& context, const BucketKey& bucket, const DataFiles& files);
+// Where a vector is that has an index path.
+lake::Blob stored_vector_blob(const FileVector& vector);
 
 }  // namespace strom::paimon

@@ -5,6 +5,7 @@
 
 #include "client/lake.h"
 #include "query/history/timeline.h"
+#include "query/lake_pool.h"
 #include "query/pruning.h"
 #include "tier/sighting.h"
 
@@ -77,10 +78,9 @@ class SnapshotOpener {
   // Sets `doubt` if the lake no longer descends from the registered snapshot, whose rows it returns.
   Result<std::vector<Split>> read_splits(Status& doubt) {
     if (!record_.offsets_error.empty()) return Error{ErrorCode::kUnknownServerError, record_.offsets_error};
-    const Source& source = parts_.source();
-    plan_.warehouse = STROM_TRY(tier::open_warehouse(source.runtime, table_, source.options));
-    tier::SightedTable sighted = STROM_TRY(tier::sight_table(*plan_.warehouse.catalog, table_, false));
-    plan_.lake = std::move(sighted.lake);
+    LentLake sighted = STROM_TRY(LakePool::lend(parts_.source(), table_, record_));
+    plan_.lake = std::move(sighted.table);
+    plan_.store = sighted.store;
     lineage_ = model::judge_lineage(record_, record_, sighted.seen);
     if (!model::is_sound(lineage_)) {
       const auto after = STROM_TRY(usable_snapshot(parts_));

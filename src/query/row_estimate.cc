@@ -6,9 +6,8 @@
 
 #include "client/lake.h"
 #include "query/lake_access.h"
-#include "tier/sighting.h"
+#include "query/lake_pool.h"
 #include "tier/table_reader.h"
-#include "tier/warehouse.h"
 
 namespace strom::query {
 
@@ -39,11 +38,10 @@ Result<TieredRows> tiered_rows(const Source& source, const model::TableInfo& tab
       source.ask([&](client::Admin&, async::Deadline until) { return lake.readable_record(table, until); }));
   if (record.node.latest() == nullptr || !record.offsets_error.empty()) return TieredRows();
   STROM_TRY(check_lake_access(source, table.path));
-  const tier::Warehouse warehouse = STROM_TRY(tier::open_warehouse(source.runtime, table, source.options));
-  const tier::SightedTable sighted = STROM_TRY(tier::sight_table(*warehouse.catalog, table, false));
-  if (sighted.lake == nullptr || !model::is_sound(model::judge_lineage(record, record, sighted.seen)))
+  const LentLake sighted = STROM_TRY(LakePool::lend(source, table, record));
+  if (sighted.table == nullptr || !model::is_sound(model::judge_lineage(record, record, sighted.seen)))
     return TieredRows();
-  const std::optional<int64_t> rows = sighted.lake->row_count();
+  const std::optional<int64_t> rows = sighted.table->row_count();
   return rows ? TieredRows{*rows, std::move(record.offsets)} : TieredRows();
 }
 

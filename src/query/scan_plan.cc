@@ -7,6 +7,7 @@
 #include "query/lake_access.h"
 #include "query/lake_snapshot.h"
 #include "query/pruning.h"
+#include "query/scan_prefetch.h"
 #include "tier/bucket_plan.h"
 
 namespace strom::query {
@@ -30,7 +31,10 @@ struct PartitionContent {
 };
 
 Result<std::shared_ptr<ScanPlan>> with_parts(Result<std::shared_ptr<ScanPlan>> plan, const ScanParts& parts) {
-  if (plan.ok()) (*plan)->parts = parts_of_steps(std::exchange((*plan)->steps, {}), parts);
+  if (!plan.ok()) return plan;
+  const std::vector<PlanStep> steps = std::exchange((*plan)->steps, {});
+  (*plan)->parts = parts_of_steps(steps, parts);
+  prefetch_steps(**plan, steps, parts);
   return plan;
 }
 

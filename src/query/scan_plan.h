@@ -9,14 +9,22 @@
 
 #include "model/lake_snapshot.h"
 #include "query/plan_step.h"
-#include "tier/warehouse.h"
+
+namespace strom::columnar {
+class ScanPrefetcher;
+}  // namespace strom::columnar
+
+namespace strom::lake {
+class CachingStore;
+}  // namespace strom::lake
 
 namespace strom::query {
 
 struct ScanPlan {
   std::optional<int64_t> snapshot;
-  tier::Warehouse warehouse;
-  std::unique_ptr<columnar::LakeTable> lake;
+  std::shared_ptr<columnar::LakeTable> lake;
+  lake::CachingStore* store = nullptr;  // It belongs to `lake`.
+  std::shared_ptr<columnar::ScanPrefetcher> prefetcher;
   std::vector<Part> parts;
   std::vector<PlanStep> steps;  // instead of `parts`, after plan_steps()
   // The offset after the scan's records, by bucket; final once all parts are read.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
 
 #include "async/run_blocking.h"
@@ -10,6 +11,8 @@
 #include "model/properties.h"
 
 namespace strom::query {
+
+class LakePool;
 
 struct Source {
   async::Runtime& runtime;
@@ -20,6 +23,7 @@ struct Source {
   size_t merge_bytes = size_t{64} << 20;  // per thread, for the changelog tail of a primary-key bucket
   std::function<void(const std::string&)> warn = {};
   bool delegated = false;  // the warehouse's credentials are not those of the connection's user
+  std::shared_ptr<LakePool> lakes = nullptr;  // Without it, each scan opens its lake and caches nothing.
 
   // Runs the task that `make(admin, arguments..., deadline)` returns on the connection's loop. `make` may be
   // a member function of Admin.

@@ -34,12 +34,14 @@ model::LakeSighting sighting_of(columnar::LakeTable& lake) {
   return seen;
 }
 
+model::LakeSighting missing_table_sighting(const model::TableInfo& table) {
+  return {.damage = fmt::format("the lake table {} does not exist",
+                                model::lake_path(table.path, table.properties))};
+}
+
 Result<SightedTable> sight_table(columnar::Catalog& catalog, const model::TableInfo& table, bool files) {
   auto opened = catalog.open_table(table);
-  if (opened.code() == ErrorCode::kTableNotExist) {
-    return SightedTable{.seen = {.damage = fmt::format("the lake table {} does not exist",
-                                                       model::lake_path(table.path, table.properties))}};
-  }
+  if (opened.code() == ErrorCode::kTableNotExist) return SightedTable{.seen = missing_table_sighting(table)};
   SightedTable sighted{STROM_TRY(std::move(opened))};
   // Expiry may delete the files of a snapshot that a later one replaces meanwhile.
   std::optional<int64_t> suspect;

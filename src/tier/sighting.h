@@ -11,6 +11,9 @@ namespace strom::tier {
 // As of the table's last refresh().
 model::LakeSighting sighting_of(columnar::LakeTable& lake);
 
+// What a table shows whose lake table does not exist.
+model::LakeSighting missing_table_sighting(const model::TableInfo& table);
+
 struct SightedTable {
   std::unique_ptr<columnar::LakeTable> lake;  // null if the catalog has no such table
   model::LakeSighting seen;

@@ -5,6 +5,7 @@
 #include "iceberg/catalog.h"
 #include "model/store_settings.h"
 #include "paimon/catalog.h"
+#include "s3/config.h"
 #include "tier/aws_cloud.h"
 
 namespace strom::tier {
@@ -13,13 +14,22 @@ namespace {
 
 constexpr std::chrono::seconds kCatalogRequestTimeout{60};
 
+// A REST catalog may send each table to another store, so its address counts too, without any login.
+std::string endpoint_of(model::LakeFormat format, const model::Properties& options,
+                        const model::Properties& catalog) {
+  const model::Properties store = model::store_settings(options, format);
+  const auto config = s3::Config::of_warehouse(store);
+  const std::string uri = model::setting_or(catalog, "uri");
+  return fmt::format("{} {}", config.ok() ? config->endpoint.url() : "", uri.substr(uri.rfind('@') + 1));
+}
+
 }  // namespace
 
 Result<Warehouse> open_warehouse(async::Runtime& runtime, model::LakeFormat format,
                                  const model::Properties& options) {
   const model::Properties catalog = model::catalog_settings(options, format);
   WarehouseAccess access = open_aws_cloud(runtime, format, options);
-  Warehouse warehouse{std::move(access.store), nullptr};
+  Warehouse warehouse{std::move(access.store), nullptr, endpoint_of(format, options, catalog)};
 #ifdef STROM_WITH_paimon
   if (format == model::LakeFormat::kPaimon)
     warehouse.catalog = STROM_TRY(paimon::open_catalog(catalog, *warehouse.store));

@@ -16,6 +16,7 @@ namespace strom::tier {
 struct Warehouse {
   std::unique_ptr<lake::Store> store;
   std::unique_ptr<columnar::Catalog> catalog;  // uses the store
+  std::string endpoint = {};                   // With a path, it identifies a file. It has no secrets.
 };
 
 // `options` are server configuration keys: `datalake.FORMAT.*` and `s3.*`. kInvalidConfig names the key.

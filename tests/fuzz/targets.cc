@@ -17,6 +17,7 @@
 #include "tests/fuzz/json_texts.h"
 #include "tests/fuzz/kafka_admin.h"
 #include "tests/fuzz/kafka_inputs.h"
+#include "tests/fuzz/lake_cache.h"
 #include "tests/fuzz/logins.h"
 #include "tests/fuzz/logs.h"
 #include "tests/fuzz/member_lists.h"
@@ -92,6 +93,7 @@ std::span<const Target> targets() {
       {"mysql_values", mysql_values, mysql_value_seeds},
       {"paimon_files", paimon_files, paimon_file_seeds},
       {"deletion_vectors", deletion_vectors, deletion_vector_seeds},
+      {"lake_cache", lake_cache, lake_cache_seeds},
       {"member_lists", member_lists, member_list_seeds},
       {"postgres_inputs", postgres_inputs, postgres_input_seeds},
       {"profile_files", profile_files, profile_file_seeds},

@@ -7,7 +7,9 @@
 #include "query/history/lake_history.h"
 #include "query/history/wide_scan.h"
 #include "query/lake_access.h"
+#include "query/lake_pool.h"
 #include "query/pruning.h"
+#include "query/scan_prefetch.h"
 #include "tier/sighting.h"
 
 namespace strom::query {
@@ -37,9 +39,9 @@ Result<model::LakeRecord> open_lake_alone(const Source& source, const model::Tab
   }
   STROM_TRY(check_lake_access(source, table.path));
   model::LakeRecord record = STROM_TRY(read_registration(source, table));
-  plan.warehouse = STROM_TRY(tier::open_warehouse(source.runtime, source.connection, table, source.options));
-  tier::SightedTable sighted = STROM_TRY(tier::sight_table(*plan.warehouse.catalog, table, false));
-  plan.lake = std::move(sighted.lake);
+  LentLake sighted = STROM_TRY(LakePool::lend(source, table, record, /*even_if_disabled=*/true));
+  plan.lake = std::move(sighted.table);
+  plan.store = sighted.store;
   model::LakeLineage lineage = model::judge_lineage(record, record, sighted.seen);
   if (!model::is_sound(lineage))
     lineage = model::judge_lineage(record, STROM_TRY(read_registration(source, table)), sighted.seen);
@@ -95,15 +97,18 @@ Result<std::shared_ptr<ScanPlan>> plan_lake_alone(const ScanParts& parts) {
     splits = STROM_TRY(tier::plan_registered(*plan->lake, record, ranges));
     plan->snapshot = registered->id;
   }
+  PlanStep all;
   for (auto& [name, buckets] : STROM_TRY(Selection(request).group(std::move(splits)))) {
     std::map<int32_t, std::vector<Part>> by_bucket;
     for (auto& [bucket, in_bucket] : buckets) {
+      all.splits.insert(all.splits.end(), in_bucket.begin(), in_bucket.end());
       for (const columnar::Split& split : in_bucket)
         std::ranges::move(parts.divided_split(split, {.buckets = request.buckets}),
                           std::back_inserter(by_bucket[bucket]));
     }
     add_partition_parts(*plan, std::move(by_bucket), request.ordered && !table.has_primary_key());
   }
+  prefetch_steps(*plan, {std::move(all)}, parts);
   return plan;
 }
 
