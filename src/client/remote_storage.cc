@@ -50,7 +50,8 @@ Task<Result<Buffer>> RemoteStorage::read_range(std::string uri, uint64_t offset,
                                                Deadline deadline) {
   const auto files = STROM_CO_TRY(co_await open(async::parent_path(uri), deadline));
   auto bytes = co_await files->read_range(connection_.loop(), std::move(uri), offset, length, deadline);
-  if (!bytes.ok() && files == store_) store_ = nullptr;  // the token may have been revoked
+  // The token may have been revoked.
+  if (!bytes.ok() && !deadline.stopped() && files == store_) store_ = nullptr;
   co_return bytes;
 }
 

@@ -2,25 +2,11 @@
 
 #include <algorithm>
 
-#include "async/join.h"
-#include "format/log_batch.h"
+#include "base/endian.h"
+#include "format/log_batch_layout.h"
 #include "model/local_paths.h"
 
 namespace strom::client {
-
-using async::Task;
-
-namespace {
-
-constexpr size_t kSegmentDownloadsAtOnce = 16;
-
-std::string downloaded_file(const rpc::RemoteLogFetchInfo& info, size_t index) {
-  const auto& segment = info.segments[index];
-  return fmt::format("{}/{}/{}", info.directory, segment.id,
-                     model::local_paths::log_file(model::local_paths::LogFileKind::kLog, segment.start));
-}
-
-}  // namespace
 
 Result<SegmentDownload> SegmentDownload::start(rpc::RemoteLogFetchInfo info, model::Offset from) {
   const int32_t position = info.first_start_position.value_or(0);
@@ -37,50 +23,77 @@ Result<SegmentDownload> SegmentDownload::start(rpc::RemoteLogFetchInfo info, mod
 SegmentDownload::SegmentDownload(rpc::RemoteLogFetchInfo info, model::Offset from)
     : info_(std::move(info)),
       position_(static_cast<uint64_t>(info_.first_start_position.value_or(0))),
-      next_(from) {}
+      next_(from),
+      range_position_(position_) {}
 
-std::string SegmentDownload::file() const { return downloaded_file(info_, segment_); }
+std::string SegmentDownload::file(size_t segment) const {
+  const auto& of = info_.segments[segment];
+  return fmt::format("{}/{}/{}", info_.directory, of.id,
+                     model::local_paths::log_file(model::local_paths::LogFileKind::kLog, of.start));
+}
 
 Error SegmentDownload::corrupt(std::string_view reason) const {
-  return make_error(ErrorCode::kCorruptRecord, "remote segment {} is corrupt at byte {}: {}", file(),
+  return make_error(ErrorCode::kCorruptRecord, "remote segment {} is corrupt at byte {}: {}", file(segment_),
                     position_, reason);
 }
 
-Task<Result<Slice>> SegmentDownload::read(RemoteStorage& storage, uint64_t max_bytes,
-                                          async::Deadline deadline) {
-  const uint64_t left = static_cast<uint64_t>(info_.segments[segment_].size) - position_;
-  const uint64_t length = std::min(left, std::max<uint64_t>(max_bytes, format::kMaxLogBatchHeaderSize));
-  std::vector<Task<Result<Buffer>>> reads;
-  reads.push_back(storage.read_range(file(), position_, length, deadline));
-  // The following segments are requested at the same time, as far as they fit whole.
-  const size_t current = segment_;
-  uint64_t total = left;
-  for (size_t i = current + 1; i < info_.segments.size() && reads.size() < kSegmentDownloadsAtOnce; ++i) {
-    const auto size = static_cast<uint64_t>(info_.segments[i].size);
-    total += size;
-    if (total > max_bytes) break;
-    reads.push_back(storage.read_range(downloaded_file(info_, i), 0, size, deadline));
+bool SegmentDownload::has_range_before(model::Offset end) const {
+  if (range_segment_ == info_.segments.size()) return false;
+  const auto& segment = info_.segments[range_segment_];
+  if (end >= segment.end || end <= segment.start) return end > segment.start;
+  const double records =
+      static_cast<double>(end - segment.start) / static_cast<double>(segment.end - segment.start);
+  return static_cast<double>(range_position_) < records * segment.size;
+}
+
+fs::Range SegmentDownload::next_range(uint64_t max_bytes) {
+  STROM_CHECK(range_segment_ < info_.segments.size(), "all segments in {} have been requested",
+              info_.directory);
+  const uint64_t left = static_cast<uint64_t>(info_.segments[range_segment_].size) - range_position_;
+  fs::Range range{file(range_segment_), range_position_, std::min(left, max_bytes)};
+  range_position_ += range.length;
+  if (range.length == left) {
+    ++range_segment_;
+    range_position_ = 0;
   }
-  std::vector<Result<Buffer>> ranges = co_await async::when_all(storage.loop(), std::move(reads));
-  Buffer bytes = STROM_CO_TRY(std::move(ranges.front()));
-  const auto first = format::LogBatchHeader::parse(bytes);
-  if (!first.ok()) co_return corrupt(first.error().message);
-  if (first->size > bytes.size() && first->size <= left) {
-    const Buffer rest = STROM_CO_TRY(
-        co_await storage.read_range(file(), position_ + bytes.size(), first->size - bytes.size(), deadline));
-    append(bytes, rest);
+  return range;
+}
+
+Status SegmentDownload::add(const fs::Range& range, Slice bytes, std::vector<Slice>& batches) {
+  const size_t segment = segment_;
+  const bool ends_file = bytes.size() < range.length ||
+                         range.offset + range.length == static_cast<uint64_t>(info_.segments[segment].size);
+  bool is_whole = false;
+  if (!partial_.empty()) is_whole = STROM_TRY(fill_partial(bytes));
+  if (is_whole) {
+    STROM_TRY(advance(partial_));
+    batches.push_back(Slice::own(std::exchange(partial_, {})));
   }
-  if (first->size > bytes.size()) co_return corrupt("the file ends inside a batch");
-  bytes.resize(STROM_CO_TRY(advance(bytes)));
-  // A segment that fails here is read again, and reported, by the next call.
-  for (size_t i = 1; i < ranges.size() && segment_ == current + i && ranges[i].ok(); ++i) {
-    SegmentDownload further = *this;
-    const Result<size_t> size = further.advance(*ranges[i]);
-    if (!size.ok()) break;
-    append(bytes, ByteView(*ranges[i]).first(*size));
-    *this = std::move(further);
+  if (!bytes.empty()) {
+    const size_t whole = STROM_TRY(advance(bytes.view()));
+    if (whole > 0) batches.push_back(bytes.sub(0, whole));
+    append(partial_, bytes.view().subspan(whole));
   }
-  co_return Slice::own(std::move(bytes));
+  if (ends_file && segment_ == segment) return corrupt("the file ends inside a batch");
+  return {};
+}
+
+// The size of a batch is known from its first kLogBatchOverhead bytes, and no batch is as short as those.
+Result<bool> SegmentDownload::fill_partial(Slice& bytes) {
+  const auto fill_to = [&](size_t size) {
+    const size_t taken = std::min(bytes.size(), size - std::min(size, partial_.size()));
+    append(partial_, bytes.view().first(taken));
+    bytes = bytes.sub(taken, bytes.size() - taken);
+    return partial_.size() >= size;
+  };
+  if (!fill_to(format::kLogBatchOverhead)) return false;
+  const int64_t size =
+      int64_t{format::kLogBatchOverhead} + load_le<int32_t>(partial_.data() + format::layout::kLength);
+  if (size < int64_t{format::kMinLogBatchHeaderSize})
+    return corrupt(fmt::format("a batch claims {} bytes", size));
+  if (size > info_.segments[segment_].size - static_cast<int64_t>(position_))
+    return corrupt("the file ends inside a batch");
+  return fill_to(static_cast<size_t>(size));
 }
 
 // The CRC does not cover base offsets, so each is compared with the end of the batch before.
