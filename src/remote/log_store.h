@@ -1,5 +1,5 @@
-// LogStore: what the tiered logs of one shard share: remote storage, the metadata nodes and the read cache.
-// Lives on: one shard. Implemented by server/storage/stored_logs.h.
+// LogStore: what the tiered logs of one shard share: remote storage, the metadata nodes, the read cache
+// and read-ahead. Lives on: one shard. Implemented by server/storage/stored_logs.h.
 #pragma once
 
 #include <optional>
@@ -10,6 +10,8 @@
 
 namespace strom::remote {
 
+class Prefetcher;
+
 class LogStore {
  public:
   virtual ~LogStore() = default;
@@ -17,6 +19,7 @@ class LogStore {
   virtual async::EventLoop& loop() const = 0;
   virtual fs::FileSystem& files() const = 0;
   virtual BlockCache& cache() = 0;
+  virtual Prefetcher& prefetcher() = 0;
   // Whether this server uploads segments. Existing remote logs are readable either way.
   virtual bool uploads() const = 0;
   // Whether it uploads those of compacted topics, which need a remote log even where other tables have none.

@@ -2,81 +2,52 @@
 
 #include <algorithm>
 
-#include "async/join.h"
 #include "remote/segment_reader.h"
 
 namespace strom::remote {
 
-using async::Task;
 using model::RemoteSegment;
 
 namespace {
 
-constexpr size_t kReadAheadBlocks = 31;
-constexpr uint64_t kReadAheadBytes = 7 << 20;
-// The reader waits for these blocks although it does not need them yet.
-constexpr async::Duration kReadAheadTimeout = std::chrono::seconds(3);
-
-struct SegmentBlock {
-  const RemoteSegment* segment;
-  uint64_t number;
-
-  static SegmentBlock last_of(const RemoteSegment* segment) {
-    return {segment, (segment->bytes - 1) / kRemoteBlockBytes};
-  }
-  uint64_t position() const { return number * kRemoteBlockBytes; }
-  uint64_t size() const { return std::min(kRemoteBlockBytes, segment->bytes - position()); }
-  std::string file(const ReadAhead& log) const {
-    return segment_file(log.directory, *segment, model::local_paths::LogFileKind::kLog);
-  }
-  std::string key(const ReadAhead& log) const { return block_key(file(log), number); }
-
-  std::optional<SegmentBlock> previous(const ReadAhead& log) const {
-    if (number > 0) return SegmentBlock{segment, number - 1};
-    return segment == log.segments.data() ? std::nullopt : std::optional(last_of(segment - 1));
-  }
-  std::optional<SegmentBlock> next(const ReadAhead& log) const {
-    if (number < last_of(segment).number) return SegmentBlock{segment, number + 1};
-    if (segment == &log.segments.back()) return std::nullopt;
-    const RemoteSegment* following = segment + 1;
-    // Only the index knows at which block the reader enters an overlapping file.
-    const bool overlaps = following->start != segment->logical_end && following->bytes > kRemoteBlockBytes;
-    if (overlaps || following->logical_start >= log.end) return std::nullopt;
-    return SegmentBlock{following, 0};
-  }
-};
-
-Task<bool> prefetch_block(const ReadAhead& log, SegmentBlock block) {
-  async::EventLoop& loop = log.store.loop();
-  auto read = co_await log.store.files().read_range(loop, block.file(log), block.position(), block.size(),
-                                                    async::Deadline::after(loop, kReadAheadTimeout));
-  if (!read.ok() || read->size() != block.size()) {
-    log.cache.erase(block.key(log));
-    co_return false;
-  }
-  log.cache.add(block.key(log), Slice::own(*std::move(read)));
-  co_return true;
+// Returns the segment at whose first block a reader continues, or null.
+const RemoteSegment* segment_to_prefetch(const ReadAhead& log, const RemoteSegment* after) {
+  if (after == &log.segments.back()) return nullptr;
+  const RemoteSegment* following = after + 1;
+  // Only the index knows at which block the reader enters an overlapping file.
+  const bool overlaps = following->start != after->logical_end && following->bytes > kRemoteBlockBytes;
+  return overlaps || following->logical_start >= log.end ? nullptr : following;
 }
 
 }  // namespace
 
 std::string block_key(const std::string& file, uint64_t number) { return fmt::format("{}#{}", file, number); }
 
-Task<size_t> ReadAhead::load_after(const RemoteSegment& segment, uint64_t number) const {
-  const SegmentBlock needed{&segment, number};
-  const std::optional<SegmentBlock> previous = needed.previous(*this);
-  if (!previous || !cache.contains(previous->key(*this))) co_return 0;
-  std::vector<Task<bool>> reads;
+std::vector<BlockRange> ReadAhead::blocks_for(const RemoteSegment& segment, Read read) const {
+  std::vector<BlockRange> blocks;
+  if (read.streak == 0) return blocks;
+  // A read ends with its segment. The window counts from the start of the first block.
+  const uint64_t window = read.position % kRemoteBlockBytes +
+                          std::min(read.size, segment.bytes - read.position) +
+                          std::min(kReadAheadGrowth * read.streak, kMaxReadAheadBytes);
   uint64_t bytes = 0;
-  for (auto block = needed.next(*this); block && reads.size() < kReadAheadBlocks;
-       block = block->next(*this)) {
-    bytes += block->size();
-    if (bytes > kReadAheadBytes || !cache.reserve(block->key(*this), block->size(), store.loop().now()))
-      break;
-    reads.push_back(prefetch_block(*this, *block));
+  size_t count = 0;
+  uint64_t number = read.position / kRemoteBlockBytes;
+  for (const RemoteSegment* at = &segment; at != nullptr; at = segment_to_prefetch(*this, at), number = 0) {
+    const std::string file = segment_file(directory, *at, model::local_paths::LogFileKind::kLog);
+    for (; number * kRemoteBlockBytes < at->bytes; ++number) {
+      const uint64_t position = number * kRemoteBlockBytes;
+      BlockRange block{block_key(file, number), file, position,
+                       std::min(kRemoteBlockBytes, at->bytes - position)};
+      // A smaller read does not give up the blocks that an earlier one has requested.
+      const bool is_requested = store.prefetcher().has(block.key);
+      const bool may_stay = is_requested && bytes < 2 * kMaxReadAheadBytes;
+      if (count++ == kMaxReadAheadBlocks || (bytes >= window && !may_stay)) return blocks;
+      bytes += block.size;
+      if (is_requested || !cache.contains(block.key)) blocks.push_back(std::move(block));
+    }
   }
-  const std::vector<bool> loaded = co_await async::when_all(store.loop(), std::move(reads));
-  co_return static_cast<size_t>(std::ranges::count(loaded, true));
+  return blocks;
 }
 
 }  // namespace strom::remote

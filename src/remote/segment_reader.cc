@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "async/join.h"
-
 namespace strom::remote {
 
 using async::Task;
@@ -37,6 +35,17 @@ std::optional<Entry> floor_entry(ByteView index, int64_t key) {
   return found;
 }
 
+// Returns the position of the first batch of `bytes`, which begin at `start`, that is not before `offset`.
+BatchPosition batch_from(BatchPosition start, ByteView bytes, Offset offset) {
+  BatchPosition at = start;
+  while (at.offset < offset) {
+    const auto header = LogBatchHeader::parse(bytes.subspan(at.position - start.position));
+    if (!header.ok()) break;
+    at = {header->next_offset(), at.position + header->size};
+  }
+  return at;
+}
+
 }  // namespace
 
 std::string segment_file(const std::string& directory, const model::RemoteSegment& segment,
@@ -50,8 +59,10 @@ std::string SegmentReader::log_file() const { return segment_file(directory_, se
 // Also evicts the segment, so that a repaired file is read again.
 Error SegmentReader::corrupt(uint64_t position, std::string_view reason) {
   const std::string file = log_file();
-  for (uint64_t number = 0; cache_ != nullptr && number * kRemoteBlockBytes < segment_.bytes; ++number)
+  for (uint64_t number = 0; cache_ != nullptr && number * kRemoteBlockBytes < segment_.bytes; ++number) {
     cache_->erase(block_key(file, number));
+    if (ahead_ != nullptr) ahead_->store.prefetcher().forget(block_key(file, number));
+  }
   if (truncated_at_) {
     return make_error(ErrorCode::kCorruptRecord,
                       "remote segment {} is corrupt at byte {}: the file is shorter than its {} bytes", file,
@@ -61,21 +72,28 @@ Error SegmentReader::corrupt(uint64_t position, std::string_view reason) {
                     reason);
 }
 
-Task<Status> SegmentReader::load_block(uint64_t number) {
+Task<Result<Slice>> SegmentReader::fetch_block(uint64_t number, uint64_t size) {
   const std::string file = log_file();
-  const std::string key = block_key(file, number);
+  if (ahead_ != nullptr) {
+    auto prefetched = STROM_CO_TRY(co_await ahead_->store.prefetcher().await(block_key(file, number)));
+    if (prefetched) co_return *std::move(prefetched);
+  }
+  Buffer bytes = STROM_CO_TRY(co_await files_.read_range(loop_, file, number * kRemoteBlockBytes, size));
+  co_return Slice::own(std::move(bytes));
+}
+
+Task<Status> SegmentReader::load_block(uint64_t number) {
+  const std::string key = block_key(log_file(), number);
   std::optional<Slice> block = cache_ != nullptr ? cache_->find(key) : std::nullopt;
   if (!block) {
     const uint64_t position = number * kRemoteBlockBytes;
     const uint64_t size = std::min(kRemoteBlockBytes, segment_.bytes - position);
-    auto reading = async::start(loop_, files_.read_range(loop_, file, position, size));
-    if (ahead_ != nullptr) co_await ahead_->load_after(segment_, number);
-    auto read = co_await reading.join();
+    auto read = co_await fetch_block(number, size);
     if (!read.ok())
       co_return make_error(ErrorCode::kStorage, "failed to read a remote segment: {}", read.error().message);
     // The batches before the end of a truncated file are still served.
     if (read->size() != size) truncated_at_ = position + read->size();
-    block = Slice::own(std::move(*read));
+    block = *std::move(read);
     if (cache_ != nullptr && block->size() == size) cache_->add(key, *block);
   }
   block_ = std::move(*block);
@@ -173,13 +191,26 @@ Result<BatchPosition> SegmentReader::check_batches(BatchPosition start, ByteView
   return end;
 }
 
+Task<Result<BatchPosition>> SegmentReader::resume(const Prefetcher::Cursor* cursor, Offset offset) {
+  if (cursor == nullptr || !cursor->last() || cursor->last()->segment != segment_.id) return locate(offset);
+  const ReadExtent& last = *cursor->last();
+  return walk_to(offset < last.next.offset ? last.first : last.next, offset);
+}
+
 Task<Result<log::ReadResult>> SegmentReader::read(log::ReadRequest request) {
-  const BatchPosition start = STROM_CO_TRY(co_await locate(request.from));
-  const LogBatchHeader first = STROM_CO_TRY(co_await header_at(start));
+  Prefetcher* prefetcher = ahead_ != nullptr ? &ahead_->store.prefetcher() : nullptr;
+  const auto cursor = prefetcher != nullptr ? prefetcher->cursor_for(directory_, request.from) : nullptr;
+  const uint64_t streak = cursor != nullptr ? cursor->streak_at(request.from) : 0;
+  const BatchPosition start = STROM_CO_TRY(co_await resume(cursor.get(), request.from));
   // A filter or projection shrinks the result, so those read at least a block.
-  const size_t wanted = request.filter || request.projection ? kRemoteBlockBytes : 0;
-  const size_t size = std::max({first.size, wanted, std::min(request.max_bytes, kMaxRemoteReadBytes)});
-  const Slice window = STROM_CO_TRY(co_await bytes_at(start.position, size));
+  const size_t least = request.filter || request.projection ? kRemoteBlockBytes : 0;
+  size_t size = std::max(least, std::min(request.max_bytes, kMaxRemoteReadBytes));
+  if (cursor != nullptr && start.position < segment_.bytes) {
+    if (streak == 0) size = std::min<uint64_t>(size, kRemoteBlockBytes - start.position % kRemoteBlockBytes);
+    prefetcher->request(*cursor, ahead_->blocks_for(segment_, {start.position, size, streak}));
+  }
+  const LogBatchHeader first = STROM_CO_TRY(co_await header_at(start));
+  const Slice window = STROM_CO_TRY(co_await bytes_at(start.position, std::max(first.size, size)));
   const BatchPosition end = STROM_CO_TRY(check_batches(start, window.view()));
   // The local reader applies limits, filter and projection to the verified batches.
   const log::SegmentView view{
@@ -190,6 +221,10 @@ Task<Result<log::ReadResult>> SegmentReader::read(log::ReadRequest request) {
   log::SegmentIo io(window.view().first(view.bytes));
   request.check_crc = false;
   auto read = STROM_CO_TRY(log::read_segment(io, view, request, BatchPosition{start.offset, 0}));
+  if (cursor != nullptr) {
+    const BatchPosition next = batch_from(start, window.view().first(view.bytes), read.result.next_offset);
+    prefetcher->advance(directory_, cursor, log_file(), {segment_.id, request.from, start, next, streak});
+  }
   co_return std::move(read.result);
 }
 

@@ -32,7 +32,7 @@ class SegmentReader {
 
   // The batch that contains `offset`, which must be in the segment.
   async::Task<Result<log::BatchPosition>> locate(model::Offset offset);
-  // Like log::Log::read().
+  // Like log::Log::read(). With read-ahead, a seek ends with the block in which it starts.
   async::Task<Result<log::ReadResult>> read(log::ReadRequest request);
   // The offset of the first batch in the logical range with at least this commit timestamp.
   async::Task<Result<std::optional<model::Offset>>> find_timestamp(model::Timestamp timestamp);
@@ -60,9 +60,12 @@ class SegmentReader {
 
  private:
   async::Task<Result<log::BatchPosition>> walk_to(log::BatchPosition at, model::Offset offset);
+  // Like locate(), but needs no index where the cursor's last read was in this segment. `cursor` may be null.
+  async::Task<Result<log::BatchPosition>> resume(const Prefetcher::Cursor* cursor, model::Offset offset);
   async::Task<Result<End>> walk_to_end(log::BatchPosition from);
   std::string log_file() const;
   Error corrupt(uint64_t position, std::string_view reason);
+  async::Task<Result<Slice>> fetch_block(uint64_t number, uint64_t size);
   async::Task<Status> load_block(uint64_t number);
   async::Task<Result<Slice>> bytes_at(uint64_t position, size_t size);
   async::Task<Slice> index(model::local_paths::LogFileKind kind);

@@ -19,6 +19,7 @@ class Tiering : public LogStore {
     open();
   }
   ~Tiering() override {
+    site.run(stop_prefetcher());
     tiers.reset();
     site.close(std::move(local));
   }
@@ -26,6 +27,7 @@ class Tiering : public LogStore {
   async::EventLoop& loop() const override { return site.runtime->loop(0); }
   fs::FileSystem& files() const override { return *files_; }
   BlockCache& cache() override { return cache_; }
+  Prefetcher& prefetcher() override { return *prefetcher_; }
   uint64_t merge_bytes() const override { return merge.policy.max_bytes; }
   bool uploads() const override { return true; }
   async::Task<Result<std::optional<model::RemoteLogNode>>> read_node(model::TableBucket) override {
@@ -33,6 +35,8 @@ class Tiering : public LogStore {
   }
 
   void restart(async::Crash kind) {
+    site.run(stop_prefetcher());
+    prefetcher_.reset();
     tiers.reset();
     site.crash(kind, std::move(local));
     site.boot();
@@ -125,8 +129,14 @@ class Tiering : public LogStore {
   };
 
  private:
+  async::Task<bool> stop_prefetcher() {
+    co_await prefetcher_->stop();
+    co_return true;
+  }
+
   void open() {
     files_ = fs::open_file_system(*site.runtime, "/remote").value();
+    prefetcher_.emplace(*this, std::make_shared<ReaderCount>(0));
     local = site.log();
     tiers.emplace(loop(), this, log::testing::table(), *local);
     tiers->set_kind(kind_);
@@ -136,6 +146,7 @@ class Tiering : public LogStore {
   const TieredLog::Kind kind_;
   std::unique_ptr<fs::FileSystem> files_;
   BlockCache cache_{4096};
+  std::optional<Prefetcher> prefetcher_;
   UploadMetrics metrics_;
   bool dirty_ = true;
 };

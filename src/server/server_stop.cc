@@ -53,7 +53,9 @@ Task<void> stop_calls(Shard& shard) {
 }
 
 Task<void> close_replicas(Shard& shard) {
-  if (shard.tablet != nullptr) co_await shard.tablet->replicas.close();
+  if (shard.tablet == nullptr) co_return;
+  co_await shard.tablet->replicas.close();
+  co_await shard.tablet->remote_logs.stop();
 }
 
 // All that works with replicas.

@@ -130,7 +130,7 @@ void TabletRole::connect(Shard& shard, const MetricScope& server) {
   parts.scanners.configure(scanner_limits(options_), scanner_count_);
   parts.shared.requests = RowRequests(server.child("table"));
   parts.snapshots.connect(*shard.services, *stores_);
-  parts.remote_logs.connect(*shard.services, options_);
+  parts.remote_logs.connect(*shard.services, options_, remote_readers_);
   parts.lake.connect(*shard.services, *stores_, [this] { return kv_snapshots_.get(); });
   parts.shared.read_through = parts.remote_logs.read_through();
   if (shard.services->shard() == 0) home_peers_ = &shard.peers;

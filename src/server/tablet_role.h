@@ -86,6 +86,7 @@ class TabletRole {
   std::shared_ptr<kv::RowCachePool> row_caches_;
   std::unique_ptr<FailureReports> failures_;  // since the first add_parts()
   std::shared_ptr<ScannerCount> scanner_count_;
+  std::shared_ptr<remote::ReaderCount> remote_readers_ = std::make_shared<remote::ReaderCount>(0);
   std::unique_ptr<Membership> membership_;
   std::unique_ptr<Maintenance> maintenance_;
   std::unique_ptr<KvSnapshots> kv_snapshots_;

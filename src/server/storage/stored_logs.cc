@@ -16,8 +16,10 @@ bool uploads_log_segments(const Options& options) {
   return configured && options.get(option::kRemoteLogTaskInterval).count() > 0;
 }
 
-void StoredLogs::connect(const Services& services, const Options& options) {
+void StoredLogs::connect(const Services& services, const Options& options,
+                         std::shared_ptr<remote::ReaderCount> readers) {
   services_ = &services;
+  prefetcher_.emplace(*this, std::move(readers));
   const auto cache_bytes = static_cast<size_t>(options.get(option::kRemoteCacheSize).bytes);
   cache_ = remote::BlockCache(cache_bytes / services.runtime().shards());
   merge_bytes_ = static_cast<uint64_t>(
@@ -28,6 +30,10 @@ void StoredLogs::connect(const Services& services, const Options& options) {
   if (mode == "true" || mode == "false") read_through_ = mode == "true";
   // Clients cannot download a segment that may be merged, so this explicit choice overrides the default.
   if (mode == "false" && !options.is_set(option::kRemoteMergeSize)) merge_bytes_ = 0;
+}
+
+Task<void> StoredLogs::stop() {
+  if (prefetcher_) co_await prefetcher_->stop();
 }
 
 Task<Result<std::string>> StoredLogs::root_of(model::PhysicalTablePath path) {

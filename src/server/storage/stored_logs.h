@@ -3,6 +3,7 @@
 
 #include "base/options.h"
 #include "remote/log_store.h"
+#include "remote/prefetcher.h"
 
 namespace strom::server {
 
@@ -14,8 +15,11 @@ bool uploads_log_segments(const Options& options);
 
 class StoredLogs final : public remote::LogStore {
  public:
-  // To be called before the first control request.
-  void connect(const Services& services, const Options& options);
+  // To be called before the first control request. All shards share `readers`.
+  void connect(const Services& services, const Options& options,
+               std::shared_ptr<remote::ReaderCount> readers);
+  // Ends read-ahead. It must have finished before the shard is destroyed.
+  async::Task<void> stop();
 
   // Whether fetches of remote offsets always return records rather than segments to download.
   bool read_through() const { return read_through_ == true; }
@@ -23,6 +27,7 @@ class StoredLogs final : public remote::LogStore {
   async::EventLoop& loop() const override;
   fs::FileSystem& files() const override;
   remote::BlockCache& cache() override { return cache_; }
+  remote::Prefetcher& prefetcher() override { return *prefetcher_; }
   bool uploads() const override { return uploads_; }
   bool compacts() const override { return compacts_; }
   uint64_t merge_bytes() const override { return merge_bytes_; }
@@ -33,6 +38,7 @@ class StoredLogs final : public remote::LogStore {
  private:
   const Services* services_ = nullptr;
   remote::BlockCache cache_{0};
+  std::optional<remote::Prefetcher> prefetcher_;
   uint64_t merge_bytes_ = 0;
   bool uploads_ = false;
   bool compacts_ = false;
