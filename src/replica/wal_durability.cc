@@ -1,6 +1,5 @@
 #include "replica/wal_durability.h"
 
-#include "base/crc32c.h"
 #include "base/logging.h"
 #include "remote/wal/writer.h"
 #include "replica/wal_recovery.h"
@@ -113,13 +112,14 @@ Task<Result<std::optional<Chunk>>> WalDurability::read(size_t max_bytes) {
   co_return std::optional(chunk_of(std::move(read)));
 }
 
+// The read has checked the CRC of each batch.
 Chunk WalDurability::chunk_of(log::ReadResult read) const {
   const remote::wal::Entry entry{.term = {replica_.bucket(), term_->span.epoch},
                                  .term_start = term_->span.start,
                                  .base = read.base_offset,
                                  .end = read.next_offset,
                                  .bytes = static_cast<uint32_t>(read.records.size()),
-                                 .crc = crc32c(read.records.view())};
+                                 .crc = remote::wal::checked_batches_crc(read.records.view())};
   return {entry, std::move(read.records)};
 }
 

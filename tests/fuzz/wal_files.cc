@@ -40,6 +40,15 @@ void wal_object(ByteView input) {
   check_same(bytes, wal::encode_object(kWalObject, index->stored_before, chunks), "a write-ahead object");
 }
 
+void wal_pack(ByteView input) {
+  (void)wal::parse_pack(kWalObject, Slice::copy(input));
+  const std::string name = fmt::format("{}/{}", kWalObject.stream, kWalObject.number);
+  const Buffer bytes = with_wal_checksum(input, input.size(), crc32c(as_bytes(name)));
+  const auto objects = wal::parse_pack(kWalObject, Slice::copy(bytes));
+  if (objects.ok())
+    check_same(bytes, wal::encode_pack(kWalObject, *objects), "a pack of write-ahead objects");
+}
+
 void wal_seal(ByteView input) {
   (void)wal::Seal::parse(input);
   const auto seal = wal::Seal::parse(with_wal_checksum(input, input.size(), 0));
@@ -56,6 +65,7 @@ void wal_tail(ByteView input) {
 
 void wal_files(ByteView input) {
   wal_object(input);
+  wal_pack(input);
   wal_seal(input);
   wal_tail(input);
 }
@@ -70,6 +80,7 @@ std::vector<Buffer> wal_file_seeds() {
       {{std::string(kWalObject.stream), term.epoch, Offset(1)}, {"", term.epoch.next(), Offset(3)}},
       model::ServerId(1)};
   return {wal::encode_object(kWalObject, 4, chunks),
+          wal::encode_pack(kWalObject, {{5, chunks[0].batches}, {7, chunks[1].batches}}),
           wal::Seal{.epochs = {{term.bucket, term.epoch}}}.encode(), seed({}, tail.to_json())};
 }
 

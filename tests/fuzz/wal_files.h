@@ -1,4 +1,4 @@
-// The target for the objects, seals and tails of the write-ahead log.
+// The target for the objects, packs, seals and tails of the write-ahead log.
 #pragma once
 
 #include "tests/fuzz/target.h"

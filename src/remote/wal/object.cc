@@ -4,6 +4,7 @@
 
 #include "base/crc32c.h"
 #include "base/endian.h"
+#include "format/log_batch_layout.h"
 
 namespace strom::remote::wal {
 
@@ -13,12 +14,16 @@ namespace {
 
 constexpr std::string_view kObjectMagic = "STROMWAL";
 constexpr std::string_view kSealMagic = "STROMSEL";
+constexpr std::string_view kPackMagic = "STROMPAK";
 constexpr uint32_t kFileVersion = 1;
 constexpr size_t kChecksumAt = 12;
 constexpr size_t kCheckedFrom = 16;
 constexpr size_t kSealHeaderBytes = 20;
 constexpr size_t kTermBytes = 24;
 constexpr size_t kEntryBytes = kTermBytes + 32;
+constexpr size_t kPackedHeaderBytes = 12;
+// Below this size, computing a checksum is faster than joining one.
+constexpr size_t kMinJoinedBatchBytes = 4 << 10;
 
 template <class T>
 void put_number(Buffer& to, T value) {
@@ -94,6 +99,28 @@ Buffer encode_object(ObjectName name, uint64_t stored_before, std::span<const Ch
   return object;
 }
 
+uint32_t object_crc(ByteView object, std::span<const Chunk> chunks) {
+  uint32_t crc = crc32c(object.first(kObjectHeaderBytes + chunks.size() * kEntryBytes));
+  for (const Chunk& chunk : chunks) crc = joined_crc32c(crc, chunk.entry.crc, chunk.entry.bytes);
+  return crc;
+}
+
+uint32_t checked_batches_crc(ByteView batches) {
+  uint32_t crc = 0;
+  while (!batches.empty()) {
+    const auto header = format::LogBatchHeader::parse(batches);
+    STROM_CHECK(header.ok() && header->size <= batches.size(), "a checked batch is not whole");
+    if (header->size < kMinJoinedBatchBytes) {
+      crc = crc32c(batches.first(header->size), crc);
+    } else {
+      const size_t uncovered = format::layout::of(header->magic).schema;
+      crc = joined_crc32c(crc32c(batches.first(uncovered), crc), header->crc, header->size - uncovered);
+    }
+    batches = batches.subspan(header->size);
+  }
+  return crc;
+}
+
 Result<size_t> index_size(ByteView start) {
   STROM_TRY(check_preamble(start, kObjectMagic, kObjectHeaderBytes));
   const auto count = load_le<uint32_t>(start.data() + kCheckedFrom);
@@ -124,6 +151,38 @@ Result<ObjectIndex> parse_index(ObjectName name, ByteView start, uint64_t object
   if (size != object_size)
     return corrupt_file(fmt::format("it has {} bytes, expected {}", object_size, size));
   return index;
+}
+
+Buffer encode_pack(ObjectName name, const PackedObjects& objects) {
+  Buffer pack;
+  put_preamble(pack, kPackMagic);
+  for (const auto& [number, object] : objects) {
+    put_number(pack, number);
+    put_number(pack, static_cast<uint32_t>(object.size()));
+    append(pack, object.view());
+  }
+  store_le(pack.data() + kChecksumAt, index_checksum(name, pack));
+  return pack;
+}
+
+Result<PackedObjects> parse_pack(ObjectName name, const Slice& bytes) {
+  STROM_TRY(check_preamble(bytes.view(), kPackMagic, kCheckedFrom));
+  if (load_le<uint32_t>(bytes.data() + kChecksumAt) != index_checksum(name, bytes.view()))
+    return corrupt_file("it fails the checksum");
+  PackedObjects objects;
+  uint64_t lowest = name.number;
+  for (ByteView rest = bytes.view().subspan(kCheckedFrom); !rest.empty();) {
+    if (rest.size() < kPackedHeaderBytes) return corrupt_file("it is truncated");
+    const auto number = take_number<uint64_t>(rest);
+    const auto size = take_number<uint32_t>(rest);
+    if (size > rest.size()) return corrupt_file("it is truncated");
+    if (number < lowest || number - name.number >= kPackObjects)
+      return corrupt_file(fmt::format("object {} is out of place", number));
+    objects.emplace(number, bytes.sub(bytes.size() - rest.size(), size));
+    rest = rest.subspan(size);
+    lowest = number + 1;
+  }
+  return objects;
 }
 
 bool Seal::covers(const Term& term) const {

@@ -1,5 +1,5 @@
-// The two kinds of files in a write-ahead stream: objects, which hold batches of many buckets, and seals.
-// Pure; any thread. Format: docs/formats/wal.md. Fluss has no counterpart.
+// The files of a write-ahead stream: objects, which hold batches of many buckets, packs of objects, and
+// seals. Pure; any thread. Format: docs/formats/wal.md. Fluss has no counterpart.
 #pragma once
 
 #include <map>
@@ -51,10 +51,26 @@ struct ObjectName {
 };
 
 Buffer encode_object(ObjectName name, uint64_t stored_before, std::span<const Chunk> chunks);
+// Returns the CRC32C of an object that was encoded from `chunks`, without reading its batches.
+uint32_t object_crc(ByteView object, std::span<const Chunk> chunks);
+// Returns the CRC32C of whole log batches whose own CRCs have been checked. It reads only the headers of
+// large ones.
+uint32_t checked_batches_crc(ByteView batches);
 // Returns the size of the header and the index, given at least the header. Fails with kCorruptRecord.
 Result<size_t> index_size(ByteView start);
 // `start` holds at least the index. Fails with kCorruptRecord.
 Result<ObjectIndex> parse_index(ObjectName name, ByteView start, uint64_t object_size);
+
+// A pack repeats the small ones among kPackObjects consecutive objects, so that one request reads them all.
+// Its number is that of the first, and a multiple of kPackObjects. No reader depends on it.
+inline constexpr uint64_t kPackObjects = 64;
+inline constexpr size_t kMaxPackedObjectBytes = 64 << 10;
+inline constexpr size_t kMaxPackBytes = kPackObjects * (kMaxPackedObjectBytes + 64);
+using PackedObjects = std::map<uint64_t, Slice>;  // by number
+
+Buffer encode_pack(ObjectName name, const PackedObjects& objects);
+// The objects share the memory of `bytes`. Fails with kCorruptRecord.
+Result<PackedObjects> parse_pack(ObjectName name, const Slice& bytes);
 
 // Says which batches a stream's writer must no longer acknowledge.
 struct Seal {

@@ -37,6 +37,7 @@ Task<Result<std::vector<ScannedObject>>> Scanner::next() {
     next_ = at->first + 1;
   }
   if (window.empty()) STROM_CO_TRY(co_await check_gap());
+  co_await load_packs();
   size_t taken = 0;
   std::vector<Task<Status>> readers;
   while (readers.size() < std::min(kConcurrentScans, window.size()))
@@ -44,6 +45,31 @@ Task<Result<std::vector<ScannedObject>>> Scanner::next() {
   for (Status& done : co_await async::when_all(stream_.store().loop, std::move(readers)))
     STROM_CO_TRY(std::move(done));
   co_return window;
+}
+
+// Loads the packs that start before `next_`. The objects of one that fails are read one by one.
+Task<void> Scanner::load_packs() {
+  std::vector<Task<Status>> loads;
+  for (auto& packs = listing_.packs; !packs.empty() && packs.begin()->first < next_;
+       packs.erase(packs.begin())) {
+    const auto [number, size] = *packs.begin();
+    if (number + kPackObjects > listing_.start && size <= kMaxPackBytes)
+      loads.push_back(load_pack(number, size));
+  }
+  co_await async::when_all(stream_.store().loop, std::move(loads));
+}
+
+Task<Status> Scanner::load_pack(uint64_t number, uint64_t size) {
+  const auto& [files, loop, deadline] = stream_.store();
+  Buffer bytes = STROM_CO_TRY(co_await files.read_range(loop, stream_.pack_path(number), 0, size, deadline));
+  const PackedObjects objects =
+      STROM_CO_TRY(parse_pack({stream_.name(), number}, Slice::own(std::move(bytes))));
+  for (const auto& [member, object] : objects) {
+    const auto listed = listing_.objects.find(member);
+    if (member >= listing_.start && listed != listing_.objects.end() && listed->second == object.size())
+      packed_.emplace(member, object);
+  }
+  co_return Status();
 }
 
 Task<Status> Scanner::read_some(std::vector<ScannedObject>& window, size_t& taken) {
@@ -71,7 +97,12 @@ Task<Result<Slice>> Scanner::read_range(uint64_t number, uint64_t from, uint64_t
 
 Task<Status> Scanner::read(ScannedObject& object) {
   const uint64_t size = listing_.objects.at(object.number);
-  Slice bytes = STROM_CO_TRY(co_await read_range(object.number, 0, std::min(size, kFirstReadBytes)));
+  Slice bytes;
+  if (auto packed = packed_.extract(object.number)) {
+    bytes = std::move(packed.mapped());
+  } else {
+    bytes = STROM_CO_TRY(co_await read_range(object.number, 0, std::min(size, kFirstReadBytes)));
+  }
   uint64_t position = STROM_CO_TRY(index_size(bytes.view()));
   if (position > bytes.size())
     bytes = STROM_CO_TRY(co_await read_range(object.number, 0, std::min(size, position)));

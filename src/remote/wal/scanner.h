@@ -1,5 +1,6 @@
 // Scanner: reads the objects of a stream in order, many at a time, and finds out whether any that was stored
-// is missing or corrupt. Lives on: one loop.
+// is missing or corrupt. Packs save requests, but only the listing says which objects exist. Lives on: one
+// loop.
 #pragma once
 
 #include <functional>
@@ -31,6 +32,8 @@ class Scanner {
 
  private:
   async::Task<Status> open();
+  async::Task<void> load_packs();
+  async::Task<Status> load_pack(uint64_t number, uint64_t size);
   async::Task<Status> read_some(std::vector<ScannedObject>& window, size_t& taken);
   async::Task<Status> read(ScannedObject& object);
   async::Task<Result<Slice>> read_range(uint64_t number, uint64_t from, uint64_t to) const;
@@ -39,7 +42,8 @@ class Scanner {
   const Stream stream_;
   uint64_t floor_;
   const Filter wanted_;
-  StreamListing listing_;
+  StreamListing listing_;  // without the packs that have been requested
+  PackedObjects packed_;   // of the objects that have not been read yet
   bool is_open_ = false;
   uint64_t gap_ = 0;
   uint64_t next_ = 0;

@@ -15,6 +15,7 @@ namespace {
 // Start markers sort after objects, so a listing that misses a trimmed object shows why.
 constexpr std::string_view kStartPrefix = "start-";
 constexpr std::string_view kSealPrefix = "seal-";
+constexpr std::string_view kPackPrefix = "pack-";
 constexpr size_t kNumberDigits = 12;
 constexpr uint64_t kPastAllObjects = 1'000'000'000'000;
 constexpr size_t kConcurrentTrims = 8;
@@ -78,6 +79,8 @@ std::string Stream::path(std::string_view prefix, uint64_t number) const {
   return fmt::format("{}/{}", directory(), numbered_name(prefix, number));
 }
 
+std::string Stream::pack_path(uint64_t number) const { return path(kPackPrefix, number); }
+
 std::string Stream::seal_path(uint64_t number) const { return path(kSealPrefix, number); }
 
 Task<Status> Stream::create() const {
@@ -91,6 +94,7 @@ Task<Result<StreamListing>> Stream::list(uint64_t from) const {
   StreamListing listing;
   for (const fs::FileEntry& file : files) {
     if (const auto object = number_in_name("", file)) listing.objects[*object] = file.size;
+    if (const auto pack = number_in_name(kPackPrefix, file)) listing.packs[*pack] = file.size;
     if (const auto number = number_in_name(kSealPrefix, file))
       listing.seals = std::max(listing.seals, *number + 1);
     if (const auto start = number_in_name(kStartPrefix, file)) {
@@ -132,6 +136,10 @@ Task<Status> Stream::trim(fs::ReleasePermit permit, uint64_t start, uint64_t fro
   std::vector<std::string> garbage;
   for (const auto& [number, size] : listing.objects) {
     if (number < start) garbage.push_back(object_path(number));
+  }
+  // No copy of a row outlives its object, even if the pack has later objects too.
+  for (const auto& [number, size] : listing.packs) {
+    if (number < start) garbage.push_back(pack_path(number));
   }
   for (const uint64_t marker : listing.start_markers) {
     if (marker < start) garbage.push_back(path(kStartPrefix, marker));

@@ -1,6 +1,7 @@
 // Stream: the directory of one write-ahead stream. No file in it ever changes. Lives on: one loop. Format:
 // docs/formats/wal.md.
 //     wal/STREAM/N          objects, numbered from 0
+//     wal/STREAM/pack-N     copies of the small objects from N on
 //     wal/STREAM/seal-N     seals, numbered without gaps; the writer creates the empty seal 0
 //     wal/STREAM/start-N    objects before the highest N are no longer needed
 #pragma once
@@ -15,6 +16,7 @@ namespace strom::remote::wal {
 
 struct StreamListing {
   std::map<uint64_t, uint64_t> objects;  // the size of each; they may include some before `start`
+  std::map<uint64_t, uint64_t> packs;    // the size of each
   uint64_t seals = 0;                    // the number of the next seal; 0 if the stream does not exist
   uint64_t start = 0;
   std::vector<uint64_t> start_markers;
@@ -43,6 +45,7 @@ class Stream {
   const std::string& name() const { return name_; }
   std::string directory() const { return fmt::format("{}/{}", store_.directory(), name_); }
   std::string object_path(uint64_t number) const { return path("", number); }
+  std::string pack_path(uint64_t number) const;
   std::string seal_path(uint64_t number) const;
 
   async::Task<Status> create() const;
@@ -56,7 +59,7 @@ class Stream {
   // Adds a seal. A later listing has every object for which the writer acknowledges a covered batch. Does
   // nothing if the stream does not exist, since its writer then acknowledges nothing.
   async::Task<Status> seal(Seal seal) const;
-  // Deletes the objects before `start`, but does not look for any before `from`.
+  // Deletes the objects before `start` and their packs, but does not look for objects before `from`.
   async::Task<Status> trim(fs::ReleasePermit permit, uint64_t start, uint64_t from = 0) const;
 
  private:

@@ -11,8 +11,9 @@ using async::Task;
 
 namespace {
 
-constexpr ptrdiff_t kConcurrentPuts = 4;
-constexpr size_t kMaxUncommittedObjects = 16;
+constexpr size_t kPutsWhileFailing = 4;
+// Fewer objects save too few requests.
+constexpr size_t kMinPackedObjects = kPackObjects / 4;
 constexpr async::Duration kPauseAfterFailure = std::chrono::milliseconds(250);
 
 }  // namespace
@@ -29,13 +30,25 @@ Writer::Writer(async::Runtime& runtime, async::EventLoop& loop, fs::FileSystem& 
   scope_.spawn(commit_objects());
 }
 
+// A store that fails or throttles gets fewer requests, and the waiting batches make larger objects.
+bool Writer::has_room() const {
+  size_t puts = 0;
+  uint64_t bytes = 0;
+  for (const Upload& upload : uploads_) {
+    if (upload.stored) continue;
+    ++puts;
+    bytes += upload.bytes;
+  }
+  return uploads_.size() < kMaxUncommittedObjects && bytes + kObjectBytes <= kMaxBytesInFlight &&
+         (last_error_.empty() || puts < kPutsWhileFailing);
+}
+
 // The interval counts from the previous object, so the first write after a pause does not wait for it.
 Task<void> Writer::make_objects() {
   async::Instant due = scope_.loop().now();
   while (!scope_.stopping()) {
     const size_t waiting = source_.waiting_bytes();
-    if (waiting == 0 || uploads_.size() >= kMaxUncommittedObjects ||
-        std::ranges::count(uploads_, false, &Upload::stored) >= kConcurrentPuts) {
+    if (waiting == 0 || !has_room()) {
       co_await changed_.wait(scope_.until_stopped());
     } else if (waiting < kObjectBytes && scope_.loop().now() < due) {
       co_await changed_.wait(scope_.until_stopped().earlier(due));
@@ -45,7 +58,10 @@ Task<void> Writer::make_objects() {
       std::vector<Chunk> chunks = co_await source_.collect(stream_.name());
       if (chunks.empty()) continue;
       due = next.began + config_.interval;
-      for (const Chunk& chunk : chunks) next.entries.push_back(chunk.entry);
+      for (const Chunk& chunk : chunks) {
+        next.entries.push_back(chunk.entry);
+        next.bytes += chunk.entry.bytes;
+      }
       uploads_.push_back(std::move(next));
       scope_.spawn(upload(committed_ + uploads_.size() - 1, std::move(chunks)));
     }
@@ -56,12 +72,17 @@ Task<void> Writer::make_objects() {
 Task<void> Writer::upload(uint64_t number, std::vector<Chunk> chunks) {
   const uint64_t stored_before = committed_ + stored_prefix();
   const auto& [files, loop, deadline] = stream_.store();
-  const auto encode = [&] { return encode_object({stream_.name(), number}, stored_before, chunks); };
+  const auto encode = [&] {
+    const std::vector<Chunk> taken = std::move(chunks);
+    Buffer bytes = encode_object({stream_.name(), number}, stored_before, taken);
+    const uint32_t crc = object_crc(bytes, taken);
+    return std::pair(Slice::own(std::move(bytes)), crc);
+  };
+  const auto [object, crc] = co_await async::run_on(runtime_.pool(), loop, encode);
+  const size_t bytes = object.size();
   while (!scope_.stopping()) {
-    Buffer object = co_await async::run_on(runtime_.pool(), loop, encode);
-    const size_t bytes = object.size();
     const Status written =
-        co_await files.write_immutable(loop, stream_.object_path(number), std::move(object), deadline);
+        co_await files.write_shared(loop, stream_.object_path(number), object, crc, deadline);
     if (!written.ok()) {
       co_await pause_after(written.error());
       continue;
@@ -69,8 +90,10 @@ Task<void> Writer::upload(uint64_t number, std::vector<Chunk> chunks) {
     config_.metrics.puts.add();
     config_.metrics.bytes.add(static_cast<double>(bytes));
     STROM_CHECK(number >= committed_, "INV-15: object {} was committed before it was stored", number);
-    uploads_[number - committed_].bytes = bytes;
-    uploads_[number - committed_].stored = true;
+    Upload& done = uploads_[number - committed_];
+    done.bytes = bytes;
+    done.stored = true;
+    if (bytes <= kMaxPackedObjectBytes) done.packable = object;
     changed_.notify_all();
     co_return;
   }
@@ -100,6 +123,7 @@ Task<void> Writer::commit_objects() {
       backlog_.add(uploads_.front().entries, uploads_.front().bytes, scope_.loop().now());
       std::ranges::copy_if(uploads_.front().entries, std::back_inserter(entries),
                            [this](const Entry& entry) { return !sealed_.covers(entry.term); });
+      add_to_pack(committed_, std::move(uploads_.front().packable));
       sizes_[committed_++] = uploads_.front().bytes;
       uploads_.pop_front();
       last_commit_ = scope_.loop().now();
@@ -114,6 +138,25 @@ Task<void> Writer::commit_objects() {
     changed_.notify_all();
     co_await source_.commit(std::move(entries), std::exchange(news, {}));
   }
+}
+
+void Writer::add_to_pack(uint64_t number, Slice object) {
+  if (!object.empty()) pack_.emplace(number, std::move(object));
+  if ((number + 1) % kPackObjects != 0) return;
+  PackedObjects objects = std::exchange(pack_, {});
+  if (objects.size() >= kMinPackedObjects && !is_writing_pack_)
+    scope_.spawn(write_pack(number + 1 - kPackObjects, std::move(objects)));
+}
+
+// Nothing waits for a pack, and one that fails only slows a failover down.
+Task<void> Writer::write_pack(uint64_t number, PackedObjects objects) {
+  is_writing_pack_ = true;
+  const auto& [files, loop, deadline] = stream_.store();
+  const auto encode = [&] { return encode_pack({stream_.name(), number}, objects); };
+  Buffer pack = co_await async::run_on(runtime_.pool(), loop, encode);
+  objects.clear();
+  (void)co_await files.write(loop, stream_.pack_path(number), std::move(pack), deadline);
+  is_writing_pack_ = false;
 }
 
 // An emptied or replaced store also lacks the next seal, so the previous one must be there.

@@ -1,5 +1,5 @@
 // Writer: appends the batches of all diskless buckets of a server to one stream.
-//     collect -> PUT (several at once) -> all earlier objects stored -> read the next seal -> commit
+//     collect -> PUT (many at once) -> all earlier objects stored -> read the next seal -> commit
 // A batch commits only if no seal covered its term after its object was stored (INV-15). Failed requests are
 // repeated without a time limit. Lives on: one loop. Rationale: docs/decisions/0075-diskless-tables.md.
 #pragma once
@@ -14,6 +14,11 @@
 namespace strom::remote::wal {
 
 inline constexpr size_t kObjectBytes = 8 << 20;  // an object may exceed it by one batch
+// A new object is started only if it fits in this beside those that are not stored yet.
+inline constexpr size_t kMaxBytesInFlight = 8 * kObjectBytes;
+// An object vouches for all but this many of the earlier ones. Raising it would let more of the last
+// acknowledged objects vanish unnoticed before the floor has them.
+inline constexpr size_t kMaxUncommittedObjects = 16;
 
 // The local logs, from which the writer takes batches as a follower would.
 class Source {
@@ -78,11 +83,15 @@ class Writer {
     uint64_t bytes = 0;
     async::Instant began;
     bool stored = false;
+    Slice packable = {};  // the object, if it is stored and small
   };
 
+  bool has_room() const;
   async::Task<void> make_objects();
   async::Task<void> upload(uint64_t number, std::vector<Chunk> chunks);
   async::Task<void> commit_objects();
+  void add_to_pack(uint64_t number, Slice object);
+  async::Task<void> write_pack(uint64_t number, PackedObjects objects);
   async::Task<Status> read_seals(Seal& news);
   async::Task<void> pause_after(Error failure);
   size_t stored_prefix() const;
@@ -97,6 +106,8 @@ class Writer {
   async::Instant last_commit_;
   Backlog backlog_;
   std::map<uint64_t, uint64_t> sizes_;  // of the committed objects that the last audit did not find trimmed
+  PackedObjects pack_;                  // the committed part of the next one
+  bool is_writing_pack_ = false;
   Seal sealed_;
   uint64_t next_seal_ = 1;
   uint64_t requested_checks_ = 0;

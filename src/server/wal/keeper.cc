@@ -200,10 +200,12 @@ Task<Status> WalKeeper::sweep_stream(std::string name) {
     co_return Status();
   }
   shared_.erase(name);
-  if (!listing.objects.empty()) {
+  // A release that knows no packs leaves them behind.
+  const auto end_of = [](const auto& files) { return files.empty() ? 0 : files.rbegin()->first + 1; };
+  if (const uint64_t end = std::max(end_of(listing.objects), end_of(listing.packs)); end > 0) {
     STROM_CO_TRY(co_await backup_.persist_descriptors({}));
     const auto permit = STROM_CO_TRY(co_await coordinator_.permit_release(scope_.until_stopped()));
-    STROM_CO_TRY(co_await stream.trim(permit, listing.objects.rbegin()->first + 1));
+    STROM_CO_TRY(co_await stream.trim(permit, end));
   }
   std::vector<metastore::Operation> writes{
       metastore::Operation::remove_tree(fmt::format("{}/{}", model::kWalFloorsNode, name))};

@@ -135,6 +135,34 @@ void DisklessCluster::append(const TableBucket& bucket, int batches) {
   for (int i = 0; i < batches; ++i) deliver(next_batch(bucket));
 }
 
+DisklessSettings DisklessCluster::pipelined() {
+  return {.servers = 2, .server = {.options = {{"strom.wal.flush-interval", "2 ms"}}}};
+}
+
+std::vector<DisklessCluster::Batch> DisklessCluster::fill_pipeline(const Buckets& buckets, bool errors) {
+  for (const TableBucket& bucket : buckets) append(bucket);
+  const auto arrivals = std::make_shared<std::vector<async::Instant>>();
+  store.travel_time = [this, arrivals](const std::string& method, const std::string& uri) -> async::Duration {
+    if (method != "PUT" || !wal_object_name(uri)) return 0s;
+    const std::chrono::milliseconds time(world.random(100, 280));
+    arrivals->push_back(world.now() + time);
+    return time;
+  };
+  const int32_t server = leader(buckets.front());
+  Buckets led = buckets;
+  std::erase_if(led, [&](const TableBucket& bucket) { return leader(bucket) != server; });
+  std::vector<Batch> batches;
+  for (size_t i = 0; i < 3 * led.size(); ++i) {
+    batches.push_back(next_batch(led[i % led.size()]));
+    begin_send(server, batches.back());
+    world.run_for(4ms);
+  }
+  EXPECT_GT(std::ranges::count_if(*arrivals, [this](async::Instant at) { return at > world.now(); }), 4);
+  if (errors) store.begin_errors();
+  world.run_for(std::chrono::milliseconds(world.random(0, 400)));
+  return batches;
+}
+
 std::vector<std::string> DisklessCluster::objects() const {
   std::vector<std::string> uris = store.uris_under(kWalDirectory);
   std::erase_if(uris, [](const std::string& uri) { return !wal_object_name(uri); });

@@ -44,6 +44,11 @@ class DisklessCluster {
   // Sends the batch until it is acknowledged.
   void deliver(const Batch& batch);
   void append(const model::TableBucket& bucket, int batches = 1);
+  // The settings for fill_pipeline().
+  static DisklessSettings pipelined();
+  // Sends three batches to each bucket of the first one's leader, and returns them at a random time while
+  // many objects are in flight. It leaves `store.travel_time` set, and with `errors` begins those.
+  std::vector<Batch> fill_pipeline(const Buckets& buckets, bool errors);
 
   // These three read the metadata store.
   int32_t leader(const model::TableBucket& bucket) { return servers.leadership(bucket)->leader.value; }

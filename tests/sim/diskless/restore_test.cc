@@ -54,6 +54,18 @@ class RestoredCluster : public DisklessCluster {
   }
 };
 
+TEST(DisklessRestore, LosesNoAcknowledgedRowWithManyObjectsInFlight) {
+  for (const uint64_t seed : seeds(2, 40)) {
+    RestoredCluster cluster(seed, DisklessCluster::pipelined());
+    cluster.fill_pipeline(cluster.create("log", 16), false);
+    cluster.destroy_all();
+    cluster.start_from(cluster.take_over());
+    cluster.store.travel_time = nullptr;
+    cluster.check_rows();
+    if (HasFailure()) break;
+  }
+}
+
 TEST(DisklessRestore, LosesNoAcknowledgedRowTwiceInARow) {
   for (const uint64_t seed : seeds(1, 40)) {
     RestoredCluster cluster(seed);
