@@ -12,6 +12,7 @@ from harness import poll
 from http_api import Api
 from kafka_clients import LIMIT_S, Clients
 from kafka_fixtures import with_kafka_listener
+from kafka_sessions import Session
 from role_cluster import RoleCluster
 from status_api import Metrics, await_green, await_issue, status, table_path
 from stores import Store
@@ -122,6 +123,22 @@ def test_a_follower_wakes_a_long_poll_and_leaves_range_errors_to_the_leader(zone
     assert fetch(zones, 1, topic, 0, "c") == (NOT_LEADER, 0, False)
     assert fetch(zones, 1, topic, 0, "") == (NOT_LEADER, NO_REPLICA, False)
     poll(lambda: fetch(zones, 0, topic, 1000, "b") == (kw.OUT_OF_RANGE, NO_REPLICA, False), "no range error", LIMIT_S)
+
+
+def test_a_fetch_session_is_redirected_served_by_a_follower_and_sent_back(zones, topic):
+    fill(zones, topic)
+    key, tablets = (topic, 0), zones.server.tablets
+    with kw.Connection(tablets[0].kafka_address) as leader, kw.Connection(tablets[1].kafka_address) as follower:
+        assert Session(leader, "b").open({key: len(VALUES)}).partitions[key].read_replica == 1
+        session = Session(follower, "b")
+        session.open({key: len(VALUES)})
+        request = session.begin(wait_ms=600_000)
+        zones.produce(topic, [b"late"])
+        assert session.end(request).batches() == {key: [len(VALUES)]}
+        request = session.begin({key: len(VALUES) + 1}, wait_ms=600_000)
+        alter(zones.server, f"kafka.{topic}", "table.replication.factor=1")
+        found = session.end(request).partitions[key]
+        assert (found.error, found.read_replica) == (NOT_LEADER, 0)
 
 
 def test_the_leader_serves_a_compacted_topic(zones, topic):
