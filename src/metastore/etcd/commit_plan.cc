@@ -16,13 +16,32 @@ std::set<std::string> operands_of(const std::vector<Operation>& operations) {
 
 }  // namespace
 
+// Commits that create or remove nodes depend on more than their operands, and always read.
+bool CommitPlan::assume(const VersionCache& cache) {
+  using Kind = Operation::Kind;
+  for (const Operation& operation : operations_) {
+    if (operation.kind != Kind::kPut && operation.kind != Kind::kSet && operation.kind != Kind::kCheck)
+      return false;
+  }
+  for (const Operation& operation : operations_) {
+    if (operation.kind != Kind::kPut) continue;
+    if (auto known = cache.find(layout_.key(operation.path)))
+      assumed_.emplace(operation.path, *std::move(known));
+  }
+  for (const Operation& operation : operations_) {
+    if (operation.kind != Kind::kPut) assumed_.erase(operation.path);
+  }
+  return !assumed_.empty();
+}
+
 std::vector<Read> CommitPlan::reads() const {
   std::vector<Read> reads;
   std::set<std::string> parents{"/"};
   const std::set<std::string> operands = operands_of(operations_);
   for (const Operation& operation : operations_) {
     if (operation.kind == Operation::Kind::kCreate ||
-        (operation.kind == Operation::Kind::kPut && reads_put_parents_)) {
+        (operation.kind == Operation::Kind::kPut && reads_put_parents_ &&
+         !assumed_.contains(operation.path))) {
       for (std::string path = parent_of(operation.path); parents.insert(path).second;
            path = parent_of(path)) {
         if (!operands.contains(path)) reads.push_back({{layout_.key(path)}, true});
@@ -35,7 +54,9 @@ std::vector<Read> CommitPlan::reads() const {
       reads.push_back({layout_.below(operation.path, distance), true, kMaxOperations});
   }
   // These come last, so that their values replace those of the reads above.
-  for (const std::string& path : operands) reads.push_back({{layout_.key(path)}});
+  for (const std::string& path : operands) {
+    if (!assumed_.contains(path)) reads.push_back({{layout_.key(path)}});
+  }
   return reads;
 }
 
@@ -48,6 +69,7 @@ Result<bool> CommitPlan::learn(std::vector<KeyValues> results, int64_t revision)
       place = std::move(stored);
     }
   }
+  for (const auto& [path, known] : assumed_) found_[known.key] = known;
   bool deeper = false;
   bool put_creates = false;
   for (const Operation& operation : operations_) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "metastore/etcd/layout.h"
+#include "metastore/etcd/version_cache.h"
 
 namespace strom::metastore::etcd {
 
@@ -16,6 +17,9 @@ class CommitPlan {
   CommitPlan(const Layout& layout, const std::vector<Operation>& operations)
       : layout_(layout), operations_(operations) {}
 
+  // Takes the nodes that are only replaced from the cache instead of reading them, and returns whether it has
+  // any. If so, only a transaction that applies is final; otherwise a plan without the cache must decide.
+  bool assume(const VersionCache& cache);
   // Returns what must be read, at one revision.
   std::vector<Read> reads() const;
   // Takes the results of the last reads(). Returns false if they do not suffice; reads() then asks for more.
@@ -30,9 +34,10 @@ class CommitPlan {
 
   const Layout& layout_;
   const std::vector<Operation>& operations_;
-  size_t tree_levels_ = 4;                 // how far below a removed tree the reads reach
-  bool reads_put_parents_ = false;         // most puts replace a node, whose parents do not matter
-  std::map<std::string, KeyValue> found_;  // by key; only operands have their values
+  size_t tree_levels_ = 4;                   // how far below a removed tree the reads reach
+  bool reads_put_parents_ = false;           // most puts replace a node, whose parents do not matter
+  std::map<std::string, KeyValue> found_;    // by key; only operands have their values
+  std::map<std::string, KeyValue> assumed_;  // by path
   int64_t revision_ = 0;
 };
 

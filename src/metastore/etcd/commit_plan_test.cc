@@ -24,8 +24,9 @@ class KeySpace {
   }
 
   CommitOutcome prepare(const Layout& layout, const std::vector<Operation>& operations,
-                        Transaction& transaction) const {
+                        Transaction& transaction, const VersionCache& cache = {}) const {
     CommitPlan plan(layout, operations);
+    plan.assume(cache);
     for (bool enough = false; !enough;) {
       std::vector<KeyValues> results;
       for (const Read& one : plan.reads()) results.push_back(read(one));
@@ -48,6 +49,8 @@ class KeySpace {
     }
     return true;
   }
+
+  int64_t revision() const { return revision_; }
 
   std::map<std::string, std::string> values() const {
     std::map<std::string, std::string> all;
@@ -129,6 +132,64 @@ TEST(EtcdCommitPlan, OverlappingCommitsAreSerial) {
   }
   EXPECT_GT(conflicts, 100);
   EXPECT_GT(overlapped, 100);
+}
+
+// Other sessions change and remove nodes without the cache's knowledge.
+TEST(EtcdCommitPlan, AnOutdatedCacheOnlyCausesAConflict) {
+  const Layout layout = Layout::of_root("strom").value();
+  int assumed = 0;
+  int outdated = 0;
+  for (uint32_t seed = 0; seed < 100; ++seed) {
+    std::mt19937 random(seed);
+    KeySpace keys;
+    VersionCache cache;
+    Tree tree;
+    std::vector<Tree::Change> changes;
+    for (int round = 0; round < 100; ++round) {
+      const std::vector<Operation> operations = any_commit(random);
+      const bool is_own = random() % 3 != 0;
+      Transaction transaction;
+      bool applied = false;
+      if (is_own && CommitPlan(layout, operations).assume(cache)) {
+        applied = keys.prepare(layout, operations, transaction, cache).committed() && keys.write(transaction);
+        ++(applied ? assumed : outdated);
+      }
+      if (!applied) {
+        transaction = {};
+        applied = keys.prepare(layout, operations, transaction).committed() && keys.write(transaction);
+      }
+      ASSERT_EQ(tree.plan(operations, changes).committed(), applied) << seed;
+      if (applied) tree.apply(changes, kNoSession);
+      if (applied && is_own) cache.note_written(transaction.writes, keys.revision());
+      std::map<std::string, std::string> expected;
+      collect_values(tree, layout, "", expected);
+      ASSERT_EQ(keys.values(), expected) << seed;
+    }
+  }
+  EXPECT_GT(assumed, 100);
+  EXPECT_GT(outdated, 50);
+}
+
+TEST(EtcdCommitPlan, ReplacingCachedNodesReadsOnlyTheFence) {
+  const Layout layout = Layout::of_root("strom").value();
+  KeySpace keys;
+  VersionCache cache;
+  std::vector<Operation> operations{Operation::put("/epoch", {})};
+  for (int i = 0; i < 1000; ++i)
+    operations.push_back(Operation::put(fmt::format("/buckets/{}/leader", i), {1}));
+  Transaction first;
+  ASSERT_TRUE(keys.prepare(layout, operations, first).committed() && keys.write(first));
+  cache.note_written(first.writes, keys.revision());
+
+  operations.front() = Operation::check("/epoch", 0);
+  CommitPlan plan(layout, operations);
+  EXPECT_EQ(plan.reads().size(), 1001U);
+  ASSERT_TRUE(plan.assume(cache));
+  ASSERT_EQ(plan.reads().size(), 1U);
+  EXPECT_EQ(plan.reads().front().range.key, layout.key("/epoch"));
+  Transaction second;
+  ASSERT_TRUE(keys.prepare(layout, operations, second, cache).committed() && keys.write(second));
+  EXPECT_EQ(keys.values().at(layout.key("/buckets/999/leader")), Layout::value_of({Buffer{1}, 1}));
 }
 
 // Stored clusters depend on these bytes.

@@ -53,6 +53,7 @@ class EtcdMetastore final : public Metastore {
         STROM_CO_TRY(co_await reads_.read({{layout_.key(path)}}, gateway_->patience()));
     if (found.empty()) co_return path == "/" ? std::optional(Node()) : std::nullopt;
     Node node = STROM_CO_TRY(etcd::Layout::node_of(found.front()));
+    if (gateway_->config().caches_versions) versions_.note_read(found.front());
     co_return std::optional(std::move(node));
   }
 
@@ -70,22 +71,32 @@ class EtcdMetastore final : public Metastore {
     if (gateway_->config().read_only)
       co_return make_error(ErrorCode::kUnknownServerError, "etcd was opened only for reading");
     if (operations.empty()) co_return CommitOutcome();
-    etcd::CommitPlan plan(layout_, operations);
     const async::Deadline deadline = gateway_->patience();
     size_t lost = 0;
+    if (etcd::CommitPlan guess(layout_, operations); guess.assume(versions_)) {
+      // The read remains, since it finds a rollback of etcd before anything is written.
+      STROM_CO_TRY(co_await look(guess));
+      etcd::Transaction transaction;
+      if (STROM_CO_TRY(guess.decide(session_.lease(), transaction)).committed()) {
+        const auto written = STROM_CO_TRY(co_await write(std::move(transaction), lost));
+        if (written == etcd::Session::Outcome::kApplied) co_return CommitOutcome();
+        if (written == etcd::Session::Outcome::kLost) ++lost;
+      }
+    }
+    etcd::CommitPlan plan(layout_, operations);
     for (uint64_t attempts = 1;; ++attempts) {
       STROM_CO_TRY(co_await look(plan));
       etcd::Transaction transaction;
       const CommitOutcome outcome = STROM_CO_TRY(plan.decide(session_.lease(), transaction));
       if (transaction.writes.empty()) co_return outcome;
-      const auto written = STROM_CO_TRY(co_await session_.write(std::move(transaction), lost));
+      const auto written = STROM_CO_TRY(co_await write(std::move(transaction), lost));
       if (written == etcd::Session::Outcome::kApplied) co_return outcome;
       if (written == etcd::Session::Outcome::kLost) ++lost;
       if (deadline.passed(scope_.loop())) {
         co_return make_error(
             ErrorCode::kRequestTimeOut, Cause::kMetastore,
             "an etcd transaction timed out {} times and conflicted with others {} times; retry", lost,
-            attempts - lost);
+            attempts - std::min<uint64_t>(lost, attempts));
       }
       const std::chrono::milliseconds pause(runtime_.random() % std::min(attempts, kMaxConflictPauseMs));
       co_await async::sleep_until(scope_.loop(), gateway_->after(pause));
@@ -128,6 +139,15 @@ class EtcdMetastore final : public Metastore {
     co_return Status();
   }
 
+  Task<Result<etcd::Session::Outcome>> write(etcd::Transaction transaction, size_t round) {
+    std::vector<etcd::Write> writes;
+    if (gateway_->config().caches_versions) writes = transaction.writes;
+    const auto outcome = STROM_CO_TRY(co_await session_.write(std::move(transaction), round));
+    if (outcome == etcd::Session::Outcome::kApplied)
+      versions_.note_written(writes, session_.written_revision());
+    co_return outcome;
+  }
+
   async::Runtime& runtime_;
   const std::shared_ptr<etcd::Gateway> gateway_;
   const etcd::Layout layout_;
@@ -137,6 +157,7 @@ class EtcdMetastore final : public Metastore {
   etcd::Session session_;
   etcd::ReadQueue reads_;
   etcd::WatchStreams streams_;
+  etcd::VersionCache versions_;  // empty unless the configuration asks for it
 };
 
 }  // namespace

@@ -115,6 +115,26 @@ TEST_F(Etcd, AnEphemeralNodeBelongsToItsLastCreator) {
   EXPECT_TRUE(exists(second, "/taken"));
 }
 
+TEST_F(Etcd, CachedVersionsYieldToTheWritesOfOthers) {
+  EtcdConfig config = server_.config();
+  config.caches_versions = true;
+  Metastore& caching = open(config);
+  Metastore& other = open();
+  commit(caching, Operation::put("/p/n", {1}));
+  commit(caching, Operation::put("/p/n", {2}));
+  EXPECT_EQ(get(other, "/p/n").value()->version, 1);
+  commit(other, Operation::put("/p/n", {3}));
+  commit(caching, Operation::put("/p/n", {4}));
+  EXPECT_EQ(get(other, "/p/n").value()->version, 3);
+  commit(other, Operation::remove_tree("/p"));
+  commit(caching, Operation::put("/p/n", {5}));
+  EXPECT_EQ(get(other, "/p/n").value()->version, 0);
+  EXPECT_TRUE(exists(other, "/p"));
+  const auto fenced = try_commit(caching, {Operation::check("/p", 7), Operation::put("/p/n", {6})});
+  EXPECT_FALSE(fenced.value().committed());
+  EXPECT_EQ(get(other, "/p/n").value()->data, Buffer{5});
+}
+
 TEST_F(Etcd, TheNextSessionFencesTheLast) {
   const auto memory = std::make_shared<EtcdMemory>();
   const EtcdConfig config = server_.config();
