@@ -80,16 +80,16 @@ Result<PartitionAssignment> PartitionAssignment::parse_json(std::string_view jso
   return assignment_from(json, /*has_table_id=*/true);
 }
 
+// A failover writes this for every bucket, so it builds no document.
 std::string LeaderAndIsr::to_json() const {
-  Json json = {{"version", 2},
-               {"leader", leader.value},
-               {"leader_epoch", leader_epoch.value},
-               {"isr", json_of(isr)},
-               {"coordinator_epoch", coordinator_epoch.value},
-               {"bucket_epoch", bucket_epoch.value},
-               {"standby_replicas", json_of(standby_replicas)}};
-  if (Json own = own_json(*this); !own.empty()) json[kOwnMember] = std::move(own);
-  return dump_json(json);
+  std::string json = fmt::format(
+      R"({{"version":2,"leader":{},"leader_epoch":{},"isr":[{}],"coordinator_epoch":{},"bucket_epoch":{},)"
+      R"("standby_replicas":[{}])",
+      leader.value, leader_epoch.value, fmt::join(isr, ","), coordinator_epoch.value, bucket_epoch.value,
+      fmt::join(standby_replicas, ","));
+  if (const Json own = own_json(*this); !own.empty())
+    json += fmt::format(R"(,"{}":{})", kOwnMember, dump_json(own));
+  return json + "}";
 }
 
 Result<LeaderAndIsr> LeaderAndIsr::parse_json(std::string_view json) {

@@ -1,6 +1,6 @@
 #include "server/cluster/isr_requests.h"
 
-#include <algorithm>
+#include <map>
 
 #include "base/logging.h"
 #include "rpc/typed.h"
@@ -55,11 +55,14 @@ Task<void> IsrRequests::send(Questions questions) {
   auto response = co_await rpc::call<rpc::ApiKey::kAdjustIsr>(
       coordinator_, adjust_isr_request(leader_, changes), scope_.deadline_after(kRequestTime));
   if (response.ok()) {
+    // Several questions about one bucket stay in their order.
+    std::multimap<model::TableBucket, Question*> open;
+    for (const auto& question : questions) open.emplace(question->change.bucket, question.get());
     for (model::IsrAnswer& answer : isr_answers(*response)) {
-      const auto asked = std::ranges::find_if(questions, [&](const auto& question) {
-        return question->change.bucket == answer.bucket && !question->answer;
-      });
-      if (asked != questions.end()) (*asked)->answer = result_of(std::move(answer));
+      const auto asked = open.lower_bound(answer.bucket);
+      if (asked == open.end() || asked->first != answer.bucket) continue;
+      asked->second->answer = result_of(std::move(answer));
+      open.erase(asked);
     }
   } else if (failed_.open(scope_.loop().now().ns)) {
     log_warn("server", "AdjustIsr failed buckets={} reason={} suppressed={}", changes.size(),
