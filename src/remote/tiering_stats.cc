@@ -7,7 +7,7 @@ namespace strom::remote {
 TieringStats TieredLog::stats(const Retention& retention, model::Offset high_watermark) const {
   TieringStats stats{activity_};
   stats.enabled = uploads();
-  if (stats.enabled) {
+  if (stats.enabled && local_.segment_count() > 1) {
     for (const log::SegmentInfo& segment : pending_segments(*this, retention, high_watermark)) {
       stats.backlog_bytes += segment.bytes;
       ++stats.backlog_segments;

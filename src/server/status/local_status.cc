@@ -244,12 +244,10 @@ async::Task<Status> LocalStatus::add_storage(proto::PbServerStatus& status) cons
     message.set_offline_reason(missing.reason.message);
   }
   const ServerSample sample = STROM_CO_TRY(co_await sample_server(services_));
-  int64_t log_bytes = 0;
-  for (const ReplicaSample& replica : sample.replicas) log_bytes += replica.log_bytes;
-  status.set_replicas(static_cast<int32_t>(sample.replicas.size()));
+  status.set_replicas(static_cast<int32_t>(sample.online_replicas));
   status.set_leaders(sample.totals.leaders);
   status.set_offline_replicas(static_cast<int32_t>(sample.offline_replicas));
-  status.set_log_bytes(log_bytes);
+  status.set_log_bytes(sample.log_bytes);
   status.set_kv_bytes(sample.totals.kv_bytes);
   write_traffic(sample.traffic, *status.mutable_traffic());
   status.mutable_remote()->set_root(services_.facts().remote_data_dir);

@@ -10,23 +10,35 @@ struct ShardSample {
   std::vector<ReplicaSample> replicas;
   std::map<model::TableId, TableSample> tables;  // without a path if they have only traffic on this shard
   replica::Traffic total;
+  size_t online_replicas = 0;
   size_t offline_replicas = 0;
+  int64_t log_bytes = 0;
 };
+
+bool needs_sample(replica::Replica& replica) {
+  if (replica.is_leader()) return true;
+  const remote::TieringActivity& uploads = replica.tiers().activity();
+  return uploads.uploaded_segments > 0 || uploads.errors > 0;
+}
 
 Result<ShardSample> sample_shard(TabletShard& shard, model::Timestamp now) {
   ShardSample sample;
-  sample.replicas.reserve(shard.replicas.replicas().size());
+  std::vector<replica::Replica*> sampled;
   for (const auto& [bucket, replica] : shard.replicas.replicas()) {
-    sample.replicas.push_back(sample_replica(*replica, now));
+    if (needs_sample(*replica)) sampled.push_back(replica.get());
+    sample.log_bytes += static_cast<int64_t>(replica->log().size_bytes());
     if (sample.tables.contains(bucket.table)) continue;
     const MetadataCache::Table* cached = shard.metadata.find(bucket.table);
     const model::TableInfo& table = cached != nullptr ? *cached->info : replica->table();
     sample.tables[bucket.table] = {table.path, table.has_primary_key(), table.options.lake_enabled, {}, {}};
   }
+  sample.replicas.reserve(sampled.size());
+  for (replica::Replica* replica : sampled) sample.replicas.push_back(sample_replica(*replica, now));
   replica::TrafficLedger& ledger = shard.replicas.traffic();
   ledger.retire([&](model::TableId table) { return shard.metadata.find(table) == nullptr; });
   for (const auto& [table, traffic] : ledger.tables()) sample.tables[table].traffic = *traffic;
   sample.total = ledger.total();
+  sample.online_replicas = shard.replicas.replicas().size();
   sample.offline_replicas = shard.replicas.offline().size();
   return sample;
 }
@@ -64,6 +76,8 @@ void LeaderTotals::add(const ReplicaSample& replica) {
 
 ReplicaSample sample_replica(replica::Replica& replica, model::Timestamp now) {
   const log::Log& log = replica.log();
+  // Retention affects only the backlog of closed segments.
+  const remote::Retention retention = log.segment_count() > 1 ? replica.retention(now) : remote::Retention();
   ReplicaSample sample{.bucket = replica.bucket(),
                        .partition = replica.path().partition.value_or(""),
                        .leader = replica.is_leader(),
@@ -73,8 +87,8 @@ ReplicaSample sample_replica(replica::Replica& replica, model::Timestamp now) {
                        .last_write = log.max_timestamp(),
                        .is_topic = replica.table().is_topic(),
                        .log_bytes = static_cast<int64_t>(log.size_bytes()),
-                       .segments = static_cast<int32_t>(log.segments().size()),
-                       .remote = replica.tiers().stats(replica.retention(now), replica.high_watermark()),
+                       .segments = static_cast<int32_t>(log.segment_count()),
+                       .remote = replica.tiers().stats(retention, replica.high_watermark()),
                        .writes = replica.writes()};
   const model::Offset start =
       std::min(sample.remote.remote_start.value_or(sample.local_start), sample.local_start);
@@ -97,18 +111,27 @@ ReplicaSample sample_replica(replica::Replica& replica, model::Timestamp now) {
 async::Task<Result<ServerSample>> sample_server(const Services& services) {
   const model::Timestamp now = services.now();
   ServerSample server;
+  std::vector<ShardSample> shards;
+  shards.reserve(services.tablet_shards());
+  size_t sampled = 0;
   for (size_t index = 0; index < services.tablet_shards(); ++index) {
     ShardSample shard = STROM_CO_TRY(co_await services.tablet(
         index, [now](TabletShard& tablet) { return sample_shard(tablet, now); }, Services::stopping));
+    sampled += shard.replicas.size();
+    shards.push_back(std::move(shard));
+  }
+  server.replicas.reserve(sampled);
+  for (ShardSample& shard : shards) {
     for (auto& [id, table] : shard.tables) merge_table_sample(std::move(table), server.tables[id]);
-    server.replicas.reserve(server.replicas.size() + shard.replicas.size());
     for (ReplicaSample& replica : shard.replicas) {
       server.tables[replica.bucket.table].totals.add(replica);
       server.totals.add(replica);
       server.replicas.push_back(std::move(replica));
     }
     server.traffic.add(shard.total);
+    server.online_replicas += shard.online_replicas;
     server.offline_replicas += shard.offline_replicas;
+    server.log_bytes += shard.log_bytes;
   }
   std::erase_if(server.tables, [](const auto& entry) { return entry.second.path.table.empty(); });
   co_return server;

@@ -63,11 +63,14 @@ struct TableSample {
 };
 
 struct ServerSample {
+  // The leaders, and the followers that count uploads from when they led.
   std::vector<ReplicaSample> replicas;
   std::map<model::TableId, TableSample> tables;  // those with a replica here
   replica::Traffic traffic;
   LeaderTotals totals;
+  size_t online_replicas = 0;
   size_t offline_replicas = 0;
+  int64_t log_bytes = 0;  // of all online replicas
 };
 
 // On the replica's shard.

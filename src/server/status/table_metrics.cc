@@ -127,26 +127,44 @@ void TableMetrics::warn_of_misrouted_keys(const ServerSample& sample) {
   }
 }
 
+// A bucket that was never written needs no window.
+replica::LatencyHistogram TableMetrics::recent_latencies(const ReplicaSample& replica) {
+  const replica::LatencyHistogram& all = replica.writes.latency;
+  if (all.count() == 0) return all;
+  LatencyWindow& window = windows_[replica.bucket];
+  if (samples_ % kSamplesPerMinute == 0) window.shown_from = std::exchange(window.filling_from, all);
+  const auto since = latencies_since(window.shown_from, all);
+  if (!since) window = LatencyWindow();
+  window.sample = samples_;
+  return since.value_or(all);
+}
+
 void TableMetrics::add_buckets(const ServerSample& sample, TrafficSeries& series) {
-  const bool next_window = ++samples_ % kSamplesPerMinute == 0;
-  std::map<model::TableBucket, LatencyWindow> windows;
+  ++samples_;
   const auto exported = exported_buckets(sample.replicas, max_buckets_);
   series.buckets.reserve(exported.size());
   for (const ReplicaSample* replica : exported) {
-    const replica::LatencyHistogram& all = replica->writes.latency;
-    LatencyWindow window = windows_[replica->bucket];
-    if (next_window) window = {.shown_from = window.filling_from, .filling_from = all};
-    const auto since = latencies_since(window.shown_from, all);
-    const replica::LatencyHistogram recent = since.value_or(all);
-    windows.emplace(replica->bucket, since ? window : LatencyWindow());
-    std::string labels = fmt::format("bucket=\"{}\",{},{}", replica->bucket.bucket,
-                                     metric_label("partition", replica->partition),
-                                     labels_of(sample.tables.at(replica->bucket.table).path));
+    const auto [labels, added] = series.table_labels.try_emplace(replica->bucket.table);
+    if (added) labels->second = labels_of(sample.tables.at(replica->bucket.table).path);
+    const replica::LatencyHistogram recent = recent_latencies(*replica);
     series.buckets.push_back(
-        {std::move(labels), *replica, latency_quantile_ms(recent, 0.5), latency_quantile_ms(recent, 0.99)});
+        {.bucket = replica->bucket,
+         .partition = replica->partition,
+         .writes = replica->writes.latency.count(),
+         .write_time_ns = replica->writes.latency.sum_ns,
+         .bytes_in = replica->writes.bytes,
+         .log_end = replica->log_end,
+         .segments = replica->segments,
+         .log_bytes = replica->log_bytes,
+         .kv_bytes = replica->kv_bytes,
+         .remote_bytes = replica->remote.remote_bytes,
+         .backlog_bytes = replica->remote.backlog_bytes,
+         .lake_pending = replica->lake_end ? std::optional(replica->lake_pending()) : std::nullopt,
+         .write_p50_ms = latency_quantile_ms(recent, 0.5),
+         .write_p99_ms = latency_quantile_ms(recent, 0.99)});
   }
   series.omitted_buckets = static_cast<size_t>(sample.totals.leaders) - exported.size();
-  windows_ = std::move(windows);
+  std::erase_if(windows_, [this](const auto& entry) { return entry.second.sample != samples_; });
 }
 
 void TableMetrics::publish(const ServerSample& sample) {

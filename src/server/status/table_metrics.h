@@ -36,12 +36,14 @@ class TableMetrics {
   struct LatencyWindow {
     replica::LatencyHistogram shown_from;
     replica::LatencyHistogram filling_from;
+    size_t sample = 0;  // the last one that exported the bucket
   };
 
   async::Task<void> run();
   void publish(const ServerSample& sample);
   void count_uploads(const ServerSample& sample);
   void warn_of_misrouted_keys(const ServerSample& sample);
+  replica::LatencyHistogram recent_latencies(const ReplicaSample& replica);
   void add_buckets(const ServerSample& sample, TrafficSeries& series);
   std::string labels_of(const model::TablePath& table) const;
 

@@ -124,33 +124,46 @@ void write_table_families(const TableFamilies& all) {
            });
 }
 
-void write_bucket_families(const FamilyWriter<BucketSeries>& all) {
+struct LabeledBucket : BucketSeries {
+  std::string labels;
+};
+
+std::vector<LabeledBucket> labeled_buckets(const TrafficSeries& series) {
+  std::vector<LabeledBucket> labeled;
+  labeled.reserve(series.buckets.size());
+  for (const BucketSeries& one : series.buckets) {
+    labeled.push_back(
+        {one, fmt::format("bucket=\"{}\",{},{}", one.bucket.bucket, metric_label("partition", one.partition),
+                          series.table_labels.at(one.bucket.table))});
+  }
+  return labeled;
+}
+
+void write_bucket_families(const FamilyWriter<LabeledBucket>& all) {
   all.each("writeTimeMs", "summary",
            "Write latency of the bucket, with replication, in milliseconds: p50 and p99.",
-           [](MetricsText& text, const BucketSeries& b) {
-             const replica::LatencyHistogram& latency = b.replica.writes.latency;
+           [](MetricsText& text, const LabeledBucket& b) {
              text.quantile(b.labels, R"(quantile="0.5")", b.write_p50_ms);
              text.quantile(b.labels, R"(quantile="0.99")", b.write_p99_ms);
-             text.totals(b.labels, static_cast<double>(latency.sum_ns) / 1e6, latency.count());
+             text.totals(b.labels, static_cast<double>(b.write_time_ns) / 1e6, b.writes);
            });
   all.counter("bytesInTotal", "Bytes of record batches written by clients.",
-              [](const BucketSeries& b) { return b.replica.writes.bytes; });
-  all.gauge("log_endOffset", "Log end offset.",
-            [](const BucketSeries& b) { return b.replica.log_end.value; });
+              [](const LabeledBucket& b) { return b.bytes_in; });
+  all.gauge("log_endOffset", "Log end offset.", [](const LabeledBucket& b) { return b.log_end.value; });
   all.gauge("log_numSegments", "Number of local log segments.",
-            [](const BucketSeries& b) { return b.replica.segments; });
+            [](const LabeledBucket& b) { return b.segments; });
   all.gauge("logicalStorage_logSize", "Size of the local log, in bytes.",
-            [](const BucketSeries& b) { return b.replica.log_bytes; });
-  all.where([](const BucketSeries& b) { return b.replica.kv_bytes.has_value(); })
+            [](const LabeledBucket& b) { return b.log_bytes; });
+  all.where([](const LabeledBucket& b) { return b.kv_bytes.has_value(); })
       .gauge("logicalStorage_kvSize", "Size of the KV store's SST files and active memtable, in bytes.",
-             [](const BucketSeries& b) { return *b.replica.kv_bytes; });
+             [](const LabeledBucket& b) { return *b.kv_bytes; });
   all.gauge("remoteLog_size", "Size of the remote log, in bytes.",
-            [](const BucketSeries& b) { return b.replica.remote.remote_bytes; });
+            [](const LabeledBucket& b) { return b.remote_bytes; });
   all.gauge("remoteLog_backlogBytes", "Upload backlog: bytes of closed segments that remote storage lacks.",
-            [](const BucketSeries& b) { return b.replica.remote.backlog_bytes; });
-  all.where([](const BucketSeries& b) { return b.replica.lake_end.has_value(); })
+            [](const LabeledBucket& b) { return b.backlog_bytes; });
+  all.where([](const LabeledBucket& b) { return b.lake_pending.has_value(); })
       .gauge("lakeTiering_pendingRecords", "Lake tiering backlog: number of records that the lake lacks.",
-             [](const BucketSeries& b) { return b.replica.lake_pending(); });
+             [](const LabeledBucket& b) { return *b.lake_pending; });
 }
 
 }  // namespace
@@ -170,7 +183,8 @@ void render_traffic_series(const TrafficSeries& series, std::string& out) {
                "Number of led buckets without metrics because of strom.metrics.max-buckets.",
                [&](const TableSeries&) { return series.omitted_buckets; });
   write_table_families({text, "fluss_tabletserver_table_", series.tables});
-  write_bucket_families({text, "fluss_tabletserver_table_bucket_", series.buckets});
+  const std::vector<LabeledBucket> buckets = labeled_buckets(series);
+  write_bucket_families({text, "fluss_tabletserver_table_bucket_", buckets});
 }
 
 }  // namespace strom::server

@@ -40,9 +40,20 @@ struct TableSeries {
   RatedCounts last_minute;
 };
 
+// Its labels are formatted only when the metrics are scraped.
 struct BucketSeries {
-  std::string labels;
-  ReplicaSample replica;
+  model::TableBucket bucket;
+  std::string partition;
+  int64_t writes = 0;
+  int64_t write_time_ns = 0;
+  int64_t bytes_in = 0;
+  model::Offset log_end;
+  int32_t segments = 0;
+  int64_t log_bytes = 0;
+  std::optional<int64_t> kv_bytes;
+  uint64_t remote_bytes = 0;
+  uint64_t backlog_bytes = 0;
+  std::optional<int64_t> lake_pending;
   double write_p50_ms = 0;
   double write_p99_ms = 0;
 };
@@ -51,6 +62,7 @@ struct TrafficSeries {
   TableSeries server;
   std::vector<TableSeries> tables;
   std::vector<BucketSeries> buckets;
+  std::map<model::TableId, std::string> table_labels;  // of the tables of `buckets`
   size_t omitted_tables = 0;
   size_t omitted_buckets = 0;
 };
