@@ -15,8 +15,7 @@ constexpr async::Duration kFirstTopicCheckInterval = std::chrono::seconds(1);
 
 Task<bool> hosts_topics(const Services& services) {
   const auto has_topic = [](TabletShard& tablet) {
-    return std::ranges::any_of(tablet.replicas.replicas(),
-                               [](const auto& entry) { return entry.second->table().is_topic(); });
+    return tablet.replicas.index().has(replica::ReplicaKind::kTopic);
   };
   for (size_t shard = 0; shard < services.tablet_shards(); ++shard) {
     if (co_await services.tablet(shard, has_topic, false)) co_return true;

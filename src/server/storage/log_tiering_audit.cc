@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/logging.h"
+#include "remote/audit_watch.h"
 #include "replica/elect_command.h"
 #include "server/storage/log_tiering.h"
 
@@ -17,35 +18,25 @@ namespace {
 constexpr async::Duration kAuditWatchInterval = std::chrono::seconds(1);
 
 struct AuditWork {
-  std::vector<TableBucket> requested;
-  std::vector<TableBucket> scrubbing;
+  remote::AuditWatch watch;
+  std::vector<TableBucket> requested = {};
+  std::vector<TableBucket> scrubbing = {};
 };
 
-// The time on the wall clock that has passed since the last look.
-struct ScrubWindow {
-  int64_t from_ms = 0;
-  int64_t to_ms = 0;
-  int64_t interval_ms = 0;
-
-  // Each bucket has a fixed moment in the interval, so a restart neither repeats nor postpones its scrub.
-  bool contains(const TableBucket& bucket) const {
-    if (interval_ms <= 0) return false;
-    constexpr uint64_t kSpread = 0x9E3779B97F4A7C15;
-    const auto phase =
-        static_cast<int64_t>(std::hash<TableBucket>{}(bucket)*kSpread % static_cast<uint64_t>(interval_ms));
-    return (from_ms + phase) / interval_ms != (to_ms + phase) / interval_ms;
-  }
-};
-
-AuditWork find_audit_work(TabletShard& shard, ScrubWindow window) {
-  AuditWork work;
+AuditWork find_audit_work(TabletShard& shard, remote::AuditWatch watch, model::Timestamp now) {
+  const remote::LogStore* store = shard.replicas.remote_logs();
+  const auto window = watch.tick(now, {.requests = store != nullptr ? store->audit_requests() : 0,
+                                       .roles = shard.replicas.index().version()});
+  AuditWork work{.watch = watch};
+  if (!window) return work;
   for (const auto& [bucket, replica] : shard.replicas.replicas()) {
     if (!replica->is_leader()) continue;
     LogAudit& audit = replica->tiers().audit();
-    if (window.contains(bucket)) audit.start_scrub();
+    if (window->contains(bucket)) audit.start_scrub();
     if (audit.is_requested()) work.requested.push_back(bucket);
     if (audit.is_scrubbing()) work.scrubbing.push_back(bucket);
   }
+  if (!work.requested.empty() || !work.scrubbing.empty()) work.watch.note_work();
   return work;
 }
 
@@ -87,18 +78,21 @@ void LogTiering::choose_routine_audit(std::vector<Bucket>& buckets) {
 
 Task<void> LogTiering::watch() {
   async::EventLoop& loop = scope_.loop();
-  ScrubWindow window{.to_ms = services_.now().value,
-                     .interval_ms = std::chrono::duration_cast<Millis>(scrub_interval_).count()};
+  std::vector<remote::AuditWatch> watches(
+      services_.tablet_shards(),
+      remote::AuditWatch(services_.now(), std::chrono::duration_cast<Millis>(scrub_interval_).count()));
   const async::Duration pause = std::min(interval_, kAuditWatchInterval);
   for (async::Instant next = loop.now() + pause; !scope_.stopping();) {
     co_await async::sleep_until(loop, {next, &scope_.stop_source()});
     next = loop.now() + pause;
-    window.from_ms = std::exchange(window.to_ms, services_.now().value);
     std::vector<TableBucket> scrubbing;
     std::shared_ptr<const Roots> roots;
     for (size_t shard = 0; shard < services_.tablet_shards() && !scope_.stopping(); ++shard) {
-      const AuditWork work = co_await services_.tablet(
-          shard, [window](TabletShard& tablet) { return find_audit_work(tablet, window); }, AuditWork());
+      const auto find = [state = watches[shard], now = services_.now()](TabletShard& tablet) {
+        return find_audit_work(tablet, state, now);
+      };
+      const AuditWork work = co_await services_.tablet(shard, find, AuditWork{.watch = watches[shard]});
+      watches[shard] = work.watch;
       scrubbing.insert(scrubbing.end(), work.scrubbing.begin(), work.scrubbing.end());
       for (const TableBucket& bucket : work.requested) {
         if (roots == nullptr) roots = std::make_shared<const Roots>(co_await check_roots());

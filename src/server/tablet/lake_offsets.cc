@@ -41,11 +41,10 @@ Task<Result<LoadedRegistrationRef>> read_readable_registration(Home& home, fs::F
 
 bool apply_lake_registration(TabletShard& shard, model::TableId table, const LakeRegistration& read,
                              model::Timestamp since) {
-  for (const auto& [bucket, replica] : shard.replicas.replicas()) {
-    if (bucket.table != table) continue;
-    replica->lake().hold_writes(read.node.holds_writes);
+  for (const auto& replica : shard.replicas.index().of(table)) {
+    shard.replicas.hold_writes(*replica, read.node.holds_writes);
     if (!read.offsets.ok()) continue;
-    const auto offset = read.offsets->find(bucket);
+    const auto offset = read.offsets->find(replica->bucket());
     replica->lake().set_end(offset == read.offsets->end() ? model::Offset(0) : offset->second, since);
   }
   return true;
@@ -56,10 +55,9 @@ Task<LakeTablePaths> refresh_lake_lags(TabletShard& shard, model::Timestamp now,
   LakeTablePaths tables;
   if (shard.historical != nullptr) shard.historical->release();
   std::vector<std::shared_ptr<replica::Replica>> leaders;
-  for (const auto& [bucket, replica] : shard.replicas.replicas()) {
-    if (!replica->table().options.lake_enabled && !replica->lake().holds_writes()) continue;
+  for (const auto& replica : shard.replicas.index().of(replica::ReplicaKind::kLake)) {
     if (reload || !replica->lake().end() || replica->lake().holds_writes())
-      tables.emplace(bucket.table, replica->table().path);
+      tables.try_emplace(replica->bucket().table, replica->table().path);
     if (replica->is_leader()) leaders.push_back(replica);
   }
   for (const auto& replica : leaders) {

@@ -35,7 +35,7 @@ ReplicaRef diskless_leader(TabletShard& shard, const model::TableBucket& bucket)
 // The bucket that has waited longest goes first.
 Task<Collected> collect_on_shard(TabletShard& shard, std::string stream, size_t budget) {
   std::vector<ReplicaRef> waiting;
-  for (const auto& [bucket, replica] : shard.replicas.replicas()) {
+  for (const ReplicaRef& replica : shard.replicas.index().of(replica::ReplicaKind::kDiskless)) {
     const replica::WalDurability* wal = replica->wal();
     if (wal != nullptr && wal->has_batches() && wal->term()->span.stream == stream)
       waiting.push_back(replica);
@@ -160,8 +160,8 @@ Task<void> LocalLogs::end_terms(std::set<std::string> streams) {
 
 Task<bool> LocalLogs::has_only_copy() const {
   const auto on_shard = [](TabletShard& shard) {
-    return std::ranges::any_of(shard.replicas.replicas(),
-                               [](const auto& one) { return one.second->has_only_copy(); });
+    return std::ranges::any_of(shard.replicas.index().of(replica::ReplicaKind::kDiskless),
+                               [](const ReplicaRef& one) { return one->has_only_copy(); });
   };
   for (size_t i = 0; i < home_.tablet_shards(); ++i) {
     if (co_await home_.tablet(i, on_shard, false)) co_return true;
