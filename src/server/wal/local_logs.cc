@@ -82,9 +82,9 @@ Task<Status> roll_on_shard(TabletShard& shard, remote::wal::Term term, model::Of
 }
 
 bool end_terms_on_shard(TabletShard& shard, const std::set<std::string>& streams) {
-  for (const auto& [bucket, replica] : shard.replicas.replicas()) {
+  for (const ReplicaRef& replica : shard.replicas.index().of(replica::ReplicaKind::kDiskless)) {
     if (replica->wal_term() != nullptr && streams.contains(replica->wal_term()->span.stream))
-      shard.replicas.end_term(bucket, {ErrorCode::kStorage, "its write-ahead stream has ended"});
+      shard.replicas.end_term(replica->bucket(), {ErrorCode::kStorage, "its write-ahead stream has ended"});
   }
   return true;
 }
