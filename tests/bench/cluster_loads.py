@@ -120,7 +120,7 @@ def parts(sizes):
             return {"buckets_mb": cluster.memory_mb(), "buckets_threads": cluster.threads(), "buckets_handles": cluster.handles()}
 
     # Appends come first, because a restart undoes a JVM's warm-up.
-    under_load = [Workload("append", append, warm_up_by="append_cpu_s_per_gb"), beside_writer("failover", fail_over),
+    under_load = [Workload("append", append, warm_up=True), beside_writer("failover", fail_over),
                   beside_writer("rolling_restart", rolling_restart)]
     return {"under_load": loads.Part(running=under_load), "many_buckets": loads.Part(fresh=[Workload("many_buckets", many_buckets)])}
 

@@ -4,11 +4,14 @@ import argparse
 import concurrent.futures
 import dataclasses
 import datetime
+import functools
 import json
+import math
 import os
 import pathlib
 import statistics
 import sys
+import time
 from collections.abc import Callable
 
 import host
@@ -16,7 +19,9 @@ import page
 import paired
 
 RESULTS = pathlib.Path(__file__).resolve().parents[2] / "build/bench"
-WARM_UP_ROUNDS = 10
+WARM_UP_ROUNDS = 20
+# The share of a time budget that the warm-up may take.
+WARM_UP_SHARE = 0.4
 
 
 @dataclasses.dataclass(frozen=True)
@@ -27,10 +32,12 @@ class Workload:
     run_slice: Callable
     # Called once per side before the first slice, for all sides concurrently.
     prepare: Callable | None = None
-    # The figure that shows when a JVM has warmed up. Without one there is no warm-up, as for startup and recovery.
-    warm_up_by: str | None = None
+    # Whether unmeasured slices come first. Startup and recovery have none.
+    warm_up: bool = False
     # Whether a 1 ms timer runs beside each slice.
     latency: bool = False
+    # Whether the slices of a round run at the same time, which only those of idle servers may.
+    together: bool = False
 
 
 def positive(text):
@@ -83,12 +90,12 @@ def log(text):
 class Run:
     """The samples of one benchmark, saved as build/bench/NAME.json after each workload. `facts` fill in titles on the page."""
 
-    def __init__(self, name, options, facts=None):
-        self.options = options
+    def __init__(self, name, options, facts=None, min_pairs=paired.MIN_PAIRS):
+        self.options, self.min_pairs = options, min_pairs
         self.file = RESULTS / f"{name}{'-baseline' if options.baseline else ''}.json"
         self.results = {"facts": {"machine": host.machine(), **(facts or {})}, "workloads": {}}
-        if options.write and options.rounds < paired.MIN_PAIRS:
-            log(f"docs/performance.md will not be updated: it needs --rounds {paired.MIN_PAIRS} or more")
+        if options.write and options.rounds < min_pairs:
+            log(f"docs/performance.md will not be updated: it needs --rounds {min_pairs} or more")
             options.write = False
 
     def resume(self):
@@ -98,25 +105,38 @@ class Run:
             raise SystemExit(f"no paired samples found in {self.file}; run the whole benchmark first")
         self.results = saved
 
-    def measure(self, workload, sides, *, jvm=False):
-        """`sides` maps each of paired.SIDES to the argument of the workload's functions. `jvm` says whether the peer is one."""
+    def measure(self, workload, sides, *, jvms=(), budget_s=math.inf):
+        """`sides` maps each of paired.SIDES to the argument of the workload's functions. `jvms` are the peer's process IDs.
+
+        With a budget, only the peer repeats its warm-up slices, and the number of pairs may fall to paired.FEWEST_PAIRS.
+        """
         if workload.prepare:
             with concurrent.futures.ThreadPoolExecutor(len(sides)) as pool:
                 list(pool.map(workload.prepare, sides.values()))
+        jvms, began = jvms if workload.warm_up else (), time.monotonic()
 
         def run_slice(side):
-            def work():
-                return workload.run_slice(sides[side])
-
+            work = functools.partial(workload.run_slice, sides[side])
+            if jvms and side == paired.PEER:
+                work = functools.partial(host.with_jit_share, jvms, work)
             return {"bare_loop_ms": host.bare_loop_ms()} | (host.with_timer(work) if workload.latency else work())
 
-        steady = True
-        if workload.warm_up_by and jvm:
-            steady = paired.warm_up(run_slice, workload.warm_up_by, self.options.warm_up or WARM_UP_ROUNDS)
-        elif workload.warm_up_by:
-            paired.take_rounds(run_slice, 1)
-        before = host.counters()
-        samples = paired.take_rounds(run_slice, self.options.rounds)
+        def within(share):
+            return lambda: time.monotonic() - began < share * budget_s
+
+        def warm_up_slice():
+            peer = run_slice(paired.PEER) if budget_s < math.inf else paired.take_rounds(run_slice, 1)[paired.PEER][0]
+            return peer["jit_share"]
+
+        steady = not jvms or paired.warm_up(warm_up_slice, self.options.warm_up or WARM_UP_ROUNDS, within(WARM_UP_SHARE))
+        with concurrent.futures.ThreadPoolExecutor(len(sides)) as pool:
+            run_all = pool.map if workload.together else map
+            if workload.warm_up and (not jvms or budget_s < math.inf):
+                list(run_all(run_slice, paired.SIDES[1:] if jvms else paired.SIDES))
+            before = host.counters()
+            samples = paired.take_rounds(run_slice, self.options.rounds, within(1), run_all)
+        # One quiet slice can end the warm-up too early.
+        steady = steady and jit_share(samples) < paired.WARM_JIT_SHARE
         found = {"date": datetime.date.today().isoformat(), "steady": steady, **host.since(before), "samples": samples}
         self.results["workloads"][workload.name] = found
         self.file.parent.mkdir(parents=True, exist_ok=True)
@@ -140,10 +160,14 @@ class Run:
 
     def finish(self, command, groups, details):
         """Updates the page if that was asked for. Exits with status 1 instead if the controls reject the run."""
-        if reason := page.why_rejected(groups, self.results, publishing=self.options.write):
+        if reason := page.why_rejected(groups, self.results, self.options.write, self.min_pairs):
             raise SystemExit(f"run discarded{', and docs/performance.md not updated' if self.options.write else ''}: {reason}")
         if self.options.write:
             page.PERFORMANCE.write_text(page.with_results(page.PERFORMANCE.read_text(), command, groups, self.results, details))
+
+
+def jit_share(samples):
+    return statistics.median(sample.get("jit_share", 0) for sample in samples[paired.PEER])
 
 
 def conditions(found):
@@ -156,4 +180,6 @@ def conditions(found):
     words.append(f"bare_loop_ms={min(loops):.1f}..{max(loops):.1f}")
     if "timer_p99_ms" in samples[0]:
         words.append(f"timer_p99_ms={statistics.median(sample['timer_p99_ms'] for sample in samples):.2f}")
+    if "jit_share" in found["samples"][paired.PEER][0]:
+        words.append(f"jit={jit_share(found['samples']):.1%}")
     return " ".join(words if found["steady"] else [*words, "warm_up=incomplete"])

@@ -1,4 +1,4 @@
-"""The figures of `./dev bench` and `./dev bench --cluster`, in the order of the page, and their targets."""
+"""The figures of `./dev bench`, also with `--cluster` and `production`, in the order of the page, and their targets."""
 
 # A figure has a name in the results, a title, a unit, and whether more is better.
 LOG_FIGURES = [
@@ -55,6 +55,47 @@ CLUSTER_FIGURES = [
     ("buckets_threads", "Threads with {buckets} buckets", "", False),
     ("buckets_handles", "File descriptors with {buckets} buckets", "", False),
 ]
+
+PRODUCTION_FIGURES = [
+    ("idle_percent", "Without clients, share of a CPU core", "%", False),
+    ("idle_mb", "Without clients, memory", "MB", False),
+    ("small_cpu_us", "200 single-row appends per second, CPU time per row", "µs", False),
+    ("small_p50_ms", "200 single-row appends per second, latency, p50", "ms", False),
+    ("follow_cpu_us", "Appends with a following reader, CPU time per row", "µs", False),
+    ("follow_p50_ms", "Appends with a following reader, end-to-end latency, p50", "ms", False),
+    ("bulk_cpu_s_per_gb", "Bulk append, CPU time per GB", "s", False),
+    ("bulk_mb_per_s", "Bulk append, throughput", "MB/s", True),
+    ("upsert_cpu_us", "Upsert, CPU time per row", "µs", False),
+    ("catch_up_cpu_s_per_gb", "Catch-up read from the store, CPU time of client and servers per GB", "s", False),
+    ("catch_up_mb_per_s", "Catch-up read from the store, throughput", "MB/s", True),
+]
+PRODUCTION_TOPIC_FIGURES = [
+    ("topic_small_cpu_us", "200 records per second with a following consumer, CPU time per record", "µs", False),
+    ("topic_small_p50_ms", "200 records per second with a following consumer, end-to-end latency, p50", "ms", False),
+    ("topic_mb", "Memory at that load", "MB", False),
+    ("produce_cpu_s_per_gb", "Produce, CPU time per GB", "s", False),
+    ("consume_cpu_s_per_gb", "Fetch, CPU time per GB", "s", False),
+    ("tls_produce_cpu_s_per_gb", "Produce with TLS, CPU time per GB", "s", False),
+    ("tls_consume_cpu_s_per_gb", "Fetch with TLS, CPU time per GB", "s", False),
+]
+PRODUCTION_ITSELF_FIGURES = [
+    ("one_row_cpu_us", "Single-row append with and without the quiet buckets, CPU time", "µs", False),
+    ("one_row_p50_ms", "Single-row append with and without the quiet buckets, latency, p50", "ms", False),
+    ("upload_mb_per_s", "Upload of one bucket with and without the store's delay, throughput", "MB/s", True),
+    ("upload_cpu_s_per_gb", "Upload of one bucket with and without the store's delay, CPU time per GB", "s", False),
+    ("read_mb_per_s", "Catch-up read through the server with and without the delay, throughput", "MB/s", True),
+    ("read_cpu_s_per_gb", "Catch-up read through the server with and without the delay, CPU time per GB", "s", False),
+    ("protocol_cpu_s_per_gb", "Kafka produce against a native append, CPU time per GB", "s", False),
+]
+PRODUCTION_TARGETS = {
+    "idle_percent": 10,
+    **dict.fromkeys(["small_cpu_us", "follow_cpu_us", "bulk_cpu_s_per_gb", "upsert_cpu_us", "catch_up_cpu_s_per_gb"], 3),
+    **{name: 2 for name, *_ in PRODUCTION_TOPIC_FIGURES if "_cpu_" in name},
+    "one_row_cpu_us": 1 / 1.3,
+    "upload_mb_per_s": 0.8,
+    "read_mb_per_s": 0.8,
+    "protocol_cpu_s_per_gb": 1 / 1.3,
+}
 
 # Ratios of one server against Fluss. A run prints whether they are met; the page does not list them.
 TARGETS = {

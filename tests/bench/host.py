@@ -51,6 +51,37 @@ def bare_loop_ms():
         return 1000 * (time.thread_time() - before)
 
 
+def cpu_s(pids):
+    """Returns the CPU time of all threads of these processes since their start, to the nanosecond."""
+    # This is the clock that clock_getcpuclockid(3) returns.
+    return sum(time.clock_gettime((~pid << 3) | 2) for pid in pids)
+
+
+class JitClock:
+    """Reads the CPU time of HotSpot's compiler threads in these processes. A thread that has ended keeps its last reading."""
+
+    def __init__(self, pids):
+        self.pids, self.nanoseconds = pids, {}
+
+    def cpu_s(self):
+        for pid in self.pids:
+            for thread in pathlib.Path(f"/proc/{pid}/task").iterdir():
+                with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                    if (thread / "comm").read_bytes().startswith((b"C1 Compiler", b"C2 Compiler")):
+                        self.nanoseconds[thread] = int((thread / "schedstat").read_text().split()[0])
+        if self.pids and not self.nanoseconds:
+            raise LookupError(f"no JIT compiler thread found in the processes {self.pids}; expected HotSpot JVMs")
+        return sum(self.nanoseconds.values()) / 1e9
+
+
+def with_jit_share(pids, work):
+    """Returns the figures of work(), and as `jit_share` the compilers' share of these JVMs' CPU time meanwhile."""
+    clock = JitClock(pids)
+    jit_before, before = clock.cpu_s(), cpu_s(pids)
+    figures = work()
+    return figures | {"jit_share": (clock.cpu_s() - jit_before) / max(cpu_s(pids) - before, 1e-9)}
+
+
 def with_timer(work):
     """Returns the figures of work(), and as `timer_p99_ms` how late a 1 ms timer fired meanwhile, which no server can beat."""
     delays, done = [], threading.Event()

@@ -66,7 +66,7 @@ def cpu_s_per_gb(server, work, name, records):
     return (server.cpu_s() - before) / (done * RECORD_BYTES / 1e9)
 
 
-def workloads(records, prefix, latency_figure):
+def workloads(records, prefix):
     """`prefix` starts the names of the workloads and of their figures."""
 
     def append(server):
@@ -99,19 +99,19 @@ def workloads(records, prefix, latency_figure):
         return {prefix + name: value for name, value in (figures | {"loaded_mb": server.memory_mb()}).items()}
 
     return [
-        Workload(f"{prefix}append", append, warm_up_by=f"{prefix}in_cpu_s_per_gb"),
-        Workload(f"{prefix}scan", scan, prepare=fill, warm_up_by=f"{prefix}out_cpu_s_per_gb"),
-        Workload(f"{prefix}latency", latency, prepare=create, warm_up_by=prefix + latency_figure, latency=True),
+        Workload(f"{prefix}append", append, warm_up=True),
+        Workload(f"{prefix}scan", scan, prepare=fill, warm_up=True),
+        Workload(f"{prefix}latency", latency, prepare=create, warm_up=True, latency=True),
     ]
 
 
 def compare(part, strom, kafka, groups, targets, options):
     """Each part has its own rows and its own line in docs/performance.md."""
     run, records = comparison.Run(f"kafka-{part}", options), options.mb * 1_000_000 // RECORD_BYTES
-    prefix, latency_figure = ("topic_", "p50_ms") if part == "topics" else ("", "latency_ms")
+    prefix = "topic_" if part == "topics" else ""
     with servers.all_running(servers.kinds(strom, kafka, options.baseline)) as sides:
-        for workload in workloads(records, prefix, latency_figure):
-            run.measure(workload, sides, jvm=sides[paired.PEER].jvm)
+        for workload in workloads(records, prefix):
+            run.measure(workload, sides, jvms=sides[paired.PEER].jvms())
     run.report(groups, targets)
     if part == "topics":
         kafka_topics.report_memory(records)

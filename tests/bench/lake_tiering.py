@@ -150,7 +150,7 @@ def compare(run, lake_format, path):
             def run_slice(site, keyed=keyed, names=names):
                 return dict(zip(names, site.tier(keyed, path), strict=True))
 
-            run.measure(Workload(name, run_slice, warm_up_by=names[0]), sides, jvm=sides[paired.PEER].jvm)
+            run.measure(Workload(name, run_slice, warm_up=True), sides, jvms=sides[paired.PEER].jvms())
             figures += [(names[0], f"{title}, CPU time", "s", False), (names[1], f"{title}, peak memory", "MiB", False)]
     return figures
 

@@ -119,8 +119,7 @@ def repeated(name, load, sizes, wanted, *, run=bench, **settings):
     def run_slice(server):
         found = run(server, load, sizes)
         return {"server_cpu_s": found["server_cpu_s"]} | {figure: value(found) for figure, value in wanted.items()}
-    # Percentiles vary too much to show the end of a warm-up.
-    return Workload(name, run_slice, warm_up_by="server_cpu_s" if settings.get("latency") else next(iter(wanted)), **settings)
+    return Workload(name, run_slice, warm_up=True, **settings)
 
 
 def percentiles(prefix, *names):
@@ -141,8 +140,8 @@ def log_workloads(sizes):
 
     logs = filled(sizes, FILL_SCANNED, FILL_SHARED, FILL_WIDE)
     return [
-        Workload("append", append, warm_up_by="append_cpu_s_per_gb"),
-        Workload("scan", scan, prepare=logs, warm_up_by="scan_cpu_s_per_gb"),
+        Workload("append", append, warm_up=True),
+        Workload("scan", scan, prepare=logs, warm_up=True),
         repeated("fan_out", FAN_OUT, sizes, {"fan_out_cpu_s_per_gb": cpu_s_per_gb}, prepare=logs),
         repeated("projection", PROJECTION, sizes, {"projected_per_cpu_s": per_cpu_s("rows")}, prepare=logs),
         repeated("small_appends", SMALL_APPENDS, sizes, {"connections_per_cpu_s": per_cpu_s("rows")}),
@@ -174,7 +173,7 @@ def latency_workloads(sizes):
     return [
         repeated("lookup_latency", LOOKUP + " --lookups {hundredth} --callers 1", sizes, percentiles("lookup_", "p50_ms", "p99_ms"), **keyed),
         repeated("latency", LATENCY, sizes, percentiles("latency_", "p50_ms", "p99_ms", "p99_9_ms"), latency=True),
-        Workload("java_latency", java_latency, warm_up_by="server_cpu_s", latency=True),
+        Workload("java_latency", java_latency, warm_up=True, latency=True),
         repeated("mixed", MIXED, sizes, percentiles("mixed_", "put_p99_ms", "lookup_p99_ms"), **keyed),
     ]
 
@@ -216,7 +215,7 @@ def long_log_workloads(sizes):
         return {"long_recovery_s": seconds}
 
     log = filled(sizes, FILL_LONG)
-    return [Workload("cold_scan", cold_scan, log, "disk_scan_cpu_s_per_gb"), Workload("log_recovery", recovery, log)]
+    return [Workload("cold_scan", cold_scan, log, warm_up=True), Workload("log_recovery", recovery, log)]
 
 
 def parts(sizes):

@@ -18,15 +18,20 @@ CLUSTER, REMOTE = "Three servers, against Fluss", "Uploads to S3, against Fluss"
 KAFKA, TOPICS = "Log tables, against Kafka", "Topics with Kafka's clients, against Kafka"
 TLS = "TLS, against a plaintext listener"
 INGEST = "Ingest from PostgreSQL, against Flink CDC"
+PRODUCTION = "Production: tables, against Fluss"
+PRODUCTION_TOPICS = "Production: topics, against Kafka"
+PRODUCTION_ITSELF = "Production: Strom against itself in the easier case"
 LAKE, QUERY = "Lake tiering, against the Flink job", "SQL and loading, against DuckDB, Flink and pyarrow"
 
 SERVER_GROUPS = {LOG: figures.LOG_FIGURES, KEYED: figures.KEYED_FIGURES, SERVER: figures.SERVER_FIGURES}
 CLUSTER_GROUPS = {CLUSTER: figures.CLUSTER_FIGURES}
+PRODUCTION_GROUPS = {PRODUCTION: figures.PRODUCTION_FIGURES, PRODUCTION_TOPICS: figures.PRODUCTION_TOPIC_FIGURES,
+                     PRODUCTION_ITSELF: figures.PRODUCTION_ITSELF_FIGURES}
 
 GROWTH_HEADER = "| Cost and workload | Sizes | Marginal cost ratio | Limit |\n|---|---|---:|---:|\n"
 
 # The controls of these decide whether a run counts. Memory hardly depends on the host, and percentiles vary on any host.
-TIMES_AND_RATES = ("s", "ns", "/ CPU s", "MB/s")
+TIMES_AND_RATES = ("s", "µs", "ns", "/ CPU s", "MB/s")
 NOISY, COLD = "†", "‡"
 LEGEND = f"""\
 {NOISY} Strom against itself was outside {paired.CONTROL_LOW} to {paired.CONTROL_HIGH} in this row. \
@@ -103,10 +108,10 @@ def fewest_pairs(results):
     return min(len(found["samples"][paired.STROM]) for found in results["workloads"].values())
 
 
-def why_rejected(groups, results, publishing):
+def why_rejected(groups, results, publishing, min_pairs=paired.MIN_PAIRS):
     """Returns why the results must not be used, or None. A run with too few pairs for the page is not judged by its controls."""
-    if fewest_pairs(results) < paired.MIN_PAIRS:
-        return f"a workload has {fewest_pairs(results)} pairs, expected at least {paired.MIN_PAIRS}" if publishing else None
+    if fewest_pairs(results) < min_pairs:
+        return f"a workload has {fewest_pairs(results)} pairs, expected at least {min_pairs}" if publishing else None
     judged = [row.comparison.noisy for row in rows_of(groups, results) if row.unit in TIMES_AND_RATES]
     if 2 * sum(judged) > len(judged):
         return (f"Strom against itself is outside {paired.CONTROL_LOW} to {paired.CONTROL_HIGH} in {sum(judged)} of {len(judged)} "

@@ -15,9 +15,12 @@ from typing import NamedTuple
 PEER, STROM, CONTROL = SIDES = ("peer", "strom", "control")
 # The default is even, so that each side runs first equally often and a steady drift cancels in the median.
 MIN_PAIRS, DEFAULT_PAIRS = 9, 10
+# A run with a time budget may stop at this count, the smallest that gives a confidence interval.
+FEWEST_PAIRS = 6
 CONFIDENCE = 0.95
 CONTROL_LOW, CONTROL_HIGH = 0.9, 1.1
-STEADY_SLICES, STEADY_SPREAD = 3, 1.1
+# A JVM is warm once its JIT compilers take less than this share of its CPU time in a slice.
+WARM_JIT_SHARE = 0.02
 # A difference of two readings, such as memory per bucket, can be zero or negative. It then counts as this cost, which is
 # below the resolution of every figure.
 SMALLEST = 1e-4
@@ -50,29 +53,29 @@ class Comparison(NamedTuple):
         return not CONTROL_LOW <= self.control.ratio <= CONTROL_HIGH
 
 
-def take_rounds(run_slice, rounds):
-    """Calls run_slice(side) once per side and round. Returns {side: [its result in each round]}."""
+def take_rounds(run_slice, rounds, has_time=lambda: True, run_all=map):
+    """Calls run_slice(side) once per side and round, through `run_all`. Returns {side: [its result in each round]}.
+
+    After FEWEST_PAIRS rounds, it continues only while has_time().
+    """
     samples = {side: [] for side in SIDES}
     for number in range(rounds):
-        for side in reversed(SIDES) if number % 2 else SIDES:
-            samples[side].append(run_slice(side))
+        if number >= FEWEST_PAIRS and not has_time():
+            break
+        order = SIDES[::-1] if number % 2 else SIDES
+        for side, result in zip(order, run_all(run_slice, order), strict=True):
+            samples[side].append(result)
     return samples
 
 
-def is_steady(values):
-    last = values[-STEADY_SLICES:]
-    return len(last) == STEADY_SLICES and max(last) <= STEADY_SPREAD * min(last)
-
-
-def warm_up(run_slice, figure, limit):
-    """Runs rounds until the peer's last three values of `figure` agree within 10 %, and returns whether they did within `limit`.
-
-    All sides take part, so that they have done the same work when the measurement begins.
-    """
-    values = []
-    while len(values) < limit and not is_steady(values):
-        values.append(take_rounds(run_slice, 1)[PEER][0][figure])
-    return is_steady(values)
+def warm_up(jit_share_of_slice, limit, has_time=lambda: True):
+    """Runs slices until one's JIT share is below WARM_JIT_SHARE. Returns False if `limit` slices or the time end first."""
+    for _ in range(limit):
+        if jit_share_of_slice() < WARM_JIT_SHARE:
+            return True
+        if not has_time():
+            break
+    return False
 
 
 def interval_rank(count):

@@ -16,6 +16,7 @@ import time
 
 import search_path  # noqa: F401
 
+import host
 import paired
 from comparison import RESULTS
 
@@ -36,13 +37,13 @@ def read_json(file):
     return json.loads(file.read_text()) if file.exists() else {}
 
 
-def wait_until(condition, complaint, limit_s=180):
+def wait_until(condition, complaint, limit_s=180, pause_s=0.1):
     """Looks seldom: what it waits for is being measured."""
     end = time.monotonic() + limit_s
     while not condition():
         if time.monotonic() > end:
             raise TimeoutError(f"{complaint} within {limit_s} s")
-        time.sleep(0.1)
+        time.sleep(pause_s)
 
 
 def read_node(port, path):
@@ -140,8 +141,11 @@ class Processes:
 
     def cpu_s(self):
         """Of all threads since the start, to the nanosecond."""
-        # The processor clock of another process, as clock_getcpuclockid(3) makes it.
-        return sum(time.clock_gettime((~pid << 3) | 2) for pid in self.pids)
+        return host.cpu_s(self.pids)
+
+    def jvms(self):
+        """Returns the IDs of the processes that need a warm-up."""
+        return self.pids if self.jvm else ()
 
     def file_gb(self):
         """Read from files and written to them since the start, whether or not the kernel had them in memory."""

@@ -76,7 +76,7 @@ def measure(
         figures = {f"{name}_ns": (cpu_ns(server) - before) / size}
         return figures | ({"cipher_ns": openssl_ns_per_byte(name == "receive")} if client is clients[1] else {})
 
-    run.measure(comparison.Workload(name, run_slice, warm_up_by=f"{name}_ns"), dict(zip(paired.SIDES, clients, strict=True)))
+    run.measure(comparison.Workload(name, run_slice, warm_up=True), dict(zip(paired.SIDES, clients, strict=True)))
     samples = run.results["workloads"][name]["samples"]
     pairs = zip(samples[paired.STROM], samples[paired.PEER], strict=True)
     added = [(tls[f"{name}_ns"] - plain[f"{name}_ns"]) / tls["cipher_ns"] for tls, plain in pairs]

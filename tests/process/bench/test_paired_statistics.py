@@ -120,8 +120,18 @@ def test_a_target_is_decided_only_outside_the_interval():
     assert paired.Estimate(100).verdict(1) == "undecided"
 
 
-@pytest.mark.parametrize(("limit", "steady", "rounds"), [(10, True, 6), (6, True, 6), (5, False, 5)])
-def test_the_warm_up_ends_when_three_slices_of_the_peer_agree(limit, steady, rounds):
-    host = Host(lambda number: [5, 3, 1.2, 1.09, 1.0, 1.05, 1][number // 3])
-    assert paired.warm_up(host.run_slice, "cost", limit) == steady
-    assert [host.order.count(side) for side in paired.SIDES] == [rounds] * 3
+@pytest.mark.parametrize(
+    ("limit", "timely", "warm", "slices"), [(10, 10, True, 4), (4, 4, True, 4), (3, 10, False, 3), (10, 2, False, 2)]
+)
+def test_the_warm_up_ends_when_the_jit_compilers_are_idle(limit, timely, warm, slices):
+    shares = [0.4, 0.1, 0.02, 0.019, 0]
+    assert paired.warm_up(lambda: shares.pop(0), limit, lambda: 5 - len(shares) < timely) == warm
+    assert 5 - len(shares) == slices
+
+
+@pytest.mark.parametrize(("timely", "pairs"), [(0, paired.FEWEST_PAIRS), (8, 8), (20, 10)])
+def test_a_time_budget_leaves_enough_pairs_for_an_interval(timely, pairs):
+    host = Host(lambda _: 1)
+    samples = paired.take_rounds(host.run_slice, 10, lambda: len(host.order) < 3 * timely)
+    assert [len(samples[side]) for side in paired.SIDES] == [pairs] * 3
+    assert paired.compare(samples, "cost", False).estimate == (TRUE_RATIO,) * 3
