@@ -93,10 +93,15 @@ class Strom(Cluster):
 class Fluss(Cluster):
     jvm = True
 
+    def __init__(self, directory):
+        super().__init__(directory)
+        self.options, self.environment = OPTIONS, {}
+
     def launch(self):
         # The ZooKeeper of `strom cluster start` does not wait for its disk either.
         environment = {**os.environ, "ORACLE_JVM": f"{JVM} -Dzookeeper.forceSync=no", "ORACLE_SERVERS": str(SERVERS)}
-        options = [f"{key}={value}" for key, value in OPTIONS.items()]
+        environment |= self.environment
+        options = [f"{key}={value}" for key, value in self.options.items()]
         subprocess.run([ORACLE, "start", self.directory, *options], env=environment, stdin=subprocess.DEVNULL,
                        stdout=subprocess.DEVNULL, check=True)
         self.port = int((self.directory / "coordinator.port").read_text())
