@@ -14,6 +14,24 @@ from minio_fixture import make_minio, minio  # noqa: F401 (registers the fixture
 from minio_server import why_no_minio
 from server import Server
 
+LAKE_CACHES = itertools.count()
+
+
+@pytest.fixture(scope="session", autouse=True)
+def session_lake_cache(tmp_path_factory):
+    """Keeps the processes of fixtures with a wider scope away from the user's lake cache."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("STROM_LAKE_CACHE_DIR", str(tmp_path_factory.getbasetemp() / "lake-cache"))
+        yield
+
+
+@pytest.fixture(autouse=True)
+def own_lake_cache(tmp_path_factory):
+    """Every test starts with an empty lake cache, outside its `tmp_path`."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("STROM_LAKE_CACHE_DIR", str(tmp_path_factory.getbasetemp() / f"lake-cache-{next(LAKE_CACHES)}"))
+        yield
+
 
 @pytest.fixture
 def make_server(tmp_path):
