@@ -20,6 +20,8 @@ RUN --mount=type=bind,from=build,source=/src/build/packages,target=/packages \
     && install --directory --mode 755 --owner strom --group strom /var/lib/strom /var/lib/strom-remote
 COPY deploy/server.yaml /etc/strom/server.yaml
 
+# The user's home is the data volume, and Kubernetes mounts the root file system read-only.
+ENV STROM_LAKE_CACHE_DIR=/tmp
 USER 9123:9123
 WORKDIR /var/lib/strom
 VOLUME /var/lib/strom

@@ -102,6 +102,7 @@ class Pod:
                 (directory / name).write_text(f"{adapt(text)}\nstrom.etcd.name: {self.name}\n")
         variables = {entry["name"]: adapt(self._variable(entry)) for entry in container["env"] or []}
         variables |= {"PATH": f"{pathlib.Path(BINARY).parent}:{os.environ['PATH']}", "AWS_EC2_METADATA_DISABLED": "true"}
+        variables["STROM_LAKE_CACHE_DIR"] = adapt("/tmp")  # as in the image
         with self.log.open("w") as log:
             words = list(map(adapt, container["command"]))
             process = subprocess.Popen(words, env=variables, cwd=self.scratch, stdout=log, stderr=log)

@@ -51,6 +51,7 @@ class Process:
         self.log.unlink(missing_ok=True)
         variables = {name: value for name, value in os.environ.items() if name not in NOT_INHERITED} | task.variables
         variables |= {"TMPDIR": str(self.temporary), "STROM_INSTALL_LOG": str(self.install_log), "PWD": str(root)}
+        variables["STROM_LAKE_CACHE_DIR"] = str(self.temporary)
         command = [sys.executable, "-IS", str(SUPERVISOR), str(task.niceness), task.command]
         # Linux divides the CPU among sessions first, so other jobs cannot starve this one's low-priority lake workers. Tasks
         # that should yield share the pool's session. So do those that run alone, which may need its terminal for sudo.
