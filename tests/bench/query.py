@@ -2,12 +2,15 @@
 
     scan      an aggregation and four selective queries, against DuckDB on the lake's Parquet files
     tpch      the 22 TPC-H queries, against the same
+    requests  the requests and sequential round trips to S3 of a first and a repeated query
     flink     the aggregation's CPU time, against Flink's union read
     console   the latency of a small query through the HTTP API
     memory    peak memory at a tenth of the rows and at all of them
-    load      CSV loading, against pyarrow's parser
+    load      CSV loading, against pyarrow's parser alone and with a writer of compressed batches
 
-The first two run on each store. With --only, the saved samples of an earlier run with the same sizes are kept.
+The first two run on a local lake, with DuckDB's Parquet reader and with Strom's own, which the console and Flight SQL use. They
+also run on MinIO behind a delay, with a cold and a warm cache. With --only, the saved samples of an earlier run with the same
+sizes are kept.
 """
 
 import argparse
@@ -26,8 +29,9 @@ import search_path  # noqa: F401
 import comparison
 import page
 import pyarrow.csv
+import pyarrow.ipc
 from comparison import Workload
-from paired import CONTROL, PEER, STROM
+from paired import CONTROL, FEWEST_PAIRS, MIN_PAIRS, PEER, STROM
 from query_site import TAIL_PERCENT, Site, tiered_rows
 
 from flink_lake import FlinkLake
@@ -35,11 +39,20 @@ from lake import FORMATS
 from server import BINARY
 from tpch import Tpch
 
-PARTS, STORES = ("scan", "tpch", "flink", "console", "memory", "load"), ("local", "minio")
+PARTS, STORES = ("scan", "tpch", "requests", "flink", "console", "memory", "load"), ("local", "minio")
 KINDS = {"log": "log table", "keyed": "primary-key table"}
 FULL = {"rows": 10_000_000, "scale": 1.0, "formats": FORMATS}
-QUICK = {"rows": 2_000_000, "scale": 0.1, "formats": ["paimon"], "warm_up": 4}
-QUICK_PAIRS = 6  # Fewer pairs give no confidence interval.
+QUICK = {"rows": 2_000_000, "scale": 0.1, "formats": ["paimon"], "warm_up": 4, "rounds": FEWEST_PAIRS}
+# How a lake is read: its store, and the words in a title.
+ACCESSES = {
+    "local": ("local", ""),
+    "reader": ("local", " with the console's reader"),
+    "cold": ("minio", " on S3 with a cold cache"),
+    "warm": ("minio", " on S3 with a warm cache"),
+}
+SHORT_PARTS = ("scan", "tpch", "requests", "load")
+SHORT_SUITES = {"local": ("aggregation", "selective", "tpch"), "reader": ("aggregation",), "cold": ("aggregation",),
+               "warm": ("aggregation", "selective")}
 AGGREGATION = "SELECT city, count(*), sum(amount), max(ratio) FROM {t} GROUP BY city"
 SELECTIVE = [
     "SELECT count(*), max(note) FROM {t} WHERE city = 'city 7' AND amount = 7",
@@ -47,72 +60,103 @@ SELECTIVE = [
     "SELECT id, note FROM {t} ORDER BY ratio DESC, id LIMIT 10",
     "SELECT count(*), max(note) FROM {t} JOIN range({middle}, {middle} + 90) ON id = range",
 ]
-# The title of each figure against DuckDB, and the factor within which a log table and a primary-key table should stay.
-SUITES = {"aggregation": ("aggregation", 1.3, 3.5), "selective": ("selective queries", 1.3, 1.7), "tpch": ("TPC-H", 1.3, 3.5)}
+SUITES = {"aggregation": "aggregation", "selective": "selective queries", "tpch": "TPC-H"}
+# The factor of DuckDB's time within which a table should stay, on a local lake and with a warm cache.
+TARGET_FACTORS = {"log": 1.3, "keyed": 2}
+TARGET_ROUND_TRIPS, TARGET_REPEATED_REQUESTS = 20, 5
 LOAD_FIGURES = [
+    ("load_written_s", "CSV load against pyarrow's parse and compressed write, time", "s", False),
+    ("load_written_cpu_s", "CSV load against pyarrow's parse and compressed write, the client's CPU time", "s", False),
     ("load_s", "CSV load against pyarrow's parse, time", "s", False),
     ("load_cpu_s", "CSV load against pyarrow's parse, the client's CPU time", "s", False),
 ]
+# The defaults of `strom append` and of table.log.arrow.compression.*.
+LOAD_BATCH_BYTES, LOAD_ZSTD_LEVEL = 512 << 10, 3
 CONSOLE_ROWS, CONSOLE_QUERIES, CONSOLE_PAUSE_S, CONSOLE_TARGET_MS = 1000, 15, 0.5, 50
 
 
 def figures_and_targets():
-    figures, targets = [], {"load_cpu_s": 1 / 1.3}
-    for lake_format, store, kind in itertools.product(FORMATS, STORES, KINDS):
-        name = f"{lake_format}_{store}_{kind}"
-        title = f"{lake_format.capitalize()} {KINDS[kind]}{' on MinIO' * (store == 'minio')}"
-        for suite, (label, log_factor, keyed_factor) in SUITES.items():
+    figures, targets = [], {"load_written_cpu_s": 1 / 1.3}
+    for lake_format, access, kind in itertools.product(FORMATS, ACCESSES, KINDS):
+        name, title = f"{lake_format}_{access}_{kind}", f"{lake_format.capitalize()} {KINDS[kind]}{ACCESSES[access][1]}"
+        for suite, label in SUITES.items():
             figures.append((f"{name}_{suite}_s", f"{title}, {label}", "s", False))
-            targets[f"{name}_{suite}_s"] = 1 / (keyed_factor if kind == "keyed" else log_factor)
+            if access in ("local", "warm"):
+                targets[f"{name}_{suite}_s"] = 1 / TARGET_FACTORS[kind]
         figures.append((f"{name}_flink_cpu_s", f"{title}, CPU time against Flink's union read", "s", False))
         targets[f"{name}_flink_cpu_s"] = 10
     return figures + LOAD_FIGURES, targets
 
 
+def timed(site, access, queries, database="fluss", setup=()):
+    """Returns the seconds of each query and the output, from a new process. The warm-up slice fills a warm cache."""
+    if access == "cold":
+        site.clear_cache()
+    return site.time_queries(queries, database, [*setup, *["SET direct_parquet_scan = false"] * (access == "reader")])
+
+
 class Parts:
     """The parts for one format and store. Each method is one part. Those without a peer add lines to `notes`."""
 
-    def __init__(self, bench, site, baseline, name, tpch):
-        self.bench, self.site, self.baseline, self.name, self.tpch_data = bench, site, baseline, name, tpch
+    def __init__(self, bench, site, baseline, store, tpch):
+        self.bench, self.site, self.baseline, self.store, self.tpch_data = bench, site, baseline, store, tpch
         self.rows, self.notes = bench.options.rows, []
 
-    def compare(self, prefix, workload, ours, theirs, *, warm_up_by, jvm=False):
+    def compare(self, prefix, workload, ours, theirs, jvms=()):
         """Compares two functions that each run a slice. A query or load is a new process, so the control shares its server."""
 
         def run_slice(work):
             return {f"{prefix}_{figure}": value for figure, value in work().items()}
 
         sides = {PEER: theirs, STROM: ours, CONTROL: ours}
-        self.bench.measure(Workload(f"{prefix}_{workload}", run_slice, warm_up_by=f"{prefix}_{warm_up_by}"), sides, jvm=jvm)
+        self.bench.measure(Workload(f"{prefix}_{workload}", run_slice, warm_up=True), sides, jvms=jvms)
+
+    def cases(self, *suites):
+        """Yields each access of this store and kind of table, with those of the suites that it is to run."""
+        for access, kind in itertools.product(ACCESSES, KINDS):
+            chosen = [suite for suite in suites if not self.bench.options.short or suite in SHORT_SUITES[access]]
+            if chosen and ACCESSES[access][0] == self.store:
+                yield access, kind, chosen
 
     def scan(self):
-        def run_slice(site, source, rows):
-            queries = [query.format(t=source, middle=self.rows // 2) for query in (AGGREGATION, *SELECTIVE)]
-            (aggregation, *selective), output = site.time_queries(queries)
-            assert sum(int(line.split(",")[1]) for line in output if line.startswith("city ")) == rows
+        def run_slice(suites, site, access, source, rows):
+            wanted = (AGGREGATION, *SELECTIVE) if "selective" in suites else (AGGREGATION,)
+            queries = [query.format(t=source, middle=self.rows // 2) for query in wanted]
+            # No query may find what an earlier one has put into a cold cache.
+            runs = [timed(site, access, batch) for batch in ([[query] for query in queries] if access == "cold" else [queries])]
+            aggregation, *selective = (each for seconds, _ in runs for each in seconds)
+            assert sum(int(line.split(",")[1]) for line in runs[0][1] if line.startswith("city ")) == rows
             each = {f"selective_{number}_s": seconds for number, seconds in enumerate(selective, 1)}
-            return {"aggregation_s": aggregation, "selective_s": sum(selective), **each}
+            return {"aggregation_s": aggregation, **each} | ({"selective_s": sum(selective)} if selective else {})
 
-        for kind in KINDS:
-            ours = (self.site, self.site.table(kind, self.rows), self.rows)
-            theirs = ((self.baseline, self.baseline.table(kind, self.rows), self.rows) if self.baseline
-                      else (self.site, self.site.bare_files(ours[1]), tiered_rows(kind, self.rows)))
-            sides = partial(run_slice, *ours), partial(run_slice, *theirs)
-            self.compare(f"{self.name}_{kind}", "scan", *sides, warm_up_by="selective_s")
+        for access, kind, suites in self.cases("aggregation", "selective"):
+            table = self.site.table(kind, self.rows)
+            theirs = ((self.baseline, access, self.baseline.table(kind, self.rows), self.rows) if self.baseline
+                      else (self.site, "local", self.site.bare_files(table), tiered_rows(kind, self.rows)))
+            sides = partial(run_slice, suites, self.site, access, table, self.rows), partial(run_slice, suites, *theirs)
+            self.compare(f"{self.site.format}_{access}_{kind}", "scan", *sides)
 
     def tpch(self):
-        data = self.tpch_data()
-
-        def run_slice(site, database, setup=()):
-            seconds, _ = site.time_queries(data.queries, database, setup)
+        def run_slice(site, access, database, setup=()):
+            seconds, _ = timed(site, access, self.tpch_data().queries, database, setup)
             return {"tpch_s": sum(seconds), **{f"tpch_{number}_s": each for number, each in enumerate(seconds, 1)}}
 
-        for kind in KINDS:
-            ours = (self.site, self.site.tpch_database(data, kind))
-            theirs = ((self.baseline, self.baseline.tpch_database(data, kind)) if self.baseline
-                      else (self.site, "fluss", self.site.tpch_views(ours[1])))
-            sides = partial(run_slice, *ours), partial(run_slice, *theirs)
-            self.compare(f"{self.name}_{kind}", "tpch", *sides, warm_up_by="tpch_s")
+        for access, kind, _ in self.cases("tpch"):
+            database = self.site.tpch_database(self.tpch_data(), kind)
+            theirs = ((self.baseline, access, self.baseline.tpch_database(self.tpch_data(), kind)) if self.baseline
+                      else (self.site, "local", "fluss", self.site.tpch_views(database)))
+            sides = partial(run_slice, self.site, access, database), partial(run_slice, *theirs)
+            self.compare(f"{self.site.format}_{access}_{kind}", "tpch", *sides)
+
+    def requests(self):
+        for kind, title in KINDS.items():
+            query = AGGREGATION.format(t=self.site.table(kind, self.rows))
+            self.site.clear_cache()
+            cold, warm, twice = (self.site.count_requests(queries) for queries in ([query], [query], [query, query]))
+            assert cold[0] > 0, "the query did not pass the relay"
+            self.notes.append(f"Requests to S3 of the aggregation, {title}: {cold[0]} with a cold cache, of which {cold[1]} are in "
+                              f"sequence (target: {TARGET_ROUND_TRIPS}); {warm[0]} in a new process with a warm cache, {warm[1]} in "
+                              f"sequence; {twice[0] - warm[0]} when it is repeated (target: {TARGET_REPEATED_REQUESTS}).")
 
     def flink(self):
         def theirs(query):
@@ -131,7 +175,7 @@ class Parts:
             flink.connect(self.site.server.port, "batch")
             for kind, query in queries.items():
                 sides = partial(ours, query), partial(theirs, query)
-                self.compare(f"{self.name}_{kind}", "flink", *sides, warm_up_by="flink_cpu_s", jvm=True)
+                self.compare(f"{self.site.format}_local_{kind}", "flink", *sides, jvms=[flink.process.pid])
 
     def console(self):
         body = json.dumps({"sql": AGGREGATION.format(t=self.site.table("keyed", CONSOLE_ROWS))}).encode()
@@ -170,15 +214,19 @@ class Parts:
             site.create(table, "log")
             cost = site.run("append", table, file)
             site.run("table", "drop", table, "--purge")
-            return {"s": cost.seconds, "cpu_s": cost.cpu}
+            return {"s": cost.seconds, "cpu_s": cost.cpu, "written_s": cost.seconds, "written_cpu_s": cost.cpu}
 
-        def parse():
+        def parse_and_write():
             begin, cpu = time.monotonic(), time.process_time()
-            pyarrow.csv.read_csv(file)
-            return {"s": time.monotonic() - begin, "cpu_s": time.process_time() - cpu}
+            table = pyarrow.csv.read_csv(file)
+            parsed = {"s": time.monotonic() - begin, "cpu_s": time.process_time() - cpu}
+            options = pyarrow.ipc.IpcWriteOptions(compression=pyarrow.Codec("zstd", LOAD_ZSTD_LEVEL))
+            with pyarrow.ipc.new_stream(str(self.site.directory / "slice.arrows"), table.schema, options=options) as writer:
+                writer.write_table(table, max_chunksize=max(table.num_rows * LOAD_BATCH_BYTES // table.nbytes, 1))
+            return parsed | {"written_s": time.monotonic() - begin, "written_cpu_s": time.process_time() - cpu}
 
-        theirs = partial(load, self.baseline) if self.baseline else parse
-        self.compare("load", "csv", partial(load, self.site), theirs, warm_up_by="s")
+        theirs = partial(load, self.baseline) if self.baseline else parse_and_write
+        self.compare("load", "csv", partial(load, self.site), theirs)
 
 
 def parse_options():
@@ -190,29 +238,33 @@ def parse_options():
     parser.add_argument("--only", nargs="+", choices=PARTS, metavar="PART", help="the parts to measure")
     parser.add_argument("--no-flink", action="store_true")
     parser.add_argument("--quick", action="store_true", help="only Paimon, smaller tables and fewer pairs")
+    parser.add_argument("--short", action="store_true", help="as --quick, and only the main rows of the performance page")
+    parser.add_argument("--latency", type=float, default=30, metavar="MS",
+                        help="delay of each request of a query to MinIO, in milliseconds (default: %(default)s)")
     comparison.add_options(parser, baseline=comparison.executable_with_lake)
-    if parser.parse_args().quick:
-        parser.set_defaults(rounds=QUICK_PAIRS, **QUICK)
-    else:
-        parser.set_defaults(**FULL)
+    given = parser.parse_args()
+    parser.set_defaults(**(QUICK if given.quick or given.short else FULL))
     options = parser.parse_args()
     if options.rows < 1000:
         parser.error(f"invalid --rows {options.rows}; expected at least 1000, so that every table has a tail")
     if options.scale < 0.001:
         parser.error(f"invalid --scale {options.scale}; expected at least 0.001")
+    if options.latency < 0:
+        parser.error(f"invalid --latency {options.latency:g}; expected at least 0")
     return options
 
 
 def parts_of(options, lake_format, store):
     omitted = {"flink"} if options.no_flink or options.baseline else set()
-    omitted |= {"flink", "console", "memory", "load"} if store == "minio" else set()
+    omitted |= {"flink", "console", "memory", "load"} if store == "minio" else {"requests"}
     omitted |= {"load"} if lake_format != options.formats[0] else set()
-    return [part for part in PARTS if part in (options.only or PARTS) and part not in omitted]
+    return [part for part in PARTS if part in (options.only or (SHORT_PARTS if options.short else PARTS)) and part not in omitted]
 
 
 def main():
     options = parse_options()
-    bench = comparison.Run("query", options, {"rows": options.rows, "scale": options.scale})
+    facts = {"rows": options.rows, "scale": options.scale, "latency_ms": options.latency}
+    bench = comparison.Run("query", options, facts, FEWEST_PAIRS if options.short else MIN_PAIRS)
     if options.only and bench.file.exists() and json.loads(bench.file.read_text())["facts"] == bench.results["facts"]:
         bench.resume()
     notes = []
@@ -222,12 +274,13 @@ def main():
             if not (chosen := parts_of(options, lake_format, store)):
                 continue
             with contextlib.ExitStack() as stack:
-                sites = [binary and Site(stack, binary, lake_format, store) for binary in (BINARY, options.baseline)]
-                parts = Parts(bench, *sites, f"{lake_format}_{store}", tpch)
+                sites = [binary and Site(stack, binary, lake_format, store, options.latency / 1000)
+                         for binary in (BINARY, options.baseline)]
+                parts = Parts(bench, *sites, store, tpch)
                 for part in chosen:
                     getattr(parts, part)()
                 notes += [f"- {lake_format.capitalize()}. {note}" for note in parts.notes]
-    details = f"with {options.rows:,} rows and TPC-H at scale {options.scale:g}"
+    details = f"with {options.rows:,} rows, TPC-H at scale {options.scale:g} and {options.latency:g} ms per request to S3"
     print(f"Measured {details}; {TAIL_PERCENT} % of the rows are in the log tail.")
     print("Query times exclude startup, and CPU times include it.", *notes, "", sep="\n")
     if bench.results["workloads"]:

@@ -5,10 +5,12 @@ import dataclasses
 import itertools
 import os
 import pathlib
+import shutil
 import subprocess
 import sys
 import tempfile
 
+from distant_store import DistantStore
 from lake import create_lake_table, lake_options, table_location
 from minio_server import Minio
 from ports import free_port
@@ -17,6 +19,7 @@ from tpch import KEYS
 
 COLUMNS = ["id BIGINT", "city STRING", "amount BIGINT", "ratio DOUBLE", "note STRING"]
 TAIL_PERCENT = 1
+COUNTING_LATENCY_S = 0.1
 CLOCK = "SELECT 'clock ' || epoch_us(now()) AS clock"
 # A process inherits the peak RSS of the one that forks it, so a small one measures.
 MEASURE = """
@@ -41,9 +44,12 @@ def tiered_rows(kind, rows):
 
 
 class Site:
-    """A standalone server whose lake is a directory or on MinIO. A table is created when a workload first asks for it."""
+    """A standalone server whose lake is a directory or on MinIO. A table is created when a workload first asks for it.
 
-    def __init__(self, stack, binary, lake_format, store):
+    Only queries reach MinIO through `relay`, which delays each request. They share one disk cache.
+    """
+
+    def __init__(self, stack, binary, lake_format, store, latency_s=0):
         self.format = lake_format
         self.directory = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="strom-bench.")))
         self.minio = stack.enter_context(Minio(self.directory / "minio")).start() if store == "minio" else None
@@ -53,7 +59,11 @@ class Site:
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith("AWS_")}
         self.environment |= self.minio.environment() if self.minio else {"AWS_EC2_METADATA_DISABLED": "true"}
         storage = self.minio.options() if self.minio else {}
-        self.sql_options = [word for key, value in storage.items() if key.startswith("s3.") for word in ("-D", f"{key}={value}")]
+        self.relay = self.minio and stack.enter_context(DistantStore(self.minio, latency_s))
+        relayed = storage | {"s3.endpoint": self.relay.endpoint} if self.relay else {}
+        self.sql_options = [word for key, value in relayed.items() if key.startswith("s3.") for word in ("-D", f"{key}={value}")]
+        self.cache = self.directory / "cache"
+        self.environment["STROM_LAKE_CACHE_DIR"] = str(self.cache)
         self.server = stack.enter_context(Server(self.directory)).with_options(options | storage)
         self.server.binary = binary
         with environment(self.environment):
@@ -74,6 +84,24 @@ class Site:
         clocks = [int(line.split()[1]) / 1e6 for line in output if line.startswith("clock ")]
         assert len(clocks) == len(queries) + 1
         return [end - begin for begin, end in itertools.pairwise(clocks)], output
+
+    def clear_cache(self):
+        if self.cache.exists():
+            shutil.rmtree(self.cache)
+
+    def count_requests(self, queries):
+        """Returns the requests to the store of one process that runs these queries, and how many of them were in sequence.
+
+        The delay is so long meanwhile that requests which do not wait for each other overlap.
+        """
+        usual, self.relay.latency_s = self.relay.latency_s, COUNTING_LATENCY_S
+        self.relay.arrivals.clear()
+        self.sql(";".join(queries))
+        self.relay.latency_s, in_sequence, free_at = usual, 0, 0
+        for arrival in sorted(self.relay.arrivals):
+            if arrival >= free_at:
+                in_sequence, free_at = in_sequence + 1, arrival + COUNTING_LATENCY_S
+        return len(self.relay.arrivals), in_sequence
 
     def write_csv(self, name, ids):
         self.sql(f"""COPY (SELECT range AS id, 'city ' || hash(range) % 100 AS city, (hash(range + 1) % 1000)::BIGINT AS amount,
@@ -110,6 +138,8 @@ class Site:
         if self.minio:
             prefix = location.removeprefix(self.minio.root(""))
             for key in self.minio.objects(f"{prefix}/"):
+                if (self.directory / key).exists():
+                    continue
                 status, content = self.minio.request("GET", f"/{self.minio.bucket}/{key}")
                 assert status == 200, content
                 (self.directory / key).parent.mkdir(parents=True, exist_ok=True)
