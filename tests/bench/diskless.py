@@ -22,7 +22,7 @@ from diskless_site import STORAGE, Deployment, Site, append_to_all
 from harness import find, poll
 from minio_server import why_no_minio
 
-TARGET_P99_MS, TARGET_RATIO, TARGET_FAILOVER_S, FLAT_RATIO = 500, 0.5, 3, 1.25
+TARGET_P99_MS, TARGET_RATIO, TARGET_FAILOVER_S, FLAT_RATIO = 500, 0.5, 2, 1.25
 APPENDS_PER_S, BUCKETS, SHORT_WAL, LIMIT_S = 200, 8, 10, 300
 ROW = wire.indexed_batch([(1, "x" * 200)])
 
