@@ -1,39 +1,13 @@
-#!/usr/bin/env python3
-"""Draws docs/performance.svg from the ratios in docs/performance.md."""
+"""Draws docs/performance.svg from rows of the performance page."""
 
 import html
 import math
 
 import page
 
-# By peer: group and workload in the page, and the label in the chart.
-HEADLINES = {
-    "Apache Fluss": [
-        (page.LOG, "Append, CPU time per GB", "Append, CPU time"),
-        (page.LOG, "Scan, CPU time per GB", "Scan, CPU time"),
-        (page.KEYED, "Update", "Update, CPU time"),
-        (page.KEYED, "Batched lookup", "Lookup, CPU time"),
-        (page.KEYED, "Prefix lookup", "Prefix lookup, CPU time"),
-        (page.KEYED, "Full scan", "Primary-key scan, CPU time"),
-        (page.SERVER, "Single-row appends", "Small appends, CPU time"),
-        (page.SERVER, "Idle memory", "Idle memory"),
-        (page.CLUSTER, "Failover time", "Failover time"),
-        (page.REMOTE, "Upload, CPU time per GB", "Upload to S3, CPU time"),
-    ],
-    "Apache Kafka": [
-        (page.KAFKA, "Append, CPU time per GB", "Append, CPU time"),
-        (page.KAFKA, "Scan, CPU time per GB", "Scan, CPU time"),
-        (page.KAFKA, "End-to-end latency", "End-to-end latency"),
-        (page.KAFKA, "Memory after the workloads", "Memory under load"),
-    ],
-}
-WIDTH, ROW, LEFT, RIGHT = 720, 22, 200, 60
+WIDTH, ROW, LEFT, RIGHT = 720, 22, 270, 60
 TICKS = (0.1, 0.3, 1, 3, 10, 30, 100)
 BETTER, WORSE, UNDECIDED = "#1a7f5a", "#c2410c", "#9ca3af"
-
-
-def row_of(markdown, group, workload):
-    return next(line for line in page.find_group(markdown, group)[1].splitlines() if line.startswith(f"| {workload}"))
 
 
 def x_of(value):
@@ -64,18 +38,19 @@ def footnotes(rows):
     if any(page.NOISY in row for row in rows):
         yield f"{page.NOISY} Strom against itself also differed by more than 10 %."
     if any(page.COLD in row for row in rows):
-        yield f"{page.COLD} The peer's JVM had not reached a steady speed."
+        yield f"{page.COLD} The peer's JVM was not yet warm."
 
 
-def draw(markdown):
+def draw(sections):
+    """`sections` maps each heading to {label: the cells of its row}."""
     y, bars, rows = 30, [], []
-    for peer, figures in HEADLINES.items():
+    for heading, labelled in sections.items():
         y += ROW + 6
-        bars.append(text(12, y, f"Against {peer}", 'font-weight="bold"'))
-        for group, workload, label in figures:
+        bars.append(text(12, y, heading, 'font-weight="bold"'))
+        for label, row in labelled.items():
             y += ROW
-            rows.append(row_of(markdown, group, workload))
-            bars += bar(y, label, rows[-1])
+            rows.append(row)
+            bars += bar(y, label, row)
     height = y + 44
     for note in footnotes(rows):
         bars.append(text(12, height + 10, note))
@@ -89,11 +64,3 @@ def draw(markdown):
         lines.append(f'<path d="M{x_of(tick)} 44V{y + 12}" stroke="{"#333" if tick == 1 else "#ddd"}"/>')
         lines.append(text(x_of(tick), y + 30, f"{tick} ×", 'text-anchor="middle"'))
     return "\n".join([*lines, *bars, "</svg>", ""])
-
-
-def write():
-    page.PERFORMANCE.with_suffix(".svg").write_text(draw(page.PERFORMANCE.read_text()))
-
-
-if __name__ == "__main__":
-    write()

@@ -14,9 +14,14 @@ import sys
 import time
 from collections.abc import Callable
 
+import search_path  # noqa: F401
+
 import host
 import page
 import paired
+import published
+
+from server import BINARY
 
 RESULTS = pathlib.Path(__file__).resolve().parents[2] / "build/bench"
 WARM_UP_ROUNDS = 20
@@ -67,7 +72,7 @@ def add_options(parser, *, write=True, baseline=executable):
         "--rounds",
         type=positive,
         default=paired.DEFAULT_PAIRS,
-        help=f"pairs per figure (default: %(default)s); docs/performance.md needs at least {paired.MIN_PAIRS}",
+        help="pairs per figure (default: %(default)s)",
     )
     parser.add_argument(
         "--warm-up",
@@ -80,7 +85,12 @@ def add_options(parser, *, write=True, baseline=executable):
     if baseline:
         exclusive.add_argument("--baseline", type=baseline, metavar="BINARY", help="use this build of Strom as the peer")
     if write:
-        exclusive.add_argument("--write", action="store_true", help="also put the results into docs/performance.md")
+        exclusive.add_argument("--write", action="store_true", help="also put the results into the performance pages")
+
+
+def is_optimized():
+    """An executable does not report its preset, but each preset has a build directory of its name."""
+    return "optimized" in (pathlib.Path(BINARY).parent.name, pathlib.Path(BINARY).resolve().parent.name)
 
 
 def log(text):
@@ -93,10 +103,12 @@ class Run:
     def __init__(self, name, options, facts=None, min_pairs=paired.MIN_PAIRS):
         self.options, self.min_pairs = options, min_pairs
         self.file = RESULTS / f"{name}{'-baseline' if options.baseline else ''}.json"
-        self.results = {"facts": {"machine": host.machine(), **(facts or {})}, "workloads": {}}
+        self.results = {"facts": {"machine": host.machine(), "optimized": is_optimized(), **(facts or {})}, "workloads": {}}
         if options.write and options.rounds < min_pairs:
-            log(f"docs/performance.md will not be updated: it needs --rounds {min_pairs} or more")
+            log(f"the performance pages will not be updated: they need --rounds {min_pairs} or more")
             options.write = False
+        if options.write and not is_optimized():
+            log(f"rows measured with {BINARY} will be on the reference page only: it is not in a directory named `optimized`")
 
     def resume(self):
         """Continues the saved run. A workload that is measured again replaces its samples."""
@@ -136,7 +148,7 @@ class Run:
             before = host.counters()
             samples = paired.take_rounds(run_slice, self.options.rounds, within(1), run_all)
         # One quiet slice can end the warm-up too early.
-        steady = steady and jit_share(samples) < paired.WARM_JIT_SHARE
+        steady = steady and paired.jit_share(samples) < paired.WARM_JIT_SHARE
         found = {"date": datetime.date.today().isoformat(), "steady": steady, **host.since(before), "samples": samples}
         self.results["workloads"][workload.name] = found
         self.file.parent.mkdir(parents=True, exist_ok=True)
@@ -159,15 +171,11 @@ class Run:
         print(f"\n{page.LEGEND}\nThe samples are in {self.file}.", flush=True)
 
     def finish(self, command, groups, details):
-        """Updates the page if that was asked for. Exits with status 1 instead if the controls reject the run."""
+        """Updates the pages if that was asked for. Exits with status 1 instead if the controls reject the run."""
         if reason := page.why_rejected(groups, self.results, self.options.write, self.min_pairs):
-            raise SystemExit(f"run discarded{', and docs/performance.md not updated' if self.options.write else ''}: {reason}")
+            raise SystemExit(f"run discarded{', and the performance pages not updated' if self.options.write else ''}: {reason}")
         if self.options.write:
-            page.PERFORMANCE.write_text(page.with_results(page.PERFORMANCE.read_text(), command, groups, self.results, details))
-
-
-def jit_share(samples):
-    return statistics.median(sample.get("jit_share", 0) for sample in samples[paired.PEER])
+            published.write(published.with_run(published.read(), command, groups, self.results, details))
 
 
 def conditions(found):
@@ -181,5 +189,5 @@ def conditions(found):
     if "timer_p99_ms" in samples[0]:
         words.append(f"timer_p99_ms={statistics.median(sample['timer_p99_ms'] for sample in samples):.2f}")
     if "jit_share" in found["samples"][paired.PEER][0]:
-        words.append(f"jit={jit_share(found['samples']):.1%}")
+        words.append(f"jit={paired.jit_share(found['samples']):.1%}")
     return " ".join(words if found["steady"] else [*words, "warm_up=incomplete"])

@@ -78,6 +78,10 @@ def warm_up(jit_share_of_slice, limit, has_time=lambda: True):
     return False
 
 
+def jit_share(samples):
+    return statistics.median(sample.get("jit_share", 0) for sample in samples[PEER])
+
+
 def interval_rank(count):
     """Returns the largest k for which the k-th smallest and k-th largest of `count` samples enclose the median with CONFIDENCE.
 

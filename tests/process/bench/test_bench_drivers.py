@@ -17,6 +17,7 @@ import loads
 import memory
 import page
 import paired
+import published
 import servers
 
 TINY = ["--mb", "1", "--rows", "500", "--seconds", "1", "--buckets", "10", "--log", "2mb"]
@@ -26,7 +27,9 @@ TINY = ["--mb", "1", "--rows", "500", "--seconds", "1", "--buckets", "10", "--lo
 def drive(tmp_path, monkeypatch):
     """Runs a driver in this process, without the steps that take the machine's memory or only wait."""
     monkeypatch.setattr(comparison, "RESULTS", tmp_path)
-    monkeypatch.setattr(page, "PERFORMANCE", tmp_path / "never-written.md")
+    for name in ("RECORD", "PERFORMANCE", "REFERENCE"):
+        monkeypatch.setattr(published, name, tmp_path / f"{name}.txt")
+    published.RECORD.write_text("[]")
     monkeypatch.setattr(memory, "fill", lambda: None)
     monkeypatch.setattr(os, "sync", lambda: None)
     monkeypatch.setattr(servers.Processes, "settle", lambda _: None)
@@ -59,6 +62,9 @@ def test_the_baseline_executable_serves_as_the_peer(drive, tmp_path, capsys):
         ("run", ["--baseline", "missing"], "not an executable file"),
         ("run", ["--only", "nothing"], "valid values: usual"),
         ("run", ["--rounds", "0"], "expected a positive integer"),
+        ("production.py", ["--only", "nothing"], "invalid choice"),
+        ("production.py", ["--rows", "5"], "at least 100"),
+        ("remote.py", ["--mb", "100"], "two segments"),
         ("kafka_peer.py", ["--baseline", "alone", "--write"], "not allowed with"),
         ("lake_tiering.py", ["--baseline", "alone"], "strom-lake not found"),
     ],
@@ -71,11 +77,7 @@ def test_invalid_options_are_rejected(drive, tmp_path, monkeypatch, capsys, scri
     assert complaint in capsys.readouterr().err
 
 
-def test_the_page_is_written_only_from_a_complete_run(drive, tmp_path, monkeypatch):
-    before = (page.DOCS / "performance.md").read_text()
-    monkeypatch.setattr(page, "PERFORMANCE", tmp_path / "performance.md")
-    page.PERFORMANCE.write_text(before)
-
+def test_the_page_is_written_only_from_a_complete_run(drive, tmp_path):
     def write_from(figures):
         samples = {side: [{figure[0]: 1 for figure in figures}] * paired.MIN_PAIRS for side in paired.SIDES}
         workload = {"date": "2030-01-01", "steady": True, "seconds": 1, "steal": 0, "samples": samples}
@@ -87,10 +89,10 @@ def test_the_page_is_written_only_from_a_complete_run(drive, tmp_path, monkeypat
         drive("run", "--cluster", "--page")
     with pytest.raises(SystemExit, match="is incomplete"):
         write_from(page.CLUSTER_GROUPS[page.CLUSTER][1:])
-    assert page.PERFORMANCE.read_text() == before
+    assert published.read() == []
     write_from(page.CLUSTER_GROUPS[page.CLUSTER])
-    line = "- `./dev bench --cluster`: 9 pairs on 2030-01-01, with `--mb 7 --buckets 10`, with Strom 9, on a machine."
-    assert line in page.PERFORMANCE.read_text()
+    line = "`./dev bench --cluster`\n\n9 pairs on 2030-01-01, with `--mb 7 --buckets 10`, with Strom 9, on a machine."
+    assert line in published.REFERENCE.read_text()
 
 
 @pytest.mark.full
@@ -101,6 +103,31 @@ def test_every_figure_of_the_page_is_measured_once(drive, tmp_path, options, gro
     [file] = tmp_path.glob("*.json")
     measured = [row.name for row in page.rows_of(groups, json.loads(file.read_text()))]
     assert measured == [figure[0] for figures in groups.values() for figure in figures]
+
+
+def test_the_production_pages_follow_from_the_saved_samples(drive, tmp_path, capsys):
+    names = [figure[0] for figures in page.PRODUCTION_GROUPS.values() for figure in figures] + ["relay_cpu_s_per_gb"]
+    values = {paired.PEER: 5, paired.STROM: 1, paired.CONTROL: 1}
+    samples = {side: [dict.fromkeys(names, value)] * paired.FEWEST_PAIRS for side, value in values.items()}
+    workload = {"date": "2030-01-01", "steady": True, "seconds": 1, "steal": 0, "samples": samples}
+    facts = {"machine": "a machine", "optimized": True, "buckets": 3000, "latency_ms": 30, "segment_mb": 128}
+    (tmp_path / "production.json").write_text(json.dumps({"facts": facts, "workloads": {"transfer": workload}}))
+    drive("production.py", "--page")
+    assert "| Upsert, CPU time per row | 1.00 µs | 5.00 µs | 5.00 ×" in published.PERFORMANCE.read_text()
+    assert "6 pairs on 2030-01-01, with 3,000 quiet buckets" in published.REFERENCE.read_text()
+    printed = capsys.readouterr().out
+    assert "| 3.00 ×: met |" in printed and "| 10.0 ×: missed |" in printed and "is 1.9: met." in printed
+
+
+@pytest.mark.full
+@pytest.mark.timeout(1500)
+@pytest.mark.needs_minio("the benchmark")
+def test_the_production_benchmark_measures_every_figure_once(drive, tmp_path):
+    sizes = ["--buckets", 12, "--segment-mb", 8, "--mb", 4, "--rows", 2000, "--idle-seconds", 1, "--upload-interval", "2s"]
+    drive("production.py", *sizes, "--rounds", 1, "--warm-up", 1)
+    results = json.loads((tmp_path / "production-quick.json").read_text())
+    measured = [row.name for row in page.rows_of(page.PRODUCTION_GROUPS, results)]
+    assert measured == [figure[0] for figures in page.PRODUCTION_GROUPS.values() for figure in figures]
 
 
 @pytest.mark.full

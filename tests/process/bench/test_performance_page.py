@@ -1,4 +1,4 @@
-"""The benchmarks update their own rows of docs/performance.md and keep its shape. The results here are made up."""
+"""The benchmarks record their own rows, from which both performance pages follow. The results here are made up."""
 
 import argparse
 import re
@@ -14,95 +14,95 @@ sys.path.append(str(ROOT / "tests/bench"))
 import chart
 import comparison
 import page
+import published
 from paired import CONTROL, PEER, STROM
 
-PAGE = page.PERFORMANCE.read_text()
+RUNS = published.read()
 FACTS = {"machine": "a machine", "log": "10gb", "keyed_rows": "500,000", "many_rows": "2,000,000", "buckets": "10,000"}
 WORK = [("work", "Work", "s", False)]
-OTHERS = {
-    "./dev bench remote": page.REMOTE,
-    "./dev bench lake": page.LAKE,
-    "./dev bench ingest": page.INGEST,
-    "./dev bench query": page.QUERY,
-    "./dev bench kafka --only tables": page.KAFKA,
-    "./dev bench kafka --only topics": page.TOPICS,
-    "tests/bench/tls_cost.py": page.TLS,
+BENCHMARKS = {
+    "./dev bench production": page.PRODUCTION_GROUPS,
+    "./dev bench": page.SERVER_GROUPS,
+    "./dev bench --cluster": page.CLUSTER_GROUPS,
+    "./dev bench remote": {page.REMOTE: WORK},
+    "./dev bench query": {page.QUERY: WORK},
 }
 NINE = (4, 5, 6, 7, 8, 9, 10, 12, 20)
 DASH = "\u2013"
 
 
-def results(groups, peer=NINE, control=2, steady=True):
+def results(groups, peer=NINE, control=2, steady=True, optimized=True):
     """Returns one pair per value of `peer`. Every figure is 2 for Strom."""
     names = [figure[0] for figures in groups.values() for figure in figures]
     values = {STROM: [2] * len(peer), PEER: peer, CONTROL: [control] * len(peer)}
     samples = {side: [dict.fromkeys(names, value) for value in listed] for side, listed in values.items()}
     workload = {"date": "2030-01-01", "steady": steady, "seconds": 5, "steal": 0.03, "samples": samples}
-    return {"facts": FACTS, "workloads": {"all": workload}}
+    return {"facts": FACTS | {"optimized": optimized}, "workloads": {"all": workload}}
 
 
-def written(text, command, groups, **settings):
-    return page.with_results(text, command, groups, results(groups, **settings), "with this")
+def recorded(runs, command, groups=None, **settings):
+    groups = groups or BENCHMARKS[command]
+    return published.with_run(runs, command, groups, results(groups, **settings), "with this")
 
 
-def without(text, command, groups):
-    """Returns the rows and the run descriptions that do not belong to this benchmark."""
-    for group in groups:
-        text = page.replaced(page.find_group(text, group), "")
-    return [line for line in text.splitlines() if line.startswith(("|", "- `")) and not line.startswith(f"- `{command}`:")]
+def rows_in(text):
+    return re.findall(r"^\| (?!\*|Workload).*", text, re.M)
 
 
-def all_written():
-    text = written(written(PAGE, "./dev bench", page.SERVER_GROUPS), "./dev bench --cluster", page.CLUSTER_GROUPS)
-    for command, group in OTHERS.items():
-        text = written(text, command, {group: WORK})
-    return text
-
-
-@pytest.mark.parametrize(
-    ("command", "groups"),
-    [("./dev bench", page.SERVER_GROUPS), ("./dev bench --cluster", page.CLUSTER_GROUPS)]
-    + [(command, {group: WORK}) for command, group in OTHERS.items()],
-)
-def test_a_run_replaces_only_its_rows_and_its_description(command, groups):
-    text = written(PAGE, command, groups)
-    assert without(text, command, groups) == without(PAGE, command, groups)
-    for group, figures in groups.items():
-        cells = [row.split("|")[4].strip() for row in page.find_group(text, group)[1].splitlines()]
-        assert cells == [f"0.25 × (0.17 {DASH} 0.40)" if more else f"4.00 × (2.50 {DASH} 6.00)" for *_, more in figures]
+@pytest.mark.parametrize("command", BENCHMARKS)
+def test_a_run_replaces_only_its_rows_and_its_description(command):
+    runs = recorded(RUNS, command)
+    assert [run for run in runs if run["command"] != command] == [run for run in RUNS if run["command"] != command]
+    [run] = [run for run in runs if run["command"] == command]
+    for group, figures in BENCHMARKS[command].items():
+        ratios = [cells.split(" | ")[-1] for cells in run["groups"][group].values()]
+        assert ratios == [f"0.25 × (0.17 {DASH} 0.40)" if more else f"4.00 × (2.50 {DASH} 6.00)" for *_, more in figures]
     description = "9 pairs on 2030-01-01, with this, on a machine. Steal time 3.0 %; controls of times and rates 1.00 to 1.00."
-    assert f"- `{command}`: {description}\n" in text
-    assert written(text, command, groups) == text
+    assert f"## `{command}`\n\n{description}\n" in published.reference_page(runs)
+    assert recorded(runs, command) == runs
 
 
-def test_the_warning_about_unpaired_rows_lasts_as_long_as_they_do():
-    text = all_written()
-    assert page.INTRODUCTION in text and page.METHOD in text and len(re.findall(r"^\|---", text, re.M)) == 1
-    assert page.UNPAIRED not in text
-    assert page.UNPAIRED in page.with_text(text.replace(f" (2.50 {DASH} 6.00)", "", 1))
+def test_rows_that_were_not_measured_again_stay_with_their_run():
+    more, obsolete = ("more", "More", "s", False), ("obsolete", "Obsolete", "s", False)
+    runs = recorded([], "first", {"Group": [*WORK, more, obsolete]}, optimized=False)
+    runs = published.with_run(runs, "second", {"Group": [*WORK, more]}, results({"Group": WORK}), "with this")
+    assert [(run["optimized"], list(run["groups"]["Group"])) for run in runs] == [(True, ["Work"]), (False, ["More"])]
+
+
+@pytest.mark.parametrize("optimized", [True, False])
+def test_each_figure_stands_once_and_the_main_page_needs_the_optimized_build(optimized):
+    runs = recorded(RUNS, "./dev bench production", optimized=optimized)
+    main, reference = published.main_page(runs), published.reference_page(runs)
+    expected = [page.line(row) for run in runs for rows in run["groups"].values() for row in rows.items()]
+    assert sorted(rows_in(main) + rows_in(reference)) == sorted(expected)
+    assert (f"---:|\n| **{page.PRODUCTION}** |" in main) == optimized == (published.PRODUCTION_SHAPE in main)
+    assert optimized or published.NOT_OPTIMIZED in reference.split("\n## `./dev bench production`")[1].split("\n## ")[0]
+
+
+def test_the_main_page_is_short_and_names_figures_that_exist():
+    runs = []
+    for command in BENCHMARKS:
+        runs = recorded(runs, command)
+    wanted = [row[:2] for rows in published.MAIN.values() for row in rows]
+    assert [row[:2] for rows in published.main_rows(runs).values() for row in rows] == [r for r in wanted if r[0] != page.QUERY]
+    assert len(set(wanted)) == len(wanted) <= 28
 
 
 @pytest.mark.parametrize(("settings", "mark"), [({"control": 2.3}, page.NOISY), ({"steady": False}, page.COLD)])
 def test_doubtful_rows_are_marked_and_explained(settings, mark):
-    plain, command, groups = all_written(), "./dev bench kafka --only tables", {page.KAFKA: WORK}
-    marked = written(plain, command, groups, **settings)
-    assert f"| Work | 2.00 s | 8.00 s | 4.00 × (2.50 {DASH} 6.00) {mark} |" in marked
-    assert page.LEGEND in marked and page.LEGEND not in plain
-    assert written(marked, command, groups) == plain
-
-
-def test_a_missing_group_is_an_error():
-    with pytest.raises(ValueError, match="no match for"):
-        written(PAGE, "./dev bench", {"Unknown": WORK})
+    for write in (published.main_page, published.reference_page):
+        plain, marked = (write(recorded([], "./dev bench", **chosen)) for chosen in ({}, settings))
+        assert f" | 2.00 s | 8.00 s | 4.00 × (2.50 {DASH} 6.00) {mark} |" in marked
+        assert page.LEGEND in marked and page.LEGEND not in plain
 
 
 @pytest.mark.parametrize(
     ("settings", "complaint"),
     [({}, None), ({"control": 2.3}, "1.1 in 1 of 1"), ({"control": 1.7}, "outside"), ({"peer": NINE[1:]}, "8 pairs")],
 )
-def test_only_a_trustworthy_run_reaches_the_page(settings, complaint, tmp_path, monkeypatch):
-    monkeypatch.setattr(page, "PERFORMANCE", tmp_path / "performance.md")
-    page.PERFORMANCE.write_text(PAGE)
+def test_only_a_trustworthy_run_is_recorded(settings, complaint, monkeypatch):
+    written = []
+    monkeypatch.setattr(published, "write", written.append)
     run, groups = comparison.Run("made-up", argparse.Namespace(baseline=None, write=True, rounds=9)), {page.KAFKA: WORK}
     run.results = results(groups, **settings)
     if complaint:
@@ -110,7 +110,7 @@ def test_only_a_trustworthy_run_reaches_the_page(settings, complaint, tmp_path, 
             run.finish("./dev bench kafka --only tables", groups, "with this")
     else:
         run.finish("./dev bench kafka --only tables", groups, "with this")
-    assert (page.PERFORMANCE.read_text() == PAGE) == bool(complaint)
+    assert written == ([] if complaint else [recorded(RUNS, "./dev bench kafka --only tables", groups)])
 
 
 def test_noisy_percentiles_do_not_discard_a_run():
@@ -124,14 +124,12 @@ def test_noisy_percentiles_do_not_discard_a_run():
     ("peer", "colour"), [(NINE, chart.BETTER), ([1] * 9, chart.WORSE), ((1, 1.5, *NINE[2:]), chart.UNDECIDED)]
 )
 def test_the_chart_draws_each_interval(peer, colour):
-    text = written(PAGE, "./dev bench", page.SERVER_GROUPS, peer=peer)
-    _, low, high = page.parse_ratio(chart.row_of(text, page.SERVER, "Idle memory"))
-    assert (low, high) == (peer[1] / 2, peer[-2] / 2)
-    shapes = list(ElementTree.fromstring(chart.draw(text)))
+    drawing = published.files(recorded(RUNS, "./dev bench", peer=peer))[published.PERFORMANCE.with_suffix(".svg")]
+    shapes = list(ElementTree.fromstring(drawing))
     label = next(index for index, shape in enumerate(shapes) if shape.text == "Idle memory")
     bar, whisker = shapes[label + 1 : label + 3]
     assert bar.get("fill") == colour
-    assert whisker.get("d").startswith(f"M{chart.x_of(low)} ") and f"H{chart.x_of(high)}m" in whisker.get("d")
+    assert whisker.get("d").startswith(f"M{chart.x_of(peer[1] / 2)} ") and f"H{chart.x_of(peer[-2] / 2)}m" in whisker.get("d")
 
 
 def test_scaling_results_replace_only_their_table():
@@ -142,6 +140,6 @@ def test_scaling_results_replace_only_their_table():
     assert tail.startswith("\n## ") and before.endswith(tail)
 
 
-def test_the_page_has_one_table_from_which_the_chart_was_drawn():
-    assert len(re.findall(r"^\|---", PAGE, re.M)) == 1
-    assert chart.draw(PAGE) == page.PERFORMANCE.with_suffix(".svg").read_text()
+def test_the_pages_and_the_chart_follow_from_the_recorded_figures():
+    for path, text in published.files(RUNS).items():
+        assert path.read_text() == text, "run tests/bench/published.py"
