@@ -306,8 +306,9 @@ def main() -> int:
             engines["Flink CDC"] = FlinkSide(stack, arguments.rows)
             sides = dict(zip(paired.SIDES, [engines["Flink CDC"], engines["Strom"], Side(stack, arguments.rows)], strict=True))
             comparison.log("measuring the copy and the stream")
-            run.measure(comparison.Workload("copy", Side.copy_and_drop, warm_up=True), sides, jvms=[sides[paired.PEER].pid])
-            run.measure(comparison.Workload("stream", Side.stream, Side.follow, warm_up=True), sides, jvms=[sides[paired.PEER].pid])
+            jvms = [engines["Flink CDC"].pid]
+            run.measure(comparison.Workload("copy", Side.copy_and_drop, warm_up=True), sides, jvms=jvms)
+            run.measure(comparison.Workload("stream", Side.stream, Side.follow, warm_up=True), sides, jvms=jvms)
             run.report(groups, {name: TARGET_RATIO for name, *_ in FIGURES})
             for row in page.rows_of(groups, run.results):
                 met[row.title] = row.comparison.estimate.verdict(TARGET_RATIO) != "missed"

@@ -37,8 +37,8 @@ import kafka_broker
 import minio_server
 from fluss_s3 import s3_plugin
 
-# A part is interrupted when the run is this far behind its schedule. The default of 14 minutes then ends within 20.
-OVERRUN = 1.38
+# Parts that overrun their budgets are interrupted, so that the run ends in 20 minutes, or soon after a larger --minutes.
+LIMIT_MINUTES, SLACK_MINUTES = 19, 2
 # This is half of what Strom 0.1.0 took on two cores of 2 GHz, when it uploaded one part after another.
 TARGET_UPLOAD_CPU_S_PER_GB = 1.9
 SIZES = {
@@ -113,14 +113,13 @@ def time_limit(seconds):
         signal.signal(signal.SIGALRM, handler)
 
 
-def run_parts(run, parts, seconds_per_weight):
+def run_parts(run, parts, seconds_per_weight, slack_s):
     """Returns the names of the parts and workloads that failed."""
     began, due_s, failures = time.monotonic(), 0, []
-    slack_s = (OVERRUN - 1) * seconds_per_weight * sum(weight for _, weight in parts.values())
     for number, (name, (function, weight)) in enumerate(parts.items(), 1):
         due_s += weight * seconds_per_weight
         # Any part may use most of the slack, but some is kept for each later one.
-        limit_s = due_s + slack_s * (1 - 0.1 * (len(parts) - number)) - (time.monotonic() - began)
+        limit_s = due_s + slack_s * (1 - 0.15 * (len(parts) - number)) - (time.monotonic() - began)
         comparison.log(f"part {name}: elapsed_s={time.monotonic() - began:.0f} due_s={due_s:.0f}")
         try:
             with tempfile.TemporaryDirectory(prefix="strom-bench.") as home, contextlib.ExitStack() as stack, time_limit(limit_s):
@@ -184,7 +183,8 @@ def main():
             run.resume()
         parts = {name: part for name, part in PARTS.items() if name in (options.only or PARTS)}
         install(set(parts))
-        failures = run_parts(run, parts, 60 * options.minutes / sum(weight for _, weight in PARTS.values()))
+        slack_s = 60 * max(LIMIT_MINUTES - options.minutes, SLACK_MINUTES)
+        failures = run_parts(run, parts, 60 * options.minutes / sum(weight for _, weight in PARTS.values()), slack_s)
     if run.results["workloads"]:
         report(run)
         details = "with {buckets:,} quiet buckets, {latency_ms} ms per request to the store and segments of {segment_mb} MiB"

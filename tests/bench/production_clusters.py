@@ -4,9 +4,11 @@ Thousands of replicated buckets keep a cluster busy without any client, so it is
 Its session and lag timeouts are long enough for that to go unnoticed.
 """
 
+import concurrent.futures
 import contextlib
 import os
 import pathlib
+import shutil
 import signal
 import subprocess
 import time
@@ -24,7 +26,7 @@ from kafka_broker import KafkaBroker
 from ports import free_port
 from roles import Role
 
-TIMEOUT_S, DRAIN_WINDOWS = 1800, 10
+TIMEOUT_S, DRAIN_WINDOWS, REMOVING_THREADS = 1800, 10, 16
 LONG = f"{TIMEOUT_S}s"
 
 
@@ -74,6 +76,11 @@ class Pausable(servers.Processes):
         time.sleep(seconds)
         return (self.cpu_s() - before) / (time.monotonic() - began)
 
+    def remove(self, pattern):
+        """Removes the buckets' directories concurrently, since each waits for a disk that discards freed blocks."""
+        with concurrent.futures.ThreadPoolExecutor(REMOVING_THREADS) as pool:
+            pool.map(lambda path: shutil.rmtree(path, ignore_errors=True), list(self.directory.glob(pattern)))
+
     def cost(self, work):
         """Returns the result of work(), and its CPU seconds above the idle use, so that a slower slice is not charged twice."""
         before, began = self.cpu_s(), time.monotonic()
@@ -89,8 +96,8 @@ class Strom(Pausable):
         self.directory, self.stack, self.kafka_addresses = pathlib.Path(directory), contextlib.ExitStack(), {}
         # The tests' heartbeats are ten times as frequent as etcd's default.
         self.etcd = Etcd(self.directory, (*LIMITS, "--heartbeat-interval=100", "--election-timeout=1000"))
-        timeouts = dict.fromkeys(["strom.etcd.session-timeout", "strom.etcd.connection-timeout", "log.replica.max-lag-time"], LONG)
-        options = self.etcd.options() | timeouts | {"strom.shards": "0"} | (options or {})
+        timeouts = ["strom.etcd.session-timeout", "strom.etcd.connection-timeout", "log.replica.max-lag-time"]
+        options = self.etcd.options() | dict.fromkeys(timeouts, LONG) | {"strom.shards": "0"} | (options or {})
         self.roles = [Role(self.directory / "coordinator", "coordinator", options)]
         for number in range(SERVERS):
             self.roles.append(Role(self.directory / f"tablet-{number}", "tablet", options | {"tablet-server.id": number}))
@@ -116,6 +123,7 @@ class Strom(Pausable):
 
     def stop(self):
         self.stack.close()
+        self.remove("tablet-*/data/*/*/log-*")
 
 
 class Fluss(Pausable, clusters.Fluss):
@@ -137,6 +145,7 @@ class Fluss(Pausable, clusters.Fluss):
     def stop(self):
         """Also ends the processes of a launch that was interrupted."""
         subprocess.run([servers.ORACLE, "stop", self.directory], check=True)
+        self.remove("data-*/*/*/log-*")
 
 
 class Kafka(Pausable):
@@ -167,3 +176,4 @@ class Kafka(Pausable):
     def stop(self):
         for broker in self.brokers:
             broker.stop()
+        self.remove("broker-*/data/quiet*")

@@ -1,6 +1,5 @@
 """The parts of the production benchmark that use tables: against Fluss, and against a cluster without quiet buckets."""
 
-import contextlib
 import functools
 import os
 import resource
@@ -34,7 +33,8 @@ ONE_ROW = f"connections bench.hot --connections 1 --active 1 --seconds 1 {REPLIC
 BULK = f"append bench.bulk --bytes {{mb}}mb --buckets {BULK_BUCKETS} {UNCOMPRESSED} {REPLICATED}"
 INSERT = f"put bench.keyed --row-bytes 100 --rows {{rows}} --buckets {KEYED_BUCKETS} {REPLICATED}"
 # With long rows, it hardly matters that Fluss's reader makes an object for each.
-HISTORY = f"append bench.history --bytes {{mb}}mb --row-bytes 2000 {UNCOMPRESSED} --set table.log.tiered.local-segments=1 {REPLICATED}"
+HISTORY = f"append bench.history --bytes {{mb}}mb --row-bytes 2000 {UNCOMPRESSED} {REPLICATED}"
+HISTORY += " --set table.log.tiered.local-segments=1"
 
 
 class JavaProgram(JavaClient):
@@ -110,6 +110,7 @@ class Tables:
         servers.wait_until(lambda: len(list(data.glob("bench/history-*/log-0/*.log"))) == 1, "the history is not uploaded")
 
     def idle(self, cluster):
+        """The smallest share so far is the one that other workloads subtract."""
         shares = self.idle_shares.setdefault(cluster, [])
         shares.append(cluster.share_during(self.options.idle_seconds))
         cluster.idle_share = min(shares)
@@ -193,17 +194,14 @@ def against_fluss(part, stack):
     options = part.options
     store = stack.enter_context(distant_store.started(part.directory / "minio", options.latency_ms / 1000))
     tables, sides = Tables(options, store), {}
-    for side in (STROM, CONTROL, PEER):
+    for side, kind in ((STROM, production_clusters.Strom), (PEER, production_clusters.Fluss)):
         settings = store.options(side) | {"log.segment.file-size": f"{options.segment_mb}mb"}
         settings["remote.log.task-interval-duration"] = options.upload_interval
-        kind = production_clusters.Fluss if side == PEER else production_clusters.Strom
         sides[side] = start_paused(stack, functools.partial(kind, options=settings), tables.fill)
-    fluss = sides[PEER]
-    with contextlib.ExitStack() as running:
-        for cluster in sides.values():
-            running.enter_context(cluster.resumed())
+    fluss, strom = sides[PEER], sides.setdefault(CONTROL, sides[STROM])
+    with fluss.resumed(), strom.resumed():
         with part.step("upload of the history"):
-            for cluster in sides.values():
+            for cluster in (fluss, strom):
                 tables.await_history(cluster)
         os.sync()
         # A pause would move the periodic work of an idle cluster out of its slices.
@@ -229,8 +227,7 @@ def against_no_quiet_buckets(part, stack):
             add_quiet_buckets(cluster, buckets)
         cluster.bench(f"append bench.hot --bytes 1b {REPLICATED}")
 
-    bare, crowded = (
-        start_paused(stack, production_clusters.Strom, functools.partial(fill, buckets=count)) for count in (0, part.options.buckets)
-    )
+    bare = start_paused(stack, production_clusters.Strom, functools.partial(fill, buckets=0))
+    crowded = start_paused(stack, production_clusters.Strom, functools.partial(fill, buckets=part.options.buckets))
     os.sync()
     part.measure(Workload("one_row", alone(one_row), warm_up=True), {PEER: bare, STROM: crowded, CONTROL: crowded}, 1)

@@ -98,8 +98,9 @@ class Topics:
 def against_kafka(part, stack):
     authority = Authority(part.directory)
     topics = Topics(part.options, stack.enter_context(Clients()), authority)
-    kinds = {STROM: production_clusters.Strom, CONTROL: production_clusters.Strom, PEER: production_clusters.Kafka}
+    kinds = {STROM: production_clusters.Strom, PEER: production_clusters.Kafka}
     sides = {side: start_paused(stack, functools.partial(kind, authority=authority), topics.fill) for side, kind in kinds.items()}
+    sides[CONTROL] = sides[STROM]
     os.sync()
     plain, tls = (functools.partial(topics.bulk, listener=name) for name in ("KAFKA", "SSL"))
     for name, run_slice, share in (("topic_small", topics.small, 0.28), ("topic_bulk", plain, 0.5), ("topic_tls", tls, 1)):

@@ -65,8 +65,8 @@ class Tiering:
         if self.server.jvm:
             (self.home / "plugins/s3/s3.jar").symlink_to(s3_plugin())
         self.server.configure(options)
-        with distant_store.environment(self.minio, FLUSS_PLUGINS_DIR=str(self.home / "plugins")):
-            self.server.start()
+        self.stack.enter_context(distant_store.environment(self.minio, FLUSS_PLUGINS_DIR=str(self.home / "plugins")))
+        self.server.start()
         self.stack.callback(self.server.stop)
 
     def stop(self):

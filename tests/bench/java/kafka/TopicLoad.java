@@ -114,7 +114,7 @@ public class TopicLoad {
         if (produce(partitions.size(), 1) != partitions.size()) {
             throw new IllegalStateException("a partition takes no records");
         }
-        common.put("max.poll.records", 10_000);
+        common.putAll(Map.of("max.poll.records", 10_000, "default.api.timeout.ms", LIMIT_MS));
         consumer = new KafkaConsumer<>(common, new ByteArrayDeserializer(), new ByteArrayDeserializer());
         consumer.assign(partitions);
         consumer.endOffsets(partitions).forEach(consumer::seek);
