@@ -40,9 +40,10 @@ class Clients(JavaProgram):
         self.do(" ".join(map(str, ["open", *arguments])))
         try:
             yield
-        finally:
-            self.begin("close")
-        assert self.result() == "ok"
+        except Exception:
+            self.ask("close")
+            raise
+        self.do("close")
 
     def transfer(self, command, records):
         found = self.ask(f"{command} {records}")

@@ -77,9 +77,8 @@ METHOD = f"""\
 
 Strom, the peer and a second Strom alternate in short slices of each workload, so that changes in the host's speed affect all
 three alike. A ratio is the median over at least six pairs of adjacent slices; the other columns are each side's median.
-The second Strom is the control: a run is discarded if Strom against itself is outside {paired.CONTROL_LOW} to {paired.CONTROL_HIGH} \
-in most of its
-times and rates.
+The second Strom is the control: a run is discarded if Strom against itself is outside
+{paired.CONTROL_LOW} to {paired.CONTROL_HIGH} in most of its times and rates.
 
 The peers are the Fluss 0.9.1 Java server, Apache Kafka 4.4.0 and DuckDB. The servers run with default performance options and
 after a warm-up, and share the machine with their clients. The figures of a single Fluss server include its coordinator and
