@@ -139,6 +139,7 @@ std::string format_duration(Millis duration) {
 }
 
 Result<int64_t> parse_memory_size(std::string_view text) {
+  if (trim(text) == "0") return int64_t{0};  // It turns a feature off, and is the same in every unit.
   Quantity quantity = STROM_TRY(parse(text, kMemoryUnits, kMemoryHelp));
   if (quantity.number > std::numeric_limits<int64_t>::max() / quantity.factor) {
     return make_error(ErrorCode::kInvalidConfig, "'{}' is too large: the size in bytes must fit in 64 bits",

@@ -37,6 +37,7 @@ TEST(Quantity, ReadsMemorySizes) {
   EXPECT_EQ(parse_memory_size("4 KB").value(), 4096);
   EXPECT_EQ(parse_memory_size("1024m").value(), 1 << 30);
   EXPECT_EQ(parse_memory_size("17bytes").value(), 17);
+  EXPECT_EQ(parse_memory_size("0").value(), 0);
   EXPECT_FALSE(parse_memory_size("17").ok());
   EXPECT_FALSE(parse_memory_size("1xb").ok());
   EXPECT_FALSE(parse_memory_size("9223372036854775807kb").ok());
