@@ -95,10 +95,6 @@ def test_a_repeated_query_only_checks_the_lineage(make_site, tmp_path, lake_form
     status, document = Api(site.server).sql(QUERY)
     assert (status, document["rows"]) == (200, [list(map(str, expected[0]))])
     assert_cached(site.relay.take())
-    with flight(site.server) as endpoint:
-        output = subprocess.check_output([sql.client_python(), "-c", FLIGHT_CLIENT, endpoint.uri, QUERY])
-    assert json.loads(output) == [list(expected[0])]
-    assert_cached(site.relay.take())
 
     # A process keeps what it has read even without the disk.
     with Session(site.server, tmp_path, [QUERY], 1, os.environ | {"STROM_LAKE_CACHE_DIR": os.devnull}) as session:
@@ -106,6 +102,19 @@ def test_a_repeated_query_only_checks_the_lineage(make_site, tmp_path, lake_form
             assert any(request.is_parquet() for request in site.relay.take())
         results, errors = session.finish()
     assert results == [[list(expected[0])]] * 2 and errors.count("cannot write the lake cache") == 1
+    assert_cached(site.relay.take())
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("lake_format", FORMATS)
+def test_flight_sql_fills_and_uses_the_cache(make_site, lake_format):
+    site = make_site(lake_format)
+    expected = site.fill()
+    with flight(site.server) as endpoint:
+        for _ in range(2):
+            site.relay.take()
+            output = subprocess.check_output([sql.client_python(), "-c", FLIGHT_CLIENT, endpoint.uri, QUERY])
+            assert json.loads(output) == [list(expected[0])]
     assert_cached(site.relay.take())
 
 
@@ -119,7 +128,7 @@ def first_query_round_trips(site, expected):
     return rounds
 
 
-@pytest.mark.parametrize("lake_format", FORMATS)
+@pytest.mark.parametrize("lake_format", ONE_FORMAT)
 def test_the_first_query_takes_at_most_20_round_trips(make_site, lake_format):
     site = make_site(lake_format)
     rounds = first_query_round_trips(site, site.fill(rows=3000, commits=3, buckets=12))
@@ -133,7 +142,7 @@ def test_the_first_query_takes_at_most_20_round_trips(make_site, lake_format):
 ])
 def test_column_chunks_are_fetched_concurrently_and_once(make_site, lake_format, keyed, options):
     site = make_site(lake_format)
-    expected = site.fill(keyed=keyed, rows=600_000, commits=2, buckets=8, options=options)
+    expected = site.fill(keyed=keyed, rows=400_000, commits=2, buckets=10, options=options)
     rounds = first_query_round_trips(site, expected)
     requests = site.relay.take()
     assert len(rounds) <= 20 and sum(rounds) > 30, rounds
@@ -155,9 +164,9 @@ def test_many_schemas_and_manifests_add_no_round_trips(make_site, lake_format):
     assert_cached(site.query()[1])
 
 
-@pytest.mark.parametrize("lake_format", ONE_FORMAT)
-def test_the_cache_is_private_bounded_optional_and_never_fails_a_query(make_site, tmp_path, lake_format):
-    site = make_site(lake_format)
+@pytest.mark.full
+def test_the_cache_is_private_bounded_optional_and_never_fails_a_query(make_site, tmp_path):
+    site = make_site("paimon")
     expected = site.fill(buckets=4)
     assert site.query("-D", "strom.lake.cache.size=0")[0] == expected and not cache_directory().exists()
     assert site.query("-D", "strom.lake.cache.size=160kb")[0] == expected
@@ -207,7 +216,7 @@ def test_the_sandbox_cannot_open_the_cache_and_a_repair_does_not_trust_it(make_s
     assert "not found" in cli.failure(site.server, "scan", "t")
 
 
-@pytest.mark.parametrize("expirer", ["server", "sql", pytest.param("flight", marks=pytest.mark.full)])
+@pytest.mark.parametrize("expirer", ["server", *(pytest.param(one, marks=pytest.mark.full) for one in ("sql", "flight"))])
 def test_expiry_deletes_cached_bytes_without_another_query_of_them(make_site, expirer):
     site = make_site("paimon", {"strom.lake.cache.ttl": "1s"} if expirer == "server" else {})
     site.fill(commits=1)

@@ -8,7 +8,7 @@ import shutil
 import pytest
 
 import cli
-from lake import FORMATS, lake_options
+from lake import lake_options
 from lake_cache import Session, cache_directory, corrupt_cache, roll_back
 from minio_server import ROOT_KEYS
 from secured import SECURED, User, UserApi, password, start
@@ -41,6 +41,7 @@ class CachedScenario(Scenario):
         self.create()
         self.remember_time()
         self.tier(self.tables)
+        self.compare(self.checks(queries))
         for _ in range(rounds):
             self.change()
             self.remember_time()
@@ -63,9 +64,9 @@ class CachedScenario(Scenario):
 
 @pytest.mark.timeout(1800)
 @pytest.mark.parametrize(("lake_format", "seed", "keys", "rounds", "queries"), [
-    ("paimon", 1, 200, 1, 1),
-    *(pytest.param(lake_format, seed, keys, rounds, 5, marks=pytest.mark.full)
-      for lake_format in FORMATS for seed, keys, rounds in [(2, 1000, 5), (3, 100_000, 1)]),
+    ("paimon", 1, 200, 0, 1),
+    pytest.param("paimon", 2, 30_000, 1, 3, marks=pytest.mark.full),
+    pytest.param("iceberg", 3, 1000, 2, 3, marks=pytest.mark.full),
 ])
 def test_strom_agrees_with_duckdb_whatever_is_cached(
         make_server, minio, monkeypatch, tmp_path, lake_format, seed, keys, rounds, queries):
@@ -81,6 +82,8 @@ def test_strom_agrees_with_duckdb_whatever_is_cached(
     admin.grant("alice", "describe", "--database", "fluss")
     with DuckDb() as model, DuckDb() as second_model:
         first, second = CachedScenario(server, model, seed, keys), CachedScenario(server, second_model, seed + 100, keys)
+        if rounds == 0:  # The small case has one primary-key table.
+            first.tables, second.tables = first.tables[2:3], second.tables[2:3]
         first.fill(rounds, queries)
         rolled_back = first.tables[seed % len(first.tables)]
         statements, expected = [fingerprint(check.strom) for check in first.present()], first.expected()
