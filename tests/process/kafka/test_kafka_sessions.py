@@ -259,10 +259,10 @@ def test_a_record_costs_the_same_beside_quiet_partitions(make_measured):
     """The connection moves to the shard of the busy partition meanwhile, and keeps its session."""
     clients, metric = make_measured()
 
-    def cost(topic, count, busy):
+    def cost(topic, partitions, busy):
         with kw.Connection(clients.address) as connection:
             session, sizes = Session(connection), set()
-            session.open(from_start(topic, count))
+            session.open({(topic, index): 0 for index in partitions})
             before = metric("strom_fetch_bucket_reads_total")
             for offset in range(40):
                 append(clients, topic, busy)
@@ -273,9 +273,9 @@ def test_a_record_costs_the_same_beside_quiet_partitions(make_measured):
 
     create_wide(clients, "lone", 1)
     create_wide(clients, "wide", 200)
-    sizes, reads = cost("lone", 1, 0)
+    sizes, reads = cost("lone", [0], 0)
     assert reads == 40
-    assert cost("wide", 200, 100) == cost("wide", 200, 101) == (sizes, reads)
+    assert cost("wide", range(200), 0) == cost("wide", range(1, 200), 1) == (sizes, reads)
 
 
 def test_the_java_consumer_keeps_one_session(make_measured, topic):

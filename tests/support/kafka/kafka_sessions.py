@@ -72,7 +72,7 @@ class Session:
     def __init__(self, connection, rack=""):
         self.connection, self.rack, self.id, self.epoch = connection, rack, 0, 0
 
-    def begin(self, offsets=None, forget=(), wait_ms=0, min_bytes=1, max_bytes=1 << 20):
+    def begin(self, offsets=None, forget=(), wait_ms=0, min_bytes=1, max_bytes=50 << 20):
         """`offsets` maps a topic and an index to the offset to fetch from."""
         head = struct.pack(">iiiibii", -1, wait_ms, min_bytes, max_bytes, 0, self.id, self.epoch)
         named = _by_topic(offsets or {}, lambda key: struct.pack(">iiqqi", key[1], -1, offsets[key], -1, 1 << 20))
