@@ -66,7 +66,9 @@ class DistantWriter final : public Source {
         EXPECT_EQ(header.base_offset.value, from++);
       return async::ready(Status());
     };
-    STROM_TRY(site.run(replay_stream(stream, 0, {{term, model::Offset(from), std::nullopt, sink}})).at(0));
+    const std::vector<Status> outcomes =
+        site.run(replay_stream(stream, 0, {{term, model::Offset(from), std::nullopt, sink}}));
+    STROM_TRY(outcomes.at(0));
     return from;
   }
   Buffer read(const std::string& path) { return *site.run(files.direct->read(site.loop(), path)).value(); }
