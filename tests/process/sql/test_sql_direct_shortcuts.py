@@ -20,7 +20,7 @@ LAKE = {"table.datalake.enabled": "true", "table.datalake.freshness": "1h", "tab
 # Each maps the numbers from 0 to 199 to ascending values.
 KEYS = {
     "INTEGER": "{n} - 120",
-    "VARCHAR": "'A prefix that is longer than truncated statistics ' || chr(65 + {n} // 2) || ['A', 'a'][{n} % 2 + 1]",
+    "VARCHAR": "'A prefix that is longer than truncated statistics ' || chr(65 + {n}::INT // 2) || ['A', 'a'][{n} % 2 + 1]",
     "TIMESTAMP": "make_timestamp(({n} - 120) * 500)",
     "BIGINT": "({n} - 120) * 70000000000000000",
     "SMALLINT": "{n} - 120",
@@ -42,7 +42,7 @@ def model():
         yield database
 
 
-@pytest.fixture(scope="module", params=FORMATS)
+@pytest.fixture(scope="module", params=[FORMATS[0], pytest.param(FORMATS[1], marks=pytest.mark.full)])
 def site(request, tmp_path_factory):
     directory = tmp_path_factory.mktemp("shortcuts")
     with Server(directory).with_options(lake_options(request.param, directory / "warehouse")) as server:
@@ -60,7 +60,7 @@ class Twins:
         self.keyed = key is not None
         definition = f"{table} ({', '.join([*columns, *[f'PRIMARY KEY ({key})'] * self.keyed])})"
         settings = ", ".join(f"'{name}' = '{value}'" for name, value in options.items())
-        run_script(self.site, [f"CREATE TABLE {definition} {clauses} WITH ({settings})"], "--write")
+        cli.strom(self.site, "sql", "--write", f"CREATE TABLE {definition} {clauses} WITH ({settings})")
         for ours, theirs in MODEL_TYPES.items():
             definition = definition.replace(ours, theirs)
         self.model.run([f"CREATE OR REPLACE TABLE {definition}"])
@@ -101,8 +101,7 @@ def name_of(text):
     return "".join(letter for letter in text.lower() if letter.isalnum())
 
 
-@pytest.mark.parametrize("kind", [kind if number < 2 else pytest.param(kind, marks=pytest.mark.full)
-                                  for number, kind in enumerate(KEYS)])
+@pytest.mark.parametrize("kind", [kind if kind == "VARCHAR" else pytest.param(kind, marks=pytest.mark.full) for kind in KEYS])
 def test_only_files_whose_key_range_has_a_change_are_filtered(site, model, kind):
     """The table has one file with the keys 0 to 99, and one with 100 to 199. Changes hit the very bounds."""
     twins, table, generator = Twins(site, model), f"ranges_{name_of(kind)}", random.Random(SEED)
@@ -113,15 +112,16 @@ def test_only_files_whose_key_range_has_a_change_are_filtered(site, model, kind)
     def upsert(numbers, value):
         return f"INSERT INTO {table} SELECT 1, {key}, range, {value} FROM range(200) WHERE range IN {numbers}"
 
+    # The second file's statistics leave out its NaN, and are below the first file's values.
     for first in (0, 100):
-        twins.write(upsert(list(range(first, first + 100)), 0))
+        twins.write(upsert(list(range(first, first + 100)), "if(range = 150, 'NaN'::DOUBLE, 200 - range)"))
         sync(site, table)
     queries = [f"FROM {table} ORDER BY n", f"SELECT count(*), max(v) FROM {table}", f"FROM {table} ORDER BY v DESC, n LIMIT 4"]
     has_bounds = not kind.startswith("DECIMAL")
     assert twins.filtered_rows(table) == 0
     twins.write(upsert([100], "'NaN'::DOUBLE"))
     assert twins.filtered_rows(table) == (100 if has_bounds else 200)
-    twins.compare(*queries)
+    twins.compare(*queries, setup=["SET threads = 1"])
     twins.write(f"DELETE FROM {table} WHERE n IN (99, 199)", upsert(generator.sample(range(101, 199), 5), 2))
     assert twins.filtered_rows(table) == 200
     twins.compare(*queries)
@@ -155,12 +155,14 @@ def test_random_changes_of_a_partitioned_table_with_a_composite_key(site, model,
         assert not twins.has_union(top)
 
 
+@pytest.mark.full
 def test_a_change_hides_a_key_only_in_its_own_partition_of_a_rescaled_table(site, model):
     twins = Twins(site, model)
     twins.create("rescaled", ["p VARCHAR", "k BIGINT", "v INTEGER"], "p, k",
                  "PARTITIONED BY (p) DISTRIBUTED BY (k) INTO 2 BUCKETS")
     twins.write("INSERT INTO rescaled SELECT 'old', range, 0 FROM range(100)")
-    cli.strom(site, "table", "alter", "rescaled", "--buckets", "3")
+    if site.format == "paimon":  # An Iceberg table has one bucket count.
+        cli.strom(site, "table", "alter", "rescaled", "--buckets", "3")
     twins.write("INSERT INTO rescaled SELECT 'new', range, 1 FROM range(100)")
     sync(site, "rescaled")
     twins.write("INSERT INTO rescaled SELECT 'old', range, 2 FROM range(0, 100, 9)")
@@ -193,6 +195,7 @@ def test_a_top_n_query_reads_the_tail_as_a_file(site, model, tmp_path, monkeypat
         assert twins.has_union(top)
 
 
+@pytest.mark.full
 def test_a_top_n_query_needs_no_temporary_directory(site, model, tmp_path, monkeypatch):
     twins = Twins(site, model)
     twins.create("homeless", ["id INTEGER"])
@@ -213,7 +216,7 @@ def test_the_filter_is_not_for_users(site, model):
         assert "for Strom's own use" in cli.failure(site, "sql", f"SELECT strom_visible({call}) FROM guarded")
 
 
-@pytest.mark.parametrize("row_format", ["COMPACTED", "INDEXED"])
+@pytest.mark.parametrize("row_format", ["COMPACTED", pytest.param("INDEXED", marks=pytest.mark.full)])
 def test_kv_rows_of_all_schemas_are_decoded_into_the_wanted_columns(server, model, row_format):
     twins, generator = Twins(server, model), random.Random(SEED)
     kinds = {name_of(f"c{number}{kind}"): kind for number, kind in enumerate(VALUES)}
