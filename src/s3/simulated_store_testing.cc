@@ -54,7 +54,7 @@ Config SimulatedStore::config() {
 
 void SimulatedStore::inject_random_faults(int percent) {
   faults = [this, percent](const Request& request) {
-    int& in_a_row = faults_in_a_row_[request.method + request.target];
+    int& in_a_row = faults_in_a_row_[request.method + request.target + header(request, "range")];
     const bool fails = in_a_row < 2 && static_cast<int>(runtime_.random() % 100) < percent;
     in_a_row = fails ? in_a_row + 1 : 0;
     return fails ? static_cast<Fault>(1 + runtime_.random() % (in_a_row == 1 ? 4 : 3)) : Fault::kNone;

@@ -52,10 +52,10 @@ def test_the_files_of_a_snapshot_are_uploaded_and_restored_together(make_diskles
     def files_of(operation):
         return lambda call: call.operation == operation and "/kv/" in call.key and not call.key.endswith("_METADATA")
 
-    with expect_together(site, 4, files_of("PUT")):
+    with expect_together(site, 3, files_of("PUT")):
         table = fill(site.coordinator)
     lose_store(site.coordinator)
-    with expect_together(site, 4, files_of("GET")):
+    with expect_together(site, 3, files_of("GET")):
         expect_rows(site.start().coordinator, table)
 
 
