@@ -154,9 +154,10 @@ class Parts:
             self.site.clear_cache()
             cold, warm, twice = (self.site.count_requests(queries) for queries in ([query], [query], [query, query]))
             assert cold[0] > 0, "the query did not pass the relay"
-            self.notes.append(f"Requests to S3 of the aggregation, {title}: {cold[0]} with a cold cache, of which {cold[1]} are in "
-                              f"sequence (target: {TARGET_ROUND_TRIPS}); {warm[0]} in a new process with a warm cache, {warm[1]} in "
-                              f"sequence; {twice[0] - warm[0]} when it is repeated (target: {TARGET_REPEATED_REQUESTS}).")
+            self.notes.append(
+                f"Requests to S3 of the aggregation, {title}: {cold[0]} with a cold cache, of which {cold[1]} are in sequence "
+                f"(target: {TARGET_ROUND_TRIPS}); {warm[0]} in a new process with a warm cache, {warm[1]} in sequence; "
+                f"{twice[0] - warm[0]} when it is repeated (target: {TARGET_REPEATED_REQUESTS}).")
 
     def flink(self):
         def theirs(query):

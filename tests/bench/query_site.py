@@ -11,6 +11,7 @@ import sys
 import tempfile
 
 from distant_store import DistantStore
+
 from lake import create_lake_table, lake_options, table_location
 from minio_server import Minio
 from ports import free_port
