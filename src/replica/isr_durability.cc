@@ -98,11 +98,33 @@ Task<void> IsrDurability::change_in_sync() {
     const auto is_gone = [&](const auto& member) { return !contains(replica_.replicas(), member.server); };
     return change->bucket_epoch != state_.bucket_epoch || std::ranges::any_of(change->isr, is_gone);
   };
+  // A crashed follower has every row of a quiet bucket until it is late, and would be proposed for that long.
+  const auto adds_only_silent = [&] {
+    const auto is_member = [&](const auto& one) { return contains(state_.isr, one.server); };
+    const auto is_news = [&](const auto& one) {
+      return !is_member(one) && followers_->is_active_at(one.server, model::Offset(0), now());
+    };
+    return state_.eligible.empty() &&
+           std::ranges::count_if(change->isr, is_member) == std::ssize(state_.isr) &&
+           std::ranges::none_of(change->isr, is_news);
+  };
+  const auto pause = [&] {
+    return async::sleep_for(replica_.loop(), backoff.next(config_.states->runtime.random()),
+                            &scope_.stop_source());
+  };
   while (leads()) {
-    if (!change || is_over()) change = next_isr_change();
+    const bool is_new = !change || is_over();
+    if (is_new) change = next_isr_change();
     if (!change) {
       replica_.advance_high_watermark();  // who was asked for counts no more
       break;
+    }
+    if (is_new && adds_only_silent()) {
+      change.reset();
+      followers_->settle();
+      replica_.advance_high_watermark();
+      co_await pause();
+      continue;
     }
     const auto answer = co_await config_.isr->change_isr(*change, scope_.deadline_after(kIsrAnswerTime));
     if (!leads()) break;
@@ -124,8 +146,7 @@ Task<void> IsrDurability::change_in_sync() {
       log_debug("replica", "ISR update failed bucket={} reason={}", replica_.bucket(),
                 answer.error().message);
     }
-    co_await async::sleep_for(replica_.loop(), backoff.next(config_.states->runtime.random()),
-                              &scope_.stop_source());
+    co_await pause();
   }
   if (isr_epoch_ == epoch) isr_epoch_ = model::LeaderEpoch(-1);
 }

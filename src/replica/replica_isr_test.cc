@@ -111,6 +111,25 @@ TEST_F(InSync, RefusedMembersDontCount) {
   EXPECT_LE(asked().size(), 20u);
 }
 
+// After a crash, every quiet bucket would otherwise keep asking for the follower until it is late.
+TEST_F(InSync, ASilentFollowerIsNotProposedUntilItFetches) {
+  site_.isr.answer = [](const IsrChange&) { return make_error(ErrorCode::kIneligibleReplica, "not alive"); };
+  fetch(2);
+  pass(3s);
+  const size_t before = asked().size();
+  site_.isr.answer = ScriptedKeeper::as_wanted;
+  site_.set->review_in_sync();
+  pass(20s);
+  EXPECT_EQ(asked().size(), before);
+  EXPECT_EQ(isr(), "0");
+  for (int i = 0; i < 6; ++i) {
+    fetch(2);
+    pass(500ms);
+  }
+  EXPECT_EQ(asked().size(), before + 1);
+  EXPECT_EQ(isr(), "0 1");
+}
+
 // A rebalance that is cancelled takes a replica away that was about to join. The watermark does not wait for
 // it, and others join.
 TEST_F(InSync, WhoIsTakenAwayHoldsNothingBack) {
