@@ -144,6 +144,9 @@ void Writer::add_to_pack(uint64_t number, Slice object) {
   if (!object.empty()) pack_.emplace(number, std::move(object));
   if ((number + 1) % kPackObjects != 0) return;
   PackedObjects objects = std::exchange(pack_, {});
+  // The objects of a closed round may have been trimmed, and a pack must not store their rows again.
+  const Backlog::Round& round = backlog_.open();
+  objects.erase(objects.begin(), objects.lower_bound(round.end - round.objects));
   if (objects.size() >= kMinPackedObjects && !is_writing_pack_)
     scope_.spawn(write_pack(number + 1 - kPackObjects, std::move(objects)));
 }

@@ -55,6 +55,10 @@ class DistantWriter final : public Source {
       EXPECT_EQ(entry.base.value, committed++);
       EXPECT_TRUE(site.runtime->disk().exists(stream.object_path(static_cast<uint64_t>(entry.base.value))));
     }
+    if (round_end == 0 && committed >= round_objects) {
+      writer_->backlog().close();
+      round_end = static_cast<uint64_t>(committed);
+    }
     co_return;
   }
   async::Task<Backlog::Ends> rewind(Backlog::Ends) override { co_return Backlog::Ends(); }
@@ -82,6 +86,8 @@ class DistantWriter final : public Source {
   const Term term{log::testing::bucket(0), model::LeaderEpoch(2)};
   int64_t sent = 0;
   int64_t committed = 0;
+  int64_t round_objects = INT64_MAX;  // The first round is closed once it has at least this many.
+  uint64_t round_end = 0;
 
  private:
   async::Task<bool> open() {
@@ -189,6 +195,17 @@ TEST(WalPacks, TrimDeletesEachPackWithATrimmedObject) {
   EXPECT_EQ(listing.packs.size(), 1u);
   EXPECT_TRUE(listing.packs.contains(128));
   EXPECT_EQ(wal.replay(65).value(), 192);
+}
+
+TEST(WalPacks, ObjectsOfClosedRoundsAreLeftOut) {
+  DistantWriter wal(1);
+  wal.round_objects = 20;
+  wal.write(kPackObjects);
+  const Slice pack = Slice::own(wal.read(wal.stream.pack_path(0)));
+  const PackedObjects objects = parse_pack({wal.stream.name(), 0}, pack).value();
+  ASSERT_EQ(objects.size(), kPackObjects - wal.round_end);
+  EXPECT_GE(objects.begin()->first, 20u);
+  EXPECT_EQ(wal.replay().value(), 64);
 }
 
 TEST(WalChecksums, JoinedOnesEqualThoseOfTheBytes) {
