@@ -206,6 +206,35 @@ def test_a_top_n_query_needs_no_temporary_directory(site, model, tmp_path, monke
     assert sql.values(site, "SET direct_parquet_retry = false; FROM homeless ORDER BY id DESC LIMIT 2") == [(100,), (99,)]
 
 
+def test_a_table_whose_changed_keys_exceed_their_memory_takes_stroms_reader(site, model):
+    twins = Twins(site, model)
+    twins.create("crowded", ["b INTEGER", "k VARCHAR", "v INTEGER"], "k, b", "DISTRIBUTED BY (b) INTO 8 BUCKETS")
+
+    def upsert(value, step):
+        return f"INSERT INTO crowded SELECT range, repeat('k', 1000) || range, {value} FROM range(0, 1600, {step})"
+
+    twins.write(upsert(1, 1))
+    sync(site, "crowded")
+    twins.write(upsert(2, 4), "DELETE FROM crowded WHERE b % 100 = 1")
+    # The last case shows that the changes of one bucket fit, so only the keys of all buckets together are too large.
+    for memory, condition, direct in (("64mb", "true", True), ("96kb", "true", False), ("96kb", "b = 4", True)):
+        query = f"SELECT count(*)::INT, sum(v)::INT, sum(b * v)::INT FROM crowded WHERE {condition}"
+        plan, rows = run_on_path(site, "true", [f"EXPLAIN (FORMAT json) {query}", query], "--merge-memory", memory)
+        assert ("strom_visible" in str(plan), [rows]) == (direct, model.run([query])), (memory, condition)
+
+
+@pytest.mark.full
+def test_a_hidden_row_cannot_fail_an_expression(site, model):
+    twins = Twins(site, model)
+    twins.create("corrected", ["k INTEGER", "s VARCHAR"], "k")
+    twins.write("INSERT INTO corrected SELECT range, if(range = 5, 'bad', range::VARCHAR) FROM range(100)")
+    sync(site, "corrected")
+    twins.write("INSERT INTO corrected VALUES (5, '5')")
+    conditions = ("s::INT > 3", "s::INT > k - 1", "s::INT + k > 3 OR k = 1")
+    twins.compare(*(f"SELECT count(*) FROM corrected WHERE {condition}" for condition in conditions),
+                  "FROM corrected ORDER BY s::INT DESC LIMIT 3")
+
+
 def test_the_filter_is_not_for_users(site, model):
     twins = Twins(site, model)
     twins.create("guarded", ["k VARCHAR"], "k")
