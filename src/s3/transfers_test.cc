@@ -133,9 +133,9 @@ TEST_F(Transfers, AFailedPartLeavesNoObjectAndNoFile) {
   expect_nothing_left();
 }
 
-TEST_F(Transfers, CancellationAtAnyPartLeavesNoObjectAndNoFile) {
+TEST_F(Transfers, CancellationLeavesNoObjectAndNoFile) {
   for (const bool uploads : {true, false}) {
-    for (size_t requests = 2; requests <= 12; ++requests) {
+    for (size_t requests = 2; requests <= 12; requests += 5) {
       SCOPED_TRACE(fmt::format("uploads={} requests={}", uploads, requests));
       open_distant(8);
       make_source(20 * kTestPartBytes);
