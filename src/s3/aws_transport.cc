@@ -462,8 +462,10 @@ class AwsTransport final : public Transport {
 
 Result<std::shared_ptr<Transport>> make_aws_transport(const Config& config) {
   static std::once_flag initialized;
-  std::call_once(initialized, [] {
-    g_aws_channel_max_fragment_size = kFragmentBytes;
+  std::call_once(initialized, [&config] {
+    // With TLS, the library would allocate a whole fragment for each record of 8 KB, which costs more than
+    // it saves. The setting is global, so the first store decides.
+    if (!config.endpoint.tls) g_aws_channel_max_fragment_size = kFragmentBytes;
     aws_auth_library_init(aws_default_allocator());
   });
   auto transport = std::make_shared<AwsTransport>(config);
