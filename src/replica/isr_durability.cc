@@ -13,6 +13,7 @@ using async::Task;
 namespace {
 
 constexpr async::Duration kIsrAnswerTime = std::chrono::seconds(10);
+constexpr async::Duration kSilentFollowerPoll = std::chrono::seconds(1);
 constexpr async::RetryPolicy kPauses{.first = std::chrono::milliseconds(100),
                                      .longest = std::chrono::seconds(2)};
 
@@ -108,10 +109,6 @@ Task<void> IsrDurability::change_in_sync() {
            std::ranges::count_if(change->isr, is_member) == std::ssize(state_.isr) &&
            std::ranges::none_of(change->isr, is_news);
   };
-  const auto pause = [&] {
-    return async::sleep_for(replica_.loop(), backoff.next(config_.states->runtime.random()),
-                            &scope_.stop_source());
-  };
   while (leads()) {
     const bool is_new = !change || is_over();
     if (is_new) change = next_isr_change();
@@ -123,7 +120,9 @@ Task<void> IsrDurability::change_in_sync() {
       change.reset();
       followers_->settle();
       replica_.advance_high_watermark();
-      co_await pause();
+      // All buckets of the shard look again at the same moment, so that they share one wake-up.
+      const async::Instant tick{(now().ns / kSilentFollowerPoll.count() + 1) * kSilentFollowerPoll.count()};
+      co_await async::sleep_until(replica_.loop(), async::Deadline{tick, &scope_.stop_source()});
       continue;
     }
     const auto answer = co_await config_.isr->change_isr(*change, scope_.deadline_after(kIsrAnswerTime));
@@ -146,7 +145,8 @@ Task<void> IsrDurability::change_in_sync() {
       log_debug("replica", "ISR update failed bucket={} reason={}", replica_.bucket(),
                 answer.error().message);
     }
-    co_await pause();
+    co_await async::sleep_for(replica_.loop(), backoff.next(config_.states->runtime.random()),
+                              &scope_.stop_source());
   }
   if (isr_epoch_ == epoch) isr_epoch_ = model::LeaderEpoch(-1);
 }
