@@ -119,6 +119,9 @@ CacheSettings CacheSettings::of(const Options& options) {
   const char* variable = std::getenv("STROM_LAKE_CACHE_DIR");
   std::string chosen = options.get(option::kLakeCacheDir);
   if (chosen.empty() && variable != nullptr) chosen = variable;
+  // No shell expands the tilde in a file or after `key=`.
+  if (const std::string home = absolute_variable("HOME"); !home.empty() && (chosen + "/").starts_with("~/"))
+    chosen.replace(0, 1, home);
   if (!chosen.empty()) {
     settings.parents.push_back(std::move(chosen));
     return settings;
