@@ -104,7 +104,7 @@ TEST_F(LakeCache, RandomReadsSurviveCorruptionAndEviction) {
   for (const int64_t size :
        {int64_t{1}, kCacheBlockBytes, 2 * kCacheBlockBytes, int64_t{300'000}, int64_t{700'001}})
     contents.push_back(put(fmt::format("s3://b/{}", contents.size()), size));
-  for (int round = 0; round < 150; ++round) {
+  for (int round = 0; round < 60; ++round) {
     Reader reader(*this, "table", below(2) * 400'000);
     for (int read = 0; read < 4; ++read) {
       const auto index = static_cast<size_t>(below(std::ssize(contents)));

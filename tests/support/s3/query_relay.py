@@ -29,10 +29,14 @@ class QueryConnection(HttpConnection):
         yield head + b"".join(body)
 
     def on_response(self, data):
+        self.finish()
+        return data
+
+    def finish(self):
+        """It is also called when the connection ends, which may leave a request without a response."""
         with self.server.lock:
             self.server.unanswered.discard(self.waiting)
         self.waiting = None
-        return data
 
 
 def is_idle(pid):
@@ -73,6 +77,7 @@ class QueryRelay(S3Relay):
         """Returns the process that `start` returns, once it has ended, and the number of requests in each round trip.
 
         All requests are held until the process can do nothing without a response, as if the store were far away."""
+        self.take()
         self.gate, self.held, rounds, looks = threading.Event(), set(), [], []
         process = start()
 
