@@ -67,9 +67,9 @@ class Topics:
     def measure_idle_share(self, cluster):
         cluster.idle_share = min(cluster.share_during(self.options.seconds) for _ in range(2))
 
-    def pace(self, cluster, rate, seconds):
+    def pace(self, cluster, rate, seconds, batch_bytes=SMALL_BATCH_BYTES):
         count = rate * seconds
-        with self.clients.opened(cluster.kafka_addresses["KAFKA"], "small", 1, SMALL_BATCH_BYTES, 0):
+        with self.clients.opened(cluster.kafka_addresses["KAFKA"], "small", 1, batch_bytes, 0):
             before = cluster.cpu_s()
             self.clients.do(f"pace {rate} {count}")
             cpu_s = cluster.cpu_s() - before
@@ -79,7 +79,8 @@ class Topics:
 
     def small(self, cluster):
         if cluster.jvm:
-            once(cluster, self.pace, HEATING_RATE, HEATING_SLICES * self.options.seconds)
+            # A cold broker acknowledges only a few batches per second, so small ones would leave a long backlog.
+            once(cluster, self.pace, HEATING_RATE, HEATING_SLICES * self.options.seconds, BATCH_BYTES)
         return self.pace(cluster, RATE, self.options.seconds)
 
     def bulk(self, cluster, listener):

@@ -43,6 +43,10 @@ FIGURES = [
 ]
 
 
+def other_threads_cpu_s():
+    return time.process_time() - time.thread_time()
+
+
 class Tiering:
     """A server of `kind` with a MinIO of its own, behind `store` if it is `distant`. Each slice uploads about `mb`."""
 
@@ -143,14 +147,15 @@ class Tiering:
         table, self.store.latency_s = self.new_table(), latency_s
         memory.fill()
         rows = self.build_backlog(table, self.mb)
-        relay_cpu_s, downloaded = time.process_time(), self.store.downloaded
+        relay_cpu_s, downloaded = other_threads_cpu_s(), self.store.downloaded
         figures = {f"upload_{name}": value for name, value in self.upload(table).items()}
         found = self.server.bench(f"scan bench.{table}")
         assert found["rows"] == rows, f"read {found['rows']} of {rows} rows"
         assert self.store.downloaded - downloaded > found["bytes"] / 2, "the rows did not come from the store"
         gb = found["bytes"] / 1e9
         figures |= {"read_mb_per_s": found["mb_per_s"], "read_cpu_s_per_gb": found["server_cpu_s"] / gb}
-        figures["relay_cpu_s_per_gb"] = (time.process_time() - relay_cpu_s) / (2 * gb)
+        relayed_gb = gb + (self.store.downloaded - downloaded) / 1e9
+        figures["relay_cpu_s_per_gb"] = (other_threads_cpu_s() - relay_cpu_s) / relayed_gb
         self.store.latency_s = 0
         self.discard(table)
         return figures
