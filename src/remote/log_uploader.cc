@@ -227,6 +227,10 @@ Task<Status> LogUploader::upload_files(const RemoteSegment& segment, bool with_w
   auto has_writers = [&disk = runtime_.disk(), writers] { return disk.exists(writers); };
   if (with_writers && co_await async::run_on(runtime_.pool(), store_.loop(), std::move(has_writers)))
     files.emplace_back(writers, LogFileKind::kWriterSnapshot);
+  // The audit takes records that are newer than the segment's other files for rewritten, and scans them.
+  STROM_CO_TRY(co_await upload_file(segment, files.front().first, files.front().second));
+  files.erase(files.begin());
+  if (files.empty()) co_return Status();
   const auto upload_one = [&](size_t i) { return upload_file(segment, files[i].first, files[i].second); };
   // A directory gains nothing from concurrent copies, which would only occupy more I/O threads.
   const size_t at_once = fs::local_path(base_->directory).ok() ? 1 : files.size();

@@ -36,14 +36,23 @@ def standalone(make_diskless, options):
     return make_diskless(options, servers=0, latency_s=0, error_rate=0).start()
 
 
-def test_four_parts_of_a_segment_are_in_flight(make_diskless):
+def test_four_parts_of_a_segment_are_in_flight_and_its_indexes_follow(make_diskless):
+    written = []
+
+    def is_part(call):
+        if call.operation == "PUT" and f"/{0:020}." in call.key:
+            written.append(call.key.rsplit(".", 1)[1])
+        return call.operation == "PUT" and call.key.endswith(FIRST_SEGMENT)
+
     site = standalone(make_diskless, ROUNDS | {"log.segment.file-size": "28mb"})
-    with expect_together(site, 4, lambda call: call.operation == "PUT" and call.key.endswith(FIRST_SEGMENT)):
+    with expect_together(site, 4, is_part):
         strom(site, "bench", "append", "--bytes", "30mb", "--set", "table.log.arrow.compression.type=none")
         poll(lambda: "uploaded=1" in site.coordinator.text(), "the segment is not uploaded", 2 * LIMIT_S)
     (key,) = [key for key in site.files("log/") if key.endswith(FIRST_SEGMENT)]
     (local,) = find(site.directory / "data", f"bench/*/log-0/{FIRST_SEGMENT}")
     assert site.access("GET", key) == local.read_bytes()
+    # Records that are newer than their indexes would be downloaded again, as if somebody had replaced them.
+    assert written[:4] == ["log"] * 4 and set(written[4:]) == {"index", "timeindex"}
 
 
 def test_the_files_of_a_snapshot_are_uploaded_and_restored_together(make_diskless):
