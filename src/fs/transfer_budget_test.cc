@@ -65,10 +65,10 @@ Task<void> hold_random_buffers(async::Runtime& runtime, std::shared_ptr<Transfer
       bytes += buffer.size();
     }
     EXPECT_EQ(budget->usage().leased_bytes, bytes);
-    co_await async::sleep_for(loop, 50ms);
+    co_await async::sleep_until(loop, async::Deadline::after(loop, 50ms));
   }
   held.clear();
-  co_await async::sleep_for(loop, 5s);
+  co_await async::sleep_until(loop, async::Deadline::after(loop, 5s));
 }
 
 TEST(TransferBudgetTest, RandomBuffersStayWithinTheBudgetAndAreFreedWhenIdle) {
@@ -108,7 +108,7 @@ Task<void> write_while_copies_wait(FileSystem& files, async::EventLoop& loop) {
   const std::string path = files.root() + "/small";
   auto copy = async::start(loop, files.upload(loop, {path, path + "-copy"}));
   (co_await files.write(loop, path, Buffer(3))).value();
-  co_await async::sleep_for(loop, 1s);
+  co_await async::sleep_until(loop, async::Deadline::after(loop, 1s));
   EXPECT_FALSE(copy.done());
   only_thread.reset();
   const Content copied = (co_await copy.join()).value();

@@ -62,7 +62,7 @@ class DistantLog final : public LogStore {
     const async::Instant began = loop().now();
     while (from < to) {
       from = STROM_CO_TRY(co_await read(from));
-      co_await async::sleep_for(loop(), pause);
+      co_await async::sleep_until(loop(), async::Deadline::after(loop(), pause));
     }
     co_return loop().now() - began;
   }

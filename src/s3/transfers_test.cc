@@ -45,7 +45,7 @@ class DistantStore final : public Transport {
 };
 
 Task<bool> let_time_pass(async::EventLoop& loop, async::Duration duration) {
-  co_await async::sleep_for(loop, duration);
+  co_await async::sleep_until(loop, async::Deadline::after(loop, duration));
   co_return true;
 }
 
@@ -170,7 +170,7 @@ TEST_F(Transfers, AShutdownAbortsTheRunningUploads) {
 Task<Result<fs::Content>> replace_during(fs::FileSystem& files, async::EventLoop& loop, std::string path,
                                          Task<Result<fs::Content>> download) {
   auto running = async::start(loop, std::move(download));
-  co_await async::sleep_for(loop, 50ms);
+  co_await async::sleep_until(loop, async::Deadline::after(loop, 50ms));
   (co_await files.write(loop, std::move(path), Buffer(40 * kTestPartBytes))).value();
   co_return co_await running.join();
 }
@@ -189,7 +189,7 @@ TEST_F(Transfers, ADownloadNeverMixesTwoVersions) {
 Task<async::Duration> time_small_calls(fs::FileSystem& files, async::EventLoop& loop,
                                        std::vector<Task<Result<fs::Content>>> uploads) {
   auto running = async::start(loop, async::when_all(loop, std::move(uploads)));
-  co_await async::sleep_for(loop, 500ms);
+  co_await async::sleep_until(loop, async::Deadline::after(loop, 500ms));
   const async::Instant begin = loop.now();
   const std::string path = files.root() + "/descriptor";
   (co_await files.write_immutable(loop, path, Buffer(10), {})).value();

@@ -6,7 +6,6 @@ import os
 import pathlib
 import re
 import socket
-import socketserver
 import threading
 import time
 import unittest.mock
@@ -14,7 +13,7 @@ import unittest.mock
 import search_path  # noqa: F401
 
 from minio_server import Minio
-from relay import shut_down
+from relay import Connection, shut_down
 from s3_relay import S3Relay
 
 PIPE_BYTES, HEAD_BYTES, END_OF_HEAD = 1 << 20, 4096, b"\r\n\r\n"
@@ -55,7 +54,7 @@ def read_head(source):
     return head
 
 
-class DelayedConnection(socketserver.BaseRequestHandler):
+class DelayedConnection(Connection):
     """A request's body must have a Content-Length."""
 
     def handle(self):
