@@ -135,6 +135,7 @@ TEST_F(LakeCache, RandomReadsSurviveCorruptionAndEviction) {
 TEST_F(LakeCache, ConcurrentProcessesShareTheLimit) {
   settings.max_bytes = 1 << 20;
   std::vector<Buffer> contents;
+  contents.reserve(12);
   for (int i = 0; i < 12; ++i) contents.push_back(put(fmt::format("s3://b/{}", i), 200'000));
   {
     async::ThreadWorker processes(4, "process");

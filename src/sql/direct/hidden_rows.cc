@@ -53,7 +53,8 @@ class HiddenRowLoader {
   }
 
   Status hold(size_t bytes) {
-    if ((held_bytes_ += bytes) / kHidingMemoryFactor <= keys_.source().merge_bytes) return {};
+    const size_t held = held_bytes_ += bytes;
+    if (held / kHidingMemoryFactor <= keys_.source().merge_bytes) return {};
     return make_error(ErrorCode::kRecordTooLarge, "the changed keys of {} exceed {} times --merge-memory",
                       keys_.request().table.path, kHidingMemoryFactor);
   }
