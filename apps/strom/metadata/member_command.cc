@@ -107,14 +107,18 @@ Status remove_store_member(const MemberArguments& arguments, AdminSession& sessi
                       "member '{}' not found; `strom metadata member list` shows names and IDs",
                       arguments.name);
   const uint64_t id = found->id;
-  if (has_quorum(before) && !has_quorum(before, id))
+  bool is_needed = false;
+  STROM_TRY(repeat_member_step(arguments, session, [&](const StoreStatus& store) -> Status {
+    if (std::ranges::count(store.members, id, &StoreMember::id) == 0) return {};
+    // Each attempt checks, because there is no quorum to compare with during an election.
+    is_needed = has_quorum(store) && !has_quorum(store, id);
+    if (is_needed) return {};
+    return session.change(store, [&](EtcdAdmin& admin) { return admin.remove_member(id); }, id);
+  }));
+  if (is_needed)
     return make_error(ErrorCode::kInvalidConfig,
                       "without {}, etcd would have no quorum; start or add other members first",
                       arguments.name);
-  STROM_TRY(repeat_member_step(arguments, session, [&](const StoreStatus& store) -> Status {
-    if (std::ranges::count(store.members, id, &StoreMember::id) == 0) return {};
-    return session.change(store, [&](EtcdAdmin& admin) { return admin.remove_member(id); }, id);
-  }));
   fmt::print("removed {}\n", arguments.name);
   return {};
 }
