@@ -12,7 +12,7 @@ target_link_libraries(strom_app_bench PUBLIC strom_cli)
 
 add_library(strom_app STATIC ${sources})
 strom_unity(strom_app LEVEL COLD PCH cli UNITS "dump migrate" metadata OWN Arguments)
-target_link_libraries(strom_app PUBLIC strom_app_bench strom_cli strom_doctor strom_server strom_http strom_proxy)
+target_link_libraries(strom_app PUBLIC strom_app_bench strom_cli strom_doctor strom_server strom_http strom_pg strom_proxy)
 
 add_executable(strom main.cc)
 strom_unity(strom LEVEL COLD PCH cli)

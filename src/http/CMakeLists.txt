@@ -1,4 +1,4 @@
-strom_module(http LEVEL COLD PCH client DEPS base async process model format text rpc client admin doctor catalog
+strom_module(http LEVEL COLD PCH client DEPS base async process model format text rpc client admin doctor catalog serve
              LIBS nlohmann_json::nlohmann_json strom_console_assets UNITS iceberg schemas APART parser.cc)
 
 set(openapi_file ${PROJECT_SOURCE_DIR}/docs/openapi.json)

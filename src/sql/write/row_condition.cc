@@ -5,8 +5,8 @@
 
 #include "base/display_text.h"
 #include "base/strings.h"
+#include "sql/lexer.h"
 #include "sql/query_errors.h"
-#include "sql/write/sql_cursor.h"
 
 namespace strom::sql {
 

@@ -12,7 +12,7 @@
 #include "model/column_changes.h"
 #include "model/partition.h"
 #include "model/table_descriptor.h"
-#include "sql/write/sql_cursor.h"
+#include "sql/lexer.h"
 
 namespace strom::sql {
 

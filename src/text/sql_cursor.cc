@@ -1,13 +1,12 @@
-#include "sql/write/sql_cursor.h"
+#include "text/sql_cursor.h"
 
 #include <algorithm>
 
 #include "base/display_text.h"
 #include "base/parse_integer.h"
 #include "base/text_cursor.h"
-#include "sql/query_errors.h"
 
-namespace strom::sql {
+namespace strom::text {
 
 namespace {
 
@@ -143,9 +142,10 @@ Result<int32_t> SqlCursor::integer() {
 }
 
 Error SqlCursor::unexpected(std::string_view what) const {
-  if (at_end()) return make_error(kQueryInvalid, "expected {}, found the end of the statement", what);
+  if (at_end())
+    return make_error(ErrorCode::kInvalidConfig, "expected {}, found the end of the statement", what);
   const std::string_view rest(peek().text.begin(), lexemes_.back().text.end());
-  return make_error(kQueryInvalid, "expected {}, found: {}", what, excerpt(rest));
+  return make_error(ErrorCode::kInvalidConfig, "expected {}, found: {}", what, excerpt(rest));
 }
 
-}  // namespace strom::sql
+}  // namespace strom::text

@@ -1,4 +1,4 @@
-#include "sql/lexer.h"
+#include "text/sql_lexer.h"
 
 #include <algorithm>
 
@@ -6,7 +6,7 @@
 
 #include "base/strings.h"
 
-namespace strom::sql {
+namespace strom::text {
 
 namespace {
 
@@ -145,4 +145,4 @@ std::vector<Lexeme> shell_lexemes(std::string_view text) {
   return lexemes;
 }
 
-}  // namespace strom::sql
+}  // namespace strom::text

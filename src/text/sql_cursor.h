@@ -1,5 +1,5 @@
 // SqlCursor: the lexemes of one SQL statement, and a parser's position in them.
-// Pure; any thread. All errors are kQueryInvalid.
+// Pure; any thread. All errors are kInvalidConfig.
 #pragma once
 
 #include <cstdint>
@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "base/result.h"
-#include "sql/lexer.h"
+#include "text/sql_lexer.h"
 
-namespace strom::sql {
+namespace strom::text {
 
 class SqlCursor {
  public:
@@ -62,4 +62,4 @@ class SqlCursor {
   size_t next_ = 0;
 };
 
-}  // namespace strom::sql
+}  // namespace strom::text
