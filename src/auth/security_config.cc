@@ -187,8 +187,10 @@ void add_warnings(const Options& options, SecurityConfig& config) {
   const bool https =
       options.get(option::kHttpTls) == "true" &&
       (options.get(option::kHttpListen).has_value() || options.get(option::kRegistryListen).has_value());
+  const bool postgres =
+      options.get(option::kPostgresTls) == "true" && options.get(option::kPostgresListen).has_value();
   if (!options.get(option::kSslCertificatePath).empty() &&
-      options.get(option::kSslEnabledListeners).empty() && !https) {
+      options.get(option::kSslEnabledListeners).empty() && !https && !postgres) {
     config.warnings.emplace_back(
         "a certificate is set but no listener uses TLS, set security.ssl.enabled.listeners");
   }

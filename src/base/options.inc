@@ -398,6 +398,31 @@ STROM_OPTION(kHttpSqlMaxRows, "strom.http.sql.max-rows", int32_t, "1000", kServe
              "Maximum number of rows that a SQL query of the HTTP API returns.")
 STROM_OPTION(kHttpSqlMaxConcurrent, "strom.http.sql.max-concurrent", int32_t, "2", kServer, between(1, 64),
              "Maximum number of SQL queries of the HTTP API that run at the same time.")
+STROM_OPTION(kPostgresListen, "strom.postgres.listen", OptionalHostPort, "", kServer, {},
+             "Address of the read-only PostgreSQL port, such as localhost:5433. If not set, the server has "
+             "no such port.")
+STROM_OPTION(kPostgresTls, "strom.postgres.tls", std::string, "auto", kServer, one_of("auto|true|false"),
+             "Whether the PostgreSQL port requires TLS, with the certificate in "
+             "security.ssl.certificate.path. `auto` is true if any other listener uses TLS.")
+STROM_OPTION(kPostgresMaxConnections, "strom.postgres.max-connections", int32_t, "2000", kServer,
+             between(1, 100000), "Maximum number of sessions on the PostgreSQL port.")
+STROM_OPTION(kPostgresLoginTimeout, "strom.postgres.login-timeout", Duration, "10 s", kServer, at_least(1),
+             "Time that a client of the PostgreSQL port has for its TLS handshake and login.")
+STROM_OPTION(kPostgresIoTimeout, "strom.postgres.io-timeout", Duration, "30 s", kServer, at_least(1),
+             "Time that a client of the PostgreSQL port has to finish a message that it has begun, to read "
+             "each part of a result, and to fetch more rows of a suspended query that holds a worker.")
+STROM_OPTION(kPostgresIdleTimeout, "strom.postgres.idle-timeout", Duration, "8 h", kServer, at_least(1),
+             "Time after which the PostgreSQL port closes a session that has sent nothing.")
+STROM_OPTION(kPostgresStatementTimeout, "strom.postgres.statement-timeout", Duration, "5 min", kServer,
+             at_least(1),
+             "Time after which a statement on the PostgreSQL port is cancelled. A session may set a shorter "
+             "statement_timeout.")
+STROM_OPTION(kPostgresMaxMessageSize, "strom.postgres.max-message-size", MemorySize, "4mb", kServer,
+             between(1024, 1 << 30),
+             "Maximum size of a message to the PostgreSQL port, such as a query or its parameters.")
+STROM_OPTION(kPostgresMemory, "strom.postgres.memory", MemorySize, "256mb", kServer, at_least(1 << 20),
+             "Memory for the large messages, prepared statements and portals of all sessions on the "
+             "PostgreSQL port. One session may use a quarter of it.")
 STROM_OPTION(kMetricsMaxTables, "strom.metrics.max-tables", int32_t, "500", kServer, between(0, 100000),
              "Maximum number of tables for which a server exports per-table metrics. The oldest tables are "
              "exported first; 0 disables these metrics.")
