@@ -39,10 +39,10 @@ Result<process::QueryMemory> flight_query_memory(const FlightArguments& argument
   process::QueryMemory memory = process::divide_query_memory(available / 4 * 3, arguments.max_queries);
   if (arguments.memory_limit) {
     memory = {.operator_bytes = STROM_TRY(parse_size_option("--memory-limit", *arguments.memory_limit)),
-              .scan_bytes = sql::SandboxRequest().scan_memory_bytes};
-    if (memory.operator_bytes < sql::kMinSandboxMemoryBytes) {
+              .scan_bytes = serve::WorkerRequest().scan_memory_bytes};
+    if (memory.operator_bytes < serve::kMinWorkerMemoryBytes) {
       return make_error(ErrorCode::kInvalidConfig, "--memory-limit: expected at least {}, found '{}'",
-                        format_memory_size(sql::kMinSandboxMemoryBytes), *arguments.memory_limit);
+                        format_memory_size(serve::kMinWorkerMemoryBytes), *arguments.memory_limit);
     }
   }
   if (memory.operator_bytes > static_cast<int64_t>(available / arguments.max_queries) - memory.scan_bytes) {
@@ -69,10 +69,10 @@ Result<sql::FlightOptions> flight_options(const FlightArguments& arguments) {
                       arguments.listen);
   }
   const auto time = parse_duration(arguments.time_limit);
-  if (!time.ok() || *time <= Millis(0) || *time > sql::kMaxSandboxTime) {
+  if (!time.ok() || *time <= Millis(0) || *time > serve::kMaxWorkerTime) {
     return make_error(ErrorCode::kInvalidConfig,
                       "--time-limit: expected a duration from 1 ms to {}, found '{}'",
-                      format_duration(sql::kMaxSandboxTime), arguments.time_limit);
+                      format_duration(serve::kMaxWorkerTime), arguments.time_limit);
   }
   const process::QueryMemory memory = STROM_TRY(flight_query_memory(arguments));
   return sql::FlightOptions{.host = address->host,

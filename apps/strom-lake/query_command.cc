@@ -18,9 +18,9 @@ namespace strom::app {
 
 namespace {
 
-using sql::SandboxRequest;
+using serve::WorkerRequest;
 
-[[noreturn]] void run_sandboxed(const SandboxRequest& request, const std::string& parameters,
+[[noreturn]] void run_sandboxed(const serve::WorkerRequest& request, const std::string& parameters,
                                 QueryLimits& limits) {
   model::Properties options = request.options;
   const auto session =
@@ -47,7 +47,7 @@ using sql::SandboxRequest;
                                                     .memory_bytes = request.memory_limit_bytes,
                                                     .write = request.write,
                                                     .acknowledged = &limits.acknowledged(),
-                                                    .shows_warnings = !request.arrow});
+                                                    .shows_warnings = request.format != "arrow"});
   if (!engine.ok()) end_query(request, Error{sql::kQueryFailed, engine.error().message});
   const Result<std::string> response = respond_to_query(request, parameters, **engine, limits, warnings);
   end_query(request, response.ok() ? response : limits.explain(response.error()));
@@ -70,10 +70,10 @@ void wait_for_request() {
   std::ofstream("/proc/self/oom_score_adj") << 1000;  // if memory runs out, the kernel spares the server
   if (wait) wait_for_request();
   std::string line;
-  for (int c = 0; line.size() <= sql::kMaxSandboxRequestBytes && (c = std::getchar()) != EOF && c != '\n';) {
+  for (int c = 0; line.size() <= serve::kMaxWorkerRequestBytes && (c = std::getchar()) != EOF && c != '\n';) {
     line += static_cast<char>(c);
   }
-  const auto request = SandboxRequest::parse_json(line);
+  const auto request = serve::WorkerRequest::parse_json(line);
   if (!request.ok()) end_query({}, request.error());
   std::string parameters(static_cast<size_t>(request->parameter_bytes), '\0');
   if (std::fread(parameters.data(), 1, parameters.size(), stdin) != parameters.size())

@@ -21,14 +21,14 @@ std::atomic<bool> query_terminated = false;
 
 }  // namespace
 
-void end_query(const sql::SandboxRequest& request, const Result<std::string>& response) {
+void end_query(const serve::WorkerRequest& request, const Result<std::string>& response) {
   static std::mutex first;
   first.lock();
-  if (request.arrow && !response.ok()) {
-    (void)write_out(stderr, sql::sandbox_error_json(response.error()));
+  if (request.format == "arrow" && !response.ok()) {
+    (void)write_out(stderr, serve::worker_error_json(response.error()));
     _exit(2);
   }
-  const std::string text = response.ok() ? *response : sql::sandbox_error_json(response.error());
+  const std::string text = response.ok() ? *response : serve::worker_error_json(response.error());
   _exit(write_out(stdout, text).ok() ? 0 : 1);
 }
 
@@ -68,7 +68,7 @@ void QueryLimits::enforce() {
     if (!reason) reason = exceeded(deadline);
     if (!reason) continue;
     const auto now = std::chrono::steady_clock::now();
-    end_at = std::min(end_at, now + sql::kSandboxWriteGrace);
+    end_at = std::min(end_at, now + serve::kWorkerWriteGrace);
     const std::scoped_lock lock(mutex_);
     stopped_ = reason;
     if (writer_ == nullptr || now >= end_at ||

@@ -8,17 +8,17 @@
 
 #include <sys/types.h>
 
-#include "sql/sandbox_protocol.h"
+#include "serve/workers/request.h"
 #include "sql/sql_engine.h"
 
 namespace strom::app {
 
 // Writes the response, or the error, and ends the process. Only the first caller gets to write.
-[[noreturn]] void end_query(const sql::SandboxRequest& request, const Result<std::string>& response);
+[[noreturn]] void end_query(const serve::WorkerRequest& request, const Result<std::string>& response);
 
 class QueryLimits {
  public:
-  QueryLimits(const sql::SandboxRequest& request, pid_t parent) : request_(request), parent_(parent) {}
+  QueryLimits(const serve::WorkerRequest& request, pid_t parent) : request_(request), parent_(parent) {}
 
   // Runs on a thread of its own. DuckDB neither counts all its memory nor checks for interrupts everywhere,
   // so the limits end the process.
@@ -37,7 +37,7 @@ class QueryLimits {
   Error memory_exceeded() const;
   Error with_count(Error error) const;
 
-  const sql::SandboxRequest& request_;
+  const serve::WorkerRequest& request_;
   const pid_t parent_;
   std::atomic<sql::SqlEngine*> writer_ = nullptr;
   std::atomic<int64_t> acknowledged_ = 0;

@@ -14,7 +14,7 @@ namespace strom::app {
 
 namespace {
 
-using sql::SandboxRequest;
+using serve::WorkerRequest;
 using ResultReader = std::function<Status(sql::SqlResult&)>;
 
 constexpr size_t kMaxResponseBytes = size_t{16} << 20;
@@ -145,7 +145,7 @@ std::vector<std::string> QueryWarnings::all() const {
   return texts_;
 }
 
-Result<std::string> respond_to_query(const SandboxRequest& request, const std::string& parameters,
+Result<std::string> respond_to_query(const serve::WorkerRequest& request, const std::string& parameters,
                                      sql::SqlEngine& engine, QueryLimits& limits,
                                      const QueryWarnings& warnings) {
   const auto begin = std::chrono::steady_clock::now();
@@ -154,7 +154,7 @@ Result<std::string> respond_to_query(const SandboxRequest& request, const std::s
     return make_error(sql::kQueryInvalid, "expected one SQL statement, found {}", statements.size());
   }
   SandboxStatement statement{engine, limits, statements.front(), STROM_TRY(sql::read_parameters(parameters))};
-  if (request.action == SandboxRequest::Action::kDescribe) {
+  if (request.action == serve::WorkerRequest::Action::kDescribe) {
     STROM_TRY(stream_description(statement));
     return std::string();
   }
@@ -163,9 +163,9 @@ Result<std::string> respond_to_query(const SandboxRequest& request, const std::s
     const auto described = engine.describe(statement.text);
     if (!described.ok() || described->writes) limits.begin_write(engine);
   }
-  if (request.arrow) {
-    STROM_TRY(request.action == SandboxRequest::Action::kUpdate ? stream_update_count(statement)
-                                                                : stream_query_rows(statement));
+  if (request.format == "arrow") {
+    STROM_TRY(request.action == serve::WorkerRequest::Action::kUpdate ? stream_update_count(statement)
+                                                                      : stream_query_rows(statement));
     return std::string();
   }
   if (statement.parameters.given) return make_error(sql::kQueryInvalid, "parameters need the format arrow");

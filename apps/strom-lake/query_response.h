@@ -22,7 +22,7 @@ class QueryWarnings {
 
 // Returns the JSON response, or an empty string after it has written an Arrow stream to standard output.
 // `parameters` is an Arrow IPC stream, or empty.
-Result<std::string> respond_to_query(const sql::SandboxRequest& request, const std::string& parameters,
+Result<std::string> respond_to_query(const serve::WorkerRequest& request, const std::string& parameters,
                                      sql::SqlEngine& engine, QueryLimits& limits,
                                      const QueryWarnings& warnings);
 

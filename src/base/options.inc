@@ -388,7 +388,7 @@ STROM_OPTION(kHttpWritesMaxBodySize, "strom.http.writes.max-body-size", MemorySi
 STROM_OPTION(kHttpWritesMaxConcurrent, "strom.http.writes.max-concurrent", int32_t, "4", kServer,
              between(1, 64), "Maximum number of HTTP requests that write or delete rows at the same time.")
 STROM_OPTION(kHttpSqlEnabled, "strom.http.sql.enabled", bool, "true", kServer, {},
-             "Whether the HTTP API runs SQL queries, each in a strom-lake child process.")
+             "Whether the HTTP API runs SQL queries, in strom-lake child processes.")
 STROM_OPTION(kHttpSqlWrite, "strom.http.sql.write", bool, "false", kServer, {},
              "Whether SQL statements of the HTTP API and the console may create, change and drop tables, as "
              "far as the user's ACLs allow.")
@@ -397,7 +397,22 @@ STROM_OPTION(kHttpSqlTimeout, "strom.http.sql.timeout", Duration, "30 s", kServe
 STROM_OPTION(kHttpSqlMaxRows, "strom.http.sql.max-rows", int32_t, "1000", kServer, between(1, 100000),
              "Maximum number of rows that a SQL query of the HTTP API returns.")
 STROM_OPTION(kHttpSqlMaxConcurrent, "strom.http.sql.max-concurrent", int32_t, "2", kServer, between(1, 64),
-             "Maximum number of SQL queries of the HTTP API that run at the same time.")
+             "Maximum number of SQL queries of the HTTP API that run at the same time. Further queries wait "
+             "in the queue of strom.sql.queue.size.")
+STROM_OPTION(kSqlMaxWorkers, "strom.sql.max-workers", int32_t, "0", kServer, between(0, 64),
+             "Maximum number of query workers, which run the SQL of the HTTP API and the PostgreSQL port and "
+             "share a quarter of the memory. 0 is one worker per 5 GiB of memory, up to 8, but at least "
+             "strom.http.sql.max-concurrent.")
+STROM_OPTION(kSqlWorkerIdleTimeout, "strom.sql.worker-idle-timeout", Duration, "1 min", kServer, at_least(1),
+             "Time after which a query worker without a statement exits.")
+STROM_OPTION(kSqlQueueSize, "strom.sql.queue.size", int32_t, "256", kServer, between(0, 10000),
+             "Maximum number of SQL statements that wait for a query worker. With 0, a statement fails at "
+             "once if no worker is free.")
+STROM_OPTION(kSqlQueueTimeout, "strom.sql.queue.timeout", Duration, "1 min", kServer, at_least(1),
+             "Time after which a SQL statement that waits for a query worker fails.")
+STROM_OPTION(kSqlSpoolSize, "strom.sql.spool-size", MemorySize, "1gb", kServer, {},
+             "Maximum total size of the temporary files that hold the unread SQL results of slow clients, so "
+             "that their query workers can serve other statements.")
 STROM_OPTION(kPostgresListen, "strom.postgres.listen", OptionalHostPort, "", kServer, {},
              "Address of the read-only PostgreSQL port, such as localhost:5433. If not set, the server has "
              "no such port.")

@@ -20,6 +20,10 @@ namespace strom::auth {
 class AccessControl;
 }  // namespace strom::auth
 
+namespace strom::serve {
+class WorkerPool;
+}  // namespace strom::serve
+
 namespace strom::http {
 
 // The references outlive the service.
@@ -44,6 +48,8 @@ struct Host {
   std::function<Result<catalog::TableSite>(const Options&, const model::TableInfo&)> iceberg_site;
   // Receives the outcome of the catalog's last call to the warehouse's STS, and the current time.
   std::function<void(Status, async::Instant)> report_sts;
+  // Runs the general queries of every listener; see http/worker_request.h.
+  std::shared_ptr<serve::WorkerPool> workers = nullptr;
 
   bool standalone() const { return coordinator && tablet_server; }
 };

@@ -1,16 +1,16 @@
 // The codes of a SQL statement's errors.
 #pragma once
 
-#include "base/result.h"
+#include "serve/workers/errors.h"
 
 namespace strom::sql {
 
-inline constexpr ErrorCode kQueryInvalid = ErrorCode::kInvalidConfig;  // wrong or not allowed
-inline constexpr ErrorCode kQueryInterrupted = ErrorCode::kRequestTimeOut;
-inline constexpr ErrorCode kQueryOutOfMemory = ErrorCode::kRecordTooLarge;
-inline constexpr ErrorCode kQueryFailed = ErrorCode::kUnknownServerError;  // a table could not be read
-inline constexpr ErrorCode kQueryDenied = ErrorCode::kAuthorization;
-inline constexpr ErrorCode kQueryLoginFailed = ErrorCode::kAuthenticate;
+using serve::kQueryDenied;
+using serve::kQueryFailed;
+using serve::kQueryInterrupted;
+using serve::kQueryInvalid;
+using serve::kQueryLoginFailed;
+using serve::kQueryOutOfMemory;
 
 // A failure to reach or read a table, with one of these codes.
 inline Error query_failure(const Error& error) {

@@ -18,7 +18,7 @@ namespace strom::sql {
 namespace {
 
 constexpr int kCancelPollMs = 50;
-constexpr Millis kSandboxExitTime = 2 * kSandboxWriteGrace;
+constexpr Millis kSandboxExitTime = 2 * serve::kWorkerWriteGrace;
 constexpr const char* kOwnExecutable = "/proc/self/exe";
 constexpr size_t kMaxErrorBytes = size_t{4} << 20;
 
@@ -75,23 +75,23 @@ process::ChildOptions sandbox_child(std::vector<std::string> command) {
 
 }  // namespace
 
-SandboxProcess::SandboxProcess(process::Standby& standby, const SandboxRequest& request,
+SandboxProcess::SandboxProcess(process::Standby& standby, const serve::WorkerRequest& request,
                                std::function<bool()> cancelled)
     : standby_(standby),
-      writes_(request.write && request.action != SandboxRequest::Action::kDescribe),
+      writes_(request.write && request.action != serve::WorkerRequest::Action::kDescribe),
       give_up_at_(std::chrono::steady_clock::now() + request.time_limit + kSandboxExitTime),
       cancelled_(std::move(cancelled)) {}
 
 Result<std::unique_ptr<SandboxProcess>> SandboxProcess::start(process::Standby& standby,
-                                                              SandboxRequest request,
+                                                              serve::WorkerRequest request,
                                                               std::string_view parameters,
                                                               std::function<bool()> cancelled) {
-  request.arrow = true;
+  request.format = "arrow";
   request.parameter_bytes = std::ssize(parameters);
   std::string input = request.to_json();
-  if (input.size() > kMaxSandboxRequestBytes) {
+  if (input.size() > serve::kMaxWorkerRequestBytes) {
     return make_error(kQueryInvalid, "the query takes {} bytes, more than the limit of {}", input.size(),
-                      kMaxSandboxRequestBytes);
+                      serve::kMaxWorkerRequestBytes);
   }
   input += parameters;
   std::unique_ptr<SandboxProcess> process(new SandboxProcess(standby, request, std::move(cancelled)));
@@ -129,7 +129,7 @@ bool SandboxProcess::abandoned() const {
 Status SandboxProcess::outcome() const {
   const process::Exit exit = child_->wait();
   if (exit.success()) return {};
-  if (auto error = parse_sandbox_error(last_line_of(child_->errors()))) return *std::move(error);
+  if (auto error = serve::parse_worker_error(last_line_of(child_->errors()))) return *std::move(error);
   return make_error(kQueryFailed, "the query process ended with {}{}", exit.to_string(),
                     writes_ ? "; some of the statement's changes may have been made" : "");
 }

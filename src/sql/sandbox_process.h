@@ -9,7 +9,7 @@
 
 #include "columnar/batch.h"
 #include "process/standby.h"
-#include "sql/sandbox_protocol.h"
+#include "serve/workers/request.h"
 
 namespace strom::sql {
 
@@ -17,7 +17,8 @@ class SandboxProcess {
  public:
   // Takes a process from `standby`, or starts this executable again. `parameters` is an Arrow IPC stream, or
   // empty. `cancelled` is polled while the calls below wait for the child.
-  static Result<std::unique_ptr<SandboxProcess>> start(process::Standby& standby, SandboxRequest request,
+  static Result<std::unique_ptr<SandboxProcess>> start(process::Standby& standby,
+                                                       serve::WorkerRequest request,
                                                        std::string_view parameters,
                                                        std::function<bool()> cancelled);
   SandboxProcess(const SandboxProcess&) = delete;
@@ -30,7 +31,8 @@ class SandboxProcess {
   Result<columnar::Batch> next();
 
  private:
-  SandboxProcess(process::Standby& standby, const SandboxRequest& request, std::function<bool()> cancelled);
+  SandboxProcess(process::Standby& standby, const serve::WorkerRequest& request,
+                 std::function<bool()> cancelled);
   Status start_child();
   bool abandoned() const;
   // After the child's output has ended.

@@ -1,9 +1,9 @@
 #include "tests/fuzz/query_requests.h"
 
 #include "process/envelope.h"
+#include "serve/workers/request.h"
 #include "sql/flight/messages.h"
 #include "sql/query_errors.h"
-#include "sql/sandbox_protocol.h"
 
 namespace strom::fuzz {
 
@@ -20,12 +20,12 @@ void query_requests(ByteView input) {
     STROM_CHECK(*sql::StatementHandle::parse(encoded) == *handle, "a ticket has changed its handle");
   }
   (void)process::read_response(text, process::response_status);
-  (void)sql::parse_sandbox_error(text);
-  const auto request = sql::SandboxRequest::parse_json(text);
+  (void)serve::parse_worker_error(text);
+  const auto request = serve::WorkerRequest::parse_json(text);
   if (!request.ok()) return;
   const std::string written = request->to_json();
-  if (written.size() > sql::kMaxSandboxRequestBytes) return;
-  check_same(as_bytes(written), as_bytes(sql::SandboxRequest::parse_json(written)->to_json()),
+  if (written.size() > serve::kMaxWorkerRequestBytes) return;
+  check_same(as_bytes(written), as_bytes(serve::WorkerRequest::parse_json(written)->to_json()),
              "a query request");
 }
 
@@ -39,7 +39,7 @@ std::vector<Buffer> query_request_seeds() {
   };
   const sql::StatementHandle handle{
       .user = "ada", .sql = "SELECT ?", .parameters = "rows", .changed_rows = 3};
-  sql::SandboxRequest request{.sql = "SELECT 1", .server = "localhost:9123"};
+  serve::WorkerRequest request{.sql = "SELECT 1", .server = "localhost:9123"};
   request.options.set("s3.region", "north");
   return {command("CommandStatementQuery", field(0x0a, "SELECT 1")),
           command("CommandGetSqlInfo", field(0x0a, "\x01\x02") + "\x08\x03"),
@@ -51,7 +51,7 @@ std::vector<Buffer> query_request_seeds() {
           seed({}, sql::encode_ticket(handle)),
           seed({}, request.to_json()),
           seed({}, R"({"error_code":7,"message":"gone"})"),
-          seed({}, sql::sandbox_error_json({sql::kQueryInvalid, "no such table"}))};
+          seed({}, serve::worker_error_json({sql::kQueryInvalid, "no such table"}))};
 }
 
 }  // namespace strom::fuzz

@@ -21,6 +21,7 @@
 #include "metastore/cluster_store.h"
 #include "metastore/embedded.h"
 #include "process/memory_shares.h"
+#include "serve/workers/pool.h"
 #include "server/access/own_login.h"
 #include "server/lake/catalog_listener.h"
 #include "server/metadata/dynamic_options.h"
@@ -147,27 +148,29 @@ Result<HttpServices> open_http(server::Roles roles, const server::Server& server
                                server::CatalogListener& listener) {
   const model::ServerId id(options.get(option::kTabletServerId));
   const server::ServerFacts& facts = server.services().facts();
-  const http::Host host{.runtime = server.services().runtime(),
-                        .options = options,
-                        .metrics = metrics,
-                        .access = *facts.access,
-                        .login = server::own_login(facts),
-                        .certificate = facts.tls->http_context(),
-                        .version = STROM_VERSION,
-                        .coordinator = roles.coordinator,
-                        .tablet_server = roles.tablet_server ? std::optional(id) : std::nullopt,
-                        .endpoints = server.endpoints(),
-                        .memory_bytes = limits.memory_bytes,
-                        .health = [&server] { return server.health(); },
-                        .current_options =
-                            [&server](async::EventLoop& loop) {
-                              return server.services().home_from(loop, [](server::Home& home) {
-                                return Result<Options>(home.options->current());
-                              });
-                            },
-                        .membership = [&server](async::EventLoop& loop) { return server.check_ready(loop); },
-                        .iceberg_site = std::bind_front(iceberg_site, std::cref(facts)),
-                        .report_sts = std::bind_front(&server::CatalogListener::set_sts_status, &listener)};
+  const http::Host host{
+      .runtime = server.services().runtime(),
+      .options = options,
+      .metrics = metrics,
+      .access = *facts.access,
+      .login = server::own_login(facts),
+      .certificate = facts.tls->http_context(),
+      .version = STROM_VERSION,
+      .coordinator = roles.coordinator,
+      .tablet_server = roles.tablet_server ? std::optional(id) : std::nullopt,
+      .endpoints = server.endpoints(),
+      .memory_bytes = limits.memory_bytes,
+      .health = [&server] { return server.health(); },
+      .current_options =
+          [&server](async::EventLoop& loop) {
+            return server.services().home_from(
+                loop, [](server::Home& home) { return Result<Options>(home.options->current()); });
+          },
+      .membership = [&server](async::EventLoop& loop) { return server.check_ready(loop); },
+      .iceberg_site = std::bind_front(iceberg_site, std::cref(facts)),
+      .report_sts = std::bind_front(&server::CatalogListener::set_sts_status, &listener),
+      .workers =
+          std::make_shared<serve::WorkerPool>(serve::WorkerPoolOptions::of(options, limits.memory_bytes))};
   HttpServices services;
   services.push_back(STROM_TRY(http::Service::open_registry(host)));
   services.push_back(STROM_TRY(http::Service::open(host)));

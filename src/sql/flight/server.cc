@@ -260,7 +260,7 @@ class SqlServer final : public flight::FlightServerBase {
     // Clients wait for the result of a plain update before they end their input.
     if (command.type == FlightType::kPreparedUpdate) {
       statement.parameters = STROM_TRY(uploaded_parameters(
-          reader, caller, std::min<int64_t>(options_.max_message_bytes, kMaxSandboxParameterBytes)));
+          reader, caller, std::min<int64_t>(options_.max_message_bytes, serve::kMaxWorkerParameterBytes)));
     }
     return encode_update_result(STROM_TRY(statements_.update(caller, statement, std::move(turn))));
   }

@@ -8,8 +8,8 @@
 
 #include "query/source.h"
 #include "rpc/client_security.h"
+#include "serve/workers/request.h"
 #include "sql/flight/logins.h"
-#include "sql/sandbox_protocol.h"
 
 namespace strom::sql {
 
@@ -21,7 +21,7 @@ struct FlightOptions {
   size_t max_queries = 4;  // at a time; others wait, up to the time limit
   int32_t max_message_bytes = 4 << 20;
   std::string version;                 // Strom's, for clients that ask.
-  SandboxRequest sandbox;              // all but the SQL text and the login; `write` also allows ingest
+  serve::WorkerRequest sandbox;        // all but the SQL text and the login; `write` also allows ingest
   rpc::ClientSecurity cluster = {};    // how queries connect, except for the user
   VerifyLogin verify_login = nullptr;  // if set, every call needs a login
   // Runs the work with a new connection of that user.

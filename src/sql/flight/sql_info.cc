@@ -98,7 +98,7 @@ void add_dialect_info(SqlInfoValues& info) {
   }
   info.limit(552, model::kMaxNameLength);
   info.limit(559, model::kMaxNameLength);
-  info.limit(557, kMaxSandboxRequestBytes);
+  info.limit(557, serve::kMaxWorkerRequestBytes);
 }
 
 struct XdbcType {

@@ -58,13 +58,13 @@ Result<FlightStatements::Turn> FlightStatements::wait_for_turn(const FlightCalle
 }
 
 Result<FlightRows> FlightStatements::run(const FlightCaller& caller, const StatementHandle& statement,
-                                         SandboxRequest::Action action, Turn turn) {
-  SandboxRequest request = options_.sandbox;
+                                         serve::WorkerRequest::Action action, Turn turn) {
+  serve::WorkerRequest request = options_.sandbox;
   request.sql = statement.sql;
   request.database = statement.database;
   request.action = action;
   // Clients may repeat a DoGet, so it must not be able to write.
-  request.write = request.write && action != SandboxRequest::Action::kQuery;
+  request.write = request.write && action != serve::WorkerRequest::Action::kQuery;
   rpc::ClientSecurity login = options_.cluster;
   login.user = caller.user.user;
   login.password = caller.user.password;
@@ -85,7 +85,7 @@ Result<FlightRows> FlightStatements::run(const FlightCaller& caller, const State
 Result<FlightDescription> FlightStatements::describe(const FlightCaller& caller,
                                                      const StatementHandle& statement) {
   const columnar::SchemaPtr parts =
-      STROM_TRY(run(caller, statement, SandboxRequest::Action::kDescribe)).schema;
+      STROM_TRY(run(caller, statement, serve::WorkerRequest::Action::kDescribe)).schema;
   const auto result = parts->GetFieldByName("result");
   arrow::FieldVector parameters;
   for (const auto& field : parts->field(0)->type()->fields())
@@ -96,12 +96,12 @@ Result<FlightDescription> FlightStatements::describe(const FlightCaller& caller,
 }
 
 Result<FlightRows> FlightStatements::query(const FlightCaller& caller, const StatementHandle& statement) {
-  return run(caller, statement, SandboxRequest::Action::kQuery);
+  return run(caller, statement, serve::WorkerRequest::Action::kQuery);
 }
 
 Result<int64_t> FlightStatements::update(const FlightCaller& caller, const StatementHandle& statement,
                                          Turn turn) {
-  FlightRows rows = STROM_TRY(run(caller, statement, SandboxRequest::Action::kUpdate, std::move(turn)));
+  FlightRows rows = STROM_TRY(run(caller, statement, serve::WorkerRequest::Action::kUpdate, std::move(turn)));
   const columnar::Batch count = STROM_TRY(rows.batches());
   STROM_CHECK(count != nullptr && count->num_rows() == 1, "the query process returned no count");
   return static_cast<const arrow::Int64Array&>(*count->column(0)).Value(0);

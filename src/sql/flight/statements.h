@@ -51,7 +51,7 @@ class FlightStatements {
 
  private:
   Result<FlightRows> run(const FlightCaller& caller, const StatementHandle& statement,
-                         SandboxRequest::Action action, Turn turn = nullptr);
+                         serve::WorkerRequest::Action action, Turn turn = nullptr);
 
   const FlightOptions& options_;
   // Clients prepare a statement and then run it, which takes two processes.
