@@ -48,6 +48,9 @@ struct Host {
   std::function<Result<catalog::TableSite>(const Options&, const model::TableInfo&)> iceberg_site;
   // Receives the outcome of the catalog's last call to the warehouse's STS, and the current time.
   std::function<void(Status, async::Instant)> report_sts;
+  // Returns a number that grows with each change of a table, partition or ACL. It is null on a pure
+  // coordinator.
+  std::function<uint64_t()> metadata_version = nullptr;
   // Runs the general queries of every listener; see http/worker_request.h.
   std::shared_ptr<serve::WorkerPool> workers = nullptr;
 

@@ -13,6 +13,7 @@
 #include "http/probes.h"
 #include "http/schemas/routes.h"
 #include "http/server.h"
+#include "http/user_connections.h"
 #include "process/cache_directory.h"
 #include "process/executable.h"
 
@@ -114,11 +115,12 @@ async::Task<void> expire_lake_cache(const Host& host, async::TaskScope& scope) {
 
 // The sockets are destroyed on their loop.
 async::Task<void> shut_down(std::unique_ptr<Server>& server, catalog::Warehouse& warehouse,
-                            async::TaskScope& background) {
+                            serve::UserConnections& users, async::TaskScope& background) {
   warehouse.shutdown();
   co_await server->stop();
   server.reset();
   co_await background.stop();
+  co_await users.close();
 }
 
 }  // namespace
@@ -141,6 +143,7 @@ struct Service::State {
   async::TaskScope background{loop};
   Gate gate;
   catalog::Warehouse warehouse{host.runtime, loop};
+  strom::serve::UserConnections users{loop, user_connection_options(host)};
   std::optional<async::Address> catalog_address;
   Router router{[this](Request& request, Access access) { return gate.check(request, access); }};
   std::unique_ptr<Server> server;
@@ -197,8 +200,9 @@ Service::Service(std::unique_ptr<State> state) : state_(std::move(state)) {}
 std::optional<async::Address> Service::catalog_address() const { return state_->catalog_address; }
 
 Service::~Service() {
-  async::run_blocking(state_->loop,
-                      [this] { return shut_down(state_->server, state_->warehouse, state_->background); });
+  async::run_blocking(state_->loop, [this] {
+    return shut_down(state_->server, state_->warehouse, state_->users, state_->background);
+  });
 }
 
 }  // namespace strom::http

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "auth/session.h"
+#include "http/user_connections.h"
 #include "rpc/proto/metadata.pb.h"
 
 namespace strom::http {
@@ -52,7 +53,7 @@ rpc::ClientSecurity login_of(const Host& host, const Request& request) {
 
 // The process's runtime, except that connections to its own advertised address go to the bind address.
 // Behind a container's port mapping, a server cannot reach the former.
-class Session::LocalRuntime final : public async::Runtime, public async::Network {
+class LocalRuntime final : public async::Runtime, public async::Network {
  public:
   explicit LocalRuntime(const Host& host) : host_(host) {}
 
@@ -81,6 +82,22 @@ class Session::LocalRuntime final : public async::Runtime, public async::Network
  private:
   const Host& host_;
 };
+
+serve::UserConnectionOptions user_connection_options(const Host& host) {
+  // An attempt may wait for a quota or for replicas, so it has more time than one of a Session.
+  return {.runtime = std::make_shared<LocalRuntime>(host),
+          .connection = {.servers = {advertised_address(host)},
+                         .software_version = host.version,
+                         .connect_timeout = kConnectTimeout,
+                         .request_timeout = std::chrono::seconds(5),
+                         .security = host.login},
+          .metadata_version = host.metadata_version};
+}
+
+serve::ClientIdentity identity_of(const Request& request) {
+  if (request.user == nullptr) return {};
+  return {.user = request.user->principal_name, .host = request.peer};
+}
 
 Session::Session(const Host& host, async::EventLoop& loop, rpc::ClientSecurity login,
                  async::Duration attempt_timeout)

@@ -19,6 +19,8 @@ async::Address child_bootstrap_address(const Host& host);
 // For the internal listener: the server's own login, reduced to the rights of the request's user.
 rpc::ClientSecurity login_of(const Host& host, const Request& request);
 
+class LocalRuntime;
+
 class Session {
  public:
   // It is short, so that a hung server leaves time to try another one.
@@ -51,8 +53,6 @@ class Session {
   async::Task<Result<client::Connection*>> connection(async::Deadline deadline);
 
  private:
-  class LocalRuntime;
-
   async::EventLoop& loop_;
   const std::string version_;
   const rpc::ClientSecurity login_;

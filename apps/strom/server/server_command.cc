@@ -9,6 +9,7 @@
 #include "async/resource_limits.h"
 #include "async/run_blocking.h"
 #include "async/system_runtime.h"
+#include "auth/access_control.h"
 #include "base/data_dirs.h"
 #include "base/logging.h"
 #include "base/memory_defaults.h"
@@ -141,6 +142,10 @@ void say_what_runs(const Arguments& arguments, const Options& options, const ser
   }
 }
 
+std::function<uint64_t()> metadata_version(const server::ServerFacts& facts) {
+  return [&facts] { return facts.table_changes->load() + facts.access->generation(); };
+}
+
 using HttpServices = std::vector<std::unique_ptr<http::Service>>;
 
 Result<HttpServices> open_http(server::Roles roles, const server::Server& server, const Options& options,
@@ -169,6 +174,7 @@ Result<HttpServices> open_http(server::Roles roles, const server::Server& server
       .membership = [&server](async::EventLoop& loop) { return server.check_ready(loop); },
       .iceberg_site = std::bind_front(iceberg_site, std::cref(facts)),
       .report_sts = std::bind_front(&server::CatalogListener::set_sts_status, &listener),
+      .metadata_version = roles.tablet_server ? metadata_version(facts) : nullptr,
       .workers =
           std::make_shared<serve::WorkerPool>(serve::WorkerPoolOptions::of(options, limits.memory_bytes))};
   HttpServices services;

@@ -48,6 +48,7 @@ Task<Result<proto::AlterTableResponse>> alter(Services& services, std::string cl
   auto event = STROM_CO_TRY(alteration(request));
   if (!event.set.empty() || !event.reset.empty() || !event.columns.empty() || event.rescale) {
     STROM_CO_TRY(co_await submit(services, std::move(event), std::move(client)));
+    ++*services.facts().table_changes;  // The response may overtake UPDATE_METADATA.
   }
   co_return proto::AlterTableResponse();
 }

@@ -14,6 +14,7 @@ async::Task<Result<proto::DropTableResponse>> drop(Services& services, std::stri
   const auto entries = STROM_CO_TRY(co_await on_dropped_tables(
       services, [path = table_path(request.table_path()), how = drop_request(request, std::move(client))](
                     DroppedTables& dropped) { return dropped.drop_table(path, how); }));
+  ++*services.facts().table_changes;  // The response may overtake UPDATE_METADATA.
   proto::DropTableResponse response;
   if (request.has_options()) write_dropped_tables(entries, *response.mutable_outcome());
   co_return response;

@@ -7,6 +7,7 @@
 // CoordinatorService.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <memory>
 #include <string>
@@ -163,6 +164,8 @@ struct ServerFacts {
   std::shared_ptr<BatchOrder> batch_order = nullptr;           // never null in a started server
   StoreActivity* store_activity = nullptr;                     // of `remote`
   std::shared_ptr<FetchSessionPool> fetch_sessions = nullptr;  // never null in a started tablet server
+  // It grows whenever this process learns of a changed table or partition. Any thread.
+  std::shared_ptr<std::atomic<uint64_t>> table_changes = std::make_shared<std::atomic<uint64_t>>(0);
 };
 
 class Services {

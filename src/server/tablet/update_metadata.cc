@@ -24,6 +24,11 @@ Task<Status> apply_on(Services& services, size_t shard, std::shared_ptr<const Me
       shard, [news](TabletShard& tablet) { return apply_news(tablet, news); }, Services::stopping);
 }
 
+bool changes_tables(const MetadataNews& news) {
+  return news.is_complete || !news.tables.empty() || !news.partitions.empty() ||
+         !news.dropped_tables.empty() || !news.dropped_paths.empty() || !news.dropped_partitions.empty();
+}
+
 Task<Result<proto::UpdateMetadataResponse>> update_metadata(Services& services,
                                                             proto::UpdateMetadataRequest request) {
   STROM_CO_TRY(co_await check_order(services, request));
@@ -33,6 +38,7 @@ Task<Result<proto::UpdateMetadataResponse>> update_metadata(Services& services,
   std::vector<Task<Status>> tasks;
   for (size_t shard = 0; shard < services.tablet_shards(); ++shard)
     tasks.push_back(apply_on(services, shard, news));
+  if (changes_tables(*news)) ++*services.facts().table_changes;
   for (Status& applied : co_await async::when_all(services.loop(), std::move(tasks)))
     STROM_CO_TRY(std::move(applied));
   co_return proto::UpdateMetadataResponse();

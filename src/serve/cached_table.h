@@ -1,0 +1,49 @@
+// CachedTable: one version of a table as one user may see it, with what queries by key need beside its
+// description. UserConnection replaces it when the table changes. Lives on: the connection's loop.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "client/lookuper.h"
+
+namespace strom::serve {
+
+class CachedTable {
+ public:
+  // `closing` closes the lookuper once the table is destroyed. Both references outlive the table.
+  CachedTable(client::Connection& connection, async::TaskScope& closing, model::TableInfo info);
+  CachedTable(const CachedTable&) = delete;
+  ~CachedTable();
+
+  const model::TableInfo& info() const { return info_; }
+  client::Connection& connection() const { return connection_; }
+  // Its rows have all columns of info(). It serves concurrent calls, and batches them. kNonPrimaryKeyTable.
+  Result<client::Lookuper*> lookuper();
+
+  // Returns what SQL tells the reader of a table whose pipeline has stopped or is incomplete, or an empty
+  // string. A coordinator that does not respond causes no error.
+  async::Task<std::string> ingest_warning(async::Deadline deadline);
+  // Returns why SQL may see rows that the KV stores lack, or an empty string.
+  async::Task<Result<std::string>> lake_difference(async::Deadline deadline);
+  // Makes the next lake_difference() ask the cluster.
+  void forget_lake() {
+    lake_difference_.reset();
+    ++lake_epoch_;
+  }
+
+ private:
+  client::Connection& connection_;
+  async::TaskScope& closing_;
+  const model::TableInfo info_;
+  std::unique_ptr<client::Lookuper> lookuper_;
+  std::string ingest_warning_;
+  async::Instant ingest_expiry_{0};
+  std::optional<std::string> lake_difference_;
+  uint64_t lake_epoch_ = 0;
+};
+
+using TableLease = std::shared_ptr<CachedTable>;
+
+}  // namespace strom::serve
