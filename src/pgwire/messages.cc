@@ -4,7 +4,6 @@
 #include "base/bytes.h"
 #include "base/endian.h"
 #include "base/parse_integer.h"
-#include "base/strings.h"
 
 namespace strom::pgwire {
 
@@ -201,15 +200,6 @@ Result<Diagnostic> decode_diagnostic(std::string_view body) {
   }
   STROM_TRY(reader.finish("ErrorResponse"));
   return diagnostic;
-}
-
-bool is_utf8(std::string_view text) {
-  while (!text.empty()) {
-    const size_t size = static_cast<uint8_t>(text.front()) < 0x80 ? 1 : first_character(text).size;
-    if (size == 0) return false;
-    text.remove_prefix(size);
-  }
-  return true;
 }
 
 }  // namespace strom::pgwire

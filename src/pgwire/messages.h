@@ -157,6 +157,4 @@ Result<std::vector<uint32_t>> decode_parameter_description(std::string_view body
 Result<std::vector<Field>> decode_row_description(std::string_view body);
 Result<Diagnostic> decode_diagnostic(std::string_view body);
 
-bool is_utf8(std::string_view text);
-
 }  // namespace strom::pgwire
