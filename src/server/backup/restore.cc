@@ -419,7 +419,7 @@ Status restore_features(Nodes& nodes, const std::string& cluster) {
       nodes.try_emplace(prefix + std::string(model::feature::kKafkaTopics));
     if (coordinator::is_diskless(table.properties))
       nodes.try_emplace(prefix + std::string(model::feature::kDisklessTables));
-    if (path.database == model::kSystemDatabase)
+    if (path == model::group_table_path())
       nodes.try_emplace(prefix + std::string(model::feature::kConsumerGroups));
     if (table.properties.contains("table.sequence-groups"))
       nodes.try_emplace(prefix + std::string(model::feature::kSequenceGroups));

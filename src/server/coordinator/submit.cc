@@ -36,6 +36,11 @@ async::Task<Status> enable_topics(coordinator::Coordinator& active, coordinator:
 async::Task<Status> submit_at_home(Home& home, coordinator::Event event, std::string client) {
   const auto coordinator = home.coordinator;
   if (coordinator == nullptr) co_return why_no_coordinator(home.metastore);
+  if (creates_idempotency_table(event)) {
+    coordinator::CreateDatabase database{std::string(model::kSystemDatabase), {}, true};
+    STROM_CO_TRY(co_await coordinator->submit(std::move(database)));
+    co_return co_await coordinator->submit(std::move(event));
+  }
   if (const auto* create = std::get_if<coordinator::CreateTable>(&event);
       create != nullptr && coordinator::is_diskless(create->descriptor.properties)) {
     const auto keeper = home.wal;

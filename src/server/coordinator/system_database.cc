@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "model/idempotency_table.h"
 #include "model/table_options.h"
 
 namespace strom::server {
@@ -30,8 +31,24 @@ bool names_system_database(const coordinator::Event& event) {
 
 }  // namespace
 
+bool creates_idempotency_table(const coordinator::Event& event) {
+  const auto* create = std::get_if<coordinator::CreateTable>(&event);
+  if (create == nullptr || create->path != model::idempotency_table_path()) return false;
+  const model::TableDescriptor defined = model::idempotency_table_descriptor();
+  const auto is_defined = [&](const model::Properties::Entry& option) {
+    return option.first == model::kReplicationFactorKey ||
+           std::ranges::find(defined.properties, option) != defined.properties.end();
+  };
+  const model::TableDescriptor& given = create->descriptor;
+  return given.schema == defined.schema && given.distribution == defined.distribution &&
+         given.partition_keys.empty() && given.properties.contains(model::kReplicationFactorKey) &&
+         given.properties.size() == defined.properties.size() + 1 &&
+         std::ranges::all_of(given.properties, is_defined);
+}
+
 Status check_spares_system_database(const coordinator::Event& event) {
   using namespace coordinator;
+  if (creates_idempotency_table(event)) return {};
   if (names_system_database<CreateDatabase, AlterDatabase, DropDatabase>(event)) {
     return make_error(ErrorCode::kInvalidDatabase,
                       "database {} is internal, so only the servers can change it", model::kSystemDatabase);

@@ -9,4 +9,8 @@ namespace strom::server {
 // TTL. kInvalidDatabase, kInvalidTable.
 Status check_spares_system_database(const coordinator::Event& event);
 
+// Whether the event creates the table of idempotency keys as it is defined. The HTTP API does that as a
+// client.
+bool creates_idempotency_table(const coordinator::Event& event);
+
 }  // namespace strom::server

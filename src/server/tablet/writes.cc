@@ -1,5 +1,6 @@
 #include "server/tablet/writes.h"
 
+#include "model/idempotency_table.h"
 namespace strom::server {
 
 Result<WriteTerms> accept_write(const Services& services, const rpc::RequestContext& context, int32_t acks,
@@ -12,7 +13,8 @@ Result<WriteTerms> accept_write(const Services& services, const rpc::RequestCont
 }
 
 Status take_room(TabletShard& shard, const replica::Replica& replica, uint64_t bytes) {
-  if (replica.path().path.database == model::kSystemDatabase) {
+  if (replica.path().path.database == model::kSystemDatabase &&
+      replica.path().path != model::idempotency_table_path()) {
     return make_error(ErrorCode::kInvalidTable, "table {} is internal, so only the servers can write to it",
                       replica.path());
   }
