@@ -15,16 +15,19 @@ namespace strom::admin {
 class Session {
  public:
   static Result<std::unique_ptr<Session>> open(client::ConnectionOptions options, Millis timeout);
+  // Uses the connection of a running program, which outlives the session and stays open. The calling thread
+  // is no event loop. `stop` belongs to the connection's loop, and ends every wait.
+  Session(client::Connection& connection, Millis timeout, async::StopSource* stop);
   ~Session();
 
   client::Connection& connection() { return *connection_; }
-  async::Runtime& runtime() { return runtime_; }
+  async::Runtime& runtime() { return *runtime_; }
   // On the loop: one more, to the same servers. Must be closed before the session goes away.
   async::Task<Result<std::unique_ptr<client::Connection>>> connect(async::Deadline deadline) {
-    return client::Connection::open(runtime_, loop(), connection_->options(), deadline);
+    return client::Connection::open(*runtime_, loop(), connection_->options(), deadline);
   }
   // On the loop: until when the servers may take for what is asked at this moment.
-  async::Deadline deadline() { return async::Deadline::after(loop(), timeout_); }
+  async::Deadline deadline() { return async::Deadline::after(loop(), timeout_, stop_); }
 
   // Runs the task that `make(deadline)` makes on the loop, and waits for its value.
   template <class F>
@@ -38,12 +41,16 @@ class Session {
   }
 
  private:
-  explicit Session(Millis timeout) : timeout_(timeout), runtime_({.shards = 1, .pool_threads = 1}) {}
-  async::EventLoop& loop() { return runtime_.loop(0); }
+  explicit Session(Millis timeout);
+  async::EventLoop& loop() { return *loop_; }
 
   Millis timeout_;
-  async::SystemRuntime runtime_;
-  std::unique_ptr<client::Connection> connection_;
+  std::optional<async::SystemRuntime> own_runtime_;
+  std::unique_ptr<client::Connection> own_connection_;
+  async::Runtime* runtime_ = nullptr;
+  async::EventLoop* loop_ = nullptr;
+  client::Connection* connection_ = nullptr;
+  async::StopSource* stop_ = nullptr;
   std::optional<client::Admin> admin_;
 };
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "admin/embedded_upload.h"
 #include "async/runtime.h"
 #include "async/task.h"
 #include "base/metrics.h"
@@ -53,6 +54,9 @@ struct Host {
   std::function<uint64_t()> metadata_version = nullptr;
   // Runs the general queries of every listener; see http/worker_request.h.
   std::shared_ptr<serve::WorkerPool> workers = nullptr;
+  // Loads a small upload on the calling thread, and blocks. Returns the body of the response, or nothing if
+  // the file needs a child process.
+  std::function<std::optional<std::string>(const admin::EmbeddedUpload&)> load_upload = nullptr;
 
   bool standalone() const { return coordinator && tablet_server; }
 };

@@ -11,6 +11,7 @@
 #include "base/strings.h"
 #include "load/csv_record.h"
 #include "load/infer_schema.h"
+#include "load/load_hook.h"
 #include "text/workbook.h"
 
 namespace strom::load {
@@ -124,6 +125,10 @@ Result<InputFile> InputFile::open(FileArguments arguments) {
   if (chosen.format == FileFormat::kTsv) chosen.format = FileFormat::kCsv;
   const bool columnar = chosen.format == FileFormat::kArrow || chosen.format == FileFormat::kParquet;
   if (arrow_readers == nullptr && (columnar || file.compression_ != FileCompression::kNone)) {
+    if (chosen.hook != nullptr && chosen.hook->is_embedded()) {
+      chosen.hook->needs_process = true;
+      return make_error(ErrorCode::kInvalidConfig, "cannot read {}: it needs strom-lake", file.name());
+    }
     return make_error(ErrorCode::kInvalidConfig, "cannot read {}: {}", file.name(),
                       arrow_fallback != nullptr ? arrow_fallback().message : "it needs strom-lake");
   }

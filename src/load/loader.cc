@@ -20,15 +20,20 @@ constexpr size_t kLargeRowBytes = size_t{1} << 20;
 Loader::Loader(InputSet input, const ColumnMatcher& columns, const client::RowRouter* router,
                const RowWriter& writer, admin::Session& session)
     : input_(std::move(input)),
+      hook_(input_.arguments().hook),
+      embedded_(hook_ != nullptr && hook_->is_embedded()),
       columns_(columns),
       check_(columns, router),
       writer_(writer),
       session_(session),
       pipeline_(writer, session),
       flushed_records_(input_.arguments().skip_rows) {
-  if (writer.write_block && input_.has_format(FileFormat::kCsv))
+  const bool shows_rows = hook_ != nullptr && hook_->see_row;
+  if (writer.write_block && !shows_rows && input_.has_format(FileFormat::kCsv))
     column_parser_.emplace(ReadContext{columns, input_.arguments().read, notices_}, router);
 }
+
+bool Loader::is_cancelled() const { return embedded_ && *hook_->cancelled; }
 
 std::string Loader::place_text(const RecordPlace& place) const {
   return input_.place_text(place.file_index, place.position);
@@ -36,6 +41,7 @@ std::string Loader::place_text(const RecordPlace& place) const {
 
 // A count over several files is hard to verify, so the user is told where it ends.
 void Loader::note_skipping() {
+  if (embedded_) return;
   if (records_ % kRecordsPerProgress == 0) progress_.show(records_, source_->progress());
   if (records_ == 0 || records_ < input_.arguments().skip_rows || input_.is_single_file()) return;
   progress_.clear();
@@ -43,6 +49,7 @@ void Loader::note_skipping() {
 }
 
 void Loader::print_warnings() {
+  if (embedded_) warnings_printed_ = notices_.warnings.size();
   for (; warnings_printed_ < notices_.warnings.size(); ++warnings_printed_) {
     progress_.clear();
     fmt::print(stderr, "warning: {}\n", printable(notices_.warnings[warnings_printed_]));
@@ -56,12 +63,15 @@ Status Loader::write_pending() {
     return written;
   }
   print_warnings();
-  progress_.show(records_, source_->progress());
-  if (!rows.places.empty() && !input_.arguments().dry_run) pipeline_.start(std::move(rows));
+  if (!embedded_) progress_.show(records_, source_->progress());
+  if (!rows.places.empty() && !input_.arguments().dry_run && !is_cancelled())
+    pipeline_.start(std::move(rows));
   return {};
 }
 
 Status Loader::flush() {
+  // A flush would end batches where the request's repetition does not.
+  if (is_cancelled()) return Error{ErrorCode::kNetwork, "the server is shutting down"};
   return session_.run([&](Deadline until) { return writer_.flush(until); });
 }
 
@@ -72,6 +82,7 @@ Result<size_t> Loader::add_to_pending() {
   }
   format::RowValue row = STROM_TRY(source_->row());
   const size_t bytes = STROM_TRY(check_.check(row, notices_));
+  if (hook_ != nullptr && hook_->see_row) hook_->see_row(row, columns_.schema());
   pending_.rows.push_back(std::move(row));
   return bytes;
 }
@@ -100,7 +111,7 @@ Status Loader::take_record() {
 
 Status Loader::read_all() {
   while (STROM_TRY(source_->advance())) {
-    if (text::interrupted()) return Error{ErrorCode::kStorage, "interrupted"};
+    if (text::interrupted() || is_cancelled()) return Error{ErrorCode::kStorage, "interrupted"};
     if (records_ <= input_.arguments().skip_rows) note_skipping();
     if (records_ >= input_.arguments().skip_rows) STROM_TRY(take_record());
     ++records_;
@@ -155,8 +166,23 @@ Error Loader::report_failure(const Status& read, const Status& flushed, uint64_t
   return {read.code(), message};
 }
 
+void Loader::print_summary(uint64_t acknowledged) const {
+  std::string summary =
+      input_.arguments().dry_run
+          ? fmt::format("{} can be {} {}", quantity_of(good_rows_, "row"), writer_.done, writer_.where)
+          : fmt::format("{} {} {}", quantity_of(acknowledged, "row"), writer_.done, writer_.where);
+  if (!input_.is_single_file())
+    summary += fmt::format(", {} read", quantity_of(input_.members().size(), "file"));
+  if (bad_rows_ > 0) summary += fmt::format(", {} skipped", quantity_of(bad_rows_, "bad row"));
+  if (notices_.empty_rows_skipped > 0)
+    summary += fmt::format(", {} skipped", quantity_of(notices_.empty_rows_skipped, "empty row"));
+  if (notices_.headers_skipped > 0)
+    summary += fmt::format(", {} skipped", quantity_of(notices_.headers_skipped, "repeated header"));
+  fmt::print(stderr, "{}\n", summary);
+}
+
 Status Loader::run() {
-  text::catch_interrupts();
+  if (!embedded_) text::catch_interrupts();
   auto source = input_.read(columns_, notices_);
   Status read = source.ok() ? Status() : source.error();
   Status flushed;
@@ -187,20 +213,9 @@ Status Loader::run() {
   print_warnings();
   progress_.clear();
   const uint64_t acknowledged = writer_.totals().rows_written;
-  if (LoadHook* hook = input_.arguments().hook) report_to(*hook, read, flushed);
+  if (hook_ != nullptr) report_to(*hook_, read, flushed);
   if (!read.ok() || !flushed.ok()) return report_failure(read, flushed, acknowledged);
-  std::string summary =
-      input_.arguments().dry_run
-          ? fmt::format("{} can be {} {}", quantity_of(good_rows_, "row"), writer_.done, writer_.where)
-          : fmt::format("{} {} {}", quantity_of(acknowledged, "row"), writer_.done, writer_.where);
-  if (!input_.is_single_file())
-    summary += fmt::format(", {} read", quantity_of(input_.members().size(), "file"));
-  if (bad_rows_ > 0) summary += fmt::format(", {} skipped", quantity_of(bad_rows_, "bad row"));
-  if (notices_.empty_rows_skipped > 0)
-    summary += fmt::format(", {} skipped", quantity_of(notices_.empty_rows_skipped, "empty row"));
-  if (notices_.headers_skipped > 0)
-    summary += fmt::format(", {} skipped", quantity_of(notices_.headers_skipped, "repeated header"));
-  fmt::print(stderr, "{}\n", summary);
+  if (!embedded_) print_summary(acknowledged);
   return {};
 }
 

@@ -26,6 +26,8 @@ class Loader {
   Status write_pending();
   Status flush();
   void print_warnings();
+  void print_summary(uint64_t acknowledged) const;
+  bool is_cancelled() const;
   RecordPlace current_place() const { return {source_->position(), records_, source_->file_index()}; }
   std::string place_text(const RecordPlace& place) const;
   void note_skipping();
@@ -33,6 +35,8 @@ class Loader {
   Error report_failure(const Status& read, const Status& flushed, uint64_t acknowledged) const;
 
   const InputSet input_;
+  LoadHook* const hook_;  // It may be null.
+  const bool embedded_;
   const ColumnMatcher& columns_;
   const RowCheck check_;
   const RowWriter& writer_;

@@ -14,6 +14,8 @@ namespace {
 
 constexpr size_t kListedNameBytes = 300;
 constexpr size_t kMaxWarnings = 10;
+// Naming one of them takes a pass over all names.
+constexpr size_t kMaxIndexColumns = 32;
 
 void warn_once(LoadNotices& notices, std::string warning) {
   if (notices.warnings.size() < kMaxWarnings && !contains(notices.warnings, warning))
@@ -98,9 +100,14 @@ Result<std::vector<std::optional<size_t>>> ColumnMatcher::match(const std::vecto
   std::vector<std::optional<size_t>> positions;
   std::vector<bool> present(schema_.columns().size());
   notices.supplied.resize(present.size());
+  size_t indexes = 0;
   for (const std::string& name : names) {
     std::optional<size_t> position = find(name);
     const bool index = !position && is_index_column(name, positions.size());
+    if (index && ++indexes > kMaxIndexColumns) {
+      return make_error(ErrorCode::kCorruptRecord, "the input has more than {} unnamed index columns",
+                        kMaxIndexColumns);
+    }
     if (index) position = find(index_column_name(names, positions.size()));
     if (position && present[*position]) {
       return make_error(ErrorCode::kCorruptRecord, "the column '{}' appears twice", excerpt(name));

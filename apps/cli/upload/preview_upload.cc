@@ -72,6 +72,7 @@ Status drop_cut_record(const load::InputFile& file) {
 
 struct PreviewRows {
   UploadJson first = UploadJson::array();
+  UploadJson cut_values = UploadJson::array();
   size_t bytes = 0;
   uint64_t count = 0;
 
@@ -82,7 +83,10 @@ struct PreviewRows {
       bytes += sizeof("null");
       if (row.fields[i].is_null()) continue;
       std::string value = text::value_text(row.fields[i], schema.columns()[i].type);
-      if (value.size() > kMaxPreviewCellBytes) value = excerpt(value, kMaxPreviewCellBytes, "\n\t");
+      if (value.size() > kMaxPreviewCellBytes) {
+        cut_values.push_back({{"row", first.size() - 1}, {"column", i}, {"bytes", value.size()}});
+        value = excerpt(value, kMaxPreviewCellBytes, "\n\t");
+      }
       bytes += value.size();
       cell = std::move(value);
     }
@@ -157,9 +161,11 @@ Result<UploadJson> make_preview(const UploadJob& job, const load::LoadHook& hook
   }
   if (notices.rounded_time) notices.warnings.emplace_back(load::kRoundedTimeWarning);
   const UploadJson parameters = inferred_parameters(file.arguments());
-  return UploadJson{
+  UploadJson preview{
       {"format", parameters["format"]}, {"columns", columns},           {"rows", rows->first},
       {"row_count", rows->count},       {"warnings", notices.warnings}, {"parameters", parameters}};
+  if (!rows->cut_values.empty()) preview["cut_values"] = rows->cut_values;
+  return preview;
 }
 
 }  // namespace

@@ -41,6 +41,10 @@ constexpr Millis kUploadWatchInterval{20};
                   job.table.empty() ? "" : ". Some rows may have been written")));
 }
 
+UploadJson invalid_upload_job(const Error& error) {
+  return upload_error(error.code == ErrorCode::kInvalidConfig ? 400 : 500, error.message);
+}
+
 [[noreturn]] void run_upload_command() {
   // An interrupted loader would send its unfinished batches, which a retry could not reproduce.
   block_stop_signals();
@@ -49,8 +53,7 @@ constexpr Millis kUploadWatchInterval{20};
   // This leaves the input unread for strom-lake.
   const auto job = UploadJob::parse(
       process::read_memory_file(process::Descriptor(::dup(STDIN_FILENO)), 0, kMaxUploadJobBytes));
-  if (!job.ok())
-    end_upload(upload_error(job.code() == ErrorCode::kInvalidConfig ? 400 : 500, job.error().message));
+  if (!job.ok()) end_upload(invalid_upload_job(job.error()));
   if (::getppid() != job->parent) _exit(1);
   async::ThreadWorker watchdog(1, "limits");
   watchdog.submit([&] { limit_upload_memory(*job); });
@@ -58,6 +61,16 @@ constexpr Millis kUploadWatchInterval{20};
 }
 
 }  // namespace
+
+std::optional<std::string> run_embedded_upload(const admin::EmbeddedUpload& upload) {
+  auto job = UploadJob::parse(upload.job);
+  if (!job.ok()) return json::print(invalid_upload_job(job.error()));
+  job->embedded = &upload;
+  job->file.file = fmt::format("/proc/self/fd/{}", upload.descriptor);
+  const UploadJson body = write_upload(*std::move(job));
+  if (body.is_null()) return std::nullopt;
+  return json::print(body);
+}
 
 Command add_upload_command(CLI::App& app) {
   app.add_subcommand("http-upload", "Load or preview one file for the HTTP API.")->group("");

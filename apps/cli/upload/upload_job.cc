@@ -17,6 +17,11 @@ constexpr int kMaxPreviewRows = 1000;
 
 // Throws CLI::Error.
 void parse_upload_arguments(UploadJob& job) {
+  // Setting up the parser would cost more than writing one row.
+  if (job.arguments.size() == 1 && job.arguments[0] == "--format=json") {
+    job.file.format = load::FileFormat::kJson;
+    return;
+  }
   CLI::App options;
   add_file_options(options, job.file, "");
   options.add_flag("--json-as-text", job.file.read.json_as_text);
@@ -42,6 +47,7 @@ Result<UploadJob> UploadJob::parse(const std::string& text) {
     json.at("action").get_to(job.action);
     json.at("table").get_to(job.table);
     json.at("key").get_to(job.key);
+    job.check_first = json.value("check_first", false);
     json.at("server").get_to(job.server.servers);
     json.at("parent").get_to(job.parent);
     json.at("memory_bytes").get_to(job.memory_bytes);

@@ -1,9 +1,10 @@
-// UploadJob: what a server asks its child process to do with an uploaded file. One thread. The responses are
-// specified in docs/openapi.json.
+// UploadJob: what a server asks its child process, or one of its threads, to do with an uploaded file. One
+// thread. The responses are specified in docs/openapi.json.
 #pragma once
 
 #include <nlohmann/json.hpp>
 
+#include "admin/embedded_upload.h"
 #include "cli/session.h"
 #include "format/row/value.h"
 #include "load/input_file.h"
@@ -19,6 +20,9 @@ struct UploadJob {
   std::string action;  // This is "write", "delete" or "preview".
   std::string table;
   std::string key;  // The Idempotency-Key, or empty.
+  // All rows are checked before the first is written, and the key is bound to them, as /api/v2 promises.
+  bool check_first = false;
+  const admin::EmbeddedUpload* embedded = nullptr;  // It is null in a child process.
   ServerArguments server;
   int parent = 0;  // The server's process ID.
   int64_t memory_bytes = 0;
@@ -40,7 +44,8 @@ struct UploadJob {
 
 UploadJson upload_error(int status, std::string_view message);
 
-// Each returns the response's body. It may replace the process with strom-lake, which starts over.
+// Each returns the response's body. It may replace the process with strom-lake, which starts over; an
+// embedded job returns null instead.
 UploadJson write_upload(UploadJob job);
 UploadJson preview_upload(UploadJob job);
 

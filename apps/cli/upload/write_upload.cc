@@ -1,15 +1,114 @@
 // write_upload() of upload_job.h.
 #include <fstream>
 
+#include <fmt/ranges.h>
+
 #include "admin/http_status.h"
+#include "admin/idempotency_keys.h"
 #include "auth/crypto.h"
 #include "cli/upload/upload_job.h"
 #include "load/load_file.h"
 #include "load/load_hook.h"
+#include "text/value_text.h"
 
 namespace strom::app {
 
 namespace {
+
+// A request that was refused although it is valid. Nothing was written.
+struct UploadRefusal {
+  int status = 0;
+  std::string reason;
+};
+
+// Hashes a list of texts in bounded memory. A retry across an upgrade needs the same value.
+class UploadHash {
+ public:
+  void add(std::string_view part) {
+    fmt::format_to(std::back_inserter(pending_), "{}:{}", part.size(), part);
+    if (pending_.size() >= kPendingBytes) pending_ = finish();
+  }
+  // Null values are left out, so that an added column changes nothing.
+  void add(const format::RowValue& row, const model::Schema& schema) {
+    for (size_t i = 0; i < row.fields.size(); ++i) {
+      if (row.fields[i].is_null()) continue;
+      add(schema.columns()[i].name);
+      add(text::value_text(row.fields[i], schema.columns()[i].type));
+    }
+    add("");
+  }
+  std::string finish() const { return auth::digest(auth::Hash::kSha256, pending_); }
+
+ private:
+  static constexpr size_t kPendingBytes = 64 << 10;
+
+  std::string pending_;
+};
+
+// With `as_server`, the session has the server's rights instead of the user's.
+Result<std::unique_ptr<admin::Session>> open_upload_session(const UploadJob& job, bool as_server) {
+  if (const admin::EmbeddedUpload* upload = job.embedded) {
+    const Millis timeout = STROM_TRY(parse_timeout(job.server));
+    return std::make_unique<admin::Session>(as_server ? *upload->server_connection : *upload->connection,
+                                            timeout, upload->stop);
+  }
+  ServerArguments server = job.server;
+  if (as_server) {
+    server.login.resolved->act_as.clear();
+    server.login.resolved->act_as_address.clear();
+  }
+  return open_session(server);
+}
+
+Status load_upload_rows(const UploadJob& job, const load::InputFile& file, const model::TableInfo& table,
+                        admin::Session& session) {
+  if (job.action == "delete") return load::delete_file(file, table, session);
+  return table.has_primary_key() ? load::upsert_file(file, table, job.columns, session)
+                                 : load::append_file(file, table, job.columns, session);
+}
+
+// Checks all rows in a dry run, and binds the job's key to them. The key and the rows become the identity of
+// `hook`'s writer, so neither white space nor the order of members matters to a retry.
+Result<std::optional<UploadRefusal>> check_and_claim(const UploadJob& job, const model::TableInfo& table,
+                                                     admin::Session& session, load::LoadHook& hook) {
+  using Refusal = std::optional<UploadRefusal>;
+  UploadHash content;
+  content.add(job.action);
+  content.add(fmt::format("{}", fmt::join(job.columns, "\n")));
+  load::LoadHook check{.writer = hook.writer, .cancelled = hook.cancelled};
+  if (!job.key.empty()) {
+    check.see_row = [&](const format::RowValue& row, const model::Schema& schema) {
+      content.add(row, schema);
+    };
+  }
+  load::FileArguments arguments = job.file;
+  arguments.dry_run = true;
+  arguments.hook = &check;
+  const load::InputFile file = STROM_TRY(load::InputFile::open(std::move(arguments)));
+  if (const Status valid = load_upload_rows(job, file, table, session); !valid.ok()) {
+    hook.stopped_row = check.stopped_row;
+    hook.stopped_line = check.stopped_line;
+    return reword(valid.error(), "{}; nothing was written", valid.error().message);
+  }
+  if (job.key.empty() || check.valid_rows == 0) return Refusal();
+  UploadHash key;
+  key.add(job.server.login.resolved->act_as);
+  key.add(std::to_string(table.table_id.value));
+  key.add(job.key);
+  const admin::KeyClaim claim{key.finish(), content.finish(), table.options.replication_factor.value_or(1)};
+  const auto server = STROM_TRY(open_upload_session(job, true));
+  const Result<bool> claimed = server->run([&](async::Deadline until) {
+    return admin::claim_idempotency_key(server->connection(), claim, until);
+  });
+  if (!claimed.ok())
+    return Refusal(
+        UploadRefusal{503, fmt::format("failed to record the Idempotency-Key: {}", claimed.error().message)});
+  if (!*claimed)
+    return Refusal(
+        UploadRefusal{409, "this Idempotency-Key was first used with other content; use a new key"});
+  hook.writer.repeatable = {.identity = claim.key + claim.content};
+  return Refusal();
+}
 
 // Hashes all that decides which rows a request writes. A retry across an upgrade needs the same value.
 Result<std::string> upload_identity(const UploadJob& job, const load::InputFile& file) {
@@ -46,8 +145,7 @@ Result<std::optional<std::string>> load_one_row(const UploadJob& job, const load
   }
   std::optional<format::RowValue> row;
   hook.take_rows = [&row](std::vector<format::RowValue> rows) { row = std::move(rows.back()); };
-  const Status read = job.action == "delete" ? load::delete_file(file, table, session)
-                                             : load::upsert_file(file, table, job.columns, session);
+  const Status read = load_upload_rows(job, file, table, session);
   hook.take_rows = nullptr;
   if (!read.ok()) return read.error();
   if (hook.valid_rows != 1 || !row) {
@@ -60,31 +158,30 @@ Result<std::optional<std::string>> load_one_row(const UploadJob& job, const load
   return conflict;
 }
 
-// Returns the name of the operation. `conflict` is set if the job's condition does not hold.
+// Returns the name of the operation. After a `refusal`, it returns an error.
 Result<std::string> load_upload(const UploadJob& job, load::LoadHook& hook,
-                                std::optional<std::string>& conflict) {
+                                std::optional<UploadRefusal>& refusal) {
   const load::InputFile file = STROM_TRY(load::InputFile::open(job.file));
   hook.writer.short_lived = true;
-  if (!job.key.empty()) {
+  if (!job.key.empty() && !job.check_first) {
     std::string identity = STROM_TRY(upload_identity(job, file));
     hook.writer.repeatable = {.identity = std::move(identity), .pin_schema = job.file.read.skip_bad_rows};
   }
-  const auto session = STROM_TRY(open_session(job.server));
+  const auto session = STROM_TRY(open_upload_session(job, false));
   const model::TablePath path = STROM_TRY(parse_table(job.table));
   const model::TableInfo table = STROM_TRY(table_of(*session, path));
   if (job.action == "delete" && !table.schema.auto_increment_columns().empty())
     hook.warnings.push_back(load::kept_row_warning(path));
   if (job.if_absent || job.if_exists) {
-    conflict = STROM_TRY(load_one_row(job, file, table, *session, hook));
-    if (conflict) return make_error(ErrorCode::kInvalidConfig, "{}; nothing was written", *conflict);
-    return std::string(job.action == "delete" ? "delete" : "upsert");
+    const auto conflict = STROM_TRY(load_one_row(job, file, table, *session, hook));
+    if (conflict) refusal = UploadRefusal{412, *conflict};
+  } else {
+    if (job.check_first && !job.file.dry_run)
+      refusal = STROM_TRY(check_and_claim(job, table, *session, hook));
+    if (!refusal) STROM_TRY(load_upload_rows(job, file, table, *session));
   }
-  if (job.action == "delete") {
-    STROM_TRY(load::delete_file(file, table, *session));
-    return job.action;
-  }
-  STROM_TRY(table.has_primary_key() ? load::upsert_file(file, table, job.columns, *session)
-                                    : load::append_file(file, table, job.columns, *session));
+  if (refusal) return make_error(ErrorCode::kInvalidConfig, "{}; nothing was written", refusal->reason);
+  if (job.action == "delete") return job.action;
   return std::string(table.has_primary_key() ? "upsert" : "append");
 }
 
@@ -103,8 +200,10 @@ int upload_status(ErrorCode code, const load::LoadHook& hook) {
 UploadJson write_upload(UploadJob job) {
   load::LoadHook hook;
   job.file.hook = &hook;
-  std::optional<std::string> unmet;
-  const auto operation = load_upload(job, hook, unmet);
+  if (job.embedded != nullptr) hook.cancelled = job.embedded->cancelled;
+  std::optional<UploadRefusal> refusal;
+  const auto operation = load_upload(job, hook, refusal);
+  if (hook.needs_process) return nullptr;
   if (operation.ok()) {
     if (hook.valid_rows + hook.skipped_rows + job.file.skip_rows == 0)
       hook.warnings.emplace_back(
@@ -113,11 +212,12 @@ UploadJson write_upload(UploadJob job) {
             {"valid_rows", hook.valid_rows}, {"skipped_rows", hook.skipped_rows},
             {"dry_run", job.file.dry_run},   {"warnings", hook.warnings}};
   }
-  const int status = unmet ? 412 : upload_status(operation.code(), hook);
+  const int status = refusal ? refusal->status : upload_status(operation.code(), hook);
   const std::string conflict =
       "the table or the server has changed since this Idempotency-Key was first used; no row was written "
       "twice, but some may be missing: ";
-  UploadJson body = upload_error(status, (status == 409 ? conflict : "") + operation.error().message);
+  UploadJson body =
+      upload_error(status, (status == 409 && !refusal ? conflict : "") + operation.error().message);
   body["acknowledged"] = hook.acknowledged;
   body["bad_row"] = nullptr;
   if (hook.stopped_row && status < 500) {

@@ -16,6 +16,7 @@
 #include "cli/file_handles.h"
 #include "cli/option_sources.h"
 #include "cli/stop_signals.h"
+#include "cli/upload/upload_command.h"
 #include "http/gate.h"
 #include "http/service.h"
 #include "kv/rocks_stores.h"
@@ -176,7 +177,8 @@ Result<HttpServices> open_http(server::Roles roles, const server::Server& server
       .report_sts = std::bind_front(&server::CatalogListener::set_sts_status, &listener),
       .metadata_version = roles.tablet_server ? metadata_version(facts) : nullptr,
       .workers =
-          std::make_shared<serve::WorkerPool>(serve::WorkerPoolOptions::of(options, limits.memory_bytes))};
+          std::make_shared<serve::WorkerPool>(serve::WorkerPoolOptions::of(options, limits.memory_bytes)),
+      .load_upload = run_embedded_upload};
   HttpServices services;
   services.push_back(STROM_TRY(http::Service::open_registry(host)));
   services.push_back(STROM_TRY(http::Service::open(host)));
