@@ -54,7 +54,7 @@ bool is_routine(const Event& event) {
 bool asks_for_metadata(const Event& event) {
   return is_one_of<CreateDatabase, AlterDatabase, DropDatabase, CreateTable, AlterTable, DropTable,
                    CreatePartition, DropPartition, AlterClusterConfigs, DeleteRecords, AttachSpans,
-                   UndropTable, ChangeDropped, ReserveTable, AttachTable>(event);
+                   UndropTable, ChangeDropped, ReserveTable, AttachTable, CreateView, DropView>(event);
 }
 
 // A leader that has not heard of a new layout would apply projections to the wrong columns.

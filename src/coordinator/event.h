@@ -32,6 +32,16 @@ struct DropDatabase {
   std::string name;
   bool ignore_if_missing = false;
   bool cascade = false;
+  bool with_views = false;  // Its views go even without `cascade`.
+};
+struct CreateView {
+  TablePath path;
+  model::StoredView view;
+  bool replace = false;
+};
+struct DropView {
+  TablePath path;
+  bool ignore_if_missing = false;
 };
 // An operation of the lake catalog. It is the answer to a CreateTable or AlterTable that has not taken place,
 // because it needs this operation first.
@@ -317,7 +327,7 @@ using Event =
                  RegisterProducer, DropProducer, GarbageDeleted, ServersChanged, StartRebalance,
                  CancelRebalance, ContinueRebalance, TagServers, StopServer, CrashVerdict, MoveLeaders,
                  ReplicasFailed, RetryReplicas, ReplicasStopped, DeleteRecords, AttachSpans, ReturnBuckets,
-                 StallVerdicts, UndropTable, ChangeDropped, ReserveTable, AttachTable>;
+                 StallVerdicts, UndropTable, ChangeDropped, ReserveTable, AttachTable, CreateView, DropView>;
 
 // What an event that has an `Answer` is answered with, besides that it took place.
 using Answer =

@@ -22,6 +22,8 @@ inline std::string event_subject(const Event& event) {
           return fmt::format(" table={}", one.path);
         } else if constexpr (std::is_same_v<Kind, UndropTable> || std::is_same_v<Kind, ChangeDropped>) {
           return fmt::format(" table_id={}", one.table);
+        } else if constexpr (std::is_same_v<Kind, CreateView> || std::is_same_v<Kind, DropView>) {
+          return fmt::format(" view={}", one.path);
         } else if constexpr (std::is_same_v<Kind, AttachTable>) {
           return fmt::format(" table={}", one.table.path);
         } else if constexpr (std::is_same_v<Kind, CreateDatabase> || std::is_same_v<Kind, AlterDatabase> ||

@@ -112,6 +112,30 @@ Task<Status> load_remote(Metastore& store, fs::FileSystem& files, async::EventLo
   co_return Status();
 }
 
+// A corrupt view keeps its name, so that it can be dropped or replaced.
+Task<Status> load_views(Metastore& store, async::EventLoop& loop, State& state) {
+  std::vector<std::string> databases;
+  for (const auto& [name, database] : state.databases) databases.push_back(name);
+  auto listed = co_await async::for_each(loop, databases, kNodesAtOnce, [&store](const std::string& name) {
+    return store.children(node_paths::views(name));
+  });
+  std::vector<TablePath> views;
+  std::vector<std::string> paths;
+  for (size_t i = 0; i < databases.size(); ++i) {
+    for (std::string& name : STROM_CO_TRY(std::move(listed[i]))) {
+      views.push_back({databases[i], std::move(name)});
+      paths.push_back(node_paths::view(views.back()));
+    }
+  }
+  const auto texts = STROM_CO_TRY(co_await read_nodes(store, loop, std::move(paths)));
+  for (size_t i = 0; i < views.size(); ++i) {
+    auto view = model::StoredView::parse_json(texts[i]);
+    if (!view.ok()) log_warn("coordinator", "corrupt view view={} reason={}", views[i], view.error().message);
+    state.views[views[i]] = {view.ok() ? *std::move(view) : model::StoredView(), texts[i].size()};
+  }
+  co_return Status();
+}
+
 }  // namespace
 
 Task<Result<std::vector<model::KvSnapshotNode>>> read_kv_snapshots(Metastore& store, TableBucket bucket) {
@@ -131,6 +155,7 @@ Task<Result<State>> load_state(Metastore& store, fs::FileSystem& files, async::E
   state.next_partition_id =
       STROM_CO_TRY(co_await read_counter(store, std::string(node_paths::kPartitionIdCounter)));
   STROM_CO_TRY(co_await load_tables(store, loop, state));
+  STROM_CO_TRY(co_await load_views(store, loop, state));
   STROM_CO_TRY(co_await load_dropped_tables(store, loop, state));
   STROM_CO_TRY(co_await load_table_deletions(store, loop, state));
   STROM_CO_TRY(co_await load_partition_deletions(store, loop, state));

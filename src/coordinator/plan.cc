@@ -3,6 +3,7 @@
 #include <map>
 
 #include "coordinator/dropped/plan.h"
+#include "coordinator/views.h"
 #include "coordinator/wal/rules.h"
 #include "model/node_paths.h"
 
@@ -18,6 +19,8 @@ struct Planner {
   Plan operator()(const CreateDatabase& event) const { return plan_create_database(state, event, input.now); }
   Plan operator()(const AlterDatabase& event) const { return plan_alter_database(state, event, input.now); }
   Plan operator()(const DropDatabase& event) const { return plan_drop_database(state, settings, event); }
+  Plan operator()(const CreateView& event) const { return plan_create_view(state, event); }
+  Plan operator()(const DropView& event) const { return plan_drop_view(state, event); }
   Plan operator()(const CreateTable& event) const { return plan_create_table(state, settings, event, input); }
   Plan operator()(const AlterTable& event) const {
     return plan_alter_table(state, settings, event, input.now);
@@ -82,6 +85,8 @@ struct Name {
   std::string_view operator()(const CreateDatabase&) const { return "create database"; }
   std::string_view operator()(const AlterDatabase&) const { return "alter database"; }
   std::string_view operator()(const DropDatabase&) const { return "drop database"; }
+  std::string_view operator()(const CreateView&) const { return "create view"; }
+  std::string_view operator()(const DropView&) const { return "drop view"; }
   std::string_view operator()(const CreateTable&) const { return "create table"; }
   std::string_view operator()(const AlterTable&) const { return "alter table"; }
   std::string_view operator()(const DropTable&) const { return "drop table"; }

@@ -74,7 +74,12 @@ struct Apply {
   State& state;
 
   void operator()(const PutDatabase& change) const { state.databases[change.name] = change.registration; }
-  void operator()(const EraseDatabase& change) const { state.databases.erase(change.name); }
+  void operator()(const EraseDatabase& change) const {
+    state.databases.erase(change.name);
+    std::erase_if(state.views, [&](const auto& view) { return view.first.database == change.name; });
+  }
+  void operator()(const PutView& change) const { state.views[change.path] = change.view; }
+  void operator()(const EraseView& change) const { state.views.erase(change.path); }
   BucketState& bucket(const TablePath& path, const std::string& partition_name, BucketId id) const {
     TableState& table = state.tables.at(path);
     return (partition_name.empty() ? table.buckets : table.partitions.at(partition_name).buckets).at(id);

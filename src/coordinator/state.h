@@ -19,6 +19,7 @@
 #include "model/registration.h"
 #include "model/remote_log.h"
 #include "model/server_registration.h"
+#include "model/stored_view.h"
 #include "model/table_bucket.h"
 #include "model/table_info.h"
 #include "model/table_path.h"
@@ -75,6 +76,12 @@ struct DroppedState {
   bool is_lost = false;  // A restore or an older release has removed its assignment.
 
   bool can_undrop() const { return !entry.expired && !is_lost; }
+};
+
+struct ViewState {
+  model::StoredView view;  // It is empty if its node is corrupt.
+  size_t bytes = 0;        // of its node
+  friend bool operator==(const ViewState&, const ViewState&) = default;
 };
 
 // A dropped table without partitions, or a dropped partition, whose replicas are not all gone yet.
@@ -138,6 +145,7 @@ struct State {
   int64_t next_partition_id = 0;
   std::map<std::string, model::DatabaseRegistration> databases;
   std::map<TablePath, TableState> tables;
+  std::map<TablePath, ViewState> views;
   std::vector<TablePath> abandoned_tables;  // nodes left by an interrupted create or drop, found when loading
   std::map<TableId, TablePath> paths;
   std::map<PartitionId, std::string> partition_names;
@@ -208,6 +216,13 @@ struct PutTable {
   TableState table;
 };
 struct EraseTable {
+  TablePath path;
+};
+struct PutView {
+  TablePath path;
+  ViewState view;
+};
+struct EraseView {
   TablePath path;
 };
 struct PutPartition {
@@ -328,12 +343,13 @@ struct SetNextIds {
   int64_t next_table_id;
   int64_t next_partition_id;
 };
-using Change = std::variant<PutDatabase, EraseDatabase, PutTable, EraseTable, PutPartition, ErasePartition,
-                            PutLeadership, PutReplicas, PutSnapshots, PutRemoteLog, PutLakeTable, PutLease,
-                            EraseLease, PutProducer, EraseProducer, PutGarbage, EraseGarbage, PutServer,
-                            EraseServer, PutRebalance, PutProgress, PutServerTags, PutStopping, PutCrashed,
-                            PutStalls, PutFailure, EraseFailure, PutKnownServers, PutDeletion, EraseDeletion,
-                            PutConfig, PutRemoteDirCredits, SetNextIds, PutDropped, EraseDropped>;
+using Change =
+    std::variant<PutDatabase, EraseDatabase, PutTable, EraseTable, PutPartition, ErasePartition,
+                 PutLeadership, PutReplicas, PutSnapshots, PutRemoteLog, PutLakeTable, PutLease, EraseLease,
+                 PutProducer, EraseProducer, PutGarbage, EraseGarbage, PutServer, EraseServer, PutRebalance,
+                 PutProgress, PutServerTags, PutStopping, PutCrashed, PutStalls, PutFailure, EraseFailure,
+                 PutKnownServers, PutDeletion, EraseDeletion, PutConfig, PutRemoteDirCredits, SetNextIds,
+                 PutDropped, EraseDropped, PutView, EraseView>;
 
 void apply(State& state, const Change& change);
 

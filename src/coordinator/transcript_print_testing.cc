@@ -133,6 +133,8 @@ struct PrintChange {
   }
   std::string operator()(const PutDatabase& change) const { return "put database " + change.name; }
   std::string operator()(const EraseDatabase& change) const { return "erase database " + change.name; }
+  std::string operator()(const PutView& change) const { return fmt::format("put view {}", change.path); }
+  std::string operator()(const EraseView& change) const { return fmt::format("erase view {}", change.path); }
   std::string operator()(const PutTable& change) const { return "put table " + print_table(change.table); }
   std::string operator()(const EraseTable& change) const {
     return fmt::format("erase table {}", change.path);

@@ -8,6 +8,7 @@
 #include "coordinator/lake/rules.h"
 #include "coordinator/leader_rack.h"
 #include "coordinator/settlement.h"
+#include "coordinator/views.h"
 #include "coordinator/wal/rules.h"
 #include "model/node_paths.h"
 
@@ -28,6 +29,7 @@ Status check_names_are_free(const State& state, const TableState& table) {
   if (state.find_table(table.path) != nullptr) {
     return make_error(ErrorCode::kTableAlreadyExist, "table {} already exists; drop it first", table.path);
   }
+  STROM_TRY(check_no_view(state, table.path));
   if (!is_lake_table(table) && !table.lake) return {};
   return check_lake_path_is_free(state, {table.path, table_info(table).descriptor(), std::nullopt});
 }

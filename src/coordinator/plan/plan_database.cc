@@ -1,6 +1,7 @@
 // Databases: create, alter, drop.
 #include "coordinator/admission.h"
 #include "coordinator/plan.h"
+#include "coordinator/views.h"
 #include "model/node_paths.h"
 
 namespace strom::coordinator {
@@ -78,6 +79,8 @@ Plan plan_drop_database(const State& state, const Settings& settings, const Drop
                    "database {} still has tables; drop them first, or drop with cascade", event.name);
     return plan;
   }
+  if (!event.cascade && !event.with_views) plan.reply = check_no_working_view(state, event.name);
+  if (!plan.reply.ok()) return plan;
   plan.removes_in_steps = true;
   for (auto it = state.tables.lower_bound(TablePath{event.name, ""});
        it != state.tables.end() && it->first.database == event.name; ++it) {

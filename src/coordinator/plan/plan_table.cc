@@ -8,6 +8,7 @@
 #include "coordinator/leader_rack.h"
 #include "coordinator/plan.h"
 #include "coordinator/validation.h"
+#include "coordinator/views.h"
 #include "model/node_paths.h"
 #include "model/topic.h"
 
@@ -43,6 +44,7 @@ Result<model::TableDescriptor> check_descriptor(const State& state, const Settin
   STROM_TRY(validate_table(descriptor, {.max_buckets = settings.max_bucket_num}));
   // A table that exists is not checked against limits that it may predate.
   if (state.find_table(event.path) != nullptr) return descriptor;
+  STROM_TRY(check_no_view(state, event.path));
   STROM_TRY(check_leader_rack(state, descriptor.properties));
   STROM_TRY(check_database_directory(event.path.database));
   STROM_TRY(check_table_limits(event.path, descriptor, nullptr, settings.max_partition_num));

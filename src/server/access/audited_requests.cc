@@ -7,6 +7,7 @@
 #include "rpc/proto/lake.pb.h"
 #include "rpc/proto/table.pb.h"
 #include "rpc/proto/truncate_log.pb.h"
+#include "rpc/proto/view.pb.h"
 #include "server/access/guard.h"
 #include "server/convert/names.h"
 
@@ -72,6 +73,9 @@ void add_audit_subject(auth::AuditFields& fields, const Slice& body) {
     if (request->buckets().empty() && request->partition_ids().empty())
       fields.emplace_back("dry_run", "true");
   }
+  if constexpr (std::is_same_v<Request, proto::CreateViewRequest>) {
+    if (request->replace()) fields.emplace_back("replace", "true");
+  }
   add_audit_drop_options(fields, *request);
   if constexpr (requires { request->server_ids(); })
     add_audit_list(fields, "servers", request->server_ids(), [](int32_t id) { return std::to_string(id); });
@@ -103,6 +107,8 @@ auth::AuditFields audit_fields(rpc::ApiKey api, const Slice& body) {
       {kDropTable, add_audit_subject<proto::DropTableRequest>},
       {kUndropTable, add_audit_subject<proto::UndropTableRequest>},
       {kPurgeTable, add_audit_subject<proto::PurgeTableRequest>},
+      {kCreateView, add_audit_subject<proto::CreateViewRequest>},
+      {kDropView, add_audit_subject<proto::DropViewRequest>},
       {kCreatePartition, add_audit_subject<proto::CreatePartitionRequest>},
       {kDropPartition, add_audit_subject<proto::DropPartitionRequest>},
       {kLakeSync, add_audit_subject<proto::LakeSyncRequest>},

@@ -15,6 +15,7 @@
 #include "rpc/proto/snapshot.pb.h"
 #include "rpc/proto/table.pb.h"
 #include "rpc/proto/truncate_log.pb.h"
+#include "rpc/proto/view.pb.h"
 #include "server/access/guard.h"
 #include "server/access/secret_properties.h"
 #include "server/convert/names.h"
@@ -82,6 +83,23 @@ Task<rpc::Response> guard_list_tables(GuardedCall call) {
     return !call.allows(Resource::table({request.database_name(), name}));
   });
   co_return rpc::reply(response);
+}
+
+Task<rpc::Response> guard_list_views(GuardedCall call) {
+  const auto request = STROM_CO_TRY(rpc::parse_message<proto::ListViewsRequest>(call.body));
+  auto response = STROM_CO_TRY(co_await call.ask<proto::ListViewsResponse>(request));
+  erase_entries(*response.mutable_views(), [&](const proto::PbView& view) {
+    return !call.allows(Resource::table({request.database_name(), view.name()}));
+  });
+  co_return rpc::reply(response);
+}
+
+Task<rpc::Response> guard_create_view(GuardedCall call) {
+  const auto request = STROM_CO_TRY(rpc::parse_message<proto::CreateViewRequest>(call.body));
+  STROM_CO_TRY(call.require(named_resource(call, request)));
+  if (request.replace())
+    STROM_CO_TRY(call.require(table_resource(request.table_path()), auth::Operation::kDrop));
+  co_return co_await call.pass();
 }
 
 bool may_see_secrets(const GuardedCall& call, std::string_view json) {
@@ -216,6 +234,10 @@ void add_metadata_rules(AccessRules& rules) {
   rules[kTableExists] = guard_exists<proto::TableExistsRequest, proto::TableExistsResponse>;
   rules[kListDatabases] = guard_list_databases;
   rules[kListTables] = guard_list_tables;
+  rules[kCreateView] = guard_create_view;
+  rules[kDropView] = guard_named<proto::DropViewRequest>;
+  rules[kGetView] = guard_named<proto::GetViewRequest>;
+  rules[kListViews] = guard_list_views;
   rules[kGetDatabaseInfo] = guard_database_info;
   rules[kGetTableInfo] = guard_table_info;
   rules[kGetMetadata] = guard_metadata;

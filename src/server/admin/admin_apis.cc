@@ -1,4 +1,5 @@
 // What every server answers, whatever its role.
+#include "server/admin/read_views.h"
 #include "server/core/handlers.h"
 
 namespace strom::server {
@@ -9,6 +10,7 @@ void serve_admin_apis(rpc::Dispatcher& dispatcher, Services& services) {
   serve_database_exists(dispatcher, services);
   serve_get_database_info(dispatcher, services);
   serve_list_tables(dispatcher, services);
+  serve_view_reads(dispatcher, services);
   serve_table_exists(dispatcher, services);
   serve_get_table_info(dispatcher, services);
   serve_get_table_schema(dispatcher, services);

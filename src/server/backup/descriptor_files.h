@@ -15,6 +15,8 @@ inline constexpr std::string_view kDescriptorDir = "strom/descriptors";
 inline constexpr std::string_view kIndexFile = "index";
 // Only in the index: an empty child, named like its file, for each table and partition that exists.
 inline constexpr std::string_view kLiveNode = "/strom/live";
+// Only in the index, and empty: it has all views. An index of an earlier release has none, whatever exists.
+inline constexpr std::string_view kViewsIndexedNode = "/strom/views_indexed";
 // Counts the versions of the index, which has a copy. Unlike an epoch, it does not grow when a server
 // restarts on older metadata.
 inline constexpr std::string_view kIndexVersionNode = "/strom/index_version";

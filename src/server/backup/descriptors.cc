@@ -125,7 +125,7 @@ bool Descriptors::note_write(const Operation& write) {
       mark(subject, true);
       index_changed_ |= subject.id < indexed_next_table_ && !indexed_.contains(subject);  // It was attached.
     }
-    index_changed_ |= removes || node_paths::parse_database(write.path).has_value();
+    index_changed_ |= removes || node_paths::parse_database(write.path) || node_paths::parse_view(write.path);
     return true;
   }
   const auto partition = split_below(node_paths::kPartitionAssignments, write.path);
@@ -365,6 +365,8 @@ Task<Status> Descriptors::write_index(fs::ReleasePermit permit) {
   set_counter(index, node_paths::kTableIdCounter, state.next_table_id);
   set_counter(index, node_paths::kPartitionIdCounter, state.next_partition_id);
   for (const auto& [name, database] : state.databases) add_database(state, name, index);
+  index[std::string(kViewsIndexedNode)] = "";
+  for (const auto& [path, stored] : state.views) index[node_paths::view(path)] = stored.view.to_json();
   const std::set<Subject> live = live_subjects();
   indexed_ = live;
   indexed_next_table_ = state.next_table_id;

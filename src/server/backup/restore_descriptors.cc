@@ -10,6 +10,7 @@
 #include "model/assignment.h"
 #include "model/garbage.h"
 #include "model/node_paths.h"
+#include "model/stored_view.h"
 #include "model/table_options.h"
 #include "server/access/secret_properties.h"
 #include "server/backup/descriptor_files.h"
@@ -119,7 +120,12 @@ Status Merge::apply_index(const Nodes& index) {
   for (const std::string_view counter :
        {node_paths::kTableIdCounter, node_paths::kPartitionIdCounter, kIndexVersionNode})
     STROM_TRY(raise_counter(counter, STROM_TRY(counter_of(index, counter))));
-  nodes_.merge(subtree(index, std::string(node_paths::kDatabases)));
+  // The source with the higher version has the views. Of equal ones, either may be ahead, so both count.
+  Nodes indexed = subtree(index, std::string(node_paths::kDatabases));
+  const auto is_view = [](const auto& node) { return node_paths::parse_view(node.first).has_value(); };
+  if (index_version > base_version && index.contains(kViewsIndexedNode)) std::erase_if(nodes_, is_view);
+  if (index_version < base_version) std::erase_if(indexed, is_view);
+  nodes_.merge(indexed);
   epoch_ = std::max(epoch_, coordinator_epoch_of(index));
   return {};
 }

@@ -10,6 +10,7 @@
 #include "coordinator/lake/snapshot_reader.h"
 #include "coordinator/leader_rack.h"
 #include "coordinator/reservations.h"
+#include "coordinator/views.h"
 #include "model/lake_path.h"
 #include "model/node_paths.h"
 #include "model/topic.h"
@@ -93,6 +94,7 @@ Status Attachment::check() const {
     return make_error(ErrorCode::kTableAlreadyExist,
                       "table {} already exists; drop it, or restore under another name with --as", path);
   }
+  STROM_TRY(coordinator::check_no_view(state, path));
   if (!settings.options.is_set(option::kRemoteDataDir) ||
       settings.options.get(option::kRemoteLogTaskInterval).count() == 0) {
     return make_error(ErrorCode::kInvalidConfig,

@@ -2,6 +2,7 @@
 #include "server/coordinator/attach_table.h"
 #include "server/coordinator/dropped_apis.h"
 #include "server/coordinator/truncate_log.h"
+#include "server/coordinator/view_apis.h"
 #include "server/core/handlers.h"
 
 namespace strom::server {
@@ -16,6 +17,7 @@ void serve_coordinator_apis(rpc::Dispatcher& dispatcher, Services& services) {
   serve_alter_table(dispatcher, services);
   serve_drop_table(dispatcher, services);
   serve_dropped_tables(dispatcher, services);
+  serve_view_changes(dispatcher, services);
   serve_create_partition(dispatcher, services);
   serve_drop_partition(dispatcher, services);
   serve_alter_cluster_configs(dispatcher, services);

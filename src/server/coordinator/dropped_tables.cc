@@ -124,7 +124,7 @@ Task<Result<DroppedTables::Entries>> DroppedTables::drop_table(TablePath path, D
 // Each table is an event of its own, so a failure leaves the database with the others.
 Task<Result<DroppedTables::Entries>> DroppedTables::drop_database(std::string name, bool cascade,
                                                                   DropRequest request) {
-  coordinator::DropDatabase event{name, request.ignore_if_missing, cascade};
+  coordinator::DropDatabase event{name, request.ignore_if_missing, cascade, cascade};
   STROM_CO_TRY(check_spares_system_database(event));
   if (request.id || request.protect)
     co_return make_error(ErrorCode::kInvalidConfig, "the drop of a database takes no table ID or protection");
