@@ -276,6 +276,7 @@ Result<std::optional<std::string>> start_missing(const LocalCluster& cluster, co
       std::ranges::any_of(homes, [](const fs::path& home) { return process_in(home).has_value(); });
   const auto http = STROM_TRY(take_http_addresses(options, running));
   const auto registry = STROM_TRY(take_registry_addresses(options, running));
+  const auto postgres = STROM_TRY(take_postgres_addresses(options, running));
   if (!process_in(store.home)) {
     std::vector<OptionSetting> all = common;
     all.insert(all.end(), settings.begin(), settings.end());
@@ -296,10 +297,12 @@ Result<std::optional<std::string>> start_missing(const LocalCluster& cluster, co
   for (size_t i = 0; i < servers.size(); ++i) {
     if (running[i]) continue;
     std::vector<std::string> own = options;  // not in server.yaml, from which a standby may be started
-    if (const OptionalHostPort& address = http[i])
-      own.push_back("strom.http.listen=" + async::Address{address->host, address->port}.to_string());
-    if (const OptionalHostPort& address = registry[i])
-      own.push_back("strom.registry.listen=" + async::Address{address->host, address->port}.to_string());
+    const auto listen = [&own](const std::string& service, const OptionalHostPort& at) {
+      if (at) own.push_back("strom." + service + ".listen=" + async::Address{at->host, at->port}.to_string());
+    };
+    listen("http", http[i]);
+    listen("registry", registry[i]);
+    listen("postgres", postgres[i]);
     STROM_TRY(start_server(servers[i], own));
     started.push_back(servers[i].home.filename());
   }

@@ -88,6 +88,11 @@ Result<std::vector<OptionalHostPort>> take_registry_addresses(std::vector<std::s
   return take_listen_addresses(option::kRegistryListen, std::nullopt, options, running);
 }
 
+Result<std::vector<OptionalHostPort>> take_postgres_addresses(std::vector<std::string>& options,
+                                                              const std::vector<bool>& running) {
+  return take_listen_addresses(option::kPostgresListen, std::nullopt, options, running);
+}
+
 std::optional<std::string> wait_for_http(const HostPort& address, const std::string& log, size_t log_start) {
   const SystemClock clock;
   async::AsioLoop loop(clock, "strom-probe");

@@ -20,6 +20,10 @@ Result<std::vector<OptionalHostPort>> take_http_addresses(std::vector<std::strin
 Result<std::vector<OptionalHostPort>> take_registry_addresses(std::vector<std::string>& options,
                                                               const std::vector<bool>& running);
 
+// The same for strom.postgres.listen, which has none either.
+Result<std::vector<OptionalHostPort>> take_postgres_addresses(std::vector<std::string>& options,
+                                                              const std::vector<bool>& running);
+
 // Waits briefly for a process's listener and returns its URL. For port 0 it is read from the file `log`,
 // after its first `log_start` bytes.
 std::optional<std::string> wait_for_http(const HostPort& address, const std::string& log, size_t log_start);
