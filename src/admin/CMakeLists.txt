@@ -1,1 +1,1 @@
-strom_module(admin LEVEL COLD PCH client DEPS base async model text client)
+strom_module(admin LEVEL COLD PCH client DEPS base async model auth text client)

@@ -1,6 +1,7 @@
 // strom acl: list, grant, revoke.
 #include <set>
 
+#include "admin/acl_checks.h"
 #include "base/display_text.h"
 #include "base/options_value.h"
 #include "cli/commands.h"
@@ -86,35 +87,6 @@ Status list_acls(const AclArguments& arguments, Session& session) {
   return print_acls(arguments.output, {acls.begin(), acls.end()});
 }
 
-// Servers accept these rules, as Fluss does, but no request would ever match them.
-Status check_rule_can_match(const auth::AclFilter& rule) {
-  const auth::Principal& principal = *rule.principal;
-  if (principal.name == auth::kWildcard && principal.type != auth::kWildcard) {
-    return make_error(ErrorCode::kInvalidConfig, "principal {} matches nobody; use '*' for every principal",
-                      principal.to_string());
-  }
-  if (principal.type != "User" && to_lower(principal.type) == "user") {
-    return make_error(ErrorCode::kInvalidConfig, "principal types are case-sensitive; use User:{}",
-                      principal.name);
-  }
-  // A certificate's distinguished name has commas too.
-  if (principal.name.contains(',') && !principal.name.contains('=')) {
-    return make_error(ErrorCode::kInvalidConfig,
-                      "--principal takes one name, found '{}'; grant to each in turn", principal.name);
-  }
-  if (rule.operation == auth::Operation::kCreate && rule.resource_type == auth::ResourceType::kTable) {
-    return make_error(ErrorCode::kInvalidConfig,
-                      "CREATE has no effect on a table; grant it with --database to allow creating tables");
-  }
-  if (!is_fluss_type(*rule.resource_type) && rule.resource_name != auth::kWildcard &&
-      rule.resource_name->ends_with('*')) {
-    return make_error(ErrorCode::kInvalidConfig,
-                      "'{}' looks like a prefix, but names match exactly; grant on each name, or on *",
-                      excerpt(*rule.resource_name));
-  }
-  return {};
-}
-
 Status grant_acls(const AclArguments& arguments, Session& session) {
   const std::string host = arguments.host.value_or(std::string(auth::kWildcard));
   if (host != auth::kWildcard && !auth::canonical_ip(host)) {
@@ -129,9 +101,9 @@ Status grant_acls(const AclArguments& arguments, Session& session) {
           ErrorCode::kInvalidConfig,
           "no resource is named; specify --cluster, --database, --table, --group or --transactional-id");
     }
-    STROM_TRY(check_rule_can_match(filter));
     acls.push_back(
         {{*filter.resource_type, *filter.resource_name}, *filter.principal, host, *filter.operation});
+    STROM_TRY(admin::check_rule_can_match(acls.back()));
   }
   return session.ask(&Admin::create_acls, acls);
 }

@@ -1,8 +1,8 @@
 #include "cli/admin/group_reset.h"
 
+#include "admin/log_positions.h"
 #include "base/contains.h"
 #include "base/display_text.h"
-#include "cli/data/scan_arguments.h"
 #include "cli/output/report.h"
 #include "client/groups.h"
 
@@ -10,7 +10,6 @@ namespace strom::app {
 
 using async::Deadline;
 using client::Admin;
-using client::Position;
 
 namespace {
 
@@ -38,26 +37,16 @@ Result<std::vector<model::TablePath>> tables_to_reset(const GroupArguments& argu
 
 Status plan_partition_reset(const GroupArguments& arguments, model::TableId table,
                             const model::PhysicalTablePath& path, TableReset& reset, Session& session) {
-  const Position to = STROM_TRY(parse_position("--to", arguments.to));
-  const auto offsets_at = [&](Position position) { return session.ask(&Admin::offsets, path, position); };
-  const auto placement = STROM_TRY(session.ask(&Admin::placement, path, table));
-  const auto starts = STROM_TRY(offsets_at(Position::earliest()));
-  auto targets = offsets_at(to);
-  const auto ends = STROM_TRY(offsets_at(Position::latest()));
-  if (targets.code() == ErrorCode::kInvalidTimestamp) targets = ends;  // The time has not come yet.
-  if (!targets.ok()) return targets.error();
-  if (path.partition) reset.partition_names[placement->partition.value()] = *path.partition;
-  for (size_t i = 0; i < std::min({starts.size(), targets->size(), ends.size()}); ++i) {
-    const model::BucketId bucket(static_cast<int32_t>(i));
-    if (!arguments.buckets.empty() && !contains(arguments.buckets, bucket.value)) continue;
-    model::Offset target = (*targets)[i];
-    if (to.kind == Position::Kind::kOffset && to.value < 0) target = std::max(starts[i], ends[i] + to.value);
-    if (target < starts[i] || target > ends[i]) {
-      return make_error(ErrorCode::kLogOffsetOutOfRange,
-                        "bucket {} of {} has the offsets {} to {}, found {}; choose buckets with --bucket",
-                        bucket, path, starts[i], ends[i], target);
-    }
-    reset.commit.offsets[placement->bucket(bucket)] = target;
+  const admin::ResetTarget target{table, path, STROM_TRY(admin::parse_position("--to", arguments.to)),
+                                  arguments.buckets};
+  const auto offsets = session.ask(
+      [&](Admin& cluster, Deadline until) { return admin::reset_offsets(cluster, target, until); });
+  if (offsets.code() == ErrorCode::kLogOffsetOutOfRange)
+    return make_error(offsets.code(), "{}; choose buckets with --bucket", offsets.error().message);
+  if (!offsets.ok()) return offsets.error();
+  for (const auto& [bucket, offset] : *offsets) {
+    if (path.partition) reset.partition_names[bucket.partition.value()] = *path.partition;
+    reset.commit.offsets[bucket] = offset;
   }
   return {};
 }
@@ -111,7 +100,7 @@ Error group_not_found(const std::string& group) {
 }
 
 Status reset_group(const GroupArguments& arguments, Session& session) {
-  STROM_TRY(parse_position("--to", arguments.to));
+  STROM_TRY(admin::parse_position("--to", arguments.to));
   std::vector<TableReset> resets;
   for (const model::TablePath& path : STROM_TRY(tables_to_reset(arguments, session)))
     resets.push_back(STROM_TRY(plan_table_reset(arguments, path, session)));

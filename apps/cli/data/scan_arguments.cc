@@ -2,11 +2,9 @@
 
 #include <algorithm>
 
-#include "base/clock.h"
-#include "base/quantity.h"
+#include "admin/log_positions.h"
 #include "cli/commands.h"
 #include "text/condition.h"
-#include "text/time_text.h"
 
 namespace strom::app {
 
@@ -80,16 +78,6 @@ void add_warehouse_options(CLI::App& command, ScanArguments& arguments) {
 
 }  // namespace
 
-std::optional<int64_t> parse_point_in_time(std::string_view given, model::Timestamp now) {
-  if (const auto time = text::parse_timestamp(given, true); time.ok()) return time->millis;
-  if (!is_relative_time(given)) return std::nullopt;
-  const auto age = parse_duration(given.substr(1));
-  if (!age.ok()) return std::nullopt;
-  return std::max<int64_t>(0, now.value - age->count());
-}
-
-bool is_relative_time(std::string_view text) { return text.starts_with('-') && text.back() > '9'; }
-
 CLI::App* add_scan_options(CLI::App& app, ScanArguments& arguments) {
   CLI::App* command = app.add_subcommand("scan", "Print the rows or the changelog of a table.");
   add_table_argument(*command, arguments.table);
@@ -133,31 +121,13 @@ Status validate_scan(const ScanArguments& arguments, const model::TableInfo& tab
 
 Result<client::Position> scan_position(const ScanArguments& arguments) {
   if (!arguments.from || *arguments.from == kFromSnapshot) return client::Position::earliest();
-  return parse_position("--from", *arguments.from);
-}
-
-Result<client::Position> parse_position(std::string_view option, const std::string& text) {
-  if (text == "earliest") return client::Position::earliest();
-  if (text == "latest") return client::Position::latest();
-  const std::string_view digits = std::string_view(text).substr(text.starts_with('-') ? 1 : 0);
-  if (!digits.empty() && digits.size() < 19 &&
-      std::ranges::all_of(digits, [](char c) { return c >= '0' && c <= '9'; })) {
-    const model::Offset offset(std::stoll(text));
-    return text.starts_with('-') && offset.value == 0 ? client::Position::latest()
-                                                      : client::Position::offset(offset);
-  }
-  if (const auto time = parse_point_in_time(text, model::Timestamp(SystemClock().wall_ms())))
-    return client::Position::time(model::Timestamp(*time));
-  return make_error(
-      ErrorCode::kInvalidConfig,
-      "{}: expected earliest, latest, an offset, or a time such as 2024-02-29T13:45:07Z or -1h, found '{}'",
-      option, text);
+  return admin::parse_position("--from", *arguments.from);
 }
 
 Result<std::optional<int64_t>> scan_time(const ScanArguments& arguments, model::Timestamp now) {
   if (!arguments.as_of) return std::optional<int64_t>();
   const std::string_view given = *arguments.as_of;
-  if (const auto time = parse_point_in_time(given, now)) return time;
+  if (const auto time = admin::parse_point_in_time(given, now)) return time;
   return make_error(ErrorCode::kInvalidConfig,
                     "--as-of: expected a time such as 2024-02-29T13:45:07.123Z or -10min, found '{}'", given);
 }

@@ -39,18 +39,11 @@ CLI::App* add_scan_options(CLI::App& app, ScanArguments& arguments);
 
 // Rejects options that contradict each other or the table.
 Status validate_scan(const ScanArguments& arguments, const model::TableInfo& table);
-// A relative time such as -1h ends with a unit, which distinguishes it from a negative offset.
-bool is_relative_time(std::string_view text);
 // A negative offset counts back from the end of each bucket.
 Result<client::Position> scan_position(const ScanArguments& arguments);
-// The same for the value of any option, whose name an error mentions.
-Result<client::Position> parse_position(std::string_view option, const std::string& text);
 // Returns the value of --as-of in milliseconds since 1970. A relative time counts back from `now`.
 Result<std::optional<int64_t>> scan_time(const ScanArguments& arguments, model::Timestamp now);
 Result<std::optional<format::Predicate>> scan_filter(const ScanArguments& arguments,
                                                      const model::TableInfo& table);
-
-// Reads a timestamp, or a time before `now` such as -10min, as milliseconds since 1970.
-std::optional<int64_t> parse_point_in_time(std::string_view given, model::Timestamp now);
 
 }  // namespace strom::app

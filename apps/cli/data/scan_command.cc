@@ -2,6 +2,7 @@
 // primary key as they are, or the log of their changes.
 #include <algorithm>
 
+#include "admin/log_positions.h"
 #include "cli/commands.h"
 #include "cli/data/scan_arguments.h"
 #include "cli/data/scan_group.h"
@@ -87,8 +88,8 @@ bool needs_strom_lake(const ScanArguments& arguments, const model::TableInfo& ta
   const std::string from = arguments.from.value_or("");
   return reads_lake(arguments, table) || arguments.print.output == RowOutput::kParquet ||
          arguments.last > 0 || arguments.metadata || std::ranges::any_of(arguments.columns, is_metadata) ||
-         from == kFromSnapshot || (from.starts_with('-') && !is_relative_time(from)) || arguments.as_of ||
-         arguments.lake_only || arguments.lake_snapshot;
+         from == kFromSnapshot || (from.starts_with('-') && !admin::is_relative_time(from)) ||
+         arguments.as_of || arguments.lake_only || arguments.lake_snapshot;
 }
 
 Status check_group_scan(const ScanArguments& arguments, const model::TableInfo& table) {

@@ -1,8 +1,8 @@
 #include "strom/backup/copy_source.h"
 
+#include "admin/log_positions.h"
 #include "base/contains.h"
 #include "cli/commands.h"
-#include "cli/data/scan_arguments.h"
 #include "strom/backup/lake_rebase.h"
 #include "text/progress.h"
 
@@ -48,7 +48,7 @@ Result<CopySource> CopySource::open(async::Runtime& runtime, const CopyArguments
                                     const Options& options, std::optional<model::Timestamp> preferred) {
   std::optional<model::Timestamp> at;
   if (!arguments.at.empty()) {
-    const auto time = parse_point_in_time(arguments.at, model::Timestamp(runtime.clock().wall_ms()));
+    const auto time = admin::parse_point_in_time(arguments.at, model::Timestamp(runtime.clock().wall_ms()));
     if (!time) {
       return make_error(ErrorCode::kInvalidConfig,
                         "--at: expected a time such as 2026-03-01T12:00:00Z or -2h, found '{}'",

@@ -192,6 +192,7 @@ ApiTask get_session(ApiCall& call) {
   const auto cluster = auth::Resource::cluster();
   const Json can = {{"create_database", call.allows(auth::Operation::kCreate, cluster)},
                     {"rebalance", call.allows(auth::Operation::kWrite, cluster)},
+                    {"administer", call.allows(auth::Operation::kAll, cluster)},
                     {"list_users", call.describes_cluster()},
                     {"list_clients", call.describes_cluster()}};
   co_return Json{{"user", user != nullptr ? Json(user->principal_name) : Json()},

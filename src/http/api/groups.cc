@@ -96,6 +96,9 @@ ApiTask get_group(ApiCall& call) {
   }
   Json body = page.describe(offsets.size());
   body["group"] = found ? group_summary_json(group) : Json();
+  const auto resource = auth::Resource::group(id);
+  body["can"] = {{"reset", call.allows(auth::Operation::kRead, resource)},
+                 {"delete", call.allows(auth::Operation::kDrop, resource)}};
   body["protocol"] = group.protocol;
   body["generation"] = group.generation;
   body["members"] = group_members_json(group);

@@ -24,6 +24,7 @@ constexpr std::optional<Needs> kLogin;
 constexpr Needs kDescribeCluster{auth::Operation::kDescribe, auth::ResourceType::kCluster};
 constexpr Needs kCreateCluster{auth::Operation::kCreate, auth::ResourceType::kCluster};
 constexpr Needs kWriteCluster{auth::Operation::kWrite, auth::ResourceType::kCluster};
+constexpr Needs kAllCluster{auth::Operation::kAll, auth::ResourceType::kCluster};
 constexpr Needs kDescribeTable{auth::Operation::kDescribe, auth::ResourceType::kTable};
 constexpr Needs kReadTable{auth::Operation::kRead, auth::ResourceType::kTable};
 constexpr Needs kWriteTable{auth::Operation::kWrite, auth::ResourceType::kTable};
@@ -49,6 +50,8 @@ constexpr ApiRoute kApiRoutes[] = {
     {"GET", "/api/v1/pipelines", kDescribeCluster, list_pipelines},
     {"GET", "/api/v1/groups", kLogin, list_groups},
     {"GET", "/api/v1/group", kLogin, get_group},
+    {"GET", "/api/v1/subjects", kLogin, list_subjects},
+    {"GET", "/api/v1/subject", kLogin, get_subject},
     {"GET", "/api/v1/databases", kLogin, list_databases},
     {"GET", "/api/v1/tables", kLogin, list_tables},
     {"GET", "/api/v1/tables/{database}/{table}", kDescribeTable, get_table},
@@ -71,6 +74,16 @@ constexpr ApiRoute kSlowApiRoutes[] = {
     {"GET", "/api/v1/doctor", kDescribeCluster, list_findings},
     {"POST", "/api/v1/rebalance", kWriteCluster, start_rebalance},
     {"DELETE", "/api/v1/rebalance", kWriteCluster, cancel_rebalance, true},
+    {"POST", "/api/v1/pipelines", kAllCluster, create_pipeline},
+    {"PATCH", "/api/v1/pipelines/{pipeline}", kAllCluster, control_pipeline},
+    {"DELETE", "/api/v1/pipelines/{pipeline}", kAllCluster, drop_pipeline},
+    {"POST", "/api/v1/group/reset", kLogin, reset_group},
+    {"DELETE", "/api/v1/group", kLogin, delete_group, true},
+    {"POST", "/api/v1/users", kAllCluster, create_user},
+    {"PATCH", "/api/v1/users", kAllCluster, set_password, true},
+    {"DELETE", "/api/v1/users", kAllCluster, drop_user, true},
+    {"POST", "/api/v1/acls", kLogin, grant_acls},
+    {"POST", "/api/v1/acls/revoke", kLogin, revoke_acls},
     {"POST", "/api/v1/databases", kCreateCluster, create_database},
     {"POST", "/api/v1/tables", kLogin, create_table},
     {"PATCH", "/api/v1/tables/{database}/{table}", kAlterTable, alter_table},

@@ -20,6 +20,16 @@ ApiTask get_costs(ApiCall& call);
 ApiTask get_config(ApiCall& call);
 // pipelines.cc
 ApiTask list_pipelines(ApiCall& call);
+// pipeline_changes.cc
+ApiTask create_pipeline(ApiCall& call);
+ApiTask control_pipeline(ApiCall& call);
+ApiTask drop_pipeline(ApiCall& call);
+// subjects.cc
+ApiTask list_subjects(ApiCall& call);
+ApiTask get_subject(ApiCall& call);
+// group_changes.cc
+ApiTask reset_group(ApiCall& call);
+ApiTask delete_group(ApiCall& call);
 // groups.cc
 ApiTask list_groups(ApiCall& call);
 ApiTask get_group(ApiCall& call);
@@ -30,6 +40,12 @@ ApiTask cancel_rebalance(ApiCall& call);
 // access.cc
 ApiTask list_users(ApiCall& call);
 ApiTask list_acls(ApiCall& call);
+// access_changes.cc
+ApiTask create_user(ApiCall& call);
+ApiTask set_password(ApiCall& call);
+ApiTask drop_user(ApiCall& call);
+ApiTask grant_acls(ApiCall& call);
+ApiTask revoke_acls(ApiCall& call);
 // clients.cc
 ApiTask list_clients(ApiCall& call);
 // findings.cc

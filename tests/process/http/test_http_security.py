@@ -18,7 +18,7 @@ from stores import STORE_ADDRESS, Store
 
 ACT_AS, CHECK_READ, AUTHORIZATION = 20030, 20031, 48
 ROW = {"k": 7, "v": "confidential"}
-QUERIES = {"lookup": "?key=7", "group": "?id=readers"}
+QUERIES = {"lookup": "?key=7", "group": "?id=readers", "subject": "?name=orders-value"}
 FOREIGN_SECRETS = {
     "datalake.iceberg.header.Authorization": f"Bearer {CANARY}",
     "datalake.paimon.uri": f"jdbc:mysql://user:{CANARY}@localhost/catalog",
@@ -33,8 +33,8 @@ PERMISSIONS = {
     "peer": LOGGED_IN,
     "bob": LOGGED_IN | {"DESCRIBE table"},
     "alice": LOGGED_IN | {"DESCRIBE table", "READ table"},
-    "carol": LOGGED_IN | {"DESCRIBE table", "DESCRIBE cluster", "DESCRIBE group"},
-    "admin": LOGGED_IN | {"DESCRIBE table", "READ table", "DESCRIBE cluster", "DESCRIBE group"},
+    "carol": LOGGED_IN | {"DESCRIBE table", "DESCRIBE cluster", "DESCRIBE group", "DESCRIBE subject"},
+    "admin": LOGGED_IN | {"DESCRIBE table", "READ table", "DESCRIBE cluster", "DESCRIBE group", "DESCRIBE subject"},
 }
 
 
@@ -101,7 +101,7 @@ def test_every_change_needs_its_permission(secured, user):
     api = UserApi(secured, user)
     for pattern, item in SPEC["paths"].items():
         for method in set(item) - {"get"} if pattern != "/api/v1/sql" else []:
-            path = pattern.format(database="fluss", table="orders", partition="p")
+            path = pattern.format(database="fluss", table="orders", partition="p", pipeline="p")
             permitted = user == "admin" or item[method]["x-permission"] in PERMISSIONS[user]
             refusal = 403 if user else 401
             if item[method]["operationId"] == "createTable":
