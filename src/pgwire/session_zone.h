@@ -19,6 +19,10 @@ class SessionZone {
   // Greenwich ("-7", "5.5"), or a POSIX zone, which counts west ("GMT-05:30", "+03:00", "<+02>-02"). Fails
   // with kInvalidSetting for anything else, and for a POSIX zone with rules for daylight saving.
   static Result<SessionZone> find(std::string_view name);
+  // A zone within a value or after AT TIME ZONE. There, abbreviations such as CET and PDT are fixed offsets,
+  // and a plain number counts west.
+  static Result<SessionZone> find_in_value(std::string_view name);
+  static SessionZone fixed(int32_t offset_seconds);
 
   // What SHOW and ParameterStatus report. find() accepts it.
   const std::string& name() const { return name_; }
