@@ -25,7 +25,7 @@ ENV STROM_LAKE_CACHE_DIR=/tmp
 USER 9123:9123
 WORKDIR /var/lib/strom
 VOLUME /var/lib/strom
-EXPOSE 9092 9123 9249
+EXPOSE 5433 9092 9123 9249
 # The port has TLS on a secured server. The probe sends no credentials, so it need not verify the certificate.
 HEALTHCHECK --interval=10s --start-period=2m \
     CMD ["sh", "-c", "curl --fail --silent http://localhost:9249/ready || curl --fail --silent --insecure https://localhost:9249/ready"]

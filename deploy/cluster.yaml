@@ -11,6 +11,7 @@ bind.listeners: INTERNAL://0.0.0.0:9122,CLIENT://0.0.0.0:9123,KAFKA://0.0.0.0:90
 kafka.enabled: true
 internal.listener.name: INTERNAL
 strom.http.listen: 0.0.0.0:9249
+strom.postgres.listen: 0.0.0.0:5433
 
 datalake.format: paimon
 strom.lake.tiering: builtin

@@ -1,5 +1,5 @@
 # A cluster of three tablet servers on one machine, with Prometheus and Grafana: docker compose --file deploy/compose.yaml up
-# Fluss clients connect to localhost:9123, and Kafka clients to localhost:9092.
+# Fluss clients connect to localhost:9123, Kafka clients to localhost:9092, and PostgreSQL clients to localhost:5433.
 # The console is at http://localhost:9249, and Grafana at http://localhost:3000.
 name: strom
 
@@ -117,7 +117,7 @@ services:
       - --config=/etc/strom/cluster.yaml
       - -Dtablet-server.id=0
       - -Dadvertised.listeners=INTERNAL://tablet-0:9122,CLIENT://localhost:9124,KAFKA://localhost:9092
-    ports: ["127.0.0.1:9124:9123", "127.0.0.1:9092:9092"]
+    ports: ["127.0.0.1:9124:9123", "127.0.0.1:9092:9092", "127.0.0.1:5433:5433"]
     volumes: [tablet-0:/var/lib/strom, *remote, *store]
 
   tablet-1:

@@ -3,3 +3,4 @@
 bind.listeners: FLUSS://localhost:9122
 advertised.listeners: ""
 strom.http.listen: localhost:9250
+strom.postgres.listen: ""

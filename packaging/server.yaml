@@ -13,6 +13,9 @@ bind.listeners: FLUSS://localhost:9123
 # Also serve Kafka clients, on localhost:9092 unless bind.listeners has a listener named KAFKA. See docs/reference/kafka.md.
 # kafka.enabled: true
 
+# Also let PostgreSQL clients and BI tools read. See docs/reference/postgres.md.
+# strom.postgres.listen: localhost:5433
+
 # The web console, the JSON API, /metrics and /health.
 strom.http.listen: localhost:9249
 

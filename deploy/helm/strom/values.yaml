@@ -75,6 +75,12 @@ kafka:
   # With security.tlsSecret: whether this listener uses TLS.
   tls: true
 
+postgres:
+  # Lets PostgreSQL clients read on port 5433 of the service; see docs/reference/postgres.md. With security.secret, they must log in.
+  enabled: false
+  # With security.tlsSecret: whether this port requires TLS.
+  tls: true
+
 # Options of all servers; see docs/reference/config.md. Nested keys are joined with dots, and lists with commas.
 config:
   default.replication.factor: 3

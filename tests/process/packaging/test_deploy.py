@@ -180,6 +180,19 @@ def test_the_secured_helm_chart_renders():
 
 
 @pytest.mark.full
+def test_the_helm_chart_offers_the_postgres_port():
+    helm, chart = conda_program("helm", "kubernetes-helm"), DEPLOY / "helm/strom"
+    values = "zookeeper.address=zk:2181,remoteStorage.url=s3://a"
+    assert "postgres" not in run_tool(helm, "template", chart, "--set", values).lower()
+    certificate = ",security.secret=passwords,security.tlsSecret=certificate"
+    for more, tls in (("", "false"), (certificate, "true"), (certificate + ",postgres.tls=false", "false")):
+        rendered = run_tool(helm, "template", chart, "--set", f"{values},postgres.enabled=true{more}")
+        assert "strom.postgres.listen: 0.0.0.0:5433\n" in rendered
+        assert f"strom.postgres.tls: {tls}\n" in rendered
+        assert "{ name: postgres, port: 5433 }" in rendered
+
+
+@pytest.mark.full
 def test_the_helm_chart_secures_the_kafka_listener_that_it_adds():
     helm, chart = conda_program("helm", "kubernetes-helm"), DEPLOY / "helm/strom"
     values = "zookeeper.address=zk:2181,remoteStorage.url=s3://a,security.secret=passwords,security.tlsSecret=certificate"

@@ -180,7 +180,8 @@ def test_the_sample_configuration_is_private_and_points_to_the_security_guide(tr
     config = trees["deb"].parent / "etc/strom/server.yaml"
     assert stat.S_IMODE(config.stat().st_mode) == 0o640
     assert "no authentication" not in config.read_text()
-    assert re.findall(r"docs/\S+\.md", config.read_text()) == ["docs/operations/security.md", "docs/reference/kafka.md"]
+    pages = ["docs/operations/security.md", "docs/reference/kafka.md", "docs/reference/postgres.md"]
+    assert re.findall(r"docs/\S+\.md", config.read_text()) == pages
     assert (trees["deb"] / "share/doc/strom/docs/operations/security.md").exists()
 
 

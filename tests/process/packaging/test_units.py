@@ -55,7 +55,7 @@ class Machine(contextlib.ExitStack):
 @pytest.mark.full
 @pytest.mark.timeout(600)
 def test_the_roles_share_machines_through_a_rolling_restart_and_a_restore(tmp_path):
-    ports = {port: free_port() for port in ("2379", "2380", "9092", "9122", "9123", "9249", "9250")}
+    ports = {port: free_port() for port in ("2379", "2380", "5433", "9092", "9122", "9123", "9249", "9250")}
     cluster, rows = types.SimpleNamespace(port=ports["9123"]), []
 
     def on_all(action, *units):

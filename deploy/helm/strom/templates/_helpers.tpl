@@ -148,6 +148,11 @@ builtin
       "strom.http.allowed-hosts" (printf "%s,%s,%s.svc,%s.svc.%s" $service $qualified $qualified $qualified .Values.clusterDomain) -}}
 {{- $_ := merge $options (include "strom.storeOptions" . | fromJson) -}}
 {{- if $kafka.enabled }}{{ $_ := set $options "kafka.enabled" "true" }}{{ end -}}
+{{- if (.Values.postgres).enabled -}}
+{{- $_ := merge $options (dict
+      "strom.postgres.listen" "0.0.0.0:5433"
+      "strom.postgres.tls" (ternary "false" "true" (or (empty .Values.security.tlsSecret) (eq (toString .Values.postgres.tls) "false")))) -}}
+{{- end -}}
 {{- if .Values.security.secret -}}
 {{- $_ := merge $options (dict
       "security.protocol.map" (print "INTERNAL:SASL,CLIENT:SASL" (ternary "" ",KAFKA:SASL" (empty $kafka.enabled)))

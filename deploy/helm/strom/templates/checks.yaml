@@ -3,6 +3,7 @@
       "backup" "url, existingClaim"
       "kafka" "enabled, tls"
       "lake" "tiering"
+      "postgres" "enabled, tls"
       "remoteStorage" "url, existingClaim, credentialsSecret"
       "restore" "enabled, dryRun, args"
       "security" "secret, tlsSecret, tlsListeners"
@@ -16,7 +17,7 @@
 {{- end -}}
 
 {{- /* A template treats every nonempty string as true, including "false". */ -}}
-{{- range list "kafka.enabled" "metadata.confirmMove" "podMonitor.enabled" "zones.readNodes" "zones.required" -}}
+{{- range list "kafka.enabled" "metadata.confirmMove" "podMonitor.enabled" "postgres.enabled" "zones.readNodes" "zones.required" -}}
 {{- $path := splitList "." . -}}
 {{- $value := get (index $.Values (first $path) | default dict) (last $path) -}}
 {{- if and $value (ne (toString $value) "true") }}{{ fail (printf "invalid %s; expected true or false, without quotes" .) }}{{ end -}}

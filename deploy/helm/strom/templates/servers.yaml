@@ -120,6 +120,9 @@ spec:
             {{- if $kafka }}
             - { name: kafka, containerPort: 9092 }
             {{- end }}
+            {{- if ($.Values.postgres).enabled }}
+            - { name: postgres, containerPort: 5433 }
+            {{- end }}
             - { name: http, containerPort: 9249 }
           # Log recovery after a crash can take minutes.
           startupProbe:

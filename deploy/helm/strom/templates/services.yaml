@@ -13,6 +13,9 @@ spec:
     {{- if (.Values.kafka).enabled }}
     - { name: kafka, port: 9092 }
     {{- end }}
+    {{- if (.Values.postgres).enabled }}
+    - { name: postgres, port: 5433 }
+    {{- end }}
     - { name: http, port: 9249 }
 ---
 # Gives each pod its advertised name, which must resolve before the pod is ready.
