@@ -20,6 +20,7 @@ import { IngestPage } from "./pages/ingest";
 import { LoginRequiredPage } from "./pages/login_required";
 import { HEALTH, OverviewPage } from "./pages/overview";
 import { RebalancePage } from "./pages/rebalance";
+import { SchemasPage } from "./pages/schemas";
 import { SecurityPage } from "./pages/security";
 import { SqlPage } from "./pages/sql/sql";
 import { TablePage } from "./pages/table/table";
@@ -34,6 +35,7 @@ const SECTIONS: [path: string, title: string, icon: IconName][] = [
   ["sql", "SQL", "sql"],
   ["ingest", "Ingest", "ingest"],
   ["groups", "Groups", "groups"],
+  ["schemas", "Schemas", "schemas"],
   ["clients", "Clients", "clients"],
   ["security", "Security", "lock"],
   ["rebalance", "Rebalance", "rebalance"],
@@ -42,7 +44,7 @@ const SECTIONS: [path: string, title: string, icon: IconName][] = [
 ];
 
 /** Without DESCRIBE on the cluster. */
-const RESTRICTED_SECTIONS = SECTIONS.filter(([path]) => ["tables", "sql", "groups", "security"].includes(path));
+const RESTRICTED_SECTIONS = SECTIONS.filter(([path]) => ["tables", "sql", "groups", "schemas", "security"].includes(path));
 
 interface SidebarProps {
   section: string;
@@ -188,6 +190,7 @@ function Console() {
     if (section === "security") return <SecurityPage query={query} session={session.data} />;
     if (section === "ingest") return <IngestPage query={query} />;
     if (section === "groups") return <GroupsPage query={query} />;
+    if (section === "schemas") return <SchemasPage query={query} />;
     if (section === "rebalance") return <RebalancePage query={query} />;
     return section === "config" ? <ConfigPage query={query} cluster={cluster.data} /> : <NotFoundPage />;
   };

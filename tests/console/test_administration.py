@@ -6,12 +6,15 @@ import subprocess
 import pytest
 from playwright.sync_api import expect
 
-from locators import button, cell, link, region, rows, visit
-from office import OWNER, READER, expect_refusal, expect_unavailable, submit
+from locators import button, cell, dialog, link, region, rows, visit
+from office import OWNER, READER, expect_refusal, expect_unavailable, fill, submit
+from secured import User, password
 from server import BINARY
 
 PERMISSIONS = {
     "tables": {"Create database": "CREATE", "Create table": "CREATE", "Load file": "CREATE"},
+    "ingest": {"Create pipeline": "ALL"},
+    "security": {"Create user": "ALL", f"Drop {OWNER}": "ALL"},
     "rebalance": {"Start rebalance": "WRITE"},
     "tables/fluss/plain/storage": {"Enable lake": "ALTER", "Add row": "WRITE", "Load file": "WRITE", "Drop table": "DROP"},
     "tables/fluss/guarded/schema": {"Add column": "ALTER", "Edit column v": "ALTER", "Drop column v": "ALTER"},
@@ -97,3 +100,26 @@ def test_a_rebalance_is_stopped(page, office):
         office.cluster.resume("tablet-2")
         office.owner.strom("cluster", "tag", "--remove", 2, "permanent-offline")
     expect(region(page, "Progress")).to_contain_text("Cancelled")
+
+
+def test_a_new_user_is_granted_a_table_and_loses_it(page, office):
+    office.create("reports", "n INT", rows=[{"n": 1}])
+    carol = User(office.cluster, "carol", office.cluster.home / "security/ca.pem")
+    office.visit(page, "security")
+    button(page, "Create user").click()
+    fill(dialog(page), Name="carol", Password=password("carol"), Repeat_the_password="other")
+    expect(dialog(page).locator("[type=submit]")).to_be_disabled()
+    fill(dialog(page), Repeat_the_password=password("carol"))
+    submit(page, "Created the user carol")
+    button(page, "Grant access").click()
+    fill(dialog(page), Principal="carol", Resource="fluss.reports")
+    submit(page, "Granted READ to carol")
+    assert carol.rows("scan", "reports") == [{"n": 1}]
+    link(page, "ACLs").click()
+    button(page, "Revoke READ on fluss.reports from User:carol").click()
+    submit(page, "Revoked READ")
+    assert "carol" not in office.owner.strom("acl", "list")
+    link(page, "Users").click()
+    button(page, "Drop carol").click()
+    submit(page, "Dropped the user carol", confirm="carol")
+    assert "carol" not in office.owner.strom("user", "list")

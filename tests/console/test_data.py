@@ -44,7 +44,7 @@ def test_a_primary_key_table_shows_current_rows_and_changes(page, cluster):
     visit(page, cluster, "tables/shop/orders")
     expect(rows(page, "Rows")).to_have_count(3)
     link(page, "Changelog").click()
-    expect(column(page, "Records", 5)).to_have_text(["-D delete", "+U after", "-U before"] + ["+I insert"] * 4)
+    expect(column(page, "Records", 5)).to_have_text(["-D delete", "+U update"] + ["+I insert"] * 4)
     page.get_by_label("Partition").select_option("us")
     expect(rows(page, "Records")).to_have_count(2)
     assert [row[:2] for row in download_csv(page)] == [["_change_type", "region"], ["insert", "us"], ["delete", "us"]]

@@ -2,16 +2,17 @@
 
 from playwright.sync_api import expect
 
-from cli import write
+from cli import scan, strom, write
 from ingest_fixtures import Pipeline
-from locators import column, heading, link, visit
+from locators import button, column, dialog, heading, link, visit
+from office import fill, submit
 from postgres import Postgres
 
 MARKUP = "<b>bold</b>"
 
 
 def test_a_pipeline_shows_its_tables_and_errors(page, make_server):
-    server = make_server()
+    server = make_server({"strom.http.writes": "true"})
     visit(page, server, "ingest")
     expect(heading(page, "No pipelines")).to_be_visible()
     with Postgres() as postgres, Pipeline(server, "shop") as pipeline:
@@ -26,8 +27,34 @@ def test_a_pipeline_shows_its_tables_and_errors(page, make_server):
         pipeline.failure("verify", "--full-speed")
         expect(column(page, "Comparisons", 2)).to_have_text(["Differs"])
         expect(column(page, "Comparisons", 6)).to_have_text(["1"])
-        pipeline.run("resync")
+        button(page, "Resync").click()
+        submit(page, "Started to resync shop", confirm="shop")
         expect(column(page, "Comparisons", 2)).to_have_text(["Repaired"])
         source.execute(f"INSERT INTO orders VALUES ('{MARKUP}', 'infinity')")
         expect(page.get_by_role("alert").filter(has_text="shop.orders is stopped")).to_contain_text(MARKUP)
     expect(heading(page, "No pipeline has this name")).to_be_visible()
+
+
+def test_a_pipeline_is_created_paused_and_dropped(page, make_server):
+    server = make_server({"strom.http.writes": "true"})
+    with Postgres() as postgres:
+        source = postgres.start().database("shop")
+        source.execute("CREATE TABLE orders (id int PRIMARY KEY); CREATE TABLE secrets (id int PRIMARY KEY)")
+        source.execute("INSERT INTO orders VALUES (1)")
+        flags = dict(zip(source.arguments[::2], source.arguments[1::2], strict=True))
+        visit(page, server, "ingest")
+        button(page, "Create pipeline").click()
+        fill(dialog(page), Name="shop", Source=flags["--from"], Password_file=flags["--password-file"], Tables="public.orders")
+        submit(page, "Created the pipeline shop")
+        expect(column(page, "Ingested tables", 3)).to_have_text(["Streaming"])
+        button(page, "Pause").click()
+        submit(page, "Paused shop")
+        assert "paused" in strom(server, "ingest", "list")
+        source.execute("INSERT INTO orders VALUES (2)")
+        button(page, "Resume").click()
+        submit(page, "Resumed shop")
+        strom(server, "ingest", "sync", "shop")
+        button(page, "Drop pipeline").click()
+        submit(page, "Dropped the pipeline shop", confirm="shop")
+        expect(heading(page, "No pipelines")).to_be_visible()
+        assert sorted(row["id"] for row in scan(server, "shop.orders")) == [1, 2]

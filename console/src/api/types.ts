@@ -27,7 +27,8 @@ export interface Session {
   sql: Cluster["sql"];
   /** The option strom.http.writes. `can` reflects only the ACLs. */
   writes: boolean;
-  can: Record<"create_database" | "rebalance" | "list_users" | "list_clients", boolean>;
+  authorizer: boolean;
+  can: Record<"create_database" | "rebalance" | "administer" | "list_users" | "list_clients", boolean>;
 }
 
 export interface Placement {
@@ -362,6 +363,7 @@ export interface GroupOffset extends TablePath {
 
 export interface Group extends Page {
   group: GroupSummary | null;
+  can: Record<"reset" | "delete", boolean>;
   protocol: string;
   generation: number;
   members: GroupMember[];

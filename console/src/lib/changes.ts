@@ -32,3 +32,8 @@ export function findUpdates(records: LogRecord[], key: number[], filtered: boole
   }
   return updates;
 }
+
+/** Leaves out each before image whose update has its after image among `records`. */
+export function oneLinePerUpdate(records: LogRecord[], updates: Map<LogRecord, Update>): LogRecord[] {
+  return records.filter((record) => record.change !== "update_before" || !updates.has(record));
+}

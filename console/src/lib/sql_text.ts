@@ -31,3 +31,5 @@ export function identifier(name: string): string {
 
 export const sqlName = ({ database, table }: TablePath) => `${identifier(database)}.${identifier(table)}`;
 export const previewQuery = (table: TablePath, columns = "*") => `SELECT ${columns}\nFROM ${sqlName(table)}\nLIMIT 100`;
+export const pastQuery = (table: TablePath, ms: number, limit: number) =>
+  `SELECT *\nFROM ${sqlName(table)} AT (TIMESTAMP => TIMESTAMPTZ '${new Date(ms).toISOString()}')\nLIMIT ${limit}`;

@@ -1,4 +1,5 @@
 // The searchable list of consumer groups, and one group's offsets and members.
+import { GroupActions } from "../actions/groups";
 import { apiUrl } from "../api/client";
 import type { Group, GroupMember, GroupOffset, GroupState, GroupSummary, Groups, TablePath } from "../api/types";
 import { useApi } from "../api/use_api";
@@ -97,8 +98,8 @@ function GroupDetails({ details, group }: { details: Group; group: GroupSummary 
       {isOutOfRange(group) && (
         <Notice tone="warn" title="Some offsets are outside the log">
           <p class="text">
-            Records were deleted before the group read them, or the log was restored from a backup. Stop the consumers, and choose
-            a position with <code>strom group reset</code>.
+            Records were deleted before the group read them, or the log was restored from a backup. Stop the consumers, and reset
+            the offsets.
           </p>
         </Notice>
       )}
@@ -131,6 +132,7 @@ function GroupPage({ id, query }: { id: string; query: URLSearchParams }) {
     <>
       <PageHeader title={id} subtitle="Consumer group">
         {details.data?.group && <StateBadges group={details.data.group} />}
+        {details.data?.group && <GroupActions group={details.data.group} can={details.data.can} />}
       </PageHeader>
       <Loaded resource={details}>
         {(data) =>

@@ -1,4 +1,5 @@
 // The list of ingest pipelines, and one pipeline's tables, progress and errors.
+import { CreatePipelineAction, PipelineActions } from "../actions/pipelines";
 import { apiUrl } from "../api/client";
 import type { Pipeline, Pipelines, PipelineTable } from "../api/ingest_types";
 import { useApi } from "../api/use_api";
@@ -126,6 +127,7 @@ function PipelinePage({ name }: { name: string }) {
     <>
       <PageHeader title={name} subtitle={pipeline && sourceName(pipeline)}>
         {pipeline && stateBadge(pipeline)}
+        {pipeline && <PipelineActions pipeline={pipeline} />}
       </PageHeader>
       <Loaded resource={found}>
         {() =>
@@ -146,7 +148,9 @@ function PipelineList() {
   const all = useApi<Pipelines>(apiUrl(["pipelines"]), 2000);
   return (
     <>
-      <PageHeader title="Ingest" />
+      <PageHeader title="Ingest">
+        <CreatePipelineAction />
+      </PageHeader>
       <Loaded resource={all}>
         {({ pipelines }) => (
           <Card>

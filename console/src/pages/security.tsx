@@ -1,4 +1,5 @@
 // Users and ACLs.
+import { AccessActions, RevokeAction, UserActions } from "../actions/access";
 import { apiUrl } from "../api/client";
 import type { Acls, Session, Users } from "../api/types";
 import { useApi } from "../api/use_api";
@@ -25,6 +26,7 @@ function UserList({ query }: { query: URLSearchParams }) {
               stacks
               label="Users"
               rows={data.users}
+              rowKey={({ name }) => name}
               columns={[
                 {
                   title: "User",
@@ -39,6 +41,7 @@ function UserList({ query }: { query: URLSearchParams }) {
                 { title: "Source", cell: ({ source }) => <Badge>{sentenceCase(source)}</Badge> },
                 { title: "Created", cell: ({ created }) => timestamp(created) },
                 { title: "Modified", cell: ({ modified }) => timestamp(modified) },
+                { title: "", class: "controls", cell: (user) => <UserActions user={user} /> },
               ]}
             />
           )}
@@ -71,12 +74,14 @@ function AclList({ query }: { query: URLSearchParams }) {
               stacks
               label="ACLs"
               rows={data.acls}
+              rowKey={(acl) => JSON.stringify(acl)}
               columns={[
                 { title: "Principal", class: "name", cell: ({ principal }) => principal },
                 { title: "Operation", cell: ({ operation }) => <Badge tone="info">{operation.toUpperCase()}</Badge> },
                 { title: "Resource type", cell: (acl) => sentenceCase(acl.resource_type) },
                 { title: "Resource", class: "mono", cell: (acl) => acl.resource_name },
                 { title: "Host", cell: ({ host }) => (host === "*" ? "Any" : host) },
+                { title: "", class: "controls", cell: (acl) => <RevokeAction acl={acl} /> },
               ]}
             />
           )}
@@ -99,14 +104,7 @@ export function SecurityPage({ query, session }: { query: URLSearchParams; sessi
   );
   return (
     <>
-      <PageHeader
-        title="Security"
-        subtitle={
-          <>
-            Change users with <code>strom user</code>, and ACLs with <code>strom acl</code>.
-          </>
-        }
-      />
+      <PageHeader title="Security">{session && <AccessActions authorizes={session.authorizer} />}</PageHeader>
       <nav class="tabs" aria-label="Security">
         {["Users", "ACLs"].map((title) => (
           <a

@@ -43,7 +43,7 @@ function TableState({ table }: { table: TableSummary }) {
 const COLUMNS: GridColumn<TableSummary>[] = [
   {
     title: "Table",
-    class: "wide",
+    class: "wide fluid",
     cell: (table) => (
       <>
         <a class="name" href={tableHref(table)}>{`${table.database}.${table.table}`}</a>
@@ -51,8 +51,13 @@ const COLUMNS: GridColumn<TableSummary>[] = [
       </>
     ),
   },
-  { title: "Type", cell: (table) => <TableBadges table={table} /> },
-  { title: "State", hint: "Of its worst bucket, and of lake tiering", cell: (table) => <TableState table={table} /> },
+  { title: "Type", class: "fluid", cell: (table) => <TableBadges table={table} /> },
+  {
+    title: "State",
+    hint: "Of its worst bucket, and of lake tiering",
+    class: "fluid",
+    cell: (table) => <TableState table={table} />,
+  },
   { title: "Rows", class: "number", cell: ({ rows }) => count(rows) },
   { title: "Size", hint: "The leaders' local logs and KV stores", class: "number", cell: (table) => bytes(table.size_bytes) },
   {

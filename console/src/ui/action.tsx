@@ -32,6 +32,9 @@ export function denial(table: Table, action: keyof Table["can"]): string | undef
   return table.can[action] ? undefined : lacks(OPERATIONS[action], `the table ${tableName(table)}`);
 }
 
+/** The obstacle to changing users and pipelines. */
+export const useAdministration = () => !useContext(SessionContext)?.can.administer && lacks("ALL", "the cluster");
+
 interface ActionProps {
   label: string;
   icon: IconName;

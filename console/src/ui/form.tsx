@@ -26,6 +26,7 @@ function Field({ id, label, hint, inline, children }: Labelled & { id: string; c
 interface TextProps extends Labelled {
   value: string;
   onChange: (value: string) => void;
+  type?: "password";
   placeholder?: string;
   required?: boolean;
   pattern?: string;

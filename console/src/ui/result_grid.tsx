@@ -10,6 +10,8 @@ import { Icon } from "./icon";
 import { RowDialog } from "./row_dialog";
 import { ShortValue } from "./value";
 
+const OLD_VALUE_LENGTH = 20;
+
 interface Props<T> {
   label: string;
   columns: ResultColumn[];
@@ -18,7 +20,7 @@ interface Props<T> {
   rowKey?: (row: T) => string;
   /** Columns in front of the values. */
   leading?: (GridColumn<T> | false)[];
-  /** The update that a row is one side of. Its changed cells are marked. */
+  /** The update that has led to a row. Its changed cells show both values. */
   update?: (row: T) => Update | undefined;
   /** For the row's dialog. */
   facts?: (row: T) => ComponentChildren;
@@ -33,7 +35,15 @@ export function ResultGrid<T>({ label, columns, rows, values, rowKey, leading = 
     const value = <ShortValue cell={values(row)[index]} />;
     const change = update?.(row);
     if (!change?.changed.includes(index)) return value;
-    return change.after === values(row) ? <ins>{value}</ins> : <del>{value}</del>;
+    return (
+      <>
+        <del>
+          <ShortValue cell={change.before[index]} length={OLD_VALUE_LENGTH} />
+        </del>
+        {" → "}
+        <ins>{value}</ins>
+      </>
+    );
   };
   const opener = (row: T) => (
     <button

@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import type { LogRecord, Rows, Table } from "../../api/types";
 import { type Log, useLog } from "../../api/use_log";
 import { isCut } from "../../lib/cells";
-import { findUpdates, type Update } from "../../lib/changes";
+import { findUpdates, oneLinePerUpdate, type Update } from "../../lib/changes";
 import { plural, tableName, timestamp } from "../../lib/format";
 import { setQuery } from "../../lib/router";
 import { toRow } from "../../lib/row_edit";
@@ -13,19 +13,17 @@ import { Check } from "../../ui/form";
 import { Icon } from "../../ui/icon";
 import { Loaded } from "../../ui/loaded";
 import { CsvButton, ResultGrid } from "../../ui/result_grid";
-import { ShortValue } from "../../ui/value";
 import { KeyFilter, LimitFilter, PartitionFilter, WhereFilter } from "./filters";
 import { LogPager, logView, StartControl } from "./log_controls";
 import { HistoryLink } from "./row_actions";
 import type { TabProps } from "./tab";
 
-const LISTED_CHANGES = 3;
-const CHANGE_CHARACTERS = 24;
+const DAY_LENGTH = 10;
 const CHANGES: Record<LogRecord["change"], [Tone, string]> = {
   append: ["good", "+A append"],
   insert: ["good", "+I insert"],
   update_before: ["neutral", "-U before"],
-  update_after: ["info", "+U after"],
+  update_after: ["info", "+U update"],
   delete: ["bad", "-D delete"],
 };
 
@@ -40,26 +38,11 @@ function exported(table: Table, { columns, rows }: Rows) {
 
 const ChangeBadge = ({ change }: Pick<LogRecord, "change">) => <Badge tone={CHANGES[change][0]}>{CHANGES[change][1]}</Badge>;
 
-/** Repeats the changed cells in front of the row, since those of a wide table are off the screen. */
-function ChangedCells({ columns, update: { before, after, changed } }: Pick<Rows, "columns"> & { update: Update }) {
+/** Names the changed columns in front of the row, since those of a wide table are off the screen. */
+function ChangedColumns({ columns, update: { after, changed } }: Pick<Rows, "columns"> & { update: Update }) {
   if (changed.length === 0) return <i>{after.some(isCut) ? "None in the part shown" : "None"}</i>;
-  return (
-    <>
-      {changed.slice(0, LISTED_CHANGES).map((index) => (
-        <p key={index}>
-          {`${columns[index]?.name}: `}
-          <del>
-            <ShortValue cell={before[index]} length={CHANGE_CHARACTERS} />
-          </del>
-          {" → "}
-          <ins>
-            <ShortValue cell={after[index]} length={CHANGE_CHARACTERS} />
-          </ins>
-        </p>
-      ))}
-      {changed.length > LISTED_CHANGES && <p>{`and ${changed.length - LISTED_CHANGES} more`}</p>}
-    </>
-  );
+  const names = changed.map((index) => columns[index]?.name);
+  return <span title={names.join(", ")}>{names.length > 1 ? `${names[0]} +${names.length - 1}` : names[0]}</span>;
 }
 
 function Position({ record: { partition, bucket, offset, time, change } }: { record: LogRecord }) {
@@ -82,26 +65,34 @@ function RecordGrid({ table, query, page: { columns, rows }, newestFirst }: TabP
   const keyed = table.kind !== "log";
   const key = table.primary_key.map((name) => columns.findIndex((column) => column.name === name));
   const updates = findUpdates(keyed ? rows : [], key, !!query.get("where"));
-  const changedCells = (record: LogRecord) => {
-    const update = record.change === "update_after" && updates.get(record);
-    return update && <ChangedCells columns={columns} update={update} />;
+  const changedColumns = (record: LogRecord) => {
+    const update = updates.get(record);
+    return update && <ChangedColumns columns={columns} update={update} />;
+  };
+  const lines = oneLinePerUpdate(rows, updates);
+  // If all records are from one day, it stands in the heading.
+  const days = new Set(rows.map(({ time }) => timestamp(time).slice(0, DAY_LENGTH)));
+  const [day] = days.size === 1 ? days : [];
+  const commitTime = ({ time }: LogRecord) => {
+    const text = timestamp(time, true);
+    return <span title={text}>{day ? text.slice(DAY_LENGTH + 1) : text}</span>;
   };
   return (
     <ResultGrid
       label="Records"
       columns={columns}
-      rows={newestFirst ? rows.toReversed() : rows}
+      rows={newestFirst ? lines.toReversed() : lines}
       rowKey={({ partition, bucket, offset }) => `${partition}/${bucket}/${offset}`}
       values={({ values }) => values}
       update={(record) => updates.get(record)}
       facts={(record) => <Position record={record} />}
       actions={({ values }, shown, close) => keyed && <HistoryLink table={table} row={toRow(shown, values)} onDone={close} />}
       leading={[
-        { title: "Commit time", class: "meta roomy", cell: ({ time }) => timestamp(time, true) },
+        { title: "Commit time", detail: day, class: "meta roomy", cell: commitTime },
         { title: "Bucket", class: "meta number roomy", cell: ({ bucket }) => bucket },
         { title: "Offset", class: "meta number", cell: ({ offset }) => offset },
         keyed && { title: "Change", class: "meta", cell: ({ change }) => <ChangeBadge change={change} /> },
-        updates.size > 0 && { title: "Changed cells", class: "meta changes", cell: changedCells },
+        updates.size > 0 && { title: "Changed", class: "meta changes", cell: changedColumns },
       ]}
     />
   );

@@ -22,11 +22,13 @@ import { LookupTab, RowsTab } from "./rows";
 import { SchemaTab } from "./schema";
 import { StorageTab } from "./storage";
 import type { TabProps } from "./tab";
+import { TimeTravelTab } from "./time_travel";
 
-/** By title; the URL has the title in lower case. */
-function tabsOf(table: Table): Record<string, FunctionComponent<TabProps>> {
+/** By title; the URL has the title in lower case, with hyphens. */
+function tabsOf(table: Table, sqlEnabled?: boolean): Record<string, FunctionComponent<TabProps>> {
   return {
     ...(table.kind === "log" ? { Data: LogTab } : { Data: RowsTab, Lookup: LookupTab, Changelog: LogTab }),
+    ...(sqlEnabled && { "Time travel": TimeTravelTab }),
     Schema: SchemaTab,
     ...(table.partition_keys.length > 0 && { Partitions: PartitionsTab }),
     Buckets: BucketsTab,
@@ -35,8 +37,12 @@ function tabsOf(table: Table): Record<string, FunctionComponent<TabProps>> {
   };
 }
 
-function Tabs({ tab, ...props }: TabProps & { tab: string }) {
-  const tabs = Object.entries(tabsOf(props.table)).map(([title, View]) => ({ title, name: title.toLowerCase(), View }));
+function Tabs({ tab, sqlEnabled, ...props }: TabProps & { tab: string; sqlEnabled?: boolean }) {
+  const tabs = Object.entries(tabsOf(props.table, sqlEnabled)).map(([title, View]) => ({
+    title,
+    name: title.toLowerCase().replace(" ", "-"),
+    View,
+  }));
   const View = tabs.find(({ name }) => name === tab)?.View;
   return (
     <>
@@ -100,7 +106,9 @@ export function TablePage({ path, tab = "data", query, cluster, sqlEnabled }: Pr
         {table && <TableBadges table={{ ...table, partitioned: table.partition_keys.length > 0 }} />}
         {table && <Controls key={table.id} table={table} sqlEnabled={sqlEnabled} />}
       </PageHeader>
-      <Loaded resource={resource}>{(data) => <Tabs tab={tab} table={data} query={query} cluster={cluster} />}</Loaded>
+      <Loaded resource={resource}>
+        {(data) => <Tabs tab={tab} sqlEnabled={sqlEnabled} table={data} query={query} cluster={cluster} />}
+      </Loaded>
     </>
   );
 }

@@ -1,0 +1,136 @@
+// Creates, controls and drops an ingest pipeline.
+import { useState } from "preact/hooks";
+import type { Warned } from "../api/change_types";
+import { apiUrl, send } from "../api/client";
+import type { Pipeline } from "../api/ingest_types";
+import { href } from "../lib/router";
+import { Action, ActionForm, useAdministration } from "../ui/action";
+import { Select, TextField } from "../ui/form";
+
+interface Props {
+  pipeline: Pipeline;
+  onClose: () => void;
+}
+
+const FORMATS: [string, string][] = [
+  ["json", "JSON"],
+  ["connect-json", "Kafka Connect's JSON"],
+  ["registry", "Avro, Protobuf or JSON Schema, from the registry"],
+];
+const MODES: [string, string][] = [
+  ["append", "Append each record"],
+  ["upsert", "Upsert by the record's key"],
+  ["debezium", "Apply Debezium's changes"],
+];
+const CONTROLS = {
+  pause: ["Pause", "Paused", "The source must keep its log until you resume the pipeline."],
+  resume: ["Resume", "Resumed", "This continues the pipeline, and retries its stopped tables."],
+  verify: ["Verify", "Started to verify", "This compares the tables with their source, and changes nothing."],
+  resync: [
+    "Resync",
+    "Started to resync",
+    "This makes the tables equal to their source, and deletes rows and columns that it lacks.",
+  ],
+} as const;
+
+const readsTopics = (from: string | null) => !from || from.startsWith("kafka:");
+
+function CreateForm({ onClose }: { onClose: () => void }) {
+  const [draft, setDraft] = useState({ name: "", from: "", include: "", database: "", file: "", format: "json", mode: "append" });
+  const field = (key: keyof typeof draft) => ({
+    value: draft[key],
+    onChange: (value: string) => setDraft({ ...draft, [key]: value }),
+  });
+  const { name, database, include, file, format, mode } = draft;
+  const from = draft.from.trim();
+  const topics = readsTopics(from);
+  const run = async () => {
+    const patterns = (topics ? [include] : include.split(",")).map((pattern) => pattern.trim()).filter(Boolean);
+    const settings = { ...(topics && { format, mode }), ...(from && file && { "password-file": file }) };
+    const body = { name, from, database: database || undefined, include: patterns, settings };
+    const { warnings } = await send<Warned>("POST", apiUrl(["pipelines"]), body);
+    location.hash = href(["ingest"], { name });
+    return { title: `Created the pipeline ${name}`, warnings };
+  };
+  return (
+    <ActionForm title="Create pipeline" verb="Create" ready={name !== ""} run={run} onClose={onClose}>
+      <TextField label="Name" {...field("name")} />
+      <TextField
+        label="Source"
+        placeholder="postgres://strom@db/shop"
+        hint="A postgres://, mysql:// or kafka:// URL without a password. Leave it empty for this cluster's topics."
+        {...field("from")}
+      />
+      {from && <TextField label="Password file" hint="The absolute path of a file on the server." {...field("file")} />}
+      <TextField
+        label={topics ? "Topics" : "Tables"}
+        hint={topics ? "A regular expression." : "Comma-separated, such as public.*. Leave it empty for all."}
+        {...field("include")}
+      />
+      {topics && <Select label="Format" choices={FORMATS} {...field("format")} />}
+      {topics && <Select label="Mode" choices={MODES} {...field("mode")} />}
+      <TextField label="Target database" placeholder={name} {...field("database")} />
+    </ActionForm>
+  );
+}
+
+function ControlForm({ pipeline: { name, tables }, action, onClose }: Props & { action: keyof typeof CONTROLS }) {
+  const [table, setTable] = useState("");
+  const [verb, done, effect] = CONTROLS[action];
+  const run = async () => {
+    const { warnings } = await send<Warned>("PATCH", apiUrl(["pipelines", name]), { action, tables: table ? [table] : [] });
+    return { title: `${done} ${name}`, warnings };
+  };
+  const choices = tables.map((one): [string, string] => [one.table, one.table]);
+  return (
+    <ActionForm title={`${verb} ${name}`} verb={verb} confirm={action === "resync" && name} run={run} onClose={onClose}>
+      <p>{effect}</p>
+      {(action === "resync" || action === "verify") && (
+        <Select label="Table" value={table} choices={[["", "All"], ...choices]} onChange={setTable} />
+      )}
+    </ActionForm>
+  );
+}
+
+function DropForm({ pipeline: { name }, onClose }: Props) {
+  const run = async () => {
+    const { warnings } = await send<Warned>("DELETE", apiUrl(["pipelines", name]));
+    location.hash = href(["ingest"]);
+    return { title: `Dropped the pipeline ${name}`, warnings };
+  };
+  return (
+    <ActionForm title="Drop pipeline" verb="Drop" confirm={name} run={run} onClose={onClose}>
+      <p>This removes the pipeline and its replication slot. Its tables remain, and get no further changes.</p>
+    </ActionForm>
+  );
+}
+
+export function CreatePipelineAction() {
+  return (
+    <div class="row actions">
+      <Action label="Create pipeline" icon="add" look="primary" obstacle={useAdministration()}>
+        {(close) => <CreateForm onClose={close} />}
+      </Action>
+    </div>
+  );
+}
+
+export function PipelineActions({ pipeline }: { pipeline: Pipeline }) {
+  const obstacle = useAdministration();
+  const control = (action: keyof typeof CONTROLS, icon: "pause" | "play" | "good" | "refresh", reason?: string | false) => (
+    <Action label={CONTROLS[action][0]} icon={icon} obstacle={obstacle || reason}>
+      {(close) => <ControlForm pipeline={pipeline} action={action} onClose={close} />}
+    </Action>
+  );
+  return (
+    <div class="row actions">
+      {control("pause", "pause", pipeline.state === "paused" && "The pipeline is paused already.")}
+      {control("resume", "play")}
+      {!readsTopics(pipeline.from) && control("verify", "good")}
+      {control("resync", "refresh")}
+      <Action label="Drop pipeline" icon="remove" look="danger" obstacle={obstacle}>
+        {(close) => <DropForm pipeline={pipeline} onClose={close} />}
+      </Action>
+    </div>
+  );
+}
