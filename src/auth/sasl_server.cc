@@ -22,6 +22,11 @@ Result<SaslServer::Step> SaslServer::step(std::string_view mechanism, std::strin
   return step;
 }
 
+Result<SaslServer::Step> SaslServer::step_as(std::string_view user, std::string_view token) {
+  if (!scram_) return scram_first(Mechanism::kScramSha256, token, std::string(user));
+  return scram_final(*std::exchange(scram_, std::nullopt), token);
+}
+
 Result<SaslServer::Step> SaslServer::advance(std::string_view mechanism, std::string_view token) {
   const auto& enabled = access_.config().mechanisms;
   const auto found = find_mechanism(mechanism);
@@ -61,7 +66,8 @@ Result<SaslServer::Step> SaslServer::plain(std::string_view token) {
 }
 
 // n,[a=identity],n=user,r=nonce[,extensions]
-Result<SaslServer::Step> SaslServer::scram_first(Mechanism mechanism, std::string_view token) {
+Result<SaslServer::Step> SaslServer::scram_first(Mechanism mechanism, std::string_view token,
+                                                 std::optional<std::string> user) {
   if (token.starts_with("p=")) return reject("", "SCRAM channel binding is not supported");
   const size_t header_end = token.find(',', 2);
   const bool has_header =
@@ -69,7 +75,7 @@ Result<SaslServer::Step> SaslServer::scram_first(Mechanism mechanism, std::strin
   const std::string_view bare = has_header ? token.substr(header_end + 1) : "";
   std::string_view rest = bare;
   const std::string_view escaped_user = take_attribute(rest, 'n').value_or("");
-  const auto user = unescape_sasl_name(escaped_user);
+  if (!user) user = unescape_sasl_name(escaped_user);
   const std::string_view client_nonce = take_attribute(rest, 'r').value_or("");
   if (!user || user->empty() || client_nonce.empty()) return reject("", "malformed first SCRAM message");
   const std::string_view identity = token.substr(2, header_end - 2);
@@ -106,12 +112,14 @@ Result<SaslServer::Step> SaslServer::scram_final(const Scram& scram, std::string
   }
   const std::string transcript = scram.transcript + std::string(token.substr(0, proof_at));
   // Checked against the current verifier: the password may have changed since the first step.
+  std::string server_key;
   const auto proves = [&](const Verifier& verifier) {
+    server_key = verifier.server_key;
     const std::string client_key = exclusive_or(*proof, hmac(hash, verifier.stored_key, transcript));
     return equal_in_constant_time(digest(hash, client_key), verifier.stored_key);
   };
   Session session = STROM_TRY(access_.log_in_with({listener_, peer_, scram.user}, hash, proves));
-  return Step{.challenge = "v=" + to_base64(hmac(hash, scram.verifier.server_key, transcript)),
+  return Step{.challenge = "v=" + to_base64(hmac(hash, server_key, transcript)),
               .session = std::move(session)};
 }
 

@@ -24,6 +24,10 @@ class SaslServer {
   // Takes the fields of an AUTHENTICATE request. Blocks for a few milliseconds. After an error
   // (kAuthenticate), which has been audited, the object must not be used again.
   Result<Step> step(std::string_view mechanism, std::string_view token);
+  // A step of SCRAM-SHA-256 for a protocol that names the user outside SASL, and has no other mechanism. The
+  // name in the token is ignored, and the session is never internal. It does not block. A lockout is
+  // kRetriableAuthenticate.
+  Result<Step> step_as(std::string_view user, std::string_view token);
 
  private:
   // Between the two steps of SCRAM.
@@ -39,7 +43,8 @@ class SaslServer {
 
   Result<Step> advance(std::string_view mechanism, std::string_view token);
   Result<Step> plain(std::string_view token);
-  Result<Step> scram_first(Mechanism mechanism, std::string_view token);
+  Result<Step> scram_first(Mechanism mechanism, std::string_view token,
+                           std::optional<std::string> user = std::nullopt);
   Result<Step> scram_final(const Scram& scram, std::string_view token);
   Error reject(std::string_view user, std::string reason);
 

@@ -429,14 +429,17 @@ STROM_OPTION(kPostgresMaxConnections, "strom.postgres.max-connections", int32_t,
 STROM_OPTION(kPostgresLoginTimeout, "strom.postgres.login-timeout", Duration, "10 s", kServer, at_least(1),
              "Time that a client of the PostgreSQL port has for its TLS handshake and login.")
 STROM_OPTION(kPostgresIoTimeout, "strom.postgres.io-timeout", Duration, "30 s", kServer, at_least(1),
-             "Time that a client of the PostgreSQL port has to finish a message that it has begun, to read "
-             "each part of a result, and to fetch more rows of a suspended query that holds a worker.")
+             "Time that a client of the PostgreSQL port has to finish a message that it has begun, and to "
+             "read each part of a result.")
 STROM_OPTION(kPostgresIdleTimeout, "strom.postgres.idle-timeout", Duration, "8 h", kServer, at_least(1),
              "Time after which the PostgreSQL port closes a session that has sent nothing.")
 STROM_OPTION(kPostgresStatementTimeout, "strom.postgres.statement-timeout", Duration, "5 min", kServer,
              at_least(1),
-             "Time after which a statement on the PostgreSQL port is cancelled. A session may set a shorter "
-             "statement_timeout.")
+             "Time after which a statement on the PostgreSQL port is cancelled, including the pauses between "
+             "its fetches. A session may set a shorter statement_timeout.")
+STROM_OPTION(kPostgresSqlEnabled, "strom.postgres.sql.enabled", bool, "true", kServer, {},
+             "Whether the PostgreSQL port runs general queries in query workers. If false, it answers only "
+             "queries by key.")
 STROM_OPTION(kPostgresMaxMessageSize, "strom.postgres.max-message-size", MemorySize, "4mb", kServer,
              between(1024, 1 << 30),
              "Maximum size of a message to the PostgreSQL port, such as a query or its parameters.")
