@@ -14,6 +14,7 @@
 #include "model/schema_mapping.h"
 #include "model/sequence_groups.h"
 #include "model/store_settings.h"
+#include "model/table_index.h"
 
 namespace strom::coordinator {
 
@@ -118,6 +119,7 @@ Status validate_table(const TableDescriptor& table, const TableLimits& limits) {
   STROM_TRY(check_partitioning(options, table));
   STROM_TRY(check_column_names(table.schema));
   STROM_TRY(check_statistics(options, table.schema));
+  STROM_TRY(model::check_indexes(table.properties, table.schema));
   STROM_TRY(check_lake_table(options, table));
   STROM_TRY(model::check_lake_layout(table));
   STROM_TRY(check_historical_table(options, table));

@@ -14,6 +14,7 @@
 #include "model/lake_path.h"
 #include "model/names.h"
 #include "model/sequence_groups.h"
+#include "model/table_index.h"
 
 namespace strom::model {
 namespace {
@@ -213,13 +214,13 @@ Result<TableOptions> TableOptions::parse(const Properties& properties) {
 }
 
 bool is_known_table_option(std::string_view key) {
-  return find_option(key) != nullptr || find_topic_option(key) != nullptr;
+  return find_option(key) != nullptr || find_topic_option(key) != nullptr || is_index_key(key);
 }
 
 bool is_alterable_table_option(std::string_view key) {
   if (find_topic_option(key) != nullptr) return key != kStartOffsetsKey && key != kKafkaTopicKey;
   const Option* option = find_option(key);
-  return option != nullptr && option->alterable;
+  return option != nullptr ? option->alterable : is_index_key(key);
 }
 
 std::vector<std::string_view> known_table_options() {

@@ -14,6 +14,7 @@
 #include "model/lake_layout.h"
 #include "model/node_paths.h"
 #include "model/sequence_groups.h"
+#include "model/table_index.h"
 
 namespace strom::coordinator {
 
@@ -97,6 +98,7 @@ Result<Plan> alter_columns(const State& state, const Settings& settings, const T
   descriptor.schema = altered.schema;
   descriptor.custom_properties = custom;
   STROM_TRY(model::adapt_sequence_groups(descriptor, table.schema));
+  STROM_TRY(model::adapt_indexes(descriptor.properties, table.schema, descriptor.schema));
   custom = descriptor.custom_properties;
   altered.registration.properties = descriptor.properties;
   STROM_TRY(check_table_limits(table.path, descriptor, &previous, settings.max_partition_num));

@@ -1,0 +1,55 @@
+// TableIndex: a secondary index of a primary-key table, as its property `table.index.NAME` defines it. Pure;
+// any thread. Format: docs/formats/secondary-index.md. Fluss has no counterpart.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "model/table_info.h"
+
+namespace strom::model {
+
+inline constexpr std::string_view kIndexKeyPrefix = "table.index.";
+inline constexpr size_t kMaxIndexes = 16;  // of one table
+inline constexpr size_t kMaxIndexColumns = 8;
+inline constexpr size_t kMaxIndexNameBytes = 63;
+
+namespace feature {
+// A table may have secondary indexes, whose properties an older coordinator would refuse in every ALTER.
+inline constexpr std::string_view kSecondaryIndexes = "secondary-indexes";
+}  // namespace feature
+
+struct TableIndex {
+  std::string name;             // It is unique within the table.
+  std::vector<Column> columns;  // An index serves equality on any number of its leading columns.
+
+  std::vector<std::string> column_names() const;
+  std::vector<int32_t> column_ids() const;
+};
+
+inline bool is_index_key(std::string_view key) { return key.starts_with(kIndexKeyPrefix); }
+std::string index_key(std::string_view name);
+bool has_indexes(const Properties& properties);
+
+// The indexes in the order of their names. One whose property does not fit the schema is left out.
+std::vector<TableIndex> table_indexes(const Properties& properties, const Schema& schema);
+inline std::vector<TableIndex> table_indexes(const TableInfo& table) {
+  return table_indexes(table.properties, table.schema);
+}
+
+// The value of the property is a comma-separated list, in which a name may stand in double quotes.
+std::string print_index_columns(const std::vector<std::string>& names);
+// kInvalidConfig if the key has no valid index name, or the value is no such list.
+Result<std::vector<std::string>> parse_index_property(std::string_view key, std::string_view value);
+
+// Floating-point and nested types cannot be indexed.
+bool is_indexable(const DataType& type);
+// kInvalidConfig names the index that the table cannot have, and the reason.
+Status check_indexes(const Properties& properties, const Schema& schema);
+// Rewrites the properties for the columns' names in `after`. kInvalidAlterTable if it lacks an indexed
+// column.
+Status adapt_indexes(Properties& properties, const Schema& before, const Schema& after);
+
+}  // namespace strom::model
