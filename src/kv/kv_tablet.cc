@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/logging.h"
+#include "kv/indexes.h"
 #include "kv/kv_tablet_call.h"
 #include "kv/prefix_reader.h"
 #include "kv/recovery.h"
@@ -24,6 +25,7 @@ KvTablet::KvTablet(TabletSurroundings surroundings, Spec spec, log::Log& log, Re
       spec_(std::move(spec)),
       log_(log),
       store_(std::move(state.store)),
+      indexes_(std::move(state.indexes)),
       rows_(around_.rows, state.applied.applied == Offset(0)),
       buffer_(std::move(state.buffer)),
       mark_(state.applied),
@@ -70,7 +72,7 @@ Offset KvTablet::apply_until(Offset watermark) {
   const size_t before = buffer_.bytes();
   while (!buffer_.empty() && buffer_.oldest().mark.applied <= watermark && !broken_) {
     const BufferedPut& put = buffer_.oldest();
-    Status applied = store_->apply(put);
+    Status applied = indexes_ != nullptr ? indexes_->apply(put) : store_->apply(put);
     if (!applied.ok()) {
       if (applied.code() != ErrorCode::kStorageBackpressure) fail_store(applied.error());
       break;
@@ -162,13 +164,16 @@ float KvTablet::pressure() const {
   // Clients slow down by it: half of the memory is for what is on its way at full speed.
   const float used = static_cast<float>(around_.buffers.used_bytes) /
                      static_cast<float>(std::max<size_t>(around_.buffers.max_bytes, 1));
-  return std::clamp(std::max(store_->pressure(), 2 * used - 1), 0.0F, 1.0F);
+  const float of_indexes = indexes_ != nullptr ? indexes_->pressure() : 0;
+  return std::clamp(std::max({store_->pressure(), of_indexes, 2 * used - 1}), 0.0F, 1.0F);
 }
 
 Task<Result<StateMark>> KvTablet::checkpoint(std::string directory) {
   auto self = shared_from_this();
   Call call(*this);
   STROM_CO_TRY(usable());
+  // After a snapshot, retention may delete the changelog from which an index would recover.
+  if (indexes_ != nullptr) co_await indexes_->flush();
   co_return co_await async::run_on(around_.runtime.pool(), around_.loop,
                                    [this, &directory] { return store_->checkpoint(directory); });
 }
@@ -184,6 +189,7 @@ Task<Status> KvTablet::release_store(bool flush) {
   const size_t before = buffer_.bytes();
   while (!buffer_.empty()) buffer_.drop_oldest();
   track_buffer(before);
+  if (const auto indexes = std::exchange(indexes_, nullptr)) co_await indexes->close(flush);
   co_return co_await async::run_on(around_.runtime.pool(), around_.loop, [this, flush] {
     Status flushed = flush ? store_->flush() : Status();
     store_.reset();

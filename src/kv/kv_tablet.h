@@ -32,6 +32,10 @@
 
 namespace strom::kv {
 
+class Indexes;
+struct IndexPage;
+struct IndexQuery;
+class IndexTurns;
 struct RecoveredState;
 
 struct PutRequest {
@@ -49,11 +53,13 @@ struct PutResult {
   float pressure = 0;
 };
 
-// Memory for the pre-write buffers of a shard's tablets. Lives on: the shard.
+// Memory for the pre-write buffers of a shard's tablets, and time for their indexes. Lives on: the shard.
 struct BufferBudget {
   size_t max_bytes = 64 << 20;
   size_t used_bytes = 0;
   size_t refused_puts = 0;  // for want of it, or because a store took no more
+  // The builds and sweeps of all indexes take one step at a time. Null before the first.
+  std::shared_ptr<IndexTurns> index_turns = nullptr;
 };
 
 // What all tablets of a shard are given. All outlive them.
@@ -138,6 +144,12 @@ class KvTablet : public std::enable_shared_from_this<KvTablet> {
   // Rows deleted or rewritten without a changelog record since the tablet was opened.
   uint64_t swept_rows() const { return swept_rows_; }
 
+  // --- kv_tablet_index.cc
+  // One page of the rows that match, by the index if that is complete, and otherwise by a scan.
+  async::Task<Result<IndexPage>> index_lookup(IndexQuery query);
+  // Null unless the table has had an index since the store was opened.
+  const std::shared_ptr<Indexes>& indexes() const { return indexes_; }
+
   // --- kv_tablet_verify.cc
   // When a read, a compaction or a check finds the store corrupt, the tablet is broken() and `handler` is
   // called on the shard, unless the tablet is closing. Opening it again rebuilds the store.
@@ -168,6 +180,9 @@ class KvTablet : public std::enable_shared_from_this<KvTablet> {
   // Of the store. `remember`: for later reads, if it is not about to be changed.
   async::Task<Result<StoredValues>> read_store(std::span<const HashedKey> keys, Remember remember);
 
+  // kv_tablet_index.cc
+  void update_indexes();
+
   // kv_tablet_put.cc
   Status make_room(size_t bytes) const;
   async::Task<Result<StoredValues>> read_newest(std::span<const HashedKey> keys);
@@ -192,7 +207,8 @@ class KvTablet : public std::enable_shared_from_this<KvTablet> {
   Spec spec_;
   log::Log& log_;
   std::unique_ptr<Store> store_;
-  CachedRows rows_;  // of the store
+  std::shared_ptr<Indexes> indexes_;  // of the store
+  CachedRows rows_;                   // of the store
   PreWriteBuffer buffer_;
   StateMark mark_;    // of the store
   StateMark newest_;  // of the store with the buffer

@@ -1,5 +1,6 @@
 // The writing half of KvTablet: puts, and lookups that insert what is not there.
 
+#include "kv/indexes.h"
 #include "kv/kv_tablet_call.h"
 #include "kv/put_condition.h"
 #include "kv/put_merge.h"
@@ -47,7 +48,8 @@ Status KvTablet::make_room(size_t bytes) const {
   // A store that refuses must not fill the memory that other tables' puts need (D-61).
   const BufferBudget& budget = around_.buffers;
   const bool full = budget.used_bytes > 0 && budget.used_bytes + bytes > budget.max_bytes;
-  if (!full && (buffer_.empty() || store_->pressure() < 1)) return {};
+  const auto refuses = [this] { return store_->pressure() >= 1 || (indexes_ && indexes_->pressure() >= 1); };
+  if (!full && (buffer_.empty() || !refuses())) return {};
   ++around_.buffers.refused_puts;
   return make_error(ErrorCode::kStorageBackpressure,
                     "write backpressure on bucket {}: {}; retry at a lower rate", log_.bucket(),

@@ -25,6 +25,7 @@ async::Duration purge_interval(Millis ttl, async::Duration last_sweep) {
 
 void KvTablet::set_table(std::shared_ptr<Table> table) {
   spec_.table = std::move(table);
+  update_indexes();
   start_sweeper();
 }
 

@@ -3,7 +3,9 @@
 #include "async/join.h"
 #include "base/logging.h"
 #include "kv/id_pool.h"
+#include "kv/indexes.h"
 #include "kv/store_directory.h"
+#include "model/table_index.h"
 
 namespace strom::kv {
 
@@ -139,7 +141,10 @@ class Recovery {
     const bool warm = state_.store != nullptr;
     Status opened = co_await prepare();
     const Offset from = state_.applied.applied;
-    if (opened.ok()) opened = co_await replay();
+    if (opened.ok()) {
+      co_await open_indexes();
+      opened = co_await replay();
+    }
     if (opened.ok()) {
       report(warm, from);
       co_return std::move(state_);
@@ -154,6 +159,7 @@ class Recovery {
     Status done;
     if (state_.store == nullptr || state_.applied.applied < log_.start_offset()) done = co_await prepare();
     if (done.ok()) {
+      co_await open_indexes();
       done = co_await replay();
     } else {
       co_await close();  // or the next call would replay without the checks that failed
@@ -168,6 +174,7 @@ class Recovery {
   Task<Status> prepare();
   void report(bool warm, Offset from) const;
   Task<Status> open();
+  Task<void> open_indexes();
   Task<void> close();
   Task<Status> take_snapshot();
   Task<bool> snapshot_pays();
@@ -193,7 +200,25 @@ class Recovery {
 Task<Status> Recovery::prepare() {
   if (state_.store == nullptr) STROM_CO_TRY(co_await open());
   STROM_CO_TRY(co_await take_snapshot());
-  co_return co_await on_directory(&StoreDirectory::remove_leftovers);
+  auto clean = [this, table = spec_.table->info(), has_open_indexes = state_.indexes != nullptr] {
+    async::Disk& disk = around_.runtime.disk();
+    const Status removed = has_open_indexes ? Status() : remove_unused_indexes(disk, spec_.directory, *table);
+    if (!removed.ok())
+      log_warn("kv", "failed to delete secondary index path={} reason={}", spec_.directory,
+               removed.error().message);
+    return StoreDirectory(disk, spec_.directory).remove_leftovers();
+  };
+  co_return co_await async::run_on(around_.runtime.pool(), around_.loop, clean);
+}
+
+// Indexes that are open before the replay get their entries from it.
+Task<void> Recovery::open_indexes() {
+  if (state_.indexes == nullptr) {
+    if (!model::has_indexes(spec_.table->info()->properties)) co_return;
+    state_.indexes = std::make_shared<Indexes>(around_, log_, *state_.store, spec_.directory, state_.applied);
+  }
+  state_.indexes->set_table(spec_.table);
+  co_await state_.indexes->await_opening();
 }
 
 void Recovery::report(bool warm, Offset from) const {
@@ -222,6 +247,7 @@ Task<Status> Recovery::open() {
 
 // Closing a store may wait for the disk.
 Task<void> Recovery::close() {
+  if (const auto indexes = std::exchange(state_.indexes, nullptr)) co_await indexes->close(false);
   co_await async::run_on(around_.runtime.pool(), around_.loop, [this] {
     state_.store.reset();
     return true;
@@ -365,12 +391,13 @@ Task<Status> Recovery::apply(BufferedPut put) {
     co_return Status();
   }
   const async::Deadline stalled = async::Deadline::after(around_.loop, kLongestStall, &stop_);
-  Status applied = state_.store->apply(put);
+  const auto write = [&] { return state_.indexes ? state_.indexes->apply(put) : state_.store->apply(put); };
+  Status applied = write();
   while (!applied.ok()) {
     if (applied.code() != ErrorCode::kStorageBackpressure) co_return applied;
     if (stalled.passed(around_.loop) || stalled.stopped()) break;
     co_await async::sleep_for(around_.loop, kRetryFullStore, &stop_);
-    applied = state_.store->apply(put);
+    applied = write();
   }
   if (!applied.ok()) co_return not_rebuilt(log_.bucket(), applied.error().message);
   state_.applied = put.mark;

@@ -19,6 +19,8 @@ struct RecoveredState {
   PreWriteBuffer buffer;
   StateMark applied;  // of the store
   StateMark newest;   // with the buffer
+  // Null unless the table has had an index since the store was opened. They are closed before the store.
+  std::shared_ptr<Indexes> indexes = nullptr;
 };
 
 // kKvStorage: the state can't be rebuilt, with the reason, or the server stops. Nobody appends to `log`

@@ -28,7 +28,30 @@ Result<FileMarks> StoreDirectory::prepare(model::Offset log_end) {
     return empty(fmt::format("it may hold changes up to offset {}, but the changelog ends at {}",
                              marks->may_hold, log_end));
   }
+  if (Status removed = remove_indexes_after(log_end); !removed.ok())
+    return store_error(path_, removed.error());
   return marks;
+}
+
+// Other rows will get these offsets, and such an index would claim to have their entries.
+Status StoreDirectory::remove_indexes_after(model::Offset log_end) {
+  if (!disk_.exists(indexes())) return {};
+  const auto entries = disk_.list(indexes());
+  bool removed = false;
+  if (!entries.ok()) {
+    STROM_TRY(disk_.remove_all(indexes()));
+    return disk_.sync_directory(path_);
+  }
+  for (const async::DirectoryEntry& entry : *entries) {
+    const std::string index = async::join_path(indexes(), entry.name);
+    const auto marks = MarkFile(disk_, index).read();
+    if (marks.ok() && marks->may_hold <= log_end) continue;
+    log_info("kv", "discarding secondary index path={} reason={}", index,
+             marks.ok() ? "it is ahead of the changelog" : marks.error().message);
+    STROM_TRY(disk_.remove_all(index));
+    removed = true;
+  }
+  return removed ? disk_.sync_directory(indexes()) : Status();
 }
 
 Status StoreDirectory::remove() {

@@ -1,6 +1,7 @@
 // StoreDirectory: the directory of one store, the same for every kind of store:
 //     state.mark    what the files hold (mark_file.h)
 //     db/           the files
+//     index/        the stores of its secondary indexes, which go when it is emptied or replaced
 //     next.sst      one that is being written and is not among them yet
 //     restore/      a snapshot that is being downloaded
 //     discarded/    a store that can't be used, until there is something to rebuild it from
@@ -20,13 +21,14 @@ class StoreDirectory {
 
   const std::string& path() const { return path_; }
   std::string files() const { return async::join_path(path_, "db"); }
+  std::string indexes() const { return async::join_path(path_, "index"); }
   std::string next_file() const { return async::join_path(path_, "next.sst"); }
   std::string restore_directory() const { return async::join_path(path_, "restore"); }
   async::Disk& disk() const { return disk_; }
   const MarkFile& mark() const { return mark_; }
 
   // What the store may be opened with. It is made when it is not there, and emptied when it can't be trusted
-  // or may hold changes from `log_end` on.
+  // or may hold changes from `log_end` on. An index that may hold such changes is deleted.
   Result<FileMarks> prepare(model::Offset log_end);
   Status remove();
   // Moves the store to discarded/, starts an empty one and logs the reason.
@@ -41,6 +43,7 @@ class StoreDirectory {
   Status remove_leftovers();
 
  private:
+  Status remove_indexes_after(model::Offset log_end);
   Status set_aside();
   Status remove_except(const std::string& kept);
   std::string discarded() const { return async::join_path(path_, "discarded"); }

@@ -1,5 +1,6 @@
 // How a LogOpener moves a log on to the end of the registered lake snapshot.
 #include "base/logging.h"
+#include "kv/indexes.h"
 #include "kv/recovery.h"
 #include "remote/tiered_log.h"
 #include "replica/log_opener.h"
@@ -89,6 +90,7 @@ Task<Result<kv::StateMark>> LogOpener::checkpoint_remaining_rows(std::shared_ptr
                           std::move(table), &tiers};
   kv::RecoveredState state =
       STROM_CO_TRY(co_await kv::recover_state(states_, std::move(spec), *log_, log_->end_offset(), stop));
+  if (state.indexes != nullptr) co_await state.indexes->close(false);
   const Status copied = co_await async::run_on(states_.runtime.pool(), states_.loop, [&]() -> Status {
     const std::unique_ptr<kv::Store> store = std::move(state.store);
     STROM_TRY(store->checkpoint(directory));

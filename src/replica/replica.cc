@@ -41,7 +41,8 @@ Replica::~Replica() { STROM_CHECK(closed_, "the replica of bucket {} was not clo
 
 void Replica::set_table(std::shared_ptr<const model::TableInfo> table) {
   const size_t previous_min_in_sync = min_in_sync();
-  table_ = model::table_as_stored(path_, std::move(table));
+  const auto previous = std::exchange(table_, model::table_as_stored(path_, std::move(table)));
+  if (standby_ != nullptr && previous->properties != table_->properties) standby_->refresh();
   apply_topic_options();
   if (min_in_sync() != previous_min_in_sync) set_min_in_sync(config_.in_sync.min_in_sync);
 }

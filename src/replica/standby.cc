@@ -4,6 +4,7 @@
 
 #include "async/backoff.h"
 #include "base/logging.h"
+#include "kv/indexes.h"
 #include "kv/sweep.h"
 
 namespace strom::replica {
@@ -43,6 +44,11 @@ void Standby::release(Offset offset) {
   if (std::exchange(released_, offset) != offset) changed_.notify_all();
 }
 
+void Standby::refresh() {
+  table_changed_ = true;
+  changed_.notify_all();
+}
+
 void Standby::retire() {
   target_.reset();
   interrupt();
@@ -60,8 +66,8 @@ Task<void> Standby::run() {
       co_await close_store(true);
       continue;
     }
-    if (!target_ ||
-        (*target_ <= offset_.value_or(Offset(0)) && states_.loop.now() < purge_at_ && !needs_flush())) {
+    const bool is_due = states_.loop.now() >= purge_at_ || needs_flush() || (table_changed_ && offset_);
+    if (!target_ || (*target_ <= offset_.value_or(Offset(0)) && !is_due)) {
       co_await changed_.wait({target_ ? purge_at_ : async::Instant::never(), &scope_.stop_source()});
       continue;
     }
@@ -81,6 +87,7 @@ Task<void> Standby::run() {
 
 // Being interrupted is no failure.
 Task<Status> Standby::catch_up() {
+  table_changed_ = false;
   auto spec = STROM_CO_TRY(co_await make_spec_());
   const bool rebuilds = !offset_ || *offset_ < log_.start_offset();
   StandbyLimits::Slots& slots = rebuilds ? limits_.rebuilding : limits_.tailing;
@@ -104,6 +111,7 @@ Task<Status> Standby::catch_up() {
 }
 
 Task<Status> Standby::flush() {
+  if (state_.indexes != nullptr) co_await state_.indexes->flush();
   STROM_CO_TRY(
       co_await async::run_on(states_.runtime.pool(), states_.loop, [this] { return state_.store->flush(); }));
   durable_ = state_.applied.applied;
@@ -153,6 +161,7 @@ Task<void> Standby::close_store(bool flush) {
   offset_.reset();
   purge_at_ = async::Instant::never();
   if (state_.store == nullptr) co_return;
+  if (const auto indexes = std::exchange(state_.indexes, nullptr)) co_await indexes->close(flush);
   // If the flush fails, the next open replays more of the changelog.
   co_await async::run_on(states_.runtime.pool(), states_.loop,
                          [flush, store = std::move(state_.store)]() mutable {

@@ -40,6 +40,8 @@ class Standby {
   // A snapshot has the rows below `offset`. The store is flushed, so that retention may delete their
   // changelog.
   void release(model::Offset offset);
+  // The table has changed. Its indexes follow, even if no write comes.
+  void refresh();
   // Closes the store in the background, until the next follow(). Its files stay.
   void retire();
   // Nothing while no store is open.
@@ -76,6 +78,7 @@ class Standby {
   std::optional<model::Offset> offset_;
   model::Offset durable_{0};
   model::Offset released_{0};
+  bool table_changed_ = false;
   bool tailing_ = false;                    // the last catch_up() was no rebuild
   std::optional<model::Offset> target_;     // nothing: retired
   int failures_ = 0;                        // in a row

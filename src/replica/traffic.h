@@ -52,6 +52,21 @@ struct WriteTraffic {
   LatencyHistogram latency;  // of successful writes, with the wait for the ISR
 };
 
+// Lookups by a secondary index, counted per bucket and page.
+struct IndexTraffic {
+  void add(const IndexTraffic& other) {
+    lookups += other.lookups;
+    scans += other.scans;
+    entries_read += other.entries_read;
+    rows_read += other.rows_read;
+  }
+
+  int64_t lookups = 0;
+  int64_t scans = 0;  // lookups that did not use the index
+  int64_t entries_read = 0;
+  int64_t rows_read = 0;
+};
+
 struct Traffic {
   void add(const Traffic& other) {
     writes.add(other.writes);
@@ -60,6 +75,7 @@ struct Traffic {
     misrouted_keys += other.misrouted_keys;
     fetches.add(other.fetches);
     lookups.add(other.lookups);
+    indexes.add(other.indexes);
   }
 
   WriteTraffic writes;
@@ -68,6 +84,7 @@ struct Traffic {
   int64_t misrouted_keys = 0;  // upserts and deletes of keys that belong in another bucket
   LatencyHistogram fetches;    // of reads that found records
   LatencyHistogram lookups;
+  IndexTraffic indexes;
 };
 
 // Counts one write for its bucket and its table. It has failed unless succeed() is called.
