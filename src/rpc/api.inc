@@ -177,3 +177,5 @@ STROM_API(kCreateView, 20150, "STROM_CREATE_VIEW", 0, 0, kCoordinator, kAdmin, k
 STROM_API(kDropView, 20151, "STROM_DROP_VIEW", 0, 0, kCoordinator, kAdmin, kDrop, kTable, DropView)
 STROM_API(kGetView, 20152, "STROM_GET_VIEW", 0, 0, kBoth, kAdmin, kDescribe, kTable, GetView)
 STROM_API(kListViews, 20153, "STROM_LIST_VIEWS", 0, 0, kBoth, kAdmin, kDescribe, kTable, ListViews)
+STROM_API(kIndexLookup, 20160, "STROM_INDEX_LOOKUP", 0, 0, kTablet, kRead, kRead, kTable, IndexLookup)
+STROM_API(kIndexStatus, 20161, "STROM_INDEX_STATUS", 0, 0, kTablet, kAdmin, kDescribe, kTable, IndexStatus)
