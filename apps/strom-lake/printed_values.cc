@@ -56,11 +56,11 @@ format::Value printed_list(const arrow::Array& array, int64_t row) {
   return format::ArrayValue{printed_range(*list.values(), list.value_offset(row), list.value_length(row))};
 }
 
-model::DataType printed_row_type(const arrow::DataType& type) {
+model::DataType printed_row_type(const arrow::DataType& type, Timestamps timestamps) {
   std::vector<model::DataField> fields;
   for (const auto& field : type.fields()) {
     const std::string name = field->name().empty() ? std::to_string(fields.size() + 1) : field->name();
-    fields.push_back({name, printed_type(*field->type())});
+    fields.push_back({name, printed_type(*field->type(), timestamps)});
   }
   return model::DataType::row(std::move(fields));
 }
@@ -96,7 +96,7 @@ format::Value printed_nested(const arrow::Array& array, int64_t row) {
 
 }  // namespace
 
-model::DataType printed_type(const arrow::DataType& type) {
+model::DataType printed_type(const arrow::DataType& type, Timestamps timestamps) {
   using model::DataType;
   switch (type.id()) {
     case arrow::Type::BOOL:
@@ -127,17 +127,20 @@ model::DataType printed_type(const arrow::DataType& type) {
       return DataType::bytes();
     case arrow::Type::TIME32:
       return DataType::time(3);
+    case arrow::Type::TIMESTAMP:
+      return timestamps == Timestamps::kTyped ? DataType::timestamp(9) : DataType::string();
     case arrow::Type::LIST:
     case arrow::Type::FIXED_SIZE_LIST:
-      return DataType::array(printed_type(*type.field(0)->type()));
+      return DataType::array(printed_type(*type.field(0)->type(), timestamps));
     case arrow::Type::MAP: {
       const auto& map = static_cast<const arrow::MapType&>(type);
-      return DataType::map(printed_type(*map.key_type()), printed_type(*map.item_type()));
+      return DataType::map(printed_type(*map.key_type(), timestamps),
+                           printed_type(*map.item_type(), timestamps));
     }
     case arrow::Type::STRUCT:
-      return printed_row_type(type);
+      return printed_row_type(type, timestamps);
     case arrow::Type::DICTIONARY:
-      return printed_type(*static_cast<const arrow::DictionaryType&>(type).value_type());
+      return printed_type(*static_cast<const arrow::DictionaryType&>(type).value_type(), timestamps);
     default:
       return DataType::string();
   }

@@ -9,7 +9,10 @@
 
 namespace strom::app {
 
-model::DataType printed_type(const arrow::DataType& type);
+// With kTyped, a timestamp keeps its type, although its printed value is still a string.
+enum class Timestamps : uint8_t { kStrings, kTyped };
+
+model::DataType printed_type(const arrow::DataType& type, Timestamps timestamps = Timestamps::kStrings);
 // A value of printed_type(*array.type()).
 format::Value printed_value(const arrow::Array& array, int64_t row);
 

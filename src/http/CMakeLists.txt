@@ -1,5 +1,5 @@
-strom_module(http LEVEL COLD PCH client DEPS base async process model format text rpc client admin doctor catalog serve
-             LIBS nlohmann_json::nlohmann_json strom_console_assets UNITS iceberg schemas APART parser.cc)
+strom_module(http PCH client DEPS base async process model format text rpc client admin doctor catalog serve
+             LIBS nlohmann_json::nlohmann_json strom_console_assets COLD_UNITS api iceberg schemas APART parser.cc)
 
 set(openapi_file ${PROJECT_SOURCE_DIR}/docs/openapi.json)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${openapi_file})

@@ -1,6 +1,7 @@
 #include "http/gate.h"
 
 #include "auth/access_control.h"
+#include "auth/crypto.h"
 #include "catalog/bearer_token.h"
 #include "client/basic_credentials.h"
 
@@ -85,6 +86,15 @@ std::optional<Response> Gate::accept_token(Request& request, std::string_view to
 Task<std::optional<Response>> Gate::log_in(Request& request) {
   const auto header = request.header("authorization");
   if (!header) co_return login_challenge("this server requires a login; use HTTP Basic authentication");
+  const uint64_t generation = host_.access.generation();
+  if (KnownLogin* known = request.known_login) {
+    if (known->generation == generation && auth::equal_in_constant_time(known->authorization, *header)) {
+      request.user = known->user;
+      co_return std::nullopt;
+    }
+    // Otherwise the clients behind a proxy could test guesses against it during a lockout.
+    *known = {};
+  }
   const auto given = client::parse_basic_credentials(*header);
   if (!given) co_return login_challenge("invalid Authorization header; expected Basic BASE64(user:password)");
   auto session = co_await async::run_on(*verifier_, loop_, [this, &request, &given] {
@@ -95,6 +105,7 @@ Task<std::optional<Response>> Gate::log_in(Request& request) {
   const bool from_script = request.header("sec-fetch-dest") == "empty";  // the console then asks for a reload
   if (!session.ok()) co_return login_challenge(session.error().message, !from_script);
   request.user = std::make_shared<const auth::Session>(*std::move(session));
+  if (request.known_login != nullptr) *request.known_login = {std::string(*header), generation, request.user};
   co_return std::nullopt;
 }
 

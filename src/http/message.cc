@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "base/display_text.h"
 #include "base/options_value.h"
 #include "json/object.h"
 
@@ -49,6 +50,7 @@ std::string_view reason_phrase(int status) {
                                                            {501, "Not Implemented"},
                                                            {503, "Service Unavailable"},
                                                            {504, "Gateway Timeout"},
+                                                           {505, "HTTP Version Not Supported"},
                                                            {507, "Insufficient Storage"}};
   for (const auto& [code, phrase] : kPhrases) {
     if (code == status) return phrase;
@@ -79,6 +81,9 @@ std::optional<std::string_view> Request::header(std::string_view lower_case_name
 }
 
 std::optional<std::string_view> Request::parameter(std::string_view name) const {
+  for (size_t i = 0; i < std::min<size_t>(query.size(), 64); ++i) {
+    if (query[i].first == name) read_parameters |= uint64_t{1} << i;
+  }
   return find_field(query, name);
 }
 
@@ -97,18 +102,39 @@ std::string error_message(const Response& response) {
   return json::text_member(json::member(json::parse_or_null(response.body), "error"), "message");
 }
 
-std::string response_head(const Response& response, bool keep_alive) {
+void add_warning_headers(Response& response, const std::vector<std::string>& warnings) {
+  constexpr size_t kMaxWarningBytes = 800;
+  constexpr size_t kMaxTotalBytes = 3000;
+  size_t total = 0;
+  for (size_t i = 0; i < warnings.size(); ++i) {
+    std::string value;
+    for (const char c : excerpt(warnings[i], kMaxWarningBytes)) {
+      const bool plain = c >= ' ' && c <= '~' && c != '%';
+      value += plain ? std::string(1, c) : fmt::format("%{:02X}", static_cast<uint8_t>(c));
+    }
+    total += value.size() + sizeof("Strom-Warning: ");
+    if (total > kMaxTotalBytes) value = fmt::format("further warnings: {}", warnings.size() - i);
+    response.headers.emplace_back("Strom-Warning", std::move(value));
+    if (total > kMaxTotalBytes) return;
+  }
+}
+
+std::string response_head(const Response& response, bool keep_alive, Framing framing) {
   std::string head =
       fmt::format("HTTP/1.1 {} {}\r\nConnection: {}\r\n{}", response.status, reason_phrase(response.status),
                   keep_alive ? "keep-alive" : "close", kSecurityHeaders);
   const auto out = std::back_inserter(head);
-  if (response.status != 204 && response.status != 304) {
+  if (framing == Framing::kChunked) {
+    fmt::format_to(out, "Content-Type: {}\r\nTransfer-Encoding: chunked\r\nTrailer: Strom-Warning\r\n",
+                   response.content_type);
+  } else if (response.status != 204 && response.status != 304) {
     fmt::format_to(out, "Content-Type: {}\r\nContent-Length: {}\r\n", response.content_type,
                    response.body.size());
   }
   if (!find_field(response.headers, "Cache-Control")) head += "Cache-Control: no-store\r\n";
   for (const auto& [name, value] : response.headers) fmt::format_to(out, "{}: {}\r\n", name, value);
-  return head + "\r\n";
+  head += "\r\n";
+  return head;
 }
 
 }  // namespace strom::http

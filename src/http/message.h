@@ -15,9 +15,18 @@ struct Session;
 
 namespace strom::http {
 
+class Download;
 class Upload;
 
 using Fields = std::vector<std::pair<std::string, std::string>>;
+
+// The last login that was accepted on a connection. The gate does not check the same header again until the
+// users change.
+struct KnownLogin {
+  std::string authorization;
+  uint64_t generation = 0;
+  std::shared_ptr<const auth::Session> user;
+};
 
 struct Request {
   std::string method;
@@ -26,10 +35,15 @@ struct Request {
   Fields headers;                     // names in lower case
   std::string body;
   bool keep_alive = false;
+  bool takes_chunks = true;                            // It is false for HTTP/1.0.
   std::map<std::string, std::string> path_parameters;  // set by the router
   std::string peer;                                    // the client's address, set by the server
   std::shared_ptr<const auth::Session> user;           // set by the gate; null where no login is needed
   Upload* upload = nullptr;                            // It takes the place of `body` in an upload route.
+  Download* download = nullptr;                        // The server sets it for every POST.
+  KnownLogin* known_login = nullptr;                   // It belongs to the connection.
+  mutable uint64_t read_parameters =
+      0;  // parameter() sets a bit for each of the first 64 entries of `query`.
 
   // Sets `segments` and `query`. A target that does not start with a slash has no segments.
   void set_target(std::string_view target);
@@ -55,7 +69,13 @@ Response error_response(int status, std::string_view message);
 // Returns the message that error_response() was given.
 std::string error_message(const Response& response);
 
-// The status line and the headers, including Content-Length and the security headers of every response.
-std::string response_head(const Response& response, bool keep_alive);
+// Adds a Strom-Warning header for each text, in printable ASCII with percent-encoding. They take at most
+// about 3 KB, which proxies accept; the last one counts those that are left out.
+void add_warning_headers(Response& response, const std::vector<std::string>& warnings);
+
+enum class Framing : uint8_t { kLength, kChunked };
+
+// The status line and the headers, including the framing and the security headers of every response.
+std::string response_head(const Response& response, bool keep_alive, Framing framing = Framing::kLength);
 
 }  // namespace strom::http

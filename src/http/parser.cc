@@ -15,14 +15,14 @@ namespace {
 namespace beast = boost::beast;
 
 // Beast limits neither chunk extensions nor trailers.
-constexpr size_t kMaxRequestBytes = kMaxHeaderBytes + 2 * kMaxBodyBytes;
+constexpr size_t max_request_bytes(size_t max_body) { return kMaxHeaderBytes + 2 * max_body; }
 
 Response header_too_large() {
   return error_response(431, fmt::format("the request line and headers exceed {} bytes", kMaxHeaderBytes));
 }
 
-Response body_too_large() {
-  return error_response(413, fmt::format("the request body exceeds {} bytes", kMaxBodyBytes));
+Response body_too_large(size_t max_body) {
+  return error_response(413, fmt::format("the request body exceeds {} bytes", max_body));
 }
 
 }  // namespace
@@ -41,7 +41,8 @@ class RequestParser::Message final : public beast::http::basic_parser<true> {
   using Text = beast::string_view;
   using Code = beast::error_code;
 
-  void on_request_impl(beast::http::verb, Text method, Text target, int, Code&) override {
+  void on_request_impl(beast::http::verb, Text method, Text target, int version, Code&) override {
+    request.takes_chunks = version > 10;
     request.method.assign(method.data(), method.size());
     request.set_target({target.data(), target.size()});
   }
@@ -71,6 +72,8 @@ RequestParser::~RequestParser() = default;
 void RequestParser::check_headers() {
   Request& request = message_->request;
   request.keep_alive = message_->keep_alive();
+  const std::vector<std::string>& path = request.segments;
+  if (path.size() > 2 && path[0] == "api" && path[1] == "v2") max_body_ = kMaxV2BodyBytes;
   // A proxy and this server could disagree about the host, or about where the body ends.
   if (std::ranges::count(request.headers, "host", &Fields::value_type::first) > 1) {
     rejection_ = error_response(400, "invalid HTTP request: duplicate Host header");
@@ -78,8 +81,8 @@ void RequestParser::check_headers() {
     rejection_ = error_response(400, "invalid HTTP request: Transfer-Encoding must be chunked");
   } else if (is_upload_ && is_upload_(request)) {
     in_upload_ = true;
-  } else if (message_->content_length().value_or(0) > kMaxBodyBytes) {
-    rejection_ = body_too_large();
+  } else if (message_->content_length().value_or(0) > max_body_) {
+    rejection_ = body_too_large(max_body_);
   }
 }
 
@@ -101,10 +104,10 @@ void RequestParser::parse() {
     const size_t size = consumed_ + (incomplete ? input_.size() - used : 0);
     if (error == beast::http::error::header_limit || (in_header && size > kMaxHeaderBytes)) {
       rejection_ = header_too_large();
-    } else if (upload && size > kMaxRequestBytes) {
+    } else if (upload && size > max_request_bytes(kMaxBodyBytes)) {
       rejection_ = error_response(400, "invalid HTTP request: a chunk header or trailer is too long");
-    } else if (!upload && (message_->chunked_bytes > kMaxBodyBytes || size > kMaxRequestBytes)) {
-      rejection_ = body_too_large();
+    } else if (!upload && (message_->chunked_bytes > max_body_ || size > max_request_bytes(max_body_))) {
+      rejection_ = body_too_large(max_body_);
     } else if (error && !incomplete) {
       rejection_ = error_response(400, "invalid HTTP request: " + error.message());
     } else if (in_header && message_->is_header_done()) {
@@ -116,6 +119,7 @@ void RequestParser::parse() {
 
 void RequestParser::start_message() {
   message_ = std::make_unique<Message>();
+  max_body_ = kMaxBodyBytes;
   consumed_ = 0;
   in_upload_ = false;
 }

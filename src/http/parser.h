@@ -14,6 +14,8 @@ namespace strom::http {
 
 inline constexpr size_t kMaxHeaderBytes = 32 << 10;  // with the request line
 inline constexpr size_t kMaxBodyBytes = 64 << 10;
+// This takes its place under /api/v2, where a body has many keys or parameters.
+inline constexpr size_t kMaxV2BodyBytes = 1 << 20;
 
 class RequestParser {
  public:
@@ -48,7 +50,8 @@ class RequestParser {
   bool in_upload_ = false;
   std::string input_;
   std::unique_ptr<Message> message_;
-  size_t consumed_ = 0;  // by the current request
+  size_t max_body_ = kMaxBodyBytes;  // of the current request
+  size_t consumed_ = 0;              // by the current request
   std::optional<Response> rejection_;
 };
 

@@ -4,6 +4,7 @@
 
 #include <fmt/ranges.h>
 
+#include "base/display_text.h"
 #include "base/options_value.h"
 
 namespace strom::http {
@@ -20,6 +21,19 @@ bool asks_for_dry_run(const Request& request) {
     const std::string name = to_lower(parameter.first);
     return (name == "dry-run" || name == "dry_run" || name == "dryrun") && parameter.second != "false";
   });
+}
+
+std::string path_text(const Request& request) { return fmt::format("/{}", fmt::join(request.segments, "/")); }
+
+// Version 1 accepts parameters that it does not know, so a misspelled filter would go unnoticed.
+void warn_of_unread_parameters(const Request& request, Response& response) {
+  if (response.status >= 400 || request.segments.front() != "api") return;
+  std::vector<std::string> warnings;
+  for (size_t i = 0; i < std::min<size_t>(request.query.size(), 64); ++i) {
+    if (((request.read_parameters >> i) & 1) == 0 && request.query[i].first != "dry-run")
+      warnings.push_back(fmt::format("ignored parameter '{}'", excerpt(request.query[i].first)));
+  }
+  add_warning_headers(response, warnings);
 }
 
 }  // namespace
@@ -52,7 +66,6 @@ Response Router::restated(const Request& request, Response refusal) const {
 
 async::Task<Response> Router::dispatch(Request request, async::StopSource& stop) const {
   const std::string method = request.method == "HEAD" ? "GET" : request.method;
-  const std::string path = fmt::format("/{}", fmt::join(request.segments, "/"));
   std::vector<std::string> allowed;
   for (const Route& route : routes_) {
     if (!std::ranges::equal(route.segments, request.segments, segment_matches)) continue;
@@ -65,15 +78,18 @@ async::Task<Response> Router::dispatch(Request request, async::StopSource& stop)
     if (route.dry_run == DryRun::kRefused && asks_for_dry_run(request)) {
       co_return restated(
           request, error_response(400, fmt::format("dry-run is not supported by {} {}; nothing was changed",
-                                                   request.method, path)));
+                                                   request.method, path_text(request))));
     }
     for (size_t i = 0; i < route.segments.size(); ++i) {
       const std::string& name = route.segments[i];
       if (name.starts_with('{'))
         request.path_parameters[name.substr(1, name.size() - 2)] = request.segments[i];
     }
-    co_return co_await route.handler(request, stop);
+    Response response = co_await route.handler(request, stop);
+    if (!route.upload) warn_of_unread_parameters(request, response);
+    co_return response;
   }
+  const std::string path = path_text(request);
   if (allowed.empty())
     co_return restated(request, error_response(404, fmt::format("path {} not found", path)));
   const std::string methods = fmt::format("{}", fmt::join(allowed, ", "));

@@ -3,6 +3,7 @@
 #include "async/join.h"
 #include "base/logging.h"
 #include "base/options_value.h"
+#include "http/chunked_download.h"
 #include "http/parser.h"
 #include "http/upload.h"
 #include "rpc/yield.h"
@@ -40,6 +41,7 @@ Slice https_required(ByteView) {
 struct Server::Peer {
   async::Connection& connection;
   RequestParser parser;
+  KnownLogin login = {};
   bool ended = false;  // a connection reports its end only once
 
   // False when the client has closed the connection, or the deadline has passed.
@@ -156,14 +158,20 @@ Task<void> Server::serve(std::unique_ptr<async::Connection> connection) {
     request->peer = address;
     const bool keep_alive = request->keep_alive;
     const bool head_only = request->method == "HEAD";
+    ChunkedDownload download(*connection, scope_, limits_.io_timeout, *request);
+    if (request->method == "POST") request->download = &download;
+    request->known_login = &peer.login;
     Response response = co_await handle(*std::move(request), peer);
     if (peer.parser.in_upload()) {
       co_await reject(*connection, std::move(response), true);
       connection->close();
       co_return;
     }
-    const Status sent = co_await send_response(*connection, std::move(response), keep_alive, head_only,
+    Task<Status> sending = download.has_begun()
+                               ? download.end(std::move(response))
+                               : send_response(*connection, std::move(response), keep_alive, head_only,
                                                scope_.deadline_after(limits_.io_timeout));
+    const Status sent = co_await std::move(sending);
     if (!sent.ok() || !keep_alive || scope_.stopping()) break;
     co_await rpc::Yield{scope_.loop()};  // a client that pipelines must not starve the others
   }

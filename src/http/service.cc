@@ -14,6 +14,7 @@
 #include "http/schemas/routes.h"
 #include "http/server.h"
 #include "http/user_connections.h"
+#include "http/v2/routes.h"
 #include "process/cache_directory.h"
 #include "process/executable.h"
 
@@ -113,14 +114,23 @@ async::Task<void> expire_lake_cache(const Host& host, async::TaskScope& scope) {
   }
 }
 
+// Writes wait for replicas and quotas, so they have connections of their own, which never delay a lookup.
+serve::UserConnectionOptions writer_connection_options(const Host& host) {
+  serve::UserConnectionOptions options = user_connection_options(host);
+  options.connection.request_timeout = client::ConnectionOptions().request_timeout;
+  return options;
+}
+
 // The sockets are destroyed on their loop.
 async::Task<void> shut_down(std::unique_ptr<Server>& server, catalog::Warehouse& warehouse,
-                            serve::UserConnections& users, async::TaskScope& background) {
+                            serve::UserConnections& users, serve::UserConnections& writers,
+                            async::TaskScope& background) {
   warehouse.shutdown();
   co_await server->stop();
   server.reset();
   co_await background.stop();
   co_await users.close();
+  co_await writers.close();
 }
 
 }  // namespace
@@ -144,6 +154,7 @@ struct Service::State {
   Gate gate;
   catalog::Warehouse warehouse{host.runtime, loop};
   strom::serve::UserConnections users{loop, user_connection_options(host)};
+  strom::serve::UserConnections writers{loop, writer_connection_options(host)};
   std::optional<async::Address> catalog_address;
   Router router{[this](Request& request, Access access) { return gate.check(request, access); }};
   std::unique_ptr<Server> server;
@@ -169,8 +180,9 @@ Result<std::unique_ptr<Service>> Service::open(Host host) {
   }
   add_probe_routes(state->router, state->host, state->loop);
   if (options.get(option::kHttpApiEnabled)) {
+    add_v2_routes(state->router, state->host, state->loop, state->users);
     add_api_routes(state->router, state->host, state->loop);
-    add_write_routes(state->router, state->host, state->loop);
+    add_write_routes(state->router, state->host, state->loop, state->writers);
     add_asset_routes(state->router);
     iceberg::add_routes(state->router, {state->host, state->loop, state->gate, state->warehouse});
     state->catalog_address = async::Address{address->host, (*listener)->local().port};
@@ -201,7 +213,7 @@ std::optional<async::Address> Service::catalog_address() const { return state_->
 
 Service::~Service() {
   async::run_blocking(state_->loop, [this] {
-    return shut_down(state_->server, state_->warehouse, state_->users, state_->background);
+    return shut_down(state_->server, state_->warehouse, state_->users, state_->writers, state_->background);
   });
 }
 

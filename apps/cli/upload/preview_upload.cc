@@ -84,7 +84,7 @@ struct PreviewRows {
       if (row.fields[i].is_null()) continue;
       std::string value = text::value_text(row.fields[i], schema.columns()[i].type);
       if (value.size() > kMaxPreviewCellBytes) {
-        cut_values.push_back({{"row", first.size() - 1}, {"column", i}, {"bytes", value.size()}});
+        cut_values.push_back({{"row", first.size() - 1}, {"column", i}});
         value = excerpt(value, kMaxPreviewCellBytes, "\n\t");
       }
       bytes += value.size();

@@ -137,6 +137,23 @@ std::string cut_cell(std::string text) {
   return std::string(utf8_prefix(text, kMaxCellBytes)) + "…";
 }
 
+void cut_long_cells(Json& body) {
+  Json cuts = Json::array();
+  Json& rows = body["rows"];
+  for (size_t row = 0; row < rows.size(); ++row) {
+    Json& cells = rows[row].is_object() ? rows[row]["values"] : rows[row];
+    for (size_t column = 0; column < cells.size(); ++column) {
+      auto* text = cells[column].get_ptr<std::string*>();
+      if (text == nullptr || text->size() <= kMaxCellBytes) continue;
+      *text = cut_cell(std::move(*text));
+      cuts.push_back({{"row", row}, {"column", column}});
+    }
+  }
+  if (cuts.empty()) return;
+  if (body.contains("truncated")) body["truncated"] = true;
+  body["cut_values"] = std::move(cuts);
+}
+
 Json cells_json(const format::RowValue& row, const std::vector<model::Column>& columns, size_t& bytes) {
   Json cells = Json::array();
   for (size_t i = 0; i < columns.size(); ++i) {
@@ -145,7 +162,10 @@ Json cells_json(const format::RowValue& row, const std::vector<model::Column>& c
       cells.push_back(nullptr);
       continue;
     }
-    std::string text = cut_cell(text::value_text(row.fields[i], columns[i].type));
+    std::string text = text::value_text(row.fields[i], columns[i].type);
+    // One more character shows that the value is too long.
+    constexpr size_t kKeptBytes = kMaxCellBytes + 4;
+    if (text.size() > kKeptBytes) text = std::string(text, 0, kKeptBytes);
     bytes += text.size();
     cells.push_back(std::move(text));
   }

@@ -77,7 +77,10 @@ inline constexpr size_t kMaxCellBytes = 16 << 10;
 // A response takes no further row once its cell values have this size.
 inline constexpr size_t kMaxRowsBytes = 8 << 20;
 std::string cut_cell(std::string text);
-// An array of strings and nulls. Adds their size to `bytes`.
+// Cuts the long cells of the body's `rows`. If there are any, it lists them in `cut_values`, and sets
+// `truncated` where the body has that field.
+void cut_long_cells(Json& body);
+// An array of strings and nulls, for cut_long_cells(). Adds their size to `bytes`.
 Json cells_json(const format::RowValue& row, const std::vector<model::Column>& columns, size_t& bytes);
 Json result_columns_json(const std::vector<model::Column>& columns);
 

@@ -32,10 +32,12 @@ class RowList {
   }
 
   Json finish() {
-    return {{"columns", result_columns_json(columns_)},
-            {"rows", std::move(rows_)},
-            {"truncated", truncated_},
-            {"missing", call_.missing}};
+    Json body{{"columns", result_columns_json(columns_)},
+              {"rows", std::move(rows_)},
+              {"truncated", truncated_},
+              {"missing", call_.missing}};
+    cut_long_cells(body);
+    return body;
   }
 
  private:
@@ -49,7 +51,7 @@ class RowList {
 
 Task<Result<std::vector<RowValue>>> look_up(ApiCall& call, client::Lookuper& lookuper, bool prefix) {
   const auto columns = prefix ? STROM_CO_TRY(lookuper.prefix_columns()) : lookuper.key_columns();
-  RowValue key = STROM_CO_TRY(parse_key(call, columns));
+  RowValue key = STROM_CO_TRY(parse_key(call.request, columns));
   if (prefix) co_return co_await lookuper.prefix_lookup(std::move(key), call.deadline);
   auto row = STROM_CO_TRY(co_await lookuper.lookup(std::move(key), call.deadline));
   std::vector<RowValue> rows;

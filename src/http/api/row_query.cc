@@ -70,7 +70,7 @@ Task<Status> select_key(ApiCall& call, const model::TableInfo& table, RowQuery& 
     co_return make_error(ErrorCode::kInvalidConfig,
                          "the key determines the partition and the bucket; omit these parameters");
   const auto keys = STROM_CO_TRY(client::TableKeys::whole(table));
-  const RowValue key = STROM_CO_TRY(parse_key(call, keys.columns()));
+  const RowValue key = STROM_CO_TRY(parse_key(call.request, keys.columns()));
   std::optional<std::string> partition;
   if (table.is_partitioned()) partition = STROM_CO_TRY(keys.partition(key));
   int32_t bucket_count = table.bucket_count;
@@ -96,9 +96,10 @@ Task<Status> select_key(ApiCall& call, const model::TableInfo& table, RowQuery& 
 
 }  // namespace
 
-Result<RowValue> parse_key(const ApiCall& call, const std::vector<model::Column>& columns) {
+Result<RowValue> parse_key(const Request& request, const std::vector<model::Column>& columns) {
+  (void)request.parameter("key");  // It marks them as read.
   std::vector<std::string_view> texts;
-  for (const auto& [name, value] : call.request.query) {
+  for (const auto& [name, value] : request.query) {
     if (name == "key") texts.emplace_back(value);
   }
   if (texts.size() != columns.size()) {

@@ -14,7 +14,7 @@ namespace strom::http {
 inline constexpr async::Duration kMaxScanTime = std::chrono::seconds(1);
 
 // Parses the `key` parameters, one per column.
-Result<format::RowValue> parse_key(const ApiCall& call, const std::vector<model::Column>& columns);
+Result<format::RowValue> parse_key(const Request& request, const std::vector<model::Column>& columns);
 // Parses `where`, for rows of the table's current schema.
 Result<std::optional<format::Predicate>> parse_where(const ApiCall& call, const model::TableInfo& table);
 Result<int64_t> parse_max_scanned(const ApiCall& call);

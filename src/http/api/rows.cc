@@ -2,6 +2,7 @@
 #include "base/check.h"
 #include "client/log_rows.h"
 #include "format/log_batch.h"
+#include "http/api/log_page.h"
 #include "http/api/log_seek.h"
 #include "http/api/routes.h"
 #include "rpc/yield.h"
@@ -41,10 +42,12 @@ std::string_view change_word(format::ChangeType change) {
 // stop anywhere without skipping or repeating one.
 class RowReader {
  public:
-  RowReader(ApiCall& call, const model::TableInfo& table, const RowQuery& query, LogStart start)
+  RowReader(ApiCall& call, const model::TableInfo& table, const RowQuery& query, LogStart start,
+            RecordSink sink)
       : call_(call),
         table_(table),
         query_(query),
+        sink_(std::move(sink)),
         start_(std::move(start)),
         logs_(start_.logs),
         first_window_(query.filter ? kFirstFilterWindow : query.limit),
@@ -59,7 +62,7 @@ class RowReader {
   }
 
  private:
-  int64_t room() const { return query_.limit - static_cast<int64_t>(rows_.size()); }
+  int64_t room() const { return query_.limit - records_; }
   bool is_full() const { return room() == 0 || bytes_ >= kMaxRowsBytes || scanned_ >= query_.max_scanned; }
   bool should_stop() const {
     return is_full() || (scanned_ >= first_window_ && scan_deadline_.passed(call_.session.loop()));
@@ -152,28 +155,22 @@ class RowReader {
       const client::ChangedRow& record = rows[static_cast<size_t>(offset - part.from)];
       advance(log, 1);
       if (query_.filter && !query_.filter->matches(record.row)) continue;
-      rows_.push_back({{"partition", or_null(log.partition_name)},
-                       {"bucket", log.all.bucket.bucket.value},
-                       {"offset", std::to_string(offset.value)},
-                       {"time", batch.commit_timestamp().value},
-                       {"change", change_word(record.change)},
-                       {"values", cells_json(record.row, table_.schema.columns(), bytes_)}});
+      ++records_;
+      bytes_ += sink_({log.partition_name, log.all.bucket.bucket, offset, batch.commit_timestamp(),
+                       change_word(record.change), record.row});
     }
     co_return Status();
   }
 
   Json response() {
     const bool forwards = query_.forwards();
-    if (!forwards) std::reverse(rows_.begin(), rows_.end());
     Cursor reached = start_.cursor;
     for (const BucketLog& log : logs_) reached.next.at(log.all.bucket) = log.position;
     int64_t earlier = 0;
     int64_t remaining = 0;
     for (const BucketLog& log : forwards ? start_.logs : logs_) earlier += log.position - log.all.from;
     for (const BucketLog& log : forwards ? logs_ : start_.logs) remaining += log.all.to - log.position;
-    return {{"columns", result_columns_json(table_.schema.columns())},
-            {"rows", std::move(rows_)},
-            {"cursor", (forwards ? reached : start_.cursor).to_string()},
+    return {{"cursor", (forwards ? reached : start_.cursor).to_string()},
             {"before", (forwards ? start_.cursor : reached).to_string()},
             {"remaining", std::to_string(remaining)},
             {"earlier", std::to_string(earlier)},
@@ -186,24 +183,46 @@ class RowReader {
   ApiCall& call_;
   const model::TableInfo& table_;
   const RowQuery& query_;
+  const RecordSink sink_;
   const LogStart start_;
   std::vector<BucketLog> logs_;  // with the positions reached
   const int64_t first_window_;
   const async::Deadline scan_deadline_;
   std::map<model::SchemaId, std::shared_ptr<const client::RowMapping>> mappings_;
-  Json rows_ = Json::array();
+  int64_t records_ = 0;
   size_t bytes_ = 0;
   int64_t scanned_ = 0;
 };
 
 }  // namespace
 
+Task<Result<Json>> read_log_page(ApiCall& call, const model::TableInfo& table, const RowQuery& query,
+                                 RecordSink sink) {
+  LogStart start = STROM_CO_TRY(co_await seek_log(call, table, query));
+  RowReader reader(call, table, query, std::move(start), std::move(sink));
+  co_return co_await reader.read();
+}
+
 ApiTask list_rows(ApiCall& call) {
   const auto table = STROM_CO_TRY(co_await call.table());
   const RowQuery query = STROM_CO_TRY(co_await parse_row_query(call, table));
-  LogStart start = STROM_CO_TRY(co_await seek_log(call, table, query));
-  RowReader reader(call, table, query, std::move(start));
-  co_return co_await reader.read();
+  Json rows = Json::array();
+  const RecordSink add = [&](const PageRecord& record) {
+    size_t bytes = 0;
+    rows.push_back({{"partition", or_null(record.partition)},
+                    {"bucket", record.bucket.value},
+                    {"offset", std::to_string(record.offset.value)},
+                    {"time", record.time.value},
+                    {"change", record.change},
+                    {"values", cells_json(record.row, table.schema.columns(), bytes)}});
+    return bytes;
+  };
+  const Json page = STROM_CO_TRY(co_await read_log_page(call, table, query, add));
+  if (!query.forwards()) std::reverse(rows.begin(), rows.end());
+  Json body{{"columns", result_columns_json(table.schema.columns())}, {"rows", std::move(rows)}};
+  body.update(page);
+  cut_long_cells(body);
+  co_return body;
 }
 
 }  // namespace strom::http

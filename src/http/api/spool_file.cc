@@ -65,6 +65,7 @@ Status SpoolFile::check_room(uint64_t bytes) const {
 
 Status SpoolFile::append(std::string_view bytes) {
   STROM_TRY(check_room(bytes.size()));
+  size_ += bytes.size();
   while (!bytes.empty()) {
     const ssize_t count = ::write(file_.get(), bytes.data(), bytes.size());
     if (count < 0 && errno != EINTR) return spool_failure();

@@ -21,6 +21,7 @@ class SpoolFile {
   // Fails rather than take the disk space that the logs need.
   Status append(std::string_view bytes);
   int descriptor() const { return file_.get(); }
+  uint64_t size() const { return size_; }
   // Frees the file's blocks.
   void close() { file_.reset(); }
 
@@ -29,6 +30,7 @@ class SpoolFile {
 
   async::Disk* disk_ = nullptr;  // It is null for a file in memory.
   double max_usage_ = 1;
+  uint64_t size_ = 0;
   std::string directory_;
   process::Descriptor file_;
 };

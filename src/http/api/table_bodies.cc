@@ -1,5 +1,6 @@
 #include "http/api/table_bodies.h"
 
+#include "base/display_text.h"
 #include "http/api/json_body.h"
 #include "model/type_text.h"
 
@@ -44,6 +45,19 @@ model::ModifyColumn modification_of(const json::OrderedObject& column) {
   return modify;
 }
 
+// Responses show this mask in place of a secret, so a client that sends back what it has read would destroy
+// it.
+auto table_options_of(const JsonBody& body) {
+  auto options = body.settings("options");
+  for (const auto& [key, value] : options) {
+    if (value != "******") continue;
+    body.reject("options", fmt::format("'{}' is the placeholder ****** for a secret; give the real value, or "
+                                       "leave the option out",
+                                       excerpt(key)));
+  }
+  return options;
+}
+
 Result<model::Schema> new_schema_of(const JsonBody& body) {
   model::SchemaBuilder schema;
   const auto columns =
@@ -73,7 +87,7 @@ Result<NewTable> parse_new_table(std::string_view json) {
   distribution.bucket_count = body.optional_int32("bucket_count", {.min = 1});
   if (distribution.bucket_count || !distribution.bucket_keys.empty())
     table.distribution = std::move(distribution);
-  for (const auto& [key, value] : body.settings("options")) {
+  for (const auto& [key, value] : table_options_of(body)) {
     if (value) (model::is_table_property(key) ? table.properties : table.custom_properties).set(key, *value);
   }
   const bool if_not_exists = body.optional_boolean("if_not_exists").value_or(false);
@@ -87,7 +101,7 @@ Result<admin::TableChange> parse_table_change(std::string_view json) {
   const JsonBody body(
       json, {"options", "bucket_count", "add_columns", "rename_columns", "drop_columns", "modify_columns"});
   admin::TableChange change{.bucket_count = body.optional_int32("bucket_count", {.min = 1})};
-  for (const auto& [key, value] : body.settings("options")) change.properties.push_back({key, value});
+  for (const auto& [key, value] : table_options_of(body)) change.properties.push_back({key, value});
   change.columns.drop = body.texts("drop_columns");
   for (const json::OrderedObject& column : body.objects("rename_columns", {"from", "to"}))
     change.columns.rename.push_back({column.nonempty_text("from"), column.nonempty_text("to")});

@@ -6,11 +6,13 @@
 #include "auth/access_control.h"
 #include "base/logging.h"
 #include "http/api/call.h"
+#include "http/api/embedded_loads.h"
 #include "http/api/preconditions.h"
 #include "http/api/spool_file.h"
 #include "http/api/upload_options.h"
 #include "http/api/write_guard.h"
 #include "http/upload.h"
+#include "http/v2/parameters.h"
 #include "model/writer_ranges.h"
 #include "process/capture.h"
 #include "process/memory_shares.h"
@@ -33,12 +35,15 @@ struct UploadRoute {
   std::string_view pattern;
   UploadAction action;
   std::string_view name;
+  bool version2 = false;
 };
 
 constexpr UploadRoute kUploadRoutes[] = {
     {"/api/v1/tables/{database}/{table}/rows", UploadAction::kWrite, "write"},
     {"/api/v1/tables/{database}/{table}/rows/delete", UploadAction::kDelete, "delete"},
-    {"/api/v1/preview", UploadAction::kPreview, "preview"}};
+    {"/api/v1/preview", UploadAction::kPreview, "preview"},
+    {"/api/v2/tables/{database}/{table}/rows", UploadAction::kWrite, "write", true},
+    {"/api/v2/tables/{database}/{table}/rows/delete", UploadAction::kDelete, "delete", true}};
 
 // A request whose headers have passed all checks.
 struct UploadCall {
@@ -78,6 +83,9 @@ Result<UploadCall> admit_upload(const Host& host, const UploadRoute& route, cons
     }
     table = fmt::format("{}", path);
   }
+  if (route.version2)
+    STROM_TRY(
+        check_parameters(request, route.action == UploadAction::kWrite ? "columns dry-run" : "dry-run"));
   UploadOptions options = STROM_TRY(parse_upload_options(request, route.action));
   options.arguments.insert(options.arguments.end(), condition.begin(), condition.end());
   STROM_TRY(check_upload_size(host, request.upload->size().value_or(0)));
@@ -98,6 +106,7 @@ std::string loader_input(const Host& host, const UploadCall& call) {
               {"arguments", call.options.arguments},
               {"file_name", call.options.file_name},
               {"key", call.options.idempotency_key},
+              {"check_first", call.route.version2},
               {"server", child_bootstrap_address(host).to_string()},
               {"login", std::move(login)},
               {"parent", ::getpid()},
@@ -129,7 +138,8 @@ int outcome_status(const Json& body) {
 
 class UploadRunner {
  public:
-  UploadRunner(const Host& host, async::EventLoop& loop) : host_(host), loop_(loop), finished_(loop) {}
+  UploadRunner(const Host& host, async::EventLoop& loop, serve::UserConnections& writers)
+      : host_(host), loop_(loop), embedded_(host, loop, writers), finished_(loop) {}
 
   Task<Response> run(const UploadRoute& route, const Request& request, async::StopSource& stop) {
     if (auto refusal = refuse_write(host_, request)) co_return *std::move(refusal);
@@ -138,6 +148,14 @@ class UploadRunner {
     // A client that sends nothing must not occupy one of the few slots.
     auto first = co_await request.upload->read();
     if (!first.ok()) co_return upload_refusal(first.error());
+    // A body that is complete already needs no slot, unless it needs a process.
+    const bool complete = request.upload->ended();
+    SpoolFile file;
+    if (complete) {
+      const Status held = co_await spool(*request.upload, std::exchange(*first, {}), file);
+      if (!held.ok()) co_return upload_refusal(held.error());
+      if (auto response = co_await load_here(*call, file, stop)) co_return *std::move(response);
+    }
     const auto deadline = Deadline::after(loop_, kUploadQueueTimeout, &stop);
     const int32_t limit = host_.options.get(option::kHttpWritesMaxConcurrent);
     // A preview needs no permission, so previews must leave slots for the writers.
@@ -151,16 +169,17 @@ class UploadRunner {
     }
     ++running_;
     previewing_ += previews;
-    SpoolFile file;
-    const Status spooled = co_await spool(*request.upload, *std::move(first), file);
-    Response response;
-    if (spooled.ok()) response = co_await load(*call, file, stop);
+    Status spooled;
+    if (!complete) spooled = co_await spool(*request.upload, *std::move(first), file);
+    std::optional<Response> response;
+    if (spooled.ok() && !complete) response = co_await load_here(*call, file, stop);
+    if (spooled.ok() && !response) response = co_await load(*call, file, stop);
     host_.runtime.pool().submit([file = std::move(file)]() mutable { file.close(); });
     --running_;
     previewing_ -= previews;
     finished_.notify_all();
     if (!spooled.ok()) co_return upload_refusal(spooled.error());
-    co_return response;
+    co_return *std::move(response);
   }
 
  private:
@@ -186,6 +205,19 @@ class UploadRunner {
     }
   }
 
+  // Returns nothing if the upload needs a child process.
+  Task<std::optional<Response>> load_here(const UploadCall& call, const SpoolFile& file,
+                                          async::StopSource& stop) {
+    if (call.table.empty() || file.size() > EmbeddedLoads::kMaxBodyBytes || !host_.load_upload)
+      co_return std::nullopt;
+    EmbeddedLoads::Load load{call.request, loader_input(host_, call), file.descriptor(),
+                             call.route.version2 && !call.options.idempotency_key.empty()};
+    const std::optional<Json> body =
+        co_await embedded_.run(std::move(load), Deadline::after(loop_, kUploadQueueTimeout, &stop));
+    if (!body) co_return std::nullopt;
+    co_return conclude(call, *body);
+  }
+
   Task<Response> load(const UploadCall& call, const SpoolFile& file, async::StopSource& stop) {
     process::Call loader{
         .command = {"strom", "http-upload"},
@@ -196,7 +228,10 @@ class UploadRunner {
     const auto captured = co_await process::capture(loop_, std::move(loader));
     if (captured.code() == ErrorCode::kUnknownServerError)
       co_return error_response(503, captured.error().message);
-    const Json body = loader_outcome(call, captured, stop.stop_requested());
+    co_return conclude(call, loader_outcome(call, captured, stop.stop_requested()));
+  }
+
+  Response conclude(const UploadCall& call, const Json& body) const {
     Response response = json_response(body);
     response.status = outcome_status(body);
     if (call.request.user != nullptr && !call.table.empty()) {
@@ -207,11 +242,12 @@ class UploadRunner {
                           {"rows", rows == body.end() ? "unknown" : json::print(*rows)},
                           {"result", std::to_string(response.status)}});
     }
-    co_return response;
+    return response;
   }
 
   const Host& host_;
   async::EventLoop& loop_;
+  EmbeddedLoads embedded_;
   int32_t running_ = 0;
   int32_t previewing_ = 0;
   async::WaitList finished_;
@@ -219,8 +255,9 @@ class UploadRunner {
 
 }  // namespace
 
-void add_write_routes(Router& router, const Host& host, async::EventLoop& loop) {
-  const auto runner = std::make_shared<UploadRunner>(host, loop);
+void add_write_routes(Router& router, const Host& host, async::EventLoop& loop,
+                      serve::UserConnections& writers) {
+  const auto runner = std::make_shared<UploadRunner>(host, loop, writers);
   for (const UploadRoute& route : kUploadRoutes) {
     router.add_upload(
         route.pattern,

@@ -1,14 +1,17 @@
-// The routes that write rows, delete rows and preview a file. Each spools its body and has a child process
-// load it (apps/cli/upload), so that a file cannot crash or stall the server. Lives on: the HTTP loop.
+// The routes that write rows, delete rows and preview a file. Each spools its body. A thread loads a small
+// text, and a child process anything else, so that a file cannot crash or stall the server; both run
+// apps/cli/upload. Lives on: the HTTP loop.
 // Written down in docs/reference/http-api.md.
 #pragma once
 
 #include "http/host.h"
 #include "http/router.h"
+#include "serve/user_connections.h"
 
 namespace strom::http {
 
-// `host` and `loop` outlive the router's last request.
-void add_write_routes(Router& router, const Host& host, async::EventLoop& loop);
+// Adds those of both versions. The arguments outlive the router's last request.
+void add_write_routes(Router& router, const Host& host, async::EventLoop& loop,
+                      serve::UserConnections& writers);
 
 }  // namespace strom::http
