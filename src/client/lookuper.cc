@@ -18,6 +18,8 @@ using format::RowValue;
 
 namespace {
 
+constexpr int64_t kMaxMatchedBucketBytes = 16 << 20;
+
 using Answers = Result<std::vector<LookupSender::BucketValues>>;
 
 // `insert_within`: keys without a row get one, for which the servers may take so long.
@@ -56,8 +58,10 @@ LookupSender::Ask asking_keys(std::optional<Millis> insert_within) {
   };
 }
 
-Task<Answers> ask_prefixes(Channel channel, std::vector<LookupSender::BucketKeys> keys, Deadline deadline) {
-  rpc::PrefixLookupRequest request{.table = keys.front().bucket.table, .buckets = {}};
+Task<Answers> ask_prefixes(Channel channel, std::vector<LookupSender::BucketKeys> keys,
+                           std::optional<int64_t> max_bytes, Deadline deadline) {
+  rpc::PrefixLookupRequest request{
+      .table = keys.front().bucket.table, .buckets = {}, .max_bucket_bytes = max_bytes};
   for (auto& part : keys) {
     request.buckets.push_back({.partition = part.bucket.partition,
                                .bucket = part.bucket.bucket,
@@ -71,6 +75,12 @@ Task<Answers> ask_prefixes(Channel channel, std::vector<LookupSender::BucketKeys
     found.push_back({bucket.partition, bucket.bucket, bucket.error, std::move(bucket.value_lists)});
   }
   co_return found;
+}
+
+LookupSender::Ask asking_prefixes(std::optional<int64_t> max_bytes) {
+  return [max_bytes](Channel channel, std::vector<LookupSender::BucketKeys> keys, Deadline deadline) {
+    return ask_prefixes(std::move(channel), std::move(keys), max_bytes, deadline);
+  };
 }
 
 LookupSender::Limits limits_of(const LookupOptions& options) {
@@ -90,9 +100,14 @@ std::vector<Slice> joined(const std::vector<std::vector<Slice>>& of_keys) {
 Task<Result<std::unique_ptr<Lookuper>>> Lookuper::open(Connection& connection, model::TablePath path,
                                                        LookupOptions options, Deadline deadline) {
   auto table = STROM_CO_TRY(co_await Admin(connection).table(path, deadline));
-  auto keys = STROM_CO_TRY(TableKeys::whole(table));
-  auto columns = STROM_CO_TRY(columns_of(table, options.columns));
-  co_return std::unique_ptr<Lookuper>(
+  co_return make(connection, std::move(table), options);
+}
+
+Result<std::unique_ptr<Lookuper>> Lookuper::make(Connection& connection, model::TableInfo table,
+                                                 const LookupOptions& options) {
+  auto keys = STROM_TRY(TableKeys::whole(table));
+  auto columns = STROM_TRY(columns_of(table, options.columns));
+  return std::unique_ptr<Lookuper>(
       new Lookuper(connection, std::move(table), std::move(columns), std::move(keys), options));
 }
 
@@ -106,7 +121,8 @@ Lookuper::Lookuper(Connection& connection, model::TableInfo table, std::vector<m
       rows_(connection, table_, columns_),
       whole_(connection, asking_keys(std::nullopt), limits_of(options)),
       inserting_(connection, asking_keys(connection.server_timeout()), limits_of(options)),
-      by_prefix_(connection, ask_prefixes, limits_of(options)) {}
+      by_prefix_(connection, asking_prefixes(std::nullopt), limits_of(options)),
+      by_small_prefix_(connection, asking_prefixes(kMaxMatchedBucketBytes), limits_of(options)) {}
 
 Result<std::vector<model::Column>> Lookuper::prefix_columns() const {
   if (!prefixes_.ok()) return prefixes_.error();
@@ -170,7 +186,8 @@ Task<Result<std::vector<RowValue>>> Lookuper::lookup_in_every_bucket(std::vector
     copies.insert(copies.end(), static_cast<size_t>(count), key);
     for (int32_t bucket = 0; bucket < count; ++bucket) buckets.emplace_back(bucket);
   }
-  const Values found = STROM_CO_TRY(co_await find(&keys_, &whole_, std::move(copies), deadline, &buckets));
+  Route route{.buckets = &buckets};
+  const Values found = STROM_CO_TRY(co_await find(&keys_, &whole_, std::move(copies), deadline, &route));
   co_return co_await decode(joined(found), deadline);
 }
 
@@ -180,6 +197,37 @@ Task<Result<std::vector<RowValue>>> Lookuper::prefix_lookup(RowValue prefix, Dea
   one.push_back(std::move(prefix));
   Values found = STROM_CO_TRY(co_await find(&*prefixes_, &by_prefix_, std::move(one), deadline));
   co_return co_await decode(std::move(found.front()), deadline);
+}
+
+Task<Result<Matches>> Lookuper::match(std::vector<RowValue> keys, MatchOptions options, Deadline deadline) {
+  if (options.by_prefix && !prefixes_.ok()) co_return prefixes_.error();
+  const size_t count = keys.size();
+  Route route{.first_copy = count};
+  if (table_.bucket_count > 1 || table_.is_rescaled()) {
+    keys.reserve(2 * count);
+    for (size_t i = 0; i < count; ++i) keys.push_back(keys[i]);
+  }
+  const TableKeys* encoder = options.by_prefix ? &*prefixes_ : &keys_;
+  LookupSender* sender = options.by_prefix ? &by_small_prefix_ : &whole_;
+  const Values found = STROM_CO_TRY(co_await find(encoder, sender, std::move(keys), deadline, &route));
+  Matches matches{.rows = {}, .lacks_partition = route.lacks_partition};
+  for (size_t i = 0; i < count; ++i) {
+    if (found[i].empty() && (found.size() == count || found[count + i].empty())) ++matches.keys_without_rows;
+  }
+  std::vector<Slice> values = joined(found);
+  size_t bytes = 0;
+  for (const Slice& value : values) {
+    bytes += value.size();
+    if (STROM_CO_TRY(format::KvValue::parse(value.view())).schema > table_.schema_id)
+      matches.has_newer_schema = true;
+  }
+  if (values.size() > options.max_rows || bytes > options.max_bytes) {
+    co_return make_error(ErrorCode::kRecordTooLarge,
+                         "the keys have {} rows of {} bytes in all; the limits are {} rows and {} bytes",
+                         values.size(), bytes, options.max_rows, options.max_bytes);
+  }
+  matches.rows = STROM_CO_TRY(co_await decode(std::move(values), deadline));
+  co_return matches;
 }
 
 // The values of each key. Asks again for those whose bucket gave none for a reason that may pass.
@@ -243,12 +291,17 @@ Task<Status> Lookuper::ask(const TableKeys* keys, LookupSender* sender, const st
         missing.try_emplace(historical, place_found.error());
     }
     if (place_found.code() == ErrorCode::kPartitionNotExists) {
+      if (routing != nullptr) routing->lacks_partition = true;
       round->values[i].emplace();
       continue;
     }
     const auto placement = STROM_CO_TRY(std::move(place_found));
-    const model::BucketId bucket =
-        routing != nullptr ? (*routing)[i] : STROM_CO_TRY(keys->bucket(row, placement->bucket_count()));
+    const auto chosen = STROM_CO_TRY(bucket_for(*keys, row, i, placement->bucket_count(), routing));
+    if (!chosen) {
+      round->values[i].emplace();
+      continue;
+    }
+    const model::BucketId bucket = *chosen;
     Slice key = Slice::own(STROM_CO_TRY(keys->encode(row)));
     const auto leader = placement->leader(bucket);
     if (!leader) {
@@ -261,6 +314,14 @@ Task<Status> Lookuper::ask(const TableKeys* keys, LookupSender* sender, const st
                           std::move(original)});
   }
   co_return Status();
+}
+
+Result<std::optional<model::BucketId>> Lookuper::bucket_for(const TableKeys& keys, const RowValue& key,
+                                                            size_t index, int32_t bucket_count,
+                                                            Routing routing) {
+  if (routing != nullptr && routing->buckets != nullptr) return std::optional((*routing->buckets)[index]);
+  if (routing != nullptr && index >= routing->first_copy) return keys.other_bucket(key, bucket_count);
+  return std::optional(STROM_TRY(keys.bucket(key, bucket_count)));
 }
 
 Task<Result<std::shared_ptr<const Placement>>> Lookuper::place(std::string partition, Deadline deadline) {
@@ -300,6 +361,7 @@ Task<void> Lookuper::close() {
   co_await whole_.close();
   co_await inserting_.close();
   co_await by_prefix_.close();
+  co_await by_small_prefix_.close();
 }
 
 }  // namespace strom::client

@@ -26,11 +26,27 @@ struct LookupOptions {
   size_t waiting_keys = 100'000;  // for one server; whoever asks for more waits
 };
 
+struct MatchOptions {
+  bool by_prefix = false;
+  size_t max_rows = SIZE_MAX;
+  size_t max_bytes = SIZE_MAX;  // of the rows as they are stored
+};
+
+struct Matches {
+  std::vector<format::RowValue> rows;  // in no particular order
+  size_t keys_without_rows = 0;
+  bool lacks_partition = false;   // A key's partition does not exist.
+  bool has_newer_schema = false;  // A row was written after the table was altered.
+};
+
 class Lookuper {
  public:
   // kTableNotExist, kNonPrimaryKeyTable, kInvalidColumnProjection.
   static async::Task<Result<std::unique_ptr<Lookuper>>> open(Connection& connection, model::TablePath path,
                                                              LookupOptions options, async::Deadline deadline);
+  // The same without a request.
+  static Result<std::unique_ptr<Lookuper>> make(Connection& connection, model::TableInfo table,
+                                                const LookupOptions& options = {});
 
   const model::TableInfo& table() const { return table_; }
   // Of the rows: the chosen columns.
@@ -60,13 +76,24 @@ class Lookuper {
   // All rows whose keys begin so, in the order of their encoded keys.
   async::Task<Result<std::vector<format::RowValue>>> prefix_lookup(format::RowValue prefix,
                                                                    async::Deadline deadline);
+  // The rows that a scan of the KV stores has for these distinct keys or prefixes, whichever of Fluss's
+  // clients wrote them. It never reads the lake. kRecordTooLarge if they exceed a limit, or if the prefixes
+  // that go to one bucket together have more than 16 MiB.
+  async::Task<Result<Matches>> match(std::vector<format::RowValue> keys, MatchOptions options,
+                                     async::Deadline deadline);
 
   // When no lookup runs any more. Must run to its end before the lookuper goes away.
   async::Task<void> close();
 
  private:
   using Values = std::vector<std::vector<Slice>>;
-  using Routing = const std::vector<model::BucketId>*;  // the bucket of each key; null: by its hash
+  // Without one, each key goes to the bucket of its hash, and may be looked for in the lake.
+  struct Route {
+    const std::vector<model::BucketId>* buckets = nullptr;  // of each key; null: by its hash
+    size_t first_copy = SIZE_MAX;  // The keys from here on go to their other_bucket().
+    bool lacks_partition = false;  // ask() sets it.
+  };
+  using Routing = Route*;
   Lookuper(Connection& connection, model::TableInfo table, std::vector<model::Column> columns, TableKeys keys,
            const LookupOptions& options);
 
@@ -76,6 +103,10 @@ class Lookuper {
   async::Task<Status> ask(const TableKeys* keys, LookupSender* sender,
                           const std::vector<format::RowValue>* rows, std::shared_ptr<LookupRound> round,
                           async::Deadline deadline, Routing routing);
+  // Returns nothing if the key need not be sent.
+  static Result<std::optional<model::BucketId>> bucket_for(const TableKeys& keys, const format::RowValue& key,
+                                                           size_t index, int32_t bucket_count,
+                                                           Routing routing);
   async::Task<Result<std::shared_ptr<const Placement>>> place(std::string partition,
                                                               async::Deadline deadline);
   // Whether a partition that does not exist is to be looked for in the lake.
@@ -94,6 +125,7 @@ class Lookuper {
   LookupSender whole_;
   LookupSender inserting_;
   LookupSender by_prefix_;
+  LookupSender by_small_prefix_;
 };
 
 }  // namespace strom::client

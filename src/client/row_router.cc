@@ -1,5 +1,6 @@
 #include "client/row_router.h"
 
+#include "format/bucketing.h"
 #include "model/partition.h"
 
 namespace strom::client {
@@ -77,6 +78,15 @@ Result<std::string> RowRouter::partition(const format::RowValue& row) const {
 Result<model::BucketId> RowRouter::bucket(const format::RowValue& row, int32_t bucket_count) const {
   const Buffer key = STROM_TRY(key_->encode(row));
   return format::bucket_of(key_->encoding(), key, bucket_count);
+}
+
+Result<std::optional<model::BucketId>> RowRouter::other_bucket(const format::RowValue& row,
+                                                               int32_t bucket_count) const {
+  // The other encodings have no trailing bytes, or use the standard hash function.
+  if (key_->encoding() != format::KeyEncoding::kCompacted) return std::optional<model::BucketId>();
+  const Buffer key = STROM_TRY(key_->encode(row));
+  const model::BucketId other = STROM_TRY(format::fluss_bucket_with_unsigned_tail(key, bucket_count));
+  return other != STROM_TRY(format::fluss_bucket(key, bucket_count)) ? std::optional(other) : std::nullopt;
 }
 
 }  // namespace strom::client

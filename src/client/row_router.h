@@ -28,6 +28,9 @@ class RowRouter {
   Result<std::string> partition(const format::RowValue& row) const;
   // Only when by_key(). kCorruptRecord when a key column holds what can't be a key.
   Result<model::BucketId> bucket(const format::RowValue& row, int32_t bucket_count) const;
+  // The bucket that Fluss's Python and Rust clients choose instead, or nothing if they agree.
+  Result<std::optional<model::BucketId>> other_bucket(const format::RowValue& row,
+                                                      int32_t bucket_count) const;
 
  private:
   friend class BlockRouter;

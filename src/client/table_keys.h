@@ -30,6 +30,10 @@ class TableKeys {
   Result<model::BucketId> bucket(const format::RowValue& key, int32_t bucket_count) const {
     return router_.bucket(key, bucket_count);
   }
+  Result<std::optional<model::BucketId>> other_bucket(const format::RowValue& key,
+                                                      int32_t bucket_count) const {
+    return router_.other_bucket(key, bucket_count);
+  }
   Result<Buffer> encode(const format::RowValue& key) const { return encoder_.encode(key); }
 
  private:

@@ -82,6 +82,13 @@ Result<model::BucketId> fluss_bucket(ByteView key, int32_t bucket_count) {
   return model::BucketId(spread(murmur3_32_per_tail_byte(key)) % bucket_count);
 }
 
+Result<model::BucketId> fluss_bucket_with_unsigned_tail(ByteView key, int32_t bucket_count) {
+  STROM_TRY(check_key("Fluss", key, bucket_count));
+  uint32_t hash = mix_whole_blocks(key, 42);
+  for (const uint8_t byte : tail(key)) hash = mix_block(hash, byte);
+  return model::BucketId(spread(finalize(hash ^ static_cast<uint32_t>(key.size()))) % bucket_count);
+}
+
 Result<model::BucketId> paimon_bucket(ByteView key, int32_t bucket_count) {
   STROM_TRY(check_key("Paimon", key, bucket_count));
   return model::BucketId(std::abs(static_cast<int32_t>(murmur3_32_per_tail_byte(key)) % bucket_count));

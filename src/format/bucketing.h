@@ -25,4 +25,8 @@ Result<model::BucketId> paimon_bucket(ByteView key, int32_t bucket_count);
 Result<model::BucketId> iceberg_bucket(ByteView key, int32_t bucket_count);
 Result<model::BucketId> hudi_bucket(ByteView key, int32_t bucket_count);
 
+// Where Fluss's Python and Rust clients 1.0.0 put a key, which do not sign-extend its trailing bytes. It is
+// fluss_bucket() if those are below 128, and has the same errors.
+Result<model::BucketId> fluss_bucket_with_unsigned_tail(ByteView key, int32_t bucket_count);
+
 }  // namespace strom::format

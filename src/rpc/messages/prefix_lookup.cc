@@ -47,6 +47,9 @@ PrefixLookupRequest read_request(const Slice& body) {
       case tag(2, kBytes):
         wire::push(request.buckets, read_request_bucket(reader.get_message(), body));
         break;
+      case tag(1000, kVarint):
+        request.max_bucket_bytes = reader.get_int64();
+        break;
       default:
         reader.skip();
     }
@@ -104,6 +107,7 @@ template <class Sink>
 static void write_fields(Sink& sink, const PrefixLookupRequest& request) {
   wire::put(sink, 1, request.table);
   for (const auto& bucket : request.buckets) wire::put_message(sink, 2, bucket);
+  wire::put(sink, 1000, request.max_bucket_bytes);
 }
 
 template <class Sink>

@@ -23,6 +23,7 @@ struct PrefixLookupRequest {
 
   model::TableId table;
   std::vector<Bucket> buckets;
+  std::optional<int64_t> max_bucket_bytes = std::nullopt;  // Strom's own
 
   // Malformed, or a required field missing: kUnknownServerError.
   static Result<PrefixLookupRequest> decode(const Slice& body);

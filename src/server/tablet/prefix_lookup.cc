@@ -21,13 +21,18 @@ struct PrefixPart {
   std::vector<Slice> prefixes;
   rpc::ApiVersion version;
   RoutingCount routing;
+  int64_t max_bytes;
 };
 
 struct ValueListSink final : kv::PrefixSink {
   void begin_prefix() override { lists.begin_list(); }
-  void add(ByteView value) override { lists.add(value); }
+  void add(ByteView value) override {
+    if (room >= 0) room -= static_cast<int64_t>(value.size());
+    if (room >= 0) lists.add(value);
+  }
 
   rpc::ValueListWriter lists;
+  int64_t room = 0;  // It is negative once a row did not fit.
 };
 
 Task<Result<rpc::Payload>> look_up_prefixes(TabletShard& shard, PrefixPart part) {
@@ -36,7 +41,12 @@ Task<Result<rpc::Payload>> look_up_prefixes(TabletShard& shard, PrefixPart part)
   STROM_CO_TRY(check_not_behind_lake(*replica));
   auto tablet = STROM_CO_TRY(co_await replica->caught_up_kv());
   ValueListSink sink;
+  sink.room = part.max_bytes;
   const kv::PrefixTotals found = STROM_CO_TRY(co_await tablet->prefix_lookup(std::move(part.prefixes), sink));
+  if (sink.room < 0) {
+    co_return make_error(ErrorCode::kRecordTooLarge,
+                         "the prefix lookup result exceeds the request's limit of {} bytes", part.max_bytes);
+  }
   count_lookup(*replica, began, found);
   co_return std::move(sink.lists).finish();
 }
@@ -50,7 +60,8 @@ Task<Result<PrefixLookupResponse>> prefix_lookup(Services& services, rpc::Reques
     parts.push_back({{request.table, bucket.partition, bucket.bucket},
                      std::move(bucket.prefixes),
                      context.version,
-                     bucket.routing_bucket_count});
+                     bucket.routing_bucket_count,
+                     request.max_bucket_bytes.value_or(INT64_MAX)});
   }
   auto found = co_await on_owners(services, context, std::move(parts), look_up_prefixes);
   services.tablet().requests.prefix_lookup.count(found);
