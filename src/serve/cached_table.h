@@ -2,10 +2,12 @@
 // description. UserConnection replaces it when the table changes. Lives on: the connection's loop.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 
+#include "client/index_lookuper.h"
 #include "client/lookuper.h"
 
 namespace strom::serve {
@@ -21,6 +23,8 @@ class CachedTable {
   client::Connection& connection() const { return connection_; }
   // Its rows have all columns of info(). It serves concurrent calls, and batches them. kNonPrimaryKeyTable.
   Result<client::Lookuper*> lookuper();
+  // The same for one of model::table_indexes().
+  client::IndexLookuper& index_lookuper(const model::TableIndex& index);
 
   // Returns what SQL tells the reader of a table whose pipeline has stopped or is incomplete, or an empty
   // string. A coordinator that does not respond causes no error.
@@ -38,6 +42,7 @@ class CachedTable {
   async::TaskScope& closing_;
   const model::TableInfo info_;
   std::unique_ptr<client::Lookuper> lookuper_;
+  std::map<std::string, client::IndexLookuper> indexes_;  // by name
   std::string ingest_warning_;
   async::Instant ingest_expiry_{0};
   std::optional<std::string> lake_difference_;

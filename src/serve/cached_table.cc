@@ -1,0 +1,98 @@
+#include "serve/cached_table.h"
+
+#include <algorithm>
+#include <set>
+
+#include "client/admin.h"
+#include "client/ingest.h"
+#include "client/lake.h"
+
+namespace strom::serve {
+
+using async::Deadline;
+using async::Task;
+
+namespace {
+
+constexpr async::Duration kIngestWarningTimeout = std::chrono::seconds(2);
+// How long a response is kept: that of a pipeline's table, and that there is no pipeline or coordinator.
+constexpr async::Duration kIngestWarningLifetime = std::chrono::milliseconds(100);
+constexpr async::Duration kNoPipelineLifetime = std::chrono::seconds(30);
+
+Task<void> close_lookuper(std::unique_ptr<client::Lookuper> lookuper) { co_await lookuper->close(); }
+
+// It mirrors what query/scan_plan.cc reads from the lake.
+Task<Result<std::string>> find_lake_difference(client::Connection& connection, const model::TableInfo& table,
+                                               Deadline deadline) {
+  if (!table.properties.contains(model::kLakeEnabledKey)) co_return std::string();
+  if (table.options.lake_enabled && table.options.kv_ttl)
+    co_return fmt::format("the lake of {} keeps rows that the row TTL has deleted", table.path);
+  if (table.options.lake_historical_partition)
+    co_return fmt::format("{} has a historical partition", table.path);
+  client::LakeClient lake(connection);
+  const model::LakeRecord record = STROM_CO_TRY(co_await lake.readable_record(table, deadline));
+  if (record.node.latest() == nullptr) co_return std::string();
+  if (!table.options.lake_enabled)
+    co_return fmt::format("the lake of {} has rows, but is disabled", table.path);
+  const auto& prepared = record.node.prepared;
+  const int64_t losses = record.losses.value_or(prepared.empty() ? 0 : prepared.back().losses);
+  bool differs = model::has_lake_only_rows(record.node, table.is_partitioned()) || losses > 0 ||
+                 record.node.holds_writes || !record.offsets_error.empty();
+  if (!differs && table.is_partitioned()) {
+    // The record learns of a dropped partition only in the next tiering round.
+    client::Admin admin(connection);
+    const auto partitions = STROM_CO_TRY(co_await admin.list_partitions(table.path, {}, deadline));
+    std::set<model::PartitionId> live;
+    for (const client::PartitionInfo& partition : partitions) live.insert(partition.id);
+    for (const auto& [bucket, offset] : record.offsets)
+      differs = differs || !bucket.partition || !live.contains(*bucket.partition);
+  }
+  if (!differs) co_return std::string();
+  co_return fmt::format(
+      "the lake of {} may have rows that the servers lack, such as those of a dropped partition", table.path);
+}
+
+}  // namespace
+
+CachedTable::CachedTable(client::Connection& connection, async::TaskScope& closing, model::TableInfo info)
+    : connection_(connection), closing_(closing), info_(std::move(info)) {}
+
+CachedTable::~CachedTable() {
+  if (lookuper_ == nullptr) return;
+  const bool started = closing_.spawn(close_lookuper(std::move(lookuper_)));
+  STROM_CHECK(started, "the lease of {} has outlived its connection", info_.path);
+}
+
+Result<client::Lookuper*> CachedTable::lookuper() {
+  if (lookuper_ == nullptr) lookuper_ = STROM_TRY(client::Lookuper::make(connection_, info_));
+  return lookuper_.get();
+}
+
+client::IndexLookuper& CachedTable::index_lookuper(const model::TableIndex& index) {
+  return indexes_.try_emplace(index.name, connection_, info_, index).first->second;
+}
+
+Task<std::string> CachedTable::ingest_warning(Deadline deadline) {
+  async::EventLoop& loop = connection_.loop();
+  if (loop.now() < ingest_expiry_) co_return ingest_warning_;
+  // Meanwhile other queries use the previous response, if there is one.
+  if (ingest_expiry_ != async::Instant{0}) ingest_expiry_ = loop.now() + kIngestWarningTimeout;
+  const auto found = co_await client::ingest_warning(connection_, info_.path,
+                                                     deadline.earlier(loop.now() + kIngestWarningTimeout));
+  const bool has_pipeline = found.ok() && found->has_value();
+  const bool gave_up =
+      found.code() == ErrorCode::kAuthorization || deadline.stopped() || deadline.passed(loop);
+  ingest_warning_ = has_pipeline ? **found : std::string();
+  ingest_expiry_ = loop.now() + (has_pipeline || gave_up ? kIngestWarningLifetime : kNoPipelineLifetime);
+  co_return ingest_warning_;
+}
+
+Task<Result<std::string>> CachedTable::lake_difference(Deadline deadline) {
+  if (lake_difference_) co_return *lake_difference_;
+  const uint64_t epoch = lake_epoch_;
+  std::string found = STROM_CO_TRY(co_await find_lake_difference(connection_, info_, deadline));
+  if (epoch == lake_epoch_) lake_difference_ = found;
+  co_return found;
+}
+
+}  // namespace strom::serve

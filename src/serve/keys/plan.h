@@ -1,0 +1,49 @@
+// KeyPlan: a KeyStatement resolved against one version of its table, and the steps of its execution that need
+// no request. Pure; any thread. All errors are kDeclined.
+#pragma once
+
+#include "model/table_index.h"
+#include "serve/keys/constants.h"
+
+namespace strom::serve {
+
+// Columns are positions in the table's schema.
+struct KeyPlan {
+  enum class Access : uint8_t { kPrimaryKey, kPrefix, kIndex };
+
+  Access access = Access::kPrimaryKey;
+  model::TableIndex index = {};             // for kIndex
+  std::vector<size_t> key_conditions = {};  // The conditions that give the columns of a key, in their order.
+  std::vector<size_t> compared = {};        // the column of each condition
+  std::vector<size_t> ordered = {};         // the column of each term of ORDER BY
+  std::vector<size_t> outputs = {};
+  std::vector<size_t> used = {};  // all of these columns, once each
+  bool repeats_output = false;
+  std::shared_ptr<const KeyDescription> description = nullptr;
+};
+
+// The values of one execution.
+struct BoundKeyPlan {
+  std::vector<std::vector<format::Value>> values = {};  // of each condition
+  std::vector<format::RowValue> keys = {};              // They are distinct.
+  size_t offset = 0;
+  size_t limit = SIZE_MAX;
+};
+
+struct KeyTableName {
+  model::TablePath path;
+  bool must_be_unique = false;  // The dialects may disagree if another name differs only in case.
+};
+
+Result<KeyTableName> table_of(const KeyStatement& statement, const KeyQueryContext& context);
+Result<KeyPlan> plan_keys(const KeyStatement& statement, const model::TableInfo& table, SqlDialect dialect);
+Result<BoundKeyPlan> bind_keys(const KeyStatement& statement, const KeyPlan& plan,
+                               const model::TableInfo& table, const KeyBindings& bindings);
+// Filters, sorts, limits and projects the rows that were found, which have all columns of the table.
+Status finish_rows(const KeyStatement& statement, const KeyPlan& plan, const model::TableInfo& table,
+                   const BoundKeyPlan& bound, std::vector<format::RowValue>& rows);
+
+// Returns a line such as "Lookup in shop.orders by primary key (id)".
+std::string describe_access(const KeyPlan& plan, const model::TableInfo& table);
+
+}  // namespace strom::serve

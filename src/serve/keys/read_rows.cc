@@ -1,0 +1,85 @@
+#include "serve/keys/read_rows.h"
+
+#include "client/index_lookuper.h"
+
+namespace strom::serve {
+
+using async::Deadline;
+using async::Task;
+using format::RowValue;
+
+namespace {
+
+Task<Status> require_all_rows_on_servers(CachedTable& table, Deadline deadline) {
+  std::string difference = STROM_CO_TRY(co_await table.lake_difference(deadline));
+  if (difference.empty()) co_return Status();
+  co_return Error{kDeclined, std::move(difference)};
+}
+
+size_t approximate_bytes(const std::vector<format::Value>& values) {
+  size_t bytes = 0;
+  for (const format::Value& value : values) {
+    bytes += 8;
+    if (const auto* text = value.get_if<std::string>()) bytes += text->size();
+    if (const auto* binary = value.get_if<Buffer>()) bytes += binary->size();
+    if (const auto* array = value.get_if<format::ArrayValue>()) bytes += approximate_bytes(array->elements);
+    if (const auto* row = value.get_if<RowValue>()) bytes += approximate_bytes(row->fields);
+    if (const auto* map = value.get_if<format::MapValue>())
+      bytes += approximate_bytes(map->keys) + approximate_bytes(map->values);
+  }
+  return bytes;
+}
+
+Task<Result<std::vector<RowValue>>> read_by_index(CachedTable& table, const KeyPlan& plan,
+                                                  std::vector<RowValue> keys, Deadline deadline) {
+  client::IndexLookuper& lookuper = table.index_lookuper(plan.index);
+  client::IndexLookup lookup = STROM_CO_TRY(lookuper.begin(keys));
+  std::vector<RowValue> rows;
+  size_t bytes = 0;
+  while (!lookup.done()) {
+    // Long scans belong in the workers' queue.
+    if (lookup.scanned()) {
+      co_return make_error(kDeclined, "index {} of {} is incomplete, or matches too many rows",
+                           plan.index.name, table.info().path);
+    }
+    std::vector<RowValue> page = STROM_CO_TRY(co_await lookuper.next(lookup, deadline));
+    for (RowValue& row : page) {
+      bytes += approximate_bytes(row.fields);
+      rows.push_back(std::move(row));
+    }
+    if (rows.size() > kMaxKeyRows || bytes > kMaxKeyRowBytes) {
+      co_return make_error(ErrorCode::kRecordTooLarge, "index {} matches more than {} rows or {} bytes",
+                           plan.index.name, kMaxKeyRows, kMaxKeyRowBytes);
+    }
+  }
+  co_return rows;
+}
+
+}  // namespace
+
+Task<Result<std::vector<RowValue>>> read_rows(CachedTable& table, const KeyPlan& plan,
+                                              std::vector<RowValue> keys, Deadline deadline) {
+  const model::TableInfo& info = table.info();
+  const bool whole_keys = plan.access == KeyPlan::Access::kPrimaryKey;
+  const bool has_lake = info.properties.contains(model::kLakeEnabledKey);
+  // A worker warns of a disabled lake, whatever it finds.
+  if (has_lake && (!whole_keys || !info.options.lake_enabled))
+    STROM_CO_TRY(co_await require_all_rows_on_servers(table, deadline));
+  if (keys.empty()) co_return std::vector<RowValue>();
+  if (plan.access == KeyPlan::Access::kIndex)
+    co_return co_await read_by_index(table, plan, std::move(keys), deadline);
+  client::Lookuper* lookuper = STROM_CO_TRY(table.lookuper());
+  const client::MatchOptions options{
+      .by_prefix = !whole_keys, .max_rows = kMaxKeyRows, .max_bytes = kMaxKeyRowBytes};
+  client::Matches found = STROM_CO_TRY(co_await lookuper->match(std::move(keys), options, deadline));
+  if (found.has_newer_schema)
+    co_return make_error(kTableAltered, "{} was altered during the query", info.path);
+  // A stored row supersedes the lake's. A worker too trusts a miss in a table without partitions or TTL.
+  if (has_lake && found.keys_without_rows > 0 && (info.is_partitioned() || info.options.kv_ttl)) {
+    if (found.lacks_partition) table.forget_lake();
+    STROM_CO_TRY(co_await require_all_rows_on_servers(table, deadline));
+  }
+  co_return std::move(found.rows);
+}
+
+}  // namespace strom::serve
