@@ -1,56 +1,33 @@
-// strom-lake query: runs one query in the sandbox, for the console and for Flight SQL. The pipe protocol is
-// in docs/formats/query-process.md.
+// strom-lake query: runs one query in the sandbox or, with --serve, one after the other as a query worker.
+// The pipe protocol is in docs/formats/query-process.md.
 #include <fstream>
 
+#include <fcntl.h>
 #include <poll.h>
 #include <unistd.h>
 
-#include "async/resource_limits.h"
 #include "async/thread_worker.h"
 #include "base/logging.h"
-#include "query/lake_pool.h"
-#include "query_response.h"
-#include "query_source.h"
-#include "rpc/login_properties.h"
+#include "cli/output/row_sink.h"
+#include "query_worker.h"
 #include "subcommands.h"
 
 namespace strom::app {
 
 namespace {
 
-using serve::WorkerRequest;
+struct QueryArguments {
+  bool wait = false;
+  bool serve = false;
+};
 
-[[noreturn]] void run_sandboxed(const serve::WorkerRequest& request, const std::string& parameters,
-                                QueryLimits& limits) {
-  model::Properties options = request.options;
-  const auto session =
-      open_session({.servers = request.server, .login = {.resolved = rpc::take_login(options)}});
-  if (!session.ok()) end_query(request, sql::query_failure(session.error()));
-  QueryWarnings warnings;
-  // The parent process has checked the settings, and deletes expired files. A misspelled key turns the cache
-  // off rather than failing every query of a server.
-  auto cache = lake_cache_settings(options);
-  const size_t cores = async::read_resource_limits().cpu_cores;
-  const lake::ReadCacheOptions reads{.disk = cache.ok() ? *std::move(cache) : process::CacheSettings(),
-                                     .memory_bytes = request.scan_memory_bytes / 4,
-                                     .readers = cores};
-  const query::Source source{
-      .runtime = (*session)->runtime(),
-      .connection = (*session)->connection(),
-      .options = std::move(options),
-      .merge_bytes = std::min(size_t{64} << 20, static_cast<size_t>(request.scan_memory_bytes) / 2 / cores),
-      .warn = [&warnings](const std::string& text) { warnings.add(text); },
-      .delegated = true,
-      .lakes = std::make_shared<query::LakePool>(reads, (*session)->runtime().clock())};
-  const auto engine = sql::SqlEngine::open(source, {.database = request.database,
-                                                    .sandbox = true,
-                                                    .memory_bytes = request.memory_limit_bytes,
-                                                    .write = request.write,
-                                                    .acknowledged = &limits.acknowledged(),
-                                                    .shows_warnings = request.format != "arrow"});
-  if (!engine.ok()) end_query(request, Error{sql::kQueryFailed, engine.error().message});
-  const Result<std::string> response = respond_to_query(request, parameters, **engine, limits, warnings);
-  end_query(request, response.ok() ? response : limits.explain(response.error()));
+// Ends a single query. Only the first caller gets to write.
+[[noreturn]] void end_query(bool streams, const Result<std::string>& response) {
+  static std::mutex first;
+  first.lock();
+  if (streams && !response.ok()) exit_with_query_error(response.error());
+  const std::string text = response.ok() ? *response : serve::worker_error_json(response.error());
+  _exit(write_out(stdout, text).ok() ? 0 : 1);
 }
 
 // Exits if the input ends first. A process that is killed in poll() leaves the request unread, from which its
@@ -64,34 +41,91 @@ void wait_for_request() {
   if ((input.revents & POLLIN) == 0) _exit(0);
 }
 
-[[noreturn]] void run_query_command(bool wait) {
+[[noreturn]] void run_single_query(pid_t parent) {
+  std::string line;
+  for (int c = 0; line.size() <= serve::kMaxWorkerRequestBytes && (c = std::getchar()) != EOF && c != '\n';)
+    line += static_cast<char>(c);
+  const auto request = serve::WorkerRequest::parse_json(line);
+  if (!request.ok()) end_query(false, request.error());
+  const bool streams = request->format != "json";
+  std::string parameters(static_cast<size_t>(request->parameter_bytes), '\0');
+  if (std::fread(parameters.data(), 1, parameters.size(), stdin) != parameters.size())
+    end_query(streams, Error{sql::kQueryInvalid, "invalid query request: the parameters are incomplete"});
+  QueryLimits limits(parent, [streams](const Error& error) { end_query(streams, error); });
+  limits.begin(*request);
+  async::ThreadWorker watchdog(1, "limits");
+  watchdog.submit([&] { limits.enforce(); });
+  QueryOutput out(STDOUT_FILENO, streams ? QueryOutput::Mode::kStream : QueryOutput::Mode::kKept);
+  QueryWorker worker(limits);
+  const Status responded = worker.respond(*request, parameters, out);
+  const Status flushed = out.flush();
+  if (!responded.ok()) end_query(streams, responded.error());
+  if (!flushed.ok()) end_query(streams, flushed.error());
+  end_query(streams, out.kept());
+}
+
+// Returns the payload of the next request. Exits at the end of the input, or if the input is no request.
+std::string read_request_frame(serve::WorkerFrameParser& parser) {
+  std::string received(size_t{64} << 10, '\0');
+  while (true) {
+    auto frame = parser.next();
+    if (!frame.ok() || (*frame && (*frame)->kind != serve::WorkerFrame::Kind::kRequest))
+      exit_with_query_error({sql::kQueryInvalid, "invalid query request: expected a request frame"});
+    if (*frame) return std::move((*frame)->payload);
+    const ssize_t count = ::read(STDIN_FILENO, received.data(), received.size());
+    if (count == 0 || (count < 0 && errno != EINTR)) _exit(0);
+    if (count > 0) parser.feed(std::string_view(received).substr(0, static_cast<size_t>(count)));
+  }
+}
+
+Status serve_query(std::string payload, QueryWorker& worker, QueryLimits& limits, QueryOutput& out) {
+  const size_t line_bytes = std::min(payload.find('\n'), payload.size());
+  auto request = serve::WorkerRequest::parse_json(std::string_view(payload).substr(0, line_bytes));
+  payload.erase(0, line_bytes + 1);
+  if (request.ok() && request->parameter_bytes != std::ssize(payload))
+    request =
+        Error{sql::kQueryInvalid, "invalid query request: parameter_bytes is not the size of the parameters"};
+  limits.begin(request.ok() ? *request : serve::WorkerRequest());
+  STROM_TRY(out.accept());
+  return out.end(request.ok() ? worker.respond(*request, payload, out) : Status(request.error()));
+}
+
+[[noreturn]] void run_query_worker(pid_t parent) {
+  // Whatever a library prints must not end up between the frames.
+  const int frames = ::fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+  if (frames < 0 || ::dup2(STDERR_FILENO, STDOUT_FILENO) < 0) _exit(1);
+  QueryLimits limits(parent, exit_with_query_error);
+  async::ThreadWorker watchdog(1, "limits");
+  watchdog.submit([&] { limits.enforce(); });
+  QueryWorker worker(limits);
+  serve::WorkerFrameParser parser;
+  while (true) {
+    QueryOutput out(frames, QueryOutput::Mode::kFrames);
+    if (!serve_query(read_request_frame(parser), worker, limits, out).ok()) _exit(1);
+    limits.begin_cleanup();
+    // The parent gives a request that this process has not accepted to another one.
+    if (!worker.end_request().ok() || !limits.end()) _exit(0);
+  }
+}
+
+[[noreturn]] void run_query_command(const QueryArguments& arguments) {
   const pid_t parent = getppid();
   set_log_level(LogLevel::kError);
   std::ofstream("/proc/self/oom_score_adj") << 1000;  // if memory runs out, the kernel spares the server
-  if (wait) wait_for_request();
-  std::string line;
-  for (int c = 0; line.size() <= serve::kMaxWorkerRequestBytes && (c = std::getchar()) != EOF && c != '\n';) {
-    line += static_cast<char>(c);
-  }
-  const auto request = serve::WorkerRequest::parse_json(line);
-  if (!request.ok()) end_query({}, request.error());
-  std::string parameters(static_cast<size_t>(request->parameter_bytes), '\0');
-  if (std::fread(parameters.data(), 1, parameters.size(), stdin) != parameters.size())
-    end_query(*request, Error{sql::kQueryInvalid, "invalid query request: the parameters are incomplete"});
-  QueryLimits limits(*request, parent);
-  async::ThreadWorker watchdog(1, "limits");
-  watchdog.submit([&] { limits.enforce(); });
-  run_sandboxed(*request, parameters, limits);
+  if (arguments.serve) run_query_worker(parent);
+  if (arguments.wait) wait_for_request();
+  run_single_query(parent);
 }
 
 }  // namespace
 
 Command add_query_command(CLI::App& app) {
-  auto wait = std::make_shared<bool>();
-  app.add_subcommand("query", "Run one sandboxed query for the console or Flight SQL.")
-      ->group("")
-      ->add_flag("--wait", *wait, "Start DuckDB before the request arrives.");
-  return [wait]() -> int { run_query_command(*wait); };
+  auto arguments = std::make_shared<QueryArguments>();
+  CLI::App* command =
+      app.add_subcommand("query", "Run sandboxed queries for a server or Flight SQL.")->group("");
+  command->add_flag("--wait", arguments->wait, "Start DuckDB before the request arrives.");
+  command->add_flag("--serve", arguments->serve, "Answer framed requests until standard input ends.");
+  return [arguments]() -> int { run_query_command(*arguments); };
 }
 
 }  // namespace strom::app

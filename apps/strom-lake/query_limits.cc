@@ -14,39 +14,31 @@ namespace strom::app {
 namespace {
 
 constexpr Millis kWatchInterval{10};
+constexpr Millis kQueryCleanupTime{1'000};
 // A write that is stopping may exceed its memory limit by this much.
 constexpr int64_t kStoppingWriteBytes = int64_t{64} << 20;
+// A process may keep this much between requests, plus an eighth of its limits.
+constexpr int64_t kIdleQueryProcessBytes = int64_t{48} << 20;
 
 std::atomic<bool> query_terminated = false;
 
 }  // namespace
 
-void end_query(const serve::WorkerRequest& request, const Result<std::string>& response) {
-  static std::mutex first;
-  first.lock();
-  if (request.format == "arrow" && !response.ok()) {
-    (void)write_out(stderr, serve::worker_error_json(response.error()));
-    _exit(2);
-  }
-  const std::string text = response.ok() ? *response : serve::worker_error_json(response.error());
-  _exit(write_out(stdout, text).ok() ? 0 : 1);
+void exit_with_query_error(const Error& error) {
+  (void)write_out(stderr, serve::worker_error_json(error));
+  _exit(2);
 }
 
 Error QueryLimits::memory_exceeded() const {
   return make_error(sql::kQueryOutOfMemory,
                     "the query exceeded its memory limit of {}; simplify it, or run it with strom sql",
-                    format_memory_size(request_.memory_limit_bytes));
+                    format_memory_size(operator_bytes_));
 }
 
-std::optional<Error> QueryLimits::exceeded(std::chrono::steady_clock::time_point deadline) const {
-  if (process::anonymous_bytes() > request_.memory_limit_bytes + request_.scan_memory_bytes)
-    return memory_exceeded();
-  if (std::chrono::steady_clock::now() >= deadline) {
-    return make_error(sql::kQueryInterrupted,
-                      "the query exceeded its time limit of {}; narrow it, or run it with strom sql",
-                      format_duration(request_.time_limit));
-  }
-  if (query_terminated) return Error{sql::kQueryInterrupted, "the query was cancelled"};
+std::optional<Error> QueryLimits::exceeded() const {
+  if (process::anonymous_bytes() > total_bytes_) return memory_exceeded();
+  if (std::chrono::steady_clock::now() >= *deadline_) return serve::time_limit_error(time_limit_);
+  if (query_terminated) return serve::cancellation_error();
   return std::nullopt;
 }
 
@@ -59,25 +51,37 @@ Error QueryLimits::with_count(Error error) const {
 }
 
 void QueryLimits::enforce() {
-  const auto deadline = std::chrono::steady_clock::now() + request_.time_limit;
-  std::optional<Error> reason;
-  auto end_at = std::chrono::steady_clock::time_point::max();
   while (true) {
     std::this_thread::sleep_for(kWatchInterval);
+    std::unique_lock lock(mutex_);
+    if (!deadline_) {
+      // Between requests, the end of the input tells of the parent's death.
+      begun_.wait(lock, [this] { return deadline_.has_value(); });
+      continue;
+    }
     if (getppid() != parent_) _exit(1);
-    if (!reason) reason = exceeded(deadline);
-    if (!reason) continue;
-    const auto now = std::chrono::steady_clock::now();
-    end_at = std::min(end_at, now + serve::kWorkerWriteGrace);
-    const std::scoped_lock lock(mutex_);
-    stopped_ = reason;
-    if (writer_ == nullptr || now >= end_at ||
-        process::anonymous_bytes() >
-            request_.memory_limit_bytes + request_.scan_memory_bytes + kStoppingWriteBytes)
-      end_query(request_, with_count(*reason));
-    // It is repeated because the engine forgets an interrupt when it begins a statement.
-    writer_.load()->interrupt();
+    if (!stopped_) stopped_ = exceeded();
+    if (!stopped_) continue;
+    const Time now = std::chrono::steady_clock::now();
+    exit_at_ = std::min(exit_at_, now + serve::kWorkerWriteGrace);
+    if (writer_ == nullptr || now >= exit_at_ ||
+        process::anonymous_bytes() > total_bytes_ + kStoppingWriteBytes) {
+      exit_(with_count(*stopped_));
+    } else {
+      // It is repeated because the engine forgets an interrupt when it begins a statement.
+      writer_->interrupt();
+    }
   }
+}
+
+void QueryLimits::begin(const serve::WorkerRequest& request) {
+  const std::scoped_lock lock(mutex_);
+  acknowledged_ = 0;
+  time_limit_ = request.time_limit;
+  operator_bytes_ = request.memory_limit_bytes;
+  total_bytes_ = request.memory_limit_bytes + request.scan_memory_bytes;
+  deadline_ = std::chrono::steady_clock::now() + time_limit_;
+  begun_.notify_one();
 }
 
 void QueryLimits::begin_write(sql::SqlEngine& engine) {
@@ -92,9 +96,23 @@ Status QueryLimits::check() {
 }
 
 Error QueryLimits::explain(const Error& error) {
-  if (const Status running = check(); !running.ok()) return with_count(running.error());
+  const std::scoped_lock lock(mutex_);
+  if (stopped_) return with_count(*stopped_);
   // DuckDB's own message recommends settings that the sandbox has locked.
   return error.code == sql::kQueryOutOfMemory ? with_count(memory_exceeded()) : error;
+}
+
+void QueryLimits::begin_cleanup() {
+  const std::scoped_lock lock(mutex_);
+  if (std::exchange(writer_, nullptr) != nullptr) std::signal(SIGTERM, SIG_DFL);
+  deadline_ = std::chrono::steady_clock::now() + kQueryCleanupTime;
+}
+
+bool QueryLimits::end() {
+  const std::scoped_lock lock(mutex_);
+  deadline_.reset();
+  return !stopped_ && !query_terminated &&
+         process::anonymous_bytes() <= kIdleQueryProcessBytes + total_bytes_ / 8;
 }
 
 }  // namespace strom::app

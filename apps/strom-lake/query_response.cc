@@ -1,20 +1,20 @@
 #include "query_response.h"
 
+#include <arrow/ipc/writer.h>
 #include <arrow/record_batch.h>
 #include <arrow/type.h>
 
-#include "base/contains.h"
-#include "batch_sink.h"
+#include "columnar/arrow_status.h"
 #include "json/json.h"
 #include "printed_values.h"
 #include "sql/flight/batches.h"
+#include "sql/worker_stream.h"
 #include "text/value_text.h"
 
 namespace strom::app {
 
 namespace {
 
-using serve::WorkerRequest;
 using ResultReader = std::function<Status(sql::SqlResult&)>;
 
 constexpr size_t kMaxResponseBytes = size_t{16} << 20;
@@ -50,8 +50,7 @@ Result<nlohmann::json> json_response(sql::SqlResult& result, int64_t row_limit) 
 }
 
 struct SandboxStatement {
-  sql::SqlEngine& engine;
-  QueryLimits& limits;
+  sql::WorkerCall& call;
   std::string text;
   sql::ParameterRows parameters;
 };
@@ -59,15 +58,15 @@ struct SandboxStatement {
 // Runs the statement once for each parameter row, or once if it has no parameters.
 Status execute_each(SandboxStatement& statement, const ResultReader& read) {
   const auto execute = [&](const columnar::Batch& row) -> Status {
-    STROM_TRY(statement.limits.check());
-    sql::SqlResult result = STROM_TRY(statement.engine.execute(statement.text, row));
+    STROM_TRY(statement.call.check_stopped());
+    sql::SqlResult result = STROM_TRY(statement.call.engine.execute(statement.text, row));
     return read(result);
   };
   if (!statement.parameters.given) return execute(nullptr);
   int64_t number = 0;
   for (const columnar::Batch& batch : statement.parameters.batches) {
     for (int64_t row = 0; row < batch->num_rows(); ++row) {
-      const int64_t before = statement.limits.acknowledged();
+      const int64_t before = *statement.call.acknowledged;
       Status done = execute(batch->Slice(row, 1));
       ++number;
       if (done.ok()) continue;
@@ -80,31 +79,40 @@ Status execute_each(SandboxStatement& statement, const ResultReader& read) {
   return {};
 }
 
-Status write_arrow_stream(const columnar::SchemaPtr& schema, const columnar::Batch& batch) {
-  const auto sink = STROM_TRY(open_batch_sink(RowOutput::kArrowStream, schema));
-  if (batch != nullptr) STROM_TRY(sink->write(*batch));
-  return sink->finish();
+using ArrowStreamWriter = std::shared_ptr<arrow::ipc::RecordBatchWriter>;
+
+Result<ArrowStreamWriter> open_arrow_response(sql::WorkerOutput& out, const columnar::SchemaPtr& schema) {
+  return columnar::from_arrow(arrow::ipc::MakeStreamWriter(std::make_shared<sql::WorkerStream>(out), schema));
+}
+
+Status write_arrow_stream(sql::WorkerOutput& out, const columnar::SchemaPtr& schema,
+                          const columnar::Batch& batch) {
+  const ArrowStreamWriter writer = STROM_TRY(open_arrow_response(out, schema));
+  if (batch != nullptr) STROM_TRY(columnar::from_arrow(writer->WriteRecordBatch(*batch)));
+  return columnar::from_arrow(writer->Close());
 }
 
 Status stream_query_rows(SandboxStatement& statement) {
   if (statement.parameters.given && statement.parameters.rows == 0)
     return make_error(sql::kQueryInvalid, "expected at least one parameter row for a query, found none");
   columnar::SchemaPtr schema;
-  std::unique_ptr<BatchSink> sink;
+  ArrowStreamWriter sink;
   STROM_TRY(execute_each(statement, [&](sql::SqlResult& result) -> Status {
     if (sink == nullptr) {
       schema = result.schema;
-      sink = STROM_TRY(open_batch_sink(RowOutput::kArrowStream, schema));
+      sink = STROM_TRY(open_arrow_response(statement.call.out, schema));
     } else if (!schema->Equals(*result.schema)) {
       return make_error(sql::kQueryInvalid,
                         "the result has other columns than for the first row; cast the parameters");
     }
     while (const columnar::Batch batch = STROM_TRY(result.rows())) {
-      for (const columnar::Batch& part : STROM_TRY(sql::split_by_bytes(batch))) STROM_TRY(sink->write(*part));
+      for (const columnar::Batch& part : STROM_TRY(sql::split_by_bytes(batch)))
+        STROM_TRY(columnar::from_arrow(sink->WriteRecordBatch(*part)));
+      STROM_TRY(statement.call.out.flush());
     }
     return {};
   }));
-  return sink->finish();
+  return columnar::from_arrow(sink->Close());
 }
 
 Status stream_update_count(SandboxStatement& statement) {
@@ -116,65 +124,43 @@ Status stream_update_count(SandboxStatement& statement) {
     return {};
   }));
   const columnar::Batch batch = STROM_TRY(sql::count_batch(count));
-  return write_arrow_stream(batch->schema(), batch);
+  return write_arrow_stream(statement.call.out, batch->schema(), batch);
 }
 
 Status stream_description(SandboxStatement& statement) {
-  sql::SqlDescription found = STROM_TRY(statement.engine.describe(statement.text));
+  sql::SqlDescription found = STROM_TRY(statement.call.engine.describe(statement.text));
   if (found.parameters == nullptr) found.parameters = arrow::schema(arrow::FieldVector());
   if (found.schema == nullptr && !found.writes && found.parameters->num_fields() == 0)
-    found.schema = STROM_TRY(statement.engine.execute(statement.text)).schema;
+    found.schema = STROM_TRY(statement.call.engine.execute(statement.text)).schema;
   arrow::FieldVector fields{arrow::field("parameters", arrow::struct_(found.parameters->fields()))};
   if (!found.writes) {
     fields.push_back(
         arrow::field("result", arrow::struct_(found.schema ? found.schema->fields() : arrow::FieldVector())));
   }
-  return write_arrow_stream(arrow::schema(std::move(fields)), nullptr);
+  return write_arrow_stream(statement.call.out, arrow::schema(std::move(fields)), nullptr);
 }
 
 }  // namespace
 
-void QueryWarnings::add(const std::string& text) {
-  constexpr size_t kMaxWarnings = 20;
-  const std::scoped_lock lock(mutex_);
-  if (texts_.size() < kMaxWarnings && !contains(texts_, text)) texts_.push_back(text);
-}
-
-std::vector<std::string> QueryWarnings::all() const {
-  const std::scoped_lock lock(mutex_);
-  return texts_;
-}
-
-Result<std::string> respond_to_query(const serve::WorkerRequest& request, const std::string& parameters,
-                                     sql::SqlEngine& engine, QueryLimits& limits,
-                                     const QueryWarnings& warnings) {
+Status respond_with_json(sql::WorkerCall& call) {
   const auto begin = std::chrono::steady_clock::now();
-  const std::vector<std::string> statements = STROM_TRY(engine.split(request.sql)).statements;
-  if (statements.size() != 1) {
-    return make_error(sql::kQueryInvalid, "expected one SQL statement, found {}", statements.size());
-  }
-  SandboxStatement statement{engine, limits, statements.front(), STROM_TRY(sql::read_parameters(parameters))};
-  if (request.action == serve::WorkerRequest::Action::kDescribe) {
-    STROM_TRY(stream_description(statement));
-    return std::string();
-  }
-  if (request.write) {
-    // If the description fails, the execution reports why.
-    const auto described = engine.describe(statement.text);
-    if (!described.ok() || described->writes) limits.begin_write(engine);
-  }
-  if (request.format == "arrow") {
-    STROM_TRY(request.action == serve::WorkerRequest::Action::kUpdate ? stream_update_count(statement)
-                                                                      : stream_query_rows(statement));
-    return std::string();
-  }
-  if (statement.parameters.given) return make_error(sql::kQueryInvalid, "parameters need the format arrow");
-  sql::SqlResult result = STROM_TRY(engine.execute(statement.text));
-  nlohmann::json response = STROM_TRY(json_response(result, request.row_limit));
-  if (const auto texts = warnings.all(); !texts.empty()) response["warnings"] = texts;
+  const std::string statement = STROM_TRY(sql::single_statement(call));
+  if (!call.parameters.empty()) return make_error(sql::kQueryInvalid, "parameters need the format arrow");
+  sql::SqlResult result = STROM_TRY(call.engine.execute(statement));
+  nlohmann::json response = STROM_TRY(json_response(result, call.request.row_limit));
+  if (const auto texts = call.out.warnings(); !texts.empty()) response["warnings"] = texts;
   response["elapsed_ms"] =
       std::chrono::duration_cast<Millis>(std::chrono::steady_clock::now() - begin).count();
-  return json::print(response) + '\n';
+  return call.out.write(json::print(response) + '\n');
+}
+
+Status respond_with_arrow(sql::WorkerCall& call) {
+  SandboxStatement statement{call, STROM_TRY(sql::single_statement(call)), {}};
+  statement.parameters = STROM_TRY(sql::read_parameters(call.parameters));
+  using Action = serve::WorkerRequest::Action;
+  if (call.request.action == Action::kDescribe) return stream_description(statement);
+  return call.request.action == Action::kUpdate ? stream_update_count(statement)
+                                                : stream_query_rows(statement);
 }
 
 }  // namespace strom::app

@@ -1,29 +1,12 @@
-// Runs the statement of a sandbox request, and writes its result in the format of the pipe protocol.
+// The formats `json` and `arrow` of docs/formats/query-process.md.
 #pragma once
 
-#include <mutex>
-#include <string>
-#include <vector>
-
-#include "query_limits.h"
+#include "sql/worker_call.h"
 
 namespace strom::app {
 
-// Keeps the first 20 different warnings of a statement. Any thread.
-class QueryWarnings {
- public:
-  void add(const std::string& text);
-  std::vector<std::string> all() const;
-
- private:
-  mutable std::mutex mutex_;
-  std::vector<std::string> texts_;
-};
-
-// Returns the JSON response, or an empty string after it has written an Arrow stream to standard output.
-// `parameters` is an Arrow IPC stream, or empty.
-Result<std::string> respond_to_query(const serve::WorkerRequest& request, const std::string& parameters,
-                                     sql::SqlEngine& engine, QueryLimits& limits,
-                                     const QueryWarnings& warnings);
+Status respond_with_json(sql::WorkerCall& call);
+// The call's parameters are an Arrow IPC stream, or empty.
+Status respond_with_arrow(sql::WorkerCall& call);
 
 }  // namespace strom::app

@@ -411,7 +411,10 @@ Task<Result<std::unique_ptr<Connection>>> AsioNetwork::connect(EventLoop& loop, 
       std::make_unique<AsioConnection>(loop, std::move(socket), address.to_string()));
 }
 
-Task<void> wait_readable(EventLoop& loop, int descriptor, Deadline deadline) {
+namespace {
+
+Task<void> wait_for_descriptor(EventLoop& loop, int descriptor,
+                               boost::asio::posix::descriptor_base::wait_type event, Deadline deadline) {
   boost::asio::posix::stream_descriptor watched(context_of(loop));
   boost::system::error_code error;
   watched.assign(descriptor, error);
@@ -420,9 +423,19 @@ Task<void> wait_readable(EventLoop& loop, int descriptor, Deadline deadline) {
     co_return;
   }
   Alarm alarm(loop);
-  auto start = [&watched](auto handler) { watched.async_wait(watched.wait_read, std::move(handler)); };
+  auto start = [&watched, event](auto handler) { watched.async_wait(event, std::move(handler)); };
   co_await OperationAwaiter<decltype(start)>(alarm, deadline, std::move(start));
   watched.release();
+}
+
+}  // namespace
+
+Task<void> wait_readable(EventLoop& loop, int descriptor, Deadline deadline) {
+  return wait_for_descriptor(loop, descriptor, boost::asio::posix::descriptor_base::wait_read, deadline);
+}
+
+Task<void> wait_writable(EventLoop& loop, int descriptor, Deadline deadline) {
+  return wait_for_descriptor(loop, descriptor, boost::asio::posix::descriptor_base::wait_write, deadline);
 }
 
 }  // namespace strom::async

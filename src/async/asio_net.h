@@ -16,5 +16,7 @@ class AsioNetwork final : public Network {
 // Waits on an AsioLoop until the file descriptor is readable, the deadline passes or it is stopped. The
 // caller keeps the descriptor. For one that cannot be polled, this waits for the deadline.
 Task<void> wait_readable(EventLoop& loop, int descriptor, Deadline deadline);
+// The same until it is writable.
+Task<void> wait_writable(EventLoop& loop, int descriptor, Deadline deadline);
 
 }  // namespace strom::async

@@ -57,6 +57,7 @@ class Metadata {
                                                                   async::Deadline deadline);
   // The next placement() asks the servers.
   void forget(const model::PhysicalTablePath& path) { placements_.erase(path); }
+  void forget_placements() { placements_.clear(); }
 
   // Asks for the servers of the cluster.
   async::Task<Status> refresh(async::Deadline deadline) { return ask(std::nullopt, deadline); }

@@ -10,6 +10,7 @@ namespace {
 constexpr int64_t kMinQueryBytes = int64_t{128} << 20;
 constexpr int64_t kMaxOperatorBytes = int64_t{1} << 30;
 constexpr int64_t kMaxScanBytes = int64_t{256} << 20;
+constexpr size_t kMaxDefaultWorkers = 8;
 constexpr int64_t kMinTieringBytes = int64_t{16} << 20;
 // Below this, one child of each kind is more useful than two that run out of memory.
 constexpr uint64_t kMemoryForTwoChildren = uint64_t{2} << 30;
@@ -30,9 +31,16 @@ QueryMemory divide_query_memory(uint64_t total_bytes, size_t queries) {
   return {.operator_bytes = std::min(share - scan, kMaxOperatorBytes), .scan_bytes = scan};
 }
 
-QueryMemory http_query_memory(uint64_t memory_bytes, const Options& options) {
-  return divide_query_memory(memory_bytes / 4,
-                             static_cast<size_t>(options.get(option::kHttpSqlMaxConcurrent)));
+size_t query_worker_count(uint64_t memory_bytes, const Options& options) {
+  if (const int32_t set = options.get(option::kSqlMaxWorkers); set > 0) return static_cast<size_t>(set);
+  // Further workers are added only while each can have the largest share.
+  const size_t fitting = memory_bytes / 4 / static_cast<uint64_t>(kMaxOperatorBytes + kMaxScanBytes);
+  return std::max(std::min(fitting, kMaxDefaultWorkers),
+                  static_cast<size_t>(options.get(option::kHttpSqlMaxConcurrent)));
+}
+
+QueryMemory query_worker_memory(uint64_t memory_bytes, const Options& options) {
+  return divide_query_memory(memory_bytes / 4, query_worker_count(memory_bytes, options));
 }
 
 std::vector<OptionSetting> child_memory_defaults(uint64_t memory_bytes) {

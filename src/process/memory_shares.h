@@ -2,7 +2,7 @@
 // substitute: Kubernetes ends the whole container when one of its processes is killed. Pure; any thread.
 //
 //   5/12  the server's own budgets (base/memory_defaults.h)
-//   3/12  all SQL queries of the HTTP API
+//   3/12  all query workers
 //   1/12  the tiering worker's rows
 //   3/12  historical lookups, small budgets and overhead
 #pragma once
@@ -23,8 +23,9 @@ struct QueryMemory {
 // Divides `total_bytes` among `queries` processes. Each gets at least 128 MiB and at most 1.25 GiB.
 QueryMemory divide_query_memory(uint64_t total_bytes, size_t queries);
 
-// Returns the limits of each query of a server's HTTP API.
-QueryMemory http_query_memory(uint64_t memory_bytes, const Options& options);
+// Returns the number of a server's query workers, and the limits of each.
+size_t query_worker_count(uint64_t memory_bytes, const Options& options);
+QueryMemory query_worker_memory(uint64_t memory_bytes, const Options& options);
 
 // Returns the defaults that fit a server's children into `memory_bytes`; none if the catalogue's defaults
 // fit. Settings that follow these take precedence.

@@ -16,8 +16,9 @@ TEST(MemoryShares, DefaultBudgetsLeaveAQuarterOfTheMemory) {
     std::vector<OptionSetting> settings = memory_defaults(memory);
     for (const OptionSetting& setting : child_memory_defaults(memory)) settings.push_back(setting);
     const Options options = Options::from_settings(settings).value();
-    const QueryMemory query = http_query_memory(memory, options);
-    int64_t total = (query.operator_bytes + query.scan_bytes) * options.get(option::kHttpSqlMaxConcurrent);
+    const QueryMemory query = query_worker_memory(memory, options);
+    int64_t total =
+        (query.operator_bytes + query.scan_bytes) * static_cast<int64_t>(query_worker_count(memory, options));
     for (const auto budget : {option::kRequestMemory, option::kAnswerMemory, option::kKvBlockCacheSize,
                               option::kKvSharedWriteBufferSize, option::kKvRowCacheSize, option::kLakeMemory})
       total += options.get(budget).bytes;

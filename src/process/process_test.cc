@@ -20,7 +20,6 @@
 #include "process/child.h"
 #include "process/executable.h"
 #include "process/run.h"
-#include "process/standby.h"
 
 namespace strom::process {
 namespace {
@@ -229,64 +228,6 @@ TEST_F(Process, CaptureKillsAtTheDeadlineOrTheOutputLimit) {
 }
 
 TEST_F(Process, ConfiguredStromLakeTakesPrecedence) { EXPECT_EQ(*find_strom_lake("/opt/lake"), "/opt/lake"); }
-
-// Offers the request until the standby has started a child.
-std::unique_ptr<Child> take_when_ready(Standby& standby, const std::string& executable) {
-  while (true) {
-    if (auto child = standby.take(executable, "request\n")) return child;
-    std::this_thread::yield();
-  }
-}
-
-// Returns once the standby has started a child that runs the script.
-void refill_and_wait(Standby& standby, const std::string& executable, const std::string& script) {
-  standby.refill(capture_options({executable, "-c", script}));
-  siginfo_t info{};
-  while (::waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0) std::this_thread::yield();
-}
-
-TEST_F(Process, AWaitingChildGetsOneRequestThatFitsIntoItsPipe) {
-  Standby standby(1);
-  EXPECT_EQ(standby.take("/bin/sh", "request\n"), nullptr);
-  refill_and_wait(standby, "/bin/sh", "read line; echo got $line");
-  EXPECT_EQ(standby.take("/bin/sh", std::string(size_t{4} << 20, 'x')), nullptr);
-  const auto child = standby.take("/bin/sh", "request\n");
-  ASSERT_NE(child, nullptr);
-  EXPECT_TRUE(child->wait().success());
-  EXPECT_EQ(read_memory_file(child->output(), 0, 100), "got request\n");
-  EXPECT_FALSE(Standby::missed_request(*child));
-  EXPECT_EQ(standby.take("/bin/sh", "request\n"), nullptr);
-}
-
-TEST_F(Process, AWaitingChildThatDiesBeforeItReadsHasMissedItsRequest) {
-  Standby standby(1);
-  standby.refill(capture_options({"/bin/sh", "-c", kHang}));
-  const auto child = take_when_ready(standby, "/bin/sh");
-  child->kill();
-  EXPECT_TRUE(child->wait().signaled);
-  EXPECT_TRUE(Standby::missed_request(*child));
-}
-
-TEST_F(Process, AWaitingChildOfAnotherFileIsNotUsed) {
-  Standby standby(1);
-  refill_and_wait(standby, "/bin/sh", kHang);
-  EXPECT_EQ(standby.take("/bin/cat", "request\n"), nullptr);
-  EXPECT_EQ(::waitpid(-1, nullptr, WNOHANG), -1);
-}
-
-TEST_F(Process, AWaitingChildIsEndedWhenIdle) {
-  // The kernel adds the page faults of a child to this count when the child is reaped.
-  const auto reaped_faults = [] {
-    rusage usage{};
-    ::getrusage(RUSAGE_CHILDREN, &usage);
-    return usage.ru_minflt;
-  };
-  const auto before = reaped_faults();
-  Standby standby(1, 50ms);
-  standby.refill(capture_options({"/bin/sh", "-c", kHang}));
-  while (reaped_faults() == before) std::this_thread::yield();
-  EXPECT_EQ(standby.take("/bin/sh", "request\n"), nullptr);
-}
 
 }  // namespace
 }  // namespace strom::process

@@ -41,6 +41,23 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
     return runner_.start();
   }
 
+  Status begin_request(const SqlOptions& options) override {
+    STROM_CHECK(options_.sandbox && options.sandbox, "only a sandbox serves requests");
+    options_ = options;
+    catalog_.use(options.database);
+    catalog_.begin_statement();
+    catalog_.ingest_warnings().forget_tables();
+    hook_ = make_write_hook(*this);
+    return options.time_zone == "UTC" ? Status() : session_->set_time_zone(options.time_zone);
+  }
+
+  Status end_request() override {
+    catalog_.cancelled() = true;
+    parameters_ = nullptr;
+    STROM_TRY(session_->reconnect());
+    return runner_.attach();
+  }
+
   Result<SqlScript> split(const std::string& text) override {
     bool unterminated = false;
     SqlScript script;
@@ -152,7 +169,7 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
     return runner_.run(STROM_TRY(prepare(text, tokens)), tokens, parameters_);
   }
 
-  const SqlOptions options_;
+  SqlOptions options_;
   const std::unique_ptr<SpillDirectory> spill_;  // It must outlive the DuckDB instance.
   SqlCatalog catalog_;
   const std::unique_ptr<DuckdbSession> session_;

@@ -18,6 +18,8 @@ class QueryRunner {
 
   // Makes the tables visible in the session, and applies the settings.
   Status start();
+  // Makes them visible again after DuckdbSession::reconnect().
+  Status attach() { return register_table_names(session_.connection(), access_); }
   // The caller passes errors, also those of the rows, through SqlCatalog::explain().
   // `written` has the tokens of the statement before it was rewritten to `text`.
   Result<SqlResult> run(const std::string& text, const SqlTokens& written, const columnar::Batch& parameters);

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/display_text.h"
 #include "sql/duckdb_callbacks.h"
 
 namespace strom::sql {
@@ -16,9 +17,10 @@ std::vector<std::string> assignments_of(const DuckdbSettings& settings) {
     all.push_back("temp_directory = " + string_literal(settings.spill_directory));
     return all;
   }
-  all.insert(all.end(),
-             {"autoload_known_extensions = false", "allow_persistent_secrets = false", "temp_directory = ''",
-              "enable_external_access = false", "lock_configuration = true"});
+  // The sandbox check refuses SET, so only set_time_zone() makes use of the exception.
+  all.insert(all.end(), {"autoload_known_extensions = false", "allow_persistent_secrets = false",
+                         "temp_directory = ''", "GLOBAL TimeZone = 'UTC'", "allowed_configs = ['TimeZone']",
+                         "enable_external_access = false", "lock_configuration = true"});
   return all;
 }
 
@@ -51,20 +53,30 @@ Status DuckdbSession::start() {
   STROM_TRY(STROM_DUCKDB_CALL(environment_create, environment_.out()));
   STROM_TRY(STROM_DUCKDB_CALL(instance_create, environment_.get(), instance_.out()));
   STROM_TRY(STROM_DUCKDB_CALL(instance_attach, instance_.get(), nullptr, &memory, nullptr, true));
+  STROM_TRY(reconnect());
+  for (const char* assignment : {"autoinstall_known_extensions = false", "TimeZone = 'UTC'",
+                                 "enable_progress_bar_print = false", "enable_progress_bar = true"})
+    STROM_TRY(strings(fmt::format("SET {}", assignment)));
+  return {};
+}
+
+Status DuckdbSession::reconnect() {
   STROM_TRY(STROM_DUCKDB_CALL(connection_create, instance_.get(), connection_.out()));
   // This is the first replacement scan, so no other one sees a probe.
-  STROM_TRY(register_replacement(
+  return register_replacement(
       connection(), this,
       [](duckdb_v2_replacement_scan_info_handle info, duckdb_v2_context_handle context, DuckdbErrorOut) {
         auto& session = state_of<DuckdbSession>(STROM_DUCKDB(replacement_scan_get_user_data), info);
         if (session.probe_ == nullptr) return;
         if (Status answered = session.answer_probe(info, context); !answered.ok())
           session.probe_->outcome = std::move(answered);
-      }));
-  for (const char* assignment : {"autoinstall_known_extensions = false", "TimeZone = 'UTC'",
-                                 "enable_progress_bar_print = false", "enable_progress_bar = true"})
-    STROM_TRY(strings(fmt::format("SET {}", assignment)));
-  return {};
+      });
+}
+
+Status DuckdbSession::set_time_zone(const std::string& name) {
+  if (!name.contains('\0') && strings("SET TimeZone = " + string_literal(name)).ok()) return {};
+  return make_error(kQueryInvalid, "unknown time zone '{}'; expected a name such as Europe/Berlin",
+                    excerpt(name));
 }
 
 Status DuckdbSession::configure(const DuckdbSettings& settings) {

@@ -29,6 +29,11 @@ class DuckdbSession {
   static Result<std::unique_ptr<DuckdbSession>> create();
   // Call it once.
   Status configure(const DuckdbSettings& settings);
+  // Replaces the connection, and with it the session's settings, seed and temporary objects, and the
+  // replacement scans of other classes. Functions belong to the instance, and stay.
+  Status reconnect();
+  // This works in a locked instance too, and lasts until reconnect().
+  Status set_time_zone(const std::string& name);
 
   duckdb_v2_connection_handle connection() const { return connection_.get(); }
 

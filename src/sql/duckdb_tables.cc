@@ -154,22 +154,30 @@ Result<columnar::Batch> as_counted_rows(const columnar::Batch& rows) {
 // Warns once per scan that a condition on __timestamp drops rows for which it is NULL. Any thread.
 class UntimedRowsWarning {
  public:
-  UntimedRowsWarning(const query::Source& source, const query::ScanRequest& request)
-      : source_(source),
+  UntimedRowsWarning(SqlCatalog& catalog, const query::ScanRequest& request)
+      : catalog_(catalog),
+        source_(catalog.source()),
         table_(request.table.path),
-        armed_(source.warn && request.table.has_primary_key() && request.timestamps != query::TimeRange()) {}
+        armed_(source_.warn && request.table.has_primary_key() && request.timestamps != query::TimeRange()) {}
 
-  void check(const columnar::Batch& batch) {
-    if (batch == nullptr || !armed_) return;
+  Status check(const columnar::Batch& batch) {
+    if (batch == nullptr || !armed_) return {};
     const auto times = batch->GetColumnByName(columnar::kTimestampColumn);
-    if (times == nullptr || times->null_count() == 0 || !armed_.exchange(false)) return;
-    source_.warn(
-        fmt::format("some rows of {} have no __timestamp, so the condition on it leaves them out; query "
-                    "{}.\"{}$changelog\" for the times of changes",
-                    table_, table_.database, table_.table));
+    if (times == nullptr || times->null_count() == 0) return {};
+    const std::string text = fmt::format(
+        "some rows of {} have no __timestamp, so the condition on it leaves them out; query "
+        "{}.\"{}$changelog\" for the times of changes",
+        table_, table_.database, table_.table);
+    if (source_.refuse_untimed_rows) {
+      return catalog_.refuse(make_error(
+          kQueryInvalid, "{}, or leave them out on purpose with coalesce(__timestamp, 'epoch')", text));
+    }
+    if (armed_.exchange(false)) source_.warn(text);
+    return {};
   }
 
  private:
+  SqlCatalog& catalog_;
   const query::Source& source_;
   const model::TablePath table_;
   std::atomic<bool> armed_;
@@ -211,14 +219,14 @@ Status open_scan(duckdb_v2_table_function_init_global_info_handle info, duckdb_v
       bound.reference.request(columns, bound.filters->empty() ? format::Predicate::all_of({})
                                                               : format::Predicate::any_of(*bound.filters));
   request.dictionaries = bound.reference.is_plain();
-  const auto untimed = std::make_shared<UntimedRowsWarning>(catalog.source(), request);
+  const auto untimed = std::make_shared<UntimedRowsWarning>(catalog, request);
   const std::shared_ptr<query::UnionScan> scan =
       STROM_TRY(query::UnionScan::open(catalog.source(), std::move(request), &catalog.cancelled()));
   const auto make_cursor = [scan, untimed, only_count = bound.only_count]() -> columnar::BatchStream {
     return [shared = scan.get(), untimed, only_count,
             cursor = query::UnionScan::Cursor()]() mutable -> Result<columnar::Batch> {
       const columnar::Batch batch = STROM_TRY(shared->next(cursor));
-      untimed->check(batch);
+      STROM_TRY(untimed->check(batch));
       return only_count && batch != nullptr ? as_counted_rows(batch) : with_change_names(batch);
     };
   };
@@ -243,6 +251,10 @@ Status register_tables(duckdb_v2_connection_handle connection, TableAccess& acce
        {"only_count", "BIGINT", true},
        {"retried", "BIGINT", true}},
       {access.catalog, std::bind_front(bind_table, std::ref(access)), note_filters, open_scan}));
+  return register_table_names(connection, access);
+}
+
+Status register_table_names(duckdb_v2_connection_handle connection, TableAccess& access) {
   return register_replacement(connection, &access, on_name);
 }
 

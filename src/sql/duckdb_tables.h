@@ -26,5 +26,7 @@ struct TableAccess {
 
 // `access` outlives the connection.
 Status register_tables(duckdb_v2_connection_handle connection, TableAccess& access);
+// The part of register_tables() that each further connection of the instance needs.
+Status register_table_names(duckdb_v2_connection_handle connection, TableAccess& access);
 
 }  // namespace strom::sql

@@ -21,6 +21,11 @@ void IngestWarnings::begin_statement() {
   unreachable_ = false;
 }
 
+void IngestWarnings::forget_tables() {
+  const std::lock_guard lock(mutex_);
+  not_ingested_.clear();
+}
+
 void IngestWarnings::check(const model::TablePath& table) {
   if (!source_.warn) return;
   const std::lock_guard lock(mutex_);

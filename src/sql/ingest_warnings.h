@@ -14,6 +14,8 @@ class IngestWarnings {
   explicit IngestWarnings(const query::Source& source) : source_(source) {}
 
   void begin_statement();
+  // Forgets which tables had no pipeline.
+  void forget_tables();
   // Asks the coordinator at most once per table and statement, and only if the source has warnings. Queries
   // need no coordinator, so its failure causes no error.
   void check(const model::TablePath& table);

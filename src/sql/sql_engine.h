@@ -26,7 +26,8 @@ struct SqlOptions {
   bool write = false;              // Statements may change the cluster's tables, also in the sandbox.
   // If it is given, every write adds its acknowledged rows to it. It outlives the engine.
   std::atomic<int64_t>* acknowledged = nullptr;
-  bool shows_warnings = true;  // If the user sees none, a table that is made from a query keeps its rows.
+  bool shows_warnings = true;     // If the user sees none, a table that is made from a query keeps its rows.
+  std::string time_zone = "UTC";  // Only begin_request() applies it.
 };
 
 struct SqlResult {
@@ -67,6 +68,12 @@ class SqlEngine {
   // `source` outlives the engine.
   static Result<std::unique_ptr<SqlEngine>> open(const query::Source& source, const SqlOptions& options);
   virtual ~SqlEngine() = default;
+
+  // These two enclose each request of a sandbox that serves several. The options replace those of open(),
+  // except for the memory. end_request() stops what still runs, and discards all state that a query can
+  // leave in a session. No result may be open, and interrupt() must not be called meanwhile.
+  virtual Status begin_request(const SqlOptions& options) = 0;
+  virtual Status end_request() = 0;
 
   virtual Result<SqlScript> split(const std::string& text) = 0;
   // Runs one statement up to its first rows. `parameters` is null or has one row. Its columns are matched to

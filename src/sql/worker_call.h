@@ -6,6 +6,7 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "serve/workers/request.h"
 #include "sql/sql_engine.h"
@@ -29,6 +30,8 @@ class WorkerOutput {
   virtual Status flush() = 0;
   // The parent reads it with WorkerQuery::trailer(), also after an error: a row count, or a SQLSTATE.
   virtual void set_trailer(std::string bytes) = 0;
+  // The statement's warnings so far, which have been sent as kWarning frames.
+  virtual std::vector<std::string> warnings() const = 0;
 };
 
 struct WorkerCall {
@@ -38,7 +41,9 @@ struct WorkerCall {
   SqlEngine& engine;
   const query::Source& source;  // Its warn() reaches the client as a kWarning frame.
   WorkerOutput& out;
-  std::function<void()> begin_write;  // single_statement() calls it.
+  std::function<void()> begin_write;                   // single_statement() calls it.
+  std::function<Status()> check_stopped;               // It fails once a write has been told to stop.
+  const std::atomic<int64_t>* acknowledged = nullptr;  // The rows that the request has written so far.
 };
 
 // The error has a code of query_errors.h. The worker enforces the time and memory limits, and sends the

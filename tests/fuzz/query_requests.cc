@@ -1,6 +1,7 @@
 #include "tests/fuzz/query_requests.h"
 
 #include "process/envelope.h"
+#include "serve/workers/frames.h"
 #include "serve/workers/request.h"
 #include "sql/flight/messages.h"
 #include "sql/query_errors.h"
@@ -52,6 +53,35 @@ std::vector<Buffer> query_request_seeds() {
           seed({}, request.to_json()),
           seed({}, R"({"error_code":7,"message":"gone"})"),
           seed({}, serve::worker_error_json({sql::kQueryInvalid, "no such table"}))};
+}
+
+// The frames are a prefix of the input, however it arrives.
+void worker_frames(ByteView input) {
+  const std::string_view text = as_text(input);
+  const auto parsed_in_parts = [text](size_t part_bytes) {
+    serve::WorkerFrameParser parser;
+    std::string written;
+    for (size_t at = 0; at < text.size(); at += part_bytes) {
+      parser.feed(text.substr(at, part_bytes));
+      for (auto frame = parser.next(); frame.ok() && *frame; frame = parser.next())
+        serve::append_worker_frame(written, (*frame)->kind, (*frame)->payload);
+    }
+    STROM_CHECK(parser.empty() == (written.size() == text.size()), "the parser has lost bytes");
+    return written;
+  };
+  const std::string whole = parsed_in_parts(text.size());
+  STROM_CHECK(text.starts_with(whole), "the frames differ from the input");
+  STROM_CHECK(whole == parsed_in_parts(1 + text.size() % 7), "the frames depend on how the input arrives");
+}
+
+std::vector<Buffer> worker_frame_seeds() {
+  using Kind = serve::WorkerFrame::Kind;
+  std::string response;
+  serve::append_worker_frame(response, Kind::kAccepted, "");
+  serve::append_worker_frame(response, Kind::kWarning, "some rows are missing");
+  serve::append_worker_frame(response, Kind::kData, std::string(300, 'x'));
+  serve::append_worker_frame(response, Kind::kEnd, "SELECT 1");
+  return {seed({}, response)};
 }
 
 }  // namespace strom::fuzz

@@ -100,6 +100,7 @@ std::span<const Target> targets() {
       {"proxy_streams", proxy_streams, proxy_stream_seeds},
       {"shell_inputs", shell_inputs, shell_input_seeds},
       {"query_requests", query_requests, query_request_seeds},
+      {"worker_frames", worker_frames, worker_frame_seeds},
       {"sql_writes", sql_writes, sql_write_seeds},
       {"sql_statements", sql_statements, sql_statement_seeds},
       {"topic_json", topic_json, topic_json_seeds},

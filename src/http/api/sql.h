@@ -1,4 +1,4 @@
-// POST /api/v1/sql: runs each query in a `strom-lake query` child process (src/sql/README.md), so that a
+// POST /api/v1/sql: runs each query in a query worker (serve/workers/pool.h), so that a
 // query cannot crash or exhaust the server. Lives on: the HTTP loop.
 #pragma once
 
@@ -7,8 +7,6 @@
 #include "async/task.h"
 #include "http/host.h"
 #include "http/message.h"
-#include "process/capture.h"
-#include "process/standby.h"
 
 namespace strom::http {
 
@@ -23,13 +21,10 @@ class SqlRunner {
   async::Task<Response> run(const Request& request, async::StopSource& stop);
 
  private:
-  async::Task<Result<process::Captured>> run_process(std::string executable, std::string input,
-                                                     process::CaptureLimits limits);
+  async::Task<Response> run_in_worker(const Request& request, std::string sql, async::StopSource& stop);
 
   const Host& host_;
   async::EventLoop& loop_;
-  int32_t running_ = 0;
-  process::Standby standby_{1};
 };
 
 }  // namespace strom::http

@@ -6,7 +6,7 @@ namespace strom::serve {
 
 namespace {
 
-constexpr std::string_view kWorkerFrameKinds = "QAMHDWERZ";
+constexpr std::string_view kWorkerFrameKinds = "QAHDWEZ";
 constexpr size_t kKeptParserBytes = size_t{1} << 20;
 
 }  // namespace

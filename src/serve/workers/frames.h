@@ -18,12 +18,10 @@ struct WorkerFrame {
   enum class Kind : char {
     kRequest = 'Q',   // The request's line, followed by its parameters.
     kAccepted = 'A',  // Until it has sent this, the worker has done nothing for the request.
-    kWriting = 'M',   // The statement modifies the cluster, so stop it with SIGTERM first.
     kHead = 'H',      // What the format tells its caller apart from the data, such as the columns.
     kData = 'D',      // The next bytes of the result. It is never empty.
     kWarning = 'W',   // The text of one warning. It may come at any time before the end.
     kError = 'E',     // The statement has failed, also after data. kEnd follows.
-    kRetiring = 'R',  // The worker takes no further request.
     kEnd = 'Z',       // The last frame of a response. The payload is the format's trailer.
   };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/quantity.h"
 #include "json/object.h"
 #include "rpc/login_properties.h"
 #include "serve/workers/errors.h"
@@ -51,6 +52,7 @@ std::string WorkerRequest::to_json() const {
                            {"format", format},
                            {"arguments", worker_json_strings(arguments)},
                            {"write", write},
+                           {"log_in", log_in},
                            {"action", kWorkerActions.at(static_cast<size_t>(action))},
                            {"parameter_bytes", parameter_bytes},
                            {"options", worker_json_strings(options)}});
@@ -80,6 +82,7 @@ Result<WorkerRequest> WorkerRequest::parse_json(std::string_view text) {
       given.optional_int64("scan_memory_bytes", kMemory).value_or(request.scan_memory_bytes);
   request.parameter_bytes =
       given.optional_int64("parameter_bytes", {0, kMaxWorkerParameterBytes}).value_or(0);
+  request.log_in = given.optional_boolean("log_in").value_or(false);
   request.write = given.optional_boolean("write").value_or(false);
   for (const auto& [key, value] : given.strings("options")) request.options.set(key, value);
   const auto* action = std::ranges::find(kWorkerActions, given.optional_text("action").value_or("query"));
@@ -92,6 +95,14 @@ Result<WorkerRequest> WorkerRequest::parse_json(std::string_view text) {
   request.action = static_cast<Action>(action - kWorkerActions.begin());
   return request;
 }
+
+Error time_limit_error(Millis limit) {
+  return make_error(kQueryInterrupted,
+                    "the query exceeded its time limit of {}; narrow it, or run it with strom sql",
+                    format_duration(limit));
+}
+
+Error cancellation_error() { return {kQueryInterrupted, "the query was cancelled"}; }
 
 std::string worker_error_json(const Error& error) {
   std::string_view kind = "failed";

@@ -35,6 +35,7 @@ struct WorkerRequest {
   Millis time_limit{30'000};       // It starts when a worker takes the request. At most kMaxWorkerTime.
   bool write = false;
   model::Properties options = {};  // The lake's settings, and the login of rpc/login_properties.h.
+  bool log_in = false;  // The worker verifies the login with a new connection instead of reusing one.
 
   // A pool sets these three.
   int64_t memory_limit_bytes = int64_t{1} << 30;
@@ -49,6 +50,9 @@ struct WorkerRequest {
   // kQueryInvalid names the member.
   static Result<WorkerRequest> parse_json(std::string_view json);
 };
+
+Error time_limit_error(Millis limit);
+Error cancellation_error();
 
 // `error` has a code of errors.h.
 std::string worker_error_json(const Error& error);

@@ -89,12 +89,14 @@ arrow::Status flight_status(const Error& error) {
     case ErrorCode::kTableAlreadyExist:
       return arrow::Status::AlreadyExists(message);
     case kQueryInterrupted:
+    case serve::kQueryBusy:
       return flight::MakeFlightError(flight::FlightStatusCode::TimedOut, message);
     case kQueryLoginFailed:
       return flight::MakeFlightError(flight::FlightStatusCode::Unauthenticated, message);
     case kQueryDenied:
       return flight::MakeFlightError(flight::FlightStatusCode::Unauthorized, message);
     case kQueryFailed:
+    case serve::kQueryWorkerDied:
       return flight::MakeFlightError(flight::FlightStatusCode::Internal, message);
     default:
       return arrow::Status::Invalid(message);

@@ -125,7 +125,8 @@ Result<int64_t> run_ingest(const FlightOptions& options, FlightStatements& state
         format_duration(options.sandbox.time_limit), acknowledged);
   };
   std::optional<TableReplacement> replacement;
-  const Status written = options.with_cluster(caller.user, [&](const query::Source& source) -> Status {
+  const Status written = options.with_cluster(caller.user, [&](query::Source source) -> Status {
+    source.warn = [&caller](const std::string& text) { caller.warnings->add(text); };
     if (watch.stopped()) return make_error(kQueryInterrupted, "the ingest was cancelled");
     path = STROM_TRY(ingest_spelling(source, path));
     const IngestTable table{.first_rows = *first, .cancelled = &watch.stopped()};

@@ -202,6 +202,8 @@ std::string StatementHandle::encode() const {
   writer.add_bool(4, writes);
   writer.add_bytes(5, parameters);
   if (changed_rows) writer.add_int64(6, *changed_rows);
+  for (const std::string& warning : warnings) writer.add_string(7, warning);
+  writer.add_string(8, time_zone);
   return bytes;
 }
 
@@ -214,7 +216,9 @@ Result<StatementHandle> StatementHandle::parse(std::string_view bytes) try {
                          .sql = std::string(fields.bytes(3)),
                          .writes = *writes != 0,
                          .parameters = std::string(fields.bytes(5)),
-                         .changed_rows = fields.integer(6)};
+                         .changed_rows = fields.integer(6),
+                         .warnings = fields.strings(7),
+                         .time_zone = std::string(fields.bytes(8).empty() ? "UTC" : fields.bytes(8))};
 } catch (const protozero::exception&) {
   return malformed_flight_message("invalid statement handle");
 }

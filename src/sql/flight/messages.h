@@ -68,6 +68,8 @@ struct StatementHandle {
   bool writes = false;
   std::string parameters = {};                         // An Arrow IPC stream, or empty.
   std::optional<int64_t> changed_rows = std::nullopt;  // It is set in the ticket of a finished write.
+  std::vector<std::string> warnings = {};              // Those of the finished write.
+  std::string time_zone = "UTC";
 
   std::string encode() const;
   // kCorruptMessage for malformed bytes.

@@ -8,12 +8,15 @@
 #include <arrow/type.h>
 
 #include "base/display_text.h"
+#include "base/quantity.h"
 #include "columnar/arrow_status.h"
 #include "sql/flight/batches.h"
 #include "sql/flight/calls.h"
 #include "sql/flight/catalog.h"
+#include "sql/flight/decode_budget.h"
 #include "sql/flight/grpc_limits.h"
 #include "sql/flight/ingest_command.h"
+#include "sql/flight/session_options.h"
 #include "sql/query_errors.h"
 
 namespace strom::sql {
@@ -57,30 +60,47 @@ FlightRows flight_rows_of(std::vector<columnar::Batch> batches) {
           }};
 }
 
+// Returns the next chunk that has a batch, or else the end. Compression does not raise the limit.
+Result<columnar::Batch> next_uploaded_batch(flight::FlightMessageReader& reader, int64_t max_bytes) {
+  const DecodeBudget budget(max_bytes);
+  auto chunk = reader.Next();
+  while (chunk.ok() && chunk->data == nullptr && chunk->app_metadata != nullptr) chunk = reader.Next();
+  if (chunk.ok()) return chunk->data;
+  if (!budget.exceeded())
+    return make_error(kQueryInvalid, "invalid Arrow data: {}", chunk.status().message());
+  return make_error(kQueryInvalid,
+                    "a batch takes more than {} when it is decompressed; send smaller batches, or raise "
+                    "--max-message-size",
+                    format_memory_size(max_bytes));
+}
+
+// This opens the stream, whose decompression can be limited only from then on.
+arrow::Result<columnar::SchemaPtr> uploaded_schema(flight::FlightMessageReader& reader, int64_t max_bytes) {
+  const DecodeBudget budget(max_bytes);
+  return reader.GetSchema();
+}
+
 // Returns the batches of a DoPut. A call that is cancelled, or whose message is too large, ends its input
 // just as a complete one does.
-Result<FlightRows> uploaded_rows(flight::FlightMessageReader& reader, const FlightCaller& caller) {
-  const auto schema = reader.GetSchema();
+Result<FlightRows> uploaded_rows(flight::FlightMessageReader& reader, const FlightCaller& caller,
+                                 int64_t max_batch_bytes) {
+  const auto schema = uploaded_schema(reader, max_batch_bytes);
   if (!schema.ok()) return make_error(kQueryInvalid, "invalid Arrow data: {}", schema.status().message());
   const bool has_columns = (*schema)->num_fields() > 0;
-  return FlightRows{*schema, [&reader, &caller, empty = has_columns]() mutable -> Result<columnar::Batch> {
-                      auto chunk = reader.Next();
-                      while (chunk.ok() && chunk->data == nullptr && chunk->app_metadata != nullptr)
-                        chunk = reader.Next();
-                      if (!chunk.ok())
-                        return make_error(kQueryInvalid, "invalid Arrow data: {}", chunk.status().message());
-                      if (std::exchange(empty, false) && chunk->data == nullptr)
-                        std::this_thread::sleep_for(kCancellationDelay);
-                      if (caller.cancelled()) return make_error(kQueryInterrupted, "the call was cancelled");
-                      return chunk->data;
-                    }};
+  return FlightRows{
+      *schema, [&reader, &caller, max_batch_bytes, empty = has_columns]() mutable -> Result<columnar::Batch> {
+        columnar::Batch batch = STROM_TRY(next_uploaded_batch(reader, max_batch_bytes));
+        if (std::exchange(empty, false) && batch == nullptr) std::this_thread::sleep_for(kCancellationDelay);
+        if (caller.cancelled()) return make_error(kQueryInterrupted, "the call was cancelled");
+        return batch;
+      }};
 }
 
 Result<std::string> uploaded_parameters(flight::FlightMessageReader& reader, const FlightCaller& caller,
-                                        int64_t max_bytes) {
+                                        int64_t max_bytes, int64_t max_batch_bytes) {
   // A client without parameters may send no schema.
-  if (!reader.GetSchema().ok()) return std::string();
-  FlightRows rows = STROM_TRY(uploaded_rows(reader, caller));
+  if (!uploaded_schema(reader, max_batch_bytes).ok()) return std::string();
+  FlightRows rows = STROM_TRY(uploaded_rows(reader, caller, max_batch_bytes));
   return write_parameters(rows.schema, std::move(rows.batches), max_bytes);
 }
 
@@ -88,7 +108,10 @@ Result<std::string> uploaded_parameters(flight::FlightMessageReader& reader, con
 Result<StatementHandle> statement_of(const FlightCommand& command, const FlightCaller& caller) {
   if (command.type == FlightType::kQuery || command.type == FlightType::kUpdate ||
       command.type == FlightType::kPrepare)
-    return StatementHandle{.user = caller.user.user, .database = caller.database, .sql = command.sql};
+    return StatementHandle{.user = caller.user.user,
+                           .database = caller.database,
+                           .sql = command.sql,
+                           .time_zone = caller.time_zone};
   StatementHandle handle = STROM_TRY(StatementHandle::parse(command.handle));
   if (handle.user != caller.user.user)
     return make_error(kQueryDenied, "the statement handle or ticket belongs to another user");
@@ -113,6 +136,7 @@ class SqlServer final : public flight::FlightServerBase {
                               std::unique_ptr<flight::FlightInfo>* info) override {
     return serve(context, request.cmd,
                  [&](const FlightCaller& caller, const FlightCommand& command) -> Status {
+                   if (command.type == FlightType::kSqlInfo) probe_cookies(context);
                    *info = std::make_unique<flight::FlightInfo>(STROM_TRY(plan(caller, command, request)));
                    return {};
                  });
@@ -150,9 +174,18 @@ class SqlServer final : public flight::FlightServerBase {
 
   arrow::Status DoAction(const flight::ServerCallContext& context, const flight::Action& action,
                          std::unique_ptr<flight::ResultStream>* stream) override {
+    const std::string_view body = action.body ? std::string_view(*action.body) : "";
+    if (is_session_action(action.type)) {
+      return serve_caller(context, [&](const FlightCaller& caller) -> Status {
+        std::vector<flight::Result> results;
+        results.emplace_back(arrow::Buffer::FromString(
+            STROM_TRY(run_session_action(context, action.type, body, caller, statements_))));
+        *stream = std::make_unique<flight::SimpleResultStream>(std::move(results));
+        return {};
+      });
+    }
     if (action.type != "CreatePreparedStatement" && action.type != "ClosePreparedStatement")
       return arrow::Status::NotImplemented("the action '", excerpt(action.type), "' is not supported");
-    const std::string_view body = action.body ? std::string_view(*action.body) : "";
     return serve(context, body, [&](const FlightCaller& caller, const FlightCommand& command) -> Status {
       STROM_TRY(expect_command(command, {FlightType::kPrepare, FlightType::kClosePrepared}, "DoAction"));
       StatementHandle statement = STROM_TRY(statement_of(command, caller));
@@ -169,19 +202,33 @@ class SqlServer final : public flight::FlightServerBase {
     actions->emplace_back("CreatePreparedStatement", "Describes a statement and returns its handle.");
     actions->emplace_back("ClosePreparedStatement",
                           "Has no effect, because handles take no memory in the server.");
+    actions->emplace_back("SetSessionOptions", "Stores the options schema and time_zone in cookies.");
+    actions->emplace_back("GetSessionOptions", "Returns the catalog, the schema and the time zone.");
+    actions->emplace_back("CloseSession", "Deletes the cookies of the session options.");
     return arrow::Status::OK();
   }
 
  private:
   arrow::Status serve(const flight::ServerCallContext& context, std::string_view bytes,
                       const std::function<Status(const FlightCaller&, const FlightCommand&)>& work) {
-    const std::string_view database = flight_header(context, "database");
-    FlightCaller caller{.database = database.empty() ? options_.sandbox.database : std::string(database),
-                        .cancelled = [&context] { return context.is_cancelled(); }};
+    return serve_caller(context, [&](const FlightCaller& caller) -> Status {
+      return work(caller, STROM_TRY(parse_flight_command(bytes)));
+    });
+  }
+
+  arrow::Status serve_caller(const flight::ServerCallContext& context,
+                             const std::function<Status(const FlightCaller&)>& work) {
+    FlightCaller caller{.database = options_.sandbox.database,
+                        .allows_incomplete = flight_header(context, "incomplete_results") == "warn",
+                        .cancelled = [&context] { return context.is_cancelled(); },
+                        .warnings = std::make_shared<FlightWarnings>([&context](const std::string& text) {
+                          context.AddTrailer(std::string(kWarningTrailer), text);
+                        })};
+    apply_session_options(context, caller);
     const Status served = [&]() -> Status {
       if (options_.verify_login)
         caller.user = STROM_TRY(logins_.identify(flight_header(context, "authorization")));
-      return work(caller, STROM_TRY(parse_flight_command(bytes)));
+      return work(caller);
     }();
     if (served.code() == kQueryLoginFailed) logins_.forget(caller.user);
     return served.ok() ? arrow::Status::OK() : flight_status(served.error());
@@ -215,7 +262,7 @@ class SqlServer final : public flight::FlightServerBase {
       if (statement.writes) {
         // ADBC reports this number as the cursor's row count.
         rows = STROM_TRY(statements_.update(caller, statement));
-        statement = {.user = caller.user.user, .changed_rows = rows};
+        statement = {.user = caller.user.user, .changed_rows = rows, .warnings = caller.warnings->all()};
       }
       endpoint.ticket.ticket = encode_ticket(statement);
     }
@@ -236,15 +283,17 @@ class SqlServer final : public flight::FlightServerBase {
       return flight_rows_of(STROM_TRY(list_catalog(options_, caller.user, command)));
     STROM_TRY(expect_command(command, {FlightType::kTicket, FlightType::kQuery}, "DoGet"));
     const StatementHandle statement = STROM_TRY(statement_of(command, caller));
-    if (statement.changed_rows) return flight_rows_of({STROM_TRY(count_batch(*statement.changed_rows))});
-    return statements_.query(caller, statement);
+    if (!statement.changed_rows) return statements_.query(caller, statement);
+    FlightRows count = flight_rows_of({STROM_TRY(count_batch(*statement.changed_rows))});
+    count.schema = with_warnings(count.schema, statement.warnings);
+    return count;
   }
 
   // Returns the metadata of the response.
   Result<std::string> put(const FlightCaller& caller, const FlightCommand& command,
                           flight::FlightMessageReader& reader) {
     if (command.type == FlightType::kIngest) {
-      FlightRows rows = STROM_TRY(uploaded_rows(reader, caller));
+      FlightRows rows = STROM_TRY(uploaded_rows(reader, caller, options_.max_message_bytes));
       return encode_update_result(
           STROM_TRY(run_ingest(options_, statements_, caller, command, std::move(rows))));
     }
@@ -252,7 +301,8 @@ class SqlServer final : public flight::FlightServerBase {
         command, {FlightType::kUpdate, FlightType::kPreparedUpdate, FlightType::kPreparedQuery}, "DoPut"));
     StatementHandle statement = STROM_TRY(statement_of(command, caller));
     if (command.type == FlightType::kPreparedQuery) {
-      statement.parameters = STROM_TRY(uploaded_parameters(reader, caller, kMaxBoundParameterBytes));
+      statement.parameters =
+          STROM_TRY(uploaded_parameters(reader, caller, kMaxBoundParameterBytes, options_.max_message_bytes));
       return encode_bind_result(statement);
     }
     // The turn comes first, so that waiting calls hold no parameters.
@@ -260,7 +310,8 @@ class SqlServer final : public flight::FlightServerBase {
     // Clients wait for the result of a plain update before they end their input.
     if (command.type == FlightType::kPreparedUpdate) {
       statement.parameters = STROM_TRY(uploaded_parameters(
-          reader, caller, std::min<int64_t>(options_.max_message_bytes, serve::kMaxWorkerParameterBytes)));
+          reader, caller, std::min<int64_t>(options_.max_message_bytes, serve::kMaxWorkerParameterBytes),
+          options_.max_message_bytes));
     }
     return encode_update_result(STROM_TRY(statements_.update(caller, statement, std::move(turn))));
   }

@@ -1,5 +1,5 @@
 // The Arrow Flight SQL endpoint. It keeps no state between calls except login tokens: a handle or a ticket
-// holds its statement, and each statement runs in a sandbox process. Calls are served on gRPC's threads.
+// holds its statement, and each statement runs in a query worker. Calls are served on gRPC's threads.
 // docs/reference/sql.md is the manual.
 #pragma once
 

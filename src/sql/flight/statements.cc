@@ -7,8 +7,9 @@
 #include <arrow/type.h>
 
 #include "rpc/login_properties.h"
+#include "sql/flight/calls.h"
+#include "sql/flight/worker_rows.h"
 #include "sql/query_errors.h"
-#include "sql/sandbox_process.h"
 
 namespace strom::sql {
 
@@ -34,7 +35,20 @@ std::shared_ptr<arrow::DataType> bindable_type(const std::shared_ptr<arrow::Data
   }
 }
 
+serve::WorkerPoolOptions flight_pool_options(const FlightOptions& options) {
+  return {.executable = [] { return Result<std::string>("/proc/self/exe"); },
+          .workers = options.max_queries,
+          .memory = {options.sandbox.memory_limit_bytes, options.sandbox.scan_memory_bytes},
+          .queue_size = options.max_queries + kMaxWaitingFlightCalls,
+          .queue_timeout = options.sandbox.time_limit,
+          .low_priority = false,
+          .remedy = "--max-queries"};
+}
+
 }  // namespace
+
+FlightStatements::FlightStatements(const FlightOptions& options)
+    : options_(options), workers_(flight_pool_options(options)) {}
 
 Result<FlightStatements::Turn> FlightStatements::wait_for_turn(const FlightCaller& caller) {
   auto now = std::chrono::steady_clock::now();
@@ -58,34 +72,31 @@ Result<FlightStatements::Turn> FlightStatements::wait_for_turn(const FlightCalle
 }
 
 Result<FlightRows> FlightStatements::run(const FlightCaller& caller, const StatementHandle& statement,
-                                         serve::WorkerRequest::Action action, Turn turn) {
+                                         serve::WorkerRequest::Action action) {
   serve::WorkerRequest request = options_.sandbox;
   request.sql = statement.sql;
   request.database = statement.database;
+  request.time_zone = statement.time_zone;
+  request.format = "arrow";
   request.action = action;
+  // A bearer token must give no access that its password has lost.
+  request.log_in = options_.verify_login != nullptr;
+  if (!caller.allows_incomplete) request.arguments.set("refuse_untimed_rows", "true");
   // Clients may repeat a DoGet, so it must not be able to write.
   request.write = request.write && action != serve::WorkerRequest::Action::kQuery;
   rpc::ClientSecurity login = options_.cluster;
   login.user = caller.user.user;
   login.password = caller.user.password;
   rpc::put_login(login, request.options);
-  // The process is destroyed before its turn.
-  struct Running {
-    Turn turn;
-    std::unique_ptr<SandboxProcess> process;
-  };
-  if (turn == nullptr) turn = STROM_TRY(wait_for_turn(caller));
-  Running running{.turn = std::move(turn)};
-  running.process =
-      STROM_TRY(SandboxProcess::start(standby_, std::move(request), statement.parameters, caller.cancelled));
-  columnar::SchemaPtr schema = STROM_TRY(running.process->schema());
-  return FlightRows{std::move(schema), [running = std::move(running)] { return running.process->next(); }};
+  return read_worker_rows(
+      workers_.submit(serve::QueryInterface::kFlight, std::move(request), statement.parameters), caller);
 }
 
 Result<FlightDescription> FlightStatements::describe(const FlightCaller& caller,
                                                      const StatementHandle& statement) {
-  const columnar::SchemaPtr parts =
-      STROM_TRY(run(caller, statement, serve::WorkerRequest::Action::kDescribe)).schema;
+  FlightRows rows = STROM_TRY(run(caller, statement, serve::WorkerRequest::Action::kDescribe));
+  STROM_TRY(rows.batches());  // A query that is dropped before its end would lose its worker.
+  const columnar::SchemaPtr& parts = rows.schema;
   const auto result = parts->GetFieldByName("result");
   arrow::FieldVector parameters;
   for (const auto& field : parts->field(0)->type()->fields())
@@ -101,9 +112,11 @@ Result<FlightRows> FlightStatements::query(const FlightCaller& caller, const Sta
 
 Result<int64_t> FlightStatements::update(const FlightCaller& caller, const StatementHandle& statement,
                                          Turn turn) {
-  FlightRows rows = STROM_TRY(run(caller, statement, serve::WorkerRequest::Action::kUpdate, std::move(turn)));
+  if (turn == nullptr) turn = STROM_TRY(wait_for_turn(caller));
+  FlightRows rows = STROM_TRY(run(caller, statement, serve::WorkerRequest::Action::kUpdate));
   const columnar::Batch count = STROM_TRY(rows.batches());
   STROM_CHECK(count != nullptr && count->num_rows() == 1, "the query process returned no count");
+  STROM_TRY(rows.batches());
   return static_cast<const arrow::Int64Array&>(*count->column(0)).Value(0);
 }
 

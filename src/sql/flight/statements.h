@@ -1,4 +1,4 @@
-// FlightStatements: describes and runs the statements of Flight SQL clients, a limited number at a time.
+// FlightStatements: describes and runs the statements of Flight SQL clients, in query workers.
 // Calls block; any thread. Errors have the codes of query_errors.h.
 #pragma once
 
@@ -6,9 +6,10 @@
 #include <list>
 
 #include "columnar/batch.h"
-#include "process/standby.h"
+#include "serve/workers/pool.h"
 #include "sql/flight/messages.h"
 #include "sql/flight/server.h"
+#include "sql/flight/warnings.h"
 
 namespace strom::sql {
 
@@ -16,7 +17,10 @@ namespace strom::sql {
 struct FlightCaller {
   client::BasicCredentials user;
   std::string database;  // of unqualified table names
+  std::string time_zone = "UTC";
+  bool allows_incomplete = false;  // It reads warnings, so a result that lacks rows need not be an error.
   std::function<bool()> cancelled;
+  std::shared_ptr<FlightWarnings> warnings;
 };
 
 // A stream must not outlive the call that made it.
@@ -33,11 +37,11 @@ struct FlightDescription {
 
 class FlightStatements {
  public:
-  // The right to run one statement, until it is destroyed or the time limit has passed. A client that stalls
-  // therefore blocks others for that long at most.
+  // The right to upload and run one write, until it is destroyed or the time limit has passed. A client that
+  // stalls therefore blocks other writes for that long at most.
   using Turn = std::shared_ptr<const std::chrono::steady_clock::time_point>;
 
-  explicit FlightStatements(const FlightOptions& options) : options_(options) {}
+  explicit FlightStatements(const FlightOptions& options);
 
   // These two never write.
   Result<FlightDescription> describe(const FlightCaller& caller, const StatementHandle& statement);
@@ -51,11 +55,10 @@ class FlightStatements {
 
  private:
   Result<FlightRows> run(const FlightCaller& caller, const StatementHandle& statement,
-                         serve::WorkerRequest::Action action, Turn turn = nullptr);
+                         serve::WorkerRequest::Action action);
 
   const FlightOptions& options_;
-  // Clients prepare a statement and then run it, which takes two processes.
-  process::Standby standby_{2};
+  serve::WorkerPool workers_;
   std::mutex mutex_;
   std::condition_variable turn_ended_;
   std::list<std::chrono::steady_clock::time_point> turns_;
