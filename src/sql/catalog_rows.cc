@@ -8,14 +8,18 @@
 #include <fmt/ranges.h>
 
 #include "async/join.h"
+#include "client/views.h"
 #include "columnar/arrow_status.h"
 #include "sql/query_errors.h"
+#include "sql/views/view_columns.h"
 
 namespace strom::sql {
 
 namespace {
 
 constexpr size_t kTablesPerRound = 32;  // So many descriptions are requested at a time.
+constexpr std::string_view kListedTable = "BASE TABLE";
+constexpr std::string_view kListedView = "VIEW";
 
 // False only if the filter rejects every row that begins with these values.
 bool may_begin_with(const format::Predicate& filter, const format::RowValue& values) {
@@ -92,6 +96,17 @@ Status add_column_rows(const model::TablePath& path, const model::Schema& schema
   return {};
 }
 
+void add_view_column_rows(const model::NamedView& view, std::vector<format::RowValue>& rows) {
+  const std::vector<model::Column> columns = columns_of_view(view.view);
+  for (size_t i = 0; i < columns.size(); ++i) {
+    format::RowValue row{{view.path.database, view.path.table, columns[i].name, static_cast<int32_t>(i + 1),
+                          view.view.columns[i].type, true, int32_t{0}, format::Value(), false,
+                          format::Value()}};
+    std::ranges::move(type_sizes(columns[i].type), std::back_inserter(row.fields));
+    rows.push_back(std::move(row));
+  }
+}
+
 arrow::Status append_catalog_value(arrow::ArrayBuilder& builder, const format::Value& value) {
   if (const auto* text = value.get_if<std::string>())
     return dynamic_cast<arrow::StringBuilder&>(builder).Append(*text);
@@ -133,6 +148,8 @@ model::Schema CatalogRows::schema_of(Kind kind) {
   builder.column("database_name", text);
   if (kind != Kind::kDatabases) builder.column("table_name", text);
   if (kind == Kind::kTables) builder.column("primary_key", text).column("comment", text);
+  if (kind == Kind::kNames || kind == Kind::kTables) builder.column("table_type", text);
+  if (kind == Kind::kTables) builder.column("definition", text);
   if (kind == Kind::kColumns) {
     builder.column("column_name", text).column("ordinal", number).column("data_type", text);
     builder.column("nullable", flag).column("key_ordinal", number).column("primary_key", text);
@@ -146,7 +163,7 @@ model::Schema CatalogRows::schema_of(Kind kind) {
 }
 
 Result<columnar::Batch> CatalogRows::next(const TypeNames& type_names) {
-  while (!started_ || !databases_.empty() || !tables_.empty()) {
+  while (!started_ || !databases_.empty() || !tables_.empty() || !views_.empty()) {
     if (catalog_.cancelled()) return make_error(kQueryInterrupted, "the query was cancelled");
     const Rows rows = STROM_TRY(next_rows(type_names));
     if (!rows.empty()) return catalog_batch(schema_of(kind_), rows);
@@ -169,11 +186,13 @@ Result<CatalogRows::Rows> CatalogRows::next_rows(const TypeNames& type_names) {
     }
   } else if (kind_ == Kind::kDatabases) {
     for (std::string& database : std::exchange(databases_, {})) rows.push_back({{std::move(database)}});
+  } else if (!views_.empty()) {
+    return describe_views();
   } else if (tables_.empty()) {
     STROM_TRY(list_next_database());
   } else if (kind_ == Kind::kNames) {
     for (const model::TablePath& path : std::exchange(tables_, {}))
-      rows.push_back({{path.database, path.table}});
+      rows.push_back({{path.database, path.table, std::string(kListedTable)}});
   } else {
     return describe_next_tables(type_names);
   }
@@ -189,7 +208,44 @@ Status CatalogRows::list_next_database() {
   for (const std::string& table : *names) {
     if (may_begin_with(filter_, {{database, table}})) tables_.push_back({database, table});
   }
+  const Status listed = list_views(database);
+  return listed.ok() || is_no_longer_visible(listed.error()) ? Status() : listed;
+}
+
+Status CatalogRows::list_views(const std::string& database) {
+  const query::Source& source = catalog_.source();
+  if (kind_ == Kind::kNames) {
+    const auto names = source.ask([&](client::Admin&, async::Deadline until) {
+      return client::list_view_names(source.connection, database, until);
+    });
+    if (!names.ok()) return names.error();
+    for (const std::string& name : *names) views_.push_back({{database, name}, {}});
+  } else {
+    auto views = source.ask([&](client::Admin&, async::Deadline until) {
+      return client::list_views(source.connection, database, until);
+    });
+    views_ = STROM_TRY(std::move(views));
+  }
+  std::erase_if(views_, [&](const model::NamedView& view) {
+    return !may_begin_with(filter_, {{database, view.path.table}});
+  });
   return {};
+}
+
+CatalogRows::Rows CatalogRows::describe_views() {
+  Rows rows;
+  for (const model::NamedView& view : std::exchange(views_, {})) {
+    const model::TablePath& path = view.path;
+    if (kind_ == Kind::kColumns) {
+      add_view_column_rows(view, rows);
+    } else if (kind_ == Kind::kNames) {
+      rows.push_back({{path.database, path.table, std::string(kListedView)}});
+    } else {
+      rows.push_back({{path.database, path.table, format::Value(), format::Value(), std::string(kListedView),
+                       view.view.query}});
+    }
+  }
+  return rows;
 }
 
 Result<CatalogRows::Rows> CatalogRows::describe_next_tables(const TypeNames& type_names) {
@@ -208,7 +264,7 @@ Result<CatalogRows::Rows> CatalogRows::describe_next_tables(const TypeNames& typ
       STROM_TRY(add_column_rows(table->path, table->schema, type_names, rows));
     } else {
       rows.push_back({{table->path.database, table->path.table, key_list(table->schema),
-                       comment_value(table->comment)}});
+                       comment_value(table->comment), std::string(kListedTable), format::Value()}});
     }
   }
   return rows;

@@ -1,5 +1,5 @@
-// CatalogRows: the databases, tables or columns that the user may describe, as Arrow batches. Calls block;
-// one thread at a time, which is not the connection's loop.
+// CatalogRows: the databases, tables and views, or columns that the user may describe, as Arrow batches.
+// Calls block; one thread at a time, which is not the connection's loop.
 #pragma once
 
 #include <deque>
@@ -37,6 +37,8 @@ class CatalogRows {
 
   Result<Rows> next_rows(const TypeNames& type_names);
   Status list_next_database();
+  Status list_views(const std::string& database);
+  Rows describe_views();
   Result<Rows> describe_next_tables(const TypeNames& type_names);
 
   SqlCatalog& catalog_;
@@ -46,6 +48,7 @@ class CatalogRows {
   bool started_ = false;
   std::deque<std::string> databases_;
   std::deque<model::TablePath> tables_;
+  std::vector<model::NamedView> views_;  // For kNames, they have no definitions.
 };
 
 }  // namespace strom::sql

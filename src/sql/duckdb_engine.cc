@@ -11,6 +11,7 @@
 #include "sql/sql_names.h"
 #include "sql/sql_sandbox.h"
 #include "sql/statement_hook.h"
+#include "sql/views/view_statements.h"
 #include "sql/write/sql_writes.h"
 
 namespace strom::sql {
@@ -36,7 +37,7 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
                  .spill_directory = spill_ ? spill_->path() : ""}) {}
 
   Status start() {
-    hook_ = make_write_hook(*this);
+    hook_ = make_view_hook(*this, *session_, make_write_hook(*this));
     STROM_TRY(register_catalog(session_->connection(), catalog_));
     return runner_.start();
   }

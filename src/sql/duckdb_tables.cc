@@ -34,11 +34,19 @@ Status replace_by_query(duckdb_v2_replacement_scan_info_handle info, const std::
   return STROM_DUCKDB_CALL(replacement_scan_set_subquery, info, &text);
 }
 
+Status replace_view(duckdb_v2_replacement_scan_info_handle info, const SqlName& name, SqlCatalog& catalog) {
+  const std::optional<model::NamedView> view = STROM_TRY(catalog.view(name));
+  if (!view) return {};
+  const auto query = catalog.expander().query_of(*view);
+  if (!query.ok()) return catalog.refuse(query.error());
+  return replace_by_query(info, *query);
+}
+
 Status replace_name(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_context_handle context,
                     TableAccess& access) {
   const SqlName name = STROM_TRY(replaced_name(info));
   const auto reference = STROM_TRY(access.catalog.reference(name));
-  if (!reference) return {};
+  if (!reference) return replace_view(info, name, access.catalog);
   const std::string path = reference->name();
   if (name == access.only_counted && reference->is_plain() && !reference->table().has_primary_key())
     return replace_by_query(info,

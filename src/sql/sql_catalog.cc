@@ -1,6 +1,7 @@
 #include "sql/sql_catalog.h"
 
 #include "client/own_rights.h"
+#include "client/views.h"
 #include "query/row_estimate.h"
 #include "sql/duckdb_api.h"
 #include "sql/query_errors.h"
@@ -24,12 +25,19 @@ Result<std::vector<std::string>> table_names(const query::Source& source, const 
   return source.ask(&Admin::list_tables, database);
 }
 
+Result<std::vector<std::string>> view_names(const query::Source& source, const std::string& database) {
+  return source.ask(
+      [&](Admin&, Deadline until) { return client::list_view_names(source.connection, database, until); });
+}
+
 }  // namespace
 
 void SqlCatalog::begin_statement() {
   ingest_warnings_.begin_statement();
+  expander_.begin_statement();
   const std::lock_guard lock(mutex_);
   tables_.clear();
+  views_.clear();
   estimates_.clear();
   missing_.reset();
   failure_.reset();
@@ -45,7 +53,7 @@ std::optional<TablePath> SqlCatalog::path_of(const SqlName& name) const {
   if (name.size() == 1) return TablePath{database_, name[0]};
   if (name.size() == 2) return TablePath{name[0], name[1]};
   if (name.size() == 3 && equal_ignoring_case(name[0], kCatalogName)) return TablePath{name[1], name[2]};
-  return std::nullopt;
+  return parse_protected_name(name);
 }
 
 Result<std::optional<TableReference>> SqlCatalog::reference(const SqlName& name) {
@@ -80,14 +88,50 @@ Result<std::optional<TableInfo>> SqlCatalog::fetch(const TablePath& path) const 
   if (database) names = STROM_TRY(table_names(source_, *database));
   const auto name = STROM_TRY(find_name(names, path.table));
   if (name) return std::optional(STROM_TRY(get({*database, *name})));
-  if (denied) return table.error();
+  if (denied && !(database && STROM_TRY(find_name(STROM_TRY(view_names(source_, *database)), path.table))))
+    return table.error();
   return std::optional<TableInfo>();
+}
+
+Result<std::optional<model::NamedView>> SqlCatalog::fetch_view(const TablePath& path) const {
+  using Found = std::optional<model::NamedView>;
+  const auto get = [&](const TablePath& exact) -> Result<Found> {
+    auto stored = STROM_TRY(source_.ask(
+        [&](Admin&, Deadline until) { return client::get_view(source_.connection, exact, until); }));
+    return stored ? Found(model::NamedView{exact, *std::move(stored)}) : Found();
+  };
+  Result<Found> exact = get(path);
+  if (exact.ok() ? exact->has_value() : exact.code() != ErrorCode::kAuthorization) return exact;
+  const auto database = STROM_TRY(find_name(STROM_TRY(database_names(source_)), path.database));
+  if (!database) return exact;
+  const auto name = STROM_TRY(find_name(STROM_TRY(view_names(source_, *database)), path.table));
+  if (!name) return exact;
+  return get({*database, *name});
+}
+
+Result<std::optional<model::NamedView>> SqlCatalog::view(const SqlName& name) {
+  const std::optional<TablePath> path = path_of(name);
+  if (!path) return std::optional<model::NamedView>();
+  return find_view(*path);
+}
+
+Result<std::optional<model::NamedView>> SqlCatalog::find_view(const TablePath& path) {
+  if (!path.validate().ok()) return std::optional<model::NamedView>();
+  const std::lock_guard lock(mutex_);
+  if (const auto known = views_.find(path); known != views_.end()) return std::optional(known->second);
+  std::optional<model::NamedView> found = STROM_TRY(fetch_view(path));
+  if (!found) return found;
+  views_.emplace(path, *found);
+  views_.emplace(found->path, *found);
+  if (missing_ == path) missing_.reset();
+  return found;
 }
 
 Result<std::optional<TableInfo>> SqlCatalog::find(const TablePath& path) {
   if (!path.validate().ok()) return std::optional<TableInfo>();
   const std::lock_guard lock(mutex_);
   if (const auto known = tables_.find(path); known != tables_.end()) return std::optional(known->second);
+  if (views_.contains(path)) return std::optional<TableInfo>();
   std::optional<TableInfo> table = STROM_TRY(fetch(path));
   if (table) {
     tables_.emplace(table->path, *table);
@@ -121,6 +165,9 @@ Result<std::vector<TablePath>> SqlCatalog::tables() const {
     // The database may have been dropped, or the right to describe it revoked, since it was listed.
     if (tables.code() == ErrorCode::kDatabaseNotExist || tables.code() == ErrorCode::kAuthorization) continue;
     for (std::string& table : STROM_TRY(std::move(tables))) paths.push_back({name, std::move(table)});
+    auto views = view_names(source_, name);
+    if (views.code() == ErrorCode::kDatabaseNotExist) continue;
+    for (std::string& one : STROM_TRY(std::move(views))) paths.push_back({name, std::move(one)});
   }
   return paths;
 }

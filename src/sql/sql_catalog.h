@@ -14,6 +14,8 @@
 #include "sql/ingest_warnings.h"
 #include "sql/sql_tokens.h"
 #include "sql/table_reference.h"
+#include "sql/views/session_views.h"
+#include "sql/views/view_expander.h"
 
 namespace strom::sql {
 
@@ -21,8 +23,9 @@ struct RetriedRows;
 
 class SqlCatalog {
  public:
-  SqlCatalog(const query::Source& source, std::string database)
-      : source_(source), database_(std::move(database)) {}
+  // `expander` is given only by a ViewExpander, for its own catalog.
+  SqlCatalog(const query::Source& source, std::string database, ViewExpander* expander = nullptr)
+      : source_(source), database_(std::move(database)), shared_expander_(expander) {}
 
   const query::Source& source() const { return source_; }
   const std::string& database() const { return database_; }
@@ -30,6 +33,9 @@ class SqlCatalog {
   bool uses_duckdb() const { return uses_duckdb_; }
   std::atomic<bool>& cancelled() { return cancelled_; }
   IngestWarnings& ingest_warnings() { return ingest_warnings_; }
+  // These two are only for the engine's thread.
+  ViewExpander& expander() { return shared_expander_ != nullptr ? *shared_expander_ : expander_; }
+  SessionViews& session_views() { return session_views_; }
 
   // It is null except while a write evaluates rows again. Set it only while no query runs.
   RetriedRows* retried_rows() const { return retried_rows_; }
@@ -50,6 +56,9 @@ class SqlCatalog {
   Result<TableReference> require(const std::string& name);
   // Returns the table that find_name() selects.
   Result<std::optional<model::TableInfo>> find(const model::TablePath& path);
+  // These two do for stored views what reference() and find() do for tables.
+  Result<std::optional<model::NamedView>> view(const SqlName& name);
+  Result<std::optional<model::NamedView>> find_view(const model::TablePath& path);
   // See estimate_table_rows(). It orders joins, so it is only fetched if the statement has named several
   // tables, and then once.
   Result<std::optional<int64_t>> estimate_rows(const model::TableInfo& table);
@@ -57,7 +66,7 @@ class SqlCatalog {
   Result<std::vector<std::string>> databases() const;
   // Returns the database that find_name() selects.
   Result<std::optional<std::string>> find_database(const std::string& name) const;
-  // Those that the user may describe, in all databases.
+  // The tables and views that the user may describe, in all databases.
   Result<std::vector<model::TablePath>> tables() const;
 
   // Keeps the first error of a callback, which DuckDB would pass on only as text.
@@ -71,18 +80,23 @@ class SqlCatalog {
 
  private:
   Result<std::optional<model::TableInfo>> fetch(const model::TablePath& path) const;
+  Result<std::optional<model::NamedView>> fetch_view(const model::TablePath& path) const;
 
   const query::Source& source_;
   std::string database_;
+  ViewExpander* const shared_expander_;
   bool uses_duckdb_ = false;
   std::atomic<bool> cancelled_ = false;
   RetriedRows* retried_rows_ = nullptr;
   std::mutex mutex_;
   std::map<model::TablePath, model::TableInfo> tables_;
+  std::map<model::TablePath, model::NamedView> views_;  // by their names and those that were asked for
   std::map<model::TablePath, std::optional<int64_t>> estimates_;
   std::optional<model::TablePath> missing_;
   std::optional<Error> failure_;
   IngestWarnings ingest_warnings_{source_};
+  SessionViews session_views_{source_};
+  ViewExpander expander_{source_};
 };
 
 }  // namespace strom::sql

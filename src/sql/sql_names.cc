@@ -19,6 +19,13 @@ Result<std::optional<ClusterTable>> SqlNameScope::table(const SqlName& name) {
   return std::optional(std::move(table));
 }
 
+Result<std::optional<ClusterTable>> SqlNameScope::stored_view(const SqlName& name) {
+  if (STROM_TRY(session_.has_table(name))) return std::optional<ClusterTable>();
+  const std::optional<model::NamedView> view = STROM_TRY(catalog_.view(name));
+  if (!view) return std::optional<ClusterTable>();
+  return std::optional(ClusterTable{view->path.database, view->path.table, {}});
+}
+
 Result<std::optional<std::string>> SqlNameScope::database(const SqlName& name) {
   const bool in_catalog = !name.empty() && equal_ignoring_case(name.front(), kCatalogName);
   std::optional<std::string> found;

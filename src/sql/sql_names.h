@@ -14,6 +14,8 @@ class SqlNameScope final : public NameResolver {
   SqlNameScope(DuckdbSession& session, SqlCatalog& catalog) : session_(session), catalog_(catalog) {}
 
   Result<std::optional<ClusterTable>> table(const SqlName& name) override;
+  Result<std::optional<ClusterTable>> stored_view(const SqlName& name) override;
+  std::vector<std::string> view_copies() const override { return catalog_.session_views().copy_names(); }
   Result<bool> is_duckdb_table(const SqlName& name) override { return session_.has_table(name); }
   Result<std::optional<std::string>> database(const SqlName& name) override;
   std::optional<std::string> current_database() const override;

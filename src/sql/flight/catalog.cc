@@ -1,6 +1,7 @@
 #include "sql/flight/catalog.h"
 
 #include <algorithm>
+#include <numeric>
 
 #include <arrow/array/builder_binary.h>
 #include <arrow/record_batch.h>
@@ -8,11 +9,13 @@
 #include <arrow/util/key_value_metadata.h>
 
 #include "client/own_rights.h"
+#include "client/views.h"
 #include "columnar/arrow_status.h"
 #include "json/json.h"
 #include "sql/flight/batches.h"
 #include "sql/flight/sql_info.h"
 #include "sql/sql_engine.h"
+#include "sql/views/view_columns.h"
 
 namespace strom::sql {
 
@@ -21,6 +24,7 @@ namespace {
 using ListingType = FlightCommand::Type;
 
 constexpr std::string_view kFlightTableType = "TABLE";
+constexpr std::string_view kFlightViewType = "VIEW";
 
 struct ListedRows {
   nlohmann::json rows = nlohmann::json::array();
@@ -56,43 +60,86 @@ Result<std::optional<model::TableInfo>> listed_table(const query::Source& source
   return std::optional(STROM_TRY(std::move(table)));
 }
 
-std::shared_ptr<arrow::Field> described_column(const model::TableInfo& table, const model::Column& column) {
+std::shared_ptr<arrow::Field> described_column(const model::TablePath& path, const model::Column& column,
+                                               bool auto_increment) {
   const auto metadata = std::make_shared<arrow::KeyValueMetadata>();
   const auto add = [&](std::string_view key, std::string value) {
     metadata->Append(fmt::format("ARROW:FLIGHT:SQL:{}", key), std::move(value));
   };
   add("CATALOG_NAME", std::string(kCatalogName));
-  add("SCHEMA_NAME", table.path.database);
-  add("TABLE_NAME", table.path.table);
+  add("SCHEMA_NAME", path.database);
+  add("TABLE_NAME", path.table);
   add("TYPE_NAME", sql_type_name(column.type));
   if (column.type.length > 0) add("PRECISION", std::to_string(column.type.length));
   if (column.type.root == model::TypeRoot::kDecimal) {
     add("PRECISION", std::to_string(column.type.precision));
     add("SCALE", std::to_string(column.type.scale));
   }
-  add("IS_AUTO_INCREMENT",
-      std::ranges::count(table.schema.auto_increment_columns(), column.name) > 0 ? "1" : "0");
+  add("IS_AUTO_INCREMENT", auto_increment ? "1" : "0");
   if (column.comment) add("REMARKS", *column.comment);
   return arrow::field(column.name, columnar::arrow_type(column.type), column.type.nullable, metadata);
 }
 
-Status list_catalog_tables(const query::Source& source, const FlightCommand& command, ListedRows& found) {
-  if (!command.table_types.empty() && std::ranges::count(command.table_types, kFlightTableType) == 0)
-    return {};
-  for (const std::string& database : STROM_TRY(matching_databases(source, command.database))) {
-    auto names = source.ask(&client::Admin::list_tables, database);
-    for (const std::string& name : STROM_TRY(sorted_matches(std::move(names), command.table))) {
-      if (command.include_schema) {
-        const auto table = STROM_TRY(listed_table(source, {database, name}));
-        if (!table) continue;
-        arrow::FieldVector fields;
-        for (const model::Column& column : table->schema.columns())
-          fields.push_back(described_column(*table, column));
-        found.table_schemas.push_back(STROM_TRY(serialize_schema(arrow::Schema(std::move(fields)))));
+Status list_tables_of(const query::Source& source, const std::string& database, const FlightCommand& command,
+                      ListedRows& found) {
+  auto names = source.ask(&client::Admin::list_tables, database);
+  for (const std::string& name : STROM_TRY(sorted_matches(std::move(names), command.table))) {
+    if (command.include_schema) {
+      const auto table = STROM_TRY(listed_table(source, {database, name}));
+      if (!table) continue;
+      arrow::FieldVector fields;
+      for (const model::Column& column : table->schema.columns()) {
+        const bool counts = std::ranges::count(table->schema.auto_increment_columns(), column.name) > 0;
+        fields.push_back(described_column(table->path, column, counts));
       }
-      found.rows.push_back({kCatalogName, database, name, kFlightTableType});
+      found.table_schemas.push_back(STROM_TRY(serialize_schema(arrow::Schema(std::move(fields)))));
     }
+    found.rows.push_back({kCatalogName, database, name, kFlightTableType});
   }
+  return {};
+}
+
+Status list_views_of(const query::Source& source, const std::string& database, const FlightCommand& command,
+                     ListedRows& found) {
+  const auto views = source.ask([&](client::Admin&, async::Deadline until) {
+    return client::list_views(source.connection, database, until);
+  });
+  if (!views.ok()) return is_unlisted(views.code()) ? Status() : Status(views.error());
+  for (const model::NamedView& view : *views) {
+    if (!matches_like_pattern(view.path.table, command.table)) continue;
+    if (command.include_schema) {
+      arrow::FieldVector fields;
+      for (const model::Column& column : columns_of_view(view.view))
+        fields.push_back(described_column(view.path, column, false));
+      found.table_schemas.push_back(STROM_TRY(serialize_schema(arrow::Schema(std::move(fields)))));
+    }
+    found.rows.push_back({kCatalogName, database, view.path.table, kFlightViewType});
+  }
+  return {};
+}
+
+// Flight SQL orders the rows by database and name.
+void sort_listed_tables(ListedRows& found) {
+  std::vector<size_t> order(found.rows.size());
+  std::iota(order.begin(), order.end(), size_t{0});
+  std::ranges::sort(order, [&](size_t one, size_t other) { return found.rows[one] < found.rows[other]; });
+  ListedRows sorted;
+  for (const size_t index : order) {
+    sorted.rows.push_back(std::move(found.rows[index]));
+    if (!found.table_schemas.empty()) sorted.table_schemas.push_back(std::move(found.table_schemas[index]));
+  }
+  found = std::move(sorted);
+}
+
+Status list_catalog_tables(const query::Source& source, const FlightCommand& command, ListedRows& found) {
+  const auto is_wanted = [&](std::string_view type) {
+    return command.table_types.empty() || std::ranges::count(command.table_types, type) > 0;
+  };
+  for (const std::string& database : STROM_TRY(matching_databases(source, command.database))) {
+    if (is_wanted(kFlightTableType)) STROM_TRY(list_tables_of(source, database, command, found));
+    if (is_wanted(kFlightViewType)) STROM_TRY(list_views_of(source, database, command, found));
+  }
+  sort_listed_tables(found);
   return {};
 }
 
@@ -177,6 +224,7 @@ Result<std::vector<columnar::Batch>> list_catalog(const FlightOptions& options,
     found.rows.push_back(nlohmann::json::array({kCatalogName}));
   } else if (command.type == ListingType::kTableTypes) {
     found.rows.push_back(nlohmann::json::array({kFlightTableType}));
+    found.rows.push_back(nlohmann::json::array({kFlightViewType}));
   } else if (command.type != ListingType::kForeignKeys &&
              matches_like_pattern(kCatalogName, command.catalog)) {
     const Status listed = options.with_cluster(

@@ -21,12 +21,16 @@ constexpr std::string_view kKeyNameColumns =
     "'strom' AS constraint_catalog, database_name AS constraint_schema, "
     "table_name || '_pkey' AS constraint_name,";
 
-constexpr std::array<InformationView, 6> kInformationViews{{
+constexpr std::array<InformationView, 7> kInformationViews{{
     {"schemata", false, false,
      "'strom' AS catalog_name, database_name AS schema_name FROM strom_catalog('databases')"},
     {"tables", true, false,
-     "'BASE TABLE' AS table_type, 'YES' AS is_insertable_into, 'NO' AS is_typed, comment AS TABLE_COMMENT "
-     "FROM strom_catalog('tables')"},
+     "table_type, if(table_type = 'VIEW', 'NO', 'YES') AS is_insertable_into, 'NO' AS is_typed, "
+     "comment AS TABLE_COMMENT FROM strom_catalog('tables')"},
+    {"views", true, false,
+     "definition AS view_definition, 'NONE' AS check_option, 'NO' AS is_updatable, 'NO' AS "
+     "is_insertable_into "
+     "FROM strom_catalog('tables') WHERE table_type = 'VIEW'"},
     {"columns", true, false,
      "column_name, ordinal AS ordinal_position, if(nullable, 'YES', 'NO') AS is_nullable, data_type, "
      "length AS character_maximum_length, numeric_precision, radix AS numeric_precision_radix, "
@@ -88,13 +92,21 @@ Result<std::optional<std::string>> query_of_command(const CatalogCommand& comman
   return table ? Query(describe_query(*table)) : listing;
 }
 
-std::optional<std::string> query_of_information_schema(const SqlName& name) {
+std::optional<std::string> query_of_information_schema(const SqlName& name,
+                                                       const std::vector<std::string>& copies) {
   if (name.size() < 2 || name.size() > 3 || !equal_ignoring_case(name[name.size() - 2], "information_schema"))
     return std::nullopt;
   for (const InformationView& view : kInformationViews) {
     if (!equal_ignoring_case(view.name, name.back())) continue;
-    return fmt::format("SELECT * FROM system.information_schema.{} UNION ALL BY NAME SELECT {} {} {}",
-                       view.name, view.of_tables ? kTableNameColumns : "",
+    std::string filter;
+    if (view.of_tables && !copies.empty()) {
+      filter = fmt::format(
+          " WHERE NOT (table_catalog = 'memory' AND table_schema = 'main' AND list_contains({}, "
+          "lower(table_name)))",
+          list_literal(copies));
+    }
+    return fmt::format("SELECT * FROM system.information_schema.{}{} UNION ALL BY NAME SELECT {} {} {}",
+                       view.name, filter, view.of_tables ? kTableNameColumns : "",
                        view.of_keys ? kKeyNameColumns : "", view.rest);
   }
   return std::nullopt;

@@ -58,6 +58,14 @@ class StatementRewriter {
     return known->second ? &*known->second : none;
   }
 
+  // Returns the database of a table or a stored view.
+  Result<std::optional<std::string>> database_of(const NamedTable& table) {
+    if (const ClusterTable* found = STROM_TRY(lookup(table))) return std::optional(found->database);
+    if (table.is_cte || query_of_information_schema(table.name.parts)) return std::optional<std::string>();
+    const std::optional<ClusterTable> view = STROM_TRY(resolver_.stored_view(table.name.parts));
+    return view ? std::optional(view->database) : std::optional<std::string>();
+  }
+
   // DuckDB ignores an AT clause on a CTE, so none may pass unseen.
   Status require_known_at_clauses() const {
     if (outline_.blocks.empty()) return {};
@@ -116,12 +124,12 @@ class StatementRewriter {
       } else {
         replace_with_time(table, call);
       }
-    } else if (const auto query = query_of_information_schema(table.name.parts)) {
+    } else if (const auto query = query_of_information_schema(table.name.parts, resolver_.view_copies())) {
       replace_table(table, fmt::format("({})", *query));
     } else if (is_view_ && table.name.parts.size() == 1) {
       // A view must keep its tables after USE.
-      if (const ClusterTable* found = STROM_TRY(lookup(table)))
-        edits_.insert_before(table.name.range.begin, quoted_name(found->database) + ".");
+      if (const auto database = STROM_TRY(database_of(table)))
+        edits_.insert_before(table.name.range.begin, quoted_name(*database) + ".");
     }
     return {};
   }
@@ -163,11 +171,10 @@ class StatementRewriter {
     if (query_of_information_schema(table.name.parts))
       return equal_ignoring_case(column[count - 1], "information_schema");
     if (count == 2 && !equal_ignoring_case(column[0], "strom")) return false;
-    const ClusterTable* found = STROM_TRY(lookup(table));
-    if (found == nullptr || !equal_ignoring_case(column[count - 1], found->database)) return false;
+    const std::optional<std::string> database = STROM_TRY(database_of(table));
+    if (!database || !equal_ignoring_case(column[count - 1], *database)) return false;
     // Another database may have exactly this spelling.
-    return column[count - 1] == found->database ||
-           STROM_TRY(resolver_.database({column[count - 1]})) == found->database;
+    return column[count - 1] == *database || STROM_TRY(resolver_.database({column[count - 1]})) == database;
   }
 
   // DuckDB knows a table function only by its alias, so `database.table.column` becomes `table.column`.

@@ -24,6 +24,12 @@ class NameResolver {
 
   // Nullopt if the name belongs to DuckDB or to nothing.
   virtual Result<std::optional<ClusterTable>> table(const SqlName& name) = 0;
+  // The same for a stored view, without its columns.
+  virtual Result<std::optional<ClusterTable>> stored_view(const SqlName&) {
+    return std::optional<ClusterTable>();
+  }
+  // The names, in lower case, of DuckDB's views that are copies of stored ones.
+  virtual std::vector<std::string> view_copies() const { return {}; }
   virtual Result<bool> is_duckdb_table(const SqlName& name) = 0;
   // The cluster's spelling of the database. Nullopt if the name belongs to DuckDB or to nothing.
   virtual Result<std::optional<std::string>> database(const SqlName& name) = 0;

@@ -6,6 +6,7 @@
 #include <arrow/scalar.h>
 
 #include "base/display_text.h"
+#include "sql/views/view_statements.h"
 #include "sql/write/overwrite.h"
 #include "sql/write/removals.h"
 #include "sql/write/row_statements.h"
@@ -64,6 +65,7 @@ class WriteHook final : public StatementHook {
     if (statement->head.verb == HookVerb::kShowCreateTable)
       return std::optional(STROM_TRY(result_of_show_create(*statement->table)));
     STROM_TRY(check_no_transaction());
+    STROM_TRY(make_room(*statement));
     if (deletes_rows(*statement))
       return std::optional(result_of_write(STROM_TRY(delete_rows(context_, *statement))));
     if (overwrites_or_names_partition(*statement))
@@ -91,6 +93,14 @@ class WriteHook final : public StatementHook {
   }
 
  private:
+  // A script's own views must not stop it from using their names or dropping their database.
+  Status make_room(const ClusterStatement& statement) {
+    const HookVerb verb = statement.head.verb;
+    if (verb == HookVerb::kDropDatabase) make_room_for_drop(context_.catalog(), statement.path.database);
+    if (verb != HookVerb::kUndropTable && (verb != HookVerb::kCreateTable || statement.table)) return {};
+    return make_room_for_table(context_.catalog(), statement.path);
+  }
+
   // Returns nullopt for a statement that is DuckDB's, or that the sandbox check is to refuse.
   Result<std::optional<ClusterStatement>> recognize(const std::string& text) {
     const SqlOptions& options = context_.options();
@@ -155,15 +165,17 @@ class WriteHook final : public StatementHook {
       return true;
     }
     if (path && name.size() > 1) {
-      if (!view) return needs_write(fmt::format("create {}", *path));
-      return make_error(kQueryInvalid, "the cluster stores no views; use CREATE TEMP VIEW with a plain name");
+      if (!context_.options().write) return needs_write(fmt::format("create {}", *path));
+      return make_error(kQueryInvalid, "expected CREATE VIEW name [(column, …)] AS query");
     }
     const bool in_memory =
         name.size() == 2 && equal_ignoring_case(name[0], "main") && !context_.catalog().uses_duckdb();
     if (!path && !in_memory) return false;
     warn(fmt::format("{} {} is temporary; {}write CREATE TEMP to avoid this warning", view ? "view" : "table",
                      excerpt(name.back()),
-                     view || in_memory ? "" : "use strom sql --write to create it in the cluster, or "));
+                     context_.options().write || in_memory
+                         ? ""
+                         : "use strom sql --write to create it in the cluster, or "));
     if (path) warn_if_hidden(*path);
     return false;
   }
@@ -283,7 +295,13 @@ class WriteHook final : public StatementHook {
                       "change; remove BEGIN, or COMMIT first");
   }
 
-  static Error missing_table(const model::TablePath& path) {
+  Error missing_table(const model::TablePath& path) {
+    if (const auto view = context_.catalog().find_view(path); view.ok() && *view) {
+      return make_error(
+          kQueryInvalid,
+          "{} is a view, which is read-only; use CREATE OR REPLACE VIEW, DROP VIEW or SHOW CREATE VIEW",
+          (*view)->path);
+    }
     return make_error(kQueryInvalid, "table {} does not exist; SHOW ALL TABLES lists the tables",
                       excerpt(path.to_string(), 200));
   }
