@@ -26,10 +26,14 @@ async::Task<Result<std::vector<IndexStatus>>> index_status(
     Connection& connection, model::TableInfo table,
     std::optional<std::vector<model::PhysicalTablePath>> paths, async::Deadline deadline);
 
-// The table itself, or all its partitions.
-async::Task<Result<std::vector<model::PhysicalTablePath>>> physical_paths(Connection& connection,
-                                                                          model::TablePath path,
-                                                                          bool is_partitioned,
-                                                                          async::Deadline deadline);
+struct ListedPath {
+  model::PhysicalTablePath path;
+  std::optional<model::PartitionId> partition;
+};
+
+// Returns the table itself, or all its partitions. `table` outlives the call.
+async::Task<Result<std::vector<ListedPath>>> physical_paths(Connection& connection,
+                                                            const model::TableInfo& table,
+                                                            async::Deadline deadline);
 
 }  // namespace strom::client

@@ -1,0 +1,258 @@
+#include "client/index_lookuper.h"
+
+#include <algorithm>
+#include <set>
+
+#include "async/join.h"
+#include "base/endian.h"
+#include "client/call.h"
+#include "client/index_status.h"
+#include "format/index_hash.h"
+#include "rpc/bucket_messages.h"
+#include "rpc/proto/index.pb.h"
+#include "rpc/remote_error.h"
+
+namespace strom::client {
+
+using async::Deadline;
+using async::Task;
+using format::RowValue;
+
+namespace {
+
+// A request takes the first pages of many buckets, or large further pages of a few: a server reads all
+// matching entries of a bucket for each page.
+constexpr size_t kFirstIndexPagesPerRequest = 1024;
+constexpr size_t kFurtherIndexPagesPerRequest = 4;
+
+// Returns the hashes of the values as an entry begins with them.
+Result<std::string> index_prefix_of(std::span<const format::Value> values) {
+  Buffer prefix(values.size() * format::kIndexHashSize);
+  for (size_t i = 0; i < values.size(); ++i)
+    store_be(prefix.data() + i * format::kIndexHashSize, STROM_TRY(format::index_hash(values[i])));
+  return std::string(as_text(prefix));
+}
+
+// Clients can write more digits than a column has, which SQL does not see.
+bool is_same_index_value(const format::Value& a, const format::Value& b, const model::DataType& type) {
+  const auto* first = a.get_if<format::Timestamp>();
+  const auto* second = b.get_if<format::Timestamp>();
+  if (first == nullptr || second == nullptr || type.precision > 6) return format::sql_order(a, b) == 0;
+  return first->millis == second->millis && first->nanos_of_milli / 1000 == second->nanos_of_milli / 1000;
+}
+
+bool is_value_of(const format::Value& value, const model::DataType& type) {
+  using enum model::TypeRoot;
+  if (const auto* decimal = value.get_if<format::Decimal>())
+    return type.root == kDecimal && decimal->scale == type.scale;
+  if (value.is<format::Timestamp>()) return type.root == kTimestamp || type.root == kTimestampLtz;
+  if (value.is<std::string>()) return type.root == kChar || type.root == kString;
+  if (value.is<Buffer>()) return type.root == kBinary || type.root == kBytes;
+  if (value.is<int32_t>()) return type.root == kInteger || type.root == kDate || type.root == kTime;
+  return value.is_null() || (value.is<bool>() && type.root == kBoolean) ||
+         (value.is<int8_t>() && type.root == kTinyInt) || (value.is<int16_t>() && type.root == kSmallInt) ||
+         (value.is<int64_t>() && type.root == kBigInt);
+}
+
+std::vector<model::Column> with_index_columns(std::vector<model::Column> columns,
+                                              const model::TableIndex& index) {
+  columns.insert(columns.end(), index.columns.begin(), index.columns.end());
+  return columns;
+}
+
+}  // namespace
+
+// One request to each server.
+struct IndexLookuper::Round {
+  struct Asked {
+    IndexLookup::Bucket* bucket;
+    int32_t bucket_count;
+  };
+
+  void note_failure(const IndexLookup::Bucket& bucket, Error error) {
+    failed.insert(bucket.where.path);
+    if (!failure || may_pass(failure->code)) failure = std::move(error);
+  }
+
+  IndexLookup& lookup;
+  std::map<model::ServerId, std::vector<Asked>> by_server = {};
+  std::vector<std::string> values = {};
+  bool has_advanced = false;
+  std::optional<Error> failure = std::nullopt;
+  std::set<model::PhysicalTablePath> failed = {};
+};
+
+IndexLookuper::IndexLookuper(Connection& connection, model::TableInfo table, model::TableIndex index,
+                             IndexLookupOptions options)
+    : connection_(connection),
+      table_(std::move(table)),
+      index_(std::move(index)),
+      columns_(options.columns.empty() ? table_.schema.columns() : std::move(options.columns)),
+      page_bytes_(options.page_bytes),
+      rows_(connection, table_, with_index_columns(columns_, index_)) {}
+
+Result<IndexLookup> IndexLookuper::begin(const std::vector<RowValue>& values,
+                                         std::optional<std::vector<IndexBucket>> buckets) const {
+  if (values.size() > kMaxIndexLookupValues) {
+    return make_error(ErrorCode::kCorruptRecord, "a lookup by index '{}' has {} values, the limit is {}",
+                      index_.name, values.size(), kMaxIndexLookupValues);
+  }
+  IndexLookup lookup;
+  for (const RowValue& value : values) {
+    const size_t count = value.fields.size();
+    bool fits = count > 0 && count <= index_.columns.size() && count == values.front().fields.size();
+    for (size_t i = 0; fits && i < count; ++i) fits = is_value_of(value.fields[i], index_.columns[i].type);
+    if (!fits) {
+      return make_error(ErrorCode::kCorruptRecord, "{} does not fit the leading columns of index '{}' of {}",
+                        format::debug_text(value), index_.name, table_.path);
+    }
+    if (std::ranges::none_of(value.fields, &format::Value::is_null))
+      lookup.values_.emplace(STROM_TRY(index_prefix_of(value.fields)), value);
+  }
+  lookup.chosen_ = buckets.has_value();
+  lookup.located_ = lookup.chosen_ || lookup.values_.empty();
+  if (buckets && !lookup.values_.empty()) {
+    for (IndexBucket& bucket : *buckets) lookup.buckets_.push_back({std::move(bucket)});
+  }
+  return lookup;
+}
+
+Task<Status> IndexLookuper::locate(IndexLookup& lookup, Deadline deadline) {
+  const std::vector<ListedPath> paths = STROM_CO_TRY(co_await physical_paths(connection_, table_, deadline));
+  for (const ListedPath& listed : paths) {
+    auto placement = co_await connection_.placement(listed.path, table_.table_id, deadline);
+    if (placement.ok() && (*placement)->partition != listed.partition) {
+      connection_.metadata().forget(listed.path);
+      placement = co_await connection_.placement(listed.path, table_.table_id, deadline);
+    }
+    if (placement.code() == ErrorCode::kPartitionNotExists) continue;
+    if (!placement.ok()) co_return placement.error();
+    for (int32_t bucket = 0; bucket < (*placement)->bucket_count(); ++bucket)
+      lookup.buckets_.push_back({{listed.path, (*placement)->bucket(model::BucketId(bucket))}});
+  }
+  lookup.located_ = true;
+  co_return Status();
+}
+
+Task<Status> IndexLookuper::route(Round& round, Deadline deadline) {
+  std::shared_ptr<const Placement> placement;
+  for (IndexLookup::Bucket& bucket : round.lookup.buckets_) {
+    const IndexBucket& where = bucket.where;
+    // The first attempt may find an earlier partition of this name in the cache.
+    for (int attempt = 0; attempt < 2 && (!placement || placement->partition != where.id.partition);
+         ++attempt) {
+      if (attempt > 0) connection_.metadata().forget(where.path);
+      auto found = co_await connection_.placement(where.path, table_.table_id, deadline);
+      if (!found.ok() && found.code() != ErrorCode::kPartitionNotExists) co_return found.error();
+      placement = found.ok() ? *found : nullptr;
+    }
+    if (!placement || placement->partition != where.id.partition) {
+      if (round.lookup.chosen_)
+        co_return make_error(ErrorCode::kPartitionNotExists, "{} was dropped during the query", where.path);
+      bucket.finished = round.has_advanced = true;
+    } else if (const auto leader = placement->leader(where.id.bucket)) {
+      std::vector<Round::Asked>& asked = round.by_server[*leader];
+      if (asked.size() < (bucket.from_key ? kFurtherIndexPagesPerRequest : kFirstIndexPagesPerRequest))
+        asked.push_back({&bucket, placement->bucket_count()});
+    } else {
+      round.note_failure(bucket, make_error(ErrorCode::kLeaderNotAvailable, "bucket {} of {} has no leader",
+                                            where.id.bucket, where.path));
+    }
+  }
+  co_return Status();
+}
+
+Task<Status> IndexLookuper::ask(Round& round, model::ServerId server, Deadline deadline) {
+  const std::vector<Round::Asked>& asked = round.by_server.at(server);
+  proto::IndexLookupRequest request;
+  request.set_table_id(table_.table_id.value);
+  request.set_max_bytes(static_cast<int32_t>(std::min<size_t>(page_bytes_, INT32_MAX)));
+  for (const model::Column& column : index_.columns) request.add_column_ids(column.id);
+  for (const auto& [prefix, value] : round.lookup.values_) request.add_prefixes(prefix);
+  for (const auto& [bucket, count] : asked) {
+    proto::PbIndexLookupBucket& entry = *request.add_buckets();
+    rpc::set_bucket(entry, bucket->where.id);
+    entry.set_routing_bucket_count(count);
+    if (bucket->from_key) entry.set_from_key(*bucket->from_key);
+    if (bucket->scans) entry.set_scan(true);
+  }
+  const Channel channel = STROM_CO_TRY(co_await connection_.metadata().server(server, deadline));
+  auto response =
+      STROM_CO_TRY(co_await rpc::call<rpc::ApiKey::kIndexLookup>(*channel, std::move(request), deadline));
+  if (response.buckets_size() != std::ssize(asked)) {
+    co_return make_error(ErrorCode::kNetwork, "requested {} buckets, but the response has {}", asked.size(),
+                         response.buckets_size());
+  }
+  for (size_t i = 0; i < asked.size(); ++i) {
+    proto::PbIndexPage& page = *response.mutable_buckets(static_cast<int>(i));
+    IndexLookup::Bucket& bucket = *asked[i].bucket;
+    if (page.has_error_code()) {
+      Error error = rpc::remote_error(ErrorCode(page.error_code()), page.error_message());
+      // The metadata will tell whether the partition or the whole table is gone.
+      if (error.code == ErrorCode::kPartitionNotExists) error.code = ErrorCode::kUnknownTableOrBucket;
+      round.note_failure(bucket, std::move(error));
+      continue;
+    }
+    for (std::string& value : *page.mutable_values()) round.values.push_back(std::move(value));
+    bucket.from_key = page.next_key();
+    bucket.finished = !page.has_next_key();
+    bucket.scans = page.scanned();
+    round.lookup.scanned_ = round.lookup.scanned_ || page.scanned();
+    round.has_advanced = true;
+  }
+  co_return Status();
+}
+
+Task<Result<std::vector<RowValue>>> IndexLookuper::next(IndexLookup& lookup, Deadline deadline) {
+  if (!lookup.located_) STROM_CO_TRY(co_await locate(lookup, deadline));
+  Backoff backoff(connection_.options().retry);
+  while (!lookup.done()) {
+    Round round{lookup};
+    STROM_CO_TRY(co_await route(round, deadline));
+    std::vector<Task<Status>> requests;
+    requests.reserve(round.by_server.size());
+    for (const auto& [server, asked] : round.by_server)
+      requests.push_back(ask(round, server, connection_.attempt(deadline)));
+    const std::vector<Status> outcomes = co_await async::when_all(connection_.loop(), std::move(requests));
+    for (auto outcome = outcomes.begin(); const auto& [server, asked] : round.by_server) {
+      for (size_t i = 0; !outcome->ok() && i < asked.size(); ++i)
+        round.note_failure(*asked[i].bucket, outcome->error());
+      ++outcome;
+    }
+    std::erase_if(lookup.buckets_, [](const IndexLookup::Bucket& bucket) { return bucket.finished; });
+    if (round.failure && !may_pass(round.failure->code)) co_return *round.failure;
+    for (const model::PhysicalTablePath& path : round.failed) connection_.metadata().forget(path);
+    if (round.has_advanced || !round.failure) co_return co_await decode(round, deadline);
+    if (!co_await connection_.pause(pause_after(round.failure->code, backoff, connection_.random()),
+                                    deadline))
+      co_return *round.failure;
+  }
+  co_return std::vector<RowValue>();
+}
+
+// The servers have compared only hashes.
+Task<Result<std::vector<RowValue>>> IndexLookuper::decode(Round& round, Deadline deadline) {
+  const auto& wanted = round.lookup.values_;
+  const size_t compared = wanted.begin()->second.fields.size();
+  std::vector<RowValue> rows;
+  rows.reserve(round.values.size());
+  for (const std::string& value : round.values) {
+    const auto stored = STROM_CO_TRY(format::KvValue::parse(as_bytes(value)));
+    if (!rows_.knows(stored.schema)) STROM_CO_TRY(co_await rows_.learn(stored.schema, deadline));
+    RowValue row = STROM_CO_TRY(read_row(*rows_.mappings(), stored)).value();  // There is no filter.
+    const auto indexed = std::span<const format::Value>(row.fields).subspan(columns_.size(), compared);
+    const auto [first, last] = wanted.equal_range(STROM_CO_TRY(index_prefix_of(indexed)));
+    bool matches = false;
+    for (auto candidate = first; candidate != last && !matches; ++candidate) {
+      matches = true;
+      for (size_t i = 0; matches && i < compared; ++i)
+        matches = is_same_index_value(indexed[i], candidate->second.fields[i], index_.columns[i].type);
+    }
+    if (!matches) continue;
+    row.fields.resize(columns_.size());
+    rows.push_back(std::move(row));
+  }
+  co_return rows;
+}
+
+}  // namespace strom::client
