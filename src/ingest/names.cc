@@ -50,4 +50,9 @@ std::string target_name(const SourceName& name, const model::SourceUrl& url,
   return target_name(plain ? name.table : name.to_string(), known);
 }
 
+std::string name_before_aside(const std::string& name) {
+  const std::string stem = name.substr(0, name.find_last_not_of("0123456789") + 1);
+  return stem.ends_with(kAsideSuffix) ? stem.substr(0, stem.size() - kAsideSuffix.size()) : name;
+}
+
 }  // namespace strom::ingest

@@ -20,4 +20,9 @@ std::string target_name(std::string_view wanted, const std::vector<model::Pipeli
 std::string target_name(const SourceName& name, const model::SourceUrl& url,
                         const std::vector<model::PipelineTable>& known);
 
+// A column that has been replaced stays in its table as NAME__old, NAME__old2 and so on.
+inline constexpr std::string_view kAsideSuffix = "__old";
+// Returns NAME for such a name, and any other unchanged.
+std::string name_before_aside(const std::string& name);
+
 }  // namespace strom::ingest

@@ -3,6 +3,7 @@
 #include "base/logging.h"
 #include "client/admin.h"
 #include "format/key/key_encoder.h"
+#include "ingest/target_indexes.h"
 #include "model/schema_mapping.h"
 
 namespace strom::ingest {
@@ -83,6 +84,7 @@ model::TableDescriptor target_descriptor(const Worker& worker, model::Schema sch
   model::TableDescriptor descriptor{.schema = std::move(schema), .distribution = std::move(distribution)};
   for (const auto& [key, value] : pipeline.table_properties)
     (model::is_table_property(key) ? descriptor.properties : descriptor.custom_properties).set(key, value);
+  keep_fitting_indexes(descriptor);
   return descriptor;
 }
 
@@ -107,11 +109,17 @@ async::Task<Result<model::TableInfo>> alter_target(Worker& worker, model::TableI
     std::vector<client::PropertyChange> allow{{std::string(model::kLayoutChangesKey), "true"}};
     STROM_CO_TRY(co_await admin.alter_table(table.path, std::move(allow), worker.deadline()));
   }
-  const Status altered = co_await admin.alter_columns(table.path, changes, worker.deadline());
-  if (!altered.ok()) {
+  while (true) {
+    const Status altered = co_await admin.alter_columns(table.path, changes, worker.deadline());
+    if (altered.ok()) break;
     const model::TableInfo now = STROM_CO_TRY(co_await admin.table(table.path, worker.deadline()));
-    if (now.schema_id == table.schema_id) co_return altered.error();
-    co_return make_error(client::kSourceMustReplay, "table {} was altered concurrently", table.path);
+    if (now.schema_id != table.schema_id)
+      co_return make_error(client::kSourceMustReplay, "table {} was altered concurrently", table.path);
+    // A column cannot be dropped while an index uses it.
+    if (altered.code() != ErrorCode::kInvalidAlterTable ||
+        !model::allows_layout_changes(now.custom_properties))
+      co_return altered.error();
+    if (!STROM_CO_TRY(co_await drop_indexes_on(worker, now, changes.drop))) co_return altered.error();
   }
   log_info("ingest", "altered table pipeline={} table={} added={} modified={} dropped={} renamed={}",
            worker.pipeline().name, table.path, changes.add.size(), changes.modify.size(), changes.drop.size(),

@@ -7,6 +7,7 @@
 #include "auth/loopback.h"
 #include "base/display_text.h"
 #include "model/pipeline_rules.h"
+#include "model/table_index.h"
 #include "model/table_options.h"
 
 namespace strom::coordinator {
@@ -49,6 +50,10 @@ Status check_table_options(const Coordinator& coordinator, const Pipeline& pipel
   model::TableDescriptor table{.schema = schema.build().value(),
                                .distribution = model::Distribution{pipeline.buckets}};
   for (const auto& [key, value] : pipeline.table_properties) {
+    if (model::is_index_key(key)) {  // It applies to the tables that have its columns.
+      STROM_TRY(model::parse_index_property(key, value));
+      continue;
+    }
     if (key.contains("column")) return {};
     (model::is_table_property(key) ? table.properties : table.custom_properties).set(key, value);
   }

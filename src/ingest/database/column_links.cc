@@ -2,6 +2,7 @@
 
 #include "ingest/database/conversion.h"
 #include "ingest/database/exclusions.h"
+#include "ingest/names.h"
 #include "model/names.h"
 #include "model/schema_mapping.h"
 
@@ -9,7 +10,6 @@ namespace strom::ingest::database {
 
 namespace {
 
-constexpr std::string_view kAsideSuffix = "__old";
 // This comment marks a column that has never had a value.
 constexpr std::string_view kErasedComment = "excluded from ingest";
 
@@ -35,11 +35,6 @@ std::string aside_name(const std::string& name, const model::Schema& schema,
     std::string aside = fmt::format("{}{}{}", name, kAsideSuffix, number > 1 ? std::to_string(number) : "");
     if (schema.find(aside) == nullptr && !model::contains(wanted, aside)) return aside;
   }
-}
-
-std::string name_before_aside(const std::string& name) {
-  const std::string stem = name.substr(0, name.find_last_not_of("0123456789") + 1);
-  return stem.ends_with(kAsideSuffix) ? stem.substr(0, stem.size() - kAsideSuffix.size()) : name;
 }
 
 bool can_take(const model::Column& column, const model::DataType& type, AlterOptions options) {

@@ -4,6 +4,7 @@
 #include "ingest/database/column_check.h"
 #include "ingest/database/conversion.h"
 #include "ingest/database/mirror.h"
+#include "ingest/target_indexes.h"
 
 namespace strom::ingest::database {
 
@@ -48,15 +49,26 @@ async::Task<Status> Mirror::check_unused(model::TableInfo target, const SourceTa
 }
 
 async::Task<Status> Mirror::follow(ColumnLinks& links, const SourceTable& table, AlterOptions options) {
+  if (options.drops_leftovers) {
+    // An index moves to a column's replacement only while both exist.
+    const auto target = STROM_CO_TRY(co_await find_target(worker_, writer_->table().path.table));
+    if (target && model::has_indexes(target->properties))
+      STROM_CO_TRY(co_await follow(links, table, {.widens = options.widens, .drops_leftovers = false}));
+  }
   while (true) {
     model::ColumnChanges changes = links.next_changes(table, schema(), worker_.rules(), options);
-    if (changes.empty()) co_return Status();
+    if (changes.empty()) break;
     STROM_CO_TRY(co_await writer_->flush(worker_.deadline()));
     const model::TableInfo altered =
         STROM_CO_TRY(co_await alter_target(worker_, writer_->table(), std::move(changes)));
     mapper_.reset();
     STROM_CO_TRY(co_await writer_->refresh_schema(altered.schema_id, worker_.deadline()));
   }
+  std::vector<int32_t> linked;
+  linked.reserve(links.links.size());
+  for (const ColumnLink& link : links.links) linked.push_back(link.column);
+  co_await move_indexes_to_successors(worker_, writer_->table(), std::move(linked));
+  co_return Status();
 }
 
 Status Mirror::adopt(std::shared_ptr<const SourceTable> definition, std::vector<ColumnRoute> routes) {

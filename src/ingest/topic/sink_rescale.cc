@@ -2,6 +2,7 @@
 // values, and swaps the names, so readers never see missing values. The record that needs the scale is added
 // afterwards, so its replay repeats an interrupted copy.
 #include "client/kv_scanner.h"
+#include "ingest/target_indexes.h"
 #include "ingest/topic/sink.h"
 #include "model/sequence_groups.h"
 
@@ -82,6 +83,7 @@ Task<Status> Sink::swap_rescaled() {
     if (columns_.find(successor_of(name)) && columns_.find(step.from))
       STROM_CO_TRY(co_await alter({.rename = {step}}));
   }
+  co_await move_indexes_to_successors(worker_, rows_->table(), std::vector<int32_t>());
   state_.rescaled_column.clear();
   co_return co_await store();
 }
