@@ -36,6 +36,11 @@ values of an enumeration in any case. [Designing a table](../guides/tables.md) e
 )";
 
 constexpr std::string_view kCustomPropertiesSection = R"(
+## Secondary indexes
+
+`table.index.NAME` defines a [secondary index](../guides/tables.md#secondary-indexes) of a primary-key table, and is alterable. Its value
+is a comma-separated list of columns, whose names may stand in double quotes.
+
 ## Custom properties
 
 An unknown key that starts with `table.` is rejected. Any other key is stored as a custom property, and

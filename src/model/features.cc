@@ -6,16 +6,18 @@
 
 #include "model/json.h"
 #include "model/lake_layout.h"
+#include "model/table_index.h"
 
 namespace strom::model {
 
 const Features& supported_features() {
   static const Features features{
-      std::string(feature::kConsumerGroups), std::string(feature::kDisklessTables),
-      std::string(feature::kIngest),         std::string(feature::kIngestRepair),
-      std::string(feature::kKafkaTopics),    std::string(feature::kLakeLayout),
-      std::string(feature::kPeerIdentity),   std::string(feature::kBackupCopies),
-      std::string(feature::kLakeRemovals),   std::string(feature::kSequenceGroups),
+      std::string(feature::kConsumerGroups),   std::string(feature::kDisklessTables),
+      std::string(feature::kIngest),           std::string(feature::kIngestRepair),
+      std::string(feature::kKafkaTopics),      std::string(feature::kLakeLayout),
+      std::string(feature::kPeerIdentity),     std::string(feature::kBackupCopies),
+      std::string(feature::kLakeRemovals),     std::string(feature::kSequenceGroups),
+      std::string(feature::kSecondaryIndexes),
   };
   return features;
 }

@@ -5,6 +5,7 @@
 #include "rpc/messages/prefix_lookup.h"
 #include "rpc/messages/produce_log.h"
 #include "rpc/messages/put_kv.h"
+#include "rpc/proto/index.pb.h"
 #include "rpc/proto/log.pb.h"
 #include "rpc/proto/scan.pb.h"
 #include "rpc/proto/table_offsets.pb.h"
@@ -147,6 +148,8 @@ void add_data_rules(AccessRules& rules) {
   rules[kFetchLog] = guard_fetch;
   rules[kListOffsets] = guard_table_id<proto::ListOffsetsRequest>;
   rules[kListTableOffsets] = guard_table_id<proto::ListTableOffsetsRequest>;
+  rules[kIndexLookup] = guard_table_id<proto::IndexLookupRequest>;
+  rules[kIndexStatus] = guard_table_id<proto::IndexStatusRequest>;
   rules[kLimitScan] = guard_table_id<proto::LimitScanRequest>;
   rules[kGetTableStats] = guard_table_id<proto::GetTableStatsRequest>;
   rules[kScanKv] = guard_scan;

@@ -20,6 +20,7 @@
 #include "model/lake_layout.h"
 #include "model/node_paths.h"
 #include "model/store_generation.h"
+#include "model/table_index.h"
 #include "model/topic_options.h"
 #include "server/backup/descriptor_files.h"
 #include "server/backup/restore_copy.h"
@@ -423,6 +424,8 @@ Status restore_features(Nodes& nodes, const std::string& cluster) {
       nodes.try_emplace(prefix + std::string(model::feature::kConsumerGroups));
     if (table.properties.contains("table.sequence-groups"))
       nodes.try_emplace(prefix + std::string(model::feature::kSequenceGroups));
+    if (model::has_indexes(table.properties))
+      nodes.try_emplace(prefix + std::string(model::feature::kSecondaryIndexes));
     model::TableDescriptor options;
     options.properties = table.properties;
     options.custom_properties = table.custom_properties;

@@ -8,6 +8,7 @@
 #include "coordinator/plan.h"
 #include "model/property_effects.h"
 #include "model/sequence_groups.h"
+#include "model/table_index.h"
 
 namespace strom::server {
 
@@ -44,6 +45,20 @@ async::Task<Status> enable_sequence_groups(coordinator::Coordinator& active, coo
   }
   STROM_CO_TRY(model::record_sequence_groups(table, keys));
   co_return co_await coordinator::require_feature(active, model::feature::kSequenceGroups);
+}
+
+async::Task<Status> enable_indexes(coordinator::Coordinator& active, coordinator::Event event) {
+  const model::Properties given = properties_given(event);
+  if (!model::has_indexes(given)) co_return Status();
+  if (const auto* create = std::get_if<coordinator::CreateTable>(&event)) {
+    STROM_CO_TRY(model::check_indexes(given, create->descriptor.schema));
+  } else {
+    const coordinator::TableState* found =
+        active.state().find_table(std::get<coordinator::AlterTable>(event).path);
+    if (found == nullptr) co_return Status();
+    STROM_CO_TRY(model::check_indexes(given, found->schema));
+  }
+  co_return co_await coordinator::require_feature(active, model::feature::kSecondaryIndexes);
 }
 
 void log_idle_properties(const coordinator::Coordinator& active, const model::TablePath& path,

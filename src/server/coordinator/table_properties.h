@@ -12,6 +12,9 @@ model::Properties properties_given(const coordinator::Event& event);
 // that it does not close the cluster to older releases.
 async::Task<Status> enable_sequence_groups(coordinator::Coordinator& active, coordinator::Event event);
 
+// The same for a secondary index.
+async::Task<Status> enable_indexes(coordinator::Coordinator& active, coordinator::Event event);
+
 // Logs those of the given properties that have no effect, since the Fluss protocol cannot warn a client.
 void log_idle_properties(const coordinator::Coordinator& active, const model::TablePath& path,
                          const model::Properties& given);

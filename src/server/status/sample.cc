@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "kv/indexes.h"
+
 namespace strom::server {
 
 namespace {
@@ -43,6 +45,13 @@ Result<ShardSample> sample_shard(TabletShard& shard, model::Timestamp now) {
   return sample;
 }
 
+void sample_indexes(const kv::Indexes& indexes, ReplicaSample& sample) {
+  for (const auto& [columns, index] : indexes.all()) {
+    sample.index_bytes += static_cast<int64_t>(index->size_bytes());
+    if (index->is_wanted() && !index->is_complete()) ++sample.incomplete_indexes;
+  }
+}
+
 void merge_table_sample(TableSample part, TableSample& sum) {
   sum.traffic.add(part.traffic);
   if (part.path.table.empty()) return;
@@ -61,6 +70,8 @@ void LeaderTotals::add(const ReplicaSample& replica) {
   rows += replica.rows.value_or(0);
   log_bytes += replica.log_bytes;
   kv_bytes += kv;
+  index_bytes += replica.index_bytes;
+  incomplete_indexes += replica.incomplete_indexes;
   remote_bytes += remote;
   backlog_bytes += static_cast<int64_t>(replica.remote.backlog_bytes);
   lake_pending += replica.lake_pending();
@@ -102,6 +113,7 @@ ReplicaSample sample_replica(replica::Replica& replica, model::Timestamp now) {
   if (const kv::KvTablet* store = replica.state_if_open()) {
     sample.kv_bytes = static_cast<int64_t>(store->store_bytes());
     sample.rows = store->mark().row_count;
+    if (store->indexes() != nullptr) sample_indexes(*store->indexes(), sample);
   } else if (!replica.table().has_primary_key() && !replica.is_historical() && sample.log_start) {
     sample.rows = std::max<int64_t>(sample.high_watermark - start - sample.remote.removed_records, 0);
   }

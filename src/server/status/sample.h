@@ -23,6 +23,8 @@ struct ReplicaSample {
   int64_t log_bytes = 0;
   int32_t segments = 0;
   std::optional<int64_t> kv_bytes;  // while the KV store is open
+  int64_t index_bytes = 0;
+  int32_t incomplete_indexes = 0;
   std::optional<int64_t> rows;
   std::optional<model::Offset> standby_offset;
   std::optional<model::Offset> lake_end;  // of the leader of a lake table
@@ -41,6 +43,8 @@ struct LeaderTotals {
   int64_t rows = 0;
   int64_t log_bytes = 0;
   int64_t kv_bytes = 0;
+  int64_t index_bytes = 0;
+  int32_t incomplete_indexes = 0;
   int64_t remote_bytes = 0;
   int64_t backlog_bytes = 0;
   int64_t lake_pending = 0;

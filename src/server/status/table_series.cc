@@ -59,6 +59,25 @@ class FamilyWriter {
 
 using TableFamilies = FamilyWriter<TableSeries>;
 
+void write_index_families(const TableFamilies& indexed) {
+  indexed.gauge("indexSize", "Size of the secondary indexes of the led buckets, in bytes.",
+                [](const TableSeries& t) { return t.totals.index_bytes; });
+  indexed.gauge("incompleteIndexes",
+                "Number of secondary indexes of led buckets that are being built or repaired.",
+                [](const TableSeries& t) { return t.totals.incomplete_indexes; });
+  indexed.counter("indexLookupsTotal", "Number of lookups by a secondary index, counted per bucket and page.",
+                  [](const TableSeries& t) { return t.traffic.indexes.lookups; });
+  indexed.counter(
+      "indexScansTotal",
+      "Number of index lookups that scanned a bucket, because its index was incomplete or too many "
+      "rows matched.",
+      [](const TableSeries& t) { return t.traffic.indexes.scans; });
+  indexed.counter("indexEntriesReadTotal", "Number of entries that lookups read from secondary indexes.",
+                  [](const TableSeries& t) { return t.traffic.indexes.entries_read; });
+  indexed.counter("indexRowsReadTotal", "Number of rows that index lookups examined.",
+                  [](const TableSeries& t) { return t.traffic.indexes.rows_read; });
+}
+
 // What both the server and each table have.
 void write_traffic_families(const TableFamilies& all, const TableFamilies& keyed, const TableFamilies& lake) {
   all.rate("messagesInPerSecond", "Number of rows written by clients.", &RatedCounts::rows_in);
@@ -97,6 +116,9 @@ void write_table_families(const TableFamilies& all) {
   const TableFamilies keyed = all.where([](const TableSeries& t) { return t.has_primary_key; });
   const TableFamilies logs = all.where([](const TableSeries& t) { return !t.has_primary_key; });
   write_traffic_families(all, keyed, all.where([](const TableSeries& t) { return t.has_lake; }));
+  write_index_families(all.where([](const TableSeries& t) {
+    return t.totals.index_bytes > 0 || t.totals.incomplete_indexes > 0 || t.traffic.indexes.lookups > 0;
+  }));
   logs.rate("totalProduceLogRequestsPerSecond", "Number of appends, counted per bucket.",
             &RatedCounts::writes);
   logs.rate("failedProduceLogRequestsPerSecond", "Number of failed appends, counted per bucket.",
@@ -176,6 +198,7 @@ void render_traffic_series(const TrafficSeries& series, std::string& out) {
   MetricsText text(out);
   const TableFamilies server(text, "fluss_tabletserver_", std::span(&series.server, 1));
   write_traffic_families(server, server, server);
+  write_index_families(server);
   server.gauge("metricsOmittedTables",
                "Number of tables without metrics because of strom.metrics.max-tables.",
                [&](const TableSeries&) { return series.omitted_tables; });

@@ -1,4 +1,5 @@
 #include "server/core/handlers.h"
+#include "server/tablet/indexes.h"
 #include "server/tablet/source_positions.h"
 
 namespace strom::server {
@@ -12,6 +13,7 @@ void serve_tablet_apis(rpc::Dispatcher& dispatcher, Services& services) {
   serve_source_positions(dispatcher, services);
   serve_lookup(dispatcher, services);
   serve_prefix_lookup(dispatcher, services);
+  serve_indexes(dispatcher, services);
   serve_scan_kv(dispatcher, services);
   serve_limit_scan(dispatcher, services);
   serve_get_table_stats(dispatcher, services);
