@@ -1,6 +1,8 @@
 #include "tests/fuzz/json_texts.h"
 
 #include "json/object.h"
+#include "text/json_parameter.h"
+#include "text/typed_json.h"
 
 namespace strom::fuzz {
 namespace {
@@ -38,6 +40,22 @@ bool check_json_text(std::string_view text, const json::ParseOptions& options) {
   return true;
 }
 
+// Whatever is accepted as a parameter can be written as JSON.
+void check_json_parameter(std::string_view source) {
+  using model::DataType;
+  const auto given = text::parse_json(source, DataType::string());
+  if (!given.ok()) return;
+  const DataType row = DataType::row({{"a", DataType::array(DataType::float32())}, {"b", DataType::bytes()}});
+  const DataType map = DataType::map(DataType::string(), DataType::decimal(10, 2));
+  for (const DataType* expected : {static_cast<const DataType*>(nullptr), &row, &map, &map.value()}) {
+    const auto bound = text::bind_json_parameter(*given, expected);
+    if (!bound.ok()) continue;
+    std::string written;
+    text::TypedJson().append(written, bound->value, bound->type);
+    STROM_CHECK(json::parse(written).ok(), "a parameter was written as invalid JSON");
+  }
+}
+
 }  // namespace
 
 // The first five bytes are the options.
@@ -52,6 +70,7 @@ void json_texts(ByteView input) {
   const std::string_view text = as_text(choices.take(4096));
   const bool sorted = check_json_text<json::Sorted>(text, options);
   const bool ordered = check_json_text<json::Ordered>(text, options);
+  check_json_parameter(text);
   STROM_CHECK(sorted == ordered, "only one value type accepts the text");
 }
 

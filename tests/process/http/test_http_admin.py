@@ -300,7 +300,7 @@ def test_an_open_server_refuses_changes_by_default_and_reports_findings(make_ser
     server = make_server(ANY_PORT).start()
     api = Api(server)
     for pattern, item in SPEC["paths"].items():
-        for method in set(item) - {"get"} if pattern != "/api/v1/sql" else []:
+        for method in set(item) - {"get"} if not pattern.endswith(("/sql", "/lookup")) else []:
             path = pattern.format(database="fluss", table="t", partition="p", pipeline="p")
             assert "strom.http.writes" in api.change(method.upper(), path, status=403)
     assert (api.get("session")["writes"], api.get("acls")["enabled"], api.get("users")["users"]) == (False, False, [])

@@ -60,7 +60,7 @@ def test_every_specified_route_applies_or_refuses_it(server):
                 applied.append(f"{method} {pattern.split('/')[-1]}")
             else:
                 assert (status, REFUSAL in response["error"]["message"]) == (400, True), (method, pattern, response)
-    assert sorted(applied) == ["post delete", "post preview", "post rows"]
+    assert sorted(applied) == ["post delete", "post delete", "post preview", "post rows", "post rows"]
     assert cli.scan(server, "t") == ROWS
     assert [partition["name"] for partition in api.get("tables/fluss/t/partitions")["partitions"]] == ["t"]
 

@@ -1,5 +1,6 @@
 """The HTTP listener of a secured server: logins, permissions per route, cross-site requests, TLS and secrets."""
 
+import itertools
 import json
 import re
 import shutil
@@ -19,6 +20,7 @@ from stores import STORE_ADDRESS, Store
 ACT_AS, CHECK_READ, AUTHORIZATION = 20030, 20031, 48
 ROW = {"k": 7, "v": "confidential"}
 QUERIES = {"lookup": "?key=7", "group": "?id=readers", "subject": "?name=orders-value"}
+READING_POSTS = {"sql": {"sql": "SELECT 1"}, "lookup": {"keys": [7]}}
 FOREIGN_SECRETS = {
     "datalake.iceberg.header.Authorization": f"Bearer {CANARY}",
     "datalake.paimon.uri": f"jdbc:mysql://user:{CANARY}@localhost/catalog",
@@ -67,12 +69,12 @@ def secured(request, tmp_path_factory):
 
 
 def check_every_route(api, user):
-    for pattern, item in SPEC["paths"].items():
-        method = "post" if pattern == "/api/v1/sql" else "get"
-        if method not in item:
+    for (pattern, item), method in itertools.product(SPEC["paths"].items(), ["get", "post"]):
+        name = pattern.rsplit("/", 1)[1]
+        if method not in item or (method == "post" and name not in READING_POSTS):
             continue
-        path = pattern.format(database="fluss", table="orders") + QUERIES.get(pattern.rsplit("/", 1)[1], "")
-        body = json.dumps({"sql": "SELECT 1"}) if method == "post" else None
+        path = pattern.format(database="fluss", table="orders") + (QUERIES.get(name, "") if method == "get" else "")
+        body = json.dumps(READING_POSTS[name]) if method == "post" else None
         status, headers, content = api.request(method.upper(), path, body, {"Content-Type": "application/json"})
         expected = 200 if item[method]["x-permission"] in PERMISSIONS[user] else 403 if user else 401
         assert status == expected, (user, path, content)
@@ -100,7 +102,7 @@ def test_every_change_needs_its_permission(secured, user):
     """A permitted request fails later, on its unknown parameter or because the table exists, so nothing changes."""
     api = UserApi(secured, user)
     for pattern, item in SPEC["paths"].items():
-        for method in set(item) - {"get"} if pattern != "/api/v1/sql" else []:
+        for method in set(item) - {"get"} if pattern.rsplit("/", 1)[1] not in READING_POSTS else []:
             path = pattern.format(database="fluss", table="orders", partition="p", pipeline="p")
             permitted = user == "admin" or item[method]["x-permission"] in PERMISSIONS[user]
             refusal = 403 if user else 401
