@@ -16,7 +16,6 @@ struct UserConnections::Entry {
 
   UserLease user;  // It is null while the first caller connects.
   async::Instant used{0};
-  async::Instant usable_until = async::Instant::never();
   async::WaitList connected;
 };
 
@@ -35,9 +34,7 @@ Task<Result<UserLease>> UserConnections::get(ClientIdentity identity, Deadline d
       co_return make_error(ErrorCode::kRequestTimeOut, "timed out connecting to the cluster");
     }
     entry->used = loop.now();
-    if (entry->used < entry->usable_until) co_return entry->user;
-    entries_.erase(found);
-    retire(std::move(entry->user));
+    co_return entry->user;
   }
   if (scope_.stopping()) co_return make_error(ErrorCode::kNetwork, "the process is shutting down");
   if (entries_.size() >= options_.max_connections && !evict_one()) {
@@ -56,17 +53,13 @@ Task<Result<UserLease>> UserConnections::get(ClientIdentity identity, Deadline d
   }
   entry->user = *user;
   entry->used = loop.now();
-  if (identity.password) entry->usable_until = loop.now() + options_.password_lifetime;
   if (!std::exchange(expiring_, true)) scope_.spawn(expire());
   co_return user;
 }
 
 Task<Result<UserLease>> UserConnections::connect(ClientIdentity identity, Deadline deadline) {
   client::ConnectionOptions options = options_.connection;
-  if (identity.password) {
-    options.security.user = std::move(identity.user);
-    options.security.password = *std::move(identity.password);
-  } else if (!identity.user.empty()) {
+  if (!identity.user.empty()) {
     options.security.act_as = std::move(identity.user);
     options.security.act_as_address = std::move(identity.host);
   }
@@ -82,17 +75,9 @@ bool UserConnections::evict_one() {
       oldest = one;
   }
   if (oldest == entries_.end()) return false;
-  retire(std::move(oldest->second->user));
+  scope_.spawn(close_user(std::move(oldest->second->user)));
   entries_.erase(oldest);
   return true;
-}
-
-void UserConnections::retire(UserLease user) {
-  if (user.use_count() > 1 || scope_.stopping()) {
-    retired_.push_back(std::move(user));
-  } else {
-    scope_.spawn(close_user(std::move(user)));
-  }
 }
 
 Task<void> UserConnections::close_user(UserLease user) { co_await user->close(); }
@@ -100,16 +85,16 @@ Task<void> UserConnections::close_user(UserLease user) { co_await user->close();
 // It runs only while there are connections, so an unused listener has no timer.
 Task<void> UserConnections::expire() {
   async::EventLoop& loop = scope_.loop();
-  while (!scope_.stopping() && (!entries_.empty() || !retired_.empty())) {
+  while (!scope_.stopping() && !entries_.empty()) {
     co_await async::sleep_for(loop, options_.idle_timeout / 8, &scope_.stop_source());
-    for (UserLease& user : std::exchange(retired_, {})) retire(std::move(user));
+    if (scope_.stopping()) break;
     for (auto one = entries_.begin(); one != entries_.end();) {
       Entry& entry = *one->second;
-      if (!entry.is_idle() || loop.now() < std::min(entry.used + options_.idle_timeout, entry.usable_until)) {
+      if (!entry.is_idle() || loop.now() < entry.used + options_.idle_timeout) {
         ++one;
         continue;
       }
-      retire(std::move(entry.user));
+      scope_.spawn(close_user(std::move(entry.user)));
       one = entries_.erase(one);
     }
   }
@@ -118,12 +103,10 @@ Task<void> UserConnections::expire() {
 
 Task<void> UserConnections::close() {
   co_await scope_.stop();
-  for (const auto& [identity, entry] : std::exchange(entries_, {}))
-    retired_.push_back(std::move(entry->user));
-  const std::vector<UserLease> users = std::exchange(retired_, {});
-  for (const UserLease& user : users) {
-    STROM_CHECK(user != nullptr && user.use_count() == 1, "a user's connection is in use at shutdown");
-    co_await user->close();
+  const auto entries = std::exchange(entries_, {});
+  for (const auto& [identity, entry] : entries) {
+    STROM_CHECK(entry->is_idle(), "a user's connection is in use at shutdown");
+    co_await entry->user->close();
   }
 }
 

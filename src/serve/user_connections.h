@@ -20,9 +20,6 @@ namespace strom::serve {
 struct ClientIdentity {
   std::string user = {};
   std::string host = {};  // An IP address; a port is ignored.
-  // With a password, the connection logs in as the user. Without one, it uses the interface's own login and
-  // STROM_ACT_AS.
-  std::optional<std::string> password = std::nullopt;
 
   friend auto operator<=>(const ClientIdentity&, const ClientIdentity&) = default;
 };
@@ -35,9 +32,6 @@ struct UserConnectionOptions {
   std::function<uint64_t()> metadata_version = nullptr;
   size_t max_connections = 256;
   async::Duration idle_timeout = std::chrono::seconds(60);
-  // A connection that has logged in with a password takes new requests for this long, so that a changed
-  // password soon stops working.
-  async::Duration password_lifetime = std::chrono::seconds(1);
 };
 
 class UserConnection {
@@ -95,12 +89,10 @@ class UserConnections {
   async::Task<Result<UserLease>> connect(ClientIdentity identity, async::Deadline deadline);
   async::Task<void> expire();
   bool evict_one();
-  void retire(UserLease user);
   static async::Task<void> close_user(UserLease user);
 
   const UserConnectionOptions options_;
   std::map<ClientIdentity, std::shared_ptr<Entry>> entries_;
-  std::vector<UserLease> retired_;  // These take no new requests, and are closed after their last lease.
   bool expiring_ = false;
   async::TaskScope scope_;
 };

@@ -17,6 +17,7 @@
 #include "tests/fuzz/json_texts.h"
 #include "tests/fuzz/kafka_admin.h"
 #include "tests/fuzz/kafka_inputs.h"
+#include "tests/fuzz/key_queries.h"
 #include "tests/fuzz/lake_cache.h"
 #include "tests/fuzz/logins.h"
 #include "tests/fuzz/logs.h"
@@ -101,6 +102,7 @@ std::span<const Target> targets() {
       {"shell_inputs", shell_inputs, shell_input_seeds},
       {"query_requests", query_requests, query_request_seeds},
       {"worker_frames", worker_frames, worker_frame_seeds},
+      {"key_queries", key_queries, key_query_seeds},
       {"sql_writes", sql_writes, sql_write_seeds},
       {"sql_statements", sql_statements, sql_statement_seeds},
       {"topic_json", topic_json, topic_json_seeds},
