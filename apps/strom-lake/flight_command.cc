@@ -124,6 +124,7 @@ Status with_cluster_as(ServerArguments cluster, const client::BasicCredentials& 
 Status choose_login(const FlightArguments& arguments, sql::FlightOptions& options) {
   const ServerArguments cluster = STROM_TRY(resolve_login(arguments.server, LoginParts::kTlsOnly));
   options.sandbox.server = cluster.servers;
+  options.servers = STROM_TRY(parse_servers(cluster.servers));
   options.cluster = *cluster.login.resolved;
   options.with_cluster = std::bind_front(with_cluster_as, cluster);
   const auto anonymous = open_session(cluster);

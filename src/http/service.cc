@@ -181,7 +181,7 @@ Result<std::unique_ptr<Service>> Service::open(Host host) {
   add_probe_routes(state->router, state->host, state->loop);
   if (options.get(option::kHttpApiEnabled)) {
     add_v2_routes(state->router, state->host, state->loop, state->users);
-    add_api_routes(state->router, state->host, state->loop);
+    add_api_routes(state->router, state->host, state->loop, state->users);
     add_write_routes(state->router, state->host, state->loop, state->writers);
     add_asset_routes(state->router);
     iceberg::add_routes(state->router, {state->host, state->loop, state->gate, state->warehouse});

@@ -163,7 +163,7 @@ class ApiRunner {
 
 }  // namespace
 
-void add_api_routes(Router& router, const Host& host, async::EventLoop& loop) {
+void add_api_routes(Router& router, const Host& host, async::EventLoop& loop, serve::UserConnections& users) {
   const auto add_all = [&](std::span<const ApiRoute> routes, ApiRunner::Timeouts timeouts) {
     const auto runner = std::make_shared<ApiRunner>(host, loop, timeouts);
     for (const ApiRoute& route : routes) {
@@ -177,7 +177,7 @@ void add_api_routes(Router& router, const Host& host, async::EventLoop& loop) {
   // A change is not repeated once it was sent, so its one attempt gets all the time.
   add_all(kSlowApiRoutes, {.call = kSlowApiTimeout, .attempt = kSlowApiTimeout});
   router.add("POST", "/api/v1/sql", Access::kApi,
-             [sql = std::make_shared<SqlRunner>(host, loop)](
+             [sql = std::make_shared<SqlRunner>(host, loop, users)](
                  const Request& request, async::StopSource& stop) { return sql->run(request, stop); });
 }
 

@@ -5,10 +5,14 @@
 #include "http/api/call.h"
 #include "http/router.h"
 
+namespace strom::serve {
+class UserConnections;
+}  // namespace strom::serve
+
 namespace strom::http {
 
-// `host` and `loop` outlive the router's last request.
-void add_api_routes(Router& router, const Host& host, async::EventLoop& loop);
+// The references outlive the router's last request.
+void add_api_routes(Router& router, const Host& host, async::EventLoop& loop, serve::UserConnections& users);
 
 using ApiTask = async::Task<Result<Json>>;
 

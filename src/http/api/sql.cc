@@ -1,6 +1,7 @@
 #include "http/api/sql.h"
 
 #include "http/api/call.h"
+#include "http/api/key_sql.h"
 #include "http/worker_request.h"
 #include "json/object.h"
 #include "process/executable.h"
@@ -27,16 +28,16 @@ async::Task<Result<std::string>> read_query_output(serve::WorkerQuery& query, as
   co_return make_error(serve::kQueryWorkerDied, "the process wrote more than {} bytes", kMaxQueryOutputBytes);
 }
 
-Response query_response(const std::string& output, Millis elapsed) {
-  Json result = json::parse_or_null<Json>(output);
+Response query_response(Json result, async::Duration elapsed, const std::string& notice = {}) {
   if (!member(result, "columns").is_array() || !member(result, "rows").is_array())
     return error_response(500, "the query process responded without a result");
+  if (!notice.empty()) result["warnings"].push_back(notice);
   Json body{{"columns", std::move(result["columns"])},
             {"rows", std::move(result["rows"])},
             {"truncated", member(result, "truncated") == true},
             {"changed_rows", member(result, "changed_rows")},
             {"warnings", result.contains("warnings") ? result["warnings"] : Json::array()},
-            {"elapsed_ms", elapsed.count()}};
+            {"elapsed_ms", std::chrono::duration_cast<Millis>(elapsed).count()}};
   cut_long_cells(body);
   return json_response(body);
 }
@@ -49,7 +50,7 @@ Result<std::string> sql_executable(const Host& host) {
   return process::find_strom_lake(host.options.get(option::kLakeExecutable));
 }
 
-async::Task<Response> SqlRunner::run_in_worker(const Request& request, std::string sql,
+async::Task<Response> SqlRunner::run_in_worker(const Request& request, std::string sql, std::string notice,
                                                async::StopSource& stop) {
   const async::Instant start = loop_.now();
   auto work = co_await worker_request(host_, loop_, login_of(host_, request));
@@ -62,7 +63,7 @@ async::Task<Response> SqlRunner::run_in_worker(const Request& request, std::stri
   work->write = write;
   serve::WorkerQuery query = host_.workers->submit(serve::QueryInterface::kHttp, *std::move(work));
   const Result<std::string> output = co_await read_query_output(query, loop_, stop);
-  if (output.ok()) co_return query_response(*output, std::chrono::duration_cast<Millis>(loop_.now() - start));
+  if (output.ok()) co_return query_response(json::parse_or_null<Json>(*output), loop_.now() - start, notice);
   if (output.code() == serve::kQueryInterrupted && stop.stop_requested())
     co_return error_response(503, output.error().message);
   // The error of a write has its count.
@@ -84,7 +85,15 @@ async::Task<Response> SqlRunner::run(const Request& request, async::StopSource& 
   const Json body = json::parse_or_null<Json>(request.body);
   if (!member(body, "sql").is_string() || body.size() != 1)
     co_return error_response(400, R"(invalid request body; expected {"sql": "SELECT ..."})");
-  co_return co_await run_in_worker(request, member(body, "sql").get<std::string>(), stop);
+  std::string sql = member(body, "sql").get<std::string>();
+  const async::Instant start = loop_.now();
+  serve::KeyQuery keyed(sql, {});
+  const auto deadline = async::Deadline::after(loop_, host_.options.get(option::kHttpSqlTimeout), &stop);
+  Result<Json> rows =
+      co_await run_key_query(keyed, users_, request, host_.options.get(option::kHttpSqlMaxRows), deadline);
+  if (!rows.ok()) co_return error_response(status_of_query_error(rows.error()), rows.error().message);
+  if (!rows->is_null()) co_return query_response(*std::move(rows), loop_.now() - start);
+  co_return co_await run_in_worker(request, std::move(sql), keyed.explanation(), stop);
 }
 
 }  // namespace strom::http

@@ -1,5 +1,5 @@
-// POST /api/v1/sql: runs each query in a query worker (serve/workers/pool.h), so that a
-// query cannot crash or exhaust the server. Lives on: the HTTP loop.
+// POST /api/v1/sql: answers a query by key itself, and runs any other in a query worker
+// (serve/workers/pool.h), so that a query cannot crash or exhaust the server. Lives on: the HTTP loop.
 #pragma once
 
 #include <string>
@@ -7,6 +7,7 @@
 #include "async/task.h"
 #include "http/host.h"
 #include "http/message.h"
+#include "serve/user_connections.h"
 
 namespace strom::http {
 
@@ -15,16 +16,19 @@ Result<std::string> sql_executable(const Host& host);
 
 class SqlRunner {
  public:
-  SqlRunner(const Host& host, async::EventLoop& loop) : host_(host), loop_(loop) {}
+  SqlRunner(const Host& host, async::EventLoop& loop, serve::UserConnections& users)
+      : host_(host), loop_(loop), users_(users) {}
 
   // `stop` ends the query.
   async::Task<Response> run(const Request& request, async::StopSource& stop);
 
  private:
-  async::Task<Response> run_in_worker(const Request& request, std::string sql, async::StopSource& stop);
+  async::Task<Response> run_in_worker(const Request& request, std::string sql, std::string notice,
+                                      async::StopSource& stop);
 
   const Host& host_;
   async::EventLoop& loop_;
+  serve::UserConnections& users_;
 };
 
 }  // namespace strom::http

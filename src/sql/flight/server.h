@@ -20,10 +20,11 @@ struct FlightOptions {
   int port = 0;
   size_t max_queries = 4;  // at a time; others wait, up to the time limit
   int32_t max_message_bytes = 4 << 20;
-  std::string version;                 // Strom's, for clients that ask.
-  serve::WorkerRequest sandbox;        // all but the SQL text and the login; `write` also allows ingest
-  rpc::ClientSecurity cluster = {};    // how queries connect, except for the user
-  VerifyLogin verify_login = nullptr;  // if set, every call needs a login
+  std::string version;                       // Strom's, for clients that ask.
+  serve::WorkerRequest sandbox;              // all but the SQL text and the login; `write` also allows ingest
+  std::vector<async::Address> servers = {};  // those of `sandbox`
+  rpc::ClientSecurity cluster = {};          // how queries connect, except for the user
+  VerifyLogin verify_login = nullptr;        // if set, every call needs a login
   // Runs the work with a new connection of that user.
   std::function<Status(const client::BasicCredentials&, const ClusterWork&)> with_cluster = nullptr;
   std::string certificate = {};  // PEM; if set, the listener uses TLS

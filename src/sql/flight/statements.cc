@@ -8,6 +8,7 @@
 
 #include "rpc/login_properties.h"
 #include "sql/flight/calls.h"
+#include "sql/flight/key_queries.h"
 #include "sql/flight/worker_rows.h"
 #include "sql/query_errors.h"
 
@@ -48,7 +49,11 @@ serve::WorkerPoolOptions flight_pool_options(const FlightOptions& options) {
 }  // namespace
 
 FlightStatements::FlightStatements(const FlightOptions& options)
-    : options_(options), workers_(flight_pool_options(options)) {}
+    : options_(options),
+      workers_(flight_pool_options(options)),
+      keys_(std::make_unique<FlightKeyQueries>(options)) {}
+
+FlightStatements::~FlightStatements() = default;
 
 Result<FlightStatements::Turn> FlightStatements::wait_for_turn(const FlightCaller& caller) {
   auto now = std::chrono::steady_clock::now();
@@ -94,19 +99,26 @@ Result<FlightRows> FlightStatements::run(const FlightCaller& caller, const State
 
 Result<FlightDescription> FlightStatements::describe(const FlightCaller& caller,
                                                      const StatementHandle& statement) {
-  FlightRows rows = STROM_TRY(run(caller, statement, serve::WorkerRequest::Action::kDescribe));
-  STROM_TRY(rows.batches());  // A query that is dropped before its end would lose its worker.
-  const columnar::SchemaPtr& parts = rows.schema;
-  const auto result = parts->GetFieldByName("result");
+  std::optional<FlightDescription> found = STROM_TRY(keys_->describe(caller, statement));
+  if (!found) {
+    FlightRows rows = STROM_TRY(run(caller, statement, serve::WorkerRequest::Action::kDescribe));
+    STROM_TRY(rows.batches());  // A query that is dropped before its end would lose its worker.
+    const auto result = rows.schema->GetFieldByName("result");
+    found =
+        FlightDescription{.writes = result == nullptr,
+                          .result = arrow::schema(result ? result->type()->fields() : arrow::FieldVector()),
+                          .parameters = arrow::schema(rows.schema->field(0)->type()->fields())};
+  }
   arrow::FieldVector parameters;
-  for (const auto& field : parts->field(0)->type()->fields())
+  for (const auto& field : found->parameters->fields())
     parameters.push_back(arrow::field(field->name(), bindable_type(field->type())));
-  return FlightDescription{.writes = result == nullptr,
-                           .result = arrow::schema(result ? result->type()->fields() : arrow::FieldVector()),
-                           .parameters = arrow::schema(std::move(parameters))};
+  found->parameters = arrow::schema(std::move(parameters));
+  return *std::move(found);
 }
 
 Result<FlightRows> FlightStatements::query(const FlightCaller& caller, const StatementHandle& statement) {
+  std::optional<FlightRows> rows = STROM_TRY(keys_->query(caller, statement));
+  if (rows) return *std::move(rows);
   return run(caller, statement, serve::WorkerRequest::Action::kQuery);
 }
 

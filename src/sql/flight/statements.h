@@ -1,4 +1,4 @@
-// FlightStatements: describes and runs the statements of Flight SQL clients, in query workers.
+// FlightStatements: describes and runs the statements of Flight SQL clients, by key or in query workers.
 // Calls block; any thread. Errors have the codes of query_errors.h.
 #pragma once
 
@@ -35,6 +35,8 @@ struct FlightDescription {
   columnar::SchemaPtr parameters;
 };
 
+class FlightKeyQueries;
+
 class FlightStatements {
  public:
   // The right to upload and run one write, until it is destroyed or the time limit has passed. A client that
@@ -42,6 +44,7 @@ class FlightStatements {
   using Turn = std::shared_ptr<const std::chrono::steady_clock::time_point>;
 
   explicit FlightStatements(const FlightOptions& options);
+  ~FlightStatements();
 
   // These two never write.
   Result<FlightDescription> describe(const FlightCaller& caller, const StatementHandle& statement);
@@ -59,6 +62,7 @@ class FlightStatements {
 
   const FlightOptions& options_;
   serve::WorkerPool workers_;
+  std::unique_ptr<FlightKeyQueries> keys_;
   std::mutex mutex_;
   std::condition_variable turn_ended_;
   std::list<std::chrono::steady_clock::time_point> turns_;
