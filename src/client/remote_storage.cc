@@ -11,9 +11,13 @@ namespace strom::client {
 using async::Deadline;
 using async::Task;
 
-Task<Result<fs::AccessToken>> RemoteStorage::request_token(Deadline deadline) {
-  const auto response =
-      STROM_CO_TRY(co_await ask_any<rpc::ApiKey::kGetFileSystemSecurityToken>(connection_, {}, deadline));
+Task<Result<fs::AccessToken>> request_storage_token(Connection& connection,
+                                                    std::optional<model::TablePath> lake_table,
+                                                    Deadline deadline) {
+  proto::GetFileSystemSecurityTokenRequest request;
+  if (lake_table) set_path(request.mutable_lake_table(), *lake_table);
+  const auto response = STROM_CO_TRY(
+      co_await ask_any<rpc::ApiKey::kGetFileSystemSecurityToken>(connection, std::move(request), deadline));
   fs::AccessToken token{.scheme = response.schema(), .token = response.token()};
   if (response.has_expiration_time()) token.expires_ms = response.expiration_time();
   for (const auto& setting : response.addition_info())
@@ -34,7 +38,8 @@ Task<Result<std::shared_ptr<fs::FileSystem>>> RemoteStorage::open(std::string di
   }
   const auto turn = co_await opening_.next();
   if (store_ != nullptr && connection_.loop().now() < renew_at_) co_return store_;
-  const fs::AccessToken token = STROM_CO_TRY(co_await request_token(deadline));
+  const fs::AccessToken token =
+      STROM_CO_TRY(co_await request_storage_token(connection_, std::nullopt, deadline));
   store_ = STROM_CO_TRY(factory(runtime, directory, token));
   renew_at_ = async::Instant::never();
   if (token.expires_ms) {

@@ -11,6 +11,11 @@
 
 namespace strom::client {
 
+// Asks a server for temporary credentials. With `lake_table`, they are for that table's lake files.
+async::Task<Result<fs::AccessToken>> request_storage_token(Connection& connection,
+                                                           std::optional<model::TablePath> lake_table,
+                                                           async::Deadline deadline);
+
 class RemoteStorage {
  public:
   explicit RemoteStorage(Connection& connection) : connection_(connection), opening_(connection.loop()) {}
@@ -22,7 +27,6 @@ class RemoteStorage {
 
  private:
   async::Task<Result<std::shared_ptr<fs::FileSystem>>> open(std::string directory, async::Deadline deadline);
-  async::Task<Result<fs::AccessToken>> request_token(async::Deadline deadline);
 
   Connection& connection_;
   std::shared_ptr<fs::FileSystem> store_;  // running reads keep a replaced one alive

@@ -27,11 +27,17 @@ Result<std::shared_ptr<LakePool::OpenWarehouse>> LakePool::warehouse_of(const So
   std::erase_if(warehouses_, [](const auto& known) { return known.expired(); });
   for (const auto& known : warehouses_) {
     auto open = known.lock();
-    if (is_reported && open != nullptr && open->format == format && open->options == options) return open;
+    if (is_reported && open != nullptr && open->format == format && open->options == options &&
+        open->warehouse.only_table.value_or(table.table_id) == table.table_id)
+      return open;
   }
-  tier::Warehouse warehouse = STROM_TRY(
-      even_if_disabled ? tier::open_warehouse(source.runtime, source.connection, table, source.options)
-                       : tier::open_warehouse(source.runtime, table, source.options));
+  const auto open_new = [&] {
+    if (!even_if_disabled && !is_reported) return tier::open_warehouse(source.runtime, table, source.options);
+    if (source.delegated)
+      return tier::open_warehouse(source.runtime, source.connection, table, source.options);
+    return tier::open_warehouse_as_user(source.runtime, source.connection, table, source.options);
+  };
+  tier::Warehouse warehouse = STROM_TRY(open_new());
   auto opened =
       std::make_shared<OpenWarehouse>(OpenWarehouse{format, std::move(options), std::move(warehouse)});
   if (is_reported) warehouses_.push_back(opened);

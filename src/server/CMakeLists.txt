@@ -1,5 +1,5 @@
 strom_module(server PCH server
-             DEPS base json async tls model format kafka fs s3 vault rpc metastore log kv remote replica coordinator
+             DEPS base json async tls model format kafka fs s3 vault rpc catalog metastore log kv remote replica coordinator
              UNITS "coordinator lake" "groups ingest" "wal stall" "access metadata storage" DATA_UNITS "core tablet" kafka
              COLD_UNITS admin backup schemas
              APART convert/metadata.cc storage/remote_storage.cc TEST_UNITS convert)

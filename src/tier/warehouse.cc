@@ -2,11 +2,13 @@
 
 #include "async/run_blocking.h"
 #include "client/lake.h"
+#include "client/remote_storage.h"
 #include "iceberg/catalog.h"
 #include "model/store_settings.h"
 #include "paimon/catalog.h"
 #include "s3/config.h"
 #include "tier/aws_cloud.h"
+#include "tier/vended_store.h"
 
 namespace strom::tier {
 
@@ -23,12 +25,14 @@ std::string endpoint_of(model::LakeFormat format, const model::Properties& optio
   return fmt::format("{} {}", config.ok() ? config->endpoint.url() : "", uri.substr(uri.rfind('@') + 1));
 }
 
-}  // namespace
-
-Result<Warehouse> open_warehouse(async::Runtime& runtime, model::LakeFormat format,
-                                 const model::Properties& options) {
+// With `request_token`, the store reads with the cluster's temporary credentials.
+Result<Warehouse> open_with_tokens(async::Runtime& runtime, model::LakeFormat format,
+                                   const model::Properties& options, RequestToken request_token) {
   const model::Properties catalog = model::catalog_settings(options, format);
   WarehouseAccess access = open_aws_cloud(runtime, format, options);
+  if (request_token)
+    access.store =
+        open_vended_store(std::move(access.store), access.cloud, catalog, std::move(request_token));
   Warehouse warehouse{std::move(access.store), nullptr, endpoint_of(format, options, catalog)};
 #ifdef STROM_WITH_paimon
   if (format == model::LakeFormat::kPaimon)
@@ -46,6 +50,33 @@ Result<Warehouse> open_warehouse(async::Runtime& runtime, model::LakeFormat form
       to_string(format));
 }
 
+// Returns the table's catalog options as the server reports them, overridden by `options`.
+Result<model::Properties> reported_options(client::Connection& connection, const model::TableInfo& table,
+                                           const model::Properties& options) {
+  if (!table.options.lake_format) {
+    return make_error(ErrorCode::kLakeStorageNotConfigured,
+                      "table {} has never had a lake table; to take one over, create the table with "
+                      "table.datalake.format set to that table's format",
+                      table.path);
+  }
+  const model::LakeFormat format = *table.options.lake_format;
+  if (table.options.lake_enabled && !model::with_reported_catalog(table.properties, format, {}).empty())
+    return model::with_reported_catalog(table.properties, format, options);
+  client::LakeClient lake(connection);
+  async::EventLoop& loop = connection.loop();
+  const model::Properties reported = STROM_TRY(async::run_blocking(loop, [&] {
+    return lake.catalog_properties(table.path, async::Deadline::after(loop, kCatalogRequestTimeout));
+  }));
+  return model::with_reported_catalog(reported, format, options);
+}
+
+}  // namespace
+
+Result<Warehouse> open_warehouse(async::Runtime& runtime, model::LakeFormat format,
+                                 const model::Properties& options) {
+  return open_with_tokens(runtime, format, options, nullptr);
+}
+
 Result<Warehouse> open_warehouse(async::Runtime& runtime, const model::TableInfo& table,
                                  const model::Properties& options) {
   if (!table.options.lake_enabled || !table.options.lake_format) {
@@ -58,21 +89,24 @@ Result<Warehouse> open_warehouse(async::Runtime& runtime, const model::TableInfo
 
 Result<Warehouse> open_warehouse(async::Runtime& runtime, client::Connection& connection,
                                  const model::TableInfo& table, const model::Properties& options) {
-  if (!table.options.lake_format) {
-    return make_error(ErrorCode::kLakeStorageNotConfigured,
-                      "table {} has never had a lake table; to take one over, create the table with "
-                      "table.datalake.format set to that table's format",
-                      table.path);
-  }
-  const model::LakeFormat format = *table.options.lake_format;
-  if (table.options.lake_enabled && !model::with_reported_catalog(table.properties, format, {}).empty())
-    return open_warehouse(runtime, table, options);
-  client::LakeClient lake(connection);
-  async::EventLoop& loop = connection.loop();
-  const model::Properties reported = STROM_TRY(async::run_blocking(loop, [&] {
-    return lake.catalog_properties(table.path, async::Deadline::after(loop, kCatalogRequestTimeout));
+  const model::Properties merged = STROM_TRY(reported_options(connection, table, options));
+  return open_warehouse(runtime, table.options.lake_format.value_or(model::LakeFormat::kPaimon), merged);
+}
+
+Result<Warehouse> open_warehouse_as_user(async::Runtime& runtime, client::Connection& connection,
+                                         const model::TableInfo& table, const model::Properties& options) {
+  const model::Properties merged = STROM_TRY(reported_options(connection, table, options));
+  const model::LakeFormat format = table.options.lake_format.value_or(model::LakeFormat::kPaimon);
+  if (!lacks_store_keys(format, merged)) return open_warehouse(runtime, format, merged);
+  Warehouse warehouse = STROM_TRY(open_with_tokens(runtime, format, merged, [&connection, path = table.path] {
+    async::EventLoop& loop = connection.loop();
+    return async::run_blocking(loop, [&] {
+      return client::request_storage_token(connection, path,
+                                           async::Deadline::after(loop, kCatalogRequestTimeout));
+    });
   }));
-  return open_warehouse(runtime, format, model::with_reported_catalog(reported, format, options));
+  warehouse.only_table = table.table_id;
+  return warehouse;
 }
 
 }  // namespace strom::tier

@@ -17,6 +17,7 @@ struct Warehouse {
   std::unique_ptr<lake::Store> store;
   std::unique_ptr<columnar::Catalog> catalog;  // uses the store
   std::string endpoint = {};                   // With a path, it identifies a file. It has no secrets.
+  std::optional<model::TableId> only_table = std::nullopt;  // Its credentials reach no other table.
 };
 
 // `options` are server configuration keys: `datalake.FORMAT.*` and `s3.*`. kInvalidConfig names the key.
@@ -31,5 +32,9 @@ Result<Warehouse> open_warehouse(async::Runtime& runtime, const model::TableInfo
 // table. kLakeStorageNotConfigured if the table has no lake format.
 Result<Warehouse> open_warehouse(async::Runtime& runtime, client::Connection& connection,
                                  const model::TableInfo& table, const model::Properties& options);
+// The same for reading. Without keys for a warehouse on S3, it uses temporary credentials for this table,
+// which the server issues to the connection's user. The connection outlives the warehouse's use.
+Result<Warehouse> open_warehouse_as_user(async::Runtime& runtime, client::Connection& connection,
+                                         const model::TableInfo& table, const model::Properties& options);
 
 }  // namespace strom::tier

@@ -20,28 +20,6 @@ constexpr size_t kMaxScopedGrants = 256;
 // With remote logs, without them, and none.
 constexpr int kScopeChoices = 3;
 
-Task<Result<StorageLayout>> storage_layout(const Services& services) {
-  const ServerFacts& facts = services.facts();
-  std::vector<std::string> roots = STROM_CO_TRY(co_await listed_remote_roots(services));
-  roots.push_back(facts.remote_data_dir);
-  co_return co_await services.home([&facts, roots = std::move(roots)](Home& home) -> Result<StorageLayout> {
-    StorageLayout layout =
-        StorageLayout::of(roots, {home.options->current(), facts.remote_data_dir, facts.standalone});
-    // Startup has checked this, but directories and warehouses are dynamic options.
-    if (layout.covers(facts.backup_dir)) {
-      return make_error(
-          ErrorCode::kSecurityToken,
-          "no S3 token is issued while strom.backup.dir is inside a remote directory or warehouse");
-    }
-    if (layout.covers(vault::Address::parse(home.options->current().get(option::kBackupCopyDir)).directory)) {
-      return make_error(
-          ErrorCode::kSecurityToken,
-          "no S3 token is issued while strom.backup.copy.dir is inside a remote directory or warehouse");
-    }
-    return layout;
-  });
-}
-
 // From the metadata store, which has a table as soon as it is created.
 Task<Result<ReadableData>> read_granted(metastore::Metastore& store, auth::Grants grants) {
   ReadableData data{.everything = grants.all, .databases = std::move(grants.databases)};
@@ -91,6 +69,28 @@ Task<bool> reads_through_without_tokens(const Services& services) {
 }
 
 }  // namespace
+
+Task<Result<StorageLayout>> storage_layout(const Services& services) {
+  const ServerFacts& facts = services.facts();
+  std::vector<std::string> roots = STROM_CO_TRY(co_await listed_remote_roots(services));
+  roots.push_back(facts.remote_data_dir);
+  co_return co_await services.home([&facts, roots = std::move(roots)](Home& home) -> Result<StorageLayout> {
+    StorageLayout layout =
+        StorageLayout::of(roots, {home.options->current(), facts.remote_data_dir, facts.standalone});
+    // Startup has checked this, but directories and warehouses are dynamic options.
+    if (layout.covers(facts.backup_dir)) {
+      return make_error(
+          ErrorCode::kSecurityToken,
+          "no S3 token is issued while strom.backup.dir is inside a remote directory or warehouse");
+    }
+    if (layout.covers(vault::Address::parse(home.options->current().get(option::kBackupCopyDir)).directory)) {
+      return make_error(
+          ErrorCode::kSecurityToken,
+          "no S3 token is issued while strom.backup.copy.dir is inside a remote directory or warehouse");
+    }
+    return layout;
+  });
+}
 
 Task<Result<fs::AccessToken>> client_token(const Services& services, rpc::Session session) {
   fs::FileSystem& files = *services.facts().remote;

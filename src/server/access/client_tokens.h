@@ -3,9 +3,13 @@
 #pragma once
 
 #include "rpc/context.h"
+#include "server/access/token_scope.h"
 #include "server/core/context.h"
 
 namespace strom::server {
+
+// kSecurityToken if a token could reach a backup.
+async::Task<Result<StorageLayout>> storage_layout(const Services& services);
 
 // kAuthorization if the session may read nothing, or if no token can be restricted to what it may read.
 async::Task<Result<fs::AccessToken>> client_token(const Services& services, rpc::Session session);

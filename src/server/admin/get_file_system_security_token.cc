@@ -3,15 +3,17 @@
 #include "rpc/proto/remote_log.pb.h"
 #include "rpc/typed.h"
 #include "server/access/client_tokens.h"
+#include "server/access/lake_tokens.h"
+#include "server/convert/names.h"
 #include "server/core/handlers.h"
 
 namespace strom::server {
 
 namespace {
 
-async::Task<Result<proto::GetFileSystemSecurityTokenResponse>> get_token(const Services& services,
-                                                                         rpc::Session session) {
-  const auto token = co_await client_token(services, std::move(session));
+async::Task<Result<proto::GetFileSystemSecurityTokenResponse>> token_response(
+    async::Task<Result<fs::AccessToken>> issuing) {
+  const auto token = co_await std::move(issuing);
   if (!token.ok()) co_return token.error();
   proto::GetFileSystemSecurityTokenResponse response;
   response.set_schema(token->scheme);
@@ -30,8 +32,12 @@ async::Task<Result<proto::GetFileSystemSecurityTokenResponse>> get_token(const S
 void serve_get_file_system_security_token(rpc::Dispatcher& dispatcher, Services& services) {
   rpc::serve<rpc::ApiKey::kGetFileSystemSecurityToken>(
       dispatcher,
-      [&services](const rpc::RequestContext& context, const proto::GetFileSystemSecurityTokenRequest&) {
-        return get_token(services, context.connection->session);
+      [&services, lakes = std::make_shared<LakeTokens>(services)](
+          const rpc::RequestContext& context, const proto::GetFileSystemSecurityTokenRequest& request) {
+        const rpc::Session& session = context.connection->session;
+        if (request.has_lake_table())
+          return token_response(lakes->issue(session, table_path(request.lake_table())));
+        return token_response(client_token(services, session));
       });
 }
 
