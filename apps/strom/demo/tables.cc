@@ -78,7 +78,16 @@ Status create_table(Session& session, Table table, const model::TablePath& path,
     return session.ask(&Admin::create_table, path, descriptor, client::IfExists::kFail);
   };
   model::TableDescriptor descriptor = descriptor_of(table, with_lake);
+  // The built-in catalog lists only Iceberg tables. The cluster may prescribe another format.
+  if (with_lake) descriptor.properties.set(model::kLakeFormatKey, "iceberg");
   Status created = create(descriptor);
+  const bool is_taken = created.code() == ErrorCode::kLakeTableAlreadyExist;
+  if (is_taken || created.code() == ErrorCode::kInvalidConfig) {
+    descriptor.properties.erase(model::kLakeFormatKey);
+    created = create(descriptor);
+    if (is_taken && created.ok())
+      fmt::print(stderr, "note: the lake already has a table {}, so the new one is a Paimon table\n", path);
+  }
   if (created.code() == ErrorCode::kLakeTableAlreadyExist) {
     // A lake table that a Fluss client's drop has left keeps its name until it is purged.
     const std::string name = fmt::format("{}_{}", path.table, SystemClock().wall_ms());
