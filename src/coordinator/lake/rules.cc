@@ -4,6 +4,7 @@
 #include "model/lake_path.h"
 #include "model/lake_vectors.h"
 #include "model/names.h"
+#include "model/store_settings.h"
 
 namespace strom::coordinator {
 
@@ -96,10 +97,14 @@ Status complete_lake_alteration(const LakeConfig& config, const TableState& tabl
   for (const std::string& key : keys) {
     if (key.starts_with("table.datalake.") && !reason.empty() && (enables || !had_format))
       return make_error(ErrorCode::kInvalidAlterTable, "'{}' cannot be altered: {}", key, reason);
-    if (key == model::kLakeFormatKey && (had_format || !enables)) {
+    if (key != model::kLakeFormatKey) continue;
+    const std::string format = model::setting_or(table.registration.properties, key);
+    const bool repeats = model::equal_ignoring_case(format, model::setting_or(properties, key));
+    if (!enables || (had_format && !repeats)) {
       return make_error(ErrorCode::kInvalidAlterTable,
-                        "'{}' can only be set once: at creation, or together with {}=true", key,
-                        model::kLakeEnabledKey);
+                        "'{}' can only be set once: at creation, or together with {}=true{}", key,
+                        model::kLakeEnabledKey,
+                        had_format ? fmt::format("; table {} has {}", table.path, format) : "");
     }
   }
   const TablePath lake_path = model::lake_path(table.path, table.registration.properties);
