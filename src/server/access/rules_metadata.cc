@@ -79,9 +79,15 @@ Task<rpc::Response> guard_list_databases(GuardedCall call) {
 Task<rpc::Response> guard_list_tables(GuardedCall call) {
   const auto request = STROM_CO_TRY(rpc::parse_message<proto::ListTablesRequest>(call.body));
   auto response = STROM_CO_TRY(co_await call.ask<proto::ListTablesResponse>(request));
-  erase_entries(*response.mutable_table_name(), [&](const std::string& name) {
-    return !call.allows(Resource::table({request.database_name(), name}));
-  });
+  const auto table = [&](const std::string& name) {
+    return Resource::table({request.database_name(), name});
+  };
+  const auto hidden = [&](const std::string& name) { return !call.allows(table(name)); };
+  erase_entries(*response.mutable_table_name(), hidden);
+  erase_entries(*response.mutable_outlines(), [&](const auto& outline) { return hidden(outline.name()); });
+  for (proto::PbTableOutline& outline : *response.mutable_outlines())
+    outline.set_read_denied(
+        !call.access().allows(call.session(), auth::Operation::kRead, table(outline.name())));
   co_return rpc::reply(response);
 }
 
