@@ -38,8 +38,11 @@ class TypedTopic:
         self.cluster.retry("ingest", "status", NAME)
         if json.loads(admin.strom("ingest", "status", NAME, "--output", "json"))["state"] == "paused":
             admin.strom("ingest", "resume", NAME)
-            assert f"strom ingest resync {NAME}" in admin.failure("ingest", "sync", NAME)
-            admin.strom("ingest", "resync", NAME)
+            # It continues if the topic still has the table's last record. verify() checks the rows either way.
+            synced = admin.run("ingest", "sync", NAME)
+            if synced.returncode != 0:
+                assert f"strom ingest resync {NAME}" in synced.stderr
+                admin.strom("ingest", "resync", NAME)
 
     def verify(self):
         """The new records need the restored schemas."""
