@@ -42,3 +42,12 @@ def test_time_travel_shows_the_rows_before_an_update(page, make_server):
     expect(column(page, "Past rows", 3)).to_have_text(["old"])
     link(page, "Filter or compare in SQL").click()
     expect(page.get_by_role("textbox").first).to_have_value(re.compile("AT .TIMESTAMP"))
+
+
+def test_a_stored_view_is_listed_and_queried(page, make_server):
+    server = make_server()
+    strom(server, "sql", "--write", "CREATE TABLE t AS SELECT 6 AS n; CREATE VIEW sevenfold AS SELECT n * 7 AS m FROM t")
+    visit(page, server, "tables")
+    link(page, "fluss.sevenfold").click()
+    button(page, "Run").click()
+    expect(page.get_by_role("cell", name="42", exact=True)).to_be_visible()

@@ -18,6 +18,7 @@ import { Grid, type GridColumn, Pager } from "../ui/grid";
 import { Loaded } from "../ui/loaded";
 import { BucketBadge } from "../ui/placement";
 import { DroppedTablesCard } from "./dropped_tables";
+import { ViewsCard } from "./views";
 
 export function TableBadges({ table }: { table: Pick<TableSummary, "kind" | "partitioned" | "lake_format"> }) {
   return (
@@ -135,6 +136,7 @@ export function TablesPage({ query, restricted }: { query: URLSearchParams; rest
           </Card>
         )}
       </Loaded>
+      <ViewsCard filter={filter} />
       <DroppedTablesCard filter={filter} />
     </>
   );

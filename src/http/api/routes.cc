@@ -64,6 +64,7 @@ constexpr ApiRoute kApiRoutes[] = {
     {"GET", "/api/v1/tables/{database}/{table}/scan", kReadTable, scan_rows},
     {"GET", "/api/v1/tables/{database}/{table}/lookup", kReadTable, lookup_rows},
     {"GET", "/api/v1/tables/{database}/{table}/options", kDescribeTable, list_table_options},
+    {"GET", "/api/v1/views", kLogin, list_views},
     {"GET", "/api/v1/dropped-tables", kLogin, list_dropped_tables},
     {"GET", "/api/v1/users", kDescribeCluster, list_users},
     {"GET", "/api/v1/acls", kLogin, list_acls},

@@ -63,6 +63,8 @@ ApiTask list_databases(ApiCall& call);
 ApiTask list_tables(ApiCall& call);
 ApiTask get_table(ApiCall& call);
 ApiTask list_schemas(ApiCall& call);
+// views.cc
+ApiTask list_views(ApiCall& call);
 // partitions.cc
 ApiTask list_partitions(ApiCall& call);
 // table_options.cc
