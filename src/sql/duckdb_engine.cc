@@ -6,6 +6,7 @@
 
 #include "sql/duckdb_catalog.h"
 #include "sql/duckdb_query.h"
+#include "sql/pg_catalog/pg_catalog.h"
 #include "sql/spill_directory.h"
 #include "sql/sql_engine.h"
 #include "sql/sql_names.h"
@@ -93,6 +94,11 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
     return describe_query(statement);
   }
 
+  SystemCatalog& system_catalog(const pgwire::WorkerRequest& request) override {
+    pg_catalog_.begin_request(request);
+    return pg_catalog_;
+  }
+
   std::string database() const override { return catalog_.database(); }
 
   Result<SqlNames> names() override {
@@ -175,6 +181,7 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
   SqlCatalog catalog_;
   const std::unique_ptr<DuckdbSession> session_;
   SqlNameScope names_{*session_, catalog_};
+  PgCatalog pg_catalog_{*session_, catalog_};
   QueryRunner runner_;
   std::unique_ptr<StatementHook> hook_;
   columnar::Batch parameters_;  // These belong to the running statement.

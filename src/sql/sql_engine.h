@@ -14,7 +14,13 @@
 #include "query/source.h"
 #include "sql/query_errors.h"
 
+namespace strom::pgwire {
+struct WorkerRequest;
+}  // namespace strom::pgwire
+
 namespace strom::sql {
+
+class SystemCatalog;
 
 // The cluster is the catalog of this name, and its databases are the catalog's schemas.
 inline constexpr std::string_view kCatalogName = "strom";
@@ -82,6 +88,9 @@ class SqlEngine {
   Result<SqlResult> execute(const std::string& statement) { return execute(statement, nullptr); }
   // Checks and binds a statement without running it.
   virtual Result<SqlDescription> describe(const std::string& statement) = 0;
+
+  // PostgreSQL's catalog as this request's session sees it. Call it once per request, before its statement.
+  virtual SystemCatalog& system_catalog(const pgwire::WorkerRequest& request) = 0;
 
   // The database of unqualified names, which USE changes.
   virtual std::string database() const = 0;

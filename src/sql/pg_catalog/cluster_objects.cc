@@ -1,0 +1,224 @@
+#include "sql/pg_catalog/cluster_objects.h"
+
+#include <algorithm>
+#include <set>
+
+#include <fmt/ranges.h>
+
+#include "async/join.h"
+#include "base/crc32c.h"
+#include "client/own_rights.h"
+#include "client/table_outlines.h"
+#include "client/views.h"
+#include "rpc/table_outline.h"
+#include "sql/pg_catalog/names.h"
+
+namespace strom::sql {
+
+namespace {
+
+constexpr pgwire::Oid kFirstTableOid = 16'384;
+constexpr pgwire::Oid kFirstHashedOid = 1U << 30U;
+constexpr pgwire::Oid kHashedOids = kFirstHashedOid - 1'000'000;  // The rest is for collisions.
+constexpr size_t kDatabasesAtOnce = 16;
+
+struct DatabaseContents {
+  std::vector<proto::PbTableOutline> tables;
+  std::vector<model::NamedView> views;
+};
+
+pgwire::Oid hashed_oid(std::string_view name) {
+  return kFirstHashedOid + (crc32c(as_bytes(name)) % kHashedOids);
+}
+
+pgwire::Oid unused_oid(std::string_view name, std::set<pgwire::Oid>& taken) {
+  pgwire::Oid oid = hashed_oid(name);
+  while (!taken.insert(oid).second) ++oid;
+  return oid;
+}
+
+// The database may have been dropped, or the right to describe it revoked, since it was listed.
+bool is_out_of_sight(const Error& error) {
+  return error.code == ErrorCode::kDatabaseNotExist || error.code == ErrorCode::kAuthorization;
+}
+
+async::Task<Result<DatabaseContents>> list_contents(client::Connection& connection, std::string database,
+                                                    bool with_columns, async::Deadline deadline) {
+  DatabaseContents contents;
+  contents.tables =
+      STROM_CO_TRY(co_await client::list_table_outlines(connection, database, with_columns, deadline));
+  contents.views = STROM_CO_TRY(co_await client::list_views(connection, database, deadline));
+  co_return contents;
+}
+
+std::vector<PgColumn> columns_of_outline(const proto::PbTableOutline& table) {
+  std::vector<PgColumn> columns;
+  columns.reserve(static_cast<size_t>(table.columns_size()));
+  for (const proto::PbColumnOutline& column : table.columns()) {
+    columns.push_back({column.name(), pgwire::type_of(rpc::outlined_type(column)), !column.nullable(),
+                       column.auto_increment(),
+                       column.has_comment() ? std::optional(column.comment()) : std::nullopt});
+  }
+  return columns;
+}
+
+PgRelation index_of_table(const PgRelation& table, std::string name,
+                          const google::protobuf::RepeatedField<int32_t>& positions) {
+  PgRelation index{.oid = hashed_oid(fmt::format("{}.{}", table.oid, name)),
+                   .schema = table.schema,
+                   .name = std::move(name),
+                   .kind = 'i',
+                   .column_count = positions.size(),
+                   .table = table.oid};
+  for (const int32_t position : positions) {
+    index.key.push_back(position + 1);
+    if (const auto at = static_cast<size_t>(position); at < table.columns.size())
+      index.columns.push_back({table.columns[at].name, table.columns[at].type});
+  }
+  return index;
+}
+
+// Returns the table's indexes. They are added last, so that a table keeps its name if an index has it too.
+std::vector<PgRelation> add_outlined_table(const PgSchema& schema, const proto::PbTableOutline& outline,
+                                           PgRelations& relations) {
+  constexpr uint64_t kTableOids = (kFirstHashedOid - kFirstTableOid) / 2;
+  const auto number = static_cast<pgwire::Oid>(static_cast<uint64_t>(outline.table_id()) % kTableOids);
+  relations.add({.oid = kFirstTableOid + (2 * number),
+                 .schema = schema,
+                 .name = outline.name(),
+                 .column_count = outline.column_count(),
+                 .columns = columns_of_outline(outline),
+                 .comment = outline.has_comment() ? std::optional(outline.comment()) : std::nullopt,
+                 .readable = !outline.read_denied(),
+                 .has_index = outline.primary_key_size() > 0});
+  const PgRelation& table = relations.all().back();
+  std::vector<PgRelation> indexes;
+  if (table.has_index) {
+    indexes.push_back(index_of_table(table, table.name + "_pkey", outline.primary_key()));
+    indexes.back().oid = table.oid + 1;
+    indexes.back().is_primary = true;
+  }
+  for (const proto::PbIndexOutline& index : outline.indexes())
+    indexes.push_back(index_of_table(table, index.name(), index.columns()));
+  return indexes;
+}
+
+PgRelation relation_of_view(const PgSchema& schema, const model::NamedView& named) {
+  PgRelation view{.oid = hashed_oid(schema.name + "." + named.path.table),
+                  .schema = schema,
+                  .name = named.path.table,
+                  .kind = 'v',
+                  .query = named.view.query};
+  for (const model::StoredView::Column& column : named.view.visible_columns())
+    view.columns.push_back({column.name, pg_type_of_duckdb(column.type)});
+  view.column_count = static_cast<int32_t>(view.columns.size());
+  std::vector<std::string> aliases = named.view.aliases;
+  for (std::string& alias : aliases) alias = pg_identifier(alias);
+  if (!aliases.empty()) {
+    view.query = fmt::format("SELECT * FROM ({}\n) AS {}({})", named.view.query, pg_identifier(view.name),
+                             fmt::join(aliases, ", "));
+  }
+  return view;
+}
+
+Result<PgRelations> fetch_relations(const query::Source& source, std::vector<PgSchema> schemas,
+                                    bool with_columns) {
+  std::erase_if(schemas, [](const PgSchema& schema) { return schema.oid < kFirstHashedOid; });
+  const auto listed = source.ask([&](client::Admin&, async::Deadline until) {
+    return async::for_each(source.connection.loop(), schemas, kDatabasesAtOnce,
+                           [&source, with_columns, until](const PgSchema& schema) {
+                             return list_contents(source.connection, schema.name, with_columns, until);
+                           });
+  });
+  PgRelations relations;
+  std::vector<PgRelation> indexes;
+  for (size_t i = 0; i < schemas.size(); ++i) {
+    if (!listed[i].ok()) {
+      if (is_out_of_sight(listed[i].error())) continue;
+      return listed[i].error();
+    }
+    for (const proto::PbTableOutline& table : listed[i]->tables)
+      std::ranges::move(add_outlined_table(schemas[i], table, relations), std::back_inserter(indexes));
+    for (const model::NamedView& view : listed[i]->views) relations.add(relation_of_view(schemas[i], view));
+  }
+  for (PgRelation& index : indexes) relations.add(std::move(index));
+  return relations;
+}
+
+}  // namespace
+
+void PgRelations::add(PgRelation relation) {
+  while (!by_oid_.emplace(relation.oid, all_.size()).second) ++relation.oid;
+  by_name_.emplace(std::pair(relation.schema.name, relation.name), all_.size());
+  all_.push_back(std::move(relation));
+}
+
+const PgRelation* PgRelations::find(pgwire::Oid oid) const {
+  const auto found = by_oid_.find(oid);
+  return found == by_oid_.end() ? nullptr : &all_[found->second];
+}
+
+const PgRelation* PgRelations::find(const std::string& schema, const std::string& name) const {
+  const auto found = by_name_.find(std::pair(schema, name));
+  return found == by_name_.end() ? nullptr : &all_[found->second];
+}
+
+void ClusterObjects::begin_request(const pgwire::WorkerRequest& request) {
+  const std::lock_guard lock(mutex_);
+  user_ = request.user;
+  database_ = request.database;
+  search_path_ = request.search_path;
+  settings_ = request.settings;
+  schemas_.reset();
+  roles_.reset();
+  without_columns_.reset();
+  with_columns_.reset();
+}
+
+Result<const std::vector<PgSchema>*> ClusterObjects::schemas() {
+  const std::lock_guard lock(mutex_);
+  if (schemas_) return &std::as_const(*schemas_);
+  const std::vector<std::string> databases =
+      STROM_TRY(source_.ask([&](client::Admin&, async::Deadline until) {
+        return client::visible_databases(source_.connection, until);
+      }));
+  std::vector<PgSchema> all{{kPgCatalogOid, "pg_catalog"}, {kInformationSchemaOid, "information_schema"}};
+  std::set<pgwire::Oid> taken;
+  for (const std::string& name : databases) {
+    if (name != all[0].name && name != all[1].name) all.push_back({unused_oid(name, taken), name});
+  }
+  return &std::as_const(schemas_.emplace(std::move(all)));
+}
+
+Result<const std::vector<PgRole>*> ClusterObjects::roles() {
+  const std::lock_guard lock(mutex_);
+  if (roles_) return &std::as_const(*roles_);
+  auto listed = source_.ask(&client::Admin::list_users);
+  const bool withheld = listed.code() == ErrorCode::kAuthorization ||
+                        listed.code() == ErrorCode::kUnsupportedVersion ||
+                        listed.code() == ErrorCode::kSecurityDisabled;
+  if (!listed.ok() && !withheld) return listed.error();
+  std::vector<client::UserInfo> users = withheld ? std::vector<client::UserInfo>() : *std::move(listed);
+  if (std::ranges::count(users, user_, &client::UserInfo::name) == 0) users.push_back({.name = user_});
+  std::vector<PgRole> all{{kOwnerOid, std::string(kOwnerName), false, false}};
+  std::set<pgwire::Oid> taken;
+  for (const client::UserInfo& user : users) {
+    if (user.name == kOwnerName) {
+      all.front() = {kOwnerOid, user.name, user.super_user};
+    } else {
+      all.push_back({unused_oid(user.name, taken), user.name, user.super_user});
+    }
+  }
+  return &std::as_const(roles_.emplace(std::move(all)));
+}
+
+Result<const PgRelations*> ClusterObjects::relations(bool with_columns) {
+  const std::lock_guard lock(mutex_);
+  std::optional<PgRelations>& kept = with_columns || with_columns_ ? with_columns_ : without_columns_;
+  if (kept) return &std::as_const(*kept);
+  const std::vector<PgSchema>* all = STROM_TRY(schemas());
+  PgRelations fetched = STROM_TRY(fetch_relations(source_, *all, with_columns));
+  return &std::as_const(kept.emplace(std::move(fetched)));
+}
+
+}  // namespace strom::sql

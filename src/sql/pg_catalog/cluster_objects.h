@@ -1,0 +1,110 @@
+// ClusterObjects: the databases, tables, views, indexes and users that one request of the PostgreSQL port
+// may see, with their OIDs. Each kind is fetched once per request, when it is first needed, and with the
+// user's rights. Calls block; any thread except the connection's loop.
+//
+// A table's OID derives from its ID, and its primary key has the next one. The other objects have no ID, so
+// their OIDs are hashes of their names. All are below 2^31, because some drivers read them as int4.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "pgwire/worker_request.h"
+#include "query/source.h"
+
+namespace strom::sql {
+
+inline constexpr pgwire::Oid kPgCatalogOid = 11;
+inline constexpr pgwire::Oid kInformationSchemaOid = 13000;
+// Strom has no owners, so this one role owns everything.
+inline constexpr pgwire::Oid kOwnerOid = 10;
+inline constexpr std::string_view kOwnerName = "strom";
+
+struct PgSchema {
+  pgwire::Oid oid = 0;
+  std::string name;
+};
+
+struct PgRole {
+  pgwire::Oid oid = 0;
+  std::string name;
+  bool is_super = false;
+  bool can_login = true;
+};
+
+struct PgColumn {
+  std::string name;
+  pgwire::Type type;
+  bool not_null = false;
+  bool is_identity = false;
+  std::optional<std::string> comment = std::nullopt;
+};
+
+struct PgRelation {
+  pgwire::Oid oid = 0;
+  PgSchema schema;
+  std::string name;
+  char kind = 'r';  // as in pg_class.relkind: r, v or i
+  int32_t column_count = 0;
+  std::vector<PgColumn> columns = {};  // It is empty unless columns were requested.
+  std::optional<std::string> comment = std::nullopt;
+  bool readable = true;
+  bool has_index = false;
+  std::optional<std::string> query = std::nullopt;  // of a view
+  // The rest is set for an index. A key has the positions of its table's columns, from 1.
+  pgwire::Oid table = 0;
+  bool is_primary = false;
+  std::vector<int32_t> key = {};
+};
+
+class PgRelations {
+ public:
+  // If its OID is taken, the relation gets the next free one.
+  void add(PgRelation relation);
+  const std::vector<PgRelation>& all() const { return all_; }
+  // Both return null if there is no such relation.
+  const PgRelation* find(pgwire::Oid oid) const;
+  const PgRelation* find(const std::string& schema, const std::string& name) const;
+
+ private:
+  std::vector<PgRelation> all_;
+  std::unordered_map<pgwire::Oid, size_t> by_oid_;
+  std::map<std::pair<std::string, std::string>, size_t> by_name_;
+};
+
+class ClusterObjects {
+ public:
+  explicit ClusterObjects(const query::Source& source) : source_(source) {}
+
+  // Call it between statements. It invalidates what the other methods have returned.
+  void begin_request(const pgwire::WorkerRequest& request);
+  const std::string& user() const { return user_; }
+  const std::string& database() const { return database_; }
+  const std::vector<std::string>& search_path() const { return search_path_; }
+  const std::vector<std::pair<std::string, std::string>>& settings() const { return settings_; }
+
+  // They include pg_catalog and information_schema.
+  Result<const std::vector<PgSchema>*> schemas();
+  // A user who may not list the users gets only the owner and itself.
+  Result<const std::vector<PgRole>*> roles();
+  Result<const PgRelations*> relations(bool with_columns);
+
+ private:
+  const query::Source& source_;
+  std::string user_;
+  std::string database_;
+  std::vector<std::string> search_path_;
+  std::vector<std::pair<std::string, std::string>> settings_;
+  std::recursive_mutex mutex_;
+  std::optional<std::vector<PgSchema>> schemas_;
+  std::optional<std::vector<PgRole>> roles_;
+  std::optional<PgRelations> without_columns_;
+  std::optional<PgRelations> with_columns_;
+};
+
+}  // namespace strom::sql

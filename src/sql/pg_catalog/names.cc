@@ -1,0 +1,135 @@
+#include "sql/pg_catalog/names.h"
+
+#include <algorithm>
+#include <array>
+
+#include "base/parse_integer.h"
+#include "sql/lexer.h"
+
+namespace strom::sql {
+
+namespace {
+
+// These keywords cannot name everything without quotes.
+constexpr std::string_view kQuotedKeywords =
+    " all analyse analyze and any array as asc asymmetric authorization between bigint binary bit boolean"
+    " both case cast char character check coalesce collate collation column concurrently constraint create"
+    " cross current_catalog current_date current_role current_schema current_time current_timestamp"
+    " current_user dec decimal default deferrable desc distinct do else end except exists extract false"
+    " fetch float for foreign freeze from full grant greatest group grouping having ilike in initially"
+    " inner inout int integer intersect interval into is isnull join lateral leading least left like limit"
+    " localtime localtimestamp national natural nchar none normalize not notnull null nullif numeric"
+    " offset on only or order out outer overlaps overlay placing position precision primary real"
+    " references returning right row select session_user setof similar smallint some substring symmetric"
+    " table tablesample then time timestamp to trailing treat trim true union unique user using values"
+    " varchar variadic verbose when where window with ";
+
+constexpr auto kTypeSynonyms = std::to_array<std::pair<std::string_view, std::string_view>>(
+    {{"int", "int4"}, {"decimal", "numeric"}, {"float", "float8"}, {"char", "bpchar"}});
+
+// The other scalar types have one of PostgreSQL's names, or are text.
+constexpr auto kDuckdbSpellings =
+    std::to_array<std::pair<std::string_view, std::string_view>>({{"TINYINT", "int2"},
+                                                                  {"UTINYINT", "int2"},
+                                                                  {"USMALLINT", "int4"},
+                                                                  {"UINTEGER", "oid"},
+                                                                  {"UBIGINT", "numeric"},
+                                                                  {"HUGEINT", "numeric"},
+                                                                  {"FLOAT", "float4"},
+                                                                  {"DOUBLE", "float8"},
+                                                                  {"VARCHAR", "text"},
+                                                                  {"BLOB", "bytea"},
+                                                                  {"TIME_NS", "time"},
+                                                                  {"TIMESTAMP_S", "timestamp"},
+                                                                  {"TIMESTAMP_MS", "timestamp"},
+                                                                  {"TIMESTAMP_NS", "timestamp"},
+                                                                  {"TIMESTAMPTZ_NS", "timestamptz"},
+                                                                  {"STRUCT", "json"},
+                                                                  {"MAP", "json"},
+                                                                  {"UNION", "json"}});
+
+// Returns the words of a type's name in lower case, without its schema, modifiers and brackets.
+std::string bare_type_name(std::string_view text, bool& is_array) {
+  std::string name;
+  for (Lexeme next = take_lexeme(text); next.kind != Lexeme::Kind::kEnd; next = take_lexeme(text)) {
+    if (next.text == "." && name == "pg_catalog") {
+      name.clear();
+    } else if (next.text == "[") {
+      is_array = true;
+    } else if (next.kind == Lexeme::Kind::kQuotedName) {
+      name += next.text == "\"char\"" ? std::string(next.text) : next.unquoted();
+    } else if (next.kind != Lexeme::Kind::kNumber && !next.is_any_of("( ) , ]")) {
+      name += (name.empty() ? "" : " ") + to_lower(next.text);
+    }
+  }
+  return name;
+}
+
+}  // namespace
+
+std::string pg_identifier(std::string_view name) {
+  const bool is_plain =
+      !name.empty() && (name.front() < '0' || name.front() > '9') &&
+      name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == std::string_view::npos;
+  return is_plain && !kQuotedKeywords.contains(fmt::format(" {} ", name)) ? std::string(name)
+                                                                          : quoted_name(name);
+}
+
+SqlName parse_pg_name(std::string_view text) {
+  SqlName parts;
+  while (true) {
+    text = trim(text);
+    if (text.starts_with('"')) {
+      const Lexeme quoted = take_lexeme(text);
+      if (quoted.open) return {};
+      parts.push_back(quoted.unquoted());
+    } else {
+      const std::string_view word = text.substr(0, text.find_first_of(". \t\r\n"));
+      parts.push_back(to_lower(word));
+      text.remove_prefix(word.size());
+    }
+    text = trim(text);
+    if (parts.back().empty() || (!text.empty() && text.front() != '.')) return {};
+    if (text.empty()) return parts;
+    text.remove_prefix(1);
+  }
+}
+
+std::optional<pgwire::Oid> parse_pg_type(std::string_view text) {
+  bool is_array = false;
+  std::string name = bare_type_name(text, is_array);
+  if (name.starts_with('_')) {
+    is_array = true;
+    name.erase(0, 1);
+  }
+  for (const auto& [synonym, canonical] : kTypeSynonyms) {
+    if (name == synonym) name = canonical;
+  }
+  for (const pgwire::ScalarType& type : pgwire::scalar_types()) {
+    if (name == type.name || name == type.sql_name) return is_array ? type.array : type.oid;
+  }
+  return std::nullopt;
+}
+
+pgwire::Type pg_type_of_duckdb(std::string_view name) {
+  if (name.ends_with(']')) {
+    const std::string_view inner = name.substr(0, name.rfind('['));
+    const pgwire::Type element = pg_type_of_duckdb(inner);
+    if (inner.ends_with(']') || element.oid == pgwire::oid::kJson) return {pgwire::oid::kJson};
+    return {pgwire::array_of(element.oid), element.modifier};
+  }
+  std::string_view root = name.substr(0, name.find('('));
+  if (root == "DECIMAL" && name.size() > root.size()) {
+    const std::vector<std::string_view> sizes = split(name.substr(root.size()), ',', "( )");
+    if (sizes.size() != 2) return {pgwire::oid::kNumeric};
+    const auto size = [&](size_t i) { return parse_integer<int32_t>(sizes[i], 0, 38).value_or(0); };
+    return {pgwire::oid::kNumeric, pgwire::numeric_modifier(size(0), size(1))};
+  }
+  for (const auto& [spelling, canonical] : kDuckdbSpellings) {
+    if (root == spelling) root = canonical;
+  }
+  const pgwire::Oid oid = parse_pg_type(root).value_or(pgwire::oid::kText);
+  return {pgwire::find_scalar(oid) != nullptr ? oid : pgwire::oid::kText};
+}
+
+}  // namespace strom::sql

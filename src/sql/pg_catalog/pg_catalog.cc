@@ -1,0 +1,70 @@
+#include "sql/pg_catalog/pg_catalog.h"
+
+#include <fmt/ranges.h>
+
+#include "sql/pg_catalog/definitions.h"
+#include "sql/pg_catalog/fact_function.h"
+#include "sql/pg_catalog/facts.h"
+#include "sql/pg_catalog/object_rows.h"
+#include "sql/query_errors.h"
+
+namespace strom::sql {
+
+Status PgCatalog::register_functions() {
+  if (has_functions_) return {};
+  STROM_TRY(register_object_rows(session_.connection(), catalog_, objects_));
+  STROM_TRY(register_fact_function(session_.connection(), catalog_, objects_));
+  has_functions_ = true;
+  return {};
+}
+
+Status PgCatalog::create(const PgDefinition& definition) {
+  if (created_.contains(&definition)) return {};
+  STROM_TRY(register_functions());
+  for (const PgDefinition* used : definition.uses) STROM_TRY(create(*used));
+  STROM_TRY(session_.strings(definition.statement));
+  created_.insert(&definition);
+  return {};
+}
+
+Result<std::optional<std::string>> PgCatalog::relation(const SqlName& name) {
+  const bool has_database = name.size() == 3 && name.front() == objects_.database();
+  const PgDefinition* found = find_pg_definition(SqlName(name.begin() + (has_database ? 1 : 0), name.end()));
+  if (found == nullptr || !found->is_relation) return std::optional<std::string>();
+  STROM_TRY(create(*found));
+  return std::optional(fmt::format("(FROM {})", found->duckdb_name));
+}
+
+Result<std::optional<std::string>> PgCatalog::function(const CatalogCall& call) {
+  const PgDefinition* found = find_pg_definition(call.name);
+  if (found == nullptr) return std::optional<std::string>();
+  // Some views, such as pg_timezone_names, are functions as well.
+  if (found->is_relation)
+    return call.in_from && call.arguments.empty() ? relation(call.name) : std::optional<std::string>();
+  STROM_TRY(create(*found));
+  std::string sql = fmt::format("{}({})", found->duckdb_name, fmt::join(call.arguments, ", "));
+  if (!call.in_from) return std::optional(std::move(sql));
+  if (call.name.back() == "_pg_expandarray")
+    return std::optional(fmt::format("(SELECT pair.* FROM (SELECT {} AS pair))", sql));
+  return std::optional(fmt::format("(SELECT {} AS {})", sql, quoted_name(call.name.back())));
+}
+
+Result<std::string> PgCatalog::oid_of_name(std::string_view type, const std::string& name_sql,
+                                           const std::optional<std::string>& literal) {
+  if (literal) {
+    const PgFact oid = pg_fact(objects_, type, *literal);
+    if (!oid.ok()) return oid.code() == kQueryInvalid ? oid.error() : query_failure(oid.error());
+    return fmt::format("CAST({} AS BIGINT)", oid->value_or("NULL"));
+  }
+  STROM_TRY(register_functions());
+  return fmt::format("CAST(strom_pg_fact({}, CAST({} AS VARCHAR), '') AS BIGINT)", string_literal(type),
+                     name_sql);
+}
+
+Result<std::string> PgCatalog::name_of_oid(std::string_view type, const std::string& oid_sql) {
+  STROM_TRY(register_functions());
+  return fmt::format("strom_pg_fact({}, CAST({} AS VARCHAR), '')",
+                     string_literal(fmt::format("name_of_{}", type)), oid_sql);
+}
+
+}  // namespace strom::sql
