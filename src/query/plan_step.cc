@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "query/index_scan.h"
+
 namespace strom::query {
 
 using columnar::Split;
@@ -41,6 +43,14 @@ PlanStep merge_step(const SourceBucket& bucket, std::vector<Split> splits, Offse
 PlanStep lookup_step(std::vector<format::RowValue> keys) {
   const int64_t rows = std::ssize(keys);
   return {[keys = std::move(keys)](const ScanParts& parts) { return std::vector<Part>{parts.lookup(keys)}; },
+          rows};
+}
+
+PlanStep index_step(IndexMatch match, std::vector<SourceBucket> buckets) {
+  const int64_t rows = std::ssize(match.values);
+  return {[match = std::move(match), buckets = std::move(buckets)](const ScanParts& parts) {
+            return std::vector<Part>{parts.index_lookup(match, buckets)};
+          },
           rows};
 }
 

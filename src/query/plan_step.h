@@ -27,6 +27,7 @@ PlanStep state_step(const tier::SourceBucket& bucket, model::Offset* end);
 PlanStep merge_step(const tier::SourceBucket& bucket, std::vector<columnar::Split> splits, model::Offset from,
                     model::Offset* end, bool state_has_rows);
 PlanStep lookup_step(std::vector<format::RowValue> keys);
+PlanStep index_step(IndexMatch match, std::vector<tier::SourceBucket> buckets);
 // One part that reads the steps in order.
 PlanStep chained_step(std::vector<PlanStep> steps);
 

@@ -24,15 +24,6 @@ bool is_floating_point(const model::DataType& type) {
   return type.root == TypeRoot::kFloat || type.root == TypeRoot::kDouble;
 }
 
-// Whether values that a reader sees as equal always have the same key bytes. That fails for -0.0, and for
-// times that a key stores more or less precisely than an Arrow batch.
-bool has_exact_keys(const model::DataType& type) {
-  if (type.root == TypeRoot::kTimestamp || type.root == TypeRoot::kTimestampLtz) {
-    return type.precision == 3 || type.precision == 6;
-  }
-  return type.root != TypeRoot::kTime && !is_floating_point(type);
-}
-
 template <class T>
 Value integer_in(std::string_view text) {
   const auto number = parse_integer<T>(text);
@@ -91,6 +82,13 @@ bool all_clients_hash_alike(const Buffer& key) {
 }
 
 }  // namespace
+
+bool has_exact_keys(const model::DataType& type) {
+  if (type.root == TypeRoot::kTimestamp || type.root == TypeRoot::kTimestampLtz) {
+    return type.precision == 3 || type.precision == 6;
+  }
+  return type.root != TypeRoot::kTime && !is_floating_point(type);
+}
 
 bool partition_may_match(const model::TableInfo& table, const Predicate& filter, std::string_view partition) {
   const auto resolved = model::ResolvedPartition::from_name(table.partition_keys, partition);

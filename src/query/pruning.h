@@ -18,6 +18,10 @@ bool partition_may_match(const model::TableInfo& table, const format::Predicate&
 
 using columnar::column_ranges;
 
+// Whether values that a reader sees as equal always have the same key bytes. That fails for -0.0, and for
+// times that a key stores more or less precisely than an Arrow batch.
+bool has_exact_keys(const model::DataType& type);
+
 // The values that `columns` can have in a matching row, as rows of these columns. nullopt if the filter does
 // not restrict each of them to a list, or if there are more than `limit` combinations.
 std::optional<std::vector<format::RowValue>> candidate_keys(const model::TableInfo& table,

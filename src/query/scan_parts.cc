@@ -12,6 +12,7 @@
 #include "columnar/arrow_status.h"
 #include "columnar/split_files.h"
 #include "format/change_type.h"
+#include "query/index_scan.h"
 #include "query/key_lookup.h"
 #include "query/pruning.h"
 #include "tier/historical_rows.h"
@@ -287,6 +288,12 @@ Part ScanParts::lookup(std::vector<format::RowValue> keys) const {
     Batch rows = STROM_TRY(look_up(source_, request_.table, read_, keys));
     return projected([rows = std::move(rows)]() mutable -> Result<Batch> { return std::exchange(rows, {}); },
                      -1);
+  };
+}
+
+Part ScanParts::index_lookup(const IndexMatch& match, const std::vector<tier::SourceBucket>& buckets) const {
+  return [this, match, buckets]() -> Result<BatchStream> {
+    return projected(STROM_TRY(read_by_index(source_, request_.table, read_, match, buckets)), -1);
   };
 }
 

@@ -19,6 +19,7 @@
 namespace strom::query {
 
 class ChangelogTail;
+struct IndexMatch;
 
 // The columns that identify a row within its bucket; none for a log table.
 std::vector<std::string> bucket_local_key(const model::TableInfo& table);
@@ -75,6 +76,8 @@ class ScanParts {
                                 model::Offset from, model::Offset* end, bool state_has_rows) const;
   // `keys` are rows of the primary key's columns.
   Part lookup(std::vector<format::RowValue> keys) const;
+  // The rows of these buckets that match.
+  Part index_lookup(const IndexMatch& match, const std::vector<tier::SourceBucket>& buckets) const;
 
  private:
   // The keys whose hash is `index` modulo `count`.

@@ -4,6 +4,7 @@
 
 #include "client/table_keys.h"
 #include "columnar/offset_order.h"
+#include "query/index_scan.h"
 #include "query/lake_access.h"
 #include "query/lake_snapshot.h"
 #include "query/pruning.h"
@@ -44,7 +45,7 @@ class Planner {
   Planner(const ScanParts& parts, bool tracks_ends)
       : parts_(parts), request_(parts.request()), table_(request_.table), tracks_ends_(tracks_ends) {}
 
-  bool names_keys() const { return lookup_keys().has_value(); }
+  bool names_keys() const { return lookup_keys().has_value() || !index_matches().empty(); }
 
   Result<std::shared_ptr<ScanPlan>> plan() {
     // In this order, the snapshot holds whatever retention removed from the listing. It may also be ahead of
@@ -52,7 +53,10 @@ class Planner {
     STROM_TRY(list_buckets());
     snapshot_ = STROM_TRY(usable_snapshot(parts_));
     const auto keys = lookup_keys();
-    const bool reads_lake = keys ? table_.is_partitioned() : request_.from.kind != Position::Kind::kLatest;
+    if (!keys) STROM_TRY(choose_complete_index());
+    const bool reads_lake = keys     ? table_.is_partitioned()
+                            : index_ ? table_.is_partitioned() || has_lake_only_rows()
+                                     : request_.from.kind != Position::Kind::kLatest;
     if (snapshot_ && reads_lake) STROM_TRY(add_lake());
     if (keys && plan_lookup(*keys)) return plan_;
     if (merges()) plan_historical_rows();
@@ -65,6 +69,7 @@ class Planner {
       }
     }
     if (!merges()) STROM_TRY(plan_historical_log());
+    if (index_) plan_index_lookup();
     return plan_;
   }
 
@@ -123,11 +128,40 @@ class Planner {
     return found != snapshot_->offsets.end() ? std::optional(found->second) : std::nullopt;
   }
 
+  bool may_look_up() const {
+    return merges() && !request_.resumable && !parts_.keeps_expired_rows() && parts_.table_columns_only() &&
+           request_.buckets.empty() && request_.partitions.entries.empty();
+  }
+
+  std::vector<IndexMatch> index_matches() const {
+    return may_look_up() ? matching_indexes(table_, request_.filter) : std::vector<IndexMatch>();
+  }
+
+  Status choose_complete_index() {
+    std::vector<IndexMatch> matches = index_matches();
+    if (matches.empty()) return {};
+    std::vector<SourceBucket> buckets;
+    for (const auto& [name, partition] : partitions_)
+      buckets.insert(buckets.end(), partition.buckets.begin(), partition.buckets.end());
+    IndexChoice choice = STROM_TRY(choose_index(parts_.source(), table_, std::move(matches), buckets));
+    index_ = std::move(choice.match);
+    plan_->index_explanation = std::move(choice.explanation);
+    return {};
+  }
+
+  void plan_index_lookup() {
+    if (!plan_->steps.empty()) {
+      plan_->index_explanation = fmt::format(
+          "{} where the lake may have rows that the servers lack",
+          indexed_.empty() ? fmt::format("SCAN of {} without index {},", table_.path, index_->index.name)
+                           : plan_->index_explanation + "; SCAN");
+    }
+    if (!indexed_.empty()) plan_->steps.push_back(index_step(*index_, std::move(indexed_)));
+  }
+
   // The keys to look up instead of scanning the servers' buckets.
   std::optional<std::vector<format::RowValue>> lookup_keys() const {
-    if (!merges() || request_.resumable || parts_.keeps_expired_rows() || !parts_.table_columns_only())
-      return std::nullopt;
-    if (!request_.buckets.empty() || !request_.partitions.entries.empty()) return std::nullopt;
+    if (!may_look_up()) return std::nullopt;
     int32_t buckets = table_.bucket_count;
     for (const auto& [name, partition] : partitions_) buckets = std::max(buckets, partition.bucket_count);
     const size_t limit = std::max<size_t>(kMaxLookups / static_cast<size_t>(buckets), 1);
@@ -215,9 +249,14 @@ class Planner {
       if (!tiered && !splits.empty()) tiered = Offset(0);
       if (!tiered && parts_.keeps_expired_rows()) tiered = Offset(0);
       Offset* end = set_end(bucket, std::max(bucket.end, tiered.value_or(bucket.end)));
-      if (tiered && *tiered >= bucket.end) continue;
       const bool has_more = has_lake_only_rows() || !lake_end(bucket);
       const bool state_suffices = !parts_.keeps_expired_rows() && (splits.empty() || !has_more);
+      if (index_ && state_suffices && !partition.splits.contains(-1)) {
+        if (bucket.end > Offset(0) || !splits.empty()) indexed_.push_back(bucket);
+        splits.clear();
+        continue;
+      }
+      if (tiered && *tiered >= bucket.end) continue;
       if (!tiered || *tiered < bucket.start) {
         if (!state_suffices && !splits.empty()) {
           return make_error(
@@ -378,6 +417,8 @@ class Planner {
   std::optional<model::LakeRecord> snapshot_;
   std::map<std::string, PartitionContent> partitions_;  // by name; "" for an unpartitioned table
   PartitionContent historical_;
+  std::optional<IndexMatch> index_;
+  std::vector<SourceBucket> indexed_;  // the buckets that are read through it
 };
 
 }  // namespace

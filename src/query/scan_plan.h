@@ -29,6 +29,7 @@ struct ScanPlan {
   std::vector<PlanStep> steps;  // instead of `parts`, after plan_steps()
   // The offset after the scan's records, by bucket; final once all parts are read.
   std::map<model::TableBucket, model::Offset> ends;
+  std::string index_explanation;  // empty unless the filter fits a secondary index
 };
 
 // kLakeSnapshotNotExist if the snapshot expired meanwhile; kLogOffsetOutOfRange if a log has lost records
@@ -36,7 +37,7 @@ struct ScanPlan {
 Result<std::shared_ptr<ScanPlan>> plan_scan(const ScanParts& parts);
 // The same plan as steps, of which several scans can make parts. Its `ends` are not final.
 Result<std::shared_ptr<ScanPlan>> plan_steps(const ScanParts& parts);
-// Whether the filter names so few primary keys that a plan would look them up.
+// Whether the filter names so few primary keys, or values of an index, that a plan would look them up.
 bool filter_names_keys(const ScanParts& parts);
 // The records that were appended after `previous` was read, in new partitions too.
 Result<std::shared_ptr<ScanPlan>> plan_continuation(const ScanParts& parts, const ScanPlan& previous);

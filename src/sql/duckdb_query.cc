@@ -192,7 +192,10 @@ Result<SqlResult> QueryRunner::run(const std::string& text, const SqlTokens& wri
   access_.only_counted = counted_name(tokens);
   access_.written = {&written};
   for (const auto& query : quoted_queries) access_.written.push_back(&query.second);
+  if (starts_with(tokens, {"EXPLAIN"})) access_.explained.emplace();
   Result<SqlResult> result = run_parsed(statement, tokens, parameters);
+  if (const auto scans = std::exchange(access_.explained, std::nullopt); scans && result.ok())
+    explain_indexes(*result, *scans, catalog_);
   access_.only_counted.clear();
   access_.written.clear();
   access_.direct.end();

@@ -129,6 +129,8 @@ Status bind_table(TableAccess& access, duckdb_v2_function_bind_info_handle info,
   bound.retried = STROM_TRY(integer_argument(info, 5)) == 1;
   STROM_TRY(check_retried(bound, access.catalog));
   if (!bound.only_count && !bound.retried) access.direct.note_scan(bound.reference, bound.filters);
+  if (access.explained && bound.reference.is_plain())
+    access.explained->push_back({bound.reference, bound.filters});
   const columnar::SchemaPtr schema =
       bound.only_count ? counting_schema() : STROM_TRY(declared_schema(bound.reference, access));
   STROM_TRY(declare_columns(result, context, *schema));

@@ -5,6 +5,7 @@
 
 #include "sql/direct/direct_scans.h"
 #include "sql/duckdb_api.h"
+#include "sql/explain_indexes.h"
 #include "sql/sql_catalog.h"
 
 namespace strom::sql {
@@ -22,6 +23,7 @@ struct TableAccess {
   SqlName only_counted;  // The statement does nothing but count the rows of this name.
   // While it is bound, these are its tokens before any rewriting, and those of each query('…') in it.
   std::vector<const SqlTokens*> written;
+  std::optional<std::vector<ExplainedScan>> explained;  // only during EXPLAIN
 };
 
 // `access` outlives the connection.

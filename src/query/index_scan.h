@@ -1,0 +1,41 @@
+// Chooses a secondary index for a scan's filter, and reads through it. Calls that take a Source block; any
+// thread except the connection's loop.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "columnar/batch.h"
+#include "format/predicate.h"
+#include "model/table_index.h"
+#include "query/source.h"
+#include "tier/table_reader.h"
+
+namespace strom::query {
+
+struct IndexMatch {
+  model::TableIndex index;
+  std::vector<format::RowValue> values;  // of its leading columns; never empty
+};
+
+// The indexes whose leading columns the filter restricts to a list of values, the most specific first.
+std::vector<IndexMatch> matching_indexes(const model::TableInfo& table, const format::Predicate& filter);
+
+struct IndexChoice {
+  std::optional<IndexMatch> match;  // absent: the table is scanned
+  std::string explanation;          // for EXPLAIN
+};
+
+// Returns the first of `matches`, of which there is one, that is complete in the buckets' partitions.
+Result<IndexChoice> choose_index(const Source& source, const model::TableInfo& table,
+                                 std::vector<IndexMatch> matches,
+                                 const std::vector<tier::SourceBucket>& buckets);
+
+// The matching rows of the buckets, a page per batch. A batch may be empty. `source` outlives the stream.
+Result<columnar::BatchStream> read_by_index(const Source& source, const model::TableInfo& table,
+                                            const std::vector<model::Column>& columns,
+                                            const IndexMatch& match,
+                                            const std::vector<tier::SourceBucket>& buckets);
+
+}  // namespace strom::query

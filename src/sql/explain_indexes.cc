@@ -1,0 +1,62 @@
+#include "sql/explain_indexes.h"
+
+#include <arrow/array/util.h>
+#include <arrow/record_batch.h>
+#include <arrow/scalar.h>
+#include <fmt/ranges.h>
+
+#include "columnar/arrow_status.h"
+#include "model/names.h"
+#include "query/index_scan.h"
+#include "query/scan_plan.h"
+
+namespace strom::sql {
+
+namespace {
+
+Result<std::string> index_explanation(const ExplainedScan& scan, SqlCatalog& catalog) {
+  if (scan.filters->empty()) return std::string();
+  query::ScanRequest request = scan.reference.request({}, format::Predicate::any_of(*scan.filters));
+  if (query::matching_indexes(request.table, request.filter).empty()) return std::string();
+  query::Source quiet = catalog.source();
+  quiet.warn = nullptr;
+  const auto parts = STROM_TRY(query::ScanParts::make(quiet, std::move(request), &catalog.cancelled()));
+  const auto plan = STROM_TRY(query::plan_steps(*parts));
+  return plan->index_explanation;
+}
+
+Result<columnar::Batch> index_plan_row(const columnar::SchemaPtr& schema, const std::string& text) {
+  arrow::ArrayVector columns;
+  for (const std::string& value : {std::string("index_plan"), text}) {
+    const auto scalar = STROM_TRY(columnar::from_arrow(
+        arrow::Scalar::Parse(schema->field(static_cast<int>(columns.size()))->type(), value)));
+    columns.push_back(STROM_TRY(columnar::from_arrow(arrow::MakeArrayFromScalar(*scalar, 1))));
+  }
+  return arrow::RecordBatch::Make(schema, 1, std::move(columns));
+}
+
+}  // namespace
+
+void explain_indexes(SqlResult& plan, const std::vector<ExplainedScan>& scans, SqlCatalog& catalog) {
+  if (plan.kind != SqlResult::Kind::kPlan || plan.schema->num_fields() != 2) return;
+  // DuckDB binds a statement more than once.
+  std::vector<std::string> lines;
+  for (const ExplainedScan& scan : scans) {
+    Result<std::string> line = index_explanation(scan, catalog);
+    if (!line.ok())
+      line = fmt::format("failed to plan the scan of {}: {}", scan.reference.name(), line.error().message);
+    if (!line->empty() && !model::contains(lines, *line)) lines.push_back(*std::move(line));
+  }
+  if (lines.empty()) return;
+  plan.rows = [rows = std::move(plan.rows), schema = plan.schema,
+               text = fmt::to_string(fmt::join(lines, "\n")),
+               ended = false]() mutable -> Result<columnar::Batch> {
+    if (ended) return columnar::Batch();
+    columnar::Batch batch = STROM_TRY(rows());
+    if (batch != nullptr) return batch;
+    ended = true;
+    return index_plan_row(schema, text);
+  };
+}
+
+}  // namespace strom::sql
