@@ -7,6 +7,7 @@
 
 #include "base/display_text.h"
 #include "sql/views/view_statements.h"
+#include "sql/write/index_statements.h"
 #include "sql/write/overwrite.h"
 #include "sql/write/removals.h"
 #include "sql/write/row_statements.h"
@@ -66,6 +67,10 @@ class WriteHook final : public StatementHook {
       return std::optional(STROM_TRY(result_of_show_create(*statement->table)));
     STROM_TRY(check_no_transaction());
     STROM_TRY(make_room(*statement));
+    if (changes_index(*statement)) {
+      STROM_TRY(change_index(context_, *statement));
+      return std::optional(result_of_write(std::nullopt));
+    }
     if (deletes_rows(*statement))
       return std::optional(result_of_write(STROM_TRY(delete_rows(context_, *statement))));
     if (overwrites_or_names_partition(*statement))
@@ -144,6 +149,8 @@ class WriteHook final : public StatementHook {
         return claims_dropped_table(statement);
       case HookVerb::kShowCreateTable:
         return claims_shown_table(statement);
+      case HookVerb::kDropIndex:
+        return statement.head.index.names_table ? claims_table(statement) : claims_index(statement);
       default:
         return claims_table(statement);
     }
@@ -236,6 +243,15 @@ class WriteHook final : public StatementHook {
     statement.table = STROM_TRY(find_target_table(context_.catalog(), statement.path));
     if (statement.table) return true;
     return missing_table(statement.path);
+  }
+
+  Result<bool> claims_index(ClusterStatement& statement) {
+    if (!STROM_TRY(find_indexed_table(context_, statement))) return false;
+    if (context_.options().write) return true;
+    Error refusal = needs_write(fmt::format("change {}", statement.path));
+    if (!statement.head.index.conditional) return refusal;
+    warn(refusal.message);
+    return false;
   }
 
   Result<bool> claims_table(ClusterStatement& statement) {

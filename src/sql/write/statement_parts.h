@@ -23,6 +23,10 @@ Result<model::Properties> parse_option_list(SqlCursor& in);
 // The same, with only strings, numbers and booleans as values.
 Result<model::PartitionSpec> parse_partition(SqlCursor& in);
 
+// parse_indexes.cc. Takes what follows the word INDEX, up to the name of the table.
+std::optional<StatementHead::Verb> take_index_name(SqlCursor& in, StatementHead& head, bool creates);
+Result<CreateIndexStatement> parse_create_index(const StatementHead& head, SqlCursor& in);
+
 // parse_types.cc. Takes a type in DuckDB's or Flink's spelling, without a final NOT NULL.
 Result<model::DataType> parse_sql_type(SqlCursor& in, std::vector<std::string>& warnings);
 

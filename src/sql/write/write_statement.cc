@@ -56,8 +56,11 @@ std::optional<Verb> take_create_verb(SqlCursor& in, StatementHead& head) {
   if (in.take("VIEW")) return Verb::kCreateView;
   head.schema = in.take("SCHEMA");
   if (head.schema || in.take("DATABASE")) return Verb::kCreateDatabase;
-  if (!in.next_is_any({"INDEX", "UNIQUE INDEX", "TRIGGER"})) return std::nullopt;
-  head.refusal = "indexes and triggers are not supported";
+  if (in.next_is("UNIQUE INDEX"))
+    head.refusal = "UNIQUE indexes are not supported; only the primary key is unique, so leave out UNIQUE";
+  if (in.take("INDEX") || in.take("UNIQUE INDEX")) return take_index_name(in, head, true);
+  if (!in.next_is("TRIGGER")) return std::nullopt;
+  head.refusal = "triggers are not supported";
   in.take_until({"ON"});
   in.take("ON");
   return Verb::kUnsupported;
@@ -71,6 +74,7 @@ std::optional<Verb> take_verb(SqlCursor& in, StatementHead& head) {
   if (in.take("ALTER TABLE")) return Verb::kAlterTable;
   if (in.take("COMMENT ON COLUMN")) return Verb::kCommentOnColumn;
   if (in.take("DROP TABLE")) return Verb::kDropTable;
+  if (in.take("DROP INDEX")) return take_index_name(in, head, false);
   if (in.take("UNDROP TABLE")) return Verb::kUndropTable;
   if (in.take("SHOW CREATE TABLE")) return Verb::kShowCreateTable;
   head.schema = in.take("DROP SCHEMA");
@@ -152,6 +156,10 @@ Result<StatementBody> parse_clauses(const StatementHead& head, SqlCursor& in) {
     case Verb::kDropTable:
     case Verb::kDropDatabase:
       return StatementBody(STROM_TRY(parse_drop_with_purge(head, in)));
+    case Verb::kCreateIndex:
+      return StatementBody(STROM_TRY(parse_create_index(head, in)));
+    case Verb::kDropIndex:
+      return StatementBody(parse_drop(in));
     case Verb::kUndropTable:
       return StatementBody(STROM_TRY(parse_undrop(in)));
     case Verb::kShowCreateTable:
@@ -170,7 +178,7 @@ std::optional<StatementHead> parse_head(SqlCursor& in) {
   const std::optional<Verb> verb = take_verb(in, head);
   if (!verb) return std::nullopt;
   head.verb = *verb;
-  if (*verb == Verb::kBegin) return head;
+  if (*verb == Verb::kBegin || (*verb == Verb::kDropIndex && !head.index.names_table)) return head;
   if (*verb == Verb::kCreateTable || *verb == Verb::kCreateView || *verb == Verb::kCreateDatabase)
     head.conditional = in.take("IF NOT EXISTS");
   if (*verb == Verb::kAlterTable || *verb == Verb::kDropTable || *verb == Verb::kDropDatabase)

@@ -37,8 +37,16 @@ struct StatementHead {
     kCreateDatabase,
     kDropDatabase,
     kCreateView,
+    kCreateIndex,
+    kDropIndex,
     kBegin,
     kUnsupported,  // It names a table, but only DuckDB's own tables support it.
+  };
+  struct IndexName {
+    std::vector<std::string> name;  // empty if CREATE INDEX gives none
+    bool conditional;               // IF EXISTS or IF NOT EXISTS
+    bool concurrently;
+    bool names_table;  // Otherwise the head of a DROP INDEX has no name.
   };
   Verb verb = Verb::kUnsupported;
   std::vector<std::string> name = {};
@@ -49,6 +57,7 @@ struct StatementHead {
   bool replace = false;           // OR REPLACE
   bool overwrite = false;         // INSERT OVERWRITE
   bool schema = false;            // It says SCHEMA instead of DATABASE.
+  IndexName index = {};
 };
 
 struct SqlExpression {
@@ -117,6 +126,10 @@ struct CreateDatabaseStatement {
   model::Properties options;
 };
 
+struct CreateIndexStatement {
+  std::vector<std::string> columns;
+};
+
 struct DropStatement {
   bool cascade = false;
   bool purge = false;
@@ -127,9 +140,9 @@ struct UndropStatement {
   bool accept_loss = false;
 };
 
-using StatementBody =
-    std::variant<InsertStatement, ChangeStatement, CopyStatement, CreateTableStatement, AlterTableStatement,
-                 CreateDatabaseStatement, DropStatement, UndropStatement, std::monostate>;
+using StatementBody = std::variant<InsertStatement, ChangeStatement, CopyStatement, CreateTableStatement,
+                                   AlterTableStatement, CreateDatabaseStatement, CreateIndexStatement,
+                                   DropStatement, UndropStatement, std::monostate>;
 
 // Nullopt for a query, a statement with TEMP, and anything else that only DuckDB knows.
 std::optional<StatementHead> parse_head(SqlCursor& in);
