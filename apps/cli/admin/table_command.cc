@@ -78,7 +78,7 @@ Status info(const Arguments& arguments, Session& session) {
   }
   if (arguments.show_sizes) return print_sizes(arguments.output, table, session);
   return arguments.show_buckets ? print_buckets(arguments.output, table, session)
-                                : print_table(arguments.output, table);
+                                : print_table(arguments.output, table, session);
 }
 
 // Gives the columns the functions that --aggregate names.

@@ -6,6 +6,7 @@
 #include "base/quantity.h"
 #include "cli/output/row_sink.h"
 #include "cli/output/text_table.h"
+#include "client/index_status.h"
 
 namespace strom::app {
 
@@ -56,10 +57,36 @@ std::string retention_text(const model::TableInfo& table) {
   return text;
 }
 
+Json index_status_json(const client::IndexStatus& status) {
+  return {{"name", status.index.name},
+          {"columns", status.index.column_names()},
+          {"complete", status.is_complete()},
+          {"buckets", status.buckets},
+          {"complete_buckets", status.complete_buckets},
+          {"bytes", status.bytes},
+          {"error", status.error.empty() ? Json() : Json(status.error)}};
+}
+
+std::string index_status_text(const client::IndexStatus& status) {
+  std::string text =
+      fmt::format("{} ({}), complete", status.index.name, fmt::join(status.index.column_names(), ", "));
+  if (!status.is_complete())
+    text += fmt::format(" in {} of {} buckets", status.complete_buckets, status.buckets);
+  if (!status.error.empty()) text += "; rebuilding: " + status.error;
+  return text;
+}
+
 }  // namespace
 
-Status print_table(Output output, const model::TableInfo& table) {
-  if (output == Output::kJson) return print_json(table_json(table));
+Status print_table(Output output, const model::TableInfo& table, Session& session) {
+  const std::vector<client::IndexStatus> indexes = STROM_TRY(session.run([&](async::Deadline until) {
+    return client::index_status(session.connection(), table, std::nullopt, until);
+  }));
+  if (output == Output::kJson) {
+    Json json = table_json(table);
+    for (const client::IndexStatus& index : indexes) json["indexes"].push_back(index_status_json(index));
+    return print_json(json);
+  }
   std::string text = fmt::format("table        {}\n", table.path);
   const auto line = [&text](std::string_view name, std::string_view value) {
     text += fmt::format("{:<12} {}\n", name, printable(value));
@@ -72,6 +99,7 @@ Status print_table(Output output, const model::TableInfo& table) {
   line("created", time_text(table.created));
   line("modified", time_text(table.modified));
   if (table.has_primary_key()) line("primary key", list(table.schema.primary_key()));
+  for (const client::IndexStatus& index : indexes) line("index", index_status_text(index));
   if (!table.schema.auto_increment_columns().empty()) {
     line("auto increment", list(table.schema.auto_increment_columns()));
   }

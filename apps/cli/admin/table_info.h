@@ -7,7 +7,8 @@
 
 namespace strom::app {
 
-Status print_table(Output output, const model::TableInfo& table);
+// It asks the leaders for the state of the table's indexes, if there are any.
+Status print_table(Output output, const model::TableInfo& table, Session& session);
 
 // Each bucket of each partition, with its offsets, leader, replicas and ISR. If offsets are unavailable,
 // prints the rest and returns the error.
