@@ -1,4 +1,5 @@
 // strom user: list, create, passwd, drop.
+#include <algorithm>
 #include <iostream>
 
 #include <unistd.h>
@@ -51,6 +52,11 @@ Status store_password(const UserArguments& arguments, Session& session, bool cre
     return create ? admin.create_user(arguments.name, password, if_exists, until)
                   : admin.set_password(arguments.name, password, until);
   }));
+  if (std::ranges::any_of(password, [](char c) { return static_cast<uint8_t>(c) >= 0x80; })) {
+    fmt::print(stderr,
+               "warning: the password is not ASCII; PostgreSQL clients normalize it (SASLprep), and cannot "
+               "log in if that changes it\n");
+  }
   return arguments.generate ? write_out(stdout, password + "\n") : Status();
 }
 
