@@ -22,6 +22,7 @@
 #include "kv/rocks_stores.h"
 #include "metastore/cluster_store.h"
 #include "metastore/embedded.h"
+#include "pg/service.h"
 #include "process/memory_shares.h"
 #include "serve/workers/pool.h"
 #include "server/access/own_login.h"
@@ -147,9 +148,14 @@ std::function<uint64_t()> metadata_version(const server::ServerFacts& facts) {
   return [&facts] { return facts.table_changes->load() + facts.access->generation(); };
 }
 
-using HttpServices = std::vector<std::unique_ptr<http::Service>>;
+// The listeners that are clients of the server. Each is null if it is disabled.
+struct ClientPorts {
+  std::unique_ptr<http::Service> registry;
+  std::unique_ptr<http::Service> http;
+  std::unique_ptr<pg::Service> postgres;
+};
 
-Result<HttpServices> open_http(server::Roles roles, const server::Server& server, const Options& options,
+Result<ClientPorts> open_ports(server::Roles roles, const server::Server& server, const Options& options,
                                const MetricRegistry& metrics, const async::ResourceLimits& limits,
                                server::CatalogListener& listener) {
   const model::ServerId id(options.get(option::kTabletServerId));
@@ -179,13 +185,14 @@ Result<HttpServices> open_http(server::Roles roles, const server::Server& server
       .workers =
           std::make_shared<serve::WorkerPool>(serve::WorkerPoolOptions::of(options, limits.memory_bytes)),
       .load_upload = run_embedded_upload};
-  HttpServices services;
-  services.push_back(STROM_TRY(http::Service::open_registry(host)));
-  services.push_back(STROM_TRY(http::Service::open(host)));
-  listener.set_catalog({.address = services.back() ? services.back()->catalog_address() : std::nullopt,
+  ClientPorts ports;
+  ports.registry = STROM_TRY(http::Service::open_registry(host));
+  ports.http = STROM_TRY(http::Service::open(host));
+  ports.postgres = STROM_TRY(pg::Service::open(host));
+  listener.set_catalog({.address = ports.http ? ports.http->catalog_address() : std::nullopt,
                         .https = http::uses_https(host),
                         .needs_login = http::is_secured(host)});
-  return services;
+  return ports;
 }
 
 int fail(const Arguments& arguments, const Error& error) {
@@ -262,20 +269,20 @@ std::optional<int> start_and_serve(const Arguments& arguments, const sigset_t& s
   auto server = async::run_blocking(
       home, [&] { return server::Server::start(runtime, *options, metrics, backends, arguments.roles); });
   if (!server.ok()) return fail_start(arguments, server.error(), had_session);
-  auto http = open_http(arguments.roles, **server, *options, metrics, limits, catalog);
+  auto ports = open_ports(arguments.roles, **server, *options, metrics, limits, catalog);
   starting.reset();
   say_what_runs(arguments, *options, **server);
   Status stopped;
-  if (http.ok()) {
+  if (ports.ok()) {
     let_go_of_start_code();
     int signal = 0;
     sigwait(&signals, &signal);
     log_info("server", "stopping signal={}", signal);
-    http->clear();
+    *ports = {};
   }
   stopped = async::run_blocking(home, [&] { return (*server)->stop(); });
   flush_log();
-  if (!http.ok()) return fail(arguments, http.error());
+  if (!ports.ok()) return fail(arguments, ports.error());
   return stopped.ok() ? 0 : fail(arguments, stopped.error());
 }
 

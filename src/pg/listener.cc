@@ -1,0 +1,126 @@
+#include "pg/listener.h"
+
+#include "auth/crypto.h"
+#include "base/endian.h"
+#include "base/logging.h"
+#include "pg/cluster_queries.h"
+#include "pg/session.h"
+
+namespace strom::pg {
+
+using async::Task;
+
+Task<void> Listener::stop() {
+  scope_.request_stop();
+  socket_->close();
+  co_await scope_.stop();
+}
+
+Task<void> Listener::accept_all() {
+  while (!scope_.stopping()) {
+    auto accepted = co_await socket_->accept(scope_.loop());
+    if (!accepted.ok()) {  // The process has most likely run out of file descriptors.
+      co_await async::sleep_for(scope_.loop(), std::chrono::milliseconds(100), &scope_.stop_source());
+      continue;
+    }
+    // Silent clients must not lock out those that log in at once.
+    if (pending_.size() >= kMaxPendingLogins) {
+      pending_.front()->request_stop();
+      pending_.splice(pending_.end(), pending_, pending_.begin());
+    }
+    scope_.spawn(serve(std::move(*accepted)));
+  }
+}
+
+Task<void> Listener::serve(std::unique_ptr<async::Connection> connection) {
+  const Options& options = port_.host.options;
+  async::StopSource stop;
+  async::StopCallback on_shutdown;
+  on_shutdown.arm(
+      &scope_.stop_source(), [](void* source) { static_cast<async::StopSource*>(source)->request_stop(); },
+      &stop);
+  SessionMemory memory(port_.memory);
+  MessageStream stream(port_.loop, std::move(connection), stop, memory,
+                       {.message_bytes = static_cast<size_t>(options.get(option::kPostgresMaxMessageSize)),
+                        .io_timeout = options.get(option::kPostgresIoTimeout)});
+  Login login;
+  auto pending = pending_.insert(pending_.end(), &stop);
+  Failure failure = co_await log_in(port_, stream, login);
+  const bool logged_in = !failure && !login.cancel && !stop.stop_requested();
+  if (login.cancel) cancel(*login.cancel);
+  if (logged_in) {
+    pending_.erase(pending);
+    failure = co_await admit(stream, memory, login);
+    pending = pending_.insert(pending_.end(), &stop);
+  }
+  if (scope_.stopping()) {
+    failure = diagnostic(sqlstate::kShutdown, "terminating connection because the server is shutting down");
+  } else if (stop.stop_requested()) {
+    failure = diagnostic(sqlstate::kTooManyConnections, "more than {} connections are waiting to log in",
+                         kMaxPendingLogins);
+  }
+  if (failure && !stream.broken()) {
+    if (!logged_in) port_.metrics.refused_connections.add();
+    log_debug("pg", "connection closed with an error peer={} reason={:?}", stream.peer(), failure->message);
+  }
+  // A connection that lingers counts as pending, so that their number is bounded too.
+  co_await stream.close(std::move(failure));
+  pending_.erase(pending);
+}
+
+Task<Failure> Listener::admit(MessageStream& stream, SessionMemory& memory, Login& login) {
+  SessionFacts& facts = login.facts;
+  facts.version = port_.host.version;
+  facts.max_connections = port_.host.options.get(option::kPostgresMaxConnections);
+  if (std::ssize(sessions_) >= facts.max_connections) {
+    port_.metrics.refused_connections.add();
+    co_return diagnostic(sqlstate::kTooManyConnections,
+                         "too many clients: the limit of {} sessions is reached; close one, or raise "
+                         "strom.postgres.max-connections",
+                         facts.max_connections);
+  }
+  while (facts.process_id == 0 || sessions_.contains(facts.process_id))
+    facts.process_id = load_le<int32_t>(as_bytes(auth::random_bytes(sizeof(int32_t))).data()) & INT32_MAX;
+  const int32_t process_id = facts.process_id;
+  sessions_[process_id].secret = auth::random_bytes(sizeof(int32_t));
+  port_.metrics.sessions.add(1);
+  Failure failure = co_await run_session(stream, memory, login);
+  port_.metrics.sessions.add(-1);
+  sessions_.erase(process_id);
+  co_return failure;
+}
+
+Task<Failure> Listener::run_session(MessageStream& stream, SessionMemory& memory, Login& login) {
+  Failure failure = co_await choose_database(port_, stream, login);
+  auto settings = std::make_shared<Settings>(std::make_shared<const SessionFacts>(login.facts));
+  if (!failure) failure = settings->set_from_startup(std::exchange(login.settings, {}));
+  if (failure) {
+    port_.metrics.refused_connections.add();
+    co_return failure;
+  }
+  const Options& options = port_.host.options;
+  ClusterQueries queries(port_, login.user);
+  Session session({.stream = stream,
+                   .memory = memory,
+                   .queries = queries,
+                   .metrics = port_.metrics,
+                   .limits = {.statement_timeout = options.get(option::kPostgresStatementTimeout),
+                              .idle_timeout = options.get(option::kPostgresIdleTimeout)}},
+                  settings);
+  Entry& entry = sessions_.at(login.facts.process_id);
+  settings->report(stream.out(), nullptr);
+  pgwire::write_backend_key(stream.out(), login.facts.process_id, entry.secret);
+  entry.session = &session;
+  failure = co_await session.run();
+  entry.session = nullptr;
+  if (failure && !stream.stop().stop_requested()) port_.metrics.ended_sessions.add();
+  co_return failure;
+}
+
+void Listener::cancel(const CancelKey& key) {
+  const auto found = sessions_.find(key.process_id);
+  if (found == sessions_.end() || found->second.session == nullptr) return;
+  if (auth::equal_in_constant_time(found->second.secret, key.secret)) found->second.session->cancel();
+}
+
+}  // namespace strom::pg

@@ -1,0 +1,93 @@
+// Session: the state machine of one connection after its login: simple and extended queries, prepared
+// statements, portals and the transaction. Lives on: the port's loop. Design:
+// docs/decisions/0097-postgres-port.md.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+
+#include "async/alarm.h"
+#include "pg/metrics.h"
+#include "pg/queries.h"
+#include "pg/transaction.h"
+
+namespace strom::pg {
+
+class Session {
+ public:
+  static constexpr size_t kMaxStatements = 10'000;
+  static constexpr size_t kMaxPortals = 100;
+  static constexpr size_t kMaxOpenQueries = 16;  // portals whose worker has not finished
+
+  struct Limits {
+    Millis statement_timeout{0};
+    Millis idle_timeout{0};
+  };
+  // The references outlive the session.
+  struct Context {
+    MessageStream& stream;
+    SessionMemory& memory;
+    Queries& queries;
+    const PortMetrics& metrics;
+    Limits limits;
+  };
+
+  Session(const Context& context, const SharedSettings& settings);
+
+  // Starts with ReadyForQuery, and serves the client until it leaves or the stream stops. Returns the fatal
+  // error, if there is one, for the caller to send.
+  async::Task<Failure> run();
+  // Cancels the message that is being processed, if any.
+  void cancel();
+
+ private:
+  // session.cc: the protocol's messages.
+  async::Task<Failure> process(Message message);
+  async::Task<Failure> query(std::string_view body);
+  async::Task<Failure> parse(std::string_view body);
+  Failure bind(std::string_view body);
+  async::Task<Failure> describe(std::string_view body);
+  async::Task<Failure> execute(std::string_view body);
+  Failure close(std::string_view body);
+  void report(const pgwire::Diagnostic& error);
+  void write_ready();
+  Failure explain_end(Failure failure) const;
+
+  // session_portals.cc: statements and their results.
+  QueryCall new_call() const;
+  Failure admit(const Command& command);
+  Failure analyze(Statement& statement, std::string_view sql, std::vector<pgwire::Oid> types);
+  async::Task<Failure> keep(std::string name, std::shared_ptr<Statement> statement, bool validate);
+  Failure find_statement(std::string_view name, std::shared_ptr<Statement>& statement) const;
+  Failure find_portal(std::string_view name, std::shared_ptr<Portal>& portal) const;
+  Failure make_portal(const std::shared_ptr<Statement>& statement, std::shared_ptr<Portal>& portal);
+  async::Task<Failure> start(Portal& portal, const QueryCall& call);
+  async::Task<Failure> run_portal(Portal& portal, size_t max_rows, bool with_fields);
+  async::Task<Failure> send_rows(Portal& portal, size_t max_rows, const QueryCall& call);
+  Failure park(Portal& portal);
+  void expire_portals();
+
+  // session_commands.cc: the statements that the listener answers.
+  Failure run_command(Portal& portal, const QueryCall& call);
+  Failure run_transaction_command(const Command& command, const QueryCall& call);
+  Failure run_cleanup_command(const Command& command);
+  async::Task<Failure> run_prepare(const Command& command);
+
+  MessageStream& stream_;
+  SessionMemory& memory_;
+  Queries& queries_;
+  const PortMetrics& metrics_;
+  const Limits limits_;
+  Transaction transaction_;
+  SharedSettings reported_;  // as the client knows them
+  std::map<std::string, std::shared_ptr<Statement>, std::less<>> statements_;
+  std::map<std::string, std::shared_ptr<Portal>, std::less<>> portals_;
+  async::Alarm portal_alarm_;
+  async::StopSource* running_ = nullptr;  // of the current message
+  bool skipping_ = false;                 // An extended query has failed, and its Sync is still to come.
+  bool more_statements_ = false;          // The current Query message has further statements.
+  Failure fatal_;
+};
+
+}  // namespace strom::pg

@@ -1,0 +1,222 @@
+// The half of Session that prepares statements and sends their results.
+#include <algorithm>
+
+#include "base/display_text.h"
+#include "pg/own_results.h"
+#include "pg/session.h"
+
+namespace strom::pg {
+
+using async::Task;
+
+namespace {
+
+// An estimate, which includes the parsed form and the plan of a query by key.
+size_t statement_bytes(const Statement& statement) {
+  return 2 * sizeof(Statement) + 4 * statement.sql.size() + 16 * statement.types.size() +
+         256 * (statement.fields != nullptr ? statement.fields->size() : 0);
+}
+
+}  // namespace
+
+QueryCall Session::new_call() const {
+  const Millis own = transaction_.settings()->statement_timeout();
+  const Millis limit = own > Millis(0) ? std::min(own, limits_.statement_timeout) : limits_.statement_timeout;
+  return {stream_, transaction_.settings(), async::Deadline::after(stream_.loop(), limit, running_)};
+}
+
+Failure Session::admit(const Command& command) {
+  if (!queries_.has_account()) {
+    fatal_ =
+        diagnostic(sqlstate::kInvalidAuthorization, R"(terminating connection because user "{}" was dropped)",
+                   transaction_.settings()->facts().user);
+    return fatal_;
+  }
+  if (!transaction_.failed() || command.ends_failure()) return std::nullopt;
+  return diagnostic(sqlstate::kFailedTransaction,
+                    "current transaction is aborted, commands ignored until end of transaction block");
+}
+
+Failure Session::analyze(Statement& statement, std::string_view sql, std::vector<pgwire::Oid> types) {
+  Command& command = statement.command;
+  Failure invalid = parse_command(sql, command);
+  if (invalid) command = {};
+  if (Failure failure = admit(command)) return failure;
+  if (invalid) return invalid;
+  statement.sql = sql;
+  types.resize(std::max(types.size(), command.parameters));
+  statement.declared_types = types;
+  statement.types = std::move(types);
+  if (command.kind == Command::Kind::kQuery) return statement.charge.resize(statement_bytes(statement));
+  if (Failure failure = describe_own_result(statement, *transaction_.settings())) return failure;
+  if (command.kind == Command::Kind::kExecute) {
+    std::shared_ptr<Statement> prepared;
+    if (Failure failure = find_statement(command.name, prepared)) return failure;
+    statement.fields = prepared->fields;
+  }
+  return statement.charge.resize(statement_bytes(statement));
+}
+
+Task<Failure> Session::keep(std::string name, std::shared_ptr<Statement> statement, bool validate) {
+  if (statements_.contains(name)) {
+    co_return diagnostic(sqlstate::kDuplicateStatement, R"(prepared statement "{}" already exists)",
+                         excerpt(name));
+  }
+  if (!name.empty() && statements_.size() - statements_.count("") >= kMaxStatements) {
+    co_return diagnostic(sqlstate::kLimitExceeded,
+                         "a session may have {} prepared statements; release some with DEALLOCATE",
+                         kMaxStatements);
+  }
+  if (validate && statement->command.kind == Command::Kind::kQuery) {
+    const QueryCall call = new_call();
+    if (Failure failure = co_await queries_.describe(*statement, call)) co_return failure;
+  }
+  if (Failure failure = statement->charge.resize(statement_bytes(*statement) + name.size()))
+    co_return failure;
+  statements_.emplace(std::move(name), std::move(statement));
+  co_return std::nullopt;
+}
+
+Failure Session::find_statement(std::string_view name, std::shared_ptr<Statement>& statement) const {
+  const auto found = statements_.find(name);
+  if (found == statements_.end() && name.empty())
+    return diagnostic(sqlstate::kUnknownStatement, "unnamed prepared statement does not exist");
+  if (found == statements_.end())
+    return diagnostic(sqlstate::kUnknownStatement, R"(prepared statement "{}" does not exist)",
+                      excerpt(name));
+  statement = found->second;
+  return std::nullopt;
+}
+
+Failure Session::find_portal(std::string_view name, std::shared_ptr<Portal>& portal) const {
+  const auto found = portals_.find(name);
+  if (found == portals_.end())
+    return diagnostic(sqlstate::kUnknownPortal, R"(portal "{}" does not exist)", excerpt(name));
+  portal = found->second;
+  return std::nullopt;
+}
+
+// The portal of an EXECUTE statement is one of the statement that it names.
+Failure Session::make_portal(const std::shared_ptr<Statement>& statement, std::shared_ptr<Portal>& portal) {
+  const Command& command = statement->command;
+  if (command.kind != Command::Kind::kExecute) {
+    portal = std::make_shared<Portal>(statement, memory_);
+    return std::nullopt;
+  }
+  std::shared_ptr<Statement> prepared;
+  if (Failure failure = find_statement(command.name, prepared)) return failure;
+  if (prepared->command.kind == Command::Kind::kExecute)
+    return diagnostic(sqlstate::kNotSupported, "EXECUTE of another EXECUTE statement is not supported");
+  if (prepared->fields != statement->fields) return result_type_changed();
+  if (command.arguments.size() != prepared->types.size()) {
+    return diagnostic(sqlstate::kSyntaxError,
+                      R"(wrong number of parameters for prepared statement "{}": expected {}, found {})",
+                      excerpt(command.name), prepared->types.size(), command.arguments.size());
+  }
+  portal = std::make_shared<Portal>(std::move(prepared), memory_);
+  for (const Operand& argument : command.arguments) portal->values.push_back(argument.literal);
+  return std::nullopt;
+}
+
+Task<Failure> Session::start(Portal& portal, const QueryCall& call) {
+  const Command& command = portal.statement->command;
+  portal.started = true;
+  portal.fields = nullptr;
+  if (command.kind == Command::Kind::kPrepare) {
+    portal.finish(co_await run_prepare(command));
+  } else if (command.kind != Command::Kind::kQuery) {
+    portal.finish(run_command(portal, call));
+  } else if (portals_.size() >= kMaxOpenQueries && std::ranges::count_if(portals_, [](const auto& other) {
+                                                     return other.second->query.has_value();
+                                                   }) >= static_cast<ptrdiff_t>(kMaxOpenQueries)) {
+    portal.finish(diagnostic(sqlstate::kLimitExceeded,
+                             "a session may have {} unfinished queries; fetch or close one of their portals",
+                             kMaxOpenQueries));
+  } else {
+    co_await queries_.start(portal, call);
+  }
+  if (portal.fields == nullptr || command.kind != Command::Kind::kQuery) co_return portal.failure;
+  co_return std::nullopt;
+}
+
+Task<Failure> Session::run_portal(Portal& portal, size_t max_rows, bool with_fields) {
+  const Command& command = portal.statement->command;
+  if (command.kind == Command::Kind::kEmpty) {
+    pgwire::write_signal(stream_.out(), pgwire::Signal::kEmptyQuery);
+    co_return std::nullopt;
+  }
+  const QueryCall call = new_call();
+  const bool rolls_back = command.kind == Command::Kind::kCommit && transaction_.failed();
+  if (!portal.started) {
+    if (Failure failure = co_await start(portal, call)) co_return failure;
+  } else if (portal.fields == nullptr) {
+    co_return diagnostic(sqlstate::kWrongState, "the portal has run already");
+  }
+  if (portal.fields == nullptr) {
+    pgwire::write_command_complete(stream_.out(), rolls_back ? "ROLLBACK" : command.tag);
+    co_return std::nullopt;
+  }
+  if (with_fields) pgwire::write_row_description(stream_.out(), *portal.fields);
+  Failure failure = co_await send_rows(portal, max_rows, call);
+  if (failure) {
+    portal.finish(failure);
+    portal.rows.clear();
+  }
+  co_return failure;
+}
+
+Task<Failure> Session::send_rows(Portal& portal, size_t max_rows, const QueryCall& call) {
+  std::string& out = stream_.out();
+  const size_t wanted = max_rows == 0 ? SIZE_MAX : max_rows;
+  size_t sent = 0;
+  while (sent < wanted && (portal.rows.size() > 0 || !portal.complete)) {
+    if (portal.rows.size() == 0) co_await queries_.fetch(portal, call);
+    sent += portal.rows.move_to(out, MessageStream::kFlushBytes, wanted - sent);
+    if (out.size() < MessageStream::kFlushBytes) continue;
+    if (!co_await stream_.flush()) co_return connection_lost();
+    if (Failure failure = call.interruption()) co_return failure;
+  }
+  if (sent < wanted) {
+    if (portal.failure) co_return portal.failure;
+    const std::string_view tag = portal.statement->command.tag;
+    pgwire::write_command_complete(out,
+                                   tag == "SELECT" ? "SELECT " + std::to_string(sent) : std::string(tag));
+    portal.rows.clear();
+    co_return portal.update_charge();
+  }
+  // Drivers often ask for one row and then drop the portal, which would kill a worker that has not finished.
+  while (!portal.complete && portal.rows.size() < MessageStream::kFlushBytes)
+    co_await queries_.fetch(portal, call);
+  if (Failure failure = portal.failure ? call.interruption() : std::nullopt) co_return failure;
+  if (Failure failure = park(portal)) co_return failure;
+  pgwire::write_signal(out, pgwire::Signal::kPortalSuspended);
+  co_return std::nullopt;
+}
+
+// The portal now waits for the client.
+Failure Session::park(Portal& portal) {
+  if (portal.query) expire_portals();
+  Failure failure = portal.update_charge();
+  if (failure) {
+    portal.finish(failure);
+    portal.rows.clear();
+  }
+  return failure;
+}
+
+// A portal that is being fetched from has its expiry in the deadline.
+void Session::expire_portals() {
+  const async::Instant now = stream_.loop().now();
+  async::Instant next = async::Instant::never();
+  for (const auto& [name, portal] : portals_) {
+    if (!portal->query) continue;
+    if (portal->expiry > now) {
+      next = std::min(next, portal->expiry);
+    } else if (!portal->fetching) {
+      portal->finish(statement_timed_out());
+    }
+  }
+  portal_alarm_.set(next, [](void* self) { static_cast<Session*>(self)->expire_portals(); }, this);
+}
+
+}  // namespace strom::pg

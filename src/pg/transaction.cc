@@ -1,0 +1,72 @@
+#include "pg/transaction.h"
+
+#include <algorithm>
+
+#include "base/display_text.h"
+
+namespace strom::pg {
+
+Failure Transaction::change(SharedSettings& settings, std::string_view name,
+                            const std::optional<std::string>& value) {
+  auto changed = std::make_shared<Settings>(*settings);
+  Failure failure = value ? changed->set(name, *value) : changed->reset(name, *initial_);
+  if (!failure) settings = std::move(changed);
+  return failure;
+}
+
+Failure Transaction::set(std::string_view name, const std::optional<std::string>& value, bool local) {
+  const bool has_local_changes = current_ != lasting_;
+  if (Failure failure = change(current_, name, value)) return failure;
+  if (local) return std::nullopt;
+  if (has_local_changes) return change(lasting_, name, value);
+  lasting_ = current_;
+  return std::nullopt;
+}
+
+void Transaction::end(bool commit) {
+  if (commit && !failed()) committed_ = lasting_;
+  current_ = lasting_ = committed_;
+  status_ = pgwire::TransactionStatus::kIdle;
+  savepoints_.clear();
+}
+
+void Transaction::fail() {
+  if (!in_block()) return end(false);
+  status_ = pgwire::TransactionStatus::kFailed;
+}
+
+Failure Transaction::add_savepoint(const std::string& name) {
+  const bool shares_settings = !savepoints_.empty() && savepoints_.front().current == current_;
+  Savepoint& savepoint = savepoints_.emplace_front(memory_);
+  savepoint.name = name;
+  savepoint.lasting = lasting_;
+  savepoint.current = current_;
+  Failure failure = savepoint.charge.resize(
+      sizeof(Savepoint) + name.size() + (shares_settings ? 0 : 2 * (lasting_->bytes() + current_->bytes())));
+  if (failure) savepoints_.pop_front();
+  return failure;
+}
+
+Failure Transaction::drop_savepoints_after(std::string_view name) {
+  const auto found = std::ranges::find(savepoints_, name, &Savepoint::name);
+  if (found == savepoints_.end())
+    return diagnostic(sqlstate::kUnknownSavepoint, R"(savepoint "{}" does not exist)", excerpt(name));
+  savepoints_.erase(savepoints_.begin(), found);
+  return std::nullopt;
+}
+
+Failure Transaction::release(std::string_view name) {
+  Failure failure = drop_savepoints_after(name);
+  if (!failure) savepoints_.pop_front();
+  return failure;
+}
+
+Failure Transaction::roll_back_to(std::string_view name) {
+  if (Failure failure = drop_savepoints_after(name)) return failure;
+  lasting_ = savepoints_.front().lasting;
+  current_ = savepoints_.front().current;
+  begin();
+  return std::nullopt;
+}
+
+}  // namespace strom::pg

@@ -1,0 +1,58 @@
+// Transaction: a session's transaction status and savepoints. The port is read-only and each statement reads
+// the current rows, so only settings are committed or rolled back. Pure.
+#pragma once
+
+#include <list>
+
+#include "pg/memory.h"
+#include "pg/settings.h"
+
+namespace strom::pg {
+
+class Transaction {
+ public:
+  Transaction(const SharedSettings& initial, SessionMemory& memory)
+      : memory_(memory), initial_(initial), committed_(initial), lasting_(initial), current_(initial) {}
+
+  pgwire::TransactionStatus status() const { return status_; }
+  // Outside a block, the statements up to a Sync form an implicit transaction.
+  bool in_block() const { return status_ != pgwire::TransactionStatus::kIdle; }
+  bool failed() const { return status_ == pgwire::TransactionStatus::kFailed; }
+  const SharedSettings& settings() const { return current_; }
+
+  // Without a value, the setting returns to that of the login. A local change ends with the transaction.
+  Failure set(std::string_view name, const std::optional<std::string>& value, bool local);
+  void reset_all() { current_ = lasting_ = initial_; }
+
+  void begin() { status_ = pgwire::TransactionStatus::kOpen; }
+  // A failed transaction is rolled back in either case.
+  void end(bool commit);
+  // To be called after any error.
+  void fail();
+
+  Failure add_savepoint(const std::string& name);
+  Failure release(std::string_view name);
+  Failure roll_back_to(std::string_view name);
+
+ private:
+  struct Savepoint {
+    explicit Savepoint(SessionMemory& memory) : charge(memory) {}
+    std::string name;
+    SharedSettings lasting;
+    SharedSettings current;
+    Charge charge;
+  };
+
+  Failure change(SharedSettings& settings, std::string_view name, const std::optional<std::string>& value);
+  Failure drop_savepoints_after(std::string_view name);
+
+  SessionMemory& memory_;
+  const SharedSettings initial_;
+  SharedSettings committed_;
+  SharedSettings lasting_;  // as they would be after a commit
+  SharedSettings current_;
+  pgwire::TransactionStatus status_ = pgwire::TransactionStatus::kIdle;
+  std::list<Savepoint> savepoints_;  // the newest first
+};
+
+}  // namespace strom::pg
