@@ -1,6 +1,7 @@
 #include "kv/tablet_testing.h"
 
 #include "format/arrow/reader.h"
+#include "model/table_index.h"
 
 namespace strom::kv::testing {
 
@@ -42,6 +43,14 @@ std::shared_ptr<Table> with_columns(const Table& table, std::vector<model::Colum
                                       .highest_field_id = highest})
                      .value();
   info->schema_id = info->schema_id.next();
+  for (const model::TableIndex& index : model::table_indexes(*table.info())) {
+    const auto is_dropped = [&](int32_t id) {
+      return std::ranges::count(info->schema.columns(), id, &model::Column::id) == 0;
+    };
+    if (std::ranges::any_of(index.column_ids(), is_dropped))
+      info->properties.erase(model::index_key(index.name));
+  }
+  model::adapt_indexes(info->properties, table.info()->schema, info->schema).value();
   std::map<model::SchemaId, std::shared_ptr<const model::Schema>> all;
   for (const auto& [id, entry] : table.schemas().all()) all[id] = entry.schema;
   all[info->schema_id] = std::shared_ptr<const model::Schema>(info, &info->schema);
@@ -70,7 +79,7 @@ void TabletSite::boot() {
   stores = make_memory_stores(
       site.runtime->disk(),
       {.misses_cache = [this, asked = 0]() mutable { return misses_cache && ++asked % 4 != 0; },
-       .is_full = [this] { return is_full; }});
+       .is_full = [this] { return is_full || (full_after && (*full_after)-- <= 0); }});
   auto snapshot = std::make_unique<CopiedSnapshot>(site.runtime->disk());
   if (snapshots) {
     snapshot->directory = snapshots->directory;

@@ -124,6 +124,7 @@ class TabletSite {
   std::shared_ptr<Table> table;
   bool misses_cache = false;
   bool is_full = false;
+  std::optional<int32_t> full_after;  // The stores take so many more writes.
   // So many offsets at the end of the log lie above the watermark when the state is opened.
   int64_t unsettled = 0;
   CountingIds ids;
