@@ -4,6 +4,7 @@
 #include <arrow/util/key_value_metadata.h>
 
 #include "base/contains.h"
+#include "base/strings.h"
 #include "json/json.h"
 
 namespace strom::sql {
@@ -14,14 +15,8 @@ namespace {
 constexpr size_t kMaxWarningTrailerBytes = 3000;
 constexpr size_t kBytesPerTrailer = 48;
 
-std::string as_trailer_value(std::string_view text) {
-  std::string value;
-  for (const char c : text) {
-    const auto byte = static_cast<uint8_t>(c);
-    value += byte < 0x20 || byte > 0x7e || c == '%' ? fmt::format("%{:02X}", byte) : std::string(1, c);
-  }
-  return value;
-}
+// A trailer is printable ASCII.
+constexpr std::string_view kPlainInTrailers = " !\"#$&'()*+,-./:;<=>?@[]^_`{|}~";
 
 }  // namespace
 
@@ -30,7 +25,7 @@ void FlightWarnings::add(const std::string& text) {
   if (contains(texts_, text)) return;
   texts_.push_back(text);
   if (trailer_bytes_ > kMaxWarningTrailerBytes) return;
-  const std::string value = as_trailer_value(text);
+  const std::string value = percent_encode(text, kPlainInTrailers);
   trailer_bytes_ += value.size() + kBytesPerTrailer;
   add_trailer_(trailer_bytes_ <= kMaxWarningTrailerBytes
                    ? value

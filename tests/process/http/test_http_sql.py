@@ -1,9 +1,8 @@
 """POST /api/v1/sql. Cancellation and failures are provoked by a stand-in for strom-lake."""
 
-import contextlib
+import concurrent.futures
 import json
 import os
-import pathlib
 import re
 import signal
 import socket
@@ -16,32 +15,47 @@ import sql
 from cluster import runs
 from harness import poll
 from http_api import ANY_PORT, Api
+from query_workers import workers
 from secured import SECURED, User, UserApi
 from secured import start as start_secured
 
 # The query text says what it does. Otherwise it returns its request and its open file descriptors.
 STAND_IN = """
 import json, os, pathlib, signal, sys
-request = json.loads(sys.stdin.readline())
 if sys.argv[1] != "query":
     sys.exit(sys.stdin.read())
-sql = request["sql"]
-if sql.startswith("hang "):
-    pathlib.Path(sql[5:] + ".tmp").write_text(str(os.getpid()))
-    os.rename(sql[5:] + ".tmp", sql[5:])
-    signal.pause()
-elif sql == "crash":
-    os.kill(os.getpid(), signal.SIGKILL)
-elif sql == "garbage":
-    print("[1, 2")
-elif sql == "flood":
-    while True:
-        sys.stdout.write("x" * (1 << 20))
-elif sql in ("invalid", "timeout", "memory", "failed"):
-    print(json.dumps({"error": {"kind": sql, "message": "because"}}))
-else:
+
+def send(kind, payload=""):
+    sys.stdout.buffer.write(kind.encode() + len(payload).to_bytes(4, "big") + payload.encode())
+    sys.stdout.buffer.flush()
+
+while header := sys.stdin.buffer.read(5):
+    request = json.loads(sys.stdin.buffer.read(int.from_bytes(header[1:], "big")))
+    sql = request["sql"]
+    send("A")
     row = [json.dumps(request), json.dumps(sorted(os.listdir("/proc/self/fd")))]
-    print(json.dumps({"columns": [{"name": "a", "type": "VARCHAR"}] * 2, "rows": [row], "truncated": True, "elapsed_ms": 1}))
+    result = json.dumps({"columns": [{"name": "a", "type": "VARCHAR"}] * 2, "rows": [row], "truncated": True, "elapsed_ms": 1})
+    if sql.startswith("hang "):
+        pathlib.Path(sql[5:] + ".tmp").write_text(str(os.getpid()))
+        os.rename(sql[5:] + ".tmp", sql[5:])
+        signal.pause()
+    elif sql == "crash":
+        os.kill(os.getpid(), signal.SIGKILL)
+    elif sql == "unconfirmed":
+        send("D", result)
+        sys.exit()
+    elif sql == "garbage":
+        print("[1, 2", flush=True)
+    elif sql == "flood":
+        while True:
+            send("D", "x" * (1 << 20))
+    elif sql in ("invalid", "timeout", "memory", "failed"):
+        send("E", json.dumps({"error": {"kind": sql, "message": "because"}}))
+    else:
+        send("D", result)
+    send("Z")
+    if sql == "leave":
+        sys.exit(len(sys.stdin.buffer.read(5)))
 """
 
 
@@ -63,19 +77,9 @@ def start_hanging_query(api, pid_file):
     return connection, int(pid_file.read_text())
 
 
-def waiting_process(server):
-    """Returns the ID of the process that waits for the server's next query."""
-    found = []
-
-    def started():
-        for path in pathlib.Path(f"/proc/{server.process.pid}/task").glob("*/children"):
-            with contextlib.suppress(OSError):
-                found.extend(int(pid) for pid in path.read_text().split()
-                             if b"--wait" in pathlib.Path(f"/proc/{pid}/cmdline").read_bytes())
-        return found
-
-    poll(started, "no process waits")
-    return found[0]
+def only_worker(server):
+    [worker] = workers(server.process.pid)
+    return worker
 
 
 def test_the_child_gets_the_limits_and_none_of_the_sockets(start):
@@ -109,7 +113,8 @@ def test_a_failing_query_does_not_harm_the_server(start):
     server = start()
     api = Api(server)
     expected = {"invalid": (400, "because"), "memory": (400, "because"), "timeout": (504, "because"), "failed": (503, "because"),
-                "crash": (500, "signal 9"), "garbage": (500, "without a result"), "flood": (500, "wrote more than")}
+                "crash": (500, "signal 9"), "garbage": (500, "without a result"), "flood": (500, "wrote more than"),
+                "unconfirmed": (500, "exit status 0")}
     for text, (status, message) in expected.items():
         found, document = api.sql(text)
         assert found == status and message in document["error"]["message"], text
@@ -118,7 +123,7 @@ def test_a_failing_query_does_not_harm_the_server(start):
 
 
 def test_a_query_is_killed_when_its_client_disconnects_or_the_server_stops(start, tmp_path):
-    server = start({"strom.http.sql.max-concurrent": "1", "strom.http.sql.timeout": "1h"})
+    server = start({"strom.http.sql.max-concurrent": "1", "strom.sql.queue.size": "0", "strom.http.sql.timeout": "1h"})
     api = Api(server)
     connection, process = start_hanging_query(api, tmp_path / "first")
     assert api.sql("x")[0] == 429
@@ -136,36 +141,57 @@ def test_a_query_times_out(start, tmp_path):
     assert status == 504 and "strom.http.sql.timeout" in document["error"]["message"]
 
 
-def test_the_next_query_runs_in_a_waiting_process_unless_that_is_dead_or_outdated(start, tmp_path):
+def test_the_next_query_runs_in_the_same_worker_unless_that_is_dead_or_outdated(start, tmp_path):
     server = start()
     api = Api(server)
-    assert api.sql("x")[0] == 200
-    waiting = waiting_process(server)
+    assert api.sql("invalid")[0] == 400
+    worker = only_worker(server)
     connection, process = start_hanging_query(api, tmp_path / "pid")
     connection.close()
-    assert process == waiting
+    assert process == worker
     poll(lambda: not os.path.exists(f"/proc/{process}"), "the query is not killed and reaped")
-    os.kill(waiting_process(server), signal.SIGKILL)
     assert api.sql("x")[0] == 200
-    waiting_process(server)
+    os.kill(only_worker(server), signal.SIGKILL)
+    assert api.sql("x")[0] == 200
     replacement = tmp_path / "new"
     replacement.write_text((tmp_path / "stand-in").read_text().replace("because", "upgraded"))
     replacement.chmod(0o755)
     replacement.rename(tmp_path / "stand-in")
     assert api.sql("invalid")[1]["error"]["message"] == "upgraded"
-    waiting = waiting_process(server)
+    remaining = workers(server.process.pid)
     server.stop()
-    assert not runs(waiting)
+    assert remaining and not any(map(runs, remaining))
 
 
-def test_a_request_that_the_waiting_process_never_read_runs_in_a_new_one(start, tmp_path):
-    script = tmp_path / "stand-in"
-    exit_unread = "import select, sys\nif '--wait' in sys.argv: select.select([0], [], []); sys.exit(1)\nimport json"
-    script.write_text(script.read_text().replace("import json", exit_unread))
-    server = start()
+def test_a_request_that_a_worker_never_accepted_runs_in_a_new_one(start):
+    api = Api(start())
+    assert [api.sql(text)[0] for text in ("leave", "leave", "x")] == [200] * 3
+
+
+def test_an_idle_worker_exits(start):
+    server = start({"strom.sql.worker-idle-timeout": "50ms"})
     assert Api(server).sql("x")[0] == 200
-    waiting_process(server)
+    poll(lambda: not workers(server.process.pid), "the idle worker still runs")
     assert Api(server).sql("x")[0] == 200
+
+
+def test_queries_wait_in_a_bounded_queue(start, tmp_path):
+    api = Api(start({"strom.http.sql.max-concurrent": "1", "strom.sql.max-workers": "2", "strom.sql.queue.size": "3",
+                     "strom.http.sql.timeout": "1h"}))
+    connection, _ = start_hanging_query(api, tmp_path / "pid")
+    with concurrent.futures.ThreadPoolExecutor(4) as pool, connection:
+        calls = [pool.submit(api.sql, "x") for _ in range(4)]
+        status, document = next(concurrent.futures.as_completed(calls)).result()
+    assert status == 429 and "1 running and 3 waiting queries" in document["error"]["message"]
+    assert sorted(call.result()[0] for call in calls) == [200, 200, 200, 429]
+
+
+def test_a_query_waits_only_until_the_queues_timeout(start, tmp_path):
+    api = Api(start({"strom.sql.max-workers": "1", "strom.sql.queue.timeout": "50ms", "strom.http.sql.timeout": "1h"}))
+    connection, _ = start_hanging_query(api, tmp_path / "pid")
+    with connection:
+        status, document = api.sql("x")
+    assert status == 429 and "strom.sql.queue.timeout" in document["error"]["message"]
 
 
 def test_queries_can_be_disabled(start):
@@ -188,9 +214,9 @@ def test_queries_with_the_real_engine(make_server, tmp_path):
     for text in ["SELECT * FROM absent", "DROP TABLE t", f"SELECT * FROM read_csv('{tmp_path}/private.csv')"]:
         status, document = api.sql(text)
         assert status == 400 and "hunter2" not in str(document), document
-    waiting = waiting_process(server)
+    worker = only_worker(server)
     server.process.kill()
-    poll(lambda: not runs(waiting), "the waiting process outlives its server")
+    poll(lambda: not runs(worker), "the worker outlives its server")
 
 
 def test_writes_report_their_count_and_have_their_callers_rights(make_server):

@@ -81,6 +81,7 @@ def test_the_smallest_share_runs_a_query_and_ends_a_large_one(start):
     status, response = api.sql(LARGE_LIST)
     assert status == 400
     assert "memory limit of 64mb" in json.dumps(response)
+    assert api.sql("SELECT count(DISTINCT k) FROM t")[1]["rows"] == [["50000"]]
 
 
 def test_a_separate_worker_fits_its_container(server, tmp_path):

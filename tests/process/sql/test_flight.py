@@ -9,6 +9,7 @@ import cli
 import sql
 from flight_endpoint import flight
 from json_tool import tool_output
+from query_workers import workers
 from racing_relay import RacingRelay
 from secured import SECURED, User, password, start
 from server import BINARY, ROOT
@@ -76,6 +77,17 @@ def test_a_large_data_frame_is_stored_and_a_failed_replacement_is_undone(server)
         assert info["properties"]["table.log.ttl"] == "0ms"
 
 
+def add_other_users(server):
+    cli.strom(server, "sql", "--write", "CREATE DATABASE shop; CREATE TABLE shop.users (id BIGINT PRIMARY KEY)")
+
+
+def test_warnings_session_options_compressed_batches_and_fifty_queries(shop):
+    add_other_users(shop)
+    with flight(shop, "--write", "--max-message-size", "4mb") as endpoint:
+        subprocess.run([sql.client_python(), "-B", sql.CLIENTS / "flight_sessions.py", endpoint.uri, str(endpoint.pid)], check=True)
+        assert 1 <= len(workers(endpoint.pid)) <= 4
+
+
 def test_requests_and_calls_are_limited(server):
     with flight(server, "--max-queries", "1") as endpoint:
         client = subprocess.Popen(check_command(endpoint, "request_limits", str(endpoint.pid)), stdout=subprocess.PIPE, text=True)
@@ -106,14 +118,27 @@ def test_writes_listings_and_tickets_have_their_users_rights(make_server):
         subprocess.run(check_command(endpoint, "rights", password("alice"), password("bob")), check=True)
 
 
-@pytest.mark.full
-def test_jdbc_browses_queries_and_writes(shop):
+def run_jdbc(server, program, zone):
     class_path = tool_output(ROOT / "tools/java_program", f"{sql.CLIENTS}/pom.xml:jdbc", sql.CLIENTS / "java")
     java = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "--add-opens=java.base/java.nio=ALL-UNNAMED",
-            "-Duser.timezone=UTC", "-Dfile.encoding=UTF-8", "-cp", class_path]
-    with flight(shop, "--write") as endpoint:
+            f"-Duser.timezone={zone}", "-Dfile.encoding=UTF-8", "-cp", class_path]
+    with flight(server, "--write") as endpoint:
         url = endpoint.uri.replace("grpc:", "jdbc:arrow-flight-sql:") + "?useEncryption=false"
-        found = dict(line.split("=", 1) for line in tool_output(*java, "JdbcClient", url).splitlines())
+        return dict(line.split("=", 1) for line in tool_output(*java, program, url).splitlines())
+
+
+@pytest.mark.full
+def test_jdbc_outside_utc_has_the_faults_and_workarounds_of_the_manual(shop):
+    add_other_users(shop)
+    assert run_jdbc(shop, "JdbcFaults", "America/Los_Angeles") == {
+        "local": "2024-01-02 04:00:00.0", "instant": "2024-01-02T12:00:00Z", "instantObject": "fails",
+        "asText": "2024-01-01 20:00:00 2024-01-01 20:00:00+00", "objects": "true|1|2|3|4|1.5|2.5|9.50|Zoë|[1]",
+        "transactions": "false", "afterRollback": "1", "afterSetSchema": "1", "fromUrl": "0|5"}
+
+
+@pytest.mark.full
+def test_jdbc_browses_queries_and_writes(shop):
+    found = run_jdbc(shop, "JdbcClient", "UTC")
     assert found == {
         "create": "0", "executeUpdate": "2", "execute": "false 1", "preparedUpdate": "1", "batch": "3", "update": "1",
         "one": "[1]", "events": "[1, 2, 3, 4, 5, 6, 7, 8]", "types": "[2024-05-06 07:08:09.123|9.50]", "pivot": "[1|1]",

@@ -21,7 +21,9 @@ Claim = collections.namedtuple("Claim", "table coordinator_epoch epoch")
 SCRIPT = """#!{python} -SE
 import json, os, sys, time
 home = os.path.dirname(__file__)
-call = dict(json.loads(sys.stdin.readline()), argv=sys.argv[1:], pid=os.getpid(), nice=os.nice(0))
+if "--serve" in sys.argv:
+    sys.stdin.buffer.read(5)  # This is the header of a frame.
+call = dict(json.loads(sys.stdin.buffer.readline()), argv=sys.argv[1:], pid=os.getpid(), nice=os.nice(0))
 with open(f"{{home}}/{{sys.argv[1]}}.jsonl", "a") as calls:
     calls.write(json.dumps(call) + "\\n")
 if sys.argv[1] == "tier":
@@ -29,6 +31,9 @@ if sys.argv[1] == "tier":
     sys.stdin.read()
 elif sys.argv[1] == "inspect":
     print(open(f"{{home}}/inspection").read())
+elif "--serve" in sys.argv:
+    for kind, payload in [(b"A", b""), (b"D", open(f"{{home}}/response", "rb").read()), (b"Z", b"")]:
+        sys.stdout.buffer.write(kind + len(payload).to_bytes(4, "big") + payload)
 else:
     response = open(f"{{home}}/response").read()
     print(response) if response.startswith("{{") else exec(response)
