@@ -40,9 +40,10 @@ Task<void> Listener::serve(std::unique_ptr<async::Connection> connection) {
       &scope_.stop_source(), [](void* source) { static_cast<async::StopSource*>(source)->request_stop(); },
       &stop);
   SessionMemory memory(port_.memory);
-  MessageStream stream(port_.loop, std::move(connection), stop, memory,
-                       {.message_bytes = static_cast<size_t>(options.get(option::kPostgresMaxMessageSize)),
-                        .io_timeout = options.get(option::kPostgresIoTimeout)});
+  MessageStream stream(
+      port_.loop, std::move(connection), stop, memory,
+      {.message_bytes = static_cast<size_t>(options.get(option::kPostgresMaxMessageSize).bytes),
+       .io_timeout = options.get(option::kPostgresIoTimeout)});
   Login login;
   auto pending = pending_.insert(pending_.end(), &stop);
   Failure failure = co_await log_in(port_, stream, login);

@@ -56,7 +56,7 @@ struct Service::State {
              .tls = std::move(certificate),
              .requires_login = http::is_secured(host),
              .metrics = PortMetrics(host.metrics.scope("strom_postgres")),
-             .memory = {.limit = static_cast<size_t>(host.options.get(option::kPostgresMemory))},
+             .memory = {.limit = static_cast<size_t>(host.options.get(option::kPostgresMemory).bytes)},
              .users = users} {}
   ~State() {
     async::run_blocking(loop, [this] { return close_port(listener, users); });
