@@ -30,6 +30,7 @@ Prometheus reporter. [Monitoring](../operations/monitoring.md) suggests alerts.
   Only a bucket's leader exports its series. `partition` is empty for a table without partitions.
 - `server_id` is the server's ID, and `directory` is a data directory. `request` is one of {requests}.
 - The `kafka_*` metrics and the `request` values that start with `kafka` exist only with a Kafka listener.
+- The `strom_postgres_*` metrics exist only with the [PostgreSQL port](postgres.md).
 - The `ingest_*` metrics exist for each [pipeline](ingest.md#monitoring), on the active coordinator.
 - [Zones](../operations/deployment.md#see-the-cost) describes `strom_rack_bytes_total` and `strom_object_store_requests_total`.
 - The `tls_*` metrics exist only with a [certificate](../operations/tls.md). `certificate` is `server`, or `client` for the one
@@ -63,6 +64,7 @@ def scrape(binary: str) -> str:
         http, fluss = (f"127.0.0.1:{probe.getsockname()[1]}" for probe in (first, second))
     listeners = f"bind.listeners=FLUSS://{fluss},KAFKA://127.0.0.1:0"
     command = [binary, "server", "-D", listeners, "-D", "kafka.enabled=true", "-D", f"strom.http.listen={http}"]
+    command += ["-D", "strom.postgres.listen=127.0.0.1:0"]
     with (
         tempfile.TemporaryDirectory() as data,
         subprocess.Popen([*command, "-D", f"data.dir={data}", *tls_options(data)], stderr=subprocess.PIPE, text=True) as server,
