@@ -27,6 +27,7 @@
 #include "tests/fuzz/paimon_files.h"
 #include "tests/fuzz/pipelines.h"
 #include "tests/fuzz/postgres_inputs.h"
+#include "tests/fuzz/postgres_sessions.h"
 #include "tests/fuzz/proxy_inputs.h"
 #include "tests/fuzz/puts.h"
 #include "tests/fuzz/query_requests.h"
