@@ -26,6 +26,20 @@
 
 #include "async/resource_limits.h"
 
+// When s2n starts, it parses the system's CA certificates into a default configuration that the AWS libraries
+// never use, which takes about 100 ms of CPU time. cmake/s3.cmake routes its call here, so that only a TLS
+// context loads them.
+namespace {
+thread_local bool is_starting_s2n = false;
+}  // namespace
+
+// NOLINTBEGIN(bugprone-reserved-identifier,readability-identifier-naming): the linker chooses these names.
+extern "C" [[gnu::weak]] int __real_X509_STORE_set_default_paths(void* store);
+extern "C" int __wrap_X509_STORE_set_default_paths(void* store) {
+  return is_starting_s2n ? 1 : __real_X509_STORE_set_default_paths(store);
+}
+// NOLINTEND(bugprone-reserved-identifier,readability-identifier-naming)
+
 namespace strom::s3 {
 namespace {
 
@@ -466,7 +480,9 @@ Result<std::shared_ptr<Transport>> make_aws_transport(const Config& config) {
     // With TLS, the library would allocate a whole fragment for each record of 8 KB, which costs more than
     // it saves. The setting is global, so the first store decides.
     if (!config.endpoint.tls) g_aws_channel_max_fragment_size = kFragmentBytes;
+    is_starting_s2n = true;
     aws_auth_library_init(aws_default_allocator());
+    is_starting_s2n = false;
   });
   auto transport = std::make_shared<AwsTransport>(config);
   STROM_TRY(transport->open());
