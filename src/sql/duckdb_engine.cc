@@ -57,7 +57,12 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
     catalog_.cancelled() = true;
     parameters_ = nullptr;
     STROM_TRY(session_->reconnect());
-    return runner_.attach();
+    STROM_TRY(runner_.attach());
+    // A query can register these in the instance, although that is locked.
+    const auto resources =
+        STROM_TRY(session_->strings("SELECT '' FROM duckdb_external_resource_types() UNION ALL SELECT '' "
+                                    "FROM duckdb_external_resources()"));
+    return resources.empty() ? Status() : Status(Error{kQueryFailed, "a query has changed the instance"});
   }
 
   Result<SqlScript> split(const std::string& text) override {

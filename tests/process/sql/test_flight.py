@@ -84,7 +84,8 @@ def add_other_users(server):
 def test_warnings_session_options_compressed_batches_and_fifty_queries(shop):
     add_other_users(shop)
     with flight(shop, "--write", "--max-message-size", "4mb") as endpoint:
-        subprocess.run([sql.client_python(), "-B", sql.CLIENTS / "flight_sessions.py", endpoint.uri, str(endpoint.pid)], check=True)
+        program = [sql.client_python(), "-B", sql.CLIENTS / "flight_sessions.py"]
+        subprocess.run([*program, endpoint.uri, str(endpoint.pid)], check=True)
         assert 1 <= len(workers(endpoint.pid)) <= 4
 
 

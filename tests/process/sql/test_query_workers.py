@@ -98,14 +98,16 @@ def test_requests_share_no_session_state_and_stay_in_the_sandbox(make_server, tm
     # A truncated result leaves a running query behind.
     assert api.sql("FROM range(1_000_000_000_000)")[1]["truncated"]
     (tmp_path / "private.csv").write_text("hunter2\n")
-    for text in [f"FROM read_csv('{tmp_path}/private.csv')", f"COPY (SELECT 1) TO '{tmp_path}/out.csv'", "SET TimeZone = 'Asia/Tokyo'",
-                 "SET enable_external_access = true", "SET VARIABLE a = 1", "CREATE TEMP TABLE a AS SELECT 1", "PREPARE a AS SELECT 1",
-                 "BEGIN", "USE system", "LOAD httpfs", "FROM enable_logging()", "FROM enable_profiling()",
-                 "FROM query('SET TimeZone = ''Asia/Tokyo''')"]:
+    for text in [f"FROM read_csv('{tmp_path}/private.csv')", f"COPY (SELECT 1) TO '{tmp_path}/out.csv'",
+                 "SET TimeZone = 'Asia/Tokyo'", "SET enable_external_access = true", "SET VARIABLE a = 1",
+                 "CREATE TEMP TABLE a AS SELECT 1", "PREPARE a AS SELECT 1", "BEGIN", "USE system", "LOAD httpfs",
+                 "FROM enable_logging()", "FROM enable_profiling()", "FROM query('SET TimeZone = ''Asia/Tokyo''')"]:
         status, message = refusal(api, text)
         assert status == 400 and "hunter2" not in message, text
     assert rows(api, state) == before
     assert workers(server.process.pid) == {worker}
+    rows(api, "FROM register_external_resource_type('x', kind := 'catalog', create_function := 'f')")
+    assert rows(api, state) == before
 
 
 def test_a_worker_serves_one_user_with_the_current_rights(make_server, tmp_path):
