@@ -1,5 +1,8 @@
 #include "pg/listener.h"
 
+#include <algorithm>
+
+#include "auth/acl.h"
 #include "auth/crypto.h"
 #include "base/endian.h"
 #include "base/logging.h"
@@ -9,6 +12,16 @@
 namespace strom::pg {
 
 using async::Task;
+
+// The port leaves most file descriptors to the server's logs and other listeners.
+Listener::Listener(Port& port, std::unique_ptr<async::Listener> socket)
+    : port_(port),
+      socket_(std::move(socket)),
+      max_sessions_(std::min(static_cast<size_t>(port.host.options.get(option::kPostgresMaxConnections)),
+                             port.host.runtime.disk().max_handles() / 4)),
+      max_pending_(std::min(static_cast<size_t>(port.host.options.get(option::kLoginMaxPending)),
+                            port.host.runtime.disk().max_handles() / 8)),
+      scope_(port.loop) {}
 
 Task<void> Listener::stop() {
   scope_.request_stop();
@@ -23,13 +36,25 @@ Task<void> Listener::accept_all() {
       co_await async::sleep_for(scope_.loop(), std::chrono::milliseconds(100), &scope_.stop_source());
       continue;
     }
-    // Silent clients must not lock out those that log in at once.
-    if (pending_.size() >= kMaxPendingLogins) {
-      pending_.front()->request_stop();
-      pending_.splice(pending_.end(), pending_, pending_.begin());
-    }
+    if (pending_.size() >= max_pending_) make_room_for_login();
     scope_.spawn(serve(std::move(*accepted)));
   }
+}
+
+// Silent clients must not lock out others, so the address with the most connections loses its oldest.
+void Listener::make_room_for_login() {
+  async::StopSource* victim = nullptr;
+  size_t most = 0;
+  for (auto next = pending_.begin(); next != pending_.end();) {
+    async::StopSource* oldest = nullptr;
+    size_t count = 0;
+    for (const auto end = pending_.upper_bound(next->first); next != end; ++next) {
+      if (!next->second->stop_requested() && count++ == 0) oldest = next->second;
+    }
+    if (count > most) victim = oldest;
+    most = std::max(most, count);
+  }
+  if (victim != nullptr) victim->request_stop();
 }
 
 Task<void> Listener::serve(std::unique_ptr<async::Connection> connection) {
@@ -45,20 +70,21 @@ Task<void> Listener::serve(std::unique_ptr<async::Connection> connection) {
       {.message_bytes = static_cast<size_t>(options.get(option::kPostgresMaxMessageSize).bytes),
        .io_timeout = options.get(option::kPostgresIoTimeout)});
   Login login;
-  auto pending = pending_.insert(pending_.end(), &stop);
+  const std::string host = auth::host_of(stream.peer());
+  auto pending = pending_.emplace(host, &stop);
   Failure failure = co_await log_in(port_, stream, login);
   const bool logged_in = !failure && !login.cancel && !stop.stop_requested();
   if (login.cancel) cancel(*login.cancel);
   if (logged_in) {
     pending_.erase(pending);
     failure = co_await admit(stream, memory, login);
-    pending = pending_.insert(pending_.end(), &stop);
+    pending = pending_.emplace(host, &stop);
   }
   if (scope_.stopping()) {
     failure = diagnostic(sqlstate::kShutdown, "terminating connection because the server is shutting down");
   } else if (stop.stop_requested()) {
     failure = diagnostic(sqlstate::kTooManyConnections, "more than {} connections are waiting to log in",
-                         kMaxPendingLogins);
+                         max_pending_);
   }
   if (failure && !stream.broken()) {
     if (!logged_in) port_.metrics.refused_connections.add();
@@ -72,12 +98,12 @@ Task<void> Listener::serve(std::unique_ptr<async::Connection> connection) {
 Task<Failure> Listener::admit(MessageStream& stream, SessionMemory& memory, Login& login) {
   SessionFacts& facts = login.facts;
   facts.version = port_.host.version;
-  facts.max_connections = port_.host.options.get(option::kPostgresMaxConnections);
-  if (std::ssize(sessions_) >= facts.max_connections) {
+  facts.max_connections = static_cast<int32_t>(max_sessions_);
+  if (sessions_.size() >= max_sessions_) {
     port_.metrics.refused_connections.add();
     co_return diagnostic(sqlstate::kTooManyConnections,
                          "too many clients: the limit of {} sessions is reached; close one, or raise "
-                         "strom.postgres.max-connections",
+                         "strom.postgres.max-connections, up to a quarter of the file descriptor limit",
                          facts.max_connections);
   }
   while (facts.process_id == 0 || sessions_.contains(facts.process_id))
@@ -114,7 +140,8 @@ Task<Failure> Listener::run_session(MessageStream& stream, SessionMemory& memory
   entry.session = &session;
   failure = co_await session.run();
   entry.session = nullptr;
-  if (failure && !stream.stop().stop_requested()) port_.metrics.ended_sessions.add();
+  if (stream.stalled()) log_debug("pg", "connection closed, the client does not read peer={}", stream.peer());
+  if ((failure || stream.stalled()) && !stream.stop().stop_requested()) port_.metrics.ended_sessions.add();
   co_return failure;
 }
 

@@ -2,7 +2,7 @@
 // session. Lives on: the port's loop.
 #pragma once
 
-#include <list>
+#include <map>
 #include <memory>
 #include <unordered_map>
 
@@ -16,12 +16,8 @@ class Session;
 
 class Listener {
  public:
-  // Of the connections that have not logged in. A further one replaces the oldest.
-  static constexpr size_t kMaxPendingLogins = 1024;
-
   // `port` outlives the listener.
-  Listener(Port& port, std::unique_ptr<async::Listener> socket)
-      : port_(port), socket_(std::move(socket)), scope_(port.loop) {}
+  Listener(Port& port, std::unique_ptr<async::Listener> socket);
 
   void start() { scope_.spawn(accept_all()); }
   // Cancels the running statements, and ends all sessions.
@@ -34,6 +30,7 @@ class Listener {
   };
 
   async::Task<void> accept_all();
+  void make_room_for_login();
   async::Task<void> serve(std::unique_ptr<async::Connection> connection);
   async::Task<Failure> admit(MessageStream& stream, SessionMemory& memory, Login& login);
   async::Task<Failure> run_session(MessageStream& stream, SessionMemory& memory, Login& login);
@@ -41,7 +38,10 @@ class Listener {
 
   Port& port_;
   std::unique_ptr<async::Listener> socket_;
-  std::list<async::StopSource*> pending_;        // the oldest first
+  const size_t max_sessions_;
+  const size_t max_pending_;
+  // The connections without a session, by the client's address, with the oldest first.
+  std::multimap<std::string, async::StopSource*> pending_;
   std::unordered_map<int32_t, Entry> sessions_;  // by process ID
   async::TaskScope scope_;
 };

@@ -139,6 +139,7 @@ Task<bool> MessageStream::send(Deadline deadline) {
     parts.emplace_back(nullptr, as_bytes(output_));
     const Status sent = co_await connection_->write(std::move(parts), deadline);
     broken_ = broken_ || !sent.ok();
+    stalled_ = !sent.ok() && deadline.passed(loop_);
   }
   output_.clear();
   co_return !broken_;

@@ -41,6 +41,8 @@ class MessageStream {
   const std::string& peer() const { return peer_; }
   // Whether the client has gone, or cannot be written to any more.
   bool broken() const { return broken_; }
+  // Whether it is broken because a write has timed out.
+  bool stalled() const { return stalled_; }
 
   // Flushes, and reads until `size` bytes are buffered. Returns false at the deadline, or if it is broken.
   async::Task<bool> fill(size_t size, async::Instant until);
@@ -86,6 +88,7 @@ class MessageStream {
   std::string read_ahead_;  // It follows the input.
   std::string output_;
   bool broken_ = false;
+  bool stalled_ = false;
 };
 
 pgwire::Diagnostic connection_lost();
