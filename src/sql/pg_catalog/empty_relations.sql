@@ -1,4 +1,5 @@
 -- The relations of PostgreSQL 15's catalog for things that Strom does not have. Tools join them, so they exist without rows.
+-- PostgreSQL hides the column tableoid, which is here only where psql reads it.
 CREATE TABLE pg_catalog.pg_aggregate (aggfnoid UINTEGER, aggkind VARCHAR, aggnumdirectargs SMALLINT, aggtransfn UINTEGER,
   aggfinalfn UINTEGER, aggcombinefn UINTEGER, aggserialfn UINTEGER, aggdeserialfn UINTEGER, aggmtransfn UINTEGER,
   aggminvtransfn UINTEGER, aggmfinalfn UINTEGER, aggfinalextra BOOLEAN, aggmfinalextra BOOLEAN, aggfinalmodify VARCHAR,
@@ -35,7 +36,8 @@ CREATE TABLE pg_catalog.pg_foreign_table (ftrelid UINTEGER, ftserver UINTEGER, f
 CREATE TABLE pg_catalog.pg_group (groname VARCHAR, grosysid UINTEGER, grolist UINTEGER[]);
 CREATE TABLE pg_catalog.pg_inherits (inhrelid UINTEGER, inhparent UINTEGER, inhseqno INTEGER, inhdetachpending BOOLEAN);
 CREATE TABLE pg_catalog.pg_language (oid UINTEGER, lanname VARCHAR, lanowner UINTEGER, lanispl BOOLEAN, lanpltrusted BOOLEAN,
-  lanplcallfoid UINTEGER, laninline UINTEGER, lanvalidator UINTEGER, lanacl VARCHAR[]);
+  lanplcallfoid UINTEGER, laninline UINTEGER, lanvalidator UINTEGER, lanacl VARCHAR[],
+  tableoid UINTEGER);
 CREATE TABLE pg_catalog.pg_largeobject_metadata (oid UINTEGER, lomowner UINTEGER, lomacl VARCHAR[]);
 CREATE TABLE pg_catalog.pg_locks (locktype VARCHAR, "database" UINTEGER, relation UINTEGER, "page" INTEGER, "tuple" SMALLINT,
   virtualxid VARCHAR, transactionid UINTEGER, classid UINTEGER, objid UINTEGER, objsubid SMALLINT, virtualtransaction VARCHAR,
@@ -43,11 +45,13 @@ CREATE TABLE pg_catalog.pg_locks (locktype VARCHAR, "database" UINTEGER, relatio
 CREATE TABLE pg_catalog.pg_matviews (schemaname VARCHAR, matviewname VARCHAR, matviewowner VARCHAR, tablespace VARCHAR,
   hasindexes BOOLEAN, ispopulated BOOLEAN, definition VARCHAR);
 CREATE TABLE pg_catalog.pg_opclass (oid UINTEGER, opcmethod UINTEGER, opcname VARCHAR, opcnamespace UINTEGER, opcowner UINTEGER,
-  opcfamily UINTEGER, opcintype UINTEGER, opcdefault BOOLEAN, opckeytype UINTEGER);
+  opcfamily UINTEGER, opcintype UINTEGER, opcdefault BOOLEAN, opckeytype UINTEGER,
+  tableoid UINTEGER);
 CREATE TABLE pg_catalog.pg_operator (oid UINTEGER, oprname VARCHAR, oprnamespace UINTEGER, oprowner UINTEGER, oprkind VARCHAR,
   oprcanmerge BOOLEAN, oprcanhash BOOLEAN, oprleft UINTEGER, oprright UINTEGER, oprresult UINTEGER, oprcom UINTEGER,
   oprnegate UINTEGER, oprcode UINTEGER, oprrest UINTEGER, oprjoin UINTEGER);
-CREATE TABLE pg_catalog.pg_opfamily (oid UINTEGER, opfmethod UINTEGER, opfname VARCHAR, opfnamespace UINTEGER, opfowner UINTEGER);
+CREATE TABLE pg_catalog.pg_opfamily (oid UINTEGER, opfmethod UINTEGER, opfname VARCHAR, opfnamespace UINTEGER, opfowner UINTEGER,
+  tableoid UINTEGER);
 CREATE TABLE pg_catalog.pg_partitioned_table (partrelid UINTEGER, partstrat VARCHAR, partnatts SMALLINT, partdefid UINTEGER,
   partattrs SMALLINT[], partclass UINTEGER[], partcollation UINTEGER[], partexprs VARCHAR);
 CREATE TABLE pg_catalog.pg_policies (schemaname VARCHAR, tablename VARCHAR, policyname VARCHAR, permissive VARCHAR, roles VARCHAR[],
@@ -61,7 +65,8 @@ CREATE TABLE pg_catalog.pg_publication_rel (oid UINTEGER, prpubid UINTEGER, prre
 CREATE TABLE pg_catalog.pg_range (rngtypid UINTEGER, rngsubtype UINTEGER, rngmultitypid UINTEGER, rngcollation UINTEGER,
   rngsubopc UINTEGER, rngcanonical UINTEGER, rngsubdiff UINTEGER);
 CREATE TABLE pg_catalog.pg_rewrite (oid UINTEGER, rulename VARCHAR, ev_class UINTEGER, ev_type VARCHAR, ev_enabled VARCHAR,
-  is_instead BOOLEAN, ev_qual VARCHAR, ev_action VARCHAR);
+  is_instead BOOLEAN, ev_qual VARCHAR, ev_action VARCHAR,
+  tableoid UINTEGER);
 CREATE TABLE pg_catalog.pg_rules (schemaname VARCHAR, tablename VARCHAR, rulename VARCHAR, definition VARCHAR);
 CREATE TABLE pg_catalog.pg_seclabel (objoid UINTEGER, classoid UINTEGER, objsubid INTEGER, provider VARCHAR, label VARCHAR);
 CREATE TABLE pg_catalog.pg_sequence (seqrelid UINTEGER, seqtypid UINTEGER, seqstart BIGINT, seqincrement BIGINT, seqmax BIGINT,
@@ -99,7 +104,8 @@ CREATE TABLE pg_catalog.pg_subscription (oid UINTEGER, subdbid UINTEGER, subskip
 CREATE TABLE pg_catalog.pg_trigger (oid UINTEGER, tgrelid UINTEGER, tgparentid UINTEGER, tgname VARCHAR, tgfoid UINTEGER,
   tgtype SMALLINT, tgenabled VARCHAR, tgisinternal BOOLEAN, tgconstrrelid UINTEGER, tgconstrindid UINTEGER, tgconstraint UINTEGER,
   tgdeferrable BOOLEAN, tginitdeferred BOOLEAN, tgnargs SMALLINT, tgattr SMALLINT[], tgargs BLOB, tgqual VARCHAR,
-  tgoldtable VARCHAR, tgnewtable VARCHAR);
+  tgoldtable VARCHAR, tgnewtable VARCHAR,
+  tableoid UINTEGER);
 CREATE TABLE pg_catalog.pg_ts_config (oid UINTEGER, cfgname VARCHAR, cfgnamespace UINTEGER, cfgowner UINTEGER, cfgparser UINTEGER);
 CREATE TABLE pg_catalog.pg_ts_dict (oid UINTEGER, dictname VARCHAR, dictnamespace UINTEGER, dictowner UINTEGER,
   dicttemplate UINTEGER, dictinitoption VARCHAR);

@@ -160,7 +160,7 @@ CREATE VIEW pg_catalog.pg_constraint AS
     0::UINTEGER AS confrelid, ' ' AS confupdtype, ' ' AS confdeltype, ' ' AS confmatchtype, true AS conislocal, 0 AS coninhcount,
     true AS connoinherit, positions AS conkey, NULL::SMALLINT[] AS confkey, NULL::UINTEGER[] AS conpfeqop,
     NULL::UINTEGER[] AS conppeqop, NULL::UINTEGER[] AS conffeqop, NULL::SMALLINT[] AS confdelsetcols,
-    NULL::UINTEGER[] AS conexclop, NULL::VARCHAR AS conbin
+    NULL::UINTEGER[] AS conexclop, NULL::VARCHAR AS conbin, 2606::UINTEGER AS tableoid
   FROM pg_catalog._indexes WHERE is_primary;
 
 CREATE VIEW pg_catalog.pg_description AS

@@ -16,7 +16,7 @@ LIKE_POSTGRES = [
     r"\d by_customer", r"\d+ orders_pkey", r"\dt", r"\dt *.inv*", r"\dv", r"\di", r"\dn billing", r"\df", r"\ds", r"\dm",
 ]
 # Strom has nothing that these list.
-EMPTY = [rf"\d{kind}" for kind in ("f+", "T+", "x", "D", "E", "dp", "y", "P", "Rp", "Rs", "X", "a", "o", "es", "l")]
+EMPTY = [rf"\d{kind}" for kind in ("f+", "T+", "x", "D", "E", "dp", "y", "P", "Rp", "Rs", "X", "a", "o", "es", "l", "d", "L")]
 
 
 @pytest.fixture(params=["packaged", pytest.param("newest", marks=pytest.mark.full)])
