@@ -3,6 +3,7 @@
 #include "api_format.h"
 #include "base/display_text.h"
 #include "query_response.h"
+#include "sql/postgres/answer.h"
 
 namespace strom::app {
 
@@ -17,6 +18,7 @@ constexpr NamedQueryFormat kQueryFormats[] = {
     {"json", respond_with_json},
     {"arrow", respond_with_arrow},
     {"api", run_api_format},
+    {"postgres", sql::postgres::answer},
 };
 
 }  // namespace

@@ -37,6 +37,9 @@ inline bool is_ambiguous_name(const Error& error) { return error.message.contain
 inline bool is_catalog_error_about(const Error& error, std::string_view name) {
   return error.message.starts_with("Catalog Error") && error.message.contains(name);
 }
+inline bool is_unknown_table(const Error& error, std::string_view name) {
+  return is_catalog_error_about(error, name) && error.message.starts_with("Catalog Error: Table with name");
+}
 
 template <class... Parameters, class... Arguments>
 Status duckdb_call(DUCKDB_V2_ERROR (*function)(Parameters...), Arguments... arguments) {

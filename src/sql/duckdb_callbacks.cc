@@ -1,5 +1,7 @@
 #include "sql/duckdb_callbacks.h"
 
+#include <algorithm>
+
 #include <arrow/c/bridge.h>
 #include <arrow/record_batch.h>
 #include <arrow/type.h>
@@ -39,6 +41,28 @@ void report(const Status& status, SqlCatalog& catalog, DuckdbErrorOut error) {
   const duckdb_v2_str text = duckdb_text(status.error().message);
   STROM_DUCKDB(error_info_set_code)(*error, DUCKDB_V2_ERROR_IO_GENERAL);
   STROM_DUCKDB(error_info_set_text)(*error, &text);
+}
+
+std::optional<std::string_view> text_cell(const duckdb_v2_vector_view& view, idx_t row) {
+  const idx_t at = view.sel != nullptr ? view.sel[row] : row;
+  if (view.validity != nullptr && (view.validity[at / 64] >> (at % 64) & 1) == 0) return std::nullopt;
+  const auto& text = static_cast<const duckdb_v2_bytes*>(view.data)[at].value;
+  const bool is_inlined = text.inlined.length <= sizeof(text.inlined.inlined);
+  return std::string_view(is_inlined ? text.inlined.inlined : text.pointer.ptr, text.inlined.length);
+}
+
+Status store_text_cell(duckdb_v2_arena_handle arena, std::string_view text, duckdb_v2_bytes& cell) {
+  cell.value.inlined = {static_cast<uint32_t>(text.size()), {}};
+  if (text.size() <= sizeof(cell.value.inlined.inlined)) {
+    std::ranges::copy(text, cell.value.inlined.inlined);
+    return {};
+  }
+  uint8_t* bytes = nullptr;
+  STROM_TRY(STROM_DUCKDB_CALL(arena_allocate, arena, idx_t{text.size()}, &bytes));
+  cell.value.pointer = {static_cast<uint32_t>(text.size()), {}, reinterpret_cast<char*>(bytes)};
+  std::ranges::copy(text, cell.value.pointer.ptr);
+  std::ranges::copy(text.substr(0, sizeof(cell.value.pointer.prefix)), cell.value.pointer.prefix);
+  return {};
 }
 
 bool DuckdbField::has_known_type() const {

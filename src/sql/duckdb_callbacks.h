@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -58,6 +59,10 @@ Result<SqlName> replaced_name(duckdb_v2_replacement_scan_info_handle info);
 
 // Returns an empty string for NULL.
 Result<std::string> string_argument(duckdb_v2_function_bind_info_handle info, idx_t index);
+
+// These two read and write one cell of a VARCHAR vector. A null is nothing.
+std::optional<std::string_view> text_cell(const duckdb_v2_vector_view& view, idx_t row);
+Status store_text_cell(duckdb_v2_arena_handle arena, std::string_view text, duckdb_v2_bytes& cell);
 
 // Turns Arrow batches of one schema into DuckDB's chunks. One thread at a time.
 class ChunkFeed {

@@ -7,6 +7,7 @@
 #include "sql/duckdb_catalog.h"
 #include "sql/duckdb_query.h"
 #include "sql/pg_catalog/pg_catalog.h"
+#include "sql/postgres/register_host.h"
 #include "sql/spill_directory.h"
 #include "sql/sql_engine.h"
 #include "sql/sql_names.h"
@@ -40,6 +41,7 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
   Status start() {
     hook_ = make_view_hook(*this, *session_, make_write_hook(*this));
     STROM_TRY(register_catalog(session_->connection(), catalog_));
+    if (options_.sandbox) STROM_TRY(postgres::register_host_function(session_->connection()));
     return runner_.start();
   }
 
@@ -103,6 +105,21 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
     pg_catalog_.begin_request(request);
     return pg_catalog_;
   }
+
+  Result<std::vector<BoundColumn>> bind_query(const std::string& text) override {
+    const SqlTokens tokens = STROM_TRY(session_->tokenize(text));
+    const auto checked = prepare(text, tokens);
+    auto columns = checked.ok() ? session_->columns(STROM_TRY(session_->parse(*checked))) : checked.error();
+    if (columns.ok()) return columns;
+    Error error = catalog_.explain(columns.error());
+    catalog_.forget_failure();
+    if (error.code == kQueryInvalid && !tokens.empty() &&
+        is_unknown_table(columns.error(), tokens.back().name()))
+      error.code = ErrorCode::kTableNotExist;
+    return error;
+  }
+
+  Result<SqlResult> run_query(const std::string& text) override { return query(text); }
 
   std::string database() const override { return catalog_.database(); }
 

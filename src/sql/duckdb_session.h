@@ -44,6 +44,8 @@ class DuckdbSession {
   static Result<DUCKDB_V2_STATEMENT_TYPE> type_of(const DuckdbStatement& statement);
   // Returns DuckDB's names of the result's types, or none if they are known only at execution.
   Result<std::vector<std::string>> bind(const DuckdbStatement& statement);
+  // The same with the columns' names.
+  Result<std::vector<BoundColumn>> columns(const DuckdbStatement& statement);
   Result<SqlDescription> describe(const DuckdbStatement& statement);
   // Runs the statement up to its first rows. `types` is the result of bind(), or empty for Arrow's names.
   // SqlEngine::execute() describes `parameters`.

@@ -151,15 +151,28 @@ Status require_exportable(const std::vector<std::string>& types) {
 
 }  // namespace
 
-Result<std::vector<std::string>> DuckdbSession::bind(const DuckdbStatement& statement) {
-  auto columns = STROM_DUCKDB_OWNER(schema);
+Result<std::vector<BoundColumn>> DuckdbSession::columns(const DuckdbStatement& statement) {
+  auto schema = STROM_DUCKDB_OWNER(schema);
   duckdb_v2_error_info_handle info = nullptr;
   const DUCKDB_V2_ERROR code =
-      STROM_DUCKDB(statement_bind)(connection(), statement.get(), columns.out(), nullptr, &info);
-  if (code == DUCKDB_V2_ERROR_NONE) return known_type_names(columns.get());
-  Error error = duckdb_error(code, info);
-  if (code == DUCKDB_V2_ERROR_INPUT_METADATA_DEFERRED) return std::vector<std::string>();
-  return error;
+      STROM_DUCKDB(statement_bind)(connection(), statement.get(), schema.out(), nullptr, &info);
+  std::vector<BoundColumn> bound;
+  if (code != DUCKDB_V2_ERROR_NONE) {
+    Error error = duckdb_error(code, info);
+    if (code == DUCKDB_V2_ERROR_INPUT_METADATA_DEFERRED) return bound;
+    return error;
+  }
+  for (const DuckdbField& field : STROM_TRY(fields_of(schema.get()))) {
+    if (!field.has_known_type()) return std::vector<BoundColumn>();
+    bound.push_back({std::string(view_of(field.name)), STROM_TRY(field.type_name())});
+  }
+  return bound;
+}
+
+Result<std::vector<std::string>> DuckdbSession::bind(const DuckdbStatement& statement) {
+  std::vector<std::string> types;
+  for (BoundColumn& column : STROM_TRY(columns(statement))) types.push_back(std::move(column.type));
+  return types;
 }
 
 Result<SqlDescription> DuckdbSession::describe(const DuckdbStatement& statement) {

@@ -12,6 +12,7 @@
 #include "columnar/batch.h"
 #include "model/table_path.h"
 #include "query/source.h"
+#include "sql/bound_column.h"
 #include "sql/query_errors.h"
 
 namespace strom::pgwire {
@@ -91,6 +92,11 @@ class SqlEngine {
 
   // PostgreSQL's catalog as this request's session sees it. Call it once per request, before its statement.
   virtual SystemCatalog& system_catalog(const pgwire::WorkerRequest& request) = 0;
+  // These two serve the translation of a request's one query, so all calls see the same version of a table.
+  // Binding returns no columns if they depend on the data, and kTableNotExist if the text's last name is
+  // unknown.
+  virtual Result<std::vector<BoundColumn>> bind_query(const std::string& text) = 0;
+  virtual Result<SqlResult> run_query(const std::string& text) = 0;
 
   // The database of unqualified names, which USE changes.
   virtual std::string database() const = 0;

@@ -18,28 +18,6 @@ struct FactSources {
   ClusterObjects& objects;
 };
 
-std::optional<std::string_view> fact_argument(const duckdb_v2_vector_view& view, idx_t row) {
-  const idx_t at = view.sel != nullptr ? view.sel[row] : row;
-  if (view.validity != nullptr && (view.validity[at / 64] >> (at % 64) & 1) == 0) return std::nullopt;
-  const auto& text = static_cast<const duckdb_v2_bytes*>(view.data)[at].value;
-  const bool is_inlined = text.inlined.length <= sizeof(text.inlined.inlined);
-  return std::string_view(is_inlined ? text.inlined.inlined : text.pointer.ptr, text.inlined.length);
-}
-
-Status store_fact(duckdb_v2_arena_handle arena, std::string_view text, duckdb_v2_bytes& cell) {
-  cell.value.inlined = {static_cast<uint32_t>(text.size()), {}};
-  if (text.size() <= sizeof(cell.value.inlined.inlined)) {
-    std::ranges::copy(text, cell.value.inlined.inlined);
-    return {};
-  }
-  uint8_t* bytes = nullptr;
-  STROM_TRY(STROM_DUCKDB_CALL(arena_allocate, arena, idx_t{text.size()}, &bytes));
-  cell.value.pointer = {static_cast<uint32_t>(text.size()), {}, reinterpret_cast<char*>(bytes)};
-  std::ranges::copy(text, cell.value.pointer.ptr);
-  std::ranges::copy(text.substr(0, sizeof(cell.value.pointer.prefix)), cell.value.pointer.prefix);
-  return {};
-}
-
 Status answer_facts(duckdb_v2_scalar_function_exec_info_handle info, const FactSources& sources) {
   std::array<duckdb_v2_vector_view, kFactParameters.size()> arguments{};
   for (idx_t i = 0; i < arguments.size(); ++i) {
@@ -58,13 +36,13 @@ Status answer_facts(duckdb_v2_scalar_function_exec_info_handle info, const FactS
   STROM_TRY(STROM_DUCKDB_CALL(vector_get_data_mutable, result, &cells));
   STROM_TRY(STROM_DUCKDB_CALL(vector_get_arena, result, &arena));
   for (idx_t row = 0; row < rows; ++row) {
-    const auto kind = fact_argument(arguments[0], row);
-    const auto subject = fact_argument(arguments[1], row);
-    const std::string_view detail = fact_argument(arguments[2], row).value_or("");
+    const auto kind = text_cell(arguments[0], row);
+    const auto subject = text_cell(arguments[1], row);
+    const std::string_view detail = text_cell(arguments[2], row).value_or("");
     const PgFact fact =
         kind && subject ? pg_fact(sources.objects, *kind, *subject, detail) : std::optional<std::string>();
     if (!fact.ok()) return fact.code() == kQueryInvalid ? sources.catalog.refuse(fact.error()) : fact.error();
-    STROM_TRY(store_fact(arena, fact->value_or(""), static_cast<duckdb_v2_bytes*>(cells)[row]));
+    STROM_TRY(store_text_cell(arena, fact->value_or(""), static_cast<duckdb_v2_bytes*>(cells)[row]));
     if (!fact->has_value()) STROM_TRY(STROM_DUCKDB_CALL(vector_set_null, result, row));
   }
   return {};

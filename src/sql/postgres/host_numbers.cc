@@ -1,0 +1,150 @@
+// The host functions for numerics. A result has the digits and the scale that PostgreSQL gives it.
+#include <algorithm>
+
+#include <arrow/util/decimal.h>
+
+#include "base/parse_integer.h"
+#include "pgwire/calendar.h"
+#include "pgwire/numbers.h"
+#include "sql/postgres/host_functions.h"
+#include "sql/postgres/patterns.h"
+
+namespace strom::sql::postgres {
+
+namespace {
+
+using Wide = arrow::BasicDecimal256;
+
+constexpr int kWideDigits = 75;
+
+Error too_many_digits() {
+  return raised("22003",
+                fmt::format("numeric value out of range: arithmetic is limited to {} digits", kWideDigits));
+}
+
+// The number is unscaled × 10^-scale.
+struct ExactNumber {
+  Wide unscaled = {};
+  int scale = 0;
+  std::string digits = {};  // of `unscaled`, without leading zeros
+
+  static Result<ExactNumber> of(std::string_view text) {
+    const std::string canonical = STROM_TRY(pgwire::canonical_numeric(text));
+    if (canonical.back() > '9')
+      return raised("0A000", "arithmetic with NaN or infinity is not supported for numeric");
+    ExactNumber number;
+    if (canonical.contains('.')) number.scale = static_cast<int>(canonical.size() - canonical.find('.') - 1);
+    for (const char c : canonical) {
+      if (c > '0' || (c == '0' && !number.digits.empty())) number.digits += c;
+    }
+    if (number.size() > kWideDigits || number.scale > kWideDigits) return too_many_digits();
+    for (size_t at = 0; at < number.digits.size(); at += 18) {
+      const std::string_view part = std::string_view(number.digits).substr(at, 18);
+      number.unscaled = number.unscaled.IncreaseScaleBy(static_cast<int32_t>(part.size()));
+      number.unscaled += Wide(parse_integer(part).value_or(0));
+    }
+    if (canonical.starts_with('-')) number.unscaled.Negate();
+    return number;
+  }
+
+  int size() const { return static_cast<int>(digits.size()); }
+
+  Result<Wide> at_scale(int wanted) const {
+    if (size() + wanted - scale > kWideDigits) return too_many_digits();
+    return unscaled.IncreaseScaleBy(wanted - scale);
+  }
+
+  // PostgreSQL stores digits of base 10,000. Returns the exponent and the value of the first one.
+  std::pair<int, int> leading_group() const {
+    if (digits.empty()) return {0, 0};
+    const int exponent = size() - scale - 1;
+    const auto length = static_cast<size_t>(pgwire::floor_modulo(exponent, 4) + 1);
+    return {static_cast<int>(pgwire::floor_divide(exponent, 4)),
+            parse_integer<int>((digits + "000").substr(0, length)).value_or(0)};
+  }
+};
+
+HostResult number_result(const Wide& unscaled, int scale) {
+  return host_value(STROM_TRY(pgwire::canonical_numeric(
+      fmt::format("{}e{}", arrow::Decimal256(unscaled).ToIntegerString(), -scale))));
+}
+
+// Rounds half away from zero, or truncates.
+Wide wide_quotient(const Wide& a, const Wide& b, bool rounds) {
+  Wide quotient;
+  Wide rest;
+  a.Divide(b, &quotient, &rest);
+  if (rounds && Wide::Abs(rest) + Wide::Abs(rest) >= Wide::Abs(b)) quotient += Wide(a.Sign() * b.Sign());
+  return quotient;
+}
+
+// `kOperator` is one of + - * / %, or d for a quotient without a fraction.
+template <char kOperator>
+HostResult number_operation(HostArguments arguments) {
+  const ExactNumber a = STROM_TRY(ExactNumber::of(*arguments[0]));
+  const ExactNumber b = STROM_TRY(ExactNumber::of(*arguments[1]));
+  if (kOperator == '*') {
+    if (a.size() + b.size() > kWideDigits) return too_many_digits();
+    return number_result(a.unscaled * b.unscaled, a.scale + b.scale);
+  }
+  if (kOperator != '+' && kOperator != '-' && b.digits.empty()) return raised("22012", "division by zero");
+  int scale = std::max(a.scale, b.scale);
+  if (kOperator == '/') {
+    // A quotient has at least 16 significant digits.
+    const auto [a_weight, a_first] = a.leading_group();
+    const auto [b_weight, b_first] = b.leading_group();
+    scale = std::max(scale, 16 - 4 * (a_weight - b_weight - (a_first <= b_first ? 1 : 0)));
+    return number_result(wide_quotient(STROM_TRY(a.at_scale(scale + b.scale)), b.unscaled, true), scale);
+  }
+  const Wide left = STROM_TRY(a.at_scale(scale));
+  const Wide right = STROM_TRY(b.at_scale(scale));
+  if (kOperator == 'd') return number_result(wide_quotient(left, right, false), 0);
+  const Wide taken = kOperator == '%' ? wide_quotient(left, right, false) * right : right;
+  return number_result(left + (kOperator == '+' ? taken : -taken), scale);
+}
+
+template <bool kRounds>
+HostResult with_digits(HostArguments arguments) {
+  const ExactNumber number = STROM_TRY(ExactNumber::of(*arguments[0]));
+  const auto digits = parse_integer<int>(*arguments[1], number.scale - kWideDigits, kWideDigits);
+  if (!digits) return too_many_digits();
+  if (*digits >= number.scale) return number_result(STROM_TRY(number.at_scale(*digits)), *digits);
+  return number_result(
+      wide_quotient(number.unscaled, Wide(1).IncreaseScaleBy(number.scale - *digits), kRounds), *digits);
+}
+
+HostResult canonical_number(HostArguments arguments) {
+  return host_value(STROM_TRY(pgwire::canonical_numeric(*arguments[0])));
+}
+
+HostResult trimmed_number(HostArguments arguments) {
+  const std::string canonical = STROM_TRY(pgwire::canonical_numeric(*arguments[0]));
+  return host_value(std::string(pgwire::without_trailing_zeros(canonical)));
+}
+
+HostResult number_to_char(HostArguments arguments) {
+  const NumberPattern pattern = STROM_TRY(NumberPattern::parse(*arguments[1]));
+  const std::string digits = std::to_string(pattern.fraction_digits);
+  const std::optional<std::string_view> rounding[] = {arguments[0], digits};
+  return host_value(pattern.format(*STROM_TRY(with_digits<true>(rounding))));
+}
+
+HostResult text_to_number(HostArguments arguments) {
+  const NumberPattern pattern = STROM_TRY(NumberPattern::parse(*arguments[1]));
+  return host_value(STROM_TRY(pattern.scan(*arguments[0])));
+}
+
+constexpr HostFunction kNumberFunctions[] = {
+    {"add", 2, number_operation<'+'>},      {"subtract", 2, number_operation<'-'>},
+    {"multiply", 2, number_operation<'*'>}, {"divide", 2, number_operation<'/'>},
+    {"modulo", 2, number_operation<'%'>},   {"div", 2, number_operation<'d'>},
+    {"round", 2, with_digits<true>},        {"trunc", 2, with_digits<false>},
+    {"numeric", 1, canonical_number},       {"trim_scale", 1, trimmed_number},
+    {"number_to_char", 2, number_to_char},  {"to_number", 2, text_to_number},
+};
+
+}  // namespace
+
+std::span<const HostFunction> host_number_functions() { return kNumberFunctions; }
+
+}  // namespace strom::sql::postgres

@@ -1,0 +1,179 @@
+// The operators of functions.h.
+#include <algorithm>
+
+#include "sql/postgres/functions.h"
+#include "sql/postgres/tokens.h"
+
+namespace strom::sql::postgres {
+
+namespace {
+
+Expr condition_of(std::string sql) { return expr(std::move(sql), oid::kBool); }
+
+// Conversions stay off the columns where DuckDB compares exactly, so that scans can use the filter.
+void make_comparable(Typing& typing, Expr& left, Expr& right) {
+  left = typing.coerce(std::move(left), right.type.is_unknown() ? SqlType::of(oid::kText) : right.type);
+  right = typing.coerce(std::move(right), left.type);
+  if (left.type.is_number() && right.type.is_number() && left.type.oid != right.type.oid &&
+      (left.type.is_float() || right.type.is_float())) {
+    left = typing.convert(std::move(left), oid::kFloat8);
+    right = typing.convert(std::move(right), oid::kFloat8);
+  }
+  if (left.type.oid == oid::kJsonb || right.type.oid == oid::kJsonb) {
+    left = typing.convert(std::move(left), oid::kJsonb);
+    right = typing.convert(std::move(right), oid::kJsonb);
+  }
+}
+
+// Unlike in DuckDB, a null field can make the result null.
+Expr compare_rows(Typing& typing, const std::string& name, const std::vector<Expr>& left,
+                  const std::vector<Expr>& right) {
+  if (left.size() != right.size() || left.empty())
+    return typing.fail("42601", "unequal number of entries in row expressions");
+  std::vector<Expr> fields;
+  if (name == "=" || name == "<>" || name.starts_with("IS")) {
+    for (size_t i = 0; i < left.size(); ++i) fields.push_back(compare(typing, name, left[i], right[i]));
+    return condition_of(
+        fmt::format("({})", joined_sql(fields, name == "=" || name.contains("NOT") ? " AND " : " OR ")));
+  }
+  std::string sql = "CASE";
+  for (size_t i = 0; i + 1 < left.size(); ++i) {
+    sql += fmt::format(" WHEN {} IS NOT TRUE THEN {}", compare(typing, "=", left[i], right[i]).sql,
+                       compare(typing, name, left[i], right[i]).sql);
+  }
+  if (left.size() == 1) return compare(typing, name, left.back(), right.back());
+  return condition_of(
+      fmt::format("{} ELSE {} END", sql, compare(typing, name, left.back(), right.back()).sql));
+}
+
+std::optional<Expr> by_rules(Typing& typing, const std::string& name, const Expr& left, const Expr& right) {
+  // An operand without a type has that of the other one, if there is such an operator.
+  if (name == "-" && left.type.is_unknown() != right.type.is_unknown())
+    return apply_rules(typing, {name, {typing.coerce(left, right.type), typing.coerce(right, left.type)}});
+  if (name == "+" && left.type.oid == oid::kInterval && right.type.is_unknown())
+    return apply_rules(typing, {name, {left, typing.coerce(right, left.type)}});
+  std::optional<Expr> result = apply_rules(typing, {name, {left, right}});
+  if (!result && (name == "+" || name == "*")) return apply_rules(typing, {name, {right, left}});
+  return result;
+}
+
+Expr concatenated(Typing& typing, const Expr& left, const Expr& right) {
+  const auto by_rule = [](const SqlType& own, const SqlType& other) {
+    return own.is_array() || ((own.oid == oid::kBytea || own.oid == oid::kJsonb) &&
+                              (other.is_unknown() || other.oid == own.oid));
+  };
+  if (by_rule(left.type, right.type) || by_rule(right.type, left.type)) {
+    if (std::optional<Expr> result = apply_rules(typing, {"||", {left, right}})) return *std::move(result);
+  }
+  if (left.type.is_list() && right.type.is_list())
+    return expr(fmt::format("({} || {})", left.sql, right.sql), left.type);
+  return expr(fmt::format("({} || {})", typing.cast_text(left), typing.cast_text(right)), oid::kText);
+}
+
+Expr no_operator(Typing& typing, std::string_view operation) {
+  return typing.fail({.sqlstate = "42883",
+                      .message = fmt::format("operator does not exist: {}", operation),
+                      .hint = "You might need to add explicit type casts."});
+}
+
+}  // namespace
+
+Expr compare(Typing& typing, const std::string& name, Expr left, Expr right) {
+  if (left.form == Expr::Form::kRow && right.form == Expr::Form::kRow)
+    return compare_rows(typing, name, left.items, right.items);
+  make_comparable(typing, left, right);
+  return condition_of(fmt::format("({} {} {})", left.sql, name, right.sql));
+}
+
+Expr is_in(Typing& typing, Expr value, std::vector<Expr> list) {
+  if (list.empty()) return condition_of("false");
+  if (value.form == Expr::Form::kRow || list.size() == 1) {
+    for (Expr& item : list) item = compare(typing, "=", value, std::move(item));
+    return condition_of(fmt::format("({})", joined_sql(list, " OR ")));
+  }
+  list.push_back(std::move(value));
+  const auto has_other_kind = [&](const Expr& item) {
+    return item.type.is_float() ||
+           (item.type.oid == oid::kNumeric && item.type.scale != list.back().type.scale);
+  };
+  if (list.back().type.is_unknown() || std::ranges::any_of(list, has_other_kind)) typing.unify(list);
+  value = std::move(list.back());
+  list.pop_back();
+  for (Expr& item : list) item = typing.coerce(std::move(item), value.type);
+  return condition_of(fmt::format("({} IN ({}))", value.sql, joined_sql(list)));
+}
+
+Expr quantified(Typing& typing, const std::string& name, Expr value, Expr array, bool all) {
+  array = typing.coerce(std::move(array),
+                        (value.type.is_unknown() ? SqlType::of(oid::kText) : value.type).array());
+  value = typing.coerce(std::move(value), array.type.element());
+  if (name != (all ? "<>" : "=")) {
+    const std::string results = typing.transform(
+        array, [&](const Expr& item) { return apply_operator(typing, name, value, item).sql; });
+    return condition_of(
+        fmt::format("CASE WHEN list_contains({0}, {1}) THEN {1} WHEN list_count({0}) = len({0}) THEN {2} END",
+                    results, !all, all));
+  }
+  if (array.form == Expr::Form::kArray) {
+    const Expr found = is_in(typing, std::move(value), std::move(array.items));
+    return all ? condition_of(fmt::format("(NOT {})", found.sql)) : found;
+  }
+  if (const auto type = common_type(value.type, array.type.element()); type && type->oid == oid::kNumeric) {
+    value = typing.convert(std::move(value), *type);
+    array = typing.convert(std::move(array), type->array());
+  }
+  return condition_of(
+      fmt::format("CASE WHEN list_contains({0}, {1}) THEN {2} WHEN len({0}) = 0 OR ({1} IS NOT NULL AND "
+                  "list_count({0}) = len({0})) THEN {3} END",
+                  array.sql, value.sql, !all, all));
+}
+
+Expr like(Typing& typing, std::string_view name, Expr value, Expr pattern,
+          const std::optional<Expr>& escape) {
+  value = typing.settle(std::move(value));
+  pattern = typing.settle(std::move(pattern));
+  if (value.type.is_text() || !value.type.reg.empty()) value = typing.convert(std::move(value), oid::kText);
+  // Without ESCAPE, DuckDB turns a pattern into a prefix or a substring search.
+  const bool escapes = escape ? escape->literal != "" : !pattern.literal || pattern.literal->contains('\\');
+  const std::string clause = escapes ? " ESCAPE " + (escape ? typing.settle(*escape).sql : "'\\'") : "";
+  return condition_of(fmt::format("({} {} {}{})", value.sql, name, pattern.sql, clause));
+}
+
+Expr apply_operator(Typing& typing, const std::string& name, Expr left, Expr right) {
+  if (lists_word("= <> < <= > >=", name)) return compare(typing, name, std::move(left), std::move(right));
+  if (lists_word("~~ ~~* !~~ !~~*", name)) {
+    const Expr matches =
+        like(typing, name.ends_with('*') ? "ILIKE" : "LIKE", std::move(left), std::move(right), std::nullopt);
+    return name.starts_with('!') ? condition_of(fmt::format("(NOT {})", matches.sql)) : matches;
+  }
+  if (name == "||") return concatenated(typing, left, right);
+  if (std::optional<Expr> result = number_operator(typing, name, left, right)) return *std::move(result);
+  if (std::optional<Expr> result = by_rules(typing, name, left, right)) return *std::move(result);
+  if (left.type.oid != oid::kUnspecified && right.type.oid != oid::kUnspecified && !lists_word("// **", name))
+    return no_operator(typing, fmt::format("{} {} {}", left.type.name(), name, right.type.name()));
+  // For DuckDB, // divides integers without a remainder, and anything else as / does.
+  const auto make = [&](const std::vector<Expr>& operands) {
+    return fmt::format("({} {} {})", operands[0].sql, name == "/" ? "//" : name, operands[1].sql);
+  };
+  if (name.contains('~')) {
+    return by_rules(typing, name, typing.convert(std::move(left), oid::kText),
+                    typing.convert(std::move(right), oid::kText))
+        .value_or(Expr());
+  }
+  const std::vector<Expr> operands{typing.settle(std::move(left)), typing.settle(std::move(right))};
+  return expr(make(operands), typing.probe(operands, make));
+}
+
+Expr apply_prefix(Typing& typing, const std::string& name, Expr value) {
+  value = typing.plain(typing.coerce(std::move(value), SqlType::of(name == "~" ? oid::kInt4 : oid::kFloat8)));
+  value.type.is_declared = false;
+  if (name == "@") return labelled(call_function(typing, {"abs"}, {"abs", {std::move(value)}}), "?column?");
+  if (name == "-" && !value.exact.empty())
+    return free_numeric(Typing::host("subtract", {"'0'", value.exact}));
+  if (lists_word("+ - ~", name) && (value.type.is_number() || value.type.oid == oid::kUnspecified))
+    return expr(fmt::format("({} {})", name, value.sql), value.type);
+  if (std::optional<Expr> result = apply_rules(typing, {name, {value}})) return *std::move(result);
+  return no_operator(typing, fmt::format("{} {}", name, value.type.name()));
+}
+
+}  // namespace strom::sql::postgres

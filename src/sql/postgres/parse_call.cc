@@ -1,0 +1,139 @@
+// Calls, including those that have words between their arguments.
+#include <algorithm>
+
+#include "base/parse_integer.h"
+#include "sql/postgres/parser.h"
+
+namespace strom::sql::postgres {
+
+Expr Parser::argument(Call& call) {
+  if (peek().is_name() && peek(1).is_any_of("=> :=")) {
+    call.argument_names.resize(call.arguments.size());
+    call.argument_names.push_back(next().text);
+    ++at_;
+  }
+  if (peek().is("variadic")) return typing_.unsupported("VARIADIC");
+  if (!peek().is("lambda") || !peek(1).is_name()) return expression();
+  // DuckDB's list functions take `lambda x, y: expression`.
+  Scope scope{.parent = scope_};
+  std::vector<Expr> names;
+  do {
+    ++at_;
+    const std::string name = take_name();
+    names.push_back(labelled(expr(quoted_name(name), oid::kUnspecified), name));
+    if (names.size() == 1 && !call.arguments.empty())
+      names.back().type = call.arguments.front().type.element();
+    scope.visible.columns.push_back({names.back()});
+  } while (peek().is(","));
+  expect(":");
+  Scope* const outer = std::exchange(scope_, &scope);
+  const Expr body = expression();
+  scope_ = outer;
+  return expr(fmt::format("lambda {}: {}", joined_sql(names), body.sql), oid::kUnspecified);
+}
+
+Call Parser::call_arguments(const std::string& name) {
+  Call call{name};
+  expect("(");
+  call.is_distinct = take("distinct");
+  take("all");
+  if (name == "count" && take("*")) {
+    call.arguments.push_back(expr("*", oid::kInt4));
+  } else if (!peek().is(")")) {
+    do {
+      Expr value = argument(call);
+      call.arguments.push_back(std::move(value));
+    } while (take(","));
+  }
+  if (!call.argument_names.empty()) call.argument_names.resize(call.arguments.size());
+  if (take_all("order", "by")) call.order = " ORDER BY " + sort_list(nullptr, false);
+  if (take_all("ignore", "nulls")) call.order += " IGNORE NULLS";
+  expect(")");
+  return call;
+}
+
+void Parser::call_modifiers(Call& call) {
+  if (take_all("within", "group")) {
+    for (const std::string_view word : {"(", "order", "by"}) expect(word);
+    call.within = expression();
+    call.is_descending = take("desc");
+    take("asc");
+    if (!take_all("nulls", "first")) take_all("nulls", "last");
+    expect(")");
+  }
+  if (take_all("filter", "(")) {
+    expect("where");
+    call.suffix = fmt::format(" FILTER (WHERE {})", condition().sql);
+    expect(")");
+  }
+  if (take("over"))
+    call.suffix += " OVER " + (peek().is("(") ? window_definition() : quoted_name(take_name()));
+}
+
+// Reads `[LEADING | TRAILING | BOTH] [characters] [FROM] text [, characters]`.
+Call Parser::trim_arguments() {
+  Call call{take("leading") ? "ltrim" : take("trailing") ? "rtrim" : "btrim"};
+  take("both");
+  if (!peek().is("from")) call.arguments = expressions();
+  if (!take("from")) return call;
+  std::vector<Expr> after = expressions();
+  call.arguments.insert(call.arguments.begin(), after.begin(), after.end());
+  return call;
+}
+
+std::optional<Expr> Parser::special_call(const std::string& name) {
+  if (!lists_word("cast try_cast extract position substring overlay trim", name)) return std::nullopt;
+  expect("(");
+  Call call{name};
+  if (name.ends_with("cast")) {
+    Expr value = expression();
+    expect("as");
+    const TypeName type = type_name();
+    expect(")");
+    if (name == "cast") return cast(std::move(value), type);
+    return expr(fmt::format("TRY_CAST({} AS {})", typing_.settle(std::move(value)).sql, type.type.storage),
+                type.type);
+  }
+  if (name == "trim") {
+    call = trim_arguments();
+  } else if (name == "extract") {
+    call.arguments.push_back(Typing::string_constant(next().text));
+    expect("from");
+    call.arguments.push_back(expression());
+  } else if (name == "position") {
+    Expr part = expression(kOther);
+    expect("in");
+    call = {"strpos", {expression(kOther), std::move(part)}};
+  } else {
+    call.arguments = expressions();
+    if (take("placing")) call.arguments.push_back(expression());
+    if (take("from")) call.arguments.push_back(expression());
+    if (peek().is("for") && call.arguments.size() == 1)
+      call.arguments.push_back(typing_.constant("1", oid::kInt4));
+    if (take("for")) call.arguments.push_back(expression());
+  }
+  expect(")");
+  const std::string label = name == "trim" ? call.name : name;
+  return labelled(call_function(typing_, {call.name}, call), label);
+}
+
+Expr Parser::call(const SqlName& name) {
+  if (name.size() == 1) {
+    if (std::optional<Expr> special = special_call(name.front())) return *std::move(special);
+  }
+  Call call = call_arguments(name.back());
+  call_modifiers(call);
+  if (!call.suffix.contains(" OVER ") && is_aggregate(call.name)) ++aggregates_;
+  if (call.arguments.size() != 1 || name.size() != 1) return call_function(typing_, name, std::move(call));
+  // The name of a type is also that of a cast, and the current time may have a precision.
+  for (const pgwire::ScalarType& type : pgwire::scalar_types()) {
+    if (type.name == call.name)
+      return labelled(typing_.convert(std::move(call.arguments.front()), type.oid), call.name);
+  }
+  if (!lists_word("current_timestamp localtimestamp localtime current_time", call.name))
+    return call_function(typing_, name, std::move(call));
+  const Expr now = call_function(typing_, name, {call.name});
+  return cast(now, {now.type, call.name, parse_integer<int>(call.arguments.front().literal.value_or(""))});
+}
+
+}  // namespace strom::sql::postgres

@@ -1,0 +1,271 @@
+// The FROM clause.
+#include <algorithm>
+
+#include <fmt/ranges.h>
+
+#include "sql/postgres/parser.h"
+#include "sql/query_errors.h"
+
+namespace strom::sql::postgres {
+
+namespace {
+
+constexpr std::string_view kJoinWords = "natural cross inner left right full outer asof semi anti positional";
+
+// Only the catalog's columns of these names are vectors.
+std::vector<Column> bound_columns(const std::vector<BoundColumn>& bound, bool of_catalog) {
+  std::vector<Column> columns;
+  columns.reserve(bound.size());
+  for (const auto& [name, storage] : bound) {
+    SqlType type = SqlType::of_duckdb(storage);
+    type.is_vector = of_catalog && lists_word("indkey indoption indclass indcollation proargtypes", name);
+    columns.push_back({labelled(expr("", std::move(type)), name)});
+  }
+  return columns;
+}
+
+void append_columns(Relation& to, const Relation& from) {
+  to.columns.insert(to.columns.end(), from.columns.begin(), from.columns.end());
+  to.is_known = to.is_known && from.is_known;
+}
+
+}  // namespace
+
+// Returns the alias clause. `source` has the default name, and gets the columns that other clauses see.
+std::string Parser::take_alias(Relation& source, bool is_table) {
+  const bool is_keyword = peek().is_any_of(kJoinWords) || (peek().is("at") && peek(1).is("("));
+  const bool has_alias = take("as") || (at_name() && !is_keyword);
+  if (has_alias) source.name = take_name();
+  std::vector<std::string> names = has_alias && peek().is("(") ? take_names() : std::vector<std::string>();
+  if (source.is_known && names.size() > source.columns.size()) {
+    typing_.fail("42P10", fmt::format("table \"{}\" has {} columns available but {} columns specified",
+                                      source.name, source.columns.size(), names.size()));
+  }
+  if (!source.is_known) source.columns.clear();
+  for (size_t i = 0; i < names.size(); ++i) {
+    if (i < source.columns.size()) source.columns[i].value.label = names[i];
+    names[i] = quoted_name(names[i]);
+  }
+  if (source.is_known && !names.empty()) names = distinct_sql_names(source.columns);
+  source.columns = columns_under(source.name, source.columns, is_table && names.empty());
+  if (is_table && !has_alias) return "";
+  return fmt::format(" AS {}{}", quoted_name(source.name),
+                     names.empty() ? "" : fmt::format("({})", fmt::join(names, ", ")));
+}
+
+std::string Parser::table_options() {
+  std::string sql;
+  if (take_all("at", "(")) {
+    if (!peek().is_any_of("timestamp version")) syntax_error();
+    const std::string unit = to_upper(next().text);
+    expect("=>");
+    sql = fmt::format(
+        " AT ({} => {})", unit,
+        typing_.coerce(expression(), SqlType::of(unit == "VERSION" ? oid::kInt8 : oid::kTimestamptz)).sql);
+    expect(")");
+  }
+  if (!take("tablesample")) return sql;
+  if (!peek().is_any_of("bernoulli system") || peek(2).kind != Token::Kind::kNumber) syntax_error();
+  ++at_;
+  expect("(");
+  sql += fmt::format(" TABLESAMPLE BERNOULLI({} PERCENT)", next().text);
+  expect(")");
+  return sql;
+}
+
+// Finds the table in the search path. Tools assume the schema public, so it is the default one unless it
+// exists.
+std::string Parser::cluster_table(SqlName name, Relation& source) {
+  const pgwire::WorkerRequest& request = typing_.request();
+  const std::string written = fmt::format("{}", fmt::join(name, "."));
+  if (name.size() == 3 && equal_ignoring_case(name.front(), request.database)) name.erase(name.begin());
+  std::vector<std::string> schemas =
+      name.size() == 1 ? request.search_path : std::vector{name[name.size() - 2]};
+  if (schemas.empty() || std::ranges::count(schemas, "public") > 0) schemas.push_back(request.database);
+  for (const std::string& schema : schemas) {
+    const std::string sql = quoted_name(name.size() > 2 ? name : SqlName{schema, name.back()});
+    if (typing_.failed() || schema.empty() || schema == "$user" || schema == "pg_catalog") continue;
+    const auto bound = typing_.bind("SELECT * FROM " + sql);
+    if (bound.ok()) {
+      source.columns = bound_columns(*bound, false);
+      return sql;
+    }
+    if (bound.code() != ErrorCode::kTableNotExist) typing_.fail_binding(bound.error());
+  }
+  return typing_.fail("42P01", fmt::format("relation \"{}\" does not exist", written)).sql;
+}
+
+std::string Parser::table_item(const SqlName& name, Relation& source) {
+  source.name = name.back();
+  take("*");
+  const auto common =
+      std::find_if(common_tables_.rbegin(), common_tables_.rend(), [&](const Relation& table) {
+        return name.size() == 1 && equal_ignoring_case(table.name, name.front());
+      });
+  std::string sql;
+  bool is_table = false;
+  if (common != common_tables_.rend()) {
+    source = *common;
+    sql = quoted_name(common->name);
+  } else if (const auto query = typing_.checked(typing_.catalog().relation(name))) {
+    sql = *query;
+    source.columns = bound_columns(typing_.checked(typing_.bind("SELECT * FROM " + sql)), true);
+  } else {
+    sql = cluster_table(name, source);
+    is_table = true;
+  }
+  const std::string early_options = table_options();
+  sql += take_alias(source, is_table);
+  return sql + early_options + table_options();
+}
+
+// A function with one column gives it the alias of the table as its name.
+std::string Parser::set_item(const Expr& set, bool has_ordinality, Relation& source) {
+  const bool has_columns = !set.list.empty() && !set.items.empty();
+  Query query;
+  for (const Expr& value : has_columns ? set.items : std::vector{set})
+    query.result.columns.push_back({typing_.settle(value)});
+  const bool has_alias = peek().is("as") || (at_name() && !peek().is_any_of(kJoinWords));
+  Expr& first = query.result.columns.front().value;
+  if (!has_columns && has_alias) first.label = peek(peek().is("as") ? 1 : 0).text;
+  if (has_ordinality) {
+    std::vector<std::string> lengths;
+    for (const Column& column : query.result.columns)
+      lengths.push_back(fmt::format("len({})", column.value.list));
+    const std::string numbers =
+        set.list.empty() ? "CAST(1 AS BIGINT)"
+                         : fmt::format("unnest(generate_series(1, greatest({})))", fmt::join(lengths, ", "));
+    query.result.columns.push_back({labelled(expr(numbers, oid::kInt8), "ordinality")});
+  } else if (!set.series.empty()) {
+    // The table function needs no memory for a long series.
+    first.sql = cast_sql("generate_series", first.type.storage);
+    query.tail = " FROM " + set.series;
+  }
+  source.columns = query.result.columns;
+  return fmt::format("({})", query.sql());
+}
+
+std::string Parser::function_item(const SqlName& qualified, Relation& source) {
+  const SqlName name(qualified.begin() + (qualified.size() > 1 && qualified.front() == "pg_catalog" ? 1 : 0),
+                     qualified.end());
+  source.name = name.back();
+  Call call = call_arguments(name.back());
+  const bool has_ordinality = take_all("with", "ordinality");
+  CatalogCall own{name, {}, true};
+  for (const Expr& value : call.arguments) own.arguments.push_back(value.sql);
+  std::optional<std::string> sql = typing_.checked(typing_.catalog().function(own));
+  if (!sql) {
+    const Expr set = call_function(typing_, name, call);
+    if (!set.list.empty() || (!set.type.storage.empty() && name.back() != "range")) {
+      const std::string select = set_item(set, has_ordinality, source);
+      return select + take_alias(source, false);
+    }
+    for (size_t i = 0; i < call.arguments.size(); ++i) {
+      const bool is_named = !call.argument_names.empty() && !call.argument_names[i].empty();
+      own.arguments[i] = (is_named ? quoted_name(call.argument_names[i]) + " := " : "") +
+                         typing_.settle(call.arguments[i]).sql;
+    }
+    sql = fmt::format("{}({})", quoted_name(name), fmt::join(own.arguments, ", "));
+  }
+  if (has_ordinality) *sql += " WITH ORDINALITY";
+  // This fails if an argument is a column of another item, and the statement then reports any real error.
+  const auto bound = typing_.bind("SELECT * FROM " + *sql);
+  source.is_known = bound.ok();
+  if (bound.ok()) source.columns = bound_columns(*bound, false);
+  return *sql + take_alias(source, false);
+}
+
+std::string Parser::from_item(Relation& visible) {
+  const Nested nested(*this);
+  const bool is_lateral = take("lateral");
+  Relation source{typing_.new_name()};
+  std::string sql;
+  if (at_subquery()) {
+    Scope without_siblings{.parent = scope_->parent};
+    Scope* const own = std::exchange(scope_, is_lateral ? scope_ : &without_siblings);
+    const Query inner = subquery();
+    scope_ = own;
+    source = {source.name, inner.result.columns, inner.result.is_known};
+    sql = fmt::format("{}({})", is_lateral ? "LATERAL " : "", inner.sql());
+    sql += take_alias(source, false);
+  } else if (take("(")) {
+    sql = fmt::format("({})", joined_item(visible));
+    expect(")");
+    if (peek().is("as")) typing_.unsupported("an alias for a join");
+    return sql;
+  } else {
+    take("only");
+    if (!at_name()) syntax_error();
+    const SqlName name = take_qualified_name();
+    sql = peek().is("(") ? function_item(name, source) : table_item(name, source);
+  }
+  append_columns(visible, source);
+  append_columns(scope_->visible, source);
+  scope_->sources.push_back(std::move(source));
+  return sql;
+}
+
+// Adds the columns of `right` to `left`. Those of USING come first, and only once.
+std::string Parser::join_condition(const std::string& kind, Relation& left, Relation right) {
+  std::vector<std::string> names;
+  std::string sql;
+  if (kind.contains("natural")) {
+    for (const Column& column : left.columns) {
+      if (find_column(right.columns, column.value.label)) names.push_back(column.value.label);
+    }
+  } else if (take("using")) {
+    names = take_names();
+    for (const std::string& name : names)
+      sql.append(sql.empty() ? " USING (" : ", ").append(quoted_name(name));
+    sql += ")";
+  } else if (!kind.contains("cross") && !kind.contains("positional")) {
+    Relation both = left;
+    append_columns(both, right);
+    std::swap(scope_->visible, both);
+    expect("on");
+    sql = " ON " + condition().sql;
+    std::swap(scope_->visible, both);
+  }
+  Relation joined;
+  for (const std::string& name : names) {
+    const std::optional<Expr> sides[] = {find_column(left.columns, name), find_column(right.columns, name)};
+    if (!sides[0] || !sides[1]) continue;
+    const Expr merged = kind.contains("full")
+                            ? call_function(typing_, {"coalesce"}, {"coalesce", {*sides[0], *sides[1]}})
+                            : *sides[kind.contains("right") ? 1 : 0];
+    joined.columns.push_back({labelled(merged, sides[0]->label)});
+    std::erase_if(left.columns, [&](const Column& column) { return column.value.label == sides[0]->label; });
+    std::erase_if(right.columns, [&](const Column& column) { return column.value.label == sides[1]->label; });
+  }
+  append_columns(joined, left);
+  if (!kind.contains("semi") && !kind.contains("anti")) append_columns(joined, right);
+  left = std::move(joined);
+  return sql;
+}
+
+std::string Parser::joined_item(Relation& visible) {
+  const Relation before = scope_->visible;
+  std::string sql = from_item(visible);
+  while (peek().is("join") || peek().is_any_of(kJoinWords)) {
+    std::string kind;
+    while (peek().is_any_of(kJoinWords)) kind += " " + next().text;
+    expect("join");
+    Relation right;
+    sql += kind + " JOIN " + from_item(right);
+    sql += join_condition(kind, visible, std::move(right));
+    scope_->visible = before;
+    append_columns(scope_->visible, visible);
+  }
+  return sql;
+}
+
+std::string Parser::from_list() {
+  std::string sql;
+  do {
+    Relation visible;
+    sql.append(sql.empty() ? "" : ", ").append(joined_item(visible));
+  } while (take(","));
+  return sql;
+}
+
+}  // namespace strom::sql::postgres

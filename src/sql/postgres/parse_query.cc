@@ -1,0 +1,238 @@
+// WITH, set operations, VALUES, ORDER BY and LIMIT.
+#include <algorithm>
+
+#include <fmt/ranges.h>
+
+#include "sql/postgres/parser.h"
+
+namespace strom::sql::postgres {
+
+namespace {
+
+constexpr std::string_view kSetOperators = "union intersect except";
+
+void rename_columns(Relation& relation, const std::vector<std::string>& names) {
+  for (size_t i = 0; i < names.size() && i < relation.columns.size(); ++i)
+    relation.columns[i].value.label = names[i];
+}
+
+}  // namespace
+
+std::vector<std::string> distinct_sql_names(const std::vector<Column>& columns) {
+  std::vector<std::string> names;
+  names.reserve(columns.size());
+  for (const Column& column : columns) names.push_back(column.value.label);
+  names = distinct_names(std::move(names));
+  for (std::string& name : names) name = quoted_name(name);
+  return names;
+}
+
+std::vector<Column> columns_under(const std::string& alias, const std::vector<Column>& columns,
+                                  bool is_table) {
+  const std::vector<std::string> names = distinct_sql_names(columns);
+  const std::string table = quoted_name(alias);
+  std::vector<Column> seen;
+  seen.reserve(columns.size());
+  for (size_t i = 0; i < columns.size(); ++i) {
+    const Expr& value = columns[i].value;
+    seen.push_back({labelled(expr(table + "." + names[i], value.type), value.label), is_table ? table : ""});
+  }
+  return seen;
+}
+
+std::string Query::sql() const {
+  std::string text = head;
+  const std::vector<std::string> names = distinct_sql_names(result.columns);
+  for (size_t i = 0; has_list && i < names.size(); ++i) {
+    // An item without a label is a star that DuckDB expands.
+    const Expr& value = result.columns[i].value;
+    text.append(i > 0 ? ", " : "").append(value.sql).append(value.label.empty() ? "" : " AS " + names[i]);
+  }
+  return text + tail;
+}
+
+Query Parser::selected_from(const Query& query) {
+  const std::string alias = typing_.new_name();
+  Query outer{.tail = fmt::format(" FROM ({}) AS {}", query.sql(), alias)};
+  outer.result = {alias, columns_under(alias, query.result.columns, false), query.result.is_known};
+  if (!query.result.is_known) outer.result.columns = {{labelled(expr("*", oid::kUnspecified), "")}};
+  return outer;
+}
+
+std::string Parser::common_table(bool is_recursive) {
+  const std::string name = take_name();
+  const std::vector<std::string> names = peek().is("(") ? take_names() : std::vector<std::string>();
+  expect("as");
+  const char* storage = take_all("not", "materialized") ? "NOT MATERIALIZED "
+                        : take("materialized")          ? "MATERIALIZED "
+                                                        : "";
+  if (is_recursive) {
+    // Until its first operand has been read, the columns are only the given names.
+    Relation self{name, {}, false};
+    for (const std::string& own : names) self.columns.push_back({labelled({}, own)});
+    common_tables_.push_back(std::move(self));
+    recursive_body_ = at_ + 1;
+  }
+  Query body = subquery();
+  if (is_recursive) common_tables_.pop_back();
+  rename_columns(body.result, names);
+  std::vector<std::string> sql_names = distinct_sql_names(body.result.columns);
+  if (!body.result.is_known) {
+    sql_names = names;
+    for (std::string& own : sql_names) own = quoted_name(own);
+  }
+  common_tables_.push_back({name, body.result.columns, body.result.is_known});
+  return fmt::format("{}{} AS {}({})", quoted_name(name),
+                     sql_names.empty() ? "" : fmt::format("({})", fmt::join(sql_names, ", ")), storage,
+                     body.sql());
+}
+
+std::string Parser::with_clause() {
+  if (!take("with")) return "";
+  const bool is_recursive = take("recursive");
+  std::string sql = is_recursive ? "WITH RECURSIVE " : "WITH ";
+  sql += common_table(is_recursive);
+  while (take(",")) sql += ", " + common_table(is_recursive);
+  return sql + " ";
+}
+
+Query Parser::values_list() {
+  std::vector<std::vector<Expr>> columns;
+  size_t rows = 0;
+  do {
+    expect("(");
+    std::vector<Expr> row = expressions();
+    expect(")");
+    if (rows++ == 0) columns.resize(row.size());
+    if (row.size() != columns.size()) typing_.fail("42601", "VALUES lists must all be the same length");
+    if (typing_.failed()) return {};
+    for (size_t i = 0; i < row.size(); ++i) columns[i].push_back(std::move(row[i]));
+  } while (take(","));
+  std::vector<Column> described;
+  for (std::vector<Expr>& values : columns)
+    described.push_back(
+        {labelled(expr("", typing_.unify(values)), fmt::format("column{}", described.size() + 1))});
+  std::string sql;
+  for (size_t row = 0; row < rows; ++row) {
+    sql += row == 0 ? "(" : "), (";
+    for (size_t i = 0; i < columns.size(); ++i) sql.append(i > 0 ? ", " : "").append(columns[i][row].sql);
+  }
+  const std::string alias = typing_.new_name();
+  return {.result = {alias, columns_under(alias, described, false)},
+          .tail = fmt::format(" FROM (VALUES {})) AS {}({})", sql, alias,
+                              fmt::join(distinct_sql_names(described), ", "))};
+}
+
+Query Parser::set_operand(bool is_alone) {
+  if (take("values")) return values_list();
+  if (peek().is_any_of("insert update delete merge"))
+    typing_.fail("25006",
+                 fmt::format("cannot execute {}: the PostgreSQL port is read-only", to_upper(peek().text)));
+  if (!take("(")) return select(is_alone);
+  Query inner = query();
+  expect(")");
+  if (inner.has_list && !peek().is_any_of("order limit offset fetch")) return inner;
+  for (Column& column : inner.result.columns) column.value = typing_.settle(std::move(column.value));
+  return selected_from(inner);
+}
+
+Query Parser::set_operation(Query first) {
+  std::vector<Query> operands{std::move(first)};
+  std::vector<std::string> operators;
+  bool is_known = operands.front().result.is_known;
+  while (peek().is_any_of(kSetOperators)) {
+    std::string name = to_upper(next().text);
+    name += take("all") ? " ALL" : "";
+    take("distinct");
+    if (take_all("by", "name")) name += " BY NAME";
+    operands.push_back(set_operand(false));
+    is_known = is_known && operands.back().result.is_known && !name.ends_with("NAME");
+    if (is_known && operands.back().result.columns.size() != operands.front().result.columns.size())
+      typing_.fail("42601", fmt::format("each {} query must have the same number of columns", name));
+    operators.push_back(std::move(name));
+  }
+  if (typing_.failed()) return {};
+  Query whole{.head = "", .result = {.is_known = is_known}, .has_list = false};
+  for (size_t i = 0; is_known && i < operands.front().result.columns.size(); ++i) {
+    std::vector<Expr> values;
+    values.reserve(operands.size());
+    for (const Query& operand : operands) values.push_back(operand.result.columns[i].value);
+    const SqlType type = typing_.unify(values);
+    whole.result.columns.push_back({labelled(expr("", type), values.front().label)});
+    for (size_t k = 0; k < operands.size(); ++k) operands[k].result.columns[i].value = std::move(values[k]);
+  }
+  for (size_t k = 0; k < operands.size(); ++k)
+    whole.head += fmt::format("{}({})", k > 0 ? " " + operators[k - 1] + " " : "", operands[k].sql());
+  return whole;
+}
+
+std::string Parser::limit_clause() {
+  std::string limit;
+  std::string offset;
+  const auto count = [&] { return typing_.convert(expression(), oid::kInt8).sql; };
+  while (true) {
+    if (take("limit")) {
+      limit = take("all") ? "" : " LIMIT " + count();
+    } else if (take("offset")) {
+      offset = " OFFSET " + count();
+      if (!take("rows")) take("row");
+    } else if (take_all("fetch", "first") || take_all("fetch", "next")) {
+      limit = " LIMIT " + (peek().is_any_of("row rows") ? "1" : count());
+      if (!take("rows")) expect("row");
+      if (peek().is("with")) typing_.unsupported("FETCH FIRST … WITH TIES");
+      expect("only");
+    } else {
+      break;
+    }
+  }
+  if (peek().is("for")) typing_.fail("25006", "cannot lock rows with FOR: the PostgreSQL port is read-only");
+  return limit + offset;
+}
+
+void Parser::order_and_limit(Query& query) {
+  if (take_all("order", "by")) query.tail += " ORDER BY " + sort_list(&query.result, !query.has_list);
+  query.tail += limit_clause();
+}
+
+Query Parser::query() {
+  const Nested nested(*this);
+  const size_t outer_tables = common_tables_.size();
+  const bool is_recursive = recursive_body_ == at_;
+  const std::string with = with_clause();
+  Query whole = set_operand(true);
+  if (is_recursive && peek().is("union")) {
+    Relation& self = common_tables_[outer_tables - 1];
+    const std::vector<Column> named = std::move(self.columns);
+    for (Column& column : whole.result.columns) {
+      // Later rows may have more digits than the first ones.
+      column.value = typing_.settle(std::move(column.value));
+      if (column.value.type.oid == oid::kNumeric)
+        column.value = typing_.convert(std::move(column.value), SqlType::free_numeric());
+    }
+    self = {self.name, whole.result.columns, whole.result.is_known};
+    for (size_t i = 0; i < named.size() && i < self.columns.size(); ++i)
+      self.columns[i].value.label = named[i].value.label;
+  }
+  if (peek().is_any_of(kSetOperators)) whole = set_operation(std::move(whole));
+  Scope scope{.parent = scope_, .visible = whole.has_list ? whole.result : Relation()};
+  Scope* const outer = std::exchange(scope_, &scope);
+  order_and_limit(whole);
+  scope_ = outer;
+  if (!with.empty() && whole.head.starts_with("WITH")) whole = selected_from(whole);
+  whole.head.insert(0, with);
+  common_tables_.resize(outer_tables);
+  return whole;
+}
+
+Query Parser::subquery() {
+  expect("(");
+  Query inner = query();
+  expect(")");
+  for (Column& column : inner.result.columns) {
+    // DuckDB gives a bare NULL the type INTEGER.
+    column.value = typing_.settle(std::move(column.value));
+  }
+  return inner;
+}
+
+}  // namespace strom::sql::postgres

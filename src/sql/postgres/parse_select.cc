@@ -1,0 +1,252 @@
+// SELECT and its clauses, except for FROM.
+#include <algorithm>
+
+#include <fmt/ranges.h>
+
+#include "base/parse_integer.h"
+#include "sql/postgres/parser.h"
+
+namespace strom::sql::postgres {
+
+namespace {
+
+constexpr std::string_view kAfterSelectList =
+    "from into where group having window qualify union intersect except order limit offset fetch for ) ;";
+
+}  // namespace
+
+// Returns the index of the token that ends the select list.
+size_t Parser::find_from() const {
+  for (size_t i = at_;; i = token(i).is_any_of("( [ {") ? token(i).closing + 1 : i + 1) {
+    const Token& own = token(i);
+    if (own.kind == Token::Kind::kEnd) return i;
+    const bool is_part = token(i - 1).is_any_of(". as within") ||
+                         (token(i - 1).is("distinct") && token(i - 2).is_any_of("is not"));
+    if (own.is_any_of(kAfterSelectList) && !is_part) return i;
+  }
+}
+
+bool Parser::star_item(Relation& result) {
+  size_t star = at_;
+  while (token(star).is_name() && token(star + 1).is(".")) star += 2;
+  if (!token(star).is("*")) return false;
+  const std::string table = star > at_ ? token(star - 2).text : "";
+  at_ = star + 1;
+  const std::vector<std::string> excluded = !take("exclude") ? std::vector<std::string>()
+                                            : peek().is("(") ? take_names()
+                                                             : std::vector{take_name()};
+  const auto named = std::ranges::find_if(
+      scope_->sources, [&](const Relation& source) { return equal_ignoring_case(source.name, table); });
+  const Relation* source = table.empty()                    ? &scope_->visible
+                           : named != scope_->sources.end() ? &*named
+                                                            : nullptr;
+  if (scope_->sources.empty() && table.empty())
+    typing_.fail("42601", "SELECT * with no tables specified is not valid");
+  if (source == nullptr || !source->is_known) {
+    std::vector<std::string> names;
+    std::ranges::transform(excluded, std::back_inserter(names),
+                           [](const std::string& name) { return quoted_name(name); });
+    const std::string sql =
+        fmt::format("{}*{}", table.empty() ? "" : quoted_name(table) + ".",
+                    names.empty() ? "" : fmt::format(" EXCLUDE ({})", fmt::join(names, ", ")));
+    result.columns.push_back({labelled(expr(sql, oid::kUnspecified), "")});
+    result.is_known = false;
+    return true;
+  }
+  for (const std::string& name : excluded) {
+    if (!find_column(source->columns, name))
+      typing_.fail("42703", fmt::format("column \"{}\" does not exist", name));
+  }
+  for (const Column& column : source->columns) {
+    const auto is_own = [&](const std::string& name) {
+      return equal_ignoring_case(name, column.value.label);
+    };
+    if (std::ranges::none_of(excluded, is_own)) result.columns.push_back({column.value});
+  }
+  return true;
+}
+
+void Parser::select_item(Relation& result) {
+  if (star_item(result)) return;
+  const size_t aggregates = aggregates_;
+  Column column{expression()};
+  column.has_aggregate = aggregates_ != aggregates;
+  if (take("as") || at_name()) column.value = labelled(std::move(column.value), take_name());
+  result.columns.push_back(std::move(column));
+}
+
+// Takes a number or a bare name that stands for an item of the select list.
+std::optional<size_t> Parser::take_output(const Relation& result, bool is_grouping) {
+  const Token& first = peek();
+  const bool is_whole = peek(1).kind == Token::Kind::kEnd || peek(1).is_any_of(kAfterSelectList) ||
+                        peek(1).is_any_of(", asc desc nulls using");
+  if (!is_whole || !result.is_known) return std::nullopt;
+  std::optional<size_t> index;
+  if (first.kind == Token::Kind::kNumber) {
+    index = parse_integer<size_t>(first.text, 1, result.columns.size());
+    if (!index)
+      typing_.fail("42P10", fmt::format("{} BY position {} is not in select list",
+                                        is_grouping ? "GROUP" : "ORDER", first.text));
+    if (index) --*index;
+  } else if (at_name() && !(is_grouping && find_column(scope_->visible.columns, first.text))) {
+    for (const bool exactly : {true, false}) {
+      for (size_t i = 0; i < result.columns.size() && !index; ++i) {
+        const std::string& label = result.columns[i].value.label;
+        if (exactly ? label == first.text : equal_ignoring_case(label, first.text)) index = i;
+      }
+      // An input column of this very name takes precedence over a label in another case.
+      if (index || find_column(scope_->visible.columns, first.text)) break;
+    }
+  }
+  if (index) ++at_;
+  return index;
+}
+
+std::string Parser::group_item(Relation& result) {
+  const Nested nested(*this);
+  std::string opening;
+  if (take_all("grouping", "sets")) opening = "GROUPING SETS ";
+  if (peek().is_any_of("rollup cube") && peek(1).is("(")) opening = to_upper(next().text);
+  const Token& after = token(peek().closing + 1);
+  const bool is_list =
+      peek().is("(") && !at_subquery() &&
+      (after.kind == Token::Kind::kEnd || after.is(",") || after.is_any_of(kAfterSelectList));
+  if (!opening.empty() || is_list) {
+    std::vector<std::string> items;
+    expect("(");
+    while (!peek().is(")") && (items.empty() || take(","))) items.push_back(group_item(result));
+    expect(")");
+    return opening.empty() && items.size() == 1 ? items.front()
+                                                : fmt::format("{}({})", opening, fmt::join(items, ", "));
+  }
+  if (const std::optional<size_t> index = take_output(result, true)) {
+    // A set operation may still convert the item, so a number would then mean something else.
+    Expr& value = result.columns[*index].value;
+    value = typing_.settle(std::move(value));
+    return value.literal || value.is_sample ? cast_sql(value.sql, value.type.storage) : value.sql;
+  }
+  const Expr value = typing_.settle(expression());
+  return value.literal || value.is_sample ? cast_sql(value.sql, value.type.storage) : value.sql;
+}
+
+// `result` is null within a call. An item of the select list is repeated, because the list may later hold its
+// text.
+std::string Parser::sort_list(const Relation* result, bool ordinals) {
+  std::string sql;
+  do {
+    if (!sql.empty()) sql += ", ";
+    const std::optional<size_t> index = result != nullptr ? take_output(*result, false) : std::nullopt;
+    if (result != nullptr && !index && take("all")) {
+      sql += "ALL";
+    } else if (result != nullptr && !index && !result->is_known && peek().kind == Token::Kind::kNumber) {
+      sql += next().text;
+    } else {
+      const Expr value = index ? result->columns[*index].value : typing_.settle(expression());
+      const bool is_shown = !value.exact.empty() || !value.type.reg.empty() || value.type.is_vector ||
+                            value.form == Expr::Form::kRow;
+      if (index && (ordinals || !is_shown)) {
+        sql += std::to_string(*index + 1);
+      } else {
+        sql += value.literal || value.is_sample ? cast_sql(value.sql, value.type.storage) : value.sql;
+      }
+    }
+    const bool descending = take("desc") || take_all("using", ">");
+    if (!descending && !take("asc")) take_all("using", "<");
+    const bool nulls_first = take_all("nulls", "first") || (!take_all("nulls", "last") && descending);
+    sql.append(descending ? " DESC" : "").append(nulls_first ? " NULLS FIRST" : "");
+  } while (take(","));
+  return sql;
+}
+
+std::string Parser::window_definition() {
+  constexpr std::string_view kFrameWords =
+      "rows range groups between and unbounded preceding following current row exclude group ties no others";
+  std::string sql = "(";
+  expect("(");
+  if (at_name() && !peek().is_any_of("partition rows range groups")) sql += quoted_name(next().text);
+  if (take_all("partition", "by")) sql += " PARTITION BY " + joined_sql(expressions());
+  if (take_all("order", "by")) sql += " ORDER BY " + sort_list(nullptr, false);
+  const bool is_range = peek().is("range");
+  const bool has_frame = is_range || peek().is_any_of("rows groups");
+  while (has_frame && !peek().is(")") && !typing_.failed()) {
+    sql += " ";
+    sql += peek().is_any_of(kFrameWords)
+               ? next().text
+               : typing_.coerce(expression(kOther), SqlType::of(is_range ? oid::kInterval : oid::kInt8)).sql;
+  }
+  expect(")");
+  return sql + ")";
+}
+
+std::string Parser::later_clauses(Relation& result) {
+  std::string sql;
+  if (take("where")) sql += " WHERE " + condition().sql;
+  if (take_all("group", "by")) {
+    if (peek().is("distinct")) typing_.unsupported("GROUP BY DISTINCT");
+    std::vector<std::string> items;
+    do {
+      items.push_back(items.empty() && take("all") ? "ALL" : group_item(result));
+    } while (take(","));
+    sql += fmt::format(" GROUP BY {}", fmt::join(items, ", "));
+    for (Column& column : result.columns) column.may_show_text = column.has_aggregate;
+  }
+  if (take("having")) sql += " HAVING " + condition().sql;
+  for (bool first = true; take(first ? "window" : ","); first = false) {
+    sql.append(first ? " WINDOW " : ", ").append(quoted_name(take_name())).append(" AS ");
+    expect("as");
+    sql += window_definition();
+  }
+  if (take("qualify")) sql += " QUALIFY " + condition().sql;
+  return sql;
+}
+
+// ORDER BY and LIMIT belong to a SELECT that is alone, and otherwise to the set operation.
+Query Parser::select(bool is_alone) {
+  Scope scope{.parent = scope_};
+  Scope* const outer = std::exchange(scope_, &scope);
+  Query query;
+  const bool starts_with_from = take("from") || take("table");
+  if (starts_with_from) query.tail = " FROM " + from_list();
+  if (starts_with_from && !peek().is("select")) {
+    query.result = scope.visible;
+    if (!scope.visible.is_known) query.result.columns = {{labelled(expr("*", oid::kUnspecified), "")}};
+  } else {
+    expect("select");
+    const size_t list = at_;
+    const size_t list_end = find_from();
+    at_ = list_end;
+    if (peek().is("into"))
+      typing_.fail("25006", "cannot execute SELECT INTO: the PostgreSQL port is read-only");
+    if (!starts_with_from && take("from")) query.tail = " FROM " + from_list();
+    const size_t from_end = std::exchange(at_, list);
+    const size_t keys = take_all("distinct", "on") ? std::exchange(at_, peek().closing + 1) : 0;
+    if (keys == 0 && !take("all") && take("distinct")) query.head += "DISTINCT ";
+    scope.outputs = &query.result.columns;
+    if (at_ == list_end) typing_.unsupported("SELECT without columns");
+    do {
+      select_item(query.result);
+    } while (take(","));
+    if (at_ != list_end) syntax_error();
+    if (keys != 0) {
+      at_ = keys;
+      if (!peek().is("(")) syntax_error();
+      std::vector<std::string> items;
+      do {
+        ++at_;
+        const std::optional<size_t> index = take_output(query.result, false);
+        items.push_back(index ? query.result.columns[*index].value.sql : typing_.settle(expression()).sql);
+      } while (peek().is(","));
+      expect(")");
+      query.head += fmt::format("DISTINCT ON ({}) ", fmt::join(items, ", "));
+    }
+    // Equal numerics may have different texts.
+    for (Column& column : query.result.columns) column.may_show_text = query.head != "SELECT DISTINCT ";
+    at_ = from_end;
+  }
+  query.tail += later_clauses(query.result);
+  if (is_alone) order_and_limit(query);
+  scope_ = outer;
+  return query;
+}
+
+}  // namespace strom::sql::postgres

@@ -1,0 +1,211 @@
+// Parser: reads a query and translates it in the same pass. It reads a FROM clause before its select list, so
+// that every column has a type. After a failure it sees only the end of the text. One thread.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "sql/postgres/functions.h"
+#include "sql/postgres/tokens.h"
+
+namespace strom::sql::postgres {
+
+// The words that cannot be a column or an alias without quotes.
+inline constexpr std::string_view kReservedWords =
+    "all analyse analyze and any array as asc asymmetric both case cast check collate column constraint "
+    "create "
+    "cross default deferrable desc distinct do else end except false fetch for foreign from full grant group "
+    "having ilike in initially inner intersect into is isnull join lateral leading left like limit natural "
+    "not "
+    "notnull null offset on only or order outer overlaps placing primary qualify references returning right "
+    "select similar some symmetric table tablesample then to trailing true union unique using variadic when "
+    "where window with";
+
+// A column of a FROM item or of a query. Its name is the label.
+struct Column {
+  Expr value;
+  std::string table = {};  // The quoted alias, if it is a column of one of the cluster's tables.
+  bool has_aggregate = false;
+  bool may_show_text = true;  // The select list may hold its text in place of the value.
+};
+
+struct Relation {
+  std::string name = {};
+  std::vector<Column> columns = {};
+  bool is_known = true;  // Otherwise only DuckDB knows the columns.
+};
+
+// What the names in an expression can refer to.
+struct Scope {
+  const Scope* parent = nullptr;
+  std::vector<Relation> sources = {};
+  Relation visible = {};  // the columns of *, which need no qualifier
+  const std::vector<Column>* outputs = nullptr;
+};
+
+// The SQL is the head, the select list and the tail. Set operations convert the list later.
+struct Query {
+  std::string head = "SELECT ";
+  Relation result = {};
+  std::string tail = {};
+  bool has_list = true;  // Otherwise the head is the whole query, and the result only describes it.
+
+  std::string sql() const;
+};
+
+struct TypeName {
+  SqlType type;
+  std::string label;
+  std::optional<int> modifier = std::nullopt;  // a length, or the digits of a second
+  bool is_plain_numeric = false;
+};
+
+class Parser {
+ public:
+  Parser(Typing& typing, std::vector<Token> tokens) : typing_(typing), tokens_(std::move(tokens)) {}
+
+  // Sets the SQL and the columns.
+  void statement(Translated& result);
+
+ private:
+  // The precedence of PostgreSQL's operators.
+  enum Level : uint8_t {
+    kOr,
+    kAnd,
+    kNot,
+    kIs,
+    kComparison,
+    kPredicate,
+    kOther,
+    kSum,
+    kProduct,
+    kPower,
+    kZone,
+    kUnary
+  };
+
+  // Counts a level of recursion while it exists.
+  class Nested {
+   public:
+    explicit Nested(Parser& parser);
+    Nested(const Nested&) = delete;
+    ~Nested() { --parser_.depth_; }
+
+   private:
+    Parser& parser_;
+  };
+
+  // parser.cc
+  const Token& peek(size_t ahead = 0) const { return token(at_ + ahead); }
+  const Token& token(size_t index) const;
+  const Token& next();
+  bool take(std::string_view word);
+  bool take_all(std::string_view first, std::string_view second);
+  void expect(std::string_view word);
+  Expr syntax_error();
+  std::string take_name();
+  SqlName take_qualified_name();
+  std::vector<std::string> take_names();  // in parentheses
+  bool at_name() const;
+  bool starts_query(size_t index) const;
+  bool at_subquery() const { return peek().is("(") && starts_query(at_ + 1); }
+  std::string explain_options();
+  void finish(Query query, Translated& result);
+
+  // parse_query.cc
+  Query query();
+  Query subquery();
+  std::string with_clause();
+  std::string common_table(bool is_recursive);
+  Query set_operand(bool is_alone);
+  Query set_operation(Query first);
+  Query values_list();
+  Query selected_from(const Query& query);
+  void order_and_limit(Query& query);
+  std::string limit_clause();
+
+  // parse_select.cc
+  Query select(bool is_alone);
+  size_t find_from() const;
+  void select_item(Relation& result);
+  bool star_item(Relation& result);
+  std::string later_clauses(Relation& result);
+  std::string group_item(Relation& result);
+  std::optional<size_t> take_output(const Relation& result, bool is_grouping);
+  std::string sort_list(const Relation* result, bool ordinals);
+  std::string window_definition();
+
+  // parse_from.cc
+  std::string from_list();
+  std::string joined_item(Relation& visible);
+  std::string join_condition(const std::string& kind, Relation& left, Relation right);
+  std::string from_item(Relation& visible);
+  std::string table_item(const SqlName& name, Relation& source);
+  std::string function_item(const SqlName& qualified, Relation& source);
+  std::string set_item(const Expr& set, bool has_ordinality, Relation& source);
+  std::string cluster_table(SqlName name, Relation& source);
+  std::string take_alias(Relation& source, bool is_table);
+  std::string table_options();
+
+  // parse_expression.cc
+  Expr expression(Level level = kOr);
+  Expr condition();
+  std::vector<Expr> expressions();
+  Expr prefixed();
+  bool take_infix(Expr& left, Level level);
+  std::optional<Level> operator_level() const;
+  std::string take_operator();
+  Expr operation(const std::string& name, Expr left, Level level);
+  Expr test(Expr value);
+  Expr predicate(Expr value);
+  Expr between(const Expr& value);
+  Expr postfix(Expr value);
+  Expr subscript(const Expr& array);
+  Expr collated(Expr value);
+
+  // parse_primary.cc
+  Expr primary();
+  Expr number(bool negative);
+  Expr parenthesized();
+  Expr case_expression();
+  Expr array_expression();
+  Expr struct_expression();
+  Expr named();
+  std::optional<Expr> find_column(const std::vector<Column>& columns, const std::string& name);
+  Expr column(SqlName name);
+  Expr field(const Expr& row, const std::string& name);
+
+  // parse_call.cc
+  Expr call(const SqlName& name);
+  Call call_arguments(const std::string& name);
+  Expr argument(Call& call);
+  void call_modifiers(Call& call);
+  std::optional<Expr> special_call(const std::string& name);
+  Call trim_arguments();
+
+  // parse_type.cc
+  TypeName type_name();
+  std::string type_words();
+  std::optional<Expr> typed_literal();
+  Expr interval_literal();
+  Expr cast(Expr value, const TypeName& type);
+
+  Typing& typing_;
+  const std::vector<Token> tokens_;
+  size_t at_ = 0;
+  size_t depth_ = 0;
+  Scope* scope_ = nullptr;
+  std::vector<Relation> common_tables_;  // The innermost one is the last.
+  // The query that starts at this token is the body of the last common table, which is recursive.
+  std::optional<size_t> recursive_body_;
+  size_t aggregates_ = 0;  // the number of aggregate calls so far
+};
+
+// The names by which DuckDB can tell these columns apart, in quotes.
+std::vector<std::string> distinct_sql_names(const std::vector<Column>& columns);
+// Returns what another query sees of these columns under this alias.
+std::vector<Column> columns_under(const std::string& alias, const std::vector<Column>& columns,
+                                  bool is_table);
+
+}  // namespace strom::sql::postgres

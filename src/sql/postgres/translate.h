@@ -1,0 +1,48 @@
+// Translates a query from PostgreSQL's dialect into DuckDB's, so that it returns what PostgreSQL returns. The
+// result needs no setting or macro, only the function of host_functions.h. Decision 97 gives the reasons. Any
+// thread.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "pgwire/values.h"
+#include "pgwire/worker_request.h"
+#include "sql/bound_column.h"
+#include "sql/postgres/expression.h"
+#include "sql/postgres/system_catalog.h"
+
+namespace strom::sql::postgres {
+
+struct TranslationInput {
+  const pgwire::WorkerRequest& request;
+  const pgwire::ValueStyle& style;
+  SystemCatalog& catalog;
+  // Binds a query in DuckDB's dialect, which tells the types of tables and of DuckDB's own functions.
+  std::function<Result<std::vector<BoundColumn>>(const std::string& query)> bind;
+};
+
+struct OutputColumn {
+  std::string name;
+  SqlType type;
+  bool is_text = false;  // The query returns the text of each value.
+};
+
+struct Translated {
+  // If one of these is set, the other members have no meaning. `bind_error` is an error of bind() or the
+  // catalog.
+  std::optional<pgwire::Diagnostic> failure = std::nullopt;
+  std::optional<Error> bind_error = std::nullopt;
+
+  // Parameters are replaced by their values, or by samples if the request is not for execution.
+  std::string sql = {};
+  std::vector<Oid> parameters = {};
+  std::optional<std::vector<OutputColumn>> columns = std::nullopt;  // Nothing if only DuckDB knows them.
+  bool is_plan = false;
+};
+
+Translated translate(const TranslationInput& input);
+
+}  // namespace strom::sql::postgres
