@@ -1,5 +1,6 @@
 #include "tests/fuzz/sql_writes.h"
 
+#include "sql/views/view_syntax.h"
 #include "sql/write/row_condition.h"
 #include "sql/write/table_definition.h"
 #include "sql/write/write_statement.h"
@@ -21,6 +22,7 @@ void check_self_contained(std::string_view part) {
 }  // namespace
 
 void sql_writes(ByteView input) {
+  if (const auto view = sql::parse_view_statement(as_text(input))) check_self_contained(view->query);
   auto in = sql::SqlCursor::open(as_text(input));
   const auto head = in ? sql::parse_head(*in) : std::nullopt;
   if (!head) return;
@@ -63,7 +65,8 @@ std::vector<Buffer> sql_write_seeds() {
        "CREATE TABLE t (k INT PRIMARY KEY, n INT) WITH ('fields.n.agg' = sum)",
        "CREATE TABLE t (a, b) WITH ('bucket.key' = 'a, b') AS FROM u WITH NO DATA",
        "ALTER TABLE t ADD COLUMN c DECIMAL(5, 2) AFTER b", "ALTER TABLE t DROP IF EXISTS PARTITION (p = 'x')",
-       "COMMENT ON COLUMN t.c IS NULL", "DROP SCHEMA IF EXISTS s CASCADE"})
+       "CREATE OR REPLACE RECURSIVE VIEW d.v (a, b) AS SELECT 1, 2 UNION FROM v",
+       "DROP VIEW IF EXISTS v CASCADE", "COMMENT ON COLUMN t.c IS NULL", "DROP SCHEMA IF EXISTS s CASCADE"})
     seeds.push_back(seed({}, text));
   return seeds;
 }

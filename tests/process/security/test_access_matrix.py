@@ -108,6 +108,10 @@ def requests(table):
         "STROM_LIST_DROPPED_TABLES": Request(b"", has(1)),
         "STROM_UNDROP_TABLE": Request(path + number(2, 999)),
         "STROM_PURGE_TABLE": Request(path + number(2, 999)),
+        "STROM_CREATE_VIEW": Request(view("vault.new")),
+        "STROM_DROP_VIEW": Request(path + number(2, True)),
+        "STROM_GET_VIEW": Request(path),
+        "STROM_LIST_VIEWS": Request(text(1, "vault"), has(1)),
         "STROM_CHECK_READ": Request(path),
         "STROM_INGEST_WARNING": Request(path),
         "STROM_LIST_TABLE_OFFSETS": Request(by_id + blob(2, number(2, 0) + number(3, 1))),
@@ -121,6 +125,10 @@ def requests(table):
         "STROM_DELETE_GROUP": Request(text(1, "readers")),
         "STROM_CREATE_GROUP_TABLE": Request(number(1, 1)),
     }
+
+
+def view(name):
+    return blob(1, wire.path(name)) + text(2, '{"version":1,"query":"SELECT 1","columns":[{"name":"1","type":"INTEGER"}]}')
 
 
 def lease(name, table_id):
@@ -148,6 +156,7 @@ def rules():
     for operation, resource in PERMISSIONS:
         yield acl(user_with(operation, resource), operation, RESOURCES[resource])
     yield acl(user_with("READ", "Group"), "READ", RESOURCES["Table"])  # a commit needs both
+    yield acl(user_with("DESCRIBE", "Table"), "DESCRIBE", access.table("vault.v"))  # No view can have the table's name.
     yield acl(user_with("DROP", "Table"), "CREATE", RESOURCES["Database"])  # So does an undrop.
     for missing in access.OPERATIONS:
         yield acl(user_without(missing), "ALL", access.database("vault2"))
@@ -164,6 +173,7 @@ def world(tmp_path_factory):
         access.secure(server, *users, options={"kv.snapshot.interval": "100ms", "kv.snapshot.num-retained": "100"})
         with access.log_in(server.port, "root") as root:
             root.create_database("vault")
+            root.call(20150, view("vault.v"))
             root.create_table(TABLE)
             root.call(wire.DROP_TABLE, blob(1, wire.path(TABLE)) + number(2, False) + blob(1001, b""))  # It is kept.
             table = rows.Table(root, TABLE, {"k": "INTEGER", "v": "STRING"}, key=["k"])

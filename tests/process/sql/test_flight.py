@@ -54,6 +54,11 @@ def test_every_way_to_send_a_write_runs_it_once(shop):
         subprocess.run(check_command(endpoint, "updates"), check=True)
 
 
+def test_adbc_creates_lists_and_drops_a_view(shop):
+    with flight(shop, "--write") as endpoint:
+        subprocess.run(check_command(endpoint, "views"), check=True)
+
+
 def test_a_conflict_is_evaluated_again_with_the_same_parameters(make_server):
     server = make_server()
     with RacingRelay(server) as relay:
@@ -144,7 +149,7 @@ def test_jdbc_browses_queries_and_writes(shop):
         "create": "0", "executeUpdate": "2", "execute": "false 1", "preparedUpdate": "1", "batch": "3", "update": "1",
         "one": "[1]", "events": "[1, 2, 3, 4, 5, 6, 7, 8]", "types": "[2024-05-06 07:08:09.123|9.50]", "pivot": "[1|1]",
         "described": "name Int(64, true)", "user1": "[O'Neil]", "user2": "[Zoë]", "error": "true", "untyped": "[1|a]",
-        "product": "Strom false", "catalogs": "[strom]", "schemas": "[fluss]", "tableTypes": "[TABLE]",
+        "product": "Strom false", "catalogs": "[strom]", "schemas": "[fluss]", "tableTypes": "[TABLE, VIEW]",
         "tables": "[events, users]", "columns": "[id|BIGINT|NO, name|VARCHAR|YES]", "keys": "[id|1]", "foreignKeys": "[]",
         "failedGetters": "[]"}
 

@@ -58,9 +58,23 @@ def removals(connection, _, log, keyed):
         assert rows(connection, f"SELECT k FROM {keyed} UNION ALL SELECT k FROM {log}") == [(8,)]
 
 
+def views(connection, client):
+    with connection.cursor() as cursor:
+        cursor.execute("CREATE VIEW named (id, total) AS SELECT id, sum(id) FROM users GROUP BY id")
+    assert rows(connection, "FROM named WHERE id = ?", (2,)) == [(2, 2)]
+    listed = fetch(client, "CommandGetTables", field(5, 1))
+    assert [(row["table_name"], row["table_type"]) for row in listed] == [("named", "VIEW"), ("users", "TABLE")]
+    assert [row["table_name"] for row in fetch(client, "CommandGetTables", field(4, "TABLE"))] == ["users"]
+    columns = [(column.name, str(column.type)) for column in connection.adbc_get_table_schema("named")]
+    assert columns == [("id", "int64"), ("total", "decimal128(38, 0)")]
+    with connection.cursor() as cursor:
+        cursor.execute("DROP VIEW named")
+    contains(error_of(rows, connection, "FROM named"), "does not exist")
+
+
 def catalog(connection, client):
     assert connection.adbc_get_info()["vendor_name"] == "Strom"
-    assert connection.adbc_get_table_types() == ["TABLE"]
+    assert connection.adbc_get_table_types() == ["TABLE", "VIEW"]
     [found] = connection.adbc_get_objects(table_name_filter="u%").read_all().to_pylist()
     [table] = [table for schema in found["catalog_db_schemas"] for table in schema["db_schema_tables"]]
     assert (found["catalog_name"], [column["column_name"] for column in table["table_columns"]]) == ("strom", ["id", "name"])
