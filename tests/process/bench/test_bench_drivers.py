@@ -146,3 +146,12 @@ def test_diskless_benchmark_prints_every_figure(drive, capsys):
     with pytest.raises(SystemExit):
         drive("diskless.py", "--mb", 4, "--seconds", 1, "--rounds", 1, "--objects", 30, "--buckets", 20)
     assert capsys.readouterr().out.count("\n| ") == 12
+
+
+@pytest.mark.full
+def test_serving_benchmark_prints_a_row_per_target(drive, capsys):
+    with pytest.raises(SystemExit):
+        drive("serving.py", "--rows", 1000, "--queries", 64, "--upserts", 1000, "--idle", 20, "--pairs", 1)
+    head, _, *rows = [line.split("|") for line in capsys.readouterr().out.splitlines() if line.startswith("|")]
+    assert [len(row) for row in rows] == [len(head)] * 6
+    assert all(float(row[2].split()[0].replace(",", "")) > 0 for row in rows[1:])
