@@ -10,10 +10,23 @@ namespace {
 
 Expr condition_of(std::string sql) { return expr(std::move(sql), oid::kBool); }
 
+// DuckDB would widen a column of seconds or milliseconds to the type of the constant.
+void narrow_timestamp(Expr& constant, const SqlType& column) {
+  if (!lists_word("TIMESTAMP_S TIMESTAMP_MS", column.storage) || !constant.literal ||
+      (constant.type.oid != oid::kTimestamp && constant.type.oid != oid::kDate))
+    return;
+  const size_t point = constant.literal->find('.');
+  if (point == std::string::npos ||
+      (column.storage == "TIMESTAMP_MS" && constant.literal->size() - point <= 4))
+    constant.sql = cast_sql(constant.sql, column.storage);
+}
+
 // Conversions stay off the columns where DuckDB compares exactly, so that scans can use the filter.
 void make_comparable(Typing& typing, Expr& left, Expr& right) {
   left = typing.coerce(std::move(left), right.type.is_unknown() ? SqlType::of(oid::kText) : right.type);
   right = typing.coerce(std::move(right), left.type);
+  narrow_timestamp(left, right.type);
+  narrow_timestamp(right, left.type);
   if (left.type.is_number() && right.type.is_number() && left.type.oid != right.type.oid &&
       (left.type.is_float() || right.type.is_float())) {
     left = typing.convert(std::move(left), oid::kFloat8);
@@ -99,7 +112,12 @@ Expr is_in(Typing& typing, Expr value, std::vector<Expr> list) {
   if (list.back().type.is_unknown() || std::ranges::any_of(list, has_other_kind)) typing.unify(list);
   value = std::move(list.back());
   list.pop_back();
-  for (Expr& item : list) item = typing.coerce(std::move(item), value.type);
+  for (Expr& item : list) {
+    item = typing.coerce(std::move(item), value.type);
+    narrow_timestamp(item, value.type);
+    // DuckDB parses a long list much faster without casts.
+    if (item.type.is_integer() && item.literal) item.sql = *item.literal;
+  }
   return condition_of(fmt::format("({} IN ({}))", value.sql, joined_sql(list)));
 }
 

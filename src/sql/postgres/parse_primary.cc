@@ -180,6 +180,10 @@ Expr Parser::column(SqlName name) {
     if (std::optional<Expr> found = find_column(*scope_->outputs, name[0]))
       return with_fields(*std::move(found), 1);
   }
+  bool is_known = name.size() == 1 && metadata_type(name[0]) == oid::kUnspecified;
+  for (const Scope* scope = scope_; scope != nullptr; scope = scope->parent)
+    is_known = is_known && scope->visible.is_known;
+  if (is_known) return typing_.fail("42703", fmt::format("column \"{}\" does not exist", name[0]));
   return labelled(expr(quoted_name(name), metadata_type(name.back())), name.back());
 }
 

@@ -214,7 +214,8 @@ Query Parser::query() {
       self.columns[i].value.label = named[i].value.label;
   }
   if (peek().is_any_of(kSetOperators)) whole = set_operation(std::move(whole));
-  Scope scope{.parent = scope_, .visible = whole.has_list ? whole.result : Relation()};
+  Scope scope{.parent = scope_,
+              .visible = whole.has_list ? whole.result : Relation{.is_known = whole.result.is_known}};
   Scope* const outer = std::exchange(scope_, &scope);
   order_and_limit(whole);
   scope_ = outer;

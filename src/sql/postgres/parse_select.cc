@@ -222,10 +222,10 @@ Query Parser::select(bool is_alone) {
     const size_t keys = take_all("distinct", "on") ? std::exchange(at_, peek().closing + 1) : 0;
     if (keys == 0 && !take("all") && take("distinct")) query.head += "DISTINCT ";
     scope.outputs = &query.result.columns;
-    if (at_ == list_end) typing_.unsupported("SELECT without columns");
-    do {
-      select_item(query.result);
-    } while (take(","));
+
+    if (at_ == list_end && outer == nullptr) typing_.unsupported("SELECT without columns");
+    if (at_ == list_end) query.result.columns.push_back({typing_.constant("1", oid::kInt4)});
+    for (bool more = at_ != list_end; more; more = take(",")) select_item(query.result);
     if (at_ != list_end) syntax_error();
     if (keys != 0) {
       at_ = keys;

@@ -30,7 +30,7 @@ std::string regex_of(Typing& typing, const Call& call, size_t flags) {
 std::string all_matches(Typing& typing, const Call& call) {
   const int groups = regex_groups(constant_argument(typing, call, 1, ""));
   const std::string arguments = text_argument(typing, call, 0) + ", " + regex_of(typing, call, 2);
-  const std::string index = typing.new_name();
+  const std::string_view index = "strom_match";
   std::vector<std::string> parts;
   for (int group = groups == 0 ? 0 : 1; group <= groups; ++group)
     parts.push_back(fmt::format("regexp_extract_all({}, {})[{}]", arguments, group, index));
@@ -109,7 +109,7 @@ Expr joined_array(Typing& typing, const Call& call) {
   });
   const std::string separator = string_literal(constant_argument(typing, call, 1, ","));
   // The list is named only once, because it is often a subquery.
-  const std::string name = typing.new_name();
+  const std::string_view name = "strom_texts";
   return expr(fmt::format("list_transform([{0}], lambda {1}: CASE WHEN {1} IS NOT NULL THEN "
                           "coalesce(array_to_string({1}, {2}), '') END)[1]",
                           texts, name, separator),

@@ -202,9 +202,11 @@ std::string Typing::type_arguments(Oid type) const {
 }
 
 std::string Typing::transform(const Expr& list, const std::function<std::string(const Expr&)>& make) {
-  const std::string name = new_name();
-  return fmt::format("list_transform({}, lambda {}: {})", list.sql, name,
-                     make(expr(name, list.type.element())));
+  // Equal expressions must have equal SQL, for GROUP BY.
+  const std::string name = fmt::format("strom_item_{}", ++lambdas_);
+  const std::string body = make(expr(name, list.type.element()));
+  --lambdas_;
+  return fmt::format("list_transform({}, lambda {}: {})", list.sql, name, body);
 }
 
 }  // namespace strom::sql::postgres

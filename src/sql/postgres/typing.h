@@ -11,7 +11,7 @@
 namespace strom::sql::postgres {
 
 // Templates repeat their arguments, so nested calls multiply the size of the translation.
-inline constexpr size_t kMaxTranslationBytes = size_t{64} << 20;
+inline constexpr size_t kMaxTranslationBytes = size_t{16} << 20;
 
 class Typing {
  public:
@@ -85,6 +85,7 @@ class Typing {
   const TranslationInput& input_;
   Translated& result_;
   int names_ = 0;
+  int lambdas_ = 0;  // the depth of transform()
 };
 
 }  // namespace strom::sql::postgres
