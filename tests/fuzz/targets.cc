@@ -26,6 +26,7 @@
 #include "tests/fuzz/mysql_binlogs.h"
 #include "tests/fuzz/paimon_files.h"
 #include "tests/fuzz/pipelines.h"
+#include "tests/fuzz/postgres_dialect.h"
 #include "tests/fuzz/postgres_inputs.h"
 #include "tests/fuzz/postgres_sessions.h"
 #include "tests/fuzz/proxy_inputs.h"
@@ -99,6 +100,8 @@ constexpr Target kTargets[] = {
     {"lake_cache", lake_cache, lake_cache_seeds},
     {"member_lists", member_lists, member_list_seeds},
     {"postgres_inputs", postgres_inputs, postgres_input_seeds},
+    {"postgres_queries", postgres_queries, postgres_query_seeds},
+    {"postgres_values", postgres_values, postgres_value_seeds},
     {"profile_files", profile_files, profile_file_seeds},
     {"proxy_streams", proxy_streams, proxy_stream_seeds},
     {"shell_inputs", shell_inputs, shell_input_seeds},
