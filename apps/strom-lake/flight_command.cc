@@ -83,10 +83,10 @@ Result<sql::FlightOptions> flight_options(const FlightArguments& arguments) {
                             .sandbox = {.server = arguments.server.servers,
                                         .database = arguments.database,
                                         .time_limit = *time,
-                                        .memory_limit_bytes = memory.operator_bytes,
-                                        .scan_memory_bytes = memory.scan_bytes,
+                                        .write = arguments.write,
                                         .options = STROM_TRY(load_lake_options(arguments.lake)),
-                                        .write = arguments.write}};
+                                        .memory_limit_bytes = memory.operator_bytes,
+                                        .scan_memory_bytes = memory.scan_bytes}};
 }
 
 Status load_listener_certificate(const FlightArguments& arguments, sql::FlightOptions& options) {

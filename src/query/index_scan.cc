@@ -48,7 +48,10 @@ std::vector<IndexMatch> matching_indexes(const model::TableInfo& table, const fo
       break;
     }
   }
-  std::ranges::stable_sort(matches, std::greater(), matched_columns);
+  std::ranges::sort(matches, [](const IndexMatch& a, const IndexMatch& b) {
+    if (matched_columns(a) != matched_columns(b)) return matched_columns(a) > matched_columns(b);
+    return a.index.name < b.index.name;
+  });
   return matches;
 }
 
