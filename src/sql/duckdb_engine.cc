@@ -51,7 +51,7 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
     catalog_.use(options.database);
     catalog_.begin_statement();
     catalog_.ingest_warnings().forget_tables();
-    hook_ = make_write_hook(*this);
+    hook_ = make_view_hook(*this, *session_, make_write_hook(*this));
     return options.time_zone == "UTC" ? Status() : session_->set_time_zone(options.time_zone);
   }
 
