@@ -11,6 +11,7 @@ import pytest
 import cli
 import sql
 from application_api import processes_of, rows_of
+from evolution import OPT_IN
 from harness import poll
 from http_api import ANY_PORT, Api
 from key_interfaces import assert_same_on_both_paths, connect, flight_client, listeners, over_http, over_port
@@ -73,7 +74,8 @@ def test_a_query_follows_its_table_at_once(server):
         assert dict(zip([column["name"] for column in outcome["columns"]], *outcome["rows"], strict=True)) == expected
 
     before = processes_of(server)
-    change("CREATE TABLE t (k INT PRIMARY KEY, v INT); INSERT INTO t VALUES (1, 2)", {"k": "1", "v": "2"})
+    sql.create(server, "t", ["k INT", "v INT"], "--primary-key", "k", *OPT_IN)
+    change("INSERT INTO t VALUES (1, 2)", {"k": "1", "v": "2"})
     change("ALTER TABLE t ADD w STRING", {"k": "1", "v": "2", "w": None})
     change("ALTER TABLE t RENAME v TO u", {"k": "1", "u": "2", "w": None})
     change(f"ALTER TABLE t ALTER u TYPE BIGINT; INSERT INTO t VALUES (1, {2**40}, 'a')", {"k": "1", "u": str(2**40), "w": "a"})

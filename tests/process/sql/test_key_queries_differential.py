@@ -10,6 +10,7 @@ import pytest
 
 import cli
 import sql
+from evolution import OPT_IN
 from http_api import Api
 from key_interfaces import assert_same_on_both_paths, connect, flight_client, listeners, over_http, over_port
 from server import Server
@@ -111,7 +112,9 @@ class KeyedTable:
             self.columns["p"] = rng.choice(["DATE", "INT", "BOOLEAN"])
             self.key, self.prefix, layout = [*self.key, "p"], ["a", "p"], [*layout, "--partition-by", "p"]
         definitions = [f"{column} {kind}" for column, kind in self.columns.items()]
-        sql.create(server, name, definitions, "--primary-key", ",".join(self.key), *layout, "--set", "table.index.by_x=x,n")
+        sql.create(
+            server, name, definitions, "--primary-key", ",".join(self.key), *layout, *OPT_IN, "--set", "table.index.by_x=x,n"
+        )
         self.rows = []
         self.write()
 
