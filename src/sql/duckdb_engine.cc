@@ -119,6 +119,12 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
     return error;
   }
 
+  std::vector<std::string> primary_key(const model::TablePath& table) override {
+    const auto found = catalog_.reference({table.database, table.table});
+    if (!found.ok() || !*found || !(*found)->is_plain()) return {};
+    return (*found)->table().schema.primary_key();
+  }
+
   Result<SqlResult> run_query(const std::string& text) override { return query(text); }
 
   std::string database() const override { return catalog_.database(); }

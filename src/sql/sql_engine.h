@@ -92,10 +92,12 @@ class SqlEngine {
 
   // PostgreSQL's catalog as this request's session sees it. Call it once per request, before its statement.
   virtual SystemCatalog& system_catalog(const pgwire::WorkerRequest& request) = 0;
-  // These two serve the translation of a request's one query, so all calls see the same version of a table.
+  // These three serve the translation of a request's one query, so all calls see the same version of a table.
   // Binding returns no columns if they depend on the data, and kTableNotExist if the text's last name is
   // unknown.
   virtual Result<std::vector<BoundColumn>> bind_query(const std::string& text) = 0;
+  // It is empty for anything but the current rows of a primary-key table.
+  virtual std::vector<std::string> primary_key(const model::TablePath& table) = 0;
   virtual Result<SqlResult> run_query(const std::string& text) = 0;
 
   // The database of unqualified names, which USE changes.

@@ -34,7 +34,11 @@ class Answer {
       return refuse({"08P01", fmt::format("bind message has {} parameter formats but {} parameters",
                                           value_formats, request_.values.size())});
     const auto bind = [this](const std::string& query) { return call_.engine.bind_query(query); };
-    const Translated translated = translate({request_, style_, call_.engine.system_catalog(request_), bind});
+    const auto key = [this](const std::string& schema, const std::string& table) {
+      return call_.engine.primary_key({schema, table});
+    };
+    const Translated translated =
+        translate({request_, style_, call_.engine.system_catalog(request_), bind, key});
     if (translated.failure) return refuse(*translated.failure);
     if (translated.bind_error) return *translated.bind_error;
     return request_.execute ? execute(translated) : describe(translated);

@@ -56,7 +56,9 @@ constexpr Rule kRules[] = {
     {"justify_days", "v", 'v', "CAST(@justify(~1, 'days') AS INTERVAL)"},
     {"justify_hours", "v", 'v', "CAST(@justify(~1, 'hours') AS INTERVAL)"},
     {"justify_interval", "v", 'v', "CAST(@justify(~1, 'both') AS INTERVAL)"},
-    {"make_date", "iii", 'd', "make_date($1 + CAST($1 < 0 AS INTEGER), $2, $3)"},
+    {"make_date", "iii", 'd',
+     "CASE WHEN $1 = 0 THEN !(22008 there is no year 0) ELSE make_date($1 + CAST($1 < 0 AS INTEGER), $2, $3) "
+     "END"},
     {"make_time", "iif", 'm', "make_time($1, $2, $3)"},
     {"make_timestamp", "iiiiif", 't', "make_timestamp($1, $2, $3, $4, $5, $6)"},
     {"make_timestamptz", "iiiiif", 'z', "CAST(make_timestamp($1, $2, $3, $4, $5, $6) AS TIMESTAMPTZ)"},
@@ -118,21 +120,23 @@ constexpr Rule kRules[] = {
     {"length octet_length", "y", 'i', "CAST(octet_length($1) AS INTEGER)"},
     {"bit_length", "s", 'i', "CAST(strlen($1) * 8 AS INTEGER)"},
     {"upper", "s", 's', "replace(upper($1), 'ẞ', 'ß')"},
-    {"lower ltrim rtrim md5 reverse", "s", 's', "$_($1)"},
+    {"lower md5", "s", 's', "$_($1)"},
+    {"reverse", "s", 's', "@reverse($1)"},
+    {"ltrim rtrim", "s", 's', "$_($1, ' ')"},
     {"ltrim rtrim", "ss", 's', "$_($1, $2)"},
-    {"btrim", "s", 's', "trim($1)"},
+    {"btrim", "s", 's', "trim($1, ' ')"},
     {"btrim", "ss", 's', "trim($1, $2)"},
-    {"initcap", "s", 's', "@initcap(lower($1), upper($1))"},
+    {"initcap", "s", 's', "@initcap(lower($1), replace(upper($1), 'ẞ', 'ß'))"},
     {"left right repeat", "si", 's', "$_($1, $2)"},
     {"lpad rpad", "si", 's', "$_($1, $2 * CAST($2 > 0 AS INTEGER), ' ')"},
     {"lpad rpad", "sis", 's',
-     "CASE WHEN $3 = '' THEN left($1, greatest($2, 0)) ELSE $_($1, $2 * CAST($2 > 0 AS INTEGER), $3) END"},
+     "CASE WHEN $3 = '' THEN left($1, if($2 < 0, 0, $2)) ELSE $_($1, $2 * CAST($2 > 0 AS INTEGER), $3) END"},
     {"replace translate", "sss", 's', "$_($1, $2, $3)"},
     {"strpos", "ss", 'i', "CAST(strpos($1, $2) AS INTEGER)"},
     {"starts_with ^@", "ss", 'b', "starts_with($1, $2)"},
     {"split_part", "ssi", 's',
-     "CASE WHEN $3 = 0 THEN !(22023 field position must not be zero) WHEN $2 = '' THEN if(abs($3) = 1, $1, "
-     "'') ELSE split_part($1, $2, $3) END"},
+     "CASE WHEN $3 = 0 THEN !(22023 field position must not be zero) WHEN $2 = '' THEN left($1, if(abs($3) "
+     "<> 1, 0, abs($3) * 2147483647)) ELSE split_part($1, $2, $3) END"},
     {"substr substring", "si", 's', "substr($1, if($2 < 1, 1, $2))"},
     {"substr substring", "sii", 's',
      "CASE WHEN $3 < 0 THEN !(22011 negative substring length not allowed) WHEN $2 < 1 AND $3 >= 0 THEN "
@@ -165,18 +169,23 @@ constexpr Rule kRules[] = {
      "CASE WHEN $1 = '' THEN [] WHEN $2 = '' AND $1 IS NOT NULL THEN [$1] ELSE string_split($1, coalesce($2, "
      "'')) END"},
 
+    {"string_to_array", "sss", 'S',
+     "list_transform(CASE WHEN $1 = '' THEN [] WHEN $2 = '' AND $1 IS NOT NULL THEN [$1] ELSE "
+     "string_split($1, coalesce($2, '')) END, lambda strom_item: nullif(strom_item, $3))"},
+
     // Arrays. The catalog's vectors start at 0, which set_functions.cc handles.
     {"|| array_cat", "aa", '1', "CASE WHEN $1 IS NOT NULL OR $2 IS NOT NULL THEN list_concat($1, $2) END"},
     {"|| array_append", "ae", '1', "list_append($1, $2)"},
     {"|| array_prepend", "ea", 'A', "list_prepend($1, $2)"},
-    {"@>", "aa", 'b', "(list_has_all($1, $2) AND list_count($2) = len($2))"},
-    {"<@", "aa", 'b', "(list_has_all($2, $1) AND list_count($1) = len($1))"},
+    {"@>", "aa", 'b', "(list_has_all($1, $2) > (list_count($2) < len($2)))"},
+    {"<@", "aa", 'b', "(list_has_all($2, $1) > (list_count($1) < len($1)))"},
     {"&&", "aa", 'b', "list_has_any($1, $2)"},
     {"cardinality", "a", 'i', "CAST(len($1) AS INTEGER)"},
     {"array_length array_upper", "ai", 'i', "CASE WHEN $2 = 1 THEN CAST(nullif(len($1), 0) AS INTEGER) END"},
     {"array_lower", "ai", 'i', "CASE WHEN $2 = 1 AND len($1) > 0 THEN 1 END"},
     {"array_ndims", "a", 'i', "CASE WHEN len($1) > 0 THEN 1 END"},
     {"array_position", "ae", 'i', "list_position($1, $2)"},
+    {"array_dims", "a", 's', "('[1:' || nullif(len($1), 0) || ']')"},
     {"array_remove", "ae", '1', "list_filter($1, lambda strom_item: strom_item IS DISTINCT FROM $2)"},
     {"array_replace", "aee", '1',
      "list_transform($1, lambda strom_item: if(strom_item IS DISTINCT FROM $2, strom_item, $3))"},
@@ -206,14 +215,15 @@ constexpr Rule kRules[] = {
 
     // Aggregates and window functions.
     {"count", "x", 'l', "count{$1}"},
+    {"min max", "s", 's', "$_{$1}"},
     {"min max any_value first_value last_value bit_and bit_or bit_xor", "x", '1', "$_{$1}"},
     {"nth_value", "xl", '1', "nth_value{$1, $2}"},
     {"bool_and every", "b", 'b', "bool_and{$1}"},
     {"bool_or", "b", 'b', "bool_or{$1}"},
     {"array_agg", "x", 'A', "array_agg{$1}"},
-    {"string_agg", "ss", 's', "string_agg{$1, $2}"},
-    {"json_agg", "x", 'j', "('[' || string_agg{coalesce(%1, 'null'), ', '} || ']')"},
-    {"jsonb_agg", "x", 'J', "@jsonb('[' || string_agg{coalesce(%1, 'null'), ', '} || ']')"},
+    {"string_agg", "ss", 's', "string_agg{$1, coalesce($2, '')}"},
+    {"string_agg", "yy", 'y', "unhex(string_agg{hex($1), coalesce(hex($2), '')})"},
+
     {"json_object_agg", "xx", 'j',
      "(chr(123) || ' ' || string_agg{@json_string(#1) || ' : ' || coalesce(%2, 'null'), ', '} || ' ' || "
      "chr(125))"},

@@ -192,7 +192,7 @@ std::string constant_argument(Typing& typing, const Call& call, size_t index, st
 }
 
 bool is_aggregate(std::string_view name) {
-  return lists_word("count sum avg", name) || name.starts_with("percentile_") ||
+  return lists_word("count sum avg json_agg jsonb_agg", name) || name.starts_with("percentile_") ||
          std::ranges::any_of(function_rules(), [&](const Rule& rule) {
            return rule.sql.contains('{') && lists_word(rule.names, name);
          });

@@ -50,6 +50,24 @@ std::string_view regex_escape(char letter) {
   }
 }
 
+// RE2's classes have only ASCII letters, and it has another escape for a code point.
+std::string with_unicode_classes(std::string_view part) {
+  constexpr std::pair<std::string_view, std::string_view> kClasses[] = {
+      {"[:alpha:]", "\\pL"},    {"[:alnum:]", "\\pL\\pN"}, {"[:upper:]", "\\p{Lu}"},
+      {"[:lower:]", "\\p{Ll}"}, {"\\w", "\\pL\\pN_"},      {"\\\\", "\\\\"}};
+  std::string regex;
+  while (!part.empty()) {
+    const auto* known =
+        std::ranges::find_if(kClasses, [&](const auto& own) { return part.starts_with(own.first); });
+    const bool is_known = known != std::end(kClasses);
+    const bool is_code = part.starts_with("\\u") && part.size() >= 6;
+    regex += is_code ? fmt::format("\\x{{{}}}", part.substr(2, 4))
+                     : std::string(is_known ? known->second : part.substr(0, 1));
+    part.remove_prefix(is_code ? 6 : is_known ? known->first.size() : 1);
+  }
+  return regex;
+}
+
 // In PostgreSQL, a dot also matches a line break unless a flag says otherwise.
 HostResult regex_for_re2(HostArguments arguments) {
   const std::string_view pattern = *arguments[0];
@@ -64,9 +82,12 @@ HostResult regex_for_re2(HostArguments arguments) {
       append_literally(regex, pattern[at++]);
       continue;
     }
-    const size_t end = pattern[at] == '[' ? after_brackets(pattern, at) : at + (is_escape ? 2 : 1);
+    const size_t end = pattern[at] == '[' ? after_brackets(pattern, at)
+                                          : at + (!is_escape               ? 1
+                                                  : pattern[at + 1] == 'u' ? 6
+                                                                           : 2);
     const std::string_view other = is_escape ? regex_escape(pattern[at + 1]) : "";
-    regex += other.empty() ? pattern.substr(at, end - at) : other;
+    regex += other.empty() ? with_unicode_classes(pattern.substr(at, end - at)) : std::string(other);
     at = end;
   }
   return host_value(std::move(regex));
@@ -117,10 +138,22 @@ HostResult with_initial_capitals(HostArguments arguments) {
     const std::string_view small = lower.substr(0, std::max<size_t>(first_character(lower).size, 1));
     const std::string_view capital = upper.substr(0, first_character(upper).size);
     text += in_word ? small : capital;
-    in_word = small != capital || (small.front() >= '0' && small.front() <= '9') ||
+    in_word = small != capital || small == "ß" || (small.front() >= '0' && small.front() <= '9') ||
               first_character(lower).code >= 0x3040;
     lower.remove_prefix(small.size());
     upper.remove_prefix(capital.size());
+  }
+  return host_value(std::move(text));
+}
+
+// DuckDB would keep the characters of a grapheme in their order.
+HostResult reversed_text(HostArguments arguments) {
+  std::string_view rest = *arguments[0];
+  std::string text(rest.size(), ' ');
+  while (!rest.empty()) {
+    const std::string_view character = rest.substr(0, std::max<size_t>(first_character(rest).size, 1));
+    rest.remove_prefix(character.size());
+    text.replace(rest.size(), character.size(), character);
   }
   return host_value(std::move(text));
 }
@@ -195,6 +228,7 @@ constexpr HostFunction kTextFunctions[] = {
     {"initcap", 2, with_initial_capitals},
     {"quote_literal", 1, quoted_literal},
     {"record_field", 1, record_field},
+    {"reverse", 1, reversed_text},
     {"format", 1, formatted_text, true},
 };
 

@@ -21,7 +21,7 @@ std::string shown_digits(const NumberPattern& pattern, std::string_view number) 
   std::string_view whole = number.substr(0, number.find('.'));
   const std::string_view fraction = number.substr(std::min(whole.size() + 1, number.size()));
   const bool is_zero = whole == "0";
-  if (is_zero && (!fraction.empty() || pattern.whole_digits == 0)) whole = "";
+  if (is_zero && !fraction.empty() && pattern.whole_digits > 0) whole = "";
   if (whole.size() > pattern.whole_digits) return std::string(kinds.size(), '#');
   std::string digits = std::string(pattern.whole_digits - whole.size(), ' ').append(whole).append(fraction);
   for (size_t i = kinds.find('0'); i < pattern.whole_digits && digits[i] == ' '; ++i) digits[i] = '0';

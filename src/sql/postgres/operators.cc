@@ -61,7 +61,7 @@ Expr compare_rows(Typing& typing, const std::string& name, const std::vector<Exp
 
 std::optional<Expr> by_rules(Typing& typing, const std::string& name, const Expr& left, const Expr& right) {
   // An operand without a type has that of the other one, if there is such an operator.
-  if (name == "-" && left.type.is_unknown() != right.type.is_unknown())
+  if (name == "-" && left.type.is_unknown() != right.type.is_unknown() && !left.type.is_json())
     return apply_rules(typing, {name, {typing.coerce(left, right.type), typing.coerce(right, left.type)}});
   if (name == "+" && left.type.oid == oid::kInterval && right.type.is_unknown())
     return apply_rules(typing, {name, {left, typing.coerce(right, left.type)}});

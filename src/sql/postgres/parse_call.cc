@@ -124,6 +124,11 @@ Expr Parser::call(const SqlName& name) {
   Call call = call_arguments(name.back());
   call_modifiers(call);
   if (!call.suffix.contains(" OVER ") && is_aggregate(call.name)) ++aggregates_;
+  // PostgreSQL sorts the values to find the distinct ones, and users rely on that order.
+  if (call.is_distinct && call.order.empty() && !call.arguments.empty() && !call.arguments.front().literal &&
+      call.arguments.front().form == Expr::Form::kScalar &&
+      lists_word("array_agg string_agg json_agg jsonb_agg", call.name))
+    call.order = " ORDER BY " + call.arguments.front().sql;
   if (call.arguments.size() != 1 || name.size() != 1) return call_function(typing_, name, std::move(call));
   // The name of a type is also that of a cast, and the current time may have a precision.
   for (const pgwire::ScalarType& type : pgwire::scalar_types()) {

@@ -8,6 +8,16 @@ namespace strom::sql::postgres {
 
 namespace {
 
+// Prepares the left operand of a comparison with the rows of a subquery.
+Expr facing(Typing& typing, Expr value, const Query& rows) {
+  if (rows.result.columns.size() != 1) return value;
+  const SqlType& other = rows.result.columns.front().value.type;
+  value = typing.coerce(std::move(value), other);
+  const bool widens = value.type.is_number() && other.is_number() &&
+                      (value.type.oid == oid::kFloat4) != (other.oid == oid::kFloat4);
+  return widens ? typing.convert(std::move(value), oid::kFloat8) : std::move(value);
+}
+
 Expr negated_if(bool negate, Expr value) {
   return negate ? expr(fmt::format("(NOT {})", value.sql), oid::kBool) : std::move(value);
 }
@@ -83,8 +93,7 @@ Expr Parser::operation(const std::string& name, Expr left, Level level) {
   const bool all = next().is("all");
   if (!at_subquery()) return quantified(typing_, name, std::move(left), parenthesized(), all);
   const Query inner = subquery();
-  const std::vector<Column>& columns = inner.result.columns;
-  if (columns.size() == 1) left = typing_.coerce(std::move(left), columns.front().value.type);
+  left = facing(typing_, std::move(left), inner);
   if (!lists_word("= <> < <= > >=", name))
     return typing_.unsupported(name + " with ANY or ALL of a subquery");
   return expr(fmt::format("({} {} {}({}))", left.sql, name, all ? "ALL" : "ANY", inner.sql()), oid::kBool);
@@ -136,8 +145,7 @@ Expr Parser::predicate(Expr value) {
   expect("in");
   if (at_subquery()) {
     const Query inner = subquery();
-    if (inner.result.columns.size() == 1)
-      value = typing_.coerce(std::move(value), inner.result.columns.front().value.type);
+    value = facing(typing_, std::move(value), inner);
     return expr(fmt::format("({} {}IN ({}))", value.sql, negate ? "NOT " : "", inner.sql()), oid::kBool);
   }
   expect("(");

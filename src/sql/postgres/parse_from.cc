@@ -42,6 +42,7 @@ std::string Parser::take_alias(Relation& source, bool is_table) {
                                       source.name, source.columns.size(), names.size()));
   }
   if (!source.is_known) source.columns.clear();
+  if (!names.empty()) source.table.clear();
   for (size_t i = 0; i < names.size(); ++i) {
     if (i < source.columns.size()) source.columns[i].value.label = names[i];
     names[i] = quoted_name(names[i]);
@@ -88,6 +89,7 @@ std::string Parser::cluster_table(SqlName name, Relation& source) {
     const auto bound = typing_.bind("SELECT * FROM " + sql);
     if (bound.ok()) {
       source.columns = bound_columns(*bound, false);
+      source.table = {schema, name.back()};
       return sql;
     }
     if (bound.code() != ErrorCode::kTableNotExist) typing_.fail_binding(bound.error());
@@ -142,6 +144,7 @@ std::string Parser::set_item(const Expr& set, bool has_ordinality, Relation& sou
     query.tail = " FROM " + set.series;
   }
   source.columns = query.result.columns;
+  source.is_scalar = source.columns.size() == 1;
   return fmt::format("({})", query.sql());
 }
 
@@ -175,6 +178,24 @@ std::string Parser::function_item(const SqlName& qualified, Relation& source) {
   return *sql + take_alias(source, false);
 }
 
+// A join with an alias hides its tables, and becomes `source`. Otherwise that loses its name.
+std::string Parser::nested_join(Relation& visible, Relation& source) {
+  const Scope before = *scope_;
+  Query join;
+  join.tail = joined_item(join.result);
+  expect(")");
+  if (!peek().is("as") && (!at_name() || peek().is_any_of(kJoinWords))) {
+    append_columns(visible, join.result);
+    source.name.clear();
+    return fmt::format("({})", join.tail);
+  }
+  if (!join.result.is_known) typing_.unsupported("an alias for a join of DuckDB's table functions");
+  *scope_ = before;
+  join.tail.insert(0, " FROM ");
+  source.columns = join.result.columns;
+  return fmt::format("({}){}", join.sql(), take_alias(source, false));
+}
+
 std::string Parser::from_item(Relation& visible) {
   const Nested nested(*this);
   const bool is_lateral = take("lateral");
@@ -189,10 +210,8 @@ std::string Parser::from_item(Relation& visible) {
     sql = fmt::format("{}({})", is_lateral ? "LATERAL " : "", inner.sql());
     sql += take_alias(source, false);
   } else if (take("(")) {
-    sql = fmt::format("({})", joined_item(visible));
-    expect(")");
-    if (peek().is("as")) typing_.unsupported("an alias for a join");
-    return sql;
+    sql = nested_join(visible, source);
+    if (source.name.empty()) return sql;
   } else {
     take("only");
     if (!at_name()) syntax_error();

@@ -21,6 +21,7 @@ Expr row_of(std::vector<Expr> fields) {
 }
 
 Expr whole_row(const Relation& source) {
+  if (source.is_scalar) return labelled(source.columns.front().value, source.name);
   Expr row = labelled(expr(quoted_name(source.name), oid::kUnspecified), source.name);
   if (source.is_known) row.form = Expr::Form::kRow;
   for (const Column& column : source.columns) row.items.push_back(column.value);

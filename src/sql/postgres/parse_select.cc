@@ -142,8 +142,7 @@ std::string Parser::sort_list(const Relation* result, bool ordinals) {
       sql += next().text;
     } else {
       const Expr value = index ? result->columns[*index].value : typing_.settle(expression());
-      const bool is_shown = !value.exact.empty() || !value.type.reg.empty() || value.type.is_vector ||
-                            value.form == Expr::Form::kRow;
+      const bool is_shown = !value.exact.empty() || needs_text(value);
       if (index && (ordinals || !is_shown)) {
         sql += std::to_string(*index + 1);
       } else {
@@ -178,18 +177,38 @@ std::string Parser::window_definition() {
   return sql + ")";
 }
 
-std::string Parser::later_clauses(Relation& result) {
+std::string Parser::group_clause(Relation& result, std::vector<std::string>& items) {
+  if (!take_all("group", "by")) return "";
+  if (peek().is("distinct")) typing_.unsupported("GROUP BY DISTINCT");
+  do {
+    items.push_back(items.empty() && take("all") ? "ALL" : group_item(result));
+  } while (take(","));
+  for (Column& column : result.columns) column.may_show_text = column.has_aggregate;
+  return fmt::format(" GROUP BY {}", fmt::join(items, ", "));
+}
+
+// A query that groups by a table's primary key may use its other columns. DuckDB needs them in GROUP BY.
+std::string Parser::dependent_columns(const std::vector<std::string>& groups, const Query& query) {
   std::string sql;
-  if (take("where")) sql += " WHERE " + condition().sql;
-  if (take_all("group", "by")) {
-    if (peek().is("distinct")) typing_.unsupported("GROUP BY DISTINCT");
-    std::vector<std::string> items;
-    do {
-      items.push_back(items.empty() && take("all") ? "ALL" : group_item(result));
-    } while (take(","));
-    sql += fmt::format(" GROUP BY {}", fmt::join(items, ", "));
-    for (Column& column : result.columns) column.may_show_text = column.has_aggregate;
+  const std::string used = groups.empty() ? "" : to_lower(query.sql());
+  for (const Relation& source : scope_->sources) {
+    const auto is_grouped = [&](const std::string& name) {
+      const std::string column = quoted_name(SqlName{source.name, name});
+      return std::ranges::any_of(
+          groups, [&](const std::string& group) { return equal_ignoring_case(group, column); });
+    };
+    const std::vector<std::string> key = groups.empty() ? SqlName() : typing_.primary_key(source.table);
+    if (key.empty() || !std::ranges::all_of(key, is_grouped)) continue;
+    for (const Column& column : source.columns) {
+      if (!is_grouped(column.value.label) && used.contains(to_lower(column.value.sql)))
+        sql += ", " + column.value.sql;
+    }
   }
+  return sql;
+}
+
+std::string Parser::later_clauses() {
+  std::string sql;
   if (take("having")) sql += " HAVING " + condition().sql;
   for (bool first = true; take(first ? "window" : ","); first = false) {
     sql.append(first ? " WINDOW " : ", ").append(quoted_name(take_name())).append(" AS ");
@@ -243,8 +262,13 @@ Query Parser::select(bool is_alone) {
     for (Column& column : query.result.columns) column.may_show_text = query.head != "SELECT DISTINCT ";
     at_ = from_end;
   }
-  query.tail += later_clauses(query.result);
+  std::string clauses = std::move(query.tail);
+  if (take("where")) clauses += " WHERE " + condition().sql;
+  std::vector<std::string> groups;
+  clauses += group_clause(query.result, groups);
+  query.tail = later_clauses();
   if (is_alone) order_and_limit(query);
+  query.tail = clauses + dependent_columns(groups, query) + query.tail;
   scope_ = outer;
   return query;
 }

@@ -85,7 +85,9 @@ TypeName Parser::type_name() {
     expect("zone");
   }
   if (is_float && !modifiers.empty() && modifiers.front() <= 24) name = "float4";
-  if (is_character && name == "bpchar" && modifiers.empty()) modifiers.push_back(1);
+  if ((name == "char" || (is_character && name == "bpchar")) && modifiers.empty()) modifiers.push_back(1);
+  if (name == "interval" && !modifiers.empty() && modifiers.front() < 6)
+    typing_.unsupported("the precision of an interval");
   const std::optional<SqlType> type = type_named(name);
   if (!type) typing_.fail("42704", fmt::format("type \"{}\" does not exist", name));
   TypeName result{type.value_or(SqlType()), name};
@@ -116,8 +118,11 @@ Expr Parser::cast(Expr value, const TypeName& type) {
         keeps_scale ? typing_.coerce(std::move(value), target) : typing_.convert(std::move(value), target);
   }
   Expr changed = expr("", value.type);
-  if (type.modifier && target.is_text()) {
+  if (type.modifier && target.is_text() &&
+      !(target.oid == oid::kChar && value.literal && value.literal->size() == 1)) {
     changed.sql = fmt::format("left({}, {})", value.sql, *type.modifier);
+    // Blanks at the end of a character(n) do not count.
+    if (target.oid == oid::kBpchar) changed.sql = fmt::format("rtrim({}, ' ')", changed.sql);
   } else if (type.modifier && *type.modifier < 6 && (target.is_instant() || target.oid == oid::kTime)) {
     changed.sql = rounded_seconds(value, *type.modifier);
   }
@@ -162,7 +167,7 @@ std::optional<Expr> Parser::typed_literal() {
   }
   if (peek().is("n") && peek(1).kind == Token::Kind::kString) {
     ++at_;
-    return Typing::string_constant(next().text);
+    return cast(Typing::string_constant(next().text), {SqlType::of(oid::kBpchar), "bpchar"});
   }
   // Looks past the words and modifiers of a type for a string.
   size_t end = at_ + (peek().is("pg_catalog") && peek(1).is(".") ? 3 : 1);

@@ -102,18 +102,28 @@ std::string Parser::explain_options() {
   return fmt::format("EXPLAIN ({}{}) ", analyze ? "ANALYZE, " : "", format);
 }
 
+bool needs_text(const Expr& value) {
+  return !value.type.reg.empty() || value.type.is_vector || value.form == Expr::Form::kRow ||
+         value.type.oid == oid::kTimetz || value.type.oid == oid::kInterval;
+}
+
 // Some values have digits or names that only their text shows, so the query returns that.
 void Parser::finish(Query query, Translated& result) {
+  for (Column& column : query.result.columns) column.value = typing_.settle(std::move(column.value));
+  const auto is_special = [](const Column& column) { return needs_text(column.value); };
+  if (std::ranges::any_of(query.result.columns, is_special) &&
+      (!query.has_list || query.head.ends_with("DISTINCT ")))
+    query = selected_from(query);
   std::vector<OutputColumn> columns;
   for (Column& column : query.result.columns) {
     Expr& value = column.value;
-    value = typing_.settle(std::move(value));
     OutputColumn output{value.label, value.type};
-    const bool is_named = !value.type.reg.empty() || value.type.is_vector || value.form == Expr::Form::kRow;
-    output.is_text = query.has_list && (is_named || value.type.oid == oid::kTimetz ||
-                                        (!value.exact.empty() && column.may_show_text));
-    if (output.is_text) value.sql = typing_.output_text(value);
-    if (output.is_text && is_named) output.type = SqlType::of(oid::kText);
+    output.is_text = query.has_list && (needs_text(value) || (!value.exact.empty() && column.may_show_text));
+    if (output.is_text)
+      value.sql =
+          value.type.oid == oid::kInterval ? cast_sql(value.sql, "VARCHAR") : typing_.output_text(value);
+    if (!value.type.reg.empty() || value.type.is_vector || value.form == Expr::Form::kRow)
+      output.type = SqlType::of(oid::kText);
     columns.push_back(std::move(output));
   }
   result.sql += query.sql();

@@ -33,7 +33,9 @@ struct Column {
 struct Relation {
   std::string name = {};
   std::vector<Column> columns = {};
-  bool is_known = true;  // Otherwise only DuckDB knows the columns.
+  bool is_known = true;    // Otherwise only DuckDB knows the columns.
+  bool is_scalar = false;  // It is a function with one column, for which its name also stands.
+  SqlName table = {};      // of the cluster, if the columns have their own names
 };
 
 // What the names in an expression can refer to.
@@ -130,7 +132,9 @@ class Parser {
   size_t find_from() const;
   void select_item(Relation& result);
   bool star_item(Relation& result);
-  std::string later_clauses(Relation& result);
+  std::string group_clause(Relation& result, std::vector<std::string>& items);
+  std::string later_clauses();
+  std::string dependent_columns(const std::vector<std::string>& groups, const Query& query);
   std::string group_item(Relation& result);
   std::optional<size_t> take_output(const Relation& result, bool is_grouping);
   std::string sort_list(const Relation* result, bool ordinals);
@@ -141,6 +145,7 @@ class Parser {
   std::string joined_item(Relation& visible);
   std::string join_condition(const std::string& kind, Relation& left, Relation right);
   std::string from_item(Relation& visible);
+  std::string nested_join(Relation& visible, Relation& source);
   std::string table_item(const SqlName& name, Relation& source);
   std::string function_item(const SqlName& qualified, Relation& source);
   std::string set_item(const Expr& set, bool has_ordinality, Relation& source);
@@ -202,6 +207,8 @@ class Parser {
   size_t aggregates_ = 0;  // the number of aggregate calls so far
 };
 
+// Whether Arrow cannot carry the value to the client: it has names for OIDs, or an interval's many hours.
+bool needs_text(const Expr& value);
 // The names by which DuckDB can tell these columns apart, in quotes.
 std::vector<std::string> distinct_sql_names(const std::vector<Column>& columns);
 // Returns what another query sees of these columns under this alias.

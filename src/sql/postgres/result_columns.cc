@@ -91,7 +91,8 @@ bool is_writable(const arrow::DataType& type, Oid wanted) {
   if (!own || own->is_nested()) return false;
   const SqlType stored{pgwire::type_of(*own).oid};
   return refines(SqlType{wanted}, stored) ||
-         (stored.is_text() && (wanted == oid::kNumeric || wanted == oid::kUuid || wanted == oid::kTimetz));
+         (stored.is_text() && (wanted == oid::kNumeric || wanted == oid::kUuid || wanted == oid::kTimetz ||
+                               wanted == oid::kInterval));
 }
 
 Value arrow_value(const arrow::Array& array, int64_t row, const ResultColumn& column);
@@ -238,7 +239,9 @@ Result<ColumnWriter> ColumnWriter::of(const ResultColumn& column, const arrow::D
 }
 
 Status ColumnWriter::write(std::string& out, const arrow::Array& array, int64_t row) const {
-  const Value value = arrow_value(array, row, column_);
+  Value value = arrow_value(array, row, column_);
+  if (column_.type.oid == oid::kInterval && value.is<std::string>())
+    value = STROM_TRY(pgwire::parse_interval(value.get<std::string>())).value();
   if (!is_in_range(value, column_.type.oid))
     return make_error(pgwire::kOutOfRange, "{} out of range", pgwire::type_name(column_.type));
   if (!column_.is_nested || value.is_null()) {

@@ -102,6 +102,21 @@ Expr built_json(Typing& typing, const Call& call) {
   return call.name.starts_with("jsonb") ? typing.convert(json, oid::kJsonb) : json;
 }
 
+// The values become JSON only after DISTINCT and ORDER BY have seen them.
+Expr aggregated_json(Typing& typing, const Call& call) {
+  const Expr value = typing.settle(call.arguments[0]);
+  const bool is_row = value.form == Expr::Form::kRow;
+  const auto element = [&](const Expr& item) {
+    return fmt::format("coalesce({}, 'null')", typing.json_text(item));
+  };
+  const std::string list = call.aggregate("array_agg", is_row ? element(value) : value.sql);
+  const std::string sql =
+      fmt::format("('[' || array_to_string({}, ', {}') || ']')",
+                  is_row ? list : typing.transform(expr(list, value.type.array()), element),
+                  is_row || value.type.is_array() ? "\n " : "");
+  return typing.convert(expr(sql, oid::kJson), call.name == "json_agg" ? oid::kJson : oid::kJsonb);
+}
+
 Expr joined_array(Typing& typing, const Call& call) {
   const std::string null_text = call.arguments.size() == 3 ? text_argument(typing, call, 2) : "NULL";
   const std::string texts = typing.transform(call.arguments[0], [&](const Expr& item) {
@@ -127,6 +142,7 @@ std::optional<Expr> text_function(Typing& typing, const Call& call) {
   if (name == "concat" || name == "concat_ws")
     return expr(fmt::format("{}({})", name, fmt::join(output_texts(typing, call), ", ")), oid::kText);
   if (name == "format") return expr(Typing::host("format", output_texts(typing, call)), oid::kText);
+  if (count == 1 && lists_word("json_agg jsonb_agg", name)) return aggregated_json(typing, call);
   if (count == 1) return std::nullopt;
   if (lists_word("json_extract_path jsonb_extract_path json_extract_path_text jsonb_extract_path_text",
                  name)) {

@@ -22,6 +22,9 @@ struct TranslationInput {
   SystemCatalog& catalog;
   // Binds a query in DuckDB's dialect, which tells the types of tables and of DuckDB's own functions.
   std::function<Result<std::vector<BoundColumn>>(const std::string& query)> bind;
+  // Returns the key columns of a table that has been bound. It may be empty.
+  std::function<std::vector<std::string>(const std::string& schema, const std::string& table)> primary_key =
+      {};
 };
 
 struct OutputColumn {

@@ -5,7 +5,8 @@
 
 #include <fmt/ranges.h>
 
-#include "pgwire/numbers.h"
+#include "pgwire/calendar.h"
+#include "pgwire/datetime.h"
 #include "sql/postgres/host_functions.h"
 
 namespace strom::sql::postgres {
@@ -95,6 +96,15 @@ Expr Typing::constant_of(const format::Value& value, Oid type) {
     result.sql = text;
   } else if (own.storage != "VARCHAR") {
     result.sql = cast_sql(result.sql, own.storage);
+  }
+  if (type == oid::kInterval) {
+    // DuckDB would compute x + '1 month' and x + '30 days' only once, but it never merges volatile
+    // expressions.
+    const auto interval = pgwire::Interval::of(value);
+    const format::Int128 length =
+        (format::Int128{interval.months} * 30 + interval.days) * pgwire::kDayMicros + interval.micros;
+    if (intervals_.emplace(length, text).first->second != text)
+      result.sql = fmt::format("CASE WHEN random() < 2 THEN {} END", result.sql);
   }
   result.literal = std::move(text);
   return result;

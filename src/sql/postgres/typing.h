@@ -2,6 +2,7 @@
 // kept, and later calls return placeholders, so callers need not check each step. One thread.
 #pragma once
 
+#include <map>
 #include <span>
 #include <string>
 #include <vector>
@@ -37,6 +38,9 @@ class Typing {
   }
 
   Result<std::vector<BoundColumn>> bind(const std::string& query) const { return input_.bind(query); }
+  std::vector<std::string> primary_key(const SqlName& table) const {
+    return input_.primary_key && table.size() == 2 ? input_.primary_key(table[0], table[1]) : SqlName();
+  }
   // Asks DuckDB for the type of the SQL that `make` returns for stand-ins of the arguments.
   SqlType probe(const std::vector<Expr>& arguments,
                 const std::function<std::string(const std::vector<Expr>&)>& make);
@@ -84,6 +88,7 @@ class Typing {
 
   const TranslationInput& input_;
   Translated& result_;
+  std::map<format::Int128, std::string> intervals_;  // the first constant of each length
   int names_ = 0;
   int lambdas_ = 0;  // the depth of transform()
 };

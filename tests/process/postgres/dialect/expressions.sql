@@ -60,6 +60,7 @@ ts AT TIME ZONE 'UTC', tz AT TIME ZONE 'UTC', tz AT TIME ZONE 'america/new_york'
 tz AT TIME ZONE 'UTC+3', tz AT TIME ZONE '+05:30', tz AT TIME ZONE 'PST', tz AT TIME ZONE 'CET', tz AT TIME ZONE interval '-08:00', tz AT TIME ZONE current_setting('TimeZone'), tz AT TIME ZONE CASE WHEN ok THEN 'UTC' ELSE 'Asia/Tokyo' END
 make_date(2024,2,29), make_time(1,2,3.5), make_timestamp(2024,1,2,3,4,5.5), make_timestamptz(2024,7,2,3,4,5), make_timestamptz(2024,7,2,3,4,5,'UTC'), make_interval(days => i), make_interval(1,2,3,4,5,6,7.5), to_timestamp(1700000000.5), to_timestamp(i)
 date_bin('15 minutes', ts, '2001-01-01'), date_bin('1 day', tz, '2001-01-01'), current_date - current_date, now() - current_timestamp, localtimestamp::date - current_date, current_timestamp(0) > '2020-01-01'
+ts + interval '1 month', ts + interval '30 days', tz + interval '720 hours', tz + interval '30 days', interval '3000000 hours'
 
 -- What Grafana, Superset, Metabase, Tableau and Power BI generate
 floor(extract(epoch from tz)/300)*300 AS "time", floor((extract(epoch from ts)-30)/60)*60+30, floor(b/60)*60, extract(epoch from tz)*1000, (extract(epoch from tz))::bigint, extract(epoch from ts - day)/3600
@@ -90,6 +91,7 @@ x ~ 'l+o', x ~ '^W', x ~* '^h', x !~ 'o', x !~* 'WORLD', E'a\nb' ~ 'a.b', x ~ '\
 x SIMILAR TO 'H%', x SIMILAR TO '%(o|b)%', x NOT SIMILAR TO '_e%', 'a.c' SIMILAR TO 'a.c', 'abc' SIMILAR TO 'a.c', digits SIMILAR TO '[0-9]+', 'a%' SIMILAR TO 'a#%' ESCAPE '#'
 regexp_replace(x, 'l', 'L'), regexp_replace(x, 'L', '_', 'gi'), regexp_replace(x, '(\w+) (\w+)', '\2 \1 \&'), substring(x from '[a-z]+'), substring(x from 'H(.)'), substring(x, 'zz'), regexp_match(x, '(l+)(z)?'), regexp_match(x, 'o'), regexp_split_to_array(x, '\s+'), regexp_count(x, 'l'), regexp_like(x, 'h', 'i'), regexp_substr(x, 'l+')
 x < 'a', x COLLATE "C" > 'Z', x = 'Hello World', x IN ('a', 'Hello World'), x IS DISTINCT FROM 'a', x BETWEEN 'A' AND 'Z'
+reverse('👨‍👩x'), btrim(E'\u00a0a '), initcap('éa_b ßa'), x ~ '^[[:alpha:]]', x ~ '^[\w]{4}', x ~ '\u00e9', lpad(x, NULL, ''), split_part(x, '', 2), 'a '::char(3) = 'a', 'abc'::"char", string_to_array('a,,b', ',', ''), ints @> ARRAY[NULL]::int[], array_dims(ints)
 
 -- Conditions
 i IN (1, 7), i NOT IN (1, NULL), i IN ('7'), n IN (12.5, 1), d IN (1.5, 2), f = 0.1, f = '0.1', f IN (0.1, 2), i BETWEEN SYMMETRIC 10 AND 0, i NOT BETWEEN 0 AND 10, i != 7, NOT i = 7, i = 7 IS TRUE, ok IS NOT FALSE, ok IS UNKNOWN, i ISNULL, i NOTNULL, ok AND i > 0 OR NULL, ok = 't'

@@ -39,6 +39,11 @@ SELECT customer, status, grouping(customer, status), sum(total) FROM orders GROU
 SELECT customer, status, count(*) FROM orders GROUP BY GROUPING SETS ((customer), (status), ()) ORDER BY 1, 2
 SELECT id, row_number() OVER (ORDER BY i DESC), rank() OVER w, ntile(2) OVER w, percent_rank() OVER w, lag(i) OVER w, lead(n, 1, 0.00) OVER w, first_value(x) OVER w, nth_value(i, 2) OVER w FROM v WINDOW w AS (ORDER BY id) ORDER BY id
 SELECT id, sum(id) OVER (PARTITION BY status ORDER BY id), avg(total) OVER (ORDER BY id ROWS BETWEEN 2 PRECEDING AND CURRENT ROW), count(*) OVER (ORDER BY placed RANGE BETWEEN '90 minutes' PRECEDING AND CURRENT ROW), total / sum(total) OVER () FROM orders ORDER BY id
+SELECT o.*, count(*), max(v.x) FROM orders o JOIN v ON v.id <= o.customer GROUP BY o.ID HAVING o.status > 'a' ORDER BY o.total
+SELECT array_agg(DISTINCT i), string_agg(DISTINCT x, ','), string_agg(x, NULL ORDER BY id), string_agg(bin, '\x00' ORDER BY id), json_agg(DISTINCT i), jsonb_agg(ints ORDER BY id), min(x::varchar) FROM v
+SELECT json_agg(o ORDER BY id), json_agg(ARRAY[id] ORDER BY id), sum(interval '1000000 hours') FROM (SELECT id, status FROM orders) o
+SELECT DISTINCT i * interval '3000 hours' FROM v ORDER BY 1 DESC
+SELECT ts - day FROM v UNION SELECT interval '3000000 hours' ORDER BY 1
 
 -- FROM and subqueries
 SELECT * FROM (SELECT status, id FROM orders) a JOIN (SELECT total, id FROM orders) b USING (id) ORDER BY id
@@ -51,7 +56,7 @@ SELECT first, second / 2 FROM orders AS o (first, second) ORDER BY 1
 = SELECT mean, mean * 2, round(mean, 1) FROM (SELECT avg(total) / 7 AS mean FROM orders) AS means
 SELECT row_to_json(o), to_jsonb(o) FROM (SELECT id, total, placed FROM orders) o ORDER BY id
 SELECT * FROM big_orders WHERE id / 2 = 2 ORDER BY id DESC
-WITH totals AS (SELECT customer, sum(id) AS ids FROM orders GROUP BY 1), halves (who, half) AS MATERIALIZED (SELECT customer, ids / 2 FROM totals) SELECT * FROM halves ORDER BY who
+= WITH totals AS (SELECT customer, sum(id) AS ids FROM orders GROUP BY 1), halves (who, half) AS MATERIALIZED (SELECT customer, ids / 2 FROM totals) SELECT * FROM halves ORDER BY who
 WITH RECURSIVE steps (n) AS (SELECT 100 UNION ALL SELECT n / 3 FROM steps WHERE n > 0) SELECT n FROM steps ORDER BY n
 = WITH RECURSIVE growth AS (SELECT 1 AS year, 100::numeric AS amount UNION ALL SELECT year + 1, amount * 1.05 FROM growth WHERE year < 4) SELECT * FROM growth ORDER BY 1
 VALUES (1, 'a', NULL), (2147483648, NULL, date '2024-01-01') ORDER BY column1 DESC
@@ -59,12 +64,13 @@ SELECT column1 / 2, b FROM (VALUES (7, '{1}'::int[]), (9, '{2}')) AS t (column1,
 SELECT 1 AS n, NULL AS day UNION ALL SELECT b, day FROM v UNION SELECT 2, '2020-01-01' ORDER BY n DESC, 2
 = SELECT sum(b) FROM v UNION ALL SELECT 1.55 UNION ALL SELECT avg(i) FROM v ORDER BY 1
 SELECT id FROM orders EXCEPT SELECT id FROM v INTERSECT (SELECT 1 UNION SELECT 2) ORDER BY 1 LIMIT 3
+SELECT j.id / 2, status FROM (v JOIN orders USING (id)) j WHERE EXISTS (SELECT FROM v WHERE f IN (SELECT 1000000)) ORDER BY id
 
 -- Functions that return sets
 SELECT * FROM generate_series(1, 3)
 SELECT g, g / 2 FROM generate_series(10, 1, -4) g ORDER BY 1
 SELECT generate_series(1, 3), generate_series(1::bigint, 2)
-SELECT * FROM generate_series(0, 1, 0.25) AS s (x)
+= SELECT * FROM generate_series(0, 1, 0.25) AS s (x)
 SELECT d, d::date FROM generate_series(date '2024-03-30', date '2024-04-01', '1 day') AS d ORDER BY 1
 SELECT * FROM generate_series('2024-01-31'::timestamp, '2024-04-01', interval '1 month') WITH ORDINALITY
 SELECT id, item, place FROM v, unnest(ints) WITH ORDINALITY AS u (item, place) ORDER BY id, place
@@ -118,6 +124,8 @@ SELECT x + 1 FROM v
 SELECT 1::nothing
 SELECT current_setting('nothing'), id FROM v
 SELECT x, count(*) FROM v
+SELECT "Item Name" FROM "Order-Lines" GROUP BY line
+SELECT x FROM v GROUP BY ROLLUP (id)
 SELECT id FROM v WHERE sum(i) > 0
 SELECT (SELECT id FROM v)
 SELECT id FROM v ORDER BY 2
