@@ -11,7 +11,13 @@
 namespace strom::auth {
 namespace {
 
-const EVP_MD* algorithm_of(Hash hash) { return hash == Hash::kSha256 ? EVP_sha256() : EVP_sha512(); }
+// With EVP_sha256(), OpenSSL would search its providers for each digest, which costs more than a short one.
+const EVP_MD* algorithm_of(Hash hash) {
+  static const EVP_MD* const kSha256 = EVP_MD_fetch(nullptr, "SHA256", nullptr);
+  static const EVP_MD* const kSha512 = EVP_MD_fetch(nullptr, "SHA512", nullptr);
+  STROM_CHECK(kSha256 != nullptr && kSha512 != nullptr, "OpenSSL has no SHA-256 or SHA-512");
+  return hash == Hash::kSha256 ? kSha256 : kSha512;
+}
 
 uint8_t* writable_bytes(std::string& text) { return reinterpret_cast<uint8_t*>(text.data()); }
 
