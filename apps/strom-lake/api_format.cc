@@ -1,5 +1,7 @@
 #include "api_format.h"
 
+#include <algorithm>
+
 #include <arrow/buffer.h>
 #include <arrow/io/memory.h>
 #include <arrow/ipc/writer.h>
@@ -31,6 +33,37 @@ const arrow::Field* described_parameter(const columnar::SchemaPtr& described, st
   return nullptr;
 }
 
+// Unlike printed_type(), it keeps dates and times. SQL would compare a nested one as text.
+model::DataType expected_parameter_type(const arrow::DataType& type) {
+  using model::DataType;
+  const auto child = [](const arrow::DataType& parent, int index) {
+    return expected_parameter_type(*parent.field(index)->type());
+  };
+  DataType expected = printed_type(type);
+  if (type.id() == arrow::Type::DATE32) return DataType::date();
+  if (type.id() == arrow::Type::TIME64) return DataType::time(3);
+  if (type.id() == arrow::Type::TIMESTAMP) {
+    const auto& time = static_cast<const arrow::TimestampType&>(type);
+    const int32_t precision = time.unit() == arrow::TimeUnit::NANO ? 9 : 6;
+    return time.timezone().empty() ? DataType::timestamp(precision) : DataType::timestamp_ltz(precision);
+  }
+  if (expected.root == model::TypeRoot::kArray) return DataType::array(child(type, 0));
+  if (expected.root == model::TypeRoot::kMap)
+    return DataType::map(child(*type.field(0)->type(), 0), child(*type.field(0)->type(), 1));
+  for (size_t i = 0; i < expected.fields.size(); ++i)
+    expected.fields[i].type = child(type, static_cast<int>(i));
+  return expected;
+}
+
+// Gives a null, or a list without a value, no type, so that SQL compares it with any.
+Result<columnar::Batch> without_type(const columnar::Batch& row, int column, const text::Json& given) {
+  const auto field =
+      arrow::field(row->column_name(column), given.is_array() ? arrow::list(arrow::null()) : arrow::null());
+  const columnar::Batch value =
+      STROM_TRY(sql::batch_from_json(arrow::schema({field}), "[[" + json::print(given) + "]]"));
+  return columnar::from_arrow(row->SetColumn(column, field, value->column(0)));
+}
+
 Result<columnar::Batch> parameter_batch(const std::vector<model::DataField>& fields,
                                         const format::RowValue& row) {
   format::arrow::ArrowWriter values(model::DataType::row(fields));
@@ -54,6 +87,7 @@ Result<columnar::Batch> bind_api_parameters(sql::WorkerCall& call, const std::st
   const columnar::SchemaPtr described = description.ok() ? description->parameters : nullptr;
   std::vector<model::DataField> fields;
   format::RowValue row;
+  std::vector<std::pair<int, const text::Json*>> untyped;
   for (const auto& member : given.items()) {
     const std::string name = given.is_array() ? std::to_string(fields.size() + 1) : member.key();
     const arrow::Field* field = described_parameter(described, name);
@@ -64,15 +98,23 @@ Result<columnar::Batch> bind_api_parameters(sql::WorkerCall& call, const std::st
           excerpt(name));
     }
     std::optional<model::DataType> expected;
-    if (field != nullptr && field->type()->id() != arrow::Type::NA) expected = printed_type(*field->type());
+    if (field != nullptr && field->type()->id() != arrow::Type::NA)
+      expected = expected_parameter_type(*field->type());
     auto bound = text::bind_json_parameter(member.value(), expected ? &*expected : nullptr);
     if (!bound.ok())
       return make_error(sql::kQueryInvalid, "invalid parameter ${}: {}", excerpt(name),
                         bound.error().message);
+    const text::Json& value = member.value();
+    const bool is_void = value.is_array() ? std::all_of(value.begin(), value.end(),
+                                                        [](const text::Json& one) { return one.is_null(); })
+                                          : value.is_null();
+    if (is_void && !expected) untyped.emplace_back(static_cast<int>(fields.size()), &value);
     fields.push_back({name, std::move(bound->type)});
     row.fields.push_back(std::move(bound->value));
   }
-  return parameter_batch(fields, row);
+  columnar::Batch batch = STROM_TRY(parameter_batch(fields, row));
+  for (const auto& [column, value] : untyped) batch = STROM_TRY(without_type(batch, column, *value));
+  return batch;
 }
 
 // In every format, a frame has whole rows or messages, and the parent writes the end. So it can always make a

@@ -58,6 +58,22 @@ bool all_fit(const JsonSiblings& values) {
       values, [](const Json* value) { return parse_integer<Integer>(scalar_text(*value)).has_value(); });
 }
 
+// Returns the type that holds all values exactly, if they are dates or times of the expected kind.
+std::optional<model::DataType> exact_time_type(const JsonSiblings& values, const model::DataType* expected) {
+  using enum model::TypeRoot;
+  if (!has_root(expected, {kDate, kTime, kTimestamp, kTimestampLtz})) return std::nullopt;
+  model::DataType type = expected->with_nullable(true);
+  if (type.root != kDate) type.precision = type.root == kTime ? 3 : 6;
+  for (const Json* value : values) {
+    const std::string text = scalar_text(*value);
+    const auto parsed = parse_value(text, type);
+    if (!parsed.ok() || (type.root == kTime && text.size() > sizeof("00:00:00.000") - 1)) return std::nullopt;
+    const auto* time = parsed->get_if<format::Timestamp>();
+    if (time != nullptr && time->nanos_of_milli % 1000 != 0) type.precision = 9;
+  }
+  return type;
+}
+
 model::DataType scalar_parameter_type(const JsonSiblings& values, const model::DataType* expected) {
   using enum model::TypeRoot;
   using model::DataType;
@@ -66,7 +82,7 @@ model::DataType scalar_parameter_type(const JsonSiblings& values, const model::D
   const bool quoted = std::ranges::any_of(values, [](const Json* value) { return value->is_string(); });
   if (quoted && has_root(expected, {kBytes, kBinary})) return DataType::bytes();
   const bool exact = has_root(expected, {kTinyInt, kSmallInt, kInteger, kBigInt, kDecimal});
-  if (quoted && !exact) return DataType::string();
+  if (quoted && !exact) return exact_time_type(values, expected).value_or(DataType::string());
   if (!has_root(expected, {kDecimal})) {
     if (!has_root(expected, {kBigInt}) && all_fit<int32_t>(values)) return DataType::integer();
     if (all_fit<int64_t>(values)) return DataType::big_int();

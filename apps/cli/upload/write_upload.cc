@@ -7,6 +7,7 @@
 #include "admin/idempotency_keys.h"
 #include "auth/crypto.h"
 #include "cli/upload/upload_job.h"
+#include "load/file_check.h"
 #include "load/load_file.h"
 #include "load/load_hook.h"
 #include "text/value_text.h"
@@ -67,6 +68,18 @@ Status load_upload_rows(const UploadJob& job, const load::InputFile& file, const
                                  : load::append_file(file, table, job.columns, session);
 }
 
+// The loader ignores all other names in a delete or a partial write. /api/v2 ignores only the table's
+// columns.
+Status check_upload_names(const UploadJob& job, const load::InputFile& file, const model::TableInfo& table) {
+  const std::vector<std::string>& read = job.action == "delete" ? table.schema.primary_key() : job.columns;
+  const auto exists = [&](const std::string& name) { return table.schema.index_of(name).has_value(); };
+  if (!job.check_first || read.empty() || !std::ranges::all_of(read, exists)) return {};
+  const load::ColumnMatcher matcher(table.schema, read, load::ColumnMatcher::Use::kAppend);
+  load::LoadNotices ignored;
+  const Status known = load::check_file(file, matcher, table, ignored, std::nullopt);
+  return known.ok() ? known : reword(known.error(), "{}; nothing was written", known.error().message);
+}
+
 // Checks all rows in a dry run, and binds the job's key to them. The key and the rows become the identity of
 // `hook`'s writer, so neither white space nor the order of members matters to a retry.
 Result<std::optional<UploadRefusal>> check_and_claim(const UploadJob& job, const model::TableInfo& table,
@@ -90,6 +103,7 @@ Result<std::optional<UploadRefusal>> check_and_claim(const UploadJob& job, const
     hook.stopped_line = check.stopped_line;
     return reword(valid.error(), "{}; nothing was written", valid.error().message);
   }
+  STROM_TRY(check_upload_names(job, file, table));
   if (job.key.empty() || check.valid_rows == 0) return Refusal();
   UploadHash key;
   key.add(job.server.login.resolved->act_as);
@@ -172,6 +186,7 @@ Result<std::string> load_upload(const UploadJob& job, load::LoadHook& hook,
   const model::TableInfo table = STROM_TRY(table_of(*session, path));
   if (job.action == "delete" && !table.schema.auto_increment_columns().empty())
     hook.warnings.push_back(load::kept_row_warning(path));
+  if (job.if_absent || job.if_exists || job.file.dry_run) STROM_TRY(check_upload_names(job, file, table));
   if (job.if_absent || job.if_exists) {
     const auto conflict = STROM_TRY(load_one_row(job, file, table, *session, hook));
     if (conflict) refusal = UploadRefusal{412, *conflict};

@@ -72,6 +72,7 @@ def test_parameters_are_values_and_lose_no_digit(server, api):
         ("k = ANY(?)", [[2, 5]], [2]),
         ("k + 0 = ANY(?)", [[2, 5]], [2]),
         ("k + 0 = ANY(?)", [[]], []),
+        ("DATE '2024-02-28' + k = ANY(?::DATE[])", [["2024-02-29"]], [1]),
         ("price = ?", [9.5], [1]),
         ("price = ?", [9.499], []),
         ("price = ?", ["9.499"], []),
@@ -97,7 +98,7 @@ def test_the_database_and_the_switches(server, api, make_server):
     assert "strom.http.sql.enabled" in call(disabled, SQL, {"sql": "SELECT * FROM t WHERE k = 1"}, 403)
 
 
-@pytest.mark.parametrize("output", FORMATS)
+@pytest.mark.parametrize("output", [pytest.param(one, marks=pytest.mark.full) if one == "json" else one for one in FORMATS])
 def test_a_result_has_no_row_limit_and_its_failure_is_visible(server, api, output):
     table = new_table(server, "--primary-key", "k")
     call(api, table_url(table, "/rows"), {"k": 1})
@@ -105,9 +106,10 @@ def test_a_result_has_no_row_limit_and_its_failure_is_visible(server, api, outpu
     for sql, count in results.items():
         status, _, body = download(api, sql, format=output)
         assert (status, count_rows(api, table, output, body)) == (200, count)
-    failing = "SELECT range AS k, if(range < {}, 'value', error('boom')) AS v FROM range(1_000_000_000)"
+    # DuckDB computes several megabytes ahead of its reader.
+    failing = "SELECT range AS k, if(range < {}, repeat('x', 500) || range, error('boom')) AS v FROM range(1_000_000_000)"
     assert "boom" in call(api, SQL, {"sql": failing.format(10)}, 400, format=output)
-    with streaming(api, failing.format(400_000), output) as response, pytest.raises(http.client.IncompleteRead) as broken:
+    with streaming(api, failing.format(80_000), output) as response, pytest.raises(http.client.IncompleteRead) as broken:
         response.read()
     assert b"boom" in broken.value.partial[-1000:]
     with pytest.raises((ValueError, csv.Error)):

@@ -58,6 +58,7 @@ def test_a_thread_and_a_process_give_the_same_responses(server, api, version):
         (b'{"k": 3}\n{"k": "x"}\n{"k": 4}', {}),
         (b'{"k": 5, "typo": 1}', {}),
         (b'{"k": 1, "v": "b"}', {"columns": "k,v"}),
+        (b'{"k": 1, "v": "b", "typo": 1}', {"columns": "k,v"}),
         (b'{"k": 1}', {"columns": "k,absent"}),
         (b'{"k": 6}', {"dry_run": "true"}),
         (b'[{"k": 7}', {"dry_run": "maybe"}),
