@@ -2,17 +2,20 @@
 
 import itertools
 import json
+import re
 
 import pytest
 
 import cli
 import sql
 import wire
+from harness import error_of
 from http_api import ANY_PORT, Api
 from secured import SECURED, User, start
 from server import Server
 
 CREATE_VIEW = 20150
+LAYOUT_CHANGES = "('strom.schema.layout-changes' = 'true')"
 DATABASES = itertools.count()
 TABLE = "CREATE TABLE t (k INT PRIMARY KEY, v TEXT); INSERT INTO t VALUES (1, 'a'), (2, NULL), (7, 'c')"
 
@@ -25,8 +28,8 @@ class Database:
         with server.client() as client:
             client.create_database(self.name)
 
-    def run(self, text, *flags):
-        return cli.run(self.server, "sql", "--database", self.name, "--output", "json", *flags, text)
+    def run(self, text, *flags, output="json"):
+        return cli.run(self.server, "sql", "--database", self.name, "--output", output, *flags, text)
 
     def write(self, text):
         """Returns the rows and the notices."""
@@ -108,7 +111,6 @@ def test_http_stores_a_view_or_fails(db):
         "CREATE VIEW DB.w AS SELECT absent FROM t": "absent",
         "CREATE VIEW DB.w AS FROM read_csv('/etc/passwd')": "read_csv()",
         'CREATE VIEW DB."a b" AS SELECT 1': "invalid",
-        f"CREATE VIEW DB.w AS SELECT '{'x' * 270_000}' AS x": "the limit is 262144",
         "CREATE OR REPLACE VIEW DB.v AS FROM v": "would read itself",
         "CREATE TABLE IF NOT EXISTS DB.V (k INT)": f"view {view} already exists",
         "INSERT INTO DB.v VALUES (1)": "is a view",
@@ -136,11 +138,12 @@ def test_no_object_of_the_reader_changes_a_view(db):
         ATTACH ':memory:' AS {db.name}; CREATE TABLE {db.name}.t (k INT); FROM {view}""").count(right) == 5
     assert "drop the macro" in db.failure(f'CREATE MACRO "+"(a, b) AS 0; FROM {view}')
     # The reader's column must not stand in for one that the table has lost.
-    db.write("ALTER TABLE t DROP v")
+    db.write(f"ALTER TABLE t SET {LAYOUT_CHANGES}; ALTER TABLE t DROP v")
     assert "failed to read view" in db.failure("SELECT (SELECT min(u) FROM inner_view) FROM (SELECT 'outer' AS v)")
 
 
-def test_text_that_was_stored_through_the_api_reaches_nothing_of_the_reader(db, tmp_path):
+@pytest.mark.parametrize("step", [6, pytest.param(1, marks=pytest.mark.full)])
+def test_text_that_was_stored_through_the_api_reaches_nothing_of_the_reader(db, tmp_path, step):
     file = tmp_path / "secret.csv"
     file.write_text("x\n4711\n")
     queries = [
@@ -150,7 +153,7 @@ def test_text_that_was_stored_through_the_api_reaches_nothing_of_the_reader(db, 
         "WITH RECURSIVE mine AS (FROM mine) FROM mine", "WITH RECURSIVE mine AS (FROM mine UNION SELECT 1) FROM mine",
         "SELECT 1 AS x; SELECT 2", "SELECT 1 AS x) UNION (FROM mine", "DELETE FROM mine RETURNING x",
         "WITH d AS (DELETE FROM mine RETURNING x) FROM d", "SELECT (FROM mine) AS x", "SELECT x", "FROM v0",
-    ]
+    ][::step]
     for number, query in enumerate(queries):
         db.store(f"v{number}", query)
     session = """CREATE TEMP TABLE mine AS SELECT 4711 AS x; SET VARIABLE secret = 4711; CREATE MACRO my_macro() AS 4711;
@@ -169,13 +172,15 @@ def test_views_nest_to_a_limit_and_never_in_a_cycle(db):
     db.store("w0", "SELECT 1 AS x")
     for level in range(1, 11):
         db.store(f"w{level}", f"FROM w{level - 1} UNION ALL FROM w{level - 1}")
+    assert "the limit is 262144" in str(error_of(lambda: db.store("long", f"SELECT '{'x' * 270_000}' AS x")))
     assert db.values("FROM v16") == [(16,)]
     deep, cycle, wide = db.errors("FROM DB.v17", "FROM DB.a", "FROM DB.w10")
     assert "more than 16 levels" in deep and "would read itself" in cycle and "more than 1000 tables" in wide
 
 
 def test_a_view_keeps_its_columns(db):
-    db.write("""CREATE TABLE p (k INT, day TEXT, v INT) PARTITIONED BY (day); INSERT INTO p VALUES (1, 'a', 5), (2, 'b', 6);
+    db.write(f"""CREATE TABLE p (k INT, day TEXT, v INT) PARTITIONED BY (day) WITH {LAYOUT_CHANGES};
+                INSERT INTO p VALUES (1, 'a', 5), (2, 'b', 6);
                 CREATE VIEW everything (id) AS FROM p; CREATE VIEW offsets AS SELECT k, __offset FROM p;
                 CREATE VIEW changes AS SELECT count(*) FROM "p$changelog";
                 CREATE RECURSIVE VIEW numbers (n) AS SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < 2;
@@ -184,6 +189,17 @@ def test_a_view_keeps_its_columns(db):
         (1, "a", 5), (1, 0), (2, 0), (2,), (1,), (2,)]
     db.write("ALTER TABLE p DROP v")
     assert "its column v no longer exists" in db.errors("FROM DB.everything")[0]
+
+
+def test_filters_reach_the_tables_of_a_view(db):
+    db.write("""CREATE TABLE t (k INT PRIMARY KEY, n INT); INSERT INTO t SELECT range, range FROM range(1000);
+                CREATE VIEW a (id) AS FROM t; CREATE VIEW b AS SELECT id, n + 1 AS m FROM a""")
+
+    def scanned(condition):
+        plan = db.run(f"EXPLAIN ANALYZE SELECT m FROM b WHERE {condition}", output="table").stdout
+        return max(int(count.replace(",", "")) for count in re.findall(r"([\d,]+) rows?\b", plan))
+
+    assert (scanned("id = 7"), scanned("m = 8")) == (1, 1000)
 
 
 SCRIPTS = {
