@@ -15,6 +15,7 @@ std::vector<std::string> assignments_of(const DuckdbSettings& settings) {
   if (settings.memory_bytes > 0) all.push_back(fmt::format("memory_limit = '{}B'", settings.memory_bytes));
   if (!settings.locked) {
     all.push_back("temp_directory = " + string_literal(settings.spill_directory));
+    all.insert(all.end(), {"enable_progress_bar_print = false", "enable_progress_bar = true"});
     return all;
   }
   // The sandbox check refuses SET, so only set_time_zone() makes use of the exception.
@@ -54,8 +55,7 @@ Status DuckdbSession::start() {
   STROM_TRY(STROM_DUCKDB_CALL(instance_create, environment_.get(), instance_.out()));
   STROM_TRY(STROM_DUCKDB_CALL(instance_attach, instance_.get(), nullptr, &memory, nullptr, true));
   STROM_TRY(reconnect());
-  for (const char* assignment : {"autoinstall_known_extensions = false", "TimeZone = 'UTC'",
-                                 "enable_progress_bar_print = false", "enable_progress_bar = true"})
+  for (const char* assignment : {"autoinstall_known_extensions = false", "TimeZone = 'UTC'"})
     STROM_TRY(strings(fmt::format("SET {}", assignment)));
   return {};
 }
