@@ -60,11 +60,8 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
     parameters_ = nullptr;
     STROM_TRY(session_->reconnect());
     STROM_TRY(runner_.attach());
-    // A query can register these in the instance, although that is locked.
-    const auto resources =
-        STROM_TRY(session_->strings("SELECT '' FROM duckdb_external_resource_types() UNION ALL SELECT '' "
-                                    "FROM duckdb_external_resources()"));
-    return resources.empty() ? Status() : Status(Error{kQueryFailed, "a query has changed the instance"});
+    if (!STROM_TRY(session_->has_external_resources())) return {};
+    return Error{kQueryFailed, "a query has changed the instance"};
   }
 
   Result<SqlScript> split(const std::string& text) override {

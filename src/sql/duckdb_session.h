@@ -32,6 +32,8 @@ class DuckdbSession {
   // Replaces the connection, and with it the session's settings, seed and temporary objects, and the
   // replacement scans of other classes. Functions belong to the instance, and stay.
   Status reconnect();
+  // A query can register these in the instance, even if that is locked.
+  Result<bool> has_external_resources();
   // This works in a locked instance too, and lasts until reconnect().
   Status set_time_zone(const std::string& name);
 
@@ -86,6 +88,9 @@ class DuckdbSession {
   DuckdbOwner<duckdb_v2_environment_handle> environment_ = STROM_DUCKDB_OWNER(environment);
   DuckdbOwner<duckdb_v2_instance_handle> instance_ = STROM_DUCKDB_OWNER(instance);
   DuckdbOwner<duckdb_v2_connection_handle> connection_ = STROM_DUCKDB_OWNER(connection);
+  // has_external_resources() runs after every request, so its statement stays prepared.
+  DuckdbOwner<duckdb_v2_connection_handle> check_connection_ = STROM_DUCKDB_OWNER(connection);
+  DuckdbOwner<duckdb_v2_prepared_statement_handle> resource_check_ = STROM_DUCKDB_OWNER(prepared_statement);
   // Resolved ahead, because a signal handler must not call dlsym().
   decltype(&duckdb_v2_connection_interrupt) interrupt_ = STROM_DUCKDB(connection_interrupt);
 };

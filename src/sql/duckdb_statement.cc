@@ -248,6 +248,22 @@ Result<SqlResult> DuckdbSession::run(const DuckdbStatement& statement, std::vect
   return result;
 }
 
+Result<bool> DuckdbSession::has_external_resources() {
+  if (resource_check_.get() == nullptr) {
+    const DuckdbStatement statement =
+        STROM_TRY(parse("SELECT 1 FROM duckdb_external_resource_types() UNION ALL SELECT 1 FROM "
+                        "duckdb_external_resources()"));
+    STROM_TRY(STROM_DUCKDB_CALL(connection_create, instance_.get(), check_connection_.out()));
+    STROM_TRY(STROM_DUCKDB_CALL(prepared_statement_create, check_connection_.get(), statement.get(),
+                                /*require_cacheable=*/false, resource_check_.out()));
+  }
+  ArrowResult running = STROM_DUCKDB_OWNER(arrow_result);
+  STROM_TRY(STROM_DUCKDB_CALL(prepared_statement_execute_arrow, resource_check_.get(), nullptr, nullptr,
+                              idx_t{0}, kResultBatchRows, running.out()));
+  SqlResult result = STROM_TRY(first_rows(std::move(running)));
+  return STROM_TRY(result.rows()) != nullptr;
+}
+
 Result<std::vector<std::string>> DuckdbSession::strings(const std::string& text) {
   return column_strings(STROM_TRY(run(STROM_TRY(parse(text)))), 0);
 }

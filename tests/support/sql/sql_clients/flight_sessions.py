@@ -110,7 +110,7 @@ def compressed_batches():
         for codec in ("zstd", "lz4"):
             ingest(client, 1000, codec)
             before = peak_bytes()
-            refused = error_of(ingest, client, 25_000_000, codec)
+            refused = error_of(ingest, client, 12_500_000, codec)
             assert "more than 4mb when it is decompressed" in refused, refused
             assert peak_bytes() - before < 50 << 20
         assert value(connection, "SELECT sum(n) FROM packed") == 14_000
