@@ -12,6 +12,7 @@
 #include "client/views.h"
 #include "rpc/table_outline.h"
 #include "sql/pg_catalog/names.h"
+#include "sql/postgres/expression.h"
 
 namespace strom::sql {
 
@@ -81,9 +82,7 @@ PgRelation index_of_table(const PgRelation& table, std::string name,
 // Returns the table's indexes. They are added last, so that a table keeps its name if an index has it too.
 std::vector<PgRelation> add_outlined_table(const PgSchema& schema, const proto::PbTableOutline& outline,
                                            PgRelations& relations) {
-  constexpr uint64_t kTableOids = (kFirstHashedOid - kFirstTableOid) / 2;
-  const auto number = static_cast<pgwire::Oid>(static_cast<uint64_t>(outline.table_id()) % kTableOids);
-  relations.add({.oid = kFirstTableOid + (2 * number),
+  relations.add({.oid = oid_of_table(model::TableId(outline.table_id())),
                  .schema = schema,
                  .name = outline.name(),
                  .column_count = outline.column_count(),
@@ -103,6 +102,13 @@ std::vector<PgRelation> add_outlined_table(const PgSchema& schema, const proto::
   return indexes;
 }
 
+pgwire::Type view_column_type(std::string_view duckdb_name) {
+  const auto type = postgres::SqlType::of_duckdb(duckdb_name);
+  if (type.is_nested()) return {pgwire::oid::kJson};
+  if (!pgwire::is_supported(type.oid)) return {pgwire::oid::kText};
+  return {type.oid, type.is_declared ? pgwire::numeric_modifier(type.precision, type.scale) : -1};
+}
+
 PgRelation relation_of_view(const PgSchema& schema, const model::NamedView& named) {
   PgRelation view{.oid = hashed_oid(schema.name + "." + named.path.table),
                   .schema = schema,
@@ -110,7 +116,7 @@ PgRelation relation_of_view(const PgSchema& schema, const model::NamedView& name
                   .kind = 'v',
                   .query = named.view.query};
   for (const model::StoredView::Column& column : named.view.visible_columns())
-    view.columns.push_back({column.name, pg_type_of_duckdb(column.type)});
+    view.columns.push_back({column.name, view_column_type(column.type)});
   view.column_count = static_cast<int32_t>(view.columns.size());
   std::vector<std::string> aliases = named.view.aliases;
   for (std::string& alias : aliases) alias = pg_identifier(alias);
@@ -146,6 +152,11 @@ Result<PgRelations> fetch_relations(const query::Source& source, std::vector<PgS
 }
 
 }  // namespace
+
+pgwire::Oid oid_of_table(model::TableId id) {
+  constexpr uint64_t kTableOids = (kFirstHashedOid - kFirstTableOid) / 2;
+  return kFirstTableOid + (2 * static_cast<pgwire::Oid>(static_cast<uint64_t>(id.value) % kTableOids));
+}
 
 void PgRelations::add(PgRelation relation) {
   while (!by_oid_.emplace(relation.oid, all_.size()).second) ++relation.oid;

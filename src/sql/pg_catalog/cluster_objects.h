@@ -25,6 +25,8 @@ inline constexpr pgwire::Oid kInformationSchemaOid = 13000;
 inline constexpr pgwire::Oid kOwnerOid = 10;
 inline constexpr std::string_view kOwnerName = "strom";
 
+pgwire::Oid oid_of_table(model::TableId id);
+
 struct PgSchema {
   pgwire::Oid oid = 0;
   std::string name;

@@ -202,7 +202,7 @@ PgFact quoted_identifier(const FactQuestion& asked) { return FactText(pg_identif
 PgFact identifier_parts(const FactQuestion& asked) {
   const SqlName parts = parse_pg_name(asked.subject);
   if (parts.empty())
-    return make_error(kQueryInvalid, "invalid identifier \"{}\"", excerpt(asked.subject, 200));
+    return make_error(kQueryInvalid, "[22023] invalid identifier \"{}\"", excerpt(asked.subject, 200));
   return FactText(fmt::to_string(fmt::join(parts, "\x1f")));
 }
 
@@ -227,17 +227,19 @@ constexpr auto kPlainFacts = std::to_array<std::pair<std::string_view, FactFunct
 struct OidAlias {
   std::string_view type;
   std::string_view noun;
+  std::string_view sqlstate;  // of a name that does not exist
   FactFunction oid_of;
   FactFunction name_of;
 };
 
 constexpr auto kOidAliases = std::to_array<OidAlias>({
-    {"regclass", "relation", relation_oid, relation_name},
-    {"regtype", "type", type_oid, formatted_type},
-    {"regnamespace", "schema", listed_oid<&ClusterObjects::schemas>, listed_name<&ClusterObjects::schemas>},
-    {"regrole", "role", listed_oid<&ClusterObjects::roles>, listed_name<&ClusterObjects::roles>},
-    {"regproc", "function", function_oid, function_name},
-    {"regprocedure", "function", function_oid, function_name},
+    {"regclass", "relation", "42P01", relation_oid, relation_name},
+    {"regtype", "type", "42704", type_oid, formatted_type},
+    {"regnamespace", "schema", "3F000", listed_oid<&ClusterObjects::schemas>,
+     listed_name<&ClusterObjects::schemas>},
+    {"regrole", "role", "42704", listed_oid<&ClusterObjects::roles>, listed_name<&ClusterObjects::roles>},
+    {"regproc", "function", "42883", function_oid, function_name},
+    {"regprocedure", "function", "42883", function_oid, function_name},
 });
 
 PgFact convert_alias(const OidAlias& alias, std::string_view prefix, const FactQuestion& asked) {
@@ -248,7 +250,8 @@ PgFact convert_alias(const OidAlias& alias, std::string_view prefix, const FactQ
   if (asked.subject == "-" || parse_integer<pgwire::Oid>(asked.subject)) return fact_of(asked.oid());
   FactText oid = STROM_TRY(alias.oid_of(asked));
   if (oid || prefix == "to_") return oid;
-  return make_error(kQueryInvalid, "{} \"{}\" does not exist", alias.noun, excerpt(asked.subject, 200));
+  return make_error(kQueryInvalid, "[{}] {} \"{}\" does not exist", alias.sqlstate, alias.noun,
+                    excerpt(asked.subject, 200));
 }
 
 }  // namespace

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 
-#include "base/parse_integer.h"
 #include "sql/lexer.h"
 
 namespace strom::sql {
@@ -26,27 +25,6 @@ constexpr std::string_view kQuotedKeywords =
 
 constexpr auto kTypeSynonyms = std::to_array<std::pair<std::string_view, std::string_view>>(
     {{"int", "int4"}, {"decimal", "numeric"}, {"float", "float8"}, {"char", "bpchar"}});
-
-// The other scalar types have one of PostgreSQL's names, or are text.
-constexpr auto kDuckdbSpellings =
-    std::to_array<std::pair<std::string_view, std::string_view>>({{"TINYINT", "int2"},
-                                                                  {"UTINYINT", "int2"},
-                                                                  {"USMALLINT", "int4"},
-                                                                  {"UINTEGER", "oid"},
-                                                                  {"UBIGINT", "numeric"},
-                                                                  {"HUGEINT", "numeric"},
-                                                                  {"FLOAT", "float4"},
-                                                                  {"DOUBLE", "float8"},
-                                                                  {"VARCHAR", "text"},
-                                                                  {"BLOB", "bytea"},
-                                                                  {"TIME_NS", "time"},
-                                                                  {"TIMESTAMP_S", "timestamp"},
-                                                                  {"TIMESTAMP_MS", "timestamp"},
-                                                                  {"TIMESTAMP_NS", "timestamp"},
-                                                                  {"TIMESTAMPTZ_NS", "timestamptz"},
-                                                                  {"STRUCT", "json"},
-                                                                  {"MAP", "json"},
-                                                                  {"UNION", "json"}});
 
 // Returns the words of a type's name in lower case, without its schema, modifiers and brackets.
 std::string bare_type_name(std::string_view text, bool& is_array) {
@@ -109,27 +87,6 @@ std::optional<pgwire::Oid> parse_pg_type(std::string_view text) {
     if (name == type.name || name == type.sql_name) return is_array ? type.array : type.oid;
   }
   return std::nullopt;
-}
-
-pgwire::Type pg_type_of_duckdb(std::string_view name) {
-  if (name.ends_with(']')) {
-    const std::string_view inner = name.substr(0, name.rfind('['));
-    const pgwire::Type element = pg_type_of_duckdb(inner);
-    if (inner.ends_with(']') || element.oid == pgwire::oid::kJson) return {pgwire::oid::kJson};
-    return {pgwire::array_of(element.oid), element.modifier};
-  }
-  std::string_view root = name.substr(0, name.find('('));
-  if (root == "DECIMAL" && name.size() > root.size()) {
-    const std::vector<std::string_view> sizes = split(name.substr(root.size()), ',', "( )");
-    if (sizes.size() != 2) return {pgwire::oid::kNumeric};
-    const auto size = [&](size_t i) { return parse_integer<int32_t>(sizes[i], 0, 38).value_or(0); };
-    return {pgwire::oid::kNumeric, pgwire::numeric_modifier(size(0), size(1))};
-  }
-  for (const auto& [spelling, canonical] : kDuckdbSpellings) {
-    if (root == spelling) root = canonical;
-  }
-  const pgwire::Oid oid = parse_pg_type(root).value_or(pgwire::oid::kText);
-  return {pgwire::find_scalar(oid) != nullptr ? oid : pgwire::oid::kText};
 }
 
 }  // namespace strom::sql

@@ -16,7 +16,5 @@ std::string pg_identifier(std::string_view name);
 SqlName parse_pg_name(std::string_view text);
 // Accepts `int4`, `integer[]`, `numeric(10, 2)`, `pg_catalog._text` and the like.
 std::optional<pgwire::Oid> parse_pg_type(std::string_view text);
-// The type that the port gives a column of this DuckDB type, such as `DECIMAL(10,2)[]`.
-pgwire::Type pg_type_of_duckdb(std::string_view name);
 
 }  // namespace strom::sql

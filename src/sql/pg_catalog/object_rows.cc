@@ -11,6 +11,7 @@
 
 #include "columnar/arrow_status.h"
 #include "sql/duckdb_scan.h"
+#include "sql/postgres/system_catalog.h"
 #include "sql/query_errors.h"
 
 namespace strom::sql {
@@ -112,6 +113,9 @@ Status add_type_rows(ClusterObjects&, ObjectRows& rows) {
     rows.add(type.oid, name, int32_t{type.size}, std::string(1, type.category), kNone, type.array);
     rows.add(type.array, "_" + name, int32_t{-1}, std::string("A"), type.oid, kNone);
   }
+  // Without an element type, drivers read these as text.
+  rows.add(kInt2Vector, std::string("int2vector"), int32_t{-1}, std::string("U"), kNone, kNone);
+  rows.add(kOidVector, std::string("oidvector"), int32_t{-1}, std::string("U"), kNone, kNone);
   return {};
 }
 

@@ -25,6 +25,7 @@ class PgCatalog final : public SystemCatalog {
 
   Result<std::optional<std::string>> relation(const SqlName& name) override;
   Result<std::optional<std::string>> function(const CatalogCall& call) override;
+  pgwire::Oid table_oid(const SqlName& table) override;
   Result<std::string> oid_of_name(std::string_view type, const std::string& name_sql,
                                   const std::optional<std::string>& literal) override;
   Result<std::string> name_of_oid(std::string_view type, const std::string& oid_sql) override;

@@ -60,7 +60,7 @@ class Answer {
   Status write_description(const std::vector<ResultColumn>& columns) {
     std::vector<pgwire::Field> fields;
     fields.reserve(columns.size());
-    for (const ResultColumn& column : columns) fields.push_back(pgwire::field_of(column.name, column.type));
+    for (const ResultColumn& column : columns) fields.push_back(column.field());
     std::string message;
     pgwire::write_row_description(message, fields, request_.result_formats);
     return call_.out.write_message(message);
@@ -76,7 +76,7 @@ class Answer {
   }
 
   std::optional<pgwire::Diagnostic> mismatch(const std::vector<ResultColumn>& columns) const {
-    const auto type_of = [](const ResultColumn& column) { return column.type.oid; };
+    const auto type_of = [](const ResultColumn& column) { return column.field().type; };
     // Drivers prepare a statement again when they see this routine.
     if (request_.described_types && !std::ranges::equal(columns, *request_.described_types, {}, type_of))
       return pgwire::Diagnostic{.sqlstate = "0A000",

@@ -1,5 +1,6 @@
 // SELECT and its clauses, except for FROM.
 #include <algorithm>
+#include <map>
 
 #include <fmt/ranges.h>
 
@@ -207,6 +208,19 @@ std::string Parser::dependent_columns(const std::vector<std::string>& groups, co
   return sql;
 }
 
+void Parser::find_origins(Relation& result) {
+  std::map<std::string_view, ColumnOrigin> origins;
+  for (const Relation& source : scope_->sources) {
+    const Oid table = typing_.failed() ? 0 : typing_.catalog().table_oid(source.table);
+    for (size_t i = 0; table != 0 && i < source.columns.size(); ++i)
+      origins[source.columns[i].value.sql] = {table, static_cast<int16_t>(i + 1)};
+  }
+  for (Column& column : result.columns) {
+    if (const auto found = origins.find(column.value.sql); found != origins.end())
+      column.origin = found->second;
+  }
+}
+
 std::string Parser::later_clauses() {
   std::string sql;
   if (take("having")) sql += " HAVING " + condition().sql;
@@ -269,6 +283,7 @@ Query Parser::select(bool is_alone) {
   query.tail = later_clauses();
   if (is_alone) order_and_limit(query);
   query.tail = clauses + dependent_columns(groups, query) + query.tail;
+  if (outer == nullptr) find_origins(query.result);
   scope_ = outer;
   return query;
 }

@@ -117,7 +117,9 @@ void Parser::finish(Query query, Translated& result) {
   std::vector<OutputColumn> columns;
   for (Column& column : query.result.columns) {
     Expr& value = column.value;
-    OutputColumn output{value.label, value.type};
+    OutputColumn output{.name = value.label, .type = value.type, .origin = column.origin};
+    if (value.type.is_vector)
+      output.vector_type = pgwire::element_of(value.type.oid) == oid::kInt2 ? kInt2Vector : kOidVector;
     output.is_text = query.has_list && (needs_text(value) || (!value.exact.empty() && column.may_show_text));
     if (output.is_text)
       value.sql =

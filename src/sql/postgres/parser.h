@@ -28,6 +28,7 @@ struct Column {
   std::string table = {};  // The quoted alias, if it is a column of one of the cluster's tables.
   bool has_aggregate = false;
   bool may_show_text = true;  // The select list may hold its text in place of the value.
+  ColumnOrigin origin = {};
 };
 
 struct Relation {
@@ -134,6 +135,7 @@ class Parser {
   bool star_item(Relation& result);
   std::string group_clause(Relation& result, std::vector<std::string>& items);
   std::string later_clauses();
+  void find_origins(Relation& result);
   std::string dependent_columns(const std::vector<std::string>& groups, const Query& query);
   std::string group_item(Relation& result);
   std::optional<size_t> take_output(const Relation& result, bool is_grouping);

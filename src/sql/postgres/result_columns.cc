@@ -207,7 +207,7 @@ Result<std::vector<ResultColumn>> result_columns(const Translated& translated,
         (type.oid != oid::kUnspecified && refines(own.type, type)))
       type = own.type;
     if (type.is_nested()) {
-      columns.push_back({own.name, {oid::kJson}, false, true});
+      columns.push_back({own.name, {oid::kJson}, false, true, own.origin});
       continue;
     }
     if (type.oid == oid::kUnspecified || (type.oid == oid::kTimetz && !own.is_text))
@@ -215,9 +215,19 @@ Result<std::vector<ResultColumn>> result_columns(const Translated& translated,
     columns.push_back(
         {own.name,
          {type.oid, type.is_declared ? pgwire::numeric_modifier(type.precision, type.scale) : -1},
-         type.is_free});
+         type.is_free,
+         false,
+         own.origin,
+         own.vector_type});
   }
   return columns;
+}
+
+pgwire::Field ResultColumn::field() const {
+  pgwire::Field described = pgwire::field_of(name, vector_type != 0 ? pgwire::Type{vector_type} : type);
+  described.table = origin.table;
+  described.column = origin.position;
+  return described;
 }
 
 std::string duckdb_type_of(const arrow::DataType& type) {

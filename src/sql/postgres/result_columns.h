@@ -17,6 +17,10 @@ struct ResultColumn {
   pgwire::Type type;
   bool is_free = false;    // Trailing zeros of a numeric are left out.
   bool is_nested = false;  // The values are written as JSON.
+  ColumnOrigin origin = {};
+  Oid vector_type = 0;
+
+  pgwire::Field field() const;
 };
 
 // DuckDB's types decide, and the translation refines them where PostgreSQL has several for one of DuckDB's.

@@ -16,6 +16,10 @@
 
 namespace strom::sql {
 
+// Only the catalog has columns of these two types, and they are always sent as text.
+inline constexpr pgwire::Oid kInt2Vector = 22;
+inline constexpr pgwire::Oid kOidVector = 30;
+
 struct CatalogCall {
   SqlName name;                        // without a leading pg_catalog
   std::vector<std::string> arguments;  // A value of a reg* type is its OID.
@@ -33,6 +37,9 @@ class SystemCatalog {
   // translator's functions, which include current_setting, current_schema, current_schemas, current_database,
   // current_catalog, current_user, session_user, pg_backend_pid, pg_typeof and version.
   virtual Result<std::optional<std::string>> function(const CatalogCall& call) = 0;
+
+  // The OID of a table of the cluster that the statement has bound, or 0 for any other name.
+  virtual pgwire::Oid table_oid(const SqlName& table) = 0;
 
   // A value of `type` (regclass, regtype, regnamespace, regproc, regrole, …) is its OID as a BIGINT. These
   // return SQL that converts from and to a VARCHAR. `literal` is the name if it is a constant.

@@ -27,10 +27,18 @@ struct TranslationInput {
       {};
 };
 
+// The table's column that a result column shows unchanged, if any. Drivers look up whether it can be NULL.
+struct ColumnOrigin {
+  Oid table = 0;
+  int16_t position = 0;
+};
+
 struct OutputColumn {
   std::string name;
   SqlType type;
   bool is_text = false;  // The query returns the text of each value.
+  ColumnOrigin origin = {};
+  Oid vector_type = 0;  // The client is told that the text is an int2vector or an oidvector.
 };
 
 struct Translated {

@@ -3,9 +3,14 @@
 import psycopg
 import pytest
 
+import ddl
 import secured
+import wire
 from harness import poll
+from ports import free_port
 from server import ROOT
+from status_api import Metrics
+from postgres_port import LISTEN, connect, port_of
 from twin_shops import Shop
 
 OURS = "('shop', 'billing')"
@@ -144,3 +149,26 @@ def test_an_open_session_sees_changes_and_oids_stay(shops):
         ]
         shops.admin.strom("sql", "--write", "DROP DATABASE lab CASCADE PURGE")
         assert connection.execute("SELECT to_regclass('lab.t'), to_regnamespace('lab')").fetchone() == (None, None)
+
+
+@pytest.mark.parametrize("count", [20, pytest.param(3000, marks=pytest.mark.full)])
+def test_the_requests_of_a_catalog_query_do_not_grow_with_the_tables(make_server, count):
+    http = free_port()
+    server = make_server(LISTEN | {"strom.http.listen": f"localhost:{http}"}).start()
+    # Partitioned tables without partitions have no buckets, and so are quick to create.
+    columns = {f"c{n}": {"type": "STRING"} for n in range(10)}
+    bodies = [ddl.create_table_body(f"fluss.t{n}", columns, partition_key=["c0"]) for n in range(count)]
+    with server.client() as client:
+        ddl.pipeline(client, wire.CREATE_TABLE, bodies)
+
+    def requests():
+        return Metrics(http).sum("request_totalTimeMs_count")
+
+    def needs_few_requests():
+        before = requests()
+        assert connection.execute("SELECT count(*) FROM information_schema.columns").fetchone() == (10 * count,)
+        return 0 < requests() - before < 15
+
+    with connect(port_of(server.text()), "fluss") as connection:
+        # Until the server's cache has heard of a table, that table costs requests of its own.
+        poll(needs_few_requests, "the catalog still asks for each table", limit_s=120, pause_s=0.2)

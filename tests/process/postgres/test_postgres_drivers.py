@@ -59,10 +59,10 @@ def test_psycopg_reads_and_binds_every_type(shops, binary):
 
 def test_psycopg_streams_pipelines_and_cancels(shops):
     with shops.strom.connect() as connection:
-        assert [n for (n,) in connection.cursor().stream("SELECT n FROM events ORDER BY n")] == list(range(2500))
         with connection.pipeline():
             cursors = [connection.execute(f"SELECT count(*) FROM orders WHERE id {test} %s", [3]) for test in ("<", "=", ">")]
         assert [cursor.fetchone() for cursor in cursors] == [(2,), (1,), (3,)]
+        assert [n for (n,) in connection.cursor().stream("SELECT n FROM events ORDER BY n")] == list(range(2500))
         cancelled(connection)
         assert psycopg.types.TypeInfo.fetch(connection, "bigint").array_oid == 1016
 

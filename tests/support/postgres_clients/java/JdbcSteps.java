@@ -54,6 +54,15 @@ public class JdbcSteps {
         System.out.println("column privileges: " + has(meta.getColumnPrivileges(null, "shop", "orders", "id"), "PRIVILEGE", "SELECT"));
     }
 
+    // The driver looks these up in the catalog, by the origin that the server gives each column.
+    static void origins(Connection connection) throws SQLException {
+        String query = "SELECT o.total, o.id AS own, o.id + 1, i.* FROM orders o, billing.invoices i";
+        ResultSetMetaData meta = connection.prepareStatement(query).getMetaData();
+        for (int i = 1; i <= meta.getColumnCount(); i++) {
+            System.out.println("origin: " + meta.getColumnLabel(i) + " " + meta.getTableName(i) + " " + meta.isNullable(i));
+        }
+    }
+
     static boolean has(ResultSet rows, String column, String value) throws SQLException {
         while (rows.next()) {
             if (value.equals(rows.getString(column))) return true;
@@ -132,6 +141,7 @@ public class JdbcSteps {
     public static void main(String[] arguments) throws Exception {
         try (Connection text = connect(""); Connection binary = connect("prepareThreshold=-1")) {
             describe(text);
+            origins(text);
             for (Connection connection : List.of(text, binary)) {
                 read(connection, "id > 0");
                 bind(connection);
