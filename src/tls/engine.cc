@@ -126,9 +126,15 @@ Result<std::unique_ptr<Engine>> Engine::client(const Context& context, const std
   return engine;
 }
 
+void Engine::keep_buffers_small() {
+  SSL_set_mode(ssl_.get(), SSL_MODE_RELEASE_BUFFERS);
+  small_buffers_ = true;
+}
+
 MutableBytes Engine::input_room() {
   STROM_CHECK(input().empty(), "{} bytes of ciphertext are unread", input().size());
-  const size_t size = input_end_ >= kSmallInput || within_record() ? kLargeInput : kSmallInput;
+  const bool is_streaming = !small_buffers_ && input_end_ >= kSmallInput;
+  const size_t size = is_streaming || within_record() ? kLargeInput : kSmallInput;
   if (input_.size() != size) input_ = SharedBuffer(size);
   input_begin_ = input_end_ = 0;
   return input_.bytes();

@@ -32,6 +32,9 @@ class Engine {
   void received(size_t count);
   ByteView input() const { return ByteView(input_.bytes()).subspan(input_begin_, input_end_ - input_begin_); }
 
+  // See small_buffers.h.
+  void keep_buffers_small();
+
   // False if it needs more input. There may be output afterwards, also after an error.
   Result<bool> handshake();
   // The number of bytes, 0 at the end of the stream, or nothing if it needs more input.
@@ -69,6 +72,7 @@ class Engine {
   std::string ca_setting_;      // for messages
   std::string rejected_names_;  // of a peer certificate that failed verification
   bool established_ = false;    // the peer has sent data, so it has accepted the handshake
+  bool small_buffers_ = false;
   std::optional<Error> failure_;
 };
 

@@ -4,6 +4,7 @@
 
 #include "base/logging.h"
 #include "tls/engine.h"
+#include "tls/small_buffers.h"
 
 namespace strom::tls {
 namespace {
@@ -119,6 +120,7 @@ class Stream final : public Connection {
   }
 
   std::string peer() const override { return inner_->peer(); }
+  Engine& engine() { return *engine_; }
 
  private:
   Error failed(const Error& error) const {
@@ -189,6 +191,10 @@ Task<Result<bool>> accept_handshake(Connection& connection, Engine& engine, cons
 }
 
 }  // namespace
+
+void keep_buffers_small(Connection& connection) {
+  dynamic_cast<Stream&>(connection).engine().keep_buffers_small();
+}
 
 Task<Result<Accepted>> accept(std::unique_ptr<Connection> connection, std::shared_ptr<Context> context,
                               Deadline deadline, AcceptOptions options) {
