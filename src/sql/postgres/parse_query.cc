@@ -126,8 +126,9 @@ Query Parser::values_list() {
 Query Parser::set_operand(bool is_alone) {
   if (take("values")) return values_list();
   if (peek().is_any_of("insert update delete merge"))
-    typing_.fail("25006",
-                 fmt::format("cannot execute {}: the PostgreSQL port is read-only", to_upper(peek().text)));
+    typing_.fail("25006", fmt::format("cannot execute {}: the PostgreSQL port is read-only; write with "
+                                      "`strom sql --write`, the HTTP API or a Fluss client",
+                                      to_upper(peek().text)));
   if (!take("(")) return select(is_alone);
   Query inner = query();
   expect(")");

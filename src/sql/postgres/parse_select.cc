@@ -249,7 +249,9 @@ Query Parser::select(bool is_alone) {
     const size_t list_end = find_from();
     at_ = list_end;
     if (peek().is("into"))
-      typing_.fail("25006", "cannot execute SELECT INTO: the PostgreSQL port is read-only");
+      typing_.fail("25006",
+                   "cannot execute SELECT INTO: the PostgreSQL port is read-only; use CREATE TABLE ... AS in "
+                   "`strom sql --write`");
     if (!starts_with_from && take("from")) query.tail = " FROM " + from_list();
     const size_t from_end = std::exchange(at_, list);
     const size_t keys = take_all("distinct", "on") ? std::exchange(at_, peek().closing + 1) : 0;
