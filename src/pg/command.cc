@@ -143,20 +143,6 @@ constexpr CommandSyntax kCommandSyntaxes[] = {
     {"UNLISTEN", Command::Kind::kNothing, "UNLISTEN", parse_unlisten},
 };
 
-Failure count_parameters(std::string_view sql, size_t& count) {
-  if (!sql.contains('$')) return std::nullopt;
-  while (!sql.empty()) {
-    const Lexeme next = text::take_lexeme(sql);
-    if (next.kind != Lexeme::Kind::kParameter || next.text.size() < 2 || next.text.front() != '$') continue;
-    if (next.text[1] < '0' || next.text[1] > '9') continue;
-    const auto number = parse_integer<size_t>(next.text.substr(1), 1, kMaxParameters);
-    if (!number)
-      return diagnostic(sqlstate::kUnknownParameter, "there is no parameter {}", excerpt(next.text));
-    count = std::max(count, *number);
-  }
-  return std::nullopt;
-}
-
 Failure parse_with(const CommandSyntax& syntax, std::string_view sql, Command& command) {
   std::optional<SqlCursor> cursor = SqlCursor::open(sql, kMaxCommandLexemes);
   if (!cursor) return diagnostic(sqlstate::kSyntaxError, "syntax error: a quote or bracket is not closed");
@@ -166,6 +152,7 @@ Failure parse_with(const CommandSyntax& syntax, std::string_view sql, Command& c
   Status parsed = syntax.parse(*cursor, command);
   if (parsed.ok() && command.kind == Command::Kind::kPrepare) {
     command.value = std::string(cursor->peek().text.begin(), sql.end());
+    command.types.resize(std::max(command.types.size(), std::exchange(command.parameters, 0)));
     return std::nullopt;
   }
   if (parsed.ok() && command.kind != Command::Kind::kQuery) parsed = cursor->expect_end();
@@ -173,7 +160,7 @@ Failure parse_with(const CommandSyntax& syntax, std::string_view sql, Command& c
     return diagnostic(sqlstate::kLimitExceeded, "a {} statement may have at most {} tokens", syntax.keyword,
                       kMaxCommandLexemes - 1);
   }
-  if (parsed.ok()) return count_parameters(sql, command.parameters);
+  if (parsed.ok()) return std::nullopt;
   if (parsed.code() == pgwire::kNotSupported) return pgwire::diagnostic_of(parsed.error());
   return diagnostic(sqlstate::kSyntaxError, "syntax error in {}: {}", syntax.keyword, parsed.error().message);
 }
@@ -191,32 +178,42 @@ bool may_be_own_select(std::string_view sql) {
 
 }  // namespace
 
-std::string_view take_statement(std::string_view& text) {
-  const char* begin = text.data();
-  const char* end = nullptr;
-  for (Lexeme next = text::take_lexeme(text); next.kind != Lexeme::Kind::kEnd;
-       next = text::take_lexeme(text)) {
-    if (next.text == ";" && end != nullptr) break;
-    if (next.text == ";") begin = text.data();
-    if (next.text != ";" && (next.kind != Lexeme::Kind::kComment || next.open)) end = text.data();
+std::optional<StatementText> StatementSplitter::next() {
+  constexpr size_t kLexemesPerCall = 8192;
+  for (size_t count = 0; count < kLexemesPerCall; ++count) {
+    const Lexeme lexeme = text::take_lexeme(rest_);
+    if (lexeme.kind == Lexeme::Kind::kEnd || lexeme.text == ";") {
+      const char* begin = std::exchange(begin_, rest_.data());
+      if (end_ != nullptr)
+        return StatementText{{begin, std::exchange(end_, nullptr)}, std::exchange(parameters_, 0)};
+      if (lexeme.kind == Lexeme::Kind::kEnd) return StatementText{};
+      continue;
+    }
+    if (lexeme.kind != Lexeme::Kind::kComment || lexeme.open) end_ = rest_.data();
+    if (lexeme.kind != Lexeme::Kind::kParameter || lexeme.text.size() < 2 || lexeme.text[0] != '$') continue;
+    if (lexeme.text[1] < '0' || lexeme.text[1] > '9') continue;
+    const auto number = parse_integer<size_t>(lexeme.text.substr(1), 1, kMaxParameters);
+    parameters_ = std::max(parameters_, number.value_or(SIZE_MAX));
   }
-  return end == nullptr ? std::string_view() : std::string_view(begin, end);
+  return std::nullopt;
 }
 
-Failure parse_command(std::string_view sql, Command& command) {
-  command = {.kind = sql.empty() ? Command::Kind::kEmpty : Command::Kind::kQuery};
+Failure parse_command(const StatementText& text, Command& command) {
+  if (text.parameters > kMaxParameters)
+    return diagnostic(sqlstate::kUnknownParameter, "invalid parameter; expected $1 to ${}", kMaxParameters);
+  const std::string_view sql = text.sql;
+  command.kind = sql.empty() ? Command::Kind::kEmpty : Command::Kind::kQuery;
+  command.parameters = text.parameters;
   std::optional<SqlCursor> start = SqlCursor::open(sql, 1);
   if (sql.empty() || !start) return std::nullopt;
-  if (start->next_is("SELECT") && !may_be_own_select(sql)) return count_parameters(sql, command.parameters);
+  if (start->next_is("SELECT") && !may_be_own_select(sql)) return std::nullopt;
   for (const CommandSyntax& syntax : kCommandSyntaxes) {
     if (start->next_is(syntax.keyword)) return parse_with(syntax, sql, command);
   }
   if (start->next_is("EXPLAIN")) command.tag = "EXPLAIN";
   constexpr size_t kRefusalLexemes = 4;
-  if (std::optional<SqlCursor> words = SqlCursor::open(sql, kRefusalLexemes)) {
-    if (Failure refusal = refusal_of(*words)) return refusal;
-  }
-  return count_parameters(sql, command.parameters);
+  std::optional<SqlCursor> words = SqlCursor::open(sql, kRefusalLexemes);
+  return words ? refusal_of(*words) : std::nullopt;
 }
 
 }  // namespace strom::pg

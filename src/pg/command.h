@@ -62,14 +62,14 @@ struct Command {
 
   Kind kind = Kind::kQuery;
   std::string_view tag = "SELECT";  // of CommandComplete, without a row count
-  size_t parameters = 0;            // the highest `$n`
+  size_t parameters = 0;            // the highest `$n`; those of kPrepare belong to its query
   std::string name = {};            // of a setting, savepoint, prepared statement or portal
   // The value of kSet, or nothing for the default; the query of kPrepare.
   std::optional<std::string> value = std::nullopt;
   bool local = false;                   // SET LOCAL
   bool chain = false;                   // AND CHAIN
   std::vector<SelectItem> items = {};   // of kSelect
-  std::vector<pgwire::Oid> types = {};  // of kPrepare
+  std::vector<pgwire::Oid> types = {};  // of kPrepare, one per parameter
   std::vector<Operand> arguments = {};  // of kExecute, all literals
 
   // Whether a failed transaction accepts it.
@@ -79,11 +79,27 @@ struct Command {
   }
 };
 
-// Removes the first statement that is not empty from `text`, and returns it without its semicolon. The result
-// is empty if there is none.
-std::string_view take_statement(std::string_view& text);
+struct StatementText {
+  std::string_view sql;   // without its semicolon
+  size_t parameters = 0;  // the highest `$n`; SIZE_MAX if one is 0 or too large
+};
 
-// `sql` is a result of take_statement().
-Failure parse_command(std::string_view sql, Command& command);
+// Cuts text into statements, and skips the empty ones.
+class StatementSplitter {
+ public:
+  explicit StatementSplitter(std::string_view text) : rest_(text), begin_(text.data()) {}
+
+  // Returns the next statement, whose text is empty at the end. Returns nothing after a millisecond or so of
+  // work, so that the caller can yield before it calls again.
+  std::optional<StatementText> next();
+
+ private:
+  std::string_view rest_;
+  const char* begin_;
+  const char* end_ = nullptr;
+  size_t parameters_ = 0;
+};
+
+Failure parse_command(const StatementText& text, Command& command);
 
 }  // namespace strom::pg

@@ -197,11 +197,11 @@ Status parse_set(SqlCursor& cursor, Command& command) {
   }
   if (cursor.take("DEFAULT")) return {};
   const bool lists_names = equal_ignoring_case(command.name, "search_path");
-  do {
+  command.value.emplace();
+  for (bool first = true; first || cursor.take(","); first = false) {
     const std::string value = STROM_TRY(take_setting_value(cursor));
-    command.value =
-        (command.value ? *command.value + ", " : "") + (lists_names ? quote_if_needed(value) : value);
-  } while (cursor.take(","));
+    command.value->append(first ? "" : ", ").append(lists_names ? quote_if_needed(value) : value);
+  }
   return {};
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/quantity.h"
 #include "rpc/yield.h"
+#include "tls/small_buffers.h"
 #include "tls/stream.h"
 
 namespace strom::pg {
@@ -165,6 +166,7 @@ Task<Status> MessageStream::start_tls(std::shared_ptr<tls::Context> context, asy
   auto accepted = co_await tls::accept(std::move(connection_), std::move(context), {until, &stop_});
   connection_ = accepted.ok() ? std::move(accepted->connection) : nullptr;
   broken_ = connection_ == nullptr;
+  if (!broken_) tls::keep_buffers_small(*connection_);
   if (!accepted.ok()) co_return accepted.error();
   co_return broken_ ? Status(Error{ErrorCode::kNetwork, "the client sent nothing"}) : Status();
 }

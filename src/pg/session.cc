@@ -14,11 +14,19 @@ namespace {
 
 // A client that pipelines must not starve the others.
 constexpr size_t kStepsPerTurn = 64;
+constexpr size_t kLongStatementBytes = 1024;
 constexpr size_t kMaxNameBytes = 1024;
 
 Failure check_sql_text(std::string_view sql) {
   if (is_utf8(sql)) return std::nullopt;
   return diagnostic(sqlstate::kInvalidEncoding, R"(invalid byte sequence for encoding "UTF8" in the query)");
+}
+
+Task<StatementText> next_statement(StatementSplitter& splitter, async::EventLoop& loop) {
+  while (true) {
+    if (const std::optional<StatementText> statement = splitter.next()) co_return *statement;
+    co_await rpc::Yield{loop};
+  }
 }
 
 }  // namespace
@@ -60,7 +68,7 @@ Task<Failure> Session::run() {
     if (ends_cycle) write_ready();
     if (ends_cycle || message->type == 'H' || stream_.out().size() >= MessageStream::kFlushBytes)
       co_await stream_.flush();
-    if (steps % kStepsPerTurn == 0 || message->body.size() > MessageStream::kFlushBytes)
+    if (steps % kStepsPerTurn == 0 || message->body.size() > kLongStatementBytes)
       co_await rpc::Yield{stream_.loop()};
   }
   co_return std::nullopt;
@@ -118,14 +126,14 @@ Task<Failure> Session::query(std::string_view body) {
   if (Failure failure = check_sql_text(*text)) co_return failure;
   statements_.erase("");
   portals_.erase("");
-  std::string_view rest = *text;
-  std::string_view sql = take_statement(rest);
+  StatementSplitter splitter(*text);
+  StatementText current = co_await next_statement(splitter, stream_.loop());
   for (size_t steps = 1;; ++steps) {
-    const std::string_view next = take_statement(rest);
-    more_statements_ = !next.empty();
+    const StatementText next = co_await next_statement(splitter, stream_.loop());
+    more_statements_ = !next.sql.empty();
     const auto statement = std::make_shared<Statement>(memory_);
     std::shared_ptr<Portal> portal;
-    Failure failure = analyze(*statement, sql, {});
+    Failure failure = analyze(*statement, current, {});
     if (!failure && statement->command.parameters > 0) {
       failure =
           diagnostic(sqlstate::kUnknownParameter, "there is no parameter ${}", statement->command.parameters);
@@ -134,14 +142,14 @@ Task<Failure> Session::query(std::string_view body) {
     if (!failure) failure = co_await run_portal(*portal, 0, true);
     more_statements_ = false;
     if (failure && failure->position > 0) {
-      const std::string_view before(text->data(), static_cast<size_t>(sql.data() - text->data()));
-      failure->position += static_cast<int32_t>(count_characters(before));
+      failure->position += static_cast<int32_t>(count_characters({text->data(), current.sql.data()}));
     }
-    if (failure || next.empty()) co_return failure;
-    sql = next;
+    if (failure || next.sql.empty()) co_return failure;
+    current = next;
     if (stream_.out().size() >= MessageStream::kFlushBytes && !co_await stream_.flush())
       co_return connection_lost();
-    if (steps % kStepsPerTurn == 0) co_await rpc::Yield{stream_.loop()};
+    if (steps % kStepsPerTurn == 0 || statement->sql.size() > kLongStatementBytes)
+      co_await rpc::Yield{stream_.loop()};
     if (running_->stop_requested()) co_return new_call().interruption();
   }
 }
@@ -149,14 +157,24 @@ Task<Failure> Session::query(std::string_view body) {
 Task<Failure> Session::parse(std::string_view body) {
   Result<pgwire::Parse> message = pgwire::decode_parse(body);
   if (!message.ok()) co_return pgwire::diagnostic_of(message.error());
-  if (message->name.empty()) statements_.erase("");
+  std::shared_ptr<Statement> replaced;
+  if (message->name.empty() && statements_.contains(""))
+    replaced = std::move(statements_.extract("").mapped());
   if (Failure failure = check_sql_text(message->sql)) co_return failure;
-  std::string_view rest = message->sql;
-  const std::string_view sql = take_statement(rest);
-  if (!take_statement(rest).empty())
+  StatementSplitter splitter(message->sql);
+  const StatementText text = co_await next_statement(splitter, stream_.loop());
+  const StatementText second = co_await next_statement(splitter, stream_.loop());
+  if (!second.sql.empty())
     co_return diagnostic(sqlstate::kSyntaxError, "cannot insert multiple commands into a prepared statement");
   auto statement = std::make_shared<Statement>(memory_);
-  if (Failure failure = analyze(*statement, sql, std::move(message->types))) co_return failure;
+  // Many drivers send the same text each time instead of naming it. Its plan is checked in every run.
+  if (replaced.use_count() == 1 && replaced->sql == text.sql) {
+    statement->by_key = std::move(replaced->by_key);
+    statement->key_description = std::move(replaced->key_description);
+    statement->key_fields = std::move(replaced->key_fields);
+  }
+  replaced.reset();
+  if (Failure failure = analyze(*statement, text, std::move(message->types))) co_return failure;
   // A statement for one use reports its errors when it runs, which saves a request to a worker.
   const bool runs_at_once = message->name.empty() && stream_.buffered().starts_with('B');
   Failure failure = co_await keep(std::string(message->name), std::move(statement), !runs_at_once);

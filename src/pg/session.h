@@ -57,7 +57,7 @@ class Session {
   // session_portals.cc: statements and their results.
   QueryCall new_call() const;
   Failure admit(const Command& command);
-  Failure analyze(Statement& statement, std::string_view sql, std::vector<pgwire::Oid> types);
+  Failure analyze(Statement& statement, const StatementText& text, std::vector<pgwire::Oid> types);
   async::Task<Failure> keep(std::string name, std::shared_ptr<Statement> statement, bool validate);
   Failure find_statement(std::string_view name, std::shared_ptr<Statement>& statement) const;
   Failure find_portal(std::string_view name, std::shared_ptr<Portal>& portal) const;

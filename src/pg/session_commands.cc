@@ -76,7 +76,7 @@ Failure Session::run_cleanup_command(const Command& command) {
 
 async::Task<Failure> Session::run_prepare(const Command& command) {
   auto statement = std::make_shared<Statement>(memory_);
-  if (Failure failure = analyze(*statement, *command.value, command.types)) co_return failure;
+  if (Failure failure = analyze(*statement, {*command.value}, command.types)) co_return failure;
   const Command::Kind kind = statement->command.kind;
   if (kind != Command::Kind::kQuery && kind != Command::Kind::kSelect)
     co_return diagnostic(sqlstate::kSyntaxError, "syntax error in PREPARE: expected a query after AS");

@@ -37,13 +37,13 @@ Failure Session::admit(const Command& command) {
                     "current transaction is aborted, commands ignored until end of transaction block");
 }
 
-Failure Session::analyze(Statement& statement, std::string_view sql, std::vector<pgwire::Oid> types) {
+Failure Session::analyze(Statement& statement, const StatementText& text, std::vector<pgwire::Oid> types) {
   Command& command = statement.command;
-  Failure invalid = parse_command(sql, command);
+  Failure invalid = parse_command(text, command);
   if (invalid) command = {};
   if (Failure failure = admit(command)) return failure;
   if (invalid) return invalid;
-  statement.sql = sql;
+  statement.sql = text.sql;
   types.resize(std::max(types.size(), command.parameters));
   statement.declared_types = types;
   statement.types = std::move(types);

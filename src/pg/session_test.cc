@@ -39,6 +39,14 @@ TEST(SessionTest, RunsTheStatementsOfAQueryUntilOneFails) {
   EXPECT_EQ(transcript(query(" ; -- nothing")), "I Z:I");
 }
 
+TEST(SessionTest, SplitsALongTextInSteps) {
+  std::string list;
+  for (int i = 0; i < 10'000; ++i) list += "a,";
+  EXPECT_EQ(
+      transcript(query(std::string(10'000, ';') + "SELECT " + list + "# FROM t; SELECT " + list + "$0")),
+      "T D:1 C:SELECT 1 E:42P02 Z:I");
+}
+
 TEST(SessionTest, SkipsToSyncAfterAnError) {
   EXPECT_EQ(transcript(synced(bind_portal("", "missing") + parse("a", "SELECT 1") + query("SELECT 2")) +
                        synced(bind_portal("", "a"))),

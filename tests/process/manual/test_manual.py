@@ -92,6 +92,13 @@ def test_the_shell_examples_leave_a_lake_that_other_engines_read(reader, standal
     reader.run()
 
 
+@follows("reference/postgres")
+def test_psql_reads_the_port(reader, standalone):
+    reader.replacements[":5433"] = f":{(port := free_port())}"
+    standalone.with_options({"strom.postgres.listen": f"localhost:{port}"}).start()
+    reader.run()
+
+
 @follows("guides/correct-and-erase")
 def test_rows_are_corrected_and_erased(reader, standalone):
     standalone.start()

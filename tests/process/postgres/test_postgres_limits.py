@@ -124,7 +124,7 @@ def test_a_thousand_idle_sessions_need_under_50_mb_and_silent_clients_lock_nobod
         status = pathlib.Path(f"/proc/{site.server.process.pid}/status").read_text()
         return int(re.search(r"RssAnon:\s+(\d+) kB", status)[1]) * 1024
 
-    large = query(f"SELECT name FROM items WHERE id = 1 /* {'x' * 100_000} */")
+    large = query("SELECT name FROM items WHERE id = 1" + " " * 60_000)
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     with PortSite(tmp_path, {"strom.postgres.login-timeout": "5min", "strom.security.login.max-pending": 20}) as site:
         before = resident_bytes()

@@ -84,6 +84,12 @@ def test_tls_is_required_and_plaintext_cannot_be_slipped_in_before_it(site):
         )
 
 
+def test_large_messages_pass_through_tls_in_both_directions(site):
+    with site.connect("admin") as connection:
+        for size in (1, 5_000, 100_000, 1):
+            assert connection.execute(BY_KEY + " " * size, [2]).fetchall() == [("." * 200_000,)]
+
+
 def test_a_renewed_certificate_is_served_and_sessions_go_on(site):
     def served():
         with site.encrypted() as client:

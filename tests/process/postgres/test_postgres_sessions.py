@@ -68,12 +68,20 @@ def test_a_prepared_statement_notices_a_changed_result(site, condition):
     with site.connect(prepare_threshold=0) as connection:
         whole, part = (f"SELECT {columns} FROM {table} WHERE {condition}" for columns in ("*", "id"))
         assert connection.execute(whole, [1]).fetchall() == connection.execute(part, [1]).fetchall() == [(1,)]
+        assert connection.execute(whole, [1], prepare=False).fetchall() == [(1,)]
         sql.rows(site.server, "--write", f"ALTER TABLE {table} ADD COLUMN note TEXT")
         poll(lambda: connection.execute(whole, [1], prepare=False).fetchall() == [(1, None)], "the column is missing")
         with pytest.raises(psycopg.errors.FeatureNotSupported, match="cached plan must not change result type") as raised:
             connection.execute(whole, [1])
         assert raised.value.diag.source_function == "RevalidateCachedQuery"
         assert connection.execute(part, [1]).fetchall() == [(1,)]
+
+
+def test_an_error_points_into_its_statement_of_the_query(site):
+    text = "SELECT 1 AS ü; SELECT id FROM items WHERE id = = 1"
+    with site.connect() as connection, pytest.raises(psycopg.errors.SyntaxError) as raised:
+        connection.execute(text)
+    assert text[int(raised.value.diag.statement_position) - 1 :] == "= 1"
 
 
 def test_what_the_port_does_not_do_names_an_alternative(site):
