@@ -299,6 +299,7 @@ class IndexModelRun {
     await_complete(site_);
     check();
     EXPECT_GT(indexed_lookups_, 20);
+    EXPECT_TRUE(has_swept_);
   }
 
  private:
@@ -428,6 +429,7 @@ class IndexModelRun {
     if (found != expected && site_.rows().size() < rows.size()) return;
     ASSERT_EQ(found, expected) << "index " << Index::name_of(index.column_ids()) << ", scanned "
                                << page.scanned;
+    has_swept_ = has_swept_ || site_.tablet->indexes()->find(query.columns)->swept_entries() > 0;
     indexed_lookups_ += page.scanned || found.empty() ? 0 : 1;
   }
 
@@ -437,6 +439,7 @@ class IndexModelRun {
   Files earlier_files_;
   int snapshots_ = 0;
   int indexed_lookups_ = 0;
+  bool has_swept_ = false;
 };
 
 class IndexModelTest : public IndexTest, public ::testing::WithParamInterface<testing::ModelEngine> {};

@@ -76,6 +76,7 @@ std::string TabletSite::directory() const {
 }
 
 void TabletSite::boot() {
+  buffers.index_turns = nullptr;  // They belong to the previous loop.
   stores = make_memory_stores(
       site.runtime->disk(),
       {.misses_cache = [this, asked = 0]() mutable { return misses_cache && ++asked % 4 != 0; },
