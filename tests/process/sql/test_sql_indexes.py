@@ -13,7 +13,7 @@ from http_api import ANY_PORT, Api
 from indexed import await_complete, index_columns, index_plan, indexes, lookup
 from lake import lake_options, sync
 from server import Server
-from status_api import Metrics
+from status_api import Metrics, status
 
 NAMES = (f"t{number}" for number in itertools.count())
 INDEX_LOOKUP = 20160
@@ -51,27 +51,33 @@ def ids(rows):
     return [row[0] for row in rows]
 
 
+def current_metrics(server):
+    """Metrics are sampled every few seconds, while the status has the present number of sent rows."""
+    port, sent = Api(server).port, status(server.port, "Server")["status"]["traffic"]["rows_out"]
+    poll(lambda: Metrics(port).sum("messagesOutTotal") == sent, "the metrics are not current", 60, 0.2)
+    return Metrics(port)
+
+
 def read_by(server, script):
     """Returns a script's result, and how many rows the server sent and how many entries and rows its indexes read."""
     names = ("messagesOutTotal", "indexEntriesReadTotal", "indexRowsReadTotal", "indexScansTotal")
-    port = Api(server).port
-    before = Metrics(port)
+    before = current_metrics(server)
     result = write(server, script)
-    after = Metrics(port)
+    after = current_metrics(server)
     return result, tuple(after.one(name) - before.one(name) for name in names)
 
 
 def test_an_indexed_query_reads_no_more_rows_in_a_table_of_ten_times_the_size(shared):
     table = orders(shared, 1000)
     write(shared, f"CREATE INDEX by_user ON {table} (user_id, day)")
-    for size in (1000, 10_000):
+    for size, user in ((1000, 9), (10_000, 10)):
+        script = f"""SELECT sum(id)::INT FROM {table} WHERE user_id = 7;
+                     SELECT count(*) FROM {table} WHERE user_id IN (7, 8) AND day = 'd0';
+                     UPDATE {table} SET note = 'seen' WHERE user_id = 8; DELETE FROM {table} WHERE user_id = {user}"""
         write(shared, insert_orders(table, 1000, size))
-        assert read_by(shared, f"SELECT sum(id)::INT FROM {table} WHERE user_id = 7") == ([(185,)], (5, 5, 5, 0))
-        assert read_by(shared, f"SELECT count(*) FROM {table} WHERE user_id IN (7, 8) AND day = 'd0'") == ([(5,)], (5, 5, 5, 0))
-        assert read_by(shared, f"UPDATE {table} SET note = 'seen' WHERE user_id = 9") == ([(5,)], (5, 5, 5, 0))
-    assert read_by(shared, f"DELETE FROM {table} WHERE user_id = 9") == ([(5,)], (5, 5, 5, 0))
+        assert read_by(shared, script) == ([(185,), (5,), (5,), (5,)], (20, 20, 20, 0))
     assert lookup(shared, table, "user_id = 9") == []
-    assert sql.values(shared, f"SELECT count(*) FROM {table}") == [(9995,)]
+    assert sql.values(shared, f"SELECT count(*) FROM {table}") == [(9990,)]
 
 
 def test_an_index_is_created_shown_followed_and_dropped(shared):
@@ -115,7 +121,7 @@ def test_refusals_name_their_reason_and_change_nothing(shared):
         f"CREATE INDEX i ON {table} (abs(a))": "only plain columns",
         f"CREATE INDEX i ON {table} (f)": "DOUBLE, but floating-point and nested columns cannot be indexed",
         f"CREATE INDEX i ON {table} (a, n)": "cannot be indexed",
-        f"CREATE INDEX i ON {table} (b)": "column b",
+        f"CREATE INDEX i ON {table} (b)": "column 'b' not found",
         f'CREATE INDEX "a b" ON {table} (a)': "invalid index name",
         f"CREATE INDEX TAKEN ON {table} (id)": "already exists",
         f"CREATE INDEX i ON {table}_log (a)": "only primary-key tables",
@@ -222,7 +228,7 @@ def test_a_corrupt_or_blocked_index_is_rebuilt_and_queries_scan_meanwhile(make_s
     expected = [*range(9), 35, 36, 37, 38, 39]
     plan = f"SCAN of fluss.{table}: index by_user is complete in 2 of 3"
     assert ids(lookup(server, table, "user_id = 7", plan)) == expected
-    assert Metrics(Api(server).port).one("incompleteIndexes") == 1
+    poll(lambda: Metrics(Api(server).port).one("incompleteIndexes") == 1, "the metric misses the index", 60, 0.2)
     assert json.loads(cli.strom(server, "cluster", "health", "--output", "json"))["status"] == "green"
     blocked.unlink()
     await_complete(server, table)
