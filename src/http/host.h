@@ -14,8 +14,13 @@
 #include "catalog/table_site.h"
 #include "model/endpoint.h"
 #include "model/ids.h"
+#include "model/table_bucket.h"
 #include "model/table_info.h"
 #include "rpc/client_security.h"
+
+namespace strom::rpc {
+struct ConnectionInfo;
+}  // namespace strom::rpc
 
 namespace strom::auth {
 class AccessControl;
@@ -57,6 +62,10 @@ struct Host {
   // Loads a small upload on the calling thread, and blocks. Returns the body of the response, or nothing if
   // the file needs a child process.
   std::function<std::optional<std::string>(const admin::EmbeddedUpload&)> load_upload = nullptr;
+  // This is server::Server::look_up(), or null on a pure coordinator.
+  std::function<async::Task<Result<Slice>>(async::EventLoop&, std::shared_ptr<const rpc::ConnectionInfo>,
+                                           model::TableBucket, Slice)>
+      look_up = nullptr;
 
   bool standalone() const { return coordinator && tablet_server; }
 };

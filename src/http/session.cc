@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "auth/access_control.h"
 #include "auth/session.h"
 #include "http/user_connections.h"
+#include "rpc/context.h"
 #include "rpc/proto/metadata.pb.h"
 
 namespace strom::http {
@@ -34,6 +36,22 @@ async::Address local_address(const Host& host) {
   const int port = bound.port != 0 ? bound.port : advertised_address(host).port;
   if (bound.host == "0.0.0.0") return {"127.0.0.1", port};
   return {bound.host == "::" ? "::1" : bound.host, port};
+}
+
+// The session is the one that STROM_ACT_AS makes. Without a user, the internal listener decides the
+// principal.
+serve::LocalServer local_server_for(const Host& host, const serve::ClientIdentity& identity) {
+  if (host.look_up == nullptr || (identity.user.empty() && host.access.authorizes())) return {};
+  rpc::ConnectionInfo info{.peer = "this process",
+                           .listener = host.options.get(option::kInternalListenerName)};
+  if (!identity.user.empty()) info.session = {.principal_name = identity.user, .host = identity.host};
+  return {*host.tablet_server,
+          [&host, connection = std::make_shared<const rpc::ConnectionInfo>(std::move(info))](
+              async::EventLoop& loop, model::TableBucket bucket, Slice request) {
+            // Only a connection applies quotas.
+            if (host.access.quotas().active()) return async::ready<Result<Slice>>(Error{});
+            return host.look_up(loop, connection, bucket, std::move(request));
+          }};
 }
 
 }  // namespace
@@ -91,7 +109,8 @@ serve::UserConnectionOptions user_connection_options(const Host& host) {
                          .connect_timeout = kConnectTimeout,
                          .request_timeout = std::chrono::seconds(5),
                          .security = host.login},
-          .metadata_version = host.metadata_version};
+          .metadata_version = host.metadata_version,
+          .local_server = std::bind_front(local_server_for, std::cref(host))};
 }
 
 serve::ClientIdentity identity_of(const Request& request) {

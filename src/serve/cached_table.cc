@@ -54,8 +54,13 @@ Task<Result<std::string>> find_lake_difference(client::Connection& connection, c
 
 }  // namespace
 
-CachedTable::CachedTable(client::Connection& connection, async::TaskScope& closing, model::TableInfo info)
-    : connection_(connection), closing_(closing), info_(std::move(info)) {}
+CachedTable::CachedTable(client::Connection& connection, async::TaskScope& closing, const LocalServer& local,
+                         model::TableInfo info)
+    : connection_(connection), closing_(closing), info_(std::move(info)) {
+  if (local.look_up == nullptr) return;
+  if (auto keys = client::TableKeys::whole(info_); keys.ok())
+    local_.emplace(connection, closing, local, info_, *std::move(keys));
+}
 
 CachedTable::~CachedTable() {
   if (lookuper_ == nullptr) return;

@@ -9,13 +9,15 @@
 
 #include "client/index_lookuper.h"
 #include "client/lookuper.h"
+#include "serve/local_lookuper.h"
 
 namespace strom::serve {
 
 class CachedTable {
  public:
-  // `closing` closes the lookuper once the table is destroyed. Both references outlive the table.
-  CachedTable(client::Connection& connection, async::TaskScope& closing, model::TableInfo info);
+  // `closing` closes the lookuper once the table is destroyed. The references outlive the table.
+  CachedTable(client::Connection& connection, async::TaskScope& closing, const LocalServer& local,
+              model::TableInfo info);
   CachedTable(const CachedTable&) = delete;
   ~CachedTable();
 
@@ -25,6 +27,8 @@ class CachedTable {
   Result<client::Lookuper*> lookuper();
   // The same for one of model::table_indexes().
   client::IndexLookuper& index_lookuper(const model::TableIndex& index);
+  // Null if this process is no tablet server, or the table has no primary key.
+  LocalLookuper* local_lookuper() { return local_ ? &*local_ : nullptr; }
 
   // Returns what SQL tells the reader of a table whose pipeline has stopped or is incomplete, or an empty
   // string. A coordinator that does not respond causes no error.
@@ -42,6 +46,7 @@ class CachedTable {
   async::TaskScope& closing_;
   const model::TableInfo info_;
   std::unique_ptr<client::Lookuper> lookuper_;
+  std::optional<LocalLookuper> local_;
   std::map<std::string, client::IndexLookuper> indexes_;  // by name
   std::string ingest_warning_;
   async::Instant ingest_expiry_{0};

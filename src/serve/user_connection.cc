@@ -77,8 +77,11 @@ struct UserConnection::Entry {
 };
 
 UserConnection::UserConnection(const UserConnectionOptions& options,
-                               std::unique_ptr<client::Connection> connection)
-    : options_(options), connection_(std::move(connection)), closing_(connection_->loop()) {}
+                               std::unique_ptr<client::Connection> connection, LocalServer local)
+    : options_(options),
+      connection_(std::move(connection)),
+      local_(std::move(local)),
+      closing_(connection_->loop()) {}
 
 Task<Result<TableLease>> UserConnection::table(TablePath path, Deadline deadline) {
   return find({std::move(path), kExactName}, deadline);
@@ -137,7 +140,7 @@ Task<Result<TableLease>> UserConnection::find(Key key, Deadline deadline) {
 Task<Result<TableLease>> UserConnection::load(Key key, TableLease known, Deadline deadline) {
   TableInfo info = STROM_CO_TRY(co_await fetch_table(*connection_, key.first, key.second, deadline));
   if (known == nullptr || !is_same_version(known->info(), info))
-    co_return std::make_shared<CachedTable>(*connection_, closing_, std::move(info));
+    co_return std::make_shared<CachedTable>(*connection_, closing_, local_, std::move(info));
   known->forget_lake();
   co_return known;
 }

@@ -58,6 +58,7 @@ Task<Result<UserLease>> UserConnections::get(ClientIdentity identity, Deadline d
 }
 
 Task<Result<UserLease>> UserConnections::connect(ClientIdentity identity, Deadline deadline) {
+  LocalServer local = options_.local_server ? options_.local_server(identity) : LocalServer{};
   client::ConnectionOptions options = options_.connection;
   if (!identity.user.empty()) {
     options.security.act_as = std::move(identity.user);
@@ -65,7 +66,7 @@ Task<Result<UserLease>> UserConnections::connect(ClientIdentity identity, Deadli
   }
   auto connection = STROM_CO_TRY(
       co_await client::Connection::open(*options_.runtime, scope_.loop(), std::move(options), deadline));
-  co_return std::make_shared<UserConnection>(options_, std::move(connection));
+  co_return std::make_shared<UserConnection>(options_, std::move(connection), std::move(local));
 }
 
 bool UserConnections::evict_one() {

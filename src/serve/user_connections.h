@@ -30,13 +30,16 @@ struct UserConnectionOptions {
   // Returns a number that grows whenever a table, a partition or an ACL changes. Without it, every use of a
   // table asks the cluster for its description.
   std::function<uint64_t()> metadata_version = nullptr;
+  // Returns the tablet server of this process, if there is one.
+  std::function<LocalServer(const ClientIdentity&)> local_server = nullptr;
   size_t max_connections = 256;
   async::Duration idle_timeout = std::chrono::seconds(60);
 };
 
 class UserConnection {
  public:
-  UserConnection(const UserConnectionOptions& options, std::unique_ptr<client::Connection> connection);
+  UserConnection(const UserConnectionOptions& options, std::unique_ptr<client::Connection> connection,
+                 LocalServer local);
 
   // For any calls of the client, also concurrent ones. Writers and scanners must be closed within the lease.
   client::Connection& connection() { return *connection_; }
@@ -62,7 +65,8 @@ class UserConnection {
 
   const UserConnectionOptions& options_;
   std::unique_ptr<client::Connection> connection_;
-  async::TaskScope closing_;  // of the tables that nobody uses any more
+  const LocalServer local_;
+  async::TaskScope closing_;  // of the tables that nobody uses any more, and of local lookups
   std::map<Key, std::shared_ptr<Entry>> tables_;
 };
 

@@ -131,6 +131,17 @@ Task<void> await_restored_leaders(const coordinator::Coordinator& coordinator, a
   }
 }
 
+Task<Result<Slice>> dispatch_lookup(const Shard& shard, std::shared_ptr<const rpc::ConnectionInfo> connection,
+                                    Slice body) {
+  rpc::RequestContext context{.connection = std::move(connection),
+                              .api = rpc::ApiKey::kLookup,
+                              .version = rpc::api_row(rpc::ApiKey::kLookup).max_version,
+                              .deadline = async::Deadline::after(shard.loop, std::chrono::seconds(30))};
+  rpc::Response response = co_await shard.dispatcher.dispatch(std::move(context), std::move(body));
+  if (!response.ok()) co_return response.error();
+  co_return response.body().flatten();
+}
+
 }  // namespace
 
 Server::Server(async::Runtime& runtime, const Options& options, MetricRegistry& metrics, Roles roles)
@@ -472,6 +483,17 @@ void Server::watch_cluster() {
   readiness_ = std::make_unique<Readiness>(services(), *home_, listener);
   home_->readiness = readiness_.get();
   follow_server_addresses(runtime_, *metastore_, access_->control(), shards_[0]->scope);
+}
+
+Task<Result<Slice>> Server::look_up(async::EventLoop& caller,
+                                    std::shared_ptr<const rpc::ConnectionInfo> connection,
+                                    model::TableBucket bucket, Slice request) const {
+  const size_t owner = services().owner(bucket);
+  auto work = [&shard = *shards_[owner], connection = std::move(connection),
+               request = std::move(request)](TabletShard&) mutable {
+    return dispatch_lookup(shard, std::move(connection), std::move(request));
+  };
+  return tablets_->on(caller, owner, std::move(work), Services::stopping);
 }
 
 Task<Status> Server::check_ready(async::EventLoop& caller) const {

@@ -75,6 +75,11 @@ class Server {
   Status health() const { return tablet_ != nullptr ? tablet_->health() : Status(); }
   // An error, with its reason, unless the cluster counts on this server. From any loop.
   async::Task<Status> check_ready(async::EventLoop& caller) const;
+  // Serves the body of a LOOKUP on the shard of its one bucket, as if `connection` had sent it, but without
+  // quotas. Only on a tablet server; from any loop.
+  async::Task<Result<Slice>> look_up(async::EventLoop& caller,
+                                     std::shared_ptr<const rpc::ConnectionInfo> connection,
+                                     model::TableBucket bucket, Slice request) const;
   size_t shards() const { return shards_.size(); }
   // For the HTTP and test ports; used on the home shard's loop.
   const Services& services() const { return *shards_[0]->services; }

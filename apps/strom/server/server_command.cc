@@ -184,7 +184,9 @@ Result<ClientPorts> open_ports(server::Roles roles, const server::Server& server
       .metadata_version = roles.tablet_server ? metadata_version(facts) : nullptr,
       .workers =
           std::make_shared<serve::WorkerPool>(serve::WorkerPoolOptions::of(options, limits.memory_bytes)),
-      .load_upload = run_embedded_upload};
+      .load_upload = run_embedded_upload,
+      .look_up = roles.tablet_server ? std::bind_front(&server::Server::look_up, &server)
+                                     : decltype(http::Host::look_up)()};
   ClientPorts ports;
   ports.registry = STROM_TRY(http::Service::open_registry(host));
   ports.http = STROM_TRY(http::Service::open(host));

@@ -68,10 +68,16 @@ Task<Result<std::vector<RowValue>>> read_rows(CachedTable& table, const KeyPlan&
   if (keys.empty()) co_return std::vector<RowValue>();
   if (plan.access == KeyPlan::Access::kIndex)
     co_return co_await read_by_index(table, plan, std::move(keys), deadline);
-  client::Lookuper* lookuper = STROM_CO_TRY(table.lookuper());
-  const client::MatchOptions options{
-      .by_prefix = !whole_keys, .max_rows = kMaxKeyRows, .max_bytes = kMaxKeyRowBytes};
-  client::Matches found = STROM_CO_TRY(co_await lookuper->match(std::move(keys), options, deadline));
+  Result<client::Matches> matches = Error{};
+  if (LocalLookuper* local = table.local_lookuper(); local != nullptr && whole_keys && keys.size() == 1)
+    matches = co_await local->match(keys.front(), deadline);
+  if (!matches.ok() && matches.code() != ErrorCode::kAuthorization) {
+    client::Lookuper* lookuper = STROM_CO_TRY(table.lookuper());
+    const client::MatchOptions options{
+        .by_prefix = !whole_keys, .max_rows = kMaxKeyRows, .max_bytes = kMaxKeyRowBytes};
+    matches = co_await lookuper->match(std::move(keys), options, deadline);
+  }
+  client::Matches found = STROM_CO_TRY(std::move(matches));
   if (found.has_newer_schema)
     co_return make_error(kTableAltered, "{} was altered during the query", info.path);
   // A stored row supersedes the lake's. A worker too trusts a miss in a table without partitions or TTL.
