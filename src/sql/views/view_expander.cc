@@ -69,8 +69,13 @@ std::optional<model::TablePath> parse_protected_name(const SqlName& name) {
 
 struct ViewExpander::Checker {
   Checker(const query::Source& original, ViewExpander& views)
-      : source(original), catalog(source, "", &views) {
-    source.warn = nullptr;  // The session itself warns when it binds the tables.
+      : source(original), catalog(*source, "", &views) {
+    follow(original);
+  }
+
+  // A query worker may replace its connection between two requests.
+  void follow(const query::Source& original) {
+    source.emplace(original).warn = nullptr;  // The session itself warns when it binds the tables.
   }
 
   Status start() {
@@ -153,7 +158,7 @@ struct ViewExpander::Checker {
     return table.name.parts.size() == 2 && equal_ignoring_case(table.name.parts[0], "recurring");
   }
 
-  query::Source source;
+  std::optional<query::Source> source;  // It always has a value.
   SqlCatalog catalog;
   TableAccess access{catalog};
   std::unique_ptr<DuckdbSession> session;
@@ -164,7 +169,9 @@ ViewExpander::~ViewExpander() = default;
 
 void ViewExpander::begin_statement() {
   expansions_.clear();
-  if (checker_ != nullptr) checker_->catalog.begin_statement();
+  if (checker_ == nullptr) return;
+  checker_->follow(source_);
+  checker_->catalog.begin_statement();
 }
 
 Result<std::string> ViewExpander::query_of(const model::NamedView& view) {
