@@ -193,6 +193,8 @@ constexpr Rule kRules[] = {
     // JSON is text, so that numbers keep their digits.
     {"->", "js", '1', "@json_get($1, 'key', $2)"},
     {"->", "ji", '1', "@json_get($1, 'index', #2)"},
+    {"->", "Ji", '1', "@json_get($1, 'element', #2)"},
+    {"->>", "Ji", 's', "@json_text(@json_get($1, 'element', #2))"},
     {"#>", "jS", '1', "@json_get($1, 'path', %2)"},
     {"->>", "js", 's', "@json_text(@json_get($1, 'key', $2))"},
     {"->>", "ji", 's', "@json_text(@json_get($1, 'index', #2))"},

@@ -72,8 +72,12 @@ std::string_view json_child(std::string_view json, std::string_view step, bool b
 
 HostResult json_get(HostArguments arguments) {
   std::string_view json = trim(*arguments[0]);
+  // For jsonb, a scalar is an array of one element.
+  if (arguments[1] == "element" && !json.starts_with('[') && !json.starts_with('{') &&
+      (arguments[2] == "0" || arguments[2] == "-1"))
+    return host_value(std::string(json));
   if (arguments[1] != "path")
-    json = json_child(json, *arguments[2], arguments[1] == "key", arguments[1] == "index");
+    json = json_child(json, *arguments[2], arguments[1] == "key", arguments[1] != "key");
   for (const std::string_view step : json_children(arguments[1] == "path" ? *arguments[2] : ""))
     json = json_child(json, json_unquoted(step), true, true);
   return json.empty() ? std::optional<std::string>() : std::optional<std::string>(json);

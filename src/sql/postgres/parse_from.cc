@@ -249,9 +249,10 @@ std::string Parser::join_condition(const std::string& kind, Relation& left, Rela
   for (const std::string& name : names) {
     const std::optional<Expr> sides[] = {find_column(left.columns, name), find_column(right.columns, name)};
     if (!sides[0] || !sides[1]) continue;
+    const SqlType type = common_type(sides[0]->type, sides[1]->type).value_or(SqlType());
     const Expr merged = kind.contains("full")
                             ? call_function(typing_, {"coalesce"}, {"coalesce", {*sides[0], *sides[1]}})
-                            : *sides[kind.contains("right") ? 1 : 0];
+                            : typing_.convert(*sides[kind.contains("right") ? 1 : 0], type);
     joined.columns.push_back({labelled(merged, sides[0]->label)});
     std::erase_if(left.columns, [&](const Column& column) { return column.value.label == sides[0]->label; });
     std::erase_if(right.columns, [&](const Column& column) { return column.value.label == sides[1]->label; });

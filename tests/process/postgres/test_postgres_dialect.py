@@ -26,7 +26,7 @@ UNTYPED = [
     ("SELECT coalesce(i, $1), CASE WHEN $2 THEN b ELSE $3 END, nullif(x, $4) FROM v ORDER BY id", "0", "f", "5", ""),
     ("SELECT id FROM v WHERE ($1::int IS NULL OR i = $1) AND ($2::text IS NULL OR x = $2) ORDER BY id", None, None),
     ("SELECT $1::text || x, $2::bigint + 1, $3::numeric * 2, $4::date - 1 FROM v ORDER BY id", None, None, None, None),
-    ("SELECT i / $1, count(*), percentile_cont($2) WITHIN GROUP (ORDER BY d) FROM v GROUP BY i / $1 ORDER BY 1", "100", "0.5"),
+    ("SELECT i / $1, count(*), percentile_cont($2) WITHIN GROUP (ORDER BY s) FROM v GROUP BY i / $1 ORDER BY 1", "100", "0.5"),
     ("SELECT id FROM v WHERE bin = $1 OR ints && $2 OR (i, s) > ($3, $4) ORDER BY id", "\\x4142", "{9}", "7", "100"),
     ("SELECT * FROM generate_series($1::date, $2::date, $3), unnest($4::int[]) ORDER BY 1, 2", "2024-3-31", "2024-4-1", "1d", "{1}"),
     ("SELECT id FROM v WHERE id IN (SELECT customer FROM orders WHERE total > $1) UNION SELECT $2 ORDER BY 1", "50", "9"),

@@ -102,7 +102,7 @@ coalesce(i, 0), coalesce(x, 'none'), coalesce(s, b), coalesce(day, '2000-01-01')
 
 -- Arrays
 '{1,2}'::int[], '{}'::text[], '{a,"b c",NULL,"NULL","",  d\\e }'::text[], ARRAY[1, 2.5]::float8[], ARRAY['a', NULL], ARRAY[]::int[], ARRAY[i, b], ARRAY['2024-01-01']::date[], ARRAY[tz], ARRAY[bin], ARRAY[ok], ARRAY[n], ARRAY[ts - day]
-ints[1], ints[0], ints[-1], ints[9], ints[2:3], ints[:2], ints[2:], ints[0:1], words[1], (ARRAY[1, 2])[2], array_length(ints, 1), cardinality(ints), array_upper(ints, 1), array_lower(ints, 1), array_ndims(ints), array_position(ints, 2)
+ints[1], ints[0], ints[-1], ints[9], ints[2:3], ints[:2], ints[2:], words[0:2], words[1], (ARRAY[1, 2])[2], array_length(ints, 1), cardinality(ints), array_upper(ints, 1), array_lower(ints, 1), array_ndims(ints), array_position(ints, 2)
 ints || 4, 0 || ints, ints || ints, ints || '{9}', words || 'z'::text, array_append(ints, NULL), array_prepend(0, ints), array_cat(ints, NULL), array_remove(ints, 2), array_remove(ints, NULL), array_replace(ints, 1, 9)
 2 = ANY(ints), 9 = ANY(ints), 9 <> ALL(ints), 0 < ALL(ints), 2 > ANY(ints), i = ANY('{7,8}'), i = ANY(ARRAY[1, NULL]), i <> ALL('{}'), x = ANY(words), 'a' = SOME(words), ints @> '{1}', ints <@ ARRAY[1, 2, 3], words && '{a}', ints = '{1,2,3}'
 array_to_string(ints, ','), array_to_string(words, '|', '?'), array_to_string(ARRAY[d], ','), string_to_array(x, ' '), string_to_array(x, ''), string_to_array(x, NULL), ARRAY(SELECT generate_series(1, 3))
