@@ -17,6 +17,14 @@ constexpr const char* kMacroQuery =
     "WHERE caller.internal AND NOT own.internal AND own.name IN (SELECT name FROM f WHERE internal) "
     "AND system.main.contains(caller.body, own.name)";
 
+// A script may define many macros in a row, and none of those statements reads a view's rows.
+bool defines_macro(std::string_view text) {
+  Lexeme next = take_lexeme(text);
+  while (next.kind == Lexeme::Kind::kComment || next.is_any_of("create or replace temp temporary"))
+    next = take_lexeme(text);
+  return next.is_any_of("macro function");
+}
+
 }  // namespace
 
 bool MacroTracker::may_change_macros(std::string_view text) {
@@ -27,18 +35,18 @@ bool MacroTracker::may_change_macros(std::string_view text) {
     if (seen++ == 0 && next.is_any_of("select from with insert update delete")) return false;
     attached_ = attached_ || next.is_any_of("attach");
     changes = changes || next.is_any_of("macro function import import_database") ||
-              (had_macros_ && next.is_any_of("rollback abort detach cascade")) ||
+              (had_macros_ && next.is_any_of("rollback abort cascade")) ||
               (attached_ && next.is_any_of("use search_path schema database"));
   }
   return changes;
 }
 
 void MacroTracker::before_statement(std::string_view text, DuckdbSession& session, ViewExpander& views) {
-  if (may_change_macros(text)) {
-    outdated_ = had_macros_ = true;
-    return;
-  }
-  if (!outdated_) return;
+  if (outdated_ && !defines_macro(text)) refresh(session, views);
+  if (may_change_macros(text)) outdated_ = had_macros_ = true;
+}
+
+void MacroTracker::refresh(DuckdbSession& session, ViewExpander& views) {
   // It fails in an aborted transaction, as the statement will.
   const auto rows = session.strings(kMacroQuery);
   if (!rows.ok()) return;

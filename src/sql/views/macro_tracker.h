@@ -17,6 +17,7 @@ class MacroTracker {
 
  private:
   bool may_change_macros(std::string_view text);
+  void refresh(DuckdbSession& session, ViewExpander& views);
 
   bool outdated_ = false;
   bool had_macros_ = false;
