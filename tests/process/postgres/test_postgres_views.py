@@ -12,8 +12,8 @@ def test_a_view_keeps_its_meaning_and_its_changes_show_at_once(make_server):
     assert sql.values(server, "FROM v") == [(1, 3.5, False)]
     with connect(port_of(server.text()), "fluss") as connection:
         assert connection.execute("SELECT *, 7 / 2 FROM v WHERE k = %s", (1,)).fetchall() == [(1, 3.5, False, 3)]
-        listed = """SELECT relkind, attname, format_type(atttypid, atttypmod) FROM pg_class c JOIN pg_attribute ON attrelid = c.oid
-                    WHERE relname = 'v' AND attnum > 0 ORDER BY attnum"""
+        listed = """SELECT relkind, attname, format_type(atttypid, atttypmod)
+                    FROM pg_class c JOIN pg_attribute ON attrelid = c.oid WHERE relname = 'v' AND attnum > 0 ORDER BY attnum"""
         assert connection.execute(listed).fetchall() == [
             ("v", "k", "integer"), ("v", "half", "double precision"), ("v", "escaped", "boolean")]
         sql.rows(server, "--write", "CREATE OR REPLACE VIEW v AS SELECT 'new' AS word")

@@ -111,6 +111,14 @@ def test_only_a_terminal_gets_a_box(shop, tmp_path):
     assert (tmp_path / "out").read_text() == plain
 
 
+def test_tab_completes_stored_views_and_their_columns(server, tmp_path):
+    sql.rows(server, "--write", "CREATE VIEW revenue AS SELECT 1 AS turnover")
+    with Terminal(server, tmp_path) as shell:
+        shell.wait_for_prompt()
+        shell.press("FROM reven\t", f"{PROMPT} FROM revenue")
+        shell.press(" WHERE turn\t", f"{PROMPT} FROM revenue WHERE turnover")
+
+
 def test_tab_completes_keywords_tables_columns_and_files(shell, tmp_path):
     (tmp_path / "readings.csv").write_text("a\n1\n")
     cases = {

@@ -212,8 +212,9 @@ SCRIPTS = {
                  "SELECT count(*) FROM information_schema.tables WHERE table_name = 'v' AND table_schema IN ('main', 'DB')",
                  [(1,), (1,)], ["v"]),
     "rolls back": ("BEGIN; CREATE VIEW v AS SELECT 1; FROM v; ROLLBACK", [(1,)], []),
-    "reads its own objects": ("CREATE TEMP TABLE mine AS SELECT 1; CREATE MACRO abs(x) AS 2; CREATE VIEW a AS FROM mine; "
-                              "CREATE VIEW b AS FROM a; CREATE VIEW c AS SELECT abs(9); FROM b; FROM c", [(1,), (2,)], []),
+    "reads its own objects": ("CREATE TEMP TABLE mine AS SELECT 1; CREATE VIEW a AS FROM mine; CREATE VIEW b AS FROM a; "
+                              "CREATE MACRO abs(x) AS 2; CREATE VIEW c (function) AS SELECT abs(9); FROM b; FROM c",
+                              [(1,), (2,)], []),
     "drops its database": ("CREATE DATABASE own; USE own; CREATE VIEW v AS SELECT 1; FROM v; DROP DATABASE own", [(1,)], []),
 }
 
@@ -229,8 +230,9 @@ def test_a_script_for_temporary_views_keeps_its_results_when_it(db, name):
 def test_a_view_that_cannot_be_stored_is_temporary_with_a_notice(db, tmp_path):
     (tmp_path / "f.csv").write_text("x\n3\n")
     db.write(f"{TABLE}; CREATE VIEW v AS SELECT 1")
-    rows, notices = db.write(f"""CREATE VIEW f AS FROM '{tmp_path}/f.csv'; CREATE VIEW v AS SELECT 2; CREATE TEMP VIEW u AS SELECT 0;
-                                 CREATE VIEW t AS SELECT 4; FROM f; FROM v; FROM t; DROP VIEW v; FROM v""")
+    rows, notices = db.write(f"""CREATE VIEW f AS FROM '{tmp_path}/f.csv'; CREATE VIEW v AS SELECT 2;
+                                 CREATE TEMP VIEW u AS SELECT 0; CREATE VIEW t AS SELECT 4;
+                                 FROM f; FROM v; FROM t; DROP VIEW v; FROM v""")
     assert rows == [(3,), (2,), (4,), (1,)] and db.stored() == ["v"]
     reasons = ["no table or view of the cluster", "another definition", f"table {db.name}.t already exists"]
     assert all("is temporary" in line and reason in line for line, reason in zip(notices.splitlines(), reasons, strict=True))
@@ -259,7 +261,7 @@ def test_a_view_has_its_readers_rights(make_server, tmp_path):
     server = start(make_server(SECURED | {"strom.audit.file": audit}))
     admin, alice, bob, carol = (User(server, name) for name in ("admin", "alice", "bob", "carol"))
     admin.strom("sql", "--write", f"{TABLE}; CREATE VIEW v AS SELECT max(k) AS k FROM t; CREATE VIEW hidden AS SELECT 1")
-    for user, operation, table in [("alice", "read", "t"), ("alice", "read", "v"), ("bob", "read", "v"), ("bob", "describe", "t")]:
+    for user, operation, table in map(str.split, ["alice read t", "alice read v", "bob read v", "bob describe t"]):
         admin.grant(user, operation, "--table", f"fluss.{table}")
     admin.grant("carol", "create", "--database", "fluss")
     assert alice.rows("sql", "FROM V; SHOW TABLES") == [{"k": 7}, {"name": "t"}, {"name": "v"}]
@@ -271,7 +273,8 @@ def test_a_view_has_its_readers_rights(make_server, tmp_path):
     assert admin.rows("sql", "--write", "FROM v; DROP VIEW v; SHOW TABLES") == [{"k": 7}, {"name": "hidden"}, {"name": "t"}]
     server.stop()
     events = [json.loads(line) for line in audit.read_text().splitlines()]
-    assert [(event["request"], event["table"]) for event in events if "VIEW" in event.get("request", "") and "result" in event] == [
+    done = [(event["request"], event.get("table")) for event in events if "request" in event and "result" in event]
+    assert [change for change in done if "VIEW" in change[0]] == [
         ("STROM_CREATE_VIEW", "fluss.v"), ("STROM_CREATE_VIEW", "fluss.hidden"), ("STROM_DROP_VIEW", "fluss.v")]
 
 
@@ -285,7 +288,8 @@ def test_export_database_never_passes_for_an_export_of_the_cluster(db, tmp_path)
 
 
 def test_a_table_from_a_plain_create_table_gets_a_lake_later(db):
-    db.write("""CREATE TABLE t (k TEXT PRIMARY KEY, n INT) DISTRIBUTED INTO 3 BUCKETS; INSERT INTO t SELECT range, 1 FROM range(20);
+    db.write("""CREATE TABLE t (k TEXT PRIMARY KEY, n INT) DISTRIBUTED INTO 3 BUCKETS;
+                INSERT INTO t SELECT range, 1 FROM range(20);
                 ALTER TABLE t SET ('table.datalake.enabled' = 'true'); INSERT INTO t VALUES ('3', 5)""")
     cli.strom(db.server, "lake", "sync", f"{db.name}.t")
     *rows, (statement,) = db.values("""SELECT count(*), sum(n)::INT FROM "t$lake"; FROM t WHERE k = '3'; SHOW CREATE TABLE t""")
