@@ -29,7 +29,9 @@ struct ExactNumber {
   std::string digits = {};  // of `unscaled`, without leading zeros
 
   static Result<ExactNumber> of(std::string_view text) {
-    const std::string canonical = STROM_TRY(pgwire::canonical_numeric(text));
+    const bool is_plain =
+        !text.empty() && std::ranges::all_of(text, [](char c) { return c >= '-' && c <= '9' && c != '/'; });
+    const std::string canonical = is_plain ? std::string(text) : STROM_TRY(pgwire::canonical_numeric(text));
     if (canonical.back() > '9')
       return raised("0A000", "arithmetic with NaN or infinity is not supported for numeric");
     ExactNumber number;
@@ -65,8 +67,15 @@ struct ExactNumber {
 };
 
 HostResult number_result(const Wide& unscaled, int scale) {
-  return host_value(STROM_TRY(pgwire::canonical_numeric(
-      fmt::format("{}e{}", arrow::Decimal256(unscaled).ToIntegerString(), -scale))));
+  std::string text = arrow::Decimal256(Wide::Abs(unscaled)).ToIntegerString();
+  const auto places = static_cast<size_t>(std::abs(scale));
+  if (scale < 0 && text != "0") text.append(places, '0');
+  if (scale > 0) {
+    if (text.size() <= places) text.insert(0, places + 1 - text.size(), '0');
+    text.insert(text.size() - places, ".");
+  }
+  if (unscaled.IsNegative()) text.insert(0, "-");
+  return host_value(std::move(text));
 }
 
 // Rounds half away from zero, or truncates.

@@ -10,8 +10,14 @@ namespace {
 
 // Prepares the left operand of a comparison with the rows of a subquery.
 Expr facing(Typing& typing, Expr value, const Query& rows) {
-  if (rows.result.columns.size() != 1) return value;
-  const SqlType& other = rows.result.columns.front().value.type;
+  const std::vector<Column>& columns = rows.result.columns;
+  if (value.form == Expr::Form::kRow && value.items.size() == columns.size()) {
+    for (size_t i = 0; i < columns.size(); ++i)
+      value.items[i] = typing.coerce(std::move(value.items[i]), columns[i].value.type);
+    value.sql = fmt::format("row({})", joined_sql(value.items));
+  }
+  if (columns.size() != 1) return value;
+  const SqlType& other = columns.front().value.type;
   value = typing.coerce(std::move(value), other);
   const bool widens = value.type.is_number() && other.is_number() &&
                       (value.type.oid == oid::kFloat4) != (other.oid == oid::kFloat4);

@@ -153,6 +153,11 @@ Query Parser::set_operation(Query first) {
     operators.push_back(std::move(name));
   }
   if (typing_.failed()) return {};
+  for (Query& operand : operands) {
+    for (Column& column : operand.result.columns) {
+      if (!is_known && column.value.parameter != 0) column.value = typing_.settle(std::move(column.value));
+    }
+  }
   Query whole{.head = "", .result = {.is_known = is_known}, .has_list = false};
   for (size_t i = 0; is_known && i < operands.front().result.columns.size(); ++i) {
     std::vector<Expr> values;

@@ -274,8 +274,7 @@ Query Parser::select(bool is_alone) {
       expect(")");
       query.head += fmt::format("DISTINCT ON ({}) ", fmt::join(items, ", "));
     }
-    // Equal numerics may have different texts.
-    for (Column& column : query.result.columns) column.may_show_text = query.head != "SELECT DISTINCT ";
+
     at_ = from_end;
   }
   std::string clauses = std::move(query.tail);

@@ -111,16 +111,19 @@ bool needs_text(const Expr& value) {
 void Parser::finish(Query query, Translated& result) {
   for (Column& column : query.result.columns) column.value = typing_.settle(std::move(column.value));
   const auto is_special = [](const Column& column) { return needs_text(column.value); };
-  if (std::ranges::any_of(query.result.columns, is_special) &&
-      (!query.has_list || query.head.ends_with("DISTINCT ")))
-    query = selected_from(query);
+  // Otherwise the query would compare the texts in place of the values.
+  const bool is_last_step =
+      query.has_list && !query.head.ends_with("DISTINCT ") && !query.tail.contains(" ORDER BY ALL");
+  const bool is_wrapped = !is_last_step && std::ranges::any_of(query.result.columns, is_special);
+  if (is_wrapped) query = selected_from(query);
   std::vector<OutputColumn> columns;
   for (Column& column : query.result.columns) {
     Expr& value = column.value;
     OutputColumn output{.name = value.label, .type = value.type, .origin = column.origin};
     if (value.type.is_vector)
       output.vector_type = pgwire::element_of(value.type.oid) == oid::kInt2 ? kInt2Vector : kOidVector;
-    output.is_text = query.has_list && (needs_text(value) || (!value.exact.empty() && column.may_show_text));
+    output.is_text = query.result.is_known && (is_last_step || is_wrapped) &&
+                     (needs_text(value) || (!value.exact.empty() && column.may_show_text));
     if (output.is_text)
       value.sql =
           value.type.oid == oid::kInterval ? cast_sql(value.sql, "VARCHAR") : typing_.output_text(value);

@@ -24,7 +24,8 @@ struct PatternPart {
   bool is_compact = false;   // It has the prefix FM.
   char ordinal = 0;          // It has the suffix TH ('T') or th ('t').
 };
-std::vector<PatternPart> pattern_parts(std::string_view pattern);
+// The result is valid until the thread's next call, which usually has the same pattern.
+const std::vector<PatternPart>& pattern_parts(std::string_view pattern);
 
 struct NumberPattern {
   struct Part {

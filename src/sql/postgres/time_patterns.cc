@@ -159,9 +159,7 @@ Result<std::string> formatted_time(const TimeFields& time, std::string_view patt
   return text;
 }
 
-}  // namespace
-
-std::vector<PatternPart> pattern_parts(std::string_view pattern) {
+std::vector<PatternPart> parsed_parts(std::string_view pattern) {
   std::vector<PatternPart> parts;
   for (bool is_quoted = false; !pattern.empty();) {
     if (pattern.starts_with('"') ||
@@ -184,6 +182,18 @@ std::vector<PatternPart> pattern_parts(std::string_view pattern) {
       pattern.remove_prefix(2);
     }
     if (!part.written.empty()) parts.push_back(part);
+  }
+  return parts;
+}
+
+}  // namespace
+
+const std::vector<PatternPart>& pattern_parts(std::string_view pattern) {
+  thread_local std::string text;
+  thread_local std::vector<PatternPart> parts;
+  if (text != pattern) {
+    text = pattern;
+    parts = parsed_parts(text);
   }
   return parts;
 }

@@ -145,8 +145,11 @@ Expr Typing::parameter(int number) {
   if (result_.parameters.size() < count) result_.parameters.resize(count);
   const Oid type = result_.parameters[count - 1];
   if (!pgwire::is_untyped(type)) return parameter_value(number, type);
-  // This SQL is used only where the type does not matter, as in IS NULL.
-  return {.sql = request().execute && !request().values[count - 1] ? "NULL" : "''", .parameter = number};
+  if (!request().execute) return {.sql = "NULL", .parameter = number};
+  // Until it is coerced, the value is a string, which DuckDB converts as it needs.
+  const bool is_binary = pgwire::is_binary(request().value_formats, count - 1);
+  return {.sql = is_binary && request().values[count - 1] ? "''" : parameter_value(number, oid::kText).sql,
+          .parameter = number};
 }
 
 Expr Typing::coerce(Expr value, const SqlType& type) {

@@ -31,6 +31,7 @@ UNTYPED = [
     ("SELECT * FROM generate_series($1::date, $2::date, $3), unnest($4::int[]) ORDER BY 1, 2", "2024-3-31", "2024-4-1", "1d", "{1}"),
     ("SELECT id FROM v WHERE id IN (SELECT customer FROM orders WHERE total > $1) UNION SELECT $2 ORDER BY 1", "50", "9"),
     ("SELECT $1::text, id FROM v ORDER BY id", "'); SELECT 1; -- \\ $2"),
+    ("SELECT id FROM v WHERE ($1, $2) IN (SELECT i, x FROM v) ORDER BY id", "7", "Hello World"),
     ("SELECT id FROM v WHERE i > $1", "seven"),
 ]
 TYPED = [
@@ -201,6 +202,7 @@ def test_duckdbs_additions_keep_postgres_operators(both):
         "FROM orders SELECT status, max(id) / 4 GROUP BY ALL ORDER BY ALL": [("new", 1), ("paid", 1)],
         "SELECT * EXCLUDE (placed, total, status) FROM orders QUALIFY rank() OVER (ORDER BY id DESC) = 1": [(6, 1)],
         "SELECT arg_max(id, total) / 4, median(id), list_transform([7, 9], lambda n: n / 2) FROM orders": [(1, 3.5, [3, 4])],
+        "SELECT avg(id * 2)::text::numeric FROM orders GROUP BY id / 4 ORDER BY ALL": [(4,), (10,)],
         "SELECT id / 2 AS half, half + 1, {'a': id} FROM orders WHERE id > 5": [(3, 4, {"a": 6})],
         "SELECT count(*), max(__offset) / 2 FROM events WHERE __offset < 4 AND __bucket = 0": [(4, 1)],
         'SELECT count(*) FROM "orders$changelog", range(2)': [(12,)],
