@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "auth/access_control.h"
+#include "pgwire/table_oid.h"
 #include "serve/postgres_parameter.h"
 
 namespace strom::pg {
@@ -21,9 +22,13 @@ bool is_key_candidate(Statement& statement, const Settings& settings) {
   if (statement.by_key) {
     statement.by_key->set_context(database, utc);
   } else {
-    statement.by_key.emplace(statement.sql, serve::KeyQueryContext{.dialect = serve::SqlDialect::kPostgres,
-                                                                   .database = std::string(database),
-                                                                   .utc = utc});
+    const SessionFacts& facts = settings.facts();
+    statement.by_key.emplace(
+        statement.sql, serve::KeyQueryContext{.dialect = serve::SqlDialect::kPostgres,
+                                              .database = std::string(database),
+                                              .utc = utc,
+                                              .catalog = facts.database,
+                                              .public_database = facts.has_public ? "" : facts.database});
   }
   return statement.by_key->is_candidate();
 }
@@ -36,8 +41,11 @@ void remember_description(Statement& statement, const std::shared_ptr<const serv
   if (statement.key_description == found) return;
   std::vector<pgwire::Field> fields;
   fields.reserve(found->columns.size());
-  for (const serve::KeyColumn& column : found->columns)
-    fields.push_back(pgwire::field_of(column.name, pgwire::type_of(column.type)));
+  for (const serve::KeyColumn& column : found->columns) {
+    pgwire::Field& field = fields.emplace_back(pgwire::field_of(column.name, pgwire::type_of(column.type)));
+    field.table = column.position > 0 ? pgwire::oid_of_table(found->table) : 0;
+    field.column = static_cast<int16_t>(column.position);
+  }
   statement.key_description = found;
   statement.key_fields = std::make_shared<const std::vector<pgwire::Field>>(std::move(fields));
 }

@@ -21,6 +21,7 @@
 #include "async/task.h"
 #include "format/row/value.h"
 #include "model/data_type.h"
+#include "model/ids.h"
 
 namespace strom::serve {
 
@@ -30,8 +31,10 @@ enum class SqlDialect : uint8_t { kDuckdb, kPostgres };
 
 struct KeyQueryContext {
   SqlDialect dialect = SqlDialect::kDuckdb;
-  std::string database = "fluss";  // of unqualified names
-  bool utc = true;                 // Whether the session's time zone is UTC.
+  std::string database = "fluss";    // of unqualified names
+  bool utc = true;                   // Whether the session's time zone is UTC.
+  std::string catalog = {};          // A name may begin with this one instead of `strom`.
+  std::string public_database = {};  // Unless it is empty, the qualifier `public` stands for it.
 };
 
 // The value of `$n`, or of the n-th `?`.
@@ -46,6 +49,7 @@ struct KeyColumn {
   std::string name;
   model::DataType type;  // The table's type, which the values have.
   std::string sql_type;  // DuckDB's name of it, such as VARCHAR or INTEGER[].
+  size_t position = 0;   // in the table, from 1; 0 in a plan
 
   friend bool operator==(const KeyColumn&, const KeyColumn&) = default;
 };
@@ -56,6 +60,7 @@ struct KeyDescription {
   // One for each parameter: the type of its cast, or else of the column that it is compared with. It is an
   // ARRAY for `= ANY($n)`, and BIGINT for LIMIT and OFFSET.
   std::vector<model::DataType> parameters;
+  model::TableId table = {};
 };
 
 struct KeyResult {

@@ -71,20 +71,22 @@ class KeyPlanner {
     used.insert(plan_.compared.begin(), plan_.compared.end());
     used.insert(plan_.ordered.begin(), plan_.ordered.end());
     plan_.used.assign(used.begin(), used.end());
+    description_.table = table_.table_id;
     plan_.description = std::make_shared<const KeyDescription>(std::move(description_));
     return std::move(plan_);
   }
 
  private:
   Status check_qualifier(std::span<const KeyName> qualifier) const {
-    std::vector<std::string_view> valid{kSqlCatalogName, table_.path.database, table_.path.table};
-    if (statement_.alias) valid = {statement_.alias->text};
-    const bool matches = qualifier.size() <= valid.size() &&
-                         std::ranges::equal(qualifier, std::span(valid).last(qualifier.size()),
-                                            [](const KeyName& written, std::string_view name) {
-                                              return equal_ignoring_case(written.text, name);
-                                            });
-    if (matches) return {};
+    const auto ends = [&](const KeyPath& whole) {
+      return qualifier.size() <= whole.size() &&
+             std::ranges::equal(qualifier, std::span(whole).last(qualifier.size()), equal_ignoring_case,
+                                &KeyName::text, &KeyName::text);
+    };
+    if (statement_.alias
+            ? ends({*statement_.alias})
+            : ends(statement_.table) || ends({KeyName{table_.path.database}, KeyName{table_.path.table}}))
+      return {};
     return make_error(kDeclined, "{} does not name the table", excerpt(qualifier.back().text));
   }
 
@@ -100,7 +102,7 @@ class KeyPlanner {
     const auto add = [this](size_t column, std::string name) {
       plan_.outputs.push_back(column);
       const DataType& type = columns_[column].type;
-      description_.columns.push_back({std::move(name), type, sql_type_name(type)});
+      description_.columns.push_back({std::move(name), type, sql_type_name(type), column + 1});
     };
     if (plan_.outputs.size() > kMaxOutputsPerColumn * columns_.size()) return repeats_too_often();
     if (output.all) {
@@ -220,8 +222,13 @@ class KeyPlanner {
 
 Result<KeyTableName> table_of(const KeyStatement& statement, const KeyQueryContext& context) {
   std::span<const KeyName> parts(statement.table);
-  if (parts.size() == 3 && equal_ignoring_case(parts.front().text, kSqlCatalogName)) parts = parts.subspan(1);
+  const std::string& first = parts.front().text;
+  if (parts.size() == 3 &&
+      (equal_ignoring_case(first, kSqlCatalogName) || equal_ignoring_case(first, context.catalog)))
+    parts = parts.subspan(1);
   KeyTableName name{.path = {parts.size() == 2 ? parts.front().text : context.database, parts.back().text}};
+  if (parts.size() == 2 && name.path.database == "public" && !context.public_database.empty())
+    name.path.database = context.public_database;
   if (parts.size() > 2 || !name.path.validate().ok() || may_be_built_in(name.path))
     return make_error(kDeclined, "{} is not the plain name of a table", excerpt(parts.back().text));
   name.must_be_unique =

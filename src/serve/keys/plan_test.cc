@@ -168,10 +168,10 @@ TEST(KeyPlan, DescribesColumnsAndParameters) {
   ASSERT_TRUE(outcome.ok()) << outcome.error().message;
   EXPECT_EQ(rows_text(outcome->keys), "(8)(9)");
   const DataType id = DataType::integer().not_null();
-  EXPECT_TRUE(
-      (outcome->plan.description->columns == std::vector<KeyColumn>{{"Note", DataType::string(), "VARCHAR"},
-                                                                    {"number", id, "INTEGER"},
-                                                                    {"Id", id, "INTEGER"}}));
+  EXPECT_TRUE((outcome->plan.description->columns ==
+               std::vector<KeyColumn>{{"Note", DataType::string(), "VARCHAR", 2},
+                                      {"number", id, "INTEGER", 1},
+                                      {"Id", id, "INTEGER", 1}}));
   EXPECT_TRUE((outcome->plan.description->parameters ==
                std::vector{DataType::string(), DataType::array(DataType::integer()), DataType::big_int()}));
 }

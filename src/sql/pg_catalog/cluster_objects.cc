@@ -18,9 +18,7 @@ namespace strom::sql {
 
 namespace {
 
-constexpr pgwire::Oid kFirstTableOid = 16'384;
-constexpr pgwire::Oid kFirstHashedOid = 1U << 30U;
-constexpr pgwire::Oid kHashedOids = kFirstHashedOid - 1'000'000;  // The rest is for collisions.
+constexpr pgwire::Oid kHashedOids = pgwire::kFirstHashedOid - 1'000'000;  // The rest is for collisions.
 constexpr size_t kDatabasesAtOnce = 16;
 
 struct DatabaseContents {
@@ -29,7 +27,7 @@ struct DatabaseContents {
 };
 
 pgwire::Oid hashed_oid(std::string_view name) {
-  return kFirstHashedOid + (crc32c(as_bytes(name)) % kHashedOids);
+  return pgwire::kFirstHashedOid + (crc32c(as_bytes(name)) % kHashedOids);
 }
 
 pgwire::Oid unused_oid(std::string_view name, std::set<pgwire::Oid>& taken) {
@@ -82,7 +80,7 @@ PgRelation index_of_table(const PgRelation& table, std::string name,
 // Returns the table's indexes. They are added last, so that a table keeps its name if an index has it too.
 std::vector<PgRelation> add_outlined_table(const PgSchema& schema, const proto::PbTableOutline& outline,
                                            PgRelations& relations) {
-  relations.add({.oid = oid_of_table(model::TableId(outline.table_id())),
+  relations.add({.oid = pgwire::oid_of_table(model::TableId(outline.table_id())),
                  .schema = schema,
                  .name = outline.name(),
                  .column_count = outline.column_count(),
@@ -129,7 +127,7 @@ PgRelation relation_of_view(const PgSchema& schema, const model::NamedView& name
 
 Result<PgRelations> fetch_relations(const query::Source& source, std::vector<PgSchema> schemas,
                                     bool with_columns) {
-  std::erase_if(schemas, [](const PgSchema& schema) { return schema.oid < kFirstHashedOid; });
+  std::erase_if(schemas, [](const PgSchema& schema) { return schema.oid < pgwire::kFirstHashedOid; });
   const auto listed = source.ask([&](client::Admin&, async::Deadline until) {
     return async::for_each(source.connection.loop(), schemas, kDatabasesAtOnce,
                            [&source, with_columns, until](const PgSchema& schema) {
@@ -152,11 +150,6 @@ Result<PgRelations> fetch_relations(const query::Source& source, std::vector<PgS
 }
 
 }  // namespace
-
-pgwire::Oid oid_of_table(model::TableId id) {
-  constexpr uint64_t kTableOids = (kFirstHashedOid - kFirstTableOid) / 2;
-  return kFirstTableOid + (2 * static_cast<pgwire::Oid>(static_cast<uint64_t>(id.value) % kTableOids));
-}
 
 void PgRelations::add(PgRelation relation) {
   while (!by_oid_.emplace(relation.oid, all_.size()).second) ++relation.oid;

@@ -14,6 +14,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "pgwire/table_oid.h"
 #include "pgwire/worker_request.h"
 #include "query/source.h"
 
@@ -24,8 +25,6 @@ inline constexpr pgwire::Oid kInformationSchemaOid = 13000;
 // Strom has no owners, so this one role owns everything.
 inline constexpr pgwire::Oid kOwnerOid = 10;
 inline constexpr std::string_view kOwnerName = "strom";
-
-pgwire::Oid oid_of_table(model::TableId id);
 
 struct PgSchema {
   pgwire::Oid oid = 0;

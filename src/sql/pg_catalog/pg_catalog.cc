@@ -52,7 +52,7 @@ Result<std::optional<std::string>> PgCatalog::function(const CatalogCall& call) 
 pgwire::Oid PgCatalog::table_oid(const SqlName& table) {
   if (table.size() != 2) return 0;
   const auto found = catalog_.find({table[0], table[1]});
-  return found.ok() && found->has_value() ? oid_of_table((*found)->table_id) : 0;
+  return found.ok() && found->has_value() ? pgwire::oid_of_table((*found)->table_id) : 0;
 }
 
 Result<std::string> PgCatalog::oid_of_name(std::string_view type, const std::string& name_sql,

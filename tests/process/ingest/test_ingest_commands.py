@@ -143,6 +143,8 @@ def test_a_stopped_table_shows_everywhere_until_its_remedy(shared, source, pipel
     assert "has stopped it" in warning and not sql_warnings(pipeline, "users")
     expect(pipeline.failure("verify"), "orders was not compared", "--on-bad-value null")
     api = Api(shared)
+    by_key = api.sql(f"SELECT id FROM {pipeline.name}.orders WHERE id = 1")[1]
+    assert (by_key["rows"], by_key["warnings"]) == ([["1"]], [warning.removeprefix("warning: ")])
     [shown] = api.get("pipelines", name=pipeline.name)["pipelines"]
     assert {table["table"]: table["state"] for table in shown["tables"]} == {"orders": "stopped", "users": "streaming"}
     metric = "fluss_coordinator_ingest_stoppedTables"

@@ -47,7 +47,10 @@ def over_port(connection, text, parameters=None, binary=False):
         return {"error": error.sqlstate}
     fields = range(result.nfields)
     return {
-        "columns": [(result.fname(field), result.ftype(field), result.fmod(field)) for field in fields],
+        "columns": [
+            (result.fname(field), result.ftype(field), result.fmod(field), result.ftable(field), result.ftablecol(field))
+            for field in fields
+        ],
         "rows": [[result.get_value(row, field) for field in fields] for row in range(result.ntuples)],
     }
 

@@ -1,7 +1,10 @@
 """Queries by key: they start no process, follow their table's changes and the user's rights, and never hide a row."""
 
+import contextlib
 import functools
+import http.client
 import json
+import os
 import subprocess
 import types
 
@@ -10,13 +13,13 @@ import pytest
 
 import cli
 import sql
-from application_api import processes_of, rows_of
+from application_api import JSON, processes_of, rows_of
 from evolution import OPT_IN
 from harness import poll
 from http_api import ANY_PORT, Api
 from key_interfaces import assert_same_on_both_paths, connect, flight_client, listeners, over_http, over_port
 from lake import create_lake_table, sync
-from secured import SECURED, User, UserApi, password, start
+from secured import SECURED, User, UserApi, basic, password, start
 from server import ROOT
 
 
@@ -53,6 +56,8 @@ def test_no_interface_starts_a_process(server):
         assert rows_of(api, bound + "?", [5]) == [{"id": 5}]
         assert connection.execute(bound + "ANY(%s)", [[5, 6]], prepare=True).fetchall() == [(5,)]
         assert over_flight(bound + "?", [["int64", 5]])["rows"] == [["[5]"]]
+        for table in ('"public"."Sales"', "fluss.fluss.sales"):
+            assert connection.execute(bound.replace("sales WHERE ", f"{table} WHERE {table}.") + "5").fetchall() == [(5,)]
         plans = [
             connection.execute("EXPLAIN " + text).fetchone()[0].removeprefix("Lookup in fluss.Sales by ") for text in queries
         ]
@@ -131,6 +136,28 @@ def test_rights_are_checked_in_each_execution(make_server):
         assert over_port(connection, text) == {"error": "42501"}
         admin.revoke("alice", "describe", "--table", "fluss.t")
         poll(lambda: over_http(alice, "SELECT * FROM t WHERE k = NULL") == {"error": 403}, "the columns are still shown")
+
+
+@pytest.mark.parametrize("waits", [False, pytest.param(True, marks=pytest.mark.full)])
+def test_shared_connections_are_bounded_and_expire(make_server, waits):
+    server = start(make_server(SECURED))
+    User(server, "admin").fill("t", [{"k": 1, "v": "one"}], "--primary-key", "k")
+    port, body = Api(server).port, json.dumps({"sql": "SELECT v FROM t WHERE k = 1"})
+
+    def descriptors_after(hosts):
+        for host in hosts:
+            with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, source_address=(host, 0))) as connection:
+                connection.request("POST", "/api/v1/sql", body, {**basic("admin"), **JSON})
+                assert json.load(connection.getresponse())["rows"] == [["one"]]
+        return len(os.listdir(f"/proc/{server.process.pid}/fd"))
+
+    # A pair's connection has both its ends in the server.
+    slack, first = 20, descriptors_after(["127.0.0.1"])
+    assert descriptors_after(["127.0.0.1"] * 50) < first + slack
+    assert descriptors_after(f"127.0.{1 + number // 200}.{1 + number % 200}" for number in range(320)) > first + 256
+    poll(lambda: descriptors_after([]) < first + 2 * 256 + slack, "evicted connections stay open")
+    if waits:
+        poll(lambda: descriptors_after([]) < first + slack, "idle connections stay open", 120, 1)
 
 
 def test_rows_that_only_the_lake_has_are_found(server):
