@@ -50,9 +50,8 @@ Fit fit_of(const SqlType& type, char letter) {
       return implicit_if(type.is_instant());
     case 'j':
     case 'J':
-      return type.is_json()                       ? Fit::kImplicit
-             : type.is_nested() || type.is_text() ? Fit::kLenient
-                                                  : Fit::kNone;
+      if (type.is_json()) return letter == 'j' ? Fit::kExact : Fit::kImplicit;
+      return type.is_nested() || type.is_text() ? Fit::kLenient : Fit::kNone;
     default:
       return Fit::kNone;
   }
@@ -97,6 +96,12 @@ std::vector<Expr> converted_arguments(Typing& typing, const Rule& rule, std::vec
     }
   }
   if (rule.parameters.contains('a')) unify_elements(typing, rule.parameters, arguments);
+  const auto has_column = [](const Expr& value) { return value.sql.contains("\".\""); };
+  for (size_t i = 0; i < arguments.size() && arguments.size() == 2 && lists_word("+ - * /", rule.names);
+       ++i) {
+    if (rule.parameters[i] == 'v' && !has_column(arguments[i]) && has_column(arguments[1 - i]))
+      arguments[i] = typing.unmerged_interval(std::string(rule.names) + arguments[1 - i].sql, arguments[i]);
+  }
   return arguments;
 }
 

@@ -111,6 +111,7 @@ constexpr Rule kRules[] = {
     {"width_bucket", "fffi", 'i',
      "CAST(CASE WHEN $1 + $2 + $3 + $4 IS NOT NULL THEN greatest(0, least($4 + 1, floor($4 * ($1 - $2) // "
      "($3 - $2)) + 1)) END AS INTEGER)"},
+    {"pg_size_pretty", "n", 's', "@size_pretty(#1)"},
     {"to_hex", "i", 's', "lower(to_hex(CAST($1 AS BIGINT) & 4294967295))"},
     {"to_hex", "l", 's', "lower(to_hex($1))"},
 
@@ -192,11 +193,11 @@ constexpr Rule kRules[] = {
 
     // JSON is text, so that numbers keep their digits.
     {"->", "js", '1', "@json_get($1, 'key', $2)"},
-    {"->", "ji", '1', "@json_get($1, 'index', #2)"},
     {"->", "Ji", '1', "@json_get($1, 'element', #2)"},
-    {"->>", "Ji", 's', "@json_text(@json_get($1, 'element', #2))"},
+    {"->", "ji", '1', "@json_get($1, 'index', #2)"},
     {"#>", "jS", '1', "@json_get($1, 'path', %2)"},
     {"->>", "js", 's', "@json_text(@json_get($1, 'key', $2))"},
+    {"->>", "Ji", 's', "@json_text(@json_get($1, 'element', #2))"},
     {"->>", "ji", 's', "@json_text(@json_get($1, 'index', #2))"},
     {"#>>", "jS", 's', "@json_text(@json_get($1, 'path', %2))"},
     {"@>", "JJ", 'b', "(@json_contains($1, $2) = 't')"},
@@ -225,7 +226,6 @@ constexpr Rule kRules[] = {
     {"array_agg", "x", 'A', "array_agg{$1}"},
     {"string_agg", "ss", 's', "string_agg{$1, coalesce($2, '')}"},
     {"string_agg", "yy", 'y', "unhex(string_agg{hex($1), coalesce(hex($2), '')})"},
-
     {"json_object_agg", "xx", 'j',
      "(chr(123) || ' ' || string_agg{@json_string(#1) || ' : ' || coalesce(%2, 'null'), ', '} || ' ' || "
      "chr(125))"},

@@ -131,6 +131,19 @@ HostResult trimmed_number(HostArguments arguments) {
   return host_value(std::string(pgwire::without_trailing_zeros(canonical)));
 }
 
+// A unit is used up to 10,239.
+HostResult pretty_size(HostArguments arguments) {
+  const ExactNumber bytes = STROM_TRY(ExactNumber::of(*arguments[0]));
+  Wide unit = Wide(1).IncreaseScaleBy(std::min(bytes.scale, kWideDigits - 16));
+  for (const std::string_view name : {"bytes", "kB", "MB", "GB", "TB"}) {
+    const Wide count = wide_quotient(bytes.unscaled, unit, true);
+    if (Wide::Abs(count) < Wide(10'240))
+      return host_value(fmt::format("{} {}", *STROM_TRY(number_result(count, 0)), name));
+    unit *= Wide(1024);
+  }
+  return host_value(*STROM_TRY(number_result(wide_quotient(bytes.unscaled, unit, true), 0)) + " PB");
+}
+
 HostResult number_to_char(HostArguments arguments) {
   const NumberPattern pattern = STROM_TRY(NumberPattern::parse(*arguments[1]));
   const std::string digits = std::to_string(pattern.fraction_digits);
@@ -150,6 +163,7 @@ constexpr HostFunction kNumberFunctions[] = {
     {"round", 2, with_digits<true>},        {"trunc", 2, with_digits<false>},
     {"numeric", 1, canonical_number},       {"trim_scale", 1, trimmed_number},
     {"number_to_char", 2, number_to_char},  {"to_number", 2, text_to_number},
+    {"size_pretty", 1, pretty_size},
 };
 
 }  // namespace

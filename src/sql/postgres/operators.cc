@@ -1,6 +1,7 @@
 // The operators of functions.h.
 #include <algorithm>
 
+#include "pgwire/nested_json.h"
 #include "sql/postgres/functions.h"
 #include "sql/postgres/tokens.h"
 
@@ -83,6 +84,20 @@ Expr concatenated(Typing& typing, const Expr& left, const Expr& right) {
   return expr(fmt::format("({} || {})", typing.cast_text(left), typing.cast_text(right)), oid::kText);
 }
 
+// DuckDB parses one string much faster than thousands of constants, but a scan can use only the constants.
+std::string list_sql(const std::vector<Expr>& list) {
+  constexpr size_t kLongList = 2000;
+  const bool of_integers = list.front().type.is_integer();
+  const auto is_plain = [&](const Expr& item) {
+    return item.literal && (of_integers ? item.type.is_integer() : item.type.is_text());
+  };
+  if (list.size() <= kLongList || !std::ranges::all_of(list, is_plain)) return joined_sql(list);
+  std::string json;
+  for (const Expr& item : list) pgwire::append_json_string(json += json.empty() ? "[" : ",", *item.literal);
+  const std::string texts = cast_sql(cast_sql(string_literal(json + "]"), "JSON"), "VARCHAR[]");
+  return fmt::format("SELECT unnest({})", of_integers ? cast_sql(texts, "BIGINT[]") : texts);
+}
+
 Expr no_operator(Typing& typing, std::string_view operation) {
   return typing.fail({.sqlstate = "42883",
                       .message = fmt::format("operator does not exist: {}", operation),
@@ -118,7 +133,7 @@ Expr is_in(Typing& typing, Expr value, std::vector<Expr> list) {
     // DuckDB parses a long list much faster without casts.
     if (item.type.is_integer() && item.literal) item.sql = *item.literal;
   }
-  return condition_of(fmt::format("({} IN ({}))", value.sql, joined_sql(list)));
+  return condition_of(fmt::format("({} IN ({}))", value.sql, list_sql(list)));
 }
 
 Expr quantified(Typing& typing, const std::string& name, Expr value, Expr array, bool all) {

@@ -218,6 +218,9 @@ std::string Parser::from_item(Relation& visible) {
     const SqlName name = take_qualified_name();
     sql = peek().is("(") ? function_item(name, source) : table_item(name, source);
   }
+  if (std::ranges::count(scope_->sources, source.name, &Relation::name) > 0)
+    typing_.fail("42712",
+                 fmt::format("table name \"{}\" specified more than once; give each an alias", source.name));
   append_columns(visible, source);
   append_columns(scope_->visible, source);
   scope_->sources.push_back(std::move(source));

@@ -97,15 +97,6 @@ Expr Typing::constant_of(const format::Value& value, Oid type) {
   } else if (own.storage != "VARCHAR") {
     result.sql = cast_sql(result.sql, own.storage);
   }
-  if (type == oid::kInterval) {
-    // DuckDB would compute x + '1 month' and x + '30 days' only once, but it never merges volatile
-    // expressions.
-    const auto interval = pgwire::Interval::of(value);
-    const format::Int128 length =
-        (format::Int128{interval.months} * 30 + interval.days) * pgwire::kDayMicros + interval.micros;
-    if (intervals_.emplace(length, text).first->second != text)
-      result.sql = fmt::format("CASE WHEN random() < 2 THEN {} END", result.sql);
-  }
   result.literal = std::move(text);
   return result;
 }
@@ -204,6 +195,22 @@ Expr Typing::array_of(std::vector<Expr> elements) {
   array.form = Expr::Form::kArray;
   array.items = std::move(elements);
   return array;
+}
+
+Expr Typing::unmerged_interval(const std::string& operation, Expr interval) {
+  const auto length = [](const std::string& text) -> format::Int128 {
+    const Result<pgwire::Interval> own = pgwire::parse_interval(text);
+    return own.ok() ? (format::Int128{own->months} * 30 + own->days) * pgwire::kDayMicros + own->micros : 0;
+  };
+  std::vector<Expr>& earlier = intervals_[operation];
+  const auto own = std::ranges::find(earlier, interval.sql, &Expr::sql);
+  const bool may_merge = std::any_of(earlier.begin(), own, [&](const Expr& other) {
+    return !other.literal || !interval.literal || length(*other.literal) == length(*interval.literal);
+  });
+  if (own == earlier.end()) earlier.push_back(interval);
+  // DuckDB never merges volatile expressions.
+  return may_merge ? expr(fmt::format("CASE WHEN random() < 2 THEN {} END", interval.sql), interval.type)
+                   : std::move(interval);
 }
 
 std::string Typing::host(std::string_view name, const std::vector<std::string>& arguments) {

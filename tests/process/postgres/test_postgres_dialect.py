@@ -32,6 +32,7 @@ UNTYPED = [
     ("SELECT id FROM v WHERE id IN (SELECT customer FROM orders WHERE total > $1) UNION SELECT $2 ORDER BY 1", "50", "9"),
     ("SELECT $1::text, id FROM v ORDER BY id", "'); SELECT 1; -- \\ $2"),
     ("SELECT id FROM v WHERE ($1, $2) IN (SELECT i, x FROM v) ORDER BY id", "7", "Hello World"),
+    ("SELECT i = ANY($1), x <> ALL($2) FROM v ORDER BY id", str(set(range(3000))), str({*range(3000), 0.5}).replace("0.5", "Hello World")),
     ("SELECT id FROM v WHERE i > $1", "seven"),
 ]
 TYPED = [

@@ -13,7 +13,7 @@ round(n/3,2), round(d::numeric,2), round(2.675,2), round(n,s%3), trunc(n), trunc
 floor(n), ceil(n), ceiling(d), floor(d), floor(i), floor(n/3), ceil(n/3), floor(i/2.0), sign(n), sign(d), sign(i)
 sqrt(16), sqrt(abs(d)), cbrt(27), exp(0), ln(1), log(100), log10(1000), power(2,10), pow(d,2), pi(), degrees(pi()), sin(0), atan2(1,1)
 ~ sqrt(2.0), exp(1.0), ln(2.0), log(2,8), log(100.0), power(1.5,2), 2.0^0.5, 1.05^10, power(n,2)
-gcd(12,18), lcm(4,6), gcd(b,6), factorial(5), width_bucket(d,0,10,5), trim_scale(1.500), scale(n), to_hex(255), to_hex(i)
+gcd(12,18), lcm(4,6), gcd(b,6), factorial(5), width_bucket(d,0,10,5), trim_scale(1.500), scale(n), to_hex(255), to_hex(i), pg_size_pretty(b), pg_size_pretty(10240::bigint), pg_size_pretty(123456789::bigint)
 
 -- Casts
 1.23456::numeric, '1.50'::numeric, i::numeric, b::numeric, n::numeric, d::numeric, f::numeric, digits::numeric, 0.1::float8::numeric
@@ -60,7 +60,7 @@ ts AT TIME ZONE 'UTC', tz AT TIME ZONE 'UTC', tz AT TIME ZONE 'america/new_york'
 tz AT TIME ZONE 'UTC+3', tz AT TIME ZONE '+05:30', tz AT TIME ZONE 'PST', tz AT TIME ZONE 'CET', tz AT TIME ZONE interval '-08:00', tz AT TIME ZONE current_setting('TimeZone'), tz AT TIME ZONE CASE WHEN ok THEN 'UTC' ELSE 'Asia/Tokyo' END
 make_date(2024,2,29), make_time(1,2,3.5), make_timestamp(2024,1,2,3,4,5.5), make_timestamptz(2024,7,2,3,4,5), make_timestamptz(2024,7,2,3,4,5,'UTC'), make_interval(days => i), make_interval(1,2,3,4,5,6,7.5), to_timestamp(1700000000.5), to_timestamp(i)
 date_bin('15 minutes', ts, '2001-01-01'), date_bin('1 day', tz, '2001-01-01'), current_date - current_date, now() - current_timestamp, localtimestamp::date - current_date, current_timestamp(0) > '2020-01-01'
-ts + interval '1 month', ts + interval '30 days', tz + interval '720 hours', tz + interval '30 days', interval '3000000 hours'
+ts + interval '1 month', ts + interval '30 days', tz + interval '720 hours', tz + interval '30 days', ts + make_interval(days => 30), i * interval '1 day', i * interval '24 hours', interval '3000000 hours'
 
 -- What Grafana, Superset, Metabase, Tableau and Power BI generate
 floor(extract(epoch from tz)/300)*300 AS "time", floor((extract(epoch from ts)-30)/60)*60+30, floor(b/60)*60, extract(epoch from tz)*1000, (extract(epoch from tz))::bigint, extract(epoch from ts - day)/3600

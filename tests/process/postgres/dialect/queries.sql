@@ -42,6 +42,7 @@ SELECT id, sum(id) OVER (PARTITION BY status ORDER BY id), avg(total) OVER (ORDE
 SELECT o.*, count(*), max(v.x) FROM orders o JOIN v ON v.id <= o.customer GROUP BY o.ID HAVING o.status > 'a' ORDER BY o.total
 SELECT array_agg(DISTINCT i), string_agg(DISTINCT x, ','), string_agg(x, NULL ORDER BY id), string_agg(bin, '\x00' ORDER BY id), json_agg(DISTINCT i), jsonb_agg(ints ORDER BY id), min(x::varchar) FROM v
 SELECT json_agg(o ORDER BY id), json_agg(ARRAY[id] ORDER BY id), sum(interval '1000000 hours') FROM (SELECT id, status FROM orders) o
+SELECT placed + interval '1 month', placed + interval '30 days', count(*) FROM orders GROUP BY placed + interval '30 days', placed + interval '1 month' ORDER BY 1
 SELECT DISTINCT i * interval '3000 hours' FROM v ORDER BY 1 DESC
 SELECT ts - day FROM v UNION SELECT interval '3000000 hours' ORDER BY 1
 
@@ -116,6 +117,7 @@ SELECT nothing FROM v
 SELECT v.nothing FROM v
 SELECT other.id FROM v
 SELECT id FROM v, orders
+SELECT 1 FROM v, v
 SELECT * FROM nothing
 SELECT * FROM nowhere.v
 SELECT nothing(1)
