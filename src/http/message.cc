@@ -7,6 +7,7 @@
 
 #include "base/display_text.h"
 #include "base/options_value.h"
+#include "base/strings.h"
 #include "json/object.h"
 
 namespace strom::http {
@@ -105,13 +106,10 @@ std::string error_message(const Response& response) {
 void add_warning_headers(Response& response, const std::vector<std::string>& warnings) {
   constexpr size_t kMaxWarningBytes = 800;
   constexpr size_t kMaxTotalBytes = 3000;
+  constexpr std::string_view kPlain = " !\"#$&'()*+,-./:;<=>?@[\\]^_`{|}~";
   size_t total = 0;
   for (size_t i = 0; i < warnings.size(); ++i) {
-    std::string value;
-    for (const char c : excerpt(warnings[i], kMaxWarningBytes)) {
-      const bool plain = c >= ' ' && c <= '~' && c != '%';
-      value += plain ? std::string(1, c) : fmt::format("%{:02X}", static_cast<uint8_t>(c));
-    }
+    std::string value = percent_encode(excerpt(warnings[i], kMaxWarningBytes), kPlain);
     total += value.size() + sizeof("Strom-Warning: ");
     if (total > kMaxTotalBytes) value = fmt::format("further warnings: {}", warnings.size() - i);
     response.headers.emplace_back("Strom-Warning", std::move(value));
