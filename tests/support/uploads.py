@@ -11,6 +11,8 @@ from http_api import ANY_PORT
 WRITABLE = {**ANY_PORT, "strom.http.writes": "true"}
 JSON, CSV, BYTES = "application/json", "text/csv", "application/octet-stream"
 NUMBERS = itertools.count()
+# A body with this many line ends is too large to be loaded without a process.
+PADDING = b"\n" * (2 << 20)
 
 
 def new_table(target, *arguments):

@@ -9,7 +9,7 @@ from http_api import Api
 from racing_relay import PUT_IF, RacingRelay
 from secured import SECURED, User, UserApi, make_secrets, start
 from server import Server
-from uploads import JSON, WRITABLE, new_table, stored
+from uploads import JSON, PADDING, WRITABLE, new_table, stored
 
 ABSENT = {"If-None-Match": "*"}
 
@@ -20,10 +20,10 @@ def site(tmp_path_factory):
         yield server.start(), Api(server), relay
 
 
-def write(api, table, rows, headers, route="rows", **query):
+def write(api, table, rows, headers, route="rows", padding=b"", **query):
     """Returns the status, and the message of an error."""
     headers = {"Content-Type": JSON, **headers}
-    status, document = api.call("POST", f"tables/fluss/{table}/{route}", query, json.dumps(rows), headers)
+    status, document = api.call("POST", f"tables/fluss/{table}/{route}", query, json.dumps(rows).encode() + padding, headers)
     assert document.get("acknowledged", 0) == (status == 200), document
     return status, document.get("error", {}).get("message")
 
@@ -64,17 +64,18 @@ def test_a_tag_covers_the_uncut_row_and_the_table(site):
 
 
 def test_the_leader_checks_what_the_lookup_has_seen(site):
+    """A small write does not leave its server, so only a child process passes the relay. Both run the same code."""
     server, api, relay = site
     table = new_table(server, "--column", "n INT", "--primary-key", "k")
     cli.write(server, "upsert", table, [{"k": 1, "v": "a", "n": 1}])
     relay.steps = [lambda: cli.write(server, "upsert", table, [{"k": 1, "v": "theirs", "n": 1}])]
-    assert write(api, table, {"k": 1, "n": 2}, matching(api, table), columns="k,n")[0] == 412
+    assert write(api, table, {"k": 1, "n": 2}, matching(api, table), padding=PADDING, columns="k,n")[0] == 412
     assert stored(server, table) == [{"k": 1, "v": "theirs", "n": 1}]
     relay.lost_responses = 1
-    assert write(api, table, {"k": 1, "n": 2}, matching(api, table), columns="k,n")[0] == 200
+    assert write(api, table, {"k": 1, "n": 2}, matching(api, table), padding=PADDING, columns="k,n")[0] == 200
     assert relay.lost_responses == 0
     relay.hidden = PUT_IF
-    status, message = write(api, table, {"k": 1, "v": "b", "n": 3}, matching(api, table))
+    status, message = write(api, table, {"k": 1, "v": "b", "n": 3}, matching(api, table), padding=PADDING)
     relay.reset()
     assert (status, "upgrade all servers" in message) == (501, True)
     assert stored(server, table) == [{"k": 1, "v": "theirs", "n": 2}]

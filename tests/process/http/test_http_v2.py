@@ -125,7 +125,8 @@ def test_random_numbers_and_strings_keep_every_bit(server, api):
 
     rows = [{"k": k, "v": text(), "d": finite("d"), "f": finite("f")} for k in range(1000)]
     call(api, table_url(table, "/rows"), rows)
-    for found in call(api, table_url(table, "/lookup"), {"keys": list(range(1000))})["rows"], rows_of(api, f"FROM {table} ORDER BY k"):
+    looked_up = call(api, table_url(table, "/lookup"), {"keys": list(range(1000))})["rows"]
+    for found in looked_up, rows_of(api, f"FROM {table} ORDER BY k"):
         assert [row | {"f": struct.unpack("f", struct.pack("f", row["f"]))[0]} for row in found] == rows
 
 
@@ -135,15 +136,17 @@ def test_lookups(server, api):
     call(api, table_url(table, "/rows"), rows)
     schema = call(api, table_url(table))
     assert (schema["primary_key"], schema["partition_keys"]) == (["p", "k"], ["p"])
-    assert [(one["name"], one["type"], one["nullable"]) for one in schema["columns"][:2]] == [("k", "INT", False), ("v", "STRING", True)]
+    columns = [(one["name"], one["type"], one["nullable"]) for one in schema["columns"]]
+    assert columns[:2] == [("k", "INT", False), ("v", "STRING", True)]
     assert call(api, url, key=["a", 2], columns="p,k")["row"] == {"p": "a", "k": 2}
     assert [call(api, url, key=key)["row"] for key in (["a", 1], ["absent", 2])] == [None, None]
     keys = [{"k": k, "p": "a"} for k in reversed(range(10_000))]
     assert call(api, url, {"keys": keys})["rows"] == [None if key["k"] % 2 else rows[key["k"] // 2] for key in keys]
-    assert call(api, url, {"keys": [keys[1], {"k": 2, "p": "b"}, keys[1]]}, columns="k")["rows"] == [{"k": 9998}, None, {"k": 9998}]
+    repeated = [keys[1], {"k": 2, "p": "b"}, keys[1]]
+    assert call(api, url, {"keys": repeated}, columns="k")["rows"] == [{"k": 9998}, None, {"k": 9998}]
     assert call(api, url, {"keys": []})["rows"] == []
     assert "limit is 10000" in call(api, url, {"keys": [*keys, keys[0]]}, 400)
-    for key in [2, None, [], {"k": 2}, {"k": 2.5, "p": "a"}, {"k": 2**31, "p": "a"}, {"k": 2, "p": 1}, {"k": 2, "p": "a", "v": ""}]:
+    for key in [2, None, [], {"k": 2}, *(keys[0] | wrong for wrong in ({"k": 2.5}, {"k": 2**31}, {"p": 1}, {"v": ""}))]:
         assert "keys[1]" in call(api, url, {"keys": [keys[0], key]}, 400)
     for query in [{}, {"key": "a"}, {"key": ["a", "x"]}, {"key": ["a", 2, 2]}, {"key": ["a", 2], "columns": "k,typo"}]:
         call(api, url, status=400, **query)
@@ -179,7 +182,8 @@ def test_a_cursor_returns_each_record_once(server, api):
     assert (len(newest["records"]), newest["at_end"]) == (1, True)
     call(api, table_url(table, "/rows/delete"), {"k": 3})
     for cursor in pages[-1]["cursor"], newest["cursor"]:
-        assert [(one["change"], one["row"]) for one in call(api, url, cursor=cursor)["records"]] == [("delete", {"k": 3, "v": "a"})]
+        records = call(api, url, cursor=cursor)["records"]
+        assert [(one["change"], one["row"]) for one in records] == [("delete", {"k": 3, "v": "a"})]
     assert [one["change"] for one in call(api, url, where="k = 3")["records"]] == ["insert", "delete"]
 
 
@@ -230,7 +234,8 @@ def test_version_1_warns_of_ignored_parameters(server, api):
     ]:
         status, headers, _ = api.request("GET", target)
         assert (status, warnings_in(headers)) == (200, expected)
-    assert warnings_in(api.request("POST", "/api/v1/sql?limit=1", '{"sql": "SELECT 1"}', JSON)[1]) == ["ignored parameter 'limit'"]
+    headers = api.request("POST", "/api/v1/sql?limit=1", '{"sql": "SELECT 1"}', JSON)[1]
+    assert warnings_in(headers) == ["ignored parameter 'limit'"]
 
 
 def test_version_1_does_not_store_the_mask_of_a_secret(server, api):

@@ -84,7 +84,8 @@ def test_parameters_are_values_and_lose_no_digit(server, api):
     values = [True, 2**63 - 1, 0.5, "é", None, [1, None], {"a": "b"}]
     assert list(rows_of(api, f"SELECT {', '.join(f'? AS c{i}' for i in range(7))}", values)[0].values()) == values
     assert rows_of(api, f"SELECT sum(k) AS total, count(*) AS n FROM {table}") == [{"total": 3, "n": 2}]
-    for sql, parameters in [("?", None), ("?", [1, 2]), ("1", [1]), ("$a", {"b": 1}), ("?", {"1": 1}), ("?", 1), ("?", [[1, "a"]])]:
+    invalid = [("?", None), ("?", [1, 2]), ("1", [1]), ("$a", {"b": 1}), ("?", {"1": 1}), ("?", 1), ("?", [[1, "a"]])]
+    for sql, parameters in invalid:
         call(api, SQL, {"sql": f"SELECT {sql}", "parameters": parameters}, 400)
 
 

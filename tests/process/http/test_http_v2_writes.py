@@ -11,10 +11,7 @@ from application_api import call, processes_of, rows_of, table_url
 from http_api import Api
 from secured import SECURED, User, UserApi, start
 from server import Server
-from uploads import CSV, JSON, WRITABLE, acknowledged, json_lines, new_table, post, send, stored
-
-# A body with this many line ends is too large to be loaded without a process.
-PADDING = b"\n" * (2 << 20)
+from uploads import CSV, JSON, PADDING, WRITABLE, acknowledged, json_lines, new_table, post, send, stored
 
 
 @pytest.fixture(scope="module")
