@@ -133,7 +133,8 @@ def test_a_large_result_is_paged_whole_while_another_session_uses_the_only_worke
     rows = 60_000
     with site.raw() as client, site.connect() as other:
         client.exchange(query("BEGIN"))
-        received = client.send(parse(f"SELECT n, repeat('x', 100) FROM range({rows}) s(n)"), bind(), execute(rows=7), SYNC).until()
+        client.send(parse(f"SELECT n, repeat('x', 100) FROM range({rows}) s(n)"), bind(), execute(rows=7), SYNC)
+        received = client.until()
         assert other.execute("SELECT count(*) FROM items").fetchall() == [(3,)]
         while received[-2][0] == "s":
             received += client.send(execute(rows=25_000), SYNC).until()
