@@ -7,6 +7,7 @@ from psycopg import pq
 
 ZONE = "Europe/Berlin"
 NUMERIC, FLOATS = 1700, (700, 701)
+DOCUMENT = """'{{"price": 12.50, "a": {{"b":"\\u00e9"}}, "list": [1, "two"], "none": null}}'"""
 COLUMNS = [
     ("id", "INT PRIMARY KEY", "1", "2", "3", "4"),
     ("t", "TINYINT", "100", "-128", "0", "NULL"),
@@ -28,7 +29,7 @@ COLUMNS = [
     ("tz", "TIMESTAMPTZ", "'2024-10-27 00:30:00.25+00'", "'2024-10-27 01:30:00+00'", "'2024-03-30 23:15:00+00'", "NULL"),
     ("ints", "INT[]", "ARRAY[1, 2, 3]", "ARRAY[2, NULL]", "ARRAY[]::INT[]", "NULL"),
     ("words", "TEXT[]", "ARRAY['a', 'b c']", "ARRAY['', NULL]", "ARRAY[]::TEXT[]", "NULL"),
-    ("doc", "TEXT", """'{{"price": 12.50, "a": {{"b":"\\u00e9"}}, "list": [1, "two"], "none": null}}'""", "'[]'", "'1e2'", "NULL"),
+    ("doc", "TEXT", DOCUMENT, "'[]'", "'1e2'", "NULL"),
 ]
 
 
@@ -46,7 +47,7 @@ def cases(name):
 
 
 def loosely(value, type_oid, mark):
-    if value is None or not (mark and type_oid == NUMERIC or mark == "~" and type_oid in FLOATS):
+    if value is None or not ((mark and type_oid == NUMERIC) or (mark == "~" and type_oid in FLOATS)):
         return value
     return decimal.Context(prec=13 if mark == "~" else 99).normalize(decimal.Decimal(value.decode()))
 

@@ -13,9 +13,11 @@ from oracle_answers import ZONE, cases, columns_of, compare, differences, table_
 from postgres_port import failure
 
 FIRST_REFUSED = ("", "SELECT 1/0")
+OTHER_STYLE = "SET TIME ZONE 'Australia/Lord_Howe'; SET extra_float_digits = 0; SET IntervalStyle = iso_8601"
+LONG_ARRAY = str(set(range(3000)))
 # The statement, and the text of each parameter. Both servers must infer the same types.
 UNTYPED = [
-    ("SELECT id FROM v WHERE i = $1 AND x = $2 AND n > $3 AND tz < $4 AND ok = $5", "7", "Hello World", "1.005", "2025-01-01", "t"),
+    ("SELECT id FROM v WHERE i = $1 AND x = $2 AND n > $3 AND tz < $4 AND ok = $5", "7", "Hello World", "1.005", "2025-1-1", "t"),
     ("SELECT id FROM v WHERE b IN ($1, $2) OR day BETWEEN $3 AND $4 ORDER BY id", "3", "4", "2024-01-01", "2024-12-31"),
     ("SELECT id FROM v WHERE i = ANY($1) OR x = ANY($2) OR $3 = ANY(ints) ORDER BY id", "{1234,NULL}", '{"a b"}', "3"),
     ("SELECT id FROM v ORDER BY id LIMIT $1 OFFSET $2", "2", "1"),
@@ -28,11 +30,11 @@ UNTYPED = [
     ("SELECT $1::text || x, $2::bigint + 1, $3::numeric * 2, $4::date - 1 FROM v ORDER BY id", None, None, None, None),
     ("SELECT i / $1, count(*), percentile_cont($2) WITHIN GROUP (ORDER BY s) FROM v GROUP BY i / $1 ORDER BY 1", "100", "0.5"),
     ("SELECT id FROM v WHERE bin = $1 OR ints && $2 OR (i, s) > ($3, $4) ORDER BY id", "\\x4142", "{9}", "7", "100"),
-    ("SELECT * FROM generate_series($1::date, $2::date, $3), unnest($4::int[]) ORDER BY 1, 2", "2024-3-31", "2024-4-1", "1d", "{1}"),
+    ("SELECT * FROM generate_series($1::date, $2::date, $3), unnest($4::int[]) ORDER BY 1", "2024-3-31", "2024-4-1", "1d", "{1}"),
     ("SELECT id FROM v WHERE id IN (SELECT customer FROM orders WHERE total > $1) UNION SELECT $2 ORDER BY 1", "50", "9"),
     ("SELECT $1::text, id FROM v ORDER BY id", "'); SELECT 1; -- \\ $2"),
     ("SELECT id FROM v WHERE ($1, $2) IN (SELECT i, x FROM v) ORDER BY id", "7", "Hello World"),
-    ("SELECT i = ANY($1), x <> ALL($2) FROM v ORDER BY id", str(set(range(3000))), str({*range(3000), 0.5}).replace("0.5", "Hello World")),
+    ("SELECT i = ANY($1), x <> ALL($2) FROM v ORDER BY id", LONG_ARRAY, LONG_ARRAY.replace("}", ",Hello World}")),
     ("SELECT id FROM v WHERE i > $1", "seven"),
 ]
 TYPED = [
@@ -40,7 +42,8 @@ TYPED = [
     *(Decimal("-1.50"), Decimal("1e-30"), Decimal("NaN"), Decimal(10) ** 45, uuid.UUID(int=2**127 + 5)),
     *(datetime.date(1, 1, 1), datetime.time(1, 2, 3, 4), datetime.timedelta(days=-3, microseconds=5)),
     *(datetime.datetime(1969, 12, 31, 23, 59, 59, 999_999), datetime.datetime(2024, 10, 27, 0, 30, tzinfo=datetime.UTC)),
-    *([1, None], ["a b", '"', "NULL"], [b"\\"], [datetime.date(2024, 2, 29)], [1.5], psycopg.types.json.Jsonb({"b": [1], "a": 2})),
+    *([1, None], ["a b", '"', "NULL"], [b"\\"], [datetime.date(2024, 2, 29)], [1.5]),
+    psycopg.types.json.Jsonb({"b": [1], "a": 2}),
 ]
 
 
@@ -142,11 +145,12 @@ def test_keys_and_scans_return_the_same_bytes(both, binary):
     by_key = [("", f"SELECT * FROM {table} WHERE id = {key}") for table in ("v", "every_type") for key in (1, 2)]
     assert_same(both, by_key + [(mark, sql.replace("id =", "id + 0 =")) for mark, sql in by_key], binary)
     for sql in ("SELECT * FROM v WHERE id = 1", "SELECT *, n + 1, n::numeric(5, 1) FROM v"):
-        ours, theirs = ([(own.precision, own.scale) for own in one.execute(sql).description if own.type_code == 1700] for one in both)
+        described = [connection.execute(sql).description for connection in both]
+        ours, theirs = ([(own.precision, own.scale) for own in columns if own.type_code == 1700] for columns in described)
         assert ours == theirs
 
 
-@pytest.mark.parametrize("settings", ["", "SET TIME ZONE 'Australia/Lord_Howe'; SET extra_float_digits = 0; SET IntervalStyle = iso_8601"])
+@pytest.mark.parametrize("settings", ["", OTHER_STYLE])
 def test_random_values_are_written_alike(both, settings):
     """PostgreSQL and Strom decode the same binary arrays, and write them as text."""
     generator = random.Random(len(settings))
@@ -191,7 +195,8 @@ def test_values_that_postgres_lacks(filled, both):
     for condition in ("id = 1", "id < 2"):
         row = columns_of(strom.pgconn.exec_(f"SELECT * FROM odd WHERE {condition}".encode()))
         assert [values[0].decode() for _, _, values in row] == expected
-    row = strom.execute("SELECT date_trunc('day', fine)::text, (sale).price / 4, sale.price, tags->>'1', grid[2][1] FROM odd").fetchone()
+    parts = "date_trunc('day', fine)::text, (sale).price / 4, sale.price, tags->>'1', grid[2][1]"
+    row = strom.execute(f"SELECT {parts} FROM odd").fetchone()
     assert row == ("2024-12-31 00:00:00", Decimal("0.375"), Decimal("1.50"), "x", 2)
     # A stored view keeps the meaning that it has in DuckDB's dialect.
     assert strom.execute("SELECT * FROM halves").fetchall() == [(0.5, False)]
