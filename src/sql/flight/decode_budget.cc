@@ -3,6 +3,8 @@
 // grpc_limits.cc, it relies on the pinned build, and tests/process/sql/test_flight.py checks the effect.
 #include "sql/flight/decode_budget.h"
 
+#include <atomic>
+
 #include <arrow/ipc/options.h>
 #include <arrow/memory_pool.h>
 
@@ -12,6 +14,7 @@ namespace strom::sql {
 
 namespace {
 
+std::atomic<bool> decode_budgets_enabled = false;
 thread_local int64_t* remaining_decode_bytes = nullptr;
 
 // Buffers outlive a budget, so there is one pool for all of them.
@@ -50,14 +53,16 @@ class BudgetedPool final : public arrow::MemoryPool {
 
 arrow::ipc::IpcReadOptions budgeted_read_options() {
   arrow::ipc::IpcReadOptions options;
-  if (remaining_decode_bytes == nullptr) return options;
+  if (!decode_budgets_enabled) return options;
   static auto* const pool = new BudgetedPool();
   options.memory_pool = pool;
-  options.use_threads = false;  // The budget belongs to this thread.
+  options.use_threads = false;  // The budget belongs to the reading thread.
   return options;
 }
 
 }  // namespace
+
+void DecodeBudget::enable() { decode_budgets_enabled = true; }
 
 DecodeBudget::DecodeBudget(int64_t bytes) : remaining_(bytes) {
   STROM_CHECK(remaining_decode_bytes == nullptr, "a thread has one budget at a time");

@@ -1,5 +1,5 @@
 // DecodeBudget: limits the memory into which Arrow decompresses the messages of a Flight client. Lives on:
-// the stack of the call's thread, around the opening of its stream and around each read.
+// the stack of the call's thread, around each read.
 #pragma once
 
 #include <cstdint>
@@ -8,6 +8,9 @@ namespace strom::sql {
 
 class DecodeBudget {
  public:
+  // Call it before the server starts, because Arrow opens an upload before it calls the handler.
+  static void enable();
+
   explicit DecodeBudget(int64_t bytes);
   DecodeBudget(const DecodeBudget&) = delete;
   ~DecodeBudget();

@@ -74,17 +74,11 @@ Result<columnar::Batch> next_uploaded_batch(flight::FlightMessageReader& reader,
                     format_memory_size(max_bytes));
 }
 
-// This opens the stream, whose decompression can be limited only from then on.
-arrow::Result<columnar::SchemaPtr> uploaded_schema(flight::FlightMessageReader& reader, int64_t max_bytes) {
-  const DecodeBudget budget(max_bytes);
-  return reader.GetSchema();
-}
-
 // Returns the batches of a DoPut. A call that is cancelled, or whose message is too large, ends its input
 // just as a complete one does.
 Result<FlightRows> uploaded_rows(flight::FlightMessageReader& reader, const FlightCaller& caller,
                                  int64_t max_batch_bytes) {
-  const auto schema = uploaded_schema(reader, max_batch_bytes);
+  const auto schema = reader.GetSchema();
   if (!schema.ok()) return make_error(kQueryInvalid, "invalid Arrow data: {}", schema.status().message());
   const bool has_columns = (*schema)->num_fields() > 0;
   return FlightRows{
@@ -99,7 +93,7 @@ Result<FlightRows> uploaded_rows(flight::FlightMessageReader& reader, const Flig
 Result<std::string> uploaded_parameters(flight::FlightMessageReader& reader, const FlightCaller& caller,
                                         int64_t max_bytes, int64_t max_batch_bytes) {
   // A client without parameters may send no schema.
-  if (!uploaded_schema(reader, max_batch_bytes).ok()) return std::string();
+  if (!reader.GetSchema().ok()) return std::string();
   FlightRows rows = STROM_TRY(uploaded_rows(reader, caller, max_batch_bytes));
   return write_parameters(rows.schema, std::move(rows.batches), max_bytes);
 }
@@ -330,6 +324,7 @@ Status serve_flight(const FlightOptions& options, const std::function<void(int)>
       STROM_TRY(columnar::from_arrow(tls ? flight::Location::ForGrpcTls(host, options.port)
                                          : flight::Location::ForGrpcTcp(host, options.port))));
   if (tls) settings.tls_certificates.push_back({options.certificate, options.key});
+  DecodeBudget::enable();
   SqlServer server(options);
   if (options.verify_login) settings.auth_handler = make_login_handler(server.logins());
   // A call may wait for its turn up to the time limit, and then run for as long.

@@ -26,7 +26,7 @@ public class JdbcFaults {
       connection.setSchema("shop");
       print("afterSetSchema", first(statement, "SELECT count(*) FROM users"));
     }
-    try (Connection connection = DriverManager.getConnection(arguments[0] + "&catalog=strom&database=shop&time_zone=Asia/Tokyo");
+    try (Connection connection = DriverManager.getConnection(arguments[0] + "&database=shop&time_zone=Asia/Tokyo");
         Statement statement = connection.createStatement()) {
       print("fromUrl", first(statement, "SELECT count(*), hour(TIMESTAMPTZ '2024-01-01 20:00:00+00') FROM users"));
     }
