@@ -17,6 +17,7 @@ class NoSystemCatalog final : public sql::SystemCatalog {
   Result<std::optional<std::string>> function(const sql::CatalogCall&) override {
     return std::optional<std::string>();
   }
+  pgwire::Oid table_oid(const sql::SqlName&) override { return 0; }
   Result<std::string> oid_of_name(std::string_view, const std::string& name_sql,
                                   const std::optional<std::string>&) override {
     return name_sql;

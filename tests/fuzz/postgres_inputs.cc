@@ -13,18 +13,18 @@ namespace strom::fuzz {
 
 namespace {
 
-namespace pg = ingest::postgres;
+namespace postgres = ingest::postgres;
 
 constexpr uint32_t kArrayBit = 1U << 31;
 
-Result<model::DataType> resolve_fuzzed_type(pg::TypeId type) {
-  const model::DataType scalar = pg::scalar_type({type.oid & ~kArrayBit, type.modifier});
+Result<model::DataType> resolve_fuzzed_type(postgres::TypeId type) {
+  const model::DataType scalar = postgres::scalar_type({type.oid & ~kArrayBit, type.modifier});
   return (type.oid & kArrayBit) != 0 ? model::DataType::array(scalar) : scalar;
 }
 
 // Each message follows its size, in one byte.
 void decode_pgoutput(Choices choices) {
-  pg::Decoder decoder(resolve_fuzzed_type);
+  postgres::Decoder decoder(resolve_fuzzed_type);
   std::vector<ingest::SourceEvent> events;
   while (!choices.empty() && decoder.decode(choices.take(choices.byte()), events).ok()) {
   }
@@ -68,28 +68,28 @@ void postgres_inputs(ByteView input) {
   Choices choices(input);
   if (choices.below(2) == 0) return decode_pgoutput(choices);
   std::string text = to_string(choices.rest());
-  reparse_stored<pg::Footprint>(text);
-  reparse_stored<pg::History>(text);
+  reparse_stored<postgres::Footprint>(text);
+  reparse_stored<postgres::History>(text);
   reparse_driver_state(text);
   convert_number_text(text);
-  STROM_CHECK(!pg::timeline_end(text, 1) || text.contains('/'), "a timeline ends at an LSN");
+  STROM_CHECK(!postgres::timeline_end(text, 1) || text.contains('/'), "a timeline ends at an LSN");
   const auto tabs = std::ranges::count(text, '\t');
-  std::vector<pg::Cell> cells;
-  pg::split_copy_line(text, cells);
+  std::vector<postgres::Cell> cells;
+  postgres::split_copy_line(text, cells);
   STROM_CHECK(std::ssize(cells) == tabs + 1, "tabs separate the cells of a COPY");
 }
 
 std::vector<Buffer> postgres_input_seeds() {
-  namespace messages = pg::messages;
-  const std::vector<std::pair<pg::TypeId, std::string>> values{
-      {{pg::oid::kBool}, "t"},
-      {{pg::oid::kBytea}, "\\x00ff"},
-      {{pg::oid::kFloat8}, "-1.5e-7"},
-      {{pg::oid::kNumeric, (10 << 16) + 6}, "-12.50"},
-      {{pg::oid::kDate}, "0044-03-15 BC"},
-      {{pg::oid::kTime, 3}, "12:00:00.5"},
-      {{pg::oid::kTimestampTz}, "2024-02-29 13:45:07.123456+00"},
-      {{pg::oid::kText | kArrayBit}, R"({a,NULL,"b\"c"})"}};
+  namespace messages = postgres::messages;
+  const std::vector<std::pair<postgres::TypeId, std::string>> values{
+      {{postgres::oid::kBool}, "t"},
+      {{postgres::oid::kBytea}, "\\x00ff"},
+      {{postgres::oid::kFloat8}, "-1.5e-7"},
+      {{postgres::oid::kNumeric, (10 << 16) + 6}, "-12.50"},
+      {{postgres::oid::kDate}, "0044-03-15 BC"},
+      {{postgres::oid::kTime, 3}, "12:00:00.5"},
+      {{postgres::oid::kTimestampTz}, "2024-02-29 13:45:07.123456+00"},
+      {{postgres::oid::kText | kArrayBit}, R"({a,NULL,"b\"c"})"}};
   std::vector<Buffer> seeds{
       seed({1}, "1\t\\N\ta\\tb\n"), seed({1}, "9 c1 7 23 t4 v3 l5 f6 7 p6 8 g2 o4 v0 v1 v2 v3 v4"),
       seed({1}, "a 1 b 2 3 4 5 6 7 8 9 1 2 3 4 5 6 7"), seed({1}, "1\t0/30A0\treason\n")};
@@ -102,7 +102,7 @@ std::vector<Buffer> postgres_input_seeds() {
   for (const auto& [type, value] : values) {
     Buffer& input = seeds.emplace_back(1, 0);
     for (const std::string& message :
-         {messages::begin(1), messages::relation({{pg::oid::kInt8}, type}),
+         {messages::begin(1), messages::relation({{postgres::oid::kInt8}, type}),
           messages::change('I', messages::row('N', {"1", value})),
           messages::change('U', messages::row('O', {"1", value}) + messages::row('N', {"2", "u"})),
           messages::change('D', messages::row('K', {"2", "n"})), messages::truncate(),
