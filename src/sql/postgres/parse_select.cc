@@ -5,6 +5,7 @@
 #include <fmt/ranges.h>
 
 #include "base/parse_integer.h"
+#include "base/strings.h"
 #include "sql/postgres/parser.h"
 
 namespace strom::sql::postgres {
@@ -209,14 +210,14 @@ std::string Parser::dependent_columns(const std::vector<std::string>& groups, co
 }
 
 void Parser::find_origins(Relation& result) {
-  std::map<std::string_view, ColumnOrigin> origins;
+  std::map<std::string, ColumnOrigin> origins;  // A query may spell a column in another case.
   for (const Relation& source : scope_->sources) {
     const Oid table = typing_.failed() ? 0 : typing_.catalog().table_oid(source.table);
     for (size_t i = 0; table != 0 && i < source.columns.size(); ++i)
-      origins[source.columns[i].value.sql] = {table, static_cast<int16_t>(i + 1)};
+      origins[to_lower(source.columns[i].value.sql)] = {table, static_cast<int16_t>(i + 1)};
   }
   for (Column& column : result.columns) {
-    if (const auto found = origins.find(column.value.sql); found != origins.end())
+    if (const auto found = origins.find(to_lower(column.value.sql)); found != origins.end())
       column.origin = found->second;
   }
 }

@@ -77,5 +77,5 @@ def assert_same_on_both_paths(run, text, *arguments):
             outcome["error"] = "a message"
         if "ORDER BY" not in text:
             outcome.get("rows", []).sort(key=repr)
-    assert outcomes[0] == outcomes[1], (text, arguments)
+    assert outcomes[0] == outcomes[1], (text, arguments, *outcomes)
     return outcomes[0]
