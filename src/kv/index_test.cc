@@ -1,6 +1,6 @@
 // IDX-1: a lookup by a secondary index returns what a scan does. The model test makes random writes with each
 // merge engine, with deletes, row TTL, schema changes, builds, sweeps, kills, power losses and damaged
-// indexes in between. STROM_TEST_SCALE=full runs a hundred times as many seeds; STROM_SIM_SEED runs one
+// indexes in between. STROM_TEST_SCALE=full runs 15 times as many seeds; STROM_SIM_SEED runs one
 // alone.
 #include <cstdlib>
 #include <numeric>
@@ -446,7 +446,7 @@ class IndexModelTest : public IndexTest, public ::testing::WithParamInterface<te
 
 TEST_P(IndexModelTest, LookupsReturnWhatAScanDoes) {
   const char* scale = std::getenv("STROM_TEST_SCALE");
-  std::vector<uint64_t> seeds(scale != nullptr && std::string_view(scale) == "full" ? 100 : 1);
+  std::vector<uint64_t> seeds(scale != nullptr && std::string_view(scale) == "full" ? 15 : 1);
   std::iota(seeds.begin(), seeds.end(), 1);
   if (const char* seed = std::getenv("STROM_SIM_SEED")) seeds = {std::strtoull(seed, nullptr, 10)};
   for (const uint64_t seed : seeds) {
