@@ -385,10 +385,10 @@ STROM_OPTION(kHttpWrites, "strom.http.writes", bool, "false", kServer, {},
              "cluster, as far as the user's ACLs allow. SQL statements need strom.http.sql.write instead.")
 STROM_OPTION(kHttpWritesMaxBodySize, "strom.http.writes.max-body-size", MemorySize, "1gb", kServer,
              at_least(1), "Maximum size of the body of an HTTP request that writes or deletes rows.")
-STROM_OPTION(kHttpWritesMaxConcurrent, "strom.http.writes.max-concurrent", int32_t, "4", kServer,
-             between(1, 64), 
-             "Maximum number of HTTP requests with a large, compressed or binary body that write or delete rows "
-             "at the same time.")
+STROM_OPTION(
+    kHttpWritesMaxConcurrent, "strom.http.writes.max-concurrent", int32_t, "4", kServer, between(1, 64),
+    "Maximum number of HTTP requests with a large, compressed or binary body that write or delete rows "
+    "at the same time.")
 STROM_OPTION(kHttpSqlEnabled, "strom.http.sql.enabled", bool, "true", kServer, {},
              "Whether the HTTP API runs SQL queries, in strom-lake child processes.")
 STROM_OPTION(kHttpSqlWrite, "strom.http.sql.write", bool, "false", kServer, {},
@@ -396,9 +396,10 @@ STROM_OPTION(kHttpSqlWrite, "strom.http.sql.write", bool, "false", kServer, {},
              "far as the user's ACLs allow.")
 STROM_OPTION(kHttpSqlTimeout, "strom.http.sql.timeout", Duration, "30 s", kServer, at_least(1),
              "Time after which a SQL query of the HTTP API is cancelled.")
-STROM_OPTION(kHttpSqlDownloadTimeout, "strom.http.sql.download-timeout", Duration, "1 h", kServer, at_least(1),
-             "Time after which a SQL query of /api/v2 is cancelled while it streams its result. Until its first "
-             "rows, strom.http.sql.timeout applies.")
+STROM_OPTION(
+    kHttpSqlDownloadTimeout, "strom.http.sql.download-timeout", Duration, "1 h", kServer, at_least(1),
+    "Time after which a SQL query of /api/v2 is cancelled while it streams its result. Until its first "
+    "rows, strom.http.sql.timeout applies.")
 STROM_OPTION(kHttpSqlMaxRows, "strom.http.sql.max-rows", int32_t, "1000", kServer, between(1, 100000),
              "Maximum number of rows that a SQL query of /api/v1 and the console returns.")
 STROM_OPTION(kHttpSqlMaxConcurrent, "strom.http.sql.max-concurrent", int32_t, "2", kServer, between(1, 64),
