@@ -22,6 +22,8 @@ namespace {
 constexpr size_t kMaxSqlParameters = 4096;
 // JSON escapes may enlarge it in the worker's request, which has a limit of its own.
 constexpr size_t kMaxSqlBytes = 512 << 10;
+// JSON repeats the column names in each row, so the limit of the stored rows does not bound their text.
+constexpr size_t kMaxKeyResultTextBytes = 4 * serve::kMaxKeyRowBytes;
 
 struct V2Statement {
   std::string sql;
@@ -126,7 +128,12 @@ bool append_key_result(const serve::KeyResult& result, const V2Call& call, text:
     columns.push_back({column.name, column.type, column.sql_type});
   text::ResultText rows(format, std::move(columns), call.quote_bigints);
   rows.begin(stream.out());
-  for (const format::RowValue& row : result.rows) rows.add(stream.out(), row);
+  for (const format::RowValue& row : result.rows) {
+    rows.add(stream.out(), row);
+    if (stream.out().size() <= kMaxKeyResultTextBytes) continue;
+    std::string().swap(stream.out());
+    return false;
+  }
   for (std::string& warning : rows.warnings()) stream.warn(std::move(warning));
   return true;
 }

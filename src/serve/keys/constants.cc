@@ -184,6 +184,8 @@ Result<KeyParameter> scalar_of(const KeyOperand& operand, const KeyBindings& bin
 Result<std::vector<KeyParameter>> array_literal(const std::string& literal) {
   auto decoded = pgwire::decode(literal, pgwire::array_of(pgwire::oid::kText), false, {});
   if (!decoded.ok()) return make_error(kDeclined, "{}", decoded.error().message);
+  if (decoded->get<format::ArrayValue>().elements.size() > kMaxKeys)
+    return make_error(kDeclined, "an array has more than {} values", kMaxKeys);
   std::vector<KeyParameter> elements;
   for (Value& element : decoded->get<format::ArrayValue>().elements) elements.push_back({std::move(element)});
   return elements;

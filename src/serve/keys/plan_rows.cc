@@ -33,6 +33,29 @@ void sort_rows(const KeyStatement& statement, const KeyPlan& plan, std::vector<R
   });
 }
 
+size_t parameter_value_bytes(const Value& value) {
+  size_t bytes = sizeof(Value);
+  if (const auto* text = value.get_if<std::string>()) bytes += text->size();
+  if (const auto* binary = value.get_if<Buffer>()) bytes += binary->size();
+  if (const auto* array = value.get_if<format::ArrayValue>()) {
+    for (const Value& element : array->elements) bytes += parameter_value_bytes(element);
+  }
+  return bytes;
+}
+
+// Each use of a parameter copies its value, so a small request could otherwise exhaust the server's memory.
+Status count_parameter_bytes(const std::vector<KeyOperand>& operands, const KeyBindings& bindings,
+                             size_t& bytes) {
+  for (const KeyOperand& operand : operands) {
+    STROM_TRY(count_parameter_bytes(operand.elements, bindings, bytes));
+    if (operand.parameter > 0)
+      bytes += parameter_value_bytes(bindings.parameters[operand.parameter - 1].value);
+    if (bytes > kMaxKeyRowBytes)
+      return make_error(kDeclined, "the conditions use more than {} bytes of parameters", kMaxKeyRowBytes);
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<BoundKeyPlan> bind_keys(const KeyStatement& statement, const KeyPlan& plan,
@@ -41,6 +64,9 @@ Result<BoundKeyPlan> bind_keys(const KeyStatement& statement, const KeyPlan& pla
     return make_error(kDeclined, "expected {} parameters, found {}", statement.parameters,
                       bindings.parameters.size());
   }
+  size_t parameter_bytes = 0;
+  for (const KeyCondition& condition : statement.conditions)
+    STROM_TRY(count_parameter_bytes(condition.operands, bindings, parameter_bytes));
   BoundKeyPlan bound;
   bound.values.reserve(statement.conditions.size());
   for (size_t i = 0; i < statement.conditions.size(); ++i) {

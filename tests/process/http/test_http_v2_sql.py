@@ -89,6 +89,29 @@ def test_parameters_are_values_and_lose_no_digit(server, api):
         call(api, SQL, {"sql": f"SELECT {sql}", "parameters": parameters}, 400)
 
 
+def test_a_type_that_would_arrive_changed_is_refused(api):
+    for value, text in {f"{2**128 - 1}::UHUGEINT": str(2**128 - 1), "'01:02:03+02'::TIMETZ": "01:02:03+02"}.items():
+        for output in FORMATS:
+            assert "cast it to VARCHAR" in call(api, SQL, {"sql": f"SELECT {value}"}, 400, format=output)
+        assert rows_of(api, f"SELECT {value}::VARCHAR AS v") == [{"v": text}]
+    for value in ("{'a': '101'::BIT}", "MAP {1: 2::BIGNUM}", "[1::UHUGEINT]", "1::VARIANT"):
+        assert "cast it to VARCHAR" in call(api, SQL, {"sql": f"SELECT {value}"}, 400)
+    assert rows_of(api, "SELECT {'uhugeint': 1, 'bit': 'BIT'::ENUM('BIT')} AS v") == [{"v": {"uhugeint": 1, "bit": "BIT"}}]
+
+
+def test_a_query_by_key_that_multiplies_its_input_goes_to_a_worker(server, api):
+    table = new_table(server, "--primary-key", "k")
+    call(api, table_url(table, "/rows"), [{"k": k} for k in range(1000)])
+    explain = f"EXPLAIN SELECT k FROM {table} WHERE k = 1 AND v IN ({', '.join(['$1'] * 90)})"
+    assert call(api, SQL, {"sql": explain, "parameters": ["x"]})["warnings"] == []
+    [reason] = call(api, SQL, {"sql": explain, "parameters": ["x" * 100_000]})["warnings"]
+    assert "bytes of parameters" in reason
+    # Only a worker's result is streamed.
+    wide = f"SELECT k AS {'a' * 40_000} FROM {table} WHERE k IN {tuple(range(1000))}"
+    with streaming(api, wide, "jsonl") as response:
+        assert response.read().count(b"\n") == 1000
+
+
 def test_the_database_and_the_switches(server, api, make_server):
     cli.strom(server, "database", "create", "shop")
     cli.strom(server, "table", "create", "shop.orders", "--column", "k INT")
