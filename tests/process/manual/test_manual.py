@@ -99,6 +99,15 @@ def test_psql_reads_the_port(reader, standalone):
     reader.run()
 
 
+@follows("guides/build-a-dashboard")
+def test_the_dashboard_has_its_view(reader, standalone):
+    reader.replacements[":5433"] = f":{(port := free_port())}"
+    reader.replacements["-p 5433"] = f"-p {port}"
+    standalone.with_options({"strom.postgres.listen": f"localhost:{port}"}).start()
+    strom(standalone, "demo", "--history", "2000", "--rows", "0")
+    reader.run()
+
+
 @follows("guides/correct-and-erase")
 def test_rows_are_corrected_and_erased(reader, standalone):
     standalone.start()
