@@ -113,7 +113,7 @@ Status add_type_rows(ClusterObjects&, ObjectRows& rows) {
     rows.add(type.oid, name, int32_t{type.size}, std::string(1, type.category), kNone, type.array);
     rows.add(type.array, "_" + name, int32_t{-1}, std::string("A"), type.oid, kNone);
   }
-  // Without an element type, drivers read these as text.
+  // These have no element type, because the port cannot send them as binary arrays.
   rows.add(kInt2Vector, std::string("int2vector"), int32_t{-1}, std::string("U"), kNone, kNone);
   rows.add(kOidVector, std::string("oidvector"), int32_t{-1}, std::string("U"), kNone, kNone);
   return {};

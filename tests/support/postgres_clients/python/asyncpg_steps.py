@@ -20,7 +20,7 @@ async def main():
         if column.type.name != "json":
             found = await connection.fetchval(f"SELECT id FROM every_type WHERE {column.name} = $1", value)
             print(f"bound {column.name}:", found)
-    print("catalog:", await connection.fetchval("SELECT indkey FROM pg_index WHERE indrelid = 'orders'::regclass") is not None)
+    print("catalog:", await connection.fetchval("SELECT indkey::text FROM pg_index WHERE indexrelid = 'by_customer'::regclass"))
     print("any:", sorted(row["id"] for row in await connection.fetch("SELECT id FROM orders WHERE id = ANY($1)", [2, 3, 99])))
     async with connection.transaction(readonly=True):
         print("paged:", sum([row["n"] async for row in connection.cursor("SELECT n FROM events", prefetch=300)]))
