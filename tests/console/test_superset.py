@@ -56,7 +56,7 @@ def running_superset(home):
             yield f"http://localhost:{port}"
         finally:
             process.kill()
-            print((home / "log").read_text()[-5000:])
+            print(re.sub(r".*INFO:werkzeug.*\n", "", (home / "log").read_text())[-5000:])
 
 
 class Superset:
@@ -104,16 +104,19 @@ def create_dashboard(superset, database):
     return dashboard
 
 
-def check_sql_lab(superset, database):
+def check_sql_lab(superset, server, database):
     assert "demo" in superset.call("GET", f"database/{database}/schemas/")["result"]
     tables = superset.call("GET", f"database/{database}/tables/?q=(schema_name:demo)")["result"]
     assert {table["value"]: table["type"] for table in tables} == {
         "customers": "table", "orders": "table", "page_views": "table", "products": "table", "sales": "view",
     }
     orders = superset.call("GET", f"database/{database}/table_metadata/?name=orders&schema=demo")
-    assert orders["primaryKey"]["column_names"] == ["order_id"]
+    types = {column["name"]: column["longType"] for column in orders["columns"]}
+    assert (types["order_id"], types["total"], types["status"]) == ("BIGINT", "NUMERIC(10, 2)", "TEXT")
     preview = superset.call("POST", "sqllab/execute/", database_id=database, schema="demo", sql=orders["selectStar"])
-    assert len(preview["data"]) == 100
+    # SQL Lab replaces the statement's LIMIT with its own, which is above the table's size.
+    expected = sql.values(server, "SELECT order_id, status FROM demo.orders")
+    assert expected and sorted((row["order_id"], row["status"]) for row in preview["data"]) == sorted(expected)
 
 
 def check_charts(page, server, dashboard):
@@ -136,7 +139,7 @@ def check_charts(page, server, dashboard):
 def test_superset_draws_the_demo(browser, make_server, tmp_path):
     port = free_port()
     server = make_server({"strom.postgres.listen": f"localhost:{port}"})
-    cli.strom(server, "demo", "--history", "4000", "--rows", "0", "--seed", "1")
+    cli.strom(server, "demo", "--history", "20000", "--rows", "0", "--seed", "1")
     guide = (ROOT / "docs/guides/build-a-dashboard.md").read_text()
     cli.strom(server, "sql", "--write", re.search(r'"(CREATE VIEW[^"]*)"', guide)[1])
     uri = re.search(r"`(postgresql://.*?)`", guide)[1].replace(":5433", f":{port}")
@@ -148,7 +151,7 @@ def test_superset_draws_the_demo(browser, make_server, tmp_path):
         superset = Superset(page)
         superset.call("POST", "database/test_connection/", sqlalchemy_uri=uri)
         database = superset.call("POST", "database/", database_name="Strom", sqlalchemy_uri=uri)["id"]
-        check_sql_lab(superset, database)
+        check_sql_lab(superset, server, database)
         try:
             check_charts(page, server, create_dashboard(superset, database))
         finally:
