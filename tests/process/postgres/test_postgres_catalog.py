@@ -8,9 +8,9 @@ import secured
 import wire
 from harness import poll
 from ports import free_port
+from postgres_port import LISTEN, connect, port_of
 from server import ROOT
 from status_api import Metrics
-from postgres_port import LISTEN, connect, port_of
 from twin_shops import Shop
 
 OURS = "('shop', 'billing')"
