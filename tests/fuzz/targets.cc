@@ -101,6 +101,7 @@ constexpr Target kTargets[] = {
     {"member_lists", member_lists, member_list_seeds},
     {"postgres_inputs", postgres_inputs, postgres_input_seeds},
     {"postgres_queries", postgres_queries, postgres_query_seeds},
+    {"postgres_sessions", postgres_sessions, postgres_session_seeds},
     {"postgres_values", postgres_values, postgres_value_seeds},
     {"profile_files", profile_files, profile_file_seeds},
     {"proxy_streams", proxy_streams, proxy_stream_seeds},
