@@ -42,7 +42,7 @@ Status plan_partition_reset(const GroupArguments& arguments, model::TableId tabl
   const auto offsets = session.ask(
       [&](Admin& cluster, Deadline until) { return admin::reset_offsets(cluster, target, until); });
   if (offsets.code() == ErrorCode::kLogOffsetOutOfRange)
-    return make_error(offsets.code(), "{}; choose buckets with --bucket", offsets.error().message);
+    return reword(offsets.error(), "{}; choose buckets with --bucket", offsets.error().message);
   if (!offsets.ok()) return offsets.error();
   for (const auto& [bucket, offset] : *offsets) {
     if (path.partition) reset.partition_names[bucket.partition.value()] = *path.partition;

@@ -118,7 +118,7 @@ class WriteHook final : public StatementHook {
       if (head->verb == HookVerb::kBegin || head->verb == HookVerb::kCreateView) return none;
       return make_error(kQueryInvalid,
                         "only queries are allowed here; writes need strom flight --write, or "
-                        "strom.http.sql.write for the console");
+                        "strom.http.sql.write for the console and the HTTP API");
     }
     if (text.contains('\0')) return make_error(kQueryInvalid, "the SQL text contains a NUL byte");
     ClusterStatement statement{.head = *std::move(head)};
