@@ -38,7 +38,8 @@ def test_the_owner_of_a_database_changes_only_its_rules(server):
     admin.grant("alice", "all", "--database", "hr")
 
     def granted():
-        return [(acl["operation"], acl["resource_name"]) for acl in UserApi(server, "admin").get("acls")["acls"] if acl["resource_type"] == "TABLE" and acl["resource_name"].endswith(".t")]
+        acls = UserApi(server, "admin").get("acls")["acls"]
+        return [(acl["operation"], acl["resource_name"]) for acl in acls if acl["resource_name"].endswith(".t")]
 
     alice.change("POST", "acls", rule(), 403)
     alice.change("POST", "acls", rule(None, resource_type="cluster", operations=["all"]), 403)
