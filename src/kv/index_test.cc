@@ -140,7 +140,7 @@ const Index& user_index(TabletSite& site) { return *site.tablet->indexes()->find
 int32_t fifth_of(int32_t id) { return id / 5; }
 
 class IndexTest : public ::testing::Test {
- protected:
+ public:
   IndexTest() { set_log_level(LogLevel::kError); }
   ~IndexTest() override { set_log_level(LogLevel::kInfo); }
 };

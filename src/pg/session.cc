@@ -142,6 +142,7 @@ Task<Failure> Session::query(std::string_view body) {
     if (!failure) failure = co_await run_portal(*portal, 0, true);
     more_statements_ = false;
     if (failure && failure->position > 0) {
+      // NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage): the pointers are the ends of a range.
       failure->position += static_cast<int32_t>(count_characters({text->data(), current.sql.data()}));
     }
     if (failure || next.sql.empty()) co_return failure;

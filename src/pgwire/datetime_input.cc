@@ -156,6 +156,7 @@ class DatetimeFields {
       before_christ_ = true;
     } else if (word != "t" && word != "ad" && std::ranges::none_of(kWeekdayNames, names)) {
       take_any_of("abcdefghijklmnopqrstuvwxyz0123456789/_+-:");
+      // NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage): the pointers are the ends of a range.
       auto zone = SessionZone::find_in_value({begin, rest_.data()});
       if (zone_ || !zone.ok()) return false;
       zone_ = *std::move(zone);

@@ -26,6 +26,7 @@ void read_definition(std::string_view& text, PgDefinitions& all) {
     if ((next.text != "pg_catalog" && next.text != "information_schema") || !text.starts_with('.')) continue;
     text.remove_prefix(1);
     const std::string name = fmt::format("{}.{}", next.text, take_lexeme(text).text);
+    // NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage): the pointers are the ends of a range.
     definition.statement.append(copied, next.text.data()).append(quoted_name(name));
     copied = text.data();
     if (own_name.empty()) {
@@ -36,6 +37,7 @@ void read_definition(std::string_view& text, PgDefinitions& all) {
     STROM_CHECK(used != all.end(), "a definition of the catalog uses one that does not precede it");
     definition.uses.push_back(&used->second);
   }
+  // NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage): the pointers are the ends of a range.
   definition.statement.append(copied, text.data());
   definition.duckdb_name = quoted_name(own_name);
   all.emplace(std::move(own_name), std::move(definition));

@@ -90,7 +90,7 @@ Expr exact_sum(const Call& call, const Expr& value) {
 std::optional<Expr> through_double(Typing& typing, const Call& call) {
   const auto is_numeric = [](const Expr& value) { return value.type.oid == oid::kNumeric; };
   const auto is_float = [](const Expr& value) { return value.type.is_float(); };
-  const std::optional<Expr> result = apply_rules(typing, call);
+  std::optional<Expr> result = apply_rules(typing, call);
   if (!result || std::ranges::none_of(call.arguments, is_numeric) ||
       std::ranges::any_of(call.arguments, is_float))
     return result;
@@ -125,7 +125,7 @@ std::optional<Expr> number_function(Typing& typing, const Call& call) {
   if (count == 0) return std::nullopt;
   const Expr& first = call.arguments.front();
   if (lists_word("sum avg", name) && count == 1 && first.type.is_exact()) {
-    const Expr sum = exact_sum(call, first);
+    Expr sum = exact_sum(call, first);
     if (name == "sum") return sum;
     const std::string rows = cast_sql(call.aggregate("count", first.sql), "VARCHAR");
     return free_numeric(Typing::host("divide", {typing.output_text(sum), rows}));

@@ -15,7 +15,7 @@ Expr Parser::argument(Call& call) {
   if (peek().is("variadic")) return typing_.unsupported("VARIADIC");
   if (!peek().is("lambda") || !peek(1).is_name()) return expression();
   // DuckDB's list functions take `lambda x, y: expression`.
-  Scope scope{.parent = scope_};
+  NameScope scope{.parent = scope_};
   std::vector<Expr> names;
   do {
     ++at_;
@@ -26,7 +26,7 @@ Expr Parser::argument(Call& call) {
     scope.visible.columns.push_back({names.back()});
   } while (peek().is(","));
   expect(":");
-  Scope* const outer = std::exchange(scope_, &scope);
+  NameScope* const outer = std::exchange(scope_, &scope);
   const Expr body = expression();
   scope_ = outer;
   return expr(fmt::format("lambda {}: {}", joined_sql(names), body.sql), oid::kUnspecified);

@@ -132,6 +132,7 @@ std::string Parser::set_item(const Expr& set, bool has_ordinality, Relation& sou
   if (!has_columns && has_alias) first.label = peek(peek().is("as") ? 1 : 0).text;
   if (has_ordinality) {
     std::vector<std::string> lengths;
+    lengths.reserve(query.result.columns.size());
     for (const Column& column : query.result.columns)
       lengths.push_back(fmt::format("len({})", column.value.list));
     const std::string numbers =
@@ -180,7 +181,7 @@ std::string Parser::function_item(const SqlName& qualified, Relation& source) {
 
 // A join with an alias hides its tables, and becomes `source`. Otherwise that loses its name.
 std::string Parser::nested_join(Relation& visible, Relation& source) {
-  const Scope before = *scope_;
+  const NameScope before = *scope_;
   Query join;
   join.tail = joined_item(join.result);
   expect(")");
@@ -202,8 +203,8 @@ std::string Parser::from_item(Relation& visible) {
   Relation source{typing_.new_name()};
   std::string sql;
   if (at_subquery()) {
-    Scope without_siblings{.parent = scope_->parent};
-    Scope* const own = std::exchange(scope_, is_lateral ? scope_ : &without_siblings);
+    NameScope without_siblings{.parent = scope_->parent};
+    NameScope* const own = std::exchange(scope_, is_lateral ? scope_ : &without_siblings);
     const Query inner = subquery();
     scope_ = own;
     source = {source.name, inner.result.columns, inner.result.is_known};

@@ -152,7 +152,7 @@ Expr Parser::column(SqlName name) {
     for (size_t i = first; i < name.size(); ++i) value = field(value, name[i]);
     return value;
   };
-  for (const Scope* scope = scope_; scope != nullptr; scope = scope->parent) {
+  for (const NameScope* scope = scope_; scope != nullptr; scope = scope->parent) {
     for (size_t table = 0; table + 1 < name.size() && table < 3; ++table) {
       for (const Relation& source : scope->sources) {
         if (!equal_ignoring_case(source.name, name[table])) continue;
@@ -168,7 +168,7 @@ Expr Parser::column(SqlName name) {
     }
     if (!scope->visible.is_known && name.size() == 1) break;
   }
-  for (const Scope* scope = scope_; scope != nullptr; scope = scope->parent) {
+  for (const NameScope* scope = scope_; scope != nullptr; scope = scope->parent) {
     if (!scope->visible.is_known) break;
     if (std::optional<Expr> found = find_column(scope->visible.columns, name[0]))
       return with_fields(*std::move(found), 1);
@@ -182,7 +182,7 @@ Expr Parser::column(SqlName name) {
       return with_fields(*std::move(found), 1);
   }
   bool is_known = name.size() == 1 && metadata_type(name[0]) == oid::kUnspecified;
-  for (const Scope* scope = scope_; scope != nullptr; scope = scope->parent)
+  for (const NameScope* scope = scope_; scope != nullptr; scope = scope->parent)
     is_known = is_known && scope->visible.is_known;
   if (is_known) return typing_.fail("42703", fmt::format("column \"{}\" does not exist", name[0]));
   return labelled(expr(quoted_name(name), metadata_type(name.back())), name.back());

@@ -109,6 +109,7 @@ Query Parser::values_list() {
     for (size_t i = 0; i < row.size(); ++i) columns[i].push_back(std::move(row[i]));
   } while (take(","));
   std::vector<Column> described;
+  described.reserve(columns.size());
   for (std::vector<Expr>& values : columns)
     described.push_back(
         {labelled(expr("", typing_.unify(values)), fmt::format("column{}", described.size() + 1))});
@@ -220,9 +221,9 @@ Query Parser::query() {
       self.columns[i].value.label = named[i].value.label;
   }
   if (peek().is_any_of(kSetOperators)) whole = set_operation(std::move(whole));
-  Scope scope{.parent = scope_,
-              .visible = whole.has_list ? whole.result : Relation{.is_known = whole.result.is_known}};
-  Scope* const outer = std::exchange(scope_, &scope);
+  NameScope scope{.parent = scope_,
+                  .visible = whole.has_list ? whole.result : Relation{.is_known = whole.result.is_known}};
+  NameScope* const outer = std::exchange(scope_, &scope);
   order_and_limit(whole);
   scope_ = outer;
   if (!with.empty() && whole.head.starts_with("WITH")) whole = selected_from(whole);

@@ -236,8 +236,8 @@ std::string Parser::later_clauses() {
 
 // ORDER BY and LIMIT belong to a SELECT that is alone, and otherwise to the set operation.
 Query Parser::select(bool is_alone) {
-  Scope scope{.parent = scope_};
-  Scope* const outer = std::exchange(scope_, &scope);
+  NameScope scope{.parent = scope_};
+  NameScope* const outer = std::exchange(scope_, &scope);
   Query query;
   const bool starts_with_from = take("from") || take("table");
   if (starts_with_from) query.tail = " FROM " + from_list();

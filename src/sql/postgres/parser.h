@@ -40,8 +40,8 @@ struct Relation {
 };
 
 // What the names in an expression can refer to.
-struct Scope {
-  const Scope* parent = nullptr;
+struct NameScope {
+  const NameScope* parent = nullptr;
   std::vector<Relation> sources = {};
   Relation visible = {};  // the columns of *, which need no qualifier
   const std::vector<Column>* outputs = nullptr;
@@ -202,7 +202,7 @@ class Parser {
   const std::vector<Token> tokens_;
   size_t at_ = 0;
   size_t depth_ = 0;
-  Scope* scope_ = nullptr;
+  NameScope* scope_ = nullptr;
   std::vector<Relation> common_tables_;  // The innermost one is the last.
   // The query that starts at this token is the body of the last common table, which is recursive.
   std::optional<size_t> recursive_body_;

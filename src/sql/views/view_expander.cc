@@ -178,14 +178,14 @@ Result<std::string> ViewExpander::query_of(const model::NamedView& view) {
   // The checker asks while it binds a view, whose sources have been expanded before.
   const bool for_checker = !open_.empty();
   if (for_checker && !expansions_.contains(view.path)) return foreign_source({view.path.to_string()});
-  const auto query = [&]() -> Result<std::string> {
+  auto query = [&]() -> Result<std::string> {
     const Expansion& expansion = *STROM_TRY(expansion_of(view));
     const std::string inner = for_checker ? expansion.query : STROM_TRY(avoid_macros(expansion));
     return select_view_columns(view, inner, expansion.columns, expansion.has_star);
   }();
   if (query.ok()) return query;
-  Error error = query.code() == kQueryInvalid ? query.error() : query_failure(query.error());
-  return in_context(std::move(error), "failed to read view {}", view.path);
+  const Error error = query.code() == kQueryInvalid ? query.error() : query_failure(query.error());
+  return in_context(error, "failed to read view {}", view.path);
 }
 
 Result<model::StoredView> ViewExpander::complete(model::NamedView view) {
