@@ -6,7 +6,7 @@ import socket
 import subprocess
 
 from harness import poll
-from installs import maven_prefix
+from installs import cached, maven_prefix
 from ports import free_port
 
 POMS = pathlib.Path(__file__).parent
@@ -25,6 +25,15 @@ def jars(name="broker"):
 
 def java_command(main, *arguments, jvm=SMALL_JVM, pom="broker"):
     return ["java", *jvm, *QUIET, "-cp", f"{jars(pom)}/*", *map(str, [main, *arguments])]
+
+
+def compiled_command(source, *arguments, jvm=SMALL_JVM, pom="broker"):
+    """It is like java_command() for a source file, which is compiled only once, and whose classes every class loader finds."""
+    libraries = f"{jars(pom)}/*"
+    digest = hashlib.sha256(source.read_bytes() + libraries.encode()).hexdigest()[:12]
+    javac = ["javac", "-proc:none", "-nowarn", "-cp", libraries, source, "-d"]
+    classes = cached(f"java/{source.stem}-{digest}", lambda prefix: output_of([*javac, prefix]))
+    return ["java", *jvm, *QUIET, "-cp", f"{classes}:{libraries}", source.stem, *map(str, arguments)]
 
 
 def tool_command(address, name, *arguments, jvm=SMALL_JVM):
@@ -61,6 +70,9 @@ class KafkaBroker:
             "listener.security.protocol.map": "KAFKA:PLAINTEXT,CONTROLLER:PLAINTEXT",
             "log.dirs": self.directory / "data",
             "offsets.topic.replication.factor": 1,
+            "transaction.state.log.replication.factor": 1,
+            "transaction.state.log.min.isr": 1,
+            "transaction.max.timeout.ms": 3_600_000,
             "group.initial.rebalance.delay.ms": 0,
             "log.segment.delete.delay.ms": 0,
             **(settings or {}),

@@ -28,6 +28,7 @@ def with_kafka_listener(server):
 def kafka_process(tmp_path_factory):
     settings = {
         "offsets.topic.num.partitions": 1,
+        "transaction.state.log.num.partitions": 1,
         "log.initial.task.delay.ms": 0,
         "log.retention.check.interval.ms": RETENTION_CHECK_MS,
         "log.cleaner.backoff.ms": RETENTION_CHECK_MS,
