@@ -1,10 +1,17 @@
 #include "kafka/codec.h"
 
 #include <algorithm>
+#include <bit>
 
 #include "base/endian.h"
 
 namespace strom::kafka {
+namespace {
+
+// No field has this tag, so a search for it skips them all.
+constexpr uint32_t kEveryTag = UINT32_MAX;
+
+}  // namespace
 
 void Codec::fail(const char* reason) {
   if (failure_ == nullptr) failure_ = reason;
@@ -86,14 +93,56 @@ size_t Codec::required(Length length) {
   return length.value_or(0);
 }
 
+Codec::Length Codec::find_tag(uint32_t tag) {
+  if (!std::exchange(tags_.begun, true)) tags_.unread = read_varint();
+  while (tags_.unread > 0 && failure_ == nullptr) {
+    const size_t begin = position_;
+    const uint32_t found = read_varint();
+    if (found > tag) {
+      position_ = begin;
+      break;
+    }
+    --tags_.unread;
+    if (++elements_ > kMaxArrayElements) fail("it has more than 100000 tagged fields and array elements");
+    const uint32_t size = read_varint();
+    if (found == tag && found != kEveryTag) return position_ + size;
+    (void)take(size);
+  }
+  return std::nullopt;
+}
+
+Codec::Length Codec::begin_tag(uint32_t tag) {
+  if (!std::exchange(tags_.begun, true)) {
+    tags_.count_at = output_.size();
+    write_varint(0);
+  }
+  uint8_t& count = output_[tags_.count_at];
+  STROM_CHECK(count < 0x7f, "a struct has too many tagged fields");
+  ++count;
+  write_varint(tag);
+  return output_.size();
+}
+
+void Codec::end_tag(size_t mark) {
+  if (reads_) {
+    if (position_ != mark) fail("a tagged field does not have its stated size");
+    return;
+  }
+  STROM_CHECK(gaps_.empty() || gaps_.back() < mark, "a tagged field has external bytes");
+  // The size precedes the value, but is only known now.
+  const size_t end = output_.size();
+  write_varint(static_cast<uint32_t>(end - mark));
+  std::rotate(output_.data() + mark, output_.data() + end, output_.data() + output_.size());
+}
+
 void Codec::tagged_fields() {
   if (!flexible_) return;
-  if (!reads_) return write_varint(0);
-  for (uint32_t count = read_varint(); count > 0 && failure_ == nullptr; --count) {
-    if (++elements_ > kMaxArrayElements) fail("it has more than 100000 tagged fields and array elements");
-    (void)read_varint();  // the tag
-    (void)take(read_varint());
+  if (reads_) {
+    (void)find_tag(kEveryTag);
+  } else if (!tags_.begun) {
+    write_varint(0);
   }
+  tags_ = {};
 }
 
 void Codec::field(int8_t& value) {
@@ -110,6 +159,18 @@ void Codec::field(bool& value) {
 void Codec::field(int16_t& value) { integer(value); }
 void Codec::field(int32_t& value) { integer(value); }
 void Codec::field(int64_t& value) { integer(value); }
+
+void Codec::field(uint16_t& value) {
+  auto bits = std::bit_cast<int16_t>(value);
+  integer(bits);
+  value = std::bit_cast<uint16_t>(bits);
+}
+
+void Codec::field(double& value) {
+  auto bits = std::bit_cast<int64_t>(value);
+  integer(bits);
+  value = std::bit_cast<double>(bits);
+}
 
 void Codec::field(Code& value) {
   auto number = static_cast<int16_t>(value);

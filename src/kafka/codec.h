@@ -3,14 +3,16 @@
 //     void fields(Codec& c) {
 //       c(group, generation);
 //       if (c.since(3)) c(instance);
+//       if (c.since(5)) c.tagged(0, reason);
 //     }
-// A member that is absent from a version keeps its default. Tagged fields are skipped, and none are written.
+// A member that is absent from a version keeps its default. Tagged fields that it does not list are skipped.
 // Pure; any thread. Format: docs/formats/kafka.md.
 #pragma once
 
 #include <array>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.h"
@@ -44,11 +46,22 @@ class Codec {
   bool since(int16_t first) const { return version_ >= first; }
   bool until(int16_t last) const { return version_ <= last; }
 
-  // The field types are bool, int8_t to int64_t, Code, Uuid, std::string, Slice (bytes), Records, structs
-  // with fields(), and std::vector. A nullable string, byte string or array is a std::optional.
+  // The field types are bool, int8_t to int64_t, uint16_t, double, Code, Uuid, std::string, Slice (bytes),
+  // Records, structs with fields(), and std::vector. A nullable string, byte string, array or struct is a
+  // std::optional.
   template <class... Field>
   void operator()(Field&... fields) {
     (field(fields), ...);
+  }
+  // A tagged field of any such type, which is sent only if it has a value. A struct lists these after its
+  // other fields, by ascending tag. Versions that are not flexible have none.
+  template <class T>
+  void tagged(uint32_t tag, std::optional<T>& value) {
+    if (!flexible_ || (!reads_ && !value)) return;
+    const Length mark = reads_ ? find_tag(tag) : begin_tag(tag);
+    if (!mark) return;
+    field(value ? *value : value.emplace());
+    end_tag(*mark);
   }
   // The end of a struct or header in flexible versions. Structs with fields() need no call.
   void tagged_fields();
@@ -67,12 +80,20 @@ class Codec {
 
  private:
   using Length = std::optional<size_t>;  // nothing for null
+  // The tagged fields of the current struct.
+  struct Tags {
+    bool begun = false;
+    uint32_t unread = 0;
+    size_t count_at = 0;  // in output_
+  };
 
   void field(bool& value);
   void field(int8_t& value);
   void field(int16_t& value);
   void field(int32_t& value);
   void field(int64_t& value);
+  void field(uint16_t& value);
+  void field(double& value);
   void field(Code& value);
   void field(Uuid& value);
   void field(std::string& value);
@@ -82,8 +103,17 @@ class Codec {
   void field(Records& value);
   template <class Struct>
   void field(Struct& value) {
+    const Tags outer = std::exchange(tags_, {});
     value.fields(*this);
     tagged_fields();
+    tags_ = outer;
+  }
+  template <class Struct>
+  void field(std::optional<Struct>& value) {
+    int8_t presence = value ? 1 : -1;
+    field(presence);
+    if (presence < 0 || failure_ != nullptr) return value.reset();
+    field(value ? *value : value.emplace());
   }
   template <class T>
   void field(std::vector<T>& values) {
@@ -106,6 +136,13 @@ class Codec {
   Length array_length(Length written);
   size_t required(Length length);
 
+  // Skips the fields with lower tags. Returns where the value of this one ends, or nothing if it is absent.
+  Length find_tag(uint32_t tag);
+  // Returns where the value begins.
+  Length begin_tag(uint32_t tag);
+  // `mark` is the result of either.
+  void end_tag(size_t mark);
+
   template <class T>
   void integer(T& value);
   uint32_t read_varint();
@@ -120,6 +157,7 @@ class Codec {
   size_t position_ = 0;
   size_t elements_ = 0;
   const char* failure_ = nullptr;
+  Tags tags_;
   Buffer output_;
   std::vector<size_t> gaps_;
   int16_t version_;

@@ -13,6 +13,7 @@
 #include "kafka/messages/list_offsets.h"
 #include "kafka/messages/metadata.h"
 #include "kafka/messages/produce.h"
+#include "kafka/topic_id.h"
 
 namespace strom::kafka {
 namespace {
@@ -60,6 +61,51 @@ TEST(KafkaCodec, SkipsTaggedFieldsAndReadsNulls) {
   EXPECT_EQ(request.transactional_id, std::nullopt);
   EXPECT_EQ(request.transaction_timeout_ms, 42);
   EXPECT_EQ(decode<MetadataRequest>(ApiKey::kMetadata, 1, hex_slice("ffffffff"))->topics, std::nullopt);
+}
+
+struct TaggedPoint {
+  uint16_t port = 0;
+  std::optional<double> rate = std::nullopt;
+  void fields(Codec& c) {
+    c(port);
+    c.tagged(1, rate);
+  }
+};
+struct TaggedMessage {
+  std::optional<TaggedPoint> nullable = std::nullopt;
+  std::optional<TaggedPoint> first = std::nullopt;
+  std::optional<std::string> second = std::nullopt;
+  void fields(Codec& c) {
+    c(nullable);
+    c.tagged(0, first);
+    c.tagged(2, second);
+  }
+};
+
+TEST(KafkaCodec, ReadsAndWritesTaggedFieldsAndNullableStructs) {
+  const auto written = [](TaggedMessage message) {
+    return to_hex(message_bytes(ApiKey::kMetadata, 9, std::move(message)).view());
+  };
+  const auto read = [](const std::string& digits) {
+    return decode<TaggedMessage>(ApiKey::kMetadata, 9, hex_slice(digits));
+  };
+  const std::string all = "01 ffff 00  02  00 0d 0001 01 01 08 3ff8000000000000  02 02 02 61";
+  EXPECT_EQ(written({}), "ff00");
+  EXPECT_EQ(written({TaggedPoint{65535}, TaggedPoint{1, 1.5}, "a"}), to_hex(hex_slice(all).view()));
+  EXPECT_EQ(written(read(all).value()), to_hex(hex_slice(all).view()));
+  EXPECT_EQ(written(read("ff 03  01 01 aa  02 02 02 61  07 00").value()), written({.second = "a"}));
+  const TaggedMessage large{.second = std::string(300, 'x')};
+  EXPECT_EQ(read(written(large))->second, large.second);
+  EXPECT_THAT(read("ff 01 02 03 02 61 00").error().message, HasSubstr("stated size"));
+}
+
+TEST(KafkaTopicId, NamesOneTableOfOneCluster) {
+  const Uuid id = topic_id("a", model::TableId(7));
+  EXPECT_EQ(table_of_topic_id("a", id), model::TableId(7));
+  EXPECT_EQ(table_of_topic_id("b", id), std::nullopt);
+  EXPECT_EQ(table_of_topic_id("a", kNoTopicId), std::nullopt);
+  EXPECT_NE(topic_id("", model::TableId(0)), kNoTopicId);
+  EXPECT_EQ(to_hex(id), "6f63dc4c8601ec8c0000000000000007");
 }
 
 TEST(KafkaCodec, RefusesLengthsThatTheMessageCannotHold) {

@@ -28,6 +28,10 @@ struct KafkaCall {
   // TOPIC_AUTHORIZATION_FAILED, whether it exists or not, and those of TopicCatalog::resolve().
   Result<Topic> topic(std::string_view name) const;
   Result<Topic> topic(std::string_view name, auth::Operation operation) const;
+  // The same by topic ID. Errors: UNKNOWN_TOPIC_ID, and TOPIC_AUTHORIZATION_FAILED, whose message has the
+  // topic's name and so must not reach the client.
+  Result<Topic> topic_by_id(const kafka::Uuid& id) const { return topic_by_id(id, rule.operation); }
+  Result<Topic> topic_by_id(const kafka::Uuid& id, auth::Operation operation) const;
   // Returns the topics on which the session has the operation, sorted by name. Other tables are not listed.
   std::vector<Topic> topics(auth::Operation operation) const;
 

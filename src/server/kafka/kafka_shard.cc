@@ -1,6 +1,7 @@
 #include "server/kafka/kafka_shard.h"
 
 #include "rpc/identity.h"
+#include "server/cluster/identity.h"
 
 namespace strom::server {
 
@@ -11,7 +12,8 @@ KafkaShard::KafkaShard(Services& services, const Options& options, const MetricS
       metrics(metrics),
       scope(services.loop()),
       permissions(services),
-      topics(services.metadata(), options.get(option::kKafkaDatabase)),
+      topics(services.metadata(), options.get(option::kKafkaDatabase),
+             services.facts().identity->cluster_id()),
       dispatcher(*this),
       own_process_(fluss, {.peer = std::string(kKafkaClientPeer),
                            .listener = options.get(option::kInternalListenerName),

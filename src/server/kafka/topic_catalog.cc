@@ -40,7 +40,7 @@ Result<Topic> TopicCatalog::resolve(std::string_view name) const {
     return kafka::error(kafka::Code::kInvalidTopic,
                         "table {} is partitioned, so it cannot be read as a topic; use a Fluss client", name);
   }
-  return Topic{std::string(name), found->info};
+  return Topic{std::string(name), found->info, id_of(table.table_id)};
 }
 
 std::optional<Topic> TopicCatalog::resolve(model::TableId table) const {
@@ -49,6 +49,13 @@ std::optional<Topic> TopicCatalog::resolve(model::TableId table) const {
   const model::TableInfo& info = *known->info;
   Result<Topic> topic = resolve(info.is_topic() ? info.options.topic.name : info.path.to_string());
   if (!topic.ok() || topic->table->table_id != table) return std::nullopt;
+  return *std::move(topic);
+}
+
+Result<Topic> TopicCatalog::resolve_id(const kafka::Uuid& id) const {
+  const std::optional<model::TableId> table = kafka::table_of_topic_id(cluster_id_, id);
+  std::optional<Topic> topic = table ? resolve(*table) : std::nullopt;
+  if (!topic) return kafka::error(kafka::Code::kUnknownTopicId, "topic ID {} not found", to_hex(id));
   return *std::move(topic);
 }
 
@@ -62,7 +69,7 @@ std::vector<Topic> TopicCatalog::list() const {
   std::vector<Topic> topics;
   for (const auto& [id, table] : metadata_.tables()) {
     if (table.info->is_topic() && table.info->path.database == database_)
-      topics.push_back({table.info->options.topic.name, table.info});
+      topics.push_back({table.info->options.topic.name, table.info, id_of(id)});
   }
   std::ranges::sort(topics, {}, &Topic::name);
   return topics;

@@ -2,7 +2,7 @@
 // handlers use KafkaCall::topic(). Lives on: one shard. Format: docs/formats/kafka.md.
 #pragma once
 
-#include "kafka/error.h"
+#include "kafka/topic_id.h"
 #include "server/core/metadata_cache.h"
 
 namespace strom::server {
@@ -11,6 +11,7 @@ namespace strom::server {
 struct Topic {
   std::string name;
   std::shared_ptr<const model::TableInfo> table;
+  kafka::Uuid id = kafka::kNoTopicId;
 
   // Whether this is an ordinary table, which Kafka clients can only read.
   bool is_table() const { return !table->is_topic(); }
@@ -21,8 +22,8 @@ struct Topic {
 class TopicCatalog {
  public:
   // `metadata` outlives it. `database` is kafka.database.
-  TopicCatalog(const MetadataCache& metadata, std::string database)
-      : metadata_(metadata), database_(std::move(database)) {}
+  TopicCatalog(const MetadataCache& metadata, std::string database, std::string cluster_id)
+      : metadata_(metadata), database_(std::move(database)), cluster_id_(std::move(cluster_id)) {}
 
   const std::string& database() const { return database_; }
 
@@ -32,6 +33,10 @@ class TopicCatalog {
   Result<Topic> resolve(std::string_view name) const;
   // Returns nothing if the table is unknown, or no name resolves to it.
   std::optional<Topic> resolve(model::TableId table) const;
+  // UNKNOWN_TOPIC_ID in the same cases, and for an ID of another cluster.
+  Result<Topic> resolve_id(const kafka::Uuid& id) const;
+  // Returns the topic ID of a table, which need not exist any more.
+  kafka::Uuid id_of(model::TableId table) const { return kafka::topic_id(cluster_id_, table); }
   // Returns the table that a name refers to, or else the table of a new topic. INVALID_TOPIC.
   Result<model::TablePath> path_of(std::string_view name) const;
   // Returns all topics, sorted by name, without ordinary tables.
@@ -43,6 +48,7 @@ class TopicCatalog {
 
   const MetadataCache& metadata_;
   const std::string database_;
+  const std::string cluster_id_;
 };
 
 }  // namespace strom::server
