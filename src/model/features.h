@@ -33,6 +33,8 @@ inline constexpr std::string_view kBackupCopies = "backup-copies";
 inline constexpr std::string_view kLakeRemovals = "lake-removals";
 // A table may have sequence groups, whose late writes an older leader would apply.
 inline constexpr std::string_view kSequenceGroups = "sequence-groups";
+// Schemas may have metadata and rules, and subjects settings that an older server would drop.
+inline constexpr std::string_view kRegistryMetadata = "registry-metadata";
 }  // namespace feature
 
 inline constexpr std::string_view kFeaturesNode = "/strom/features";

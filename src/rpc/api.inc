@@ -179,3 +179,4 @@ STROM_API(kGetView, 20152, "STROM_GET_VIEW", 0, 0, kBoth, kAdmin, kDescribe, kTa
 STROM_API(kListViews, 20153, "STROM_LIST_VIEWS", 0, 0, kBoth, kAdmin, kDescribe, kTable, ListViews)
 STROM_API(kIndexLookup, 20160, "STROM_INDEX_LOOKUP", 0, 0, kTablet, kRead, kRead, kTable, IndexLookup)
 STROM_API(kIndexStatus, 20161, "STROM_INDEX_STATUS", 0, 0, kTablet, kAdmin, kDescribe, kTable, IndexStatus)
+STROM_API(kProduceRecord, 20165, "STROM_PRODUCE_RECORD", 0, 0, kTablet, kWrite, kWrite, kTable, ProduceRecord)

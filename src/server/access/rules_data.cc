@@ -7,6 +7,7 @@
 #include "rpc/messages/put_kv.h"
 #include "rpc/proto/index.pb.h"
 #include "rpc/proto/log.pb.h"
+#include "rpc/proto/produce_record.pb.h"
 #include "rpc/proto/scan.pb.h"
 #include "rpc/proto/table_offsets.pb.h"
 #include "server/access/guard.h"
@@ -150,6 +151,7 @@ void add_data_rules(AccessRules& rules) {
   rules[kListTableOffsets] = guard_table_id<proto::ListTableOffsetsRequest>;
   rules[kIndexLookup] = guard_table_id<proto::IndexLookupRequest>;
   rules[kIndexStatus] = guard_table_id<proto::IndexStatusRequest>;
+  rules[kProduceRecord] = guard_table_id<proto::ProduceRecordRequest>;
   rules[kLimitScan] = guard_table_id<proto::LimitScanRequest>;
   rules[kGetTableStats] = guard_table_id<proto::GetTableStatsRequest>;
   rules[kScanKv] = guard_scan;
