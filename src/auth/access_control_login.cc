@@ -24,7 +24,11 @@ Result<Session> AccessControl::log_in(std::string_view listener, std::string_vie
       equal_in_constant_time(password, process_login_.password)) {
     return Session{.principal_name = process_login_.user, .principal_type = "Server", .host = host_of(peer)};
   }
-  return log_in_with({listener, peer, user}, Hash::kSha256,
+  const LoginAttempt attempt{listener, peer, user};
+  const std::shared_ptr<const Users> known = users();
+  const Account* account = known->find(users_listener(*known, attempt), user);
+  const bool lacks_first = account != nullptr && account->verifiers.front().absent();
+  return log_in_with(attempt, lacks_first ? Hash::kSha512 : Hash::kSha256,
                      [&](const Verifier& verifier) { return matches_password(user, verifier, password); });
 }
 
@@ -100,7 +104,8 @@ bool AccessControl::matches_password(std::string_view user, const Verifier& veri
     const auto accepted = accepted_.find(user);
     if (accepted != accepted_.end() && equal_in_constant_time(accepted->second, fingerprint)) return true;
   }
-  const ScramKeys keys = derive_keys(Hash::kSha256, password, verifier.salt, verifier.iterations);
+  const Hash hash = verifier.stored_key.size() == digest_size(Hash::kSha256) ? Hash::kSha256 : Hash::kSha512;
+  const ScramKeys keys = derive_keys(hash, password, verifier.salt, verifier.iterations);
   if (!equal_in_constant_time(keys.verifier.stored_key, verifier.stored_key)) return false;
   const std::scoped_lock lock(mutex_);
   accepted_[std::string(user)] = fingerprint;

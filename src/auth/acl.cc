@@ -10,10 +10,22 @@
 namespace strom::auth {
 namespace {
 
-constexpr std::array<std::string_view, 7> kOperationNames = {"ALL",  "READ",  "WRITE",   "CREATE",
-                                                             "DROP", "ALTER", "DESCRIBE"};
+constexpr std::array<std::string_view, 13> kOperationNames = {"ALL",
+                                                              "READ",
+                                                              "WRITE",
+                                                              "CREATE",
+                                                              "DROP",
+                                                              "ALTER",
+                                                              "DESCRIBE",
+                                                              "DESCRIBE_CONFIGS",
+                                                              "ALTER_CONFIGS",
+                                                              "CLUSTER_ACTION",
+                                                              "IDEMPOTENT_WRITE",
+                                                              "TWO_PHASE_COMMIT",
+                                                              "CREATE_ONLY"};
 constexpr std::array<std::string_view, kResourceTypes.size()> kResourceTypeNames = {
-    "CLUSTER", "DATABASE", "TABLE", "GROUP", "TRANSACTIONAL_ID"};
+    "CLUSTER",       "DATABASE", "TABLE",        "GROUP",        "TRANSACTIONAL_ID",
+    "KAFKA_CLUSTER", "TOPIC",    "TOPIC_PREFIX", "GROUP_PREFIX", "TRANSACTIONAL_ID_PREFIX"};
 constexpr size_t kFirstWireValue = 2;
 
 template <class Enum, size_t kCount>
@@ -32,6 +44,10 @@ Status validate_rule_text(std::string_view what, std::string_view text) {
 }
 
 Status validate_resource(const Resource& resource) {
+  if (resource.type == ResourceType::kKafkaCluster && resource.name != kKafkaClusterName) {
+    return make_error(ErrorCode::kInvalidConfig, "invalid name '{}' of Kafka's cluster; expected {}",
+                      excerpt(resource.name), kKafkaClusterName);
+  }
   if (resource.name == kWildcard) return {};
   if (!is_fluss_type(resource.type)) return validate_rule_text("resource name", resource.name);
   std::string_view expected = kClusterName;
@@ -60,16 +76,19 @@ std::string_view name_of(ResourceType type) {
 
 Result<Operation> parse_operation(std::string_view text) {
   if (const auto found = find_named<Operation>(kOperationNames, text)) return *found;
-  return make_error(ErrorCode::kInvalidConfig,
-                    "invalid operation '{}'; valid values: all, read, write, create, drop, alter, describe",
-                    excerpt(text));
+  return make_error(
+      ErrorCode::kInvalidConfig,
+      "invalid operation '{}'; valid values: all, read, write, create, drop, alter, describe, and "
+      "for Kafka describe_configs, alter_configs, cluster_action, idempotent_write, two_phase_commit",
+      excerpt(text));
 }
 
 Result<ResourceType> parse_resource_type(std::string_view text) {
   if (const auto found = find_named<ResourceType>(kResourceTypeNames, text)) return *found;
   return make_error(
       ErrorCode::kInvalidConfig,
-      "invalid resource type '{}'; valid values: cluster, database, table, group, transactional_id",
+      "invalid resource type '{}'; valid values: cluster, database, table, group, transactional_id, "
+      "kafka_cluster, topic, topic_prefix, group_prefix, transactional_id_prefix",
       excerpt(text));
 }
 
@@ -86,11 +105,18 @@ Result<Principal> Principal::parse(std::string_view text) {
 
 std::string Resource::to_string() const {
   if (type == ResourceType::kCluster) return "the cluster";
+  if (type == ResourceType::kKafkaCluster) return "Kafka's cluster";
   return fmt::format("{} {}", to_lower(name_of(type)), excerpt(name, 2 * model::kMaxNameLength + 1));
 }
 
 Status Acl::validate() const {
   STROM_TRY(validate_resource(resource));
+  if (is_fluss_type(resource.type) && operation > Operation::kDescribe) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "{} is an operation of Kafka, and is invalid on {}; grant it on a topic, a group, a "
+                      "transactional ID or Kafka's cluster",
+                      name_of(operation), resource.to_string());
+  }
   STROM_TRY(validate_rule_text("principal type", principal.type));
   STROM_TRY(validate_rule_text("principal name", principal.name));
   return validate_rule_text("host", host);
@@ -98,6 +124,7 @@ Status Acl::validate() const {
 
 bool AclFilter::matches(const Acl& acl, bool ignore_case) const {
   if (fluss_types_only && !is_fluss_type(acl.resource.type)) return false;
+  if (without_kafka_acls && acl.needs_kafka_acls()) return false;
   if (resource_type && *resource_type != acl.resource.type) return false;
   if (resource_name && *resource_name != acl.resource.name) return false;
   if (host && *host != acl.host) return false;

@@ -8,13 +8,30 @@
 namespace strom::auth {
 namespace {
 
-constexpr Operations bit_of(Operation operation) {
-  return static_cast<Operations>(1U << static_cast<unsigned>(operation));
+Operations implied_by(const Acl& acl) {
+  const Operations own = bit_of(acl.operation);
+  if (acl.operation == Operation::kAll) return kEveryOperation;
+  if (acl.operation == Operation::kAlterConfigs) return own | bit_of(Operation::kDescribeConfigs);
+  if (acl.operation > Operation::kDescribe) return own;
+  if (acl.operation == Operation::kCreate && acl.needs_kafka_acls()) return own;
+  return own | bit_of(Operation::kDescribe);
 }
 
-constexpr Operations implied_by(Operation operation) {
-  if (operation == Operation::kAll) return kEveryOperation;
-  return bit_of(operation) | bit_of(Operation::kDescribe);
+// What operations on the cluster allow on a resource of another type.
+Operations inherited_by(ResourceType type, Operations on_cluster) {
+  if (is_fluss_type(type) || on_cluster == kEveryOperation) return on_cluster;
+  Operations result = with_config_operations(on_cluster);
+  if (type != ResourceType::kKafkaCluster) return result;
+  if (contains(result, Operation::kWrite)) result |= bit_of(Operation::kIdempotentWrite);
+  // ALTER on Kafka's cluster manages rules and users, which needs ALL on Strom's.
+  return static_cast<Operations>(result & ~bit_of(Operation::kAlter));
+}
+
+std::optional<ResourceType> prefix_type_of(ResourceType type) {
+  if (type == ResourceType::kTopic) return ResourceType::kTopicPrefix;
+  if (type == ResourceType::kGroup) return ResourceType::kGroupPrefix;
+  if (type == ResourceType::kTransactionalId) return ResourceType::kTransactionalIdPrefix;
+  return std::nullopt;
 }
 
 constexpr size_t slot_of(ResourceType type) {
@@ -22,6 +39,12 @@ constexpr size_t slot_of(ResourceType type) {
 }
 
 }  // namespace
+
+Operations with_config_operations(Operations operations) {
+  if (contains(operations, Operation::kDescribe)) operations |= bit_of(Operation::kDescribeConfigs);
+  if (contains(operations, Operation::kAlter)) operations |= bit_of(Operation::kAlterConfigs);
+  return operations;
+}
 
 Operations AclIndex::Entry::from(std::string_view host) const {
   if (by_host.empty()) return any_host;
@@ -40,10 +63,22 @@ Operations AclIndex::Rules::on(ResourceType type, std::string_view name, std::st
   return found == entries.end() ? Operations{0} : found->second.from(host);
 }
 
+Operations AclIndex::Rules::on_prefixes(ResourceType type, std::string_view name,
+                                        std::string_view host) const {
+  if (of(type).empty()) return 0;
+  Operations result = 0;
+  for (size_t size = std::min(name.size(), kMaxPrincipalBytes); size > 0; --size)
+    result |= on(type, name.substr(0, size), host);
+  return result;
+}
+
 Operations AclIndex::Rules::covering(const Resource& resource, std::string_view host) const {
   const std::string_view name = resource.name;
-  Operations result = on(resource.type, name, host) | on(resource.type, kWildcard, host);
-  if (resource.type != ResourceType::kCluster) result |= on(ResourceType::kCluster, kClusterName, host);
+  Operations result = on(resource.type, name, host);
+  if (!is_prefix_type(resource.type)) result |= on(resource.type, kWildcard, host);
+  if (const auto prefix_type = prefix_type_of(resource.type)) result |= on_prefixes(*prefix_type, name, host);
+  if (resource.type != ResourceType::kCluster)
+    result |= inherited_by(resource.type, on(ResourceType::kCluster, kClusterName, host));
   if (resource.type == ResourceType::kTable) {
     result |= on(ResourceType::kDatabase, name.substr(0, name.find('.')), host);
   }
@@ -60,7 +95,7 @@ AclIndex::AclIndex(std::vector<Acl> acls, bool ignore_case)
     Entry& entry = rules.by_type[slot_of(acl.resource.type)][acl.resource.name];
     Operations& operations =
         acl.host == kWildcard ? entry.any_host : entry.by_host[canonical_ip(acl.host).value_or(acl.host)];
-    operations |= implied_by(acl.operation);
+    operations |= implied_by(acl);
   }
 }
 
@@ -82,6 +117,14 @@ Operations AclIndex::allowed(const Session& session, const Resource& resource) c
     if (rules != nullptr) result |= rules->covering(resource, session.host);
   }
   return result;
+}
+
+bool AclIndex::allows_some_topic(const Session& session, Operation operation) const {
+  const auto allows = [&](const auto& named) { return contains(named.second.from(session.host), operation); };
+  return std::ranges::any_of(rules_of(session), [&](const Rules* rules) {
+    return rules != nullptr && (std::ranges::any_of(rules->of(ResourceType::kTopic), allows) ||
+                                std::ranges::any_of(rules->of(ResourceType::kTopicPrefix), allows));
+  });
 }
 
 Grants AclIndex::grants(const Session& session, Operation operation) const {

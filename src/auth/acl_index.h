@@ -2,7 +2,8 @@
 // look-ups however many rules there are. Immutable; any thread. Upstream counterpart: DefaultAuthorizer.
 //
 // A rule on the cluster covers every resource, and a rule on a database covers its tables. The name "*"
-// covers the resources of its own type only. ALL implies every operation; every operation implies DESCRIBE.
+// covers the resources of its own type only. ALL implies every operation; every operation implies DESCRIBE,
+// except where Kafka's does not. A rule on a topic or on Kafka's cluster covers no table.
 #pragma once
 
 #include <array>
@@ -22,6 +23,12 @@ inline constexpr Operations kEveryOperation = 0xFFFF;
 constexpr bool contains(Operations set, Operation operation) {
   return (set >> static_cast<unsigned>(operation) & 1U) != 0;
 }
+constexpr Operations bit_of(Operation operation) {
+  return static_cast<Operations>(1U << static_cast<unsigned>(operation));
+}
+// What operations on a table or on the cluster allow on the resources of Kafka that it covers: describing and
+// altering include the settings.
+Operations with_config_operations(Operations operations);
 
 // The tables on which a session has an operation.
 struct Grants {
@@ -42,6 +49,8 @@ class AclIndex {
   // special here.
   Operations allowed(const Session& session, const Resource& resource) const;
   Grants grants(const Session& session, Operation operation) const;
+  // Whether a rule on any topic or topic prefix allows the operation.
+  bool allows_some_topic(const Session& session, Operation operation) const;
 
  private:
   struct TextHash {
@@ -62,6 +71,7 @@ class AclIndex {
 
     const ByText<Entry>& of(ResourceType type) const;
     Operations on(ResourceType type, std::string_view name, std::string_view host) const;
+    Operations on_prefixes(ResourceType type, std::string_view name, std::string_view host) const;
     Operations covering(const Resource& resource, std::string_view host) const;
   };
 

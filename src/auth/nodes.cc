@@ -37,7 +37,7 @@ Result<Verifier> parse_verifier(const Json& json, Hash hash) {
   verifier.iterations = STROM_TRY(object.int32("iterations"));
   verifier.stored_key = STROM_TRY(base64_member(object, "stored_key"));
   verifier.server_key = STROM_TRY(base64_member(object, "server_key"));
-  STROM_TRY(verifier.validate(hash));
+  STROM_TRY(verifier.validate_imported(hash));
   return verifier;
 }
 
@@ -120,6 +120,7 @@ std::string account_to_json(const Account& account) {
                {"modified_time", account.modified_ms}};
   for (const Mechanism mechanism : kStoredMechanisms) {
     const Verifier& verifier = account.verifiers[static_cast<size_t>(hash_of(mechanism))];
+    if (verifier.absent()) continue;
     json[std::string(name_of(mechanism))] = {{"salt", to_base64(verifier.salt)},
                                              {"iterations", verifier.iterations},
                                              {"stored_key", to_base64(verifier.stored_key)},
@@ -136,10 +137,12 @@ Result<Account> parse_account(std::string_view json) {
   account.created_ms = STROM_TRY(object.int64("created_time"));
   account.modified_ms = STROM_TRY(object.int64("modified_time"));
   for (const Mechanism mechanism : kStoredMechanisms) {
-    const Json* verifier = STROM_TRY(object.get(name_of(mechanism)));
+    const Json* verifier = object.find(name_of(mechanism));
+    if (verifier == nullptr) continue;
     const Hash hash = hash_of(mechanism);
     account.verifiers[static_cast<size_t>(hash)] = STROM_TRY(parse_verifier(*verifier, hash));
   }
+  if (account.verifiers == Verifiers()) return make_error(kCorruptNode, "user node has no SCRAM verifier");
   return account;
 }
 

@@ -31,13 +31,31 @@ Status Verifier::validate(Hash hash) const {
       iterations, salt.size(), stored_key.size(), server_key.size(), kScramIterations, kSaltBytes, size);
 }
 
+Status Verifier::validate_imported(Hash hash) const {
+  const size_t size = digest_size(hash);
+  if (!salt.empty() && salt.size() <= kMaxSaltBytes && iterations >= kScramIterations &&
+      iterations <= kMaxScramIterations && stored_key.size() == size && server_key.size() == size) {
+    return {};
+  }
+  return make_error(
+      ErrorCode::kInvalidConfig,
+      "invalid SCRAM verifier with {} iterations, a salt of {} bytes and keys of {} and {} bytes; "
+      "expected {} to {} iterations, a salt of 1 to {} bytes and keys of {} bytes",
+      iterations, salt.size(), stored_key.size(), server_key.size(), kScramIterations, kMaxScramIterations,
+      kMaxSaltBytes, size);
+}
+
 ScramKeys derive_keys(Hash hash, std::string_view password, std::string salt, int32_t iterations) {
   const std::string salted = pbkdf2(hash, password, salt, iterations);
-  ScramKeys keys{.client_key = hmac(hash, salted, "Client Key"), .verifier = {}};
+  return keys_of(hash, salted, std::move(salt), iterations);
+}
+
+ScramKeys keys_of(Hash hash, std::string_view salted_password, std::string salt, int32_t iterations) {
+  ScramKeys keys{.client_key = hmac(hash, salted_password, "Client Key"), .verifier = {}};
   keys.verifier = {.salt = std::move(salt),
                    .iterations = iterations,
                    .stored_key = digest(hash, keys.client_key),
-                   .server_key = hmac(hash, salted, "Server Key")};
+                   .server_key = hmac(hash, salted_password, "Server Key")};
   return keys;
 }
 

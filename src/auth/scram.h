@@ -21,9 +21,13 @@ constexpr Hash hash_of(Mechanism scram) {
   return scram == Mechanism::kScramSha512 ? Hash::kSha512 : Hash::kSha256;
 }
 
-// The same for all users, so that the time of a login does not tell whether the user exists.
+// The same for all users whose verifiers Strom derives, so that the time of a login does not tell whether the
+// user exists.
 inline constexpr int32_t kScramIterations = 4096;
 inline constexpr size_t kSaltBytes = 16;
+// The limits for verifiers that Kafka clients derive.
+inline constexpr int32_t kMaxScramIterations = 16384;
+inline constexpr size_t kMaxSaltBytes = 256;
 inline constexpr size_t kMaxPasswordBytes = 1024;
 
 // What a server stores in place of a password.
@@ -36,6 +40,10 @@ struct Verifier {
   friend bool operator==(const Verifier&, const Verifier&) = default;
   // kInvalidConfig unless the sizes and the iteration count are those that make_verifiers() produces.
   Status validate(Hash hash) const;
+  // The same, but accepts any salt and iteration count within the limits for Kafka clients.
+  Status validate_imported(Hash hash) const;
+  // A user whom a Kafka client has created may lack a mechanism.
+  bool absent() const { return stored_key.empty(); }
 };
 
 // Indexed by Hash.
@@ -46,6 +54,8 @@ struct ScramKeys {
   Verifier verifier;
 };
 
+// `salted_password` is the result of PBKDF2.
+ScramKeys keys_of(Hash hash, std::string_view salted_password, std::string salt, int32_t iterations);
 // Each takes a few milliseconds of CPU time.
 ScramKeys derive_keys(Hash hash, std::string_view password, std::string salt, int32_t iterations);
 Verifiers make_verifiers(std::string_view password, const std::string& salt);

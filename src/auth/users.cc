@@ -47,6 +47,12 @@ Status validate_user_name(std::string_view name) {
   return {};
 }
 
+bool Account::needs_kafka_acls() const {
+  return std::ranges::any_of(std::array{Hash::kSha256, Hash::kSha512}, [this](Hash hash) {
+    return !verifiers[static_cast<size_t>(hash)].validate(hash).ok();
+  });
+}
+
 ConfiguredAccounts ConfiguredAccounts::derive(const ConfiguredPasswords& passwords, std::string salt_key) {
   ConfiguredAccounts accounts{.salt_key = std::move(salt_key)};
   accounts.general = derive_accounts(passwords.general, accounts.salt_key);
@@ -71,7 +77,9 @@ Verifier Users::verifier(std::string_view listener, std::string_view name, Hash 
   const Verifier decoy{
       .salt = derived_salt(configured_->salt_key, name), .stored_key = zeros, .server_key = zeros};
   const Account* account = find(listener, name);
-  return account == nullptr ? decoy : account->verifiers[static_cast<size_t>(hash)];
+  if (account == nullptr) return decoy;
+  const Verifier& own = account->verifiers[static_cast<size_t>(hash)];
+  return own.absent() ? decoy : own;
 }
 
 bool Users::is_configured(std::string_view name) const {

@@ -24,6 +24,9 @@ struct Account {
   Verifiers verifiers = {};
 
   friend bool operator==(const Account&, const Account&) = default;
+  // Whether a verifier is absent or has another salt size or iteration count than Strom's, which releases
+  // without the feature kafka-acls cannot read.
+  bool needs_kafka_acls() const;
 };
 
 using Accounts = std::map<std::string, Account, std::less<>>;  // by user name
@@ -47,7 +50,8 @@ class Users {
 
   // Null for a user who is unknown on this listener.
   const Account* find(std::string_view listener, std::string_view name) const;
-  // For an unknown user, a verifier that no password matches, with a salt that is the same each time.
+  // For an unknown user or an absent verifier, one that no password matches, with a salt that is the same
+  // each time.
   Verifier verifier(std::string_view listener, std::string_view name, Hash hash) const;
   // On any listener.
   bool is_configured(std::string_view name) const;

@@ -35,6 +35,9 @@ inline constexpr std::string_view kLakeRemovals = "lake-removals";
 inline constexpr std::string_view kSequenceGroups = "sequence-groups";
 // Schemas may have metadata and rules, and subjects settings that an older server would drop.
 inline constexpr std::string_view kRegistryMetadata = "registry-metadata";
+// Rules may have Kafka's resource types and operations, and users the verifiers of Kafka clients. An older
+// server would ignore those rules and users.
+inline constexpr std::string_view kKafkaAcls = "kafka-acls";
 }  // namespace feature
 
 inline constexpr std::string_view kFeaturesNode = "/strom/features";

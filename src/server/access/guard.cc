@@ -1,6 +1,7 @@
 #include "server/access/guard.h"
 
 #include "auth/crypto.h"
+#include "auth/kafka_permissions.h"
 #include "rpc/messages/target_table.h"
 #include "rpc/proto/connection.pb.h"
 
@@ -142,6 +143,19 @@ std::optional<auth::Operations> TablePermissions::allowed(
   if (path == nullptr) return std::nullopt;
   const auth::Operations operations = access_.allowed(connection->session, Resource::table(*path));
   cache_.put(connection, table, generation, operations);
+  return operations;
+}
+
+auth::Operations TablePermissions::allowed_to_kafka(
+    const std::shared_ptr<const rpc::ConnectionInfo>& connection, const model::TableInfo& table) {
+  const uint64_t generation = access_.generation();
+  auth::PermissionCache& cache = kafka_cache_ ? *kafka_cache_ : kafka_cache_.emplace();
+  if (const auto cached = cache.find(connection.get(), table.table_id, generation)) return *cached;
+  const auth::Operations operations =
+      table.is_topic()
+          ? auth::allowed_on_topic(access_, connection->session, table.options.topic.name, table.path)
+          : auth::allowed_on_table_as_topic(access_, connection->session, table.path);
+  cache.put(connection, table.table_id, generation, operations);
   return operations;
 }
 

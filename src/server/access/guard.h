@@ -34,11 +34,15 @@ class TablePermissions {
   // Nothing in the same case.
   std::optional<auth::Operations> allowed(const std::shared_ptr<const rpc::ConnectionInfo>& connection,
                                           model::TableId table);
+  // The operations of Kafka's requests, which the rules on a table's topic allow too.
+  auth::Operations allowed_to_kafka(const std::shared_ptr<const rpc::ConnectionInfo>& connection,
+                                    const model::TableInfo& table);
 
  private:
   const Services& services_;
   const auth::AccessControl& access_;
   auth::PermissionCache cache_;
+  std::optional<auth::PermissionCache> kafka_cache_;  // made on first use
 };
 
 // One request on its way to its handler.

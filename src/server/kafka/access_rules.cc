@@ -5,7 +5,8 @@ namespace strom::server {
 const KafkaRule* find_kafka_rule(kafka::ApiKey key) {
   using enum kafka::ApiKey;
   using enum KafkaRule::Subject;
-  using enum auth::Operation;
+  using auth::Operation::kAll, auth::Operation::kAlter, auth::Operation::kCreate, auth::Operation::kDescribe,
+      auth::Operation::kDrop, auth::Operation::kRead, auth::Operation::kWrite;
   static constexpr KafkaRule kRules[] = {
       {kApiVersions, kNothing, kAll},
       {kMetadata, kTopic, kDescribe},
@@ -32,10 +33,10 @@ const KafkaRule* find_kafka_rule(kafka::ApiKey key) {
       {kCreateTopics, kTopic, kCreate},
       {kDeleteTopics, kTopic, kDrop},
       {kDeleteRecords, kTopic, kDrop},
-      {kDescribeConfigs, kTopic, kDescribe},
+      {kafka::ApiKey::kDescribeConfigs, kTopic, auth::Operation::kDescribeConfigs},
       {kCreatePartitions, kTopic, kAlter},
-      {kAlterConfigs, kTopic, kAlter},
-      {kIncrementalAlterConfigs, kTopic, kAlter},
+      {kafka::ApiKey::kAlterConfigs, kTopic, auth::Operation::kAlterConfigs},
+      {kIncrementalAlterConfigs, kTopic, auth::Operation::kAlterConfigs},
       {kDescribeCluster, kNothing, kAll},
       {kDescribeLogDirs, kCluster, kDescribe},
   };

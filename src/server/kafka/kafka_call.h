@@ -34,13 +34,31 @@ struct KafkaCall {
   Result<Topic> topic_by_id(const kafka::Uuid& id, auth::Operation operation) const;
   // Returns the topics on which the session has the operation, sorted by name. Other tables are not listed.
   std::vector<Topic> topics(auth::Operation operation) const;
+  // Checks the permission to create a topic of this name. TOPIC_AUTHORIZATION_FAILED.
+  Status authorize_creation(std::string_view name) const;
 
-  // Checks the rule's operation on a group. GROUP_AUTHORIZATION_FAILED.
+  // Checks an operation on a group, by default that of the rule. GROUP_AUTHORIZATION_FAILED.
   Status authorize_group(const std::string& group) const;
+  Status authorize_group(const std::string& group, auth::Operation operation) const;
+  // Checks an operation on a transactional ID, by default that of the rule.
+  // TRANSACTIONAL_ID_AUTHORIZATION_FAILED.
+  Status authorize_transactional_id(const std::string& id) const;
+  Status authorize_transactional_id(const std::string& id, auth::Operation operation) const;
+  // Checks an operation on Kafka's cluster. CLUSTER_AUTHORIZATION_FAILED.
+  Status authorize_cluster(auth::Operation operation) const;
   // Checks a rule whose subject is the cluster or any topic. CLUSTER_AUTHORIZATION_FAILED.
   Status authorize_request() const;
   // Checks any other permission. The error, which has been audited, has the code `denied`.
   Status authorize(auth::Operation operation, const auth::Resource& resource, kafka::Code denied) const;
+
+  // These leave no trace, for filtering lists. The resource is a group, a transactional ID or Kafka's
+  // cluster.
+  bool allows(auth::Operation operation, const Topic& topic) const;
+  bool allows(auth::Operation operation, const auth::Resource& resource) const;
+  // The values of the fields for authorized operations: one bit for each of Kafka's operations.
+  int32_t authorized_operations(const Topic& topic) const;
+  int32_t authorized_operations(const auth::Resource& resource) const;
+
   // Records a change of metadata and its outcome in the audit log.
   void audit(auth::AuditFields fields, const Status& outcome) const;
 

@@ -1,0 +1,80 @@
+#include "auth/kafka_permissions.h"
+
+namespace strom::auth {
+
+Operations allowed_on_topic(const AccessControl& access, const Session& session, std::string_view topic,
+                            const model::TablePath& table) {
+  return allowed_on_table_as_topic(access, session, table) |
+         access.allowed(session, Resource::topic(std::string(topic)));
+}
+
+Operations allowed_on_table_as_topic(const AccessControl& access, const Session& session,
+                                     const model::TablePath& table) {
+  const Operations allowed = with_config_operations(access.allowed(session, Resource::table(table)));
+  // Creating a table is an operation on its database.
+  if (access.allows(session, Operation::kCreate, Resource::database(table.database))) return allowed;
+  return static_cast<Operations>(allowed & ~bit_of(Operation::kCreate));
+}
+
+bool may_create_topic(const AccessControl& access, const Session& session, std::string_view topic,
+                      const std::string& database) {
+  return access.allows(session, Operation::kCreate, Resource::database(database)) ||
+         access.allows(session, Operation::kCreate, Resource::kafka_cluster()) ||
+         access.allows(session, Operation::kCreate, Resource::topic(std::string(topic)));
+}
+
+bool may_write_some_topic(const AccessControl& access, const Session& session) {
+  const Grants grants = access.grants(session, Operation::kWrite);
+  if (grants.all || !grants.databases.empty() || !grants.tables.empty()) return true;
+  return access.is_current(session) && access.acls()->allows_some_topic(session, Operation::kWrite);
+}
+
+int8_t kafka_number_of(Operation operation) {
+  switch (operation) {
+    case Operation::kClusterAction:
+      return 9;
+    case Operation::kDescribeConfigs:
+      return 10;
+    case Operation::kAlterConfigs:
+      return 11;
+    case Operation::kIdempotentWrite:
+      return 12;
+    case Operation::kTwoPhaseCommit:
+      return 15;
+    case Operation::kCreateOnly:
+      return static_cast<int8_t>(Operation::kCreate);
+    default:
+      return static_cast<int8_t>(operation);  // Fluss numbers these as Kafka does.
+  }
+}
+
+Operations kafka_operations_on(ResourceType type) {
+  using enum Operation;
+  const auto set_of = [](auto... operations) { return static_cast<Operations>((bit_of(operations) | ...)); };
+  switch (type) {
+    case ResourceType::kTopic:
+      return set_of(kRead, kWrite, kCreate, kDrop, kAlter, kDescribe, kDescribeConfigs, kAlterConfigs);
+    case ResourceType::kGroup:
+      return set_of(kRead, kDrop, kDescribe, kDescribeConfigs, kAlterConfigs);
+    case ResourceType::kTransactionalId:
+      return set_of(kWrite, kDescribe, kTwoPhaseCommit);
+    case ResourceType::kKafkaCluster:
+      return set_of(kCreate, kAlter, kDescribe, kClusterAction, kDescribeConfigs, kAlterConfigs,
+                    kIdempotentWrite);
+    default:
+      return 0;
+  }
+}
+
+int32_t kafka_operation_bits(ResourceType type, Operations allowed) {
+  const Operations checked = allowed & kafka_operations_on(type);
+  int32_t bits = 0;
+  for (auto value = static_cast<uint8_t>(Operation::kRead);
+       value <= static_cast<uint8_t>(Operation::kTwoPhaseCommit); ++value) {
+    const auto operation = static_cast<Operation>(value);
+    if (contains(checked, operation)) bits |= 1 << kafka_number_of(operation);
+  }
+  return bits;
+}
+
+}  // namespace strom::auth

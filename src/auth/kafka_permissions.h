@@ -1,0 +1,28 @@
+// What a session may do through Kafka's requests. Two kinds of rules add up: those on a topic, which mean
+// what they mean in Kafka, and those on the topic's table, its database or the cluster. Pure; any thread.
+// Format: docs/formats/access-control.md.
+#pragma once
+
+#include "auth/access_control.h"
+
+namespace strom::auth {
+
+// `table` is the topic's table, which need not exist.
+Operations allowed_on_topic(const AccessControl& access, const Session& session, std::string_view topic,
+                            const model::TablePath& table);
+// For an ordinary table that is read as a topic. Rules on topics do not reach it.
+Operations allowed_on_table_as_topic(const AccessControl& access, const Session& session,
+                                     const model::TablePath& table);
+// `database` is that of the topics' tables.
+bool may_create_topic(const AccessControl& access, const Session& session, std::string_view topic,
+                      const std::string& database);
+bool may_write_some_topic(const AccessControl& access, const Session& session);
+
+// The number of an operation in Kafka's protocol.
+int8_t kafka_number_of(Operation operation);
+// The operations that Kafka checks on Kafka's cluster, a topic, a group or a transactional ID.
+Operations kafka_operations_on(ResourceType type);
+// Those of `allowed` that Kafka checks on the type, as in a field of authorized operations.
+int32_t kafka_operation_bits(ResourceType type, Operations allowed);
+
+}  // namespace strom::auth
