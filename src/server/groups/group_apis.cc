@@ -8,7 +8,6 @@
 #include "server/convert/names.h"
 #include "server/groups/coordinate.h"
 #include "server/groups/group_report.h"
-#include "server/metadata/metadata_reader.h"
 
 namespace strom::server {
 
@@ -27,13 +26,6 @@ constexpr async::Duration kGroupRequestTimeout = std::chrono::seconds(15);
 Error group_has_members(const std::string& group) {
   return make_error(ErrorCode::kInvalidConfig, "group {} has active members; stop its consumers first",
                     printable(group));
-}
-
-// The cache may not know a table that was just created through another server, so the store decides.
-Task<Result<bool>> group_table_exists(GroupShard& shard) {
-  if (STROM_CO_TRY(shard.table()) != nullptr) co_return true;
-  co_return co_await shard.services.home(
-      [](Home& home) { return table_exists(home.metastore, model::group_table_path()); });
 }
 
 // Serves a request about one group with `serve`, or passes it on to the group's coordinator.
@@ -70,7 +62,7 @@ Task<Result<proto::ListGroupsResponse>> list_all_groups(GroupShard& shard, proto
   if (request.has_bucket_id())
     co_return co_await list_group_bucket(shard, model::BucketId(request.bucket_id()), true, deadline);
   proto::ListGroupsResponse all;
-  if (!STROM_CO_TRY(co_await group_table_exists(shard))) co_return all;
+  if (!STROM_CO_TRY(co_await shard.table_exists())) co_return all;
   STROM_CO_TRY(shard.locate(model::BucketId(0)));
   std::vector<Task<Result<proto::ListGroupsResponse>>> buckets;
   for (int32_t id = 0; id < shard.table().value()->info->bucket_count; ++id)
@@ -107,7 +99,7 @@ Task<Result<proto::DescribeGroupResponse>> describe_any_group(GroupShard& shard,
                                                               proto::DescribeGroupRequest request,
                                                               Deadline deadline) {
   STROM_CO_TRY(validate_group_id(request.group_id()));
-  if (!STROM_CO_TRY(co_await group_table_exists(shard))) co_return proto::DescribeGroupResponse();
+  if (!STROM_CO_TRY(co_await shard.table_exists())) co_return proto::DescribeGroupResponse();
   co_return co_await route_group_request<ApiKey::kDescribeGroup>(shard, std::move(request), deadline,
                                                                  describe_own_group);
 }
@@ -210,7 +202,7 @@ Task<Result<proto::DeleteGroupResponse>> delete_any_group(GroupShard& shard,
                                                           proto::DeleteGroupRequest request,
                                                           Deadline deadline) {
   STROM_CO_TRY(validate_group_id(request.group_id()));
-  if (!STROM_CO_TRY(co_await group_table_exists(shard))) co_return group_deletion(false);
+  if (!STROM_CO_TRY(co_await shard.table_exists())) co_return group_deletion(false);
   co_return co_await route_group_request<ApiKey::kDeleteGroup>(shard, std::move(request), deadline,
                                                                delete_own_group);
 }

@@ -1,7 +1,6 @@
 #include "server/groups/group_shard.h"
 
 #include "base/display_text.h"
-#include "base/logging.h"
 #include "kafka/group/group_rows.h"
 #include "model/group_table.h"
 #include "rpc/identity.h"
@@ -17,10 +16,6 @@ using async::Task;
 
 namespace {
 
-// Clients that start together share one request to the coordinator, and its outcome.
-constexpr async::Duration kTableCreationInterval = std::chrono::milliseconds(250);
-constexpr async::Duration kTableCreationTimeout = std::chrono::seconds(10);
-
 kafka::GroupLimits group_limits_of(const Options& options) {
   return {.min_session_timeout = options.get(option::kGroupMinSessionTimeout),
           .max_session_timeout = options.get(option::kGroupMaxSessionTimeout),
@@ -28,11 +23,6 @@ kafka::GroupLimits group_limits_of(const Options& options) {
           .offset_retention = options.get(option::kGroupOffsetRetention),
           .max_members = static_cast<size_t>(options.get(option::kGroupMaxMembers)),
           .max_bytes = static_cast<size_t>(options.get(option::kGroupMemoryPerBucket).bytes)};
-}
-
-Error group_table_not_ready() {
-  return make_error(ErrorCode::kLeaderNotAvailable, "the table {} is not ready; retry",
-                    model::group_table_path());
 }
 
 }  // namespace
@@ -53,62 +43,27 @@ GroupShard::GroupShard(Services& services, const Options& options, Peers& peers,
                            .listener = options.get(option::kInternalListenerName),
                            .session = {.internal = true},
                            .client_software = std::string(rpc::kMemberSoftware)}),
-      creation_(services.loop()) {}
-
-Result<const MetadataCache::Table*> GroupShard::table() const {
-  if (!services.tablet().has_roles)
-    return make_error(ErrorCode::kLeaderNotAvailable, "this server has not received its metadata yet; retry");
-  return services.metadata().find(model::group_table_path());
-}
+      table_(services, {.path = model::group_table_path(),
+                        .logger = "groups",
+                        .contents = "consumer groups",
+                        .create = [this](async::Deadline deadline) { return create_table(deadline); }}) {}
 
 Result<GroupLocation> GroupShard::locate(std::string_view group) const {
-  const MetadataCache::Table* groups = STROM_TRY(table());
-  if (groups == nullptr) return group_table_not_ready();
+  const MetadataCache::Table* groups = STROM_TRY(table_.get());
   return locate(kafka::bucket_of_group(group, groups->info->bucket_count));
 }
 
-Result<GroupLocation> GroupShard::locate(model::BucketId bucket) const {
-  const MetadataCache::Table* groups = STROM_TRY(table());
-  if (groups == nullptr) return group_table_not_ready();
-  const auto found = groups->buckets.find(bucket);
-  if (found == groups->buckets.end() || !found->second.leader) {
-    return make_error(ErrorCode::kLeaderNotAvailable,
-                      "bucket {} of {} has no leader, so its groups have no coordinator; retry", bucket,
-                      model::group_table_path());
-  }
-  return GroupLocation{{groups->info->table_id, std::nullopt, bucket}, *found->second.leader};
-}
-
-std::vector<model::TableBucket> GroupShard::led_buckets() const {
-  std::vector<model::TableBucket> led;
-  const MetadataCache::Table* groups = services.metadata().find(model::group_table_path());
-  if (groups == nullptr) return led;
-  for (const auto& [id, bucket] : groups->buckets) {
-    if (bucket.leader == services.facts().server) led.push_back({groups->info->table_id, std::nullopt, id});
-  }
-  return led;
-}
-
-Task<Status> GroupShard::ensure_table(async::Deadline deadline) {
-  if (STROM_CO_TRY(table()) != nullptr) co_return Status();
-  const auto turn = co_await creation_.next();
-  async::EventLoop& loop = services.loop();
-  if (STROM_CO_TRY(table()) != nullptr) co_return Status();
-  if (loop.now() < next_creation_) co_return last_creation_;
+Task<Status> GroupShard::create_table(async::Deadline deadline) {
   proto::CreateGroupTableRequest request;
   request.set_bucket_count(new_table_buckets_);
+  STROM_CO_TRY(
+      co_await rpc::call<rpc::ApiKey::kCreateGroupTable>(channel_to_coordinator(), request, deadline));
+  co_return Status();
+}
+
+rpc::Channel& GroupShard::channel_to_coordinator() {
   rpc::Channel* remote = services.tablet().coordinator;
-  const auto created = co_await rpc::call<rpc::ApiKey::kCreateGroupTable>(
-      remote != nullptr ? *remote : own_process_, request,
-      deadline.earlier(loop.now() + kTableCreationTimeout));
-  next_creation_ = loop.now() + kTableCreationInterval;
-  last_creation_ = Status();
-  if (created.ok()) co_return Status();
-  last_creation_ = in_context(created.error(), "failed to create the table {} for consumer groups",
-                              model::group_table_path());
-  if (creation_log_.open(loop.now().ns))
-    log_warn("groups", "failed to create the table of consumer groups reason={}", created.error().message);
-  co_return last_creation_;
+  return remote != nullptr ? *remote : own_process_;
 }
 
 rpc::Channel& GroupShard::channel_to(model::ServerId server) {

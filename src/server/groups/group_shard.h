@@ -2,40 +2,35 @@
 // coordinator. It costs nothing until the first group is used. Lives on: one shard of a tablet server.
 #pragma once
 
-#include "async/turns.h"
 #include "base/options.h"
 #include "rpc/in_process_channel.h"
 #include "server/core/context.h"
 #include "server/groups/group_coordinator.h"
+#include "server/groups/internal_table.h"
 
 namespace strom::server {
 
 class GroupMetrics;
 class Peers;
 
-// A bucket of the internal table, and the server that coordinates its groups.
-struct GroupLocation {
-  model::TableBucket bucket;
-  model::ServerId server;
-};
+using GroupLocation = CoordinatorLocation;
 
 class GroupShard {
  public:
   // All references outlive it. `fluss` is the shard's dispatcher.
   GroupShard(Services& services, const Options& options, Peers& peers, const rpc::Dispatcher& fluss);
 
-  // Returns the internal table, or null if this shard knows of none. kLeaderNotAvailable until the shard has
-  // the cluster's metadata, because a table that seems to be missing would hide committed offsets.
-  Result<const MetadataCache::Table*> table() const;
-  // kLeaderNotAvailable if the table is missing, or the bucket has no leader. `group` is a valid name.
+  // These are described in InternalTable. `group` is a valid name.
+  Result<const MetadataCache::Table*> table() const { return table_.find(); }
+  async::Task<Result<bool>> table_exists() const { return table_.exists(); }
   Result<GroupLocation> locate(std::string_view group) const;
-  Result<GroupLocation> locate(model::BucketId bucket) const;
-  // Returns the buckets of the table that this server leads, on all shards.
-  std::vector<model::TableBucket> led_buckets() const;
-  // Creates the table unless this shard knows it. Errors of CREATE_TABLE, the feature gate and rpc::Channel.
-  async::Task<Status> ensure_table(async::Deadline deadline);
+  Result<GroupLocation> locate(model::BucketId bucket) const { return table_.locate(bucket); }
+  std::vector<model::TableBucket> led_buckets() const { return table_.led_buckets(); }
+  async::Task<Status> ensure_table(async::Deadline deadline) { return table_.ensure(deadline); }
   // Returns an internal channel to a tablet server, which may be this one.
   rpc::Channel& channel_to(model::ServerId server);
+  // The same to the active coordinator.
+  rpc::Channel& channel_to_coordinator();
 
   // `bucket` belongs to this shard. Starts its coordinator if there is none.
   void submit(const model::TableBucket& bucket, GroupRequest request);
@@ -45,15 +40,16 @@ class GroupShard {
   std::shared_ptr<GroupMetrics> metrics;  // on the home shard
 
  private:
+  async::Task<Status> create_table(async::Deadline deadline);
+
   const kafka::GroupLimits limits_;
   const int32_t new_table_buckets_;
   Peers& peers_;
   rpc::InProcessChannel own_process_;
   std::map<model::TableBucket, std::unique_ptr<GroupCoordinator>> coordinators_;
-  async::Turns creation_;
-  Status last_creation_;
-  async::Instant next_creation_{0};
-  LogGate creation_log_;
+  InternalTable table_;
+};
+LogGate creation_log_;
 };
 
 // kInvalidConfig.
