@@ -43,6 +43,7 @@ int main(int argc, char** argv) {
       {"partition", add_partition_command(app)},
       {"user", add_user_command(app)},
       {"group", add_group_command(app)},
+      {"transaction", add_transaction_command(app)},
       {"acl", add_acl_command(app)},
       {"lake", add_lake_command(app)},
       {"ingest", add_ingest_command(app)},

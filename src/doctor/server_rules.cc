@@ -80,6 +80,9 @@ constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
      "Check that remote.data.dir has not changed, and put the file back. `strom scan` names the command that "
      "accepts the loss instead; it keeps the rows that the last leader has on disk."},
     {"timestamps_ahead", "Synchronize the clocks of all servers. The issue ends when they reach that time."},
+    {"transaction_open",
+     "Let its producer finish, or end it with `strom transaction abort ID`. One that is already committing "
+     "or aborting needs a leader for each of its partitions."},
     {"wal_backlog", "Check that the bucket has a leader, and that its uploads to remote storage succeed."},
     {"wal_replaced", "Remove any lifecycle rule on remote.data.dir. After a restore, stop the old servers."},
     {"wal_only_copy",
@@ -180,8 +183,9 @@ void check_health(const Evidence& evidence, Findings& findings) {
       continue;
     const auto* known = std::ranges::find(kIssueRemedies, issue.code, &IssueRemedy::code);
     if (known == kIssueRemedies.end()) continue;
-    findings.push_back({issue.severity == "red" ? Level::kError : Level::kWarning, "health", issue.message,
-                        std::string(known->remedy)});
+    Level level = issue.severity == "red" ? Level::kError : Level::kWarning;
+    if (issue.code == "transaction_open" && issue.severity == "green") level = Level::kNote;
+    findings.push_back({level, "health", issue.message, std::string(known->remedy)});
   }
 }
 

@@ -50,6 +50,7 @@ enum class Resource {
   kDatabase,
   kTable,
   kGroup,
+  kTransactionalId,
   kAclTarget,  // the resource of each ACL in the request
 };
 

@@ -38,6 +38,7 @@
 #include "rpc/proto/table.pb.h"
 #include "rpc/proto/table_offsets.pb.h"
 #include "rpc/proto/topic.pb.h"
+#include "rpc/proto/transaction_admin.pb.h"
 #include "rpc/proto/truncate_log.pb.h"
 #include "rpc/proto/view.pb.h"
 #include "rpc/proto/wal.pb.h"

@@ -36,6 +36,10 @@ def group(name):
     return 1001, name
 
 
+def transactional_id(name):
+    return 1002, name
+
+
 def accounts(*users):
     """Options for these users, the super user root, and the internal principal peer."""
     return {

@@ -3,6 +3,7 @@
 #include "admin/lake_worker.h"
 #include "cli/admin/lake_commands.h"
 #include "cli/output/row_sink.h"
+#include "cli/transaction_notice.h"
 #include "text/progress.h"
 
 namespace strom::app {
@@ -175,6 +176,8 @@ Result<LakeTableStatus> LakeSync::run() {
 }  // namespace
 
 Status sync_lake_table(Session& session, const model::TablePath& path, Output output) {
+  warn_of_open_transactions(session,
+                            [&path](const client::TransactionTable& table) { return table.path == path; });
   LakeSync sync(session, path);
   const LakeTableStatus table = STROM_TRY(sync.run());
   if (output == Output::kJson) {

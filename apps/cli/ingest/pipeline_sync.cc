@@ -1,6 +1,7 @@
 #include "cli/ingest/pipeline_sync.h"
 
 #include "base/quantity.h"
+#include "cli/transaction_notice.h"
 #include "client/ingest.h"
 #include "text/progress.h"
 
@@ -38,6 +39,13 @@ std::string stop_message(const model::PipelineStatus& status) {
                      status.pipeline.name);
 }
 
+void warn_of_held_topics(Session& session, const model::PipelineStatus& status) {
+  if (status.pipeline.source() != model::PipelineSource::kOwnTopics) return;
+  warn_of_open_transactions(session, [&status](const client::TransactionTable& held) {
+    return std::ranges::count(status.report.tables, held.topic, &IngestTableReport::source) > 0;
+  });
+}
+
 }  // namespace
 
 // A worker that fails repeatedly looks healthy after each start, so new rows end a run of failures.
@@ -57,6 +65,7 @@ Status PipelineWait::check(const model::PipelineStatus& status, int64_t rows) {
 Result<model::PipelineStatus> await_pipeline(Session& session, const std::string& name, SyncLimits limits) {
   PipelineWait limited(session, limits);
   text::Progress progress("ingested");
+  bool has_warned = false;
   for (model::PipelineSync wait;;) {
     auto next = session.run([&](async::Deadline until) {
       return client::sync_pipeline(session.connection(), name, wait, until);
@@ -67,6 +76,11 @@ Result<model::PipelineStatus> await_pipeline(Session& session, const std::string
     if (!next.ok() && status.state() == model::PipelineState::kStopped)
       return Error{next.code(), stop_message(status)};
     wait = STROM_TRY(std::move(next));
+    // The report names the topics once the worker runs.
+    if (!has_warned && (wait.reached || status.reported)) {
+      warn_of_held_topics(session, status);
+      has_warned = true;
+    }
     if (wait.reached) return status;
     const int64_t rows =
         status.total(&IngestTableReport::copied_rows) + status.total(&IngestTableReport::changes);

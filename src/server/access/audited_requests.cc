@@ -6,6 +6,7 @@
 #include "rpc/proto/groups.pb.h"
 #include "rpc/proto/lake.pb.h"
 #include "rpc/proto/table.pb.h"
+#include "rpc/proto/transaction_admin.pb.h"
 #include "rpc/proto/truncate_log.pb.h"
 #include "rpc/proto/view.pb.h"
 #include "server/access/guard.h"
@@ -49,6 +50,8 @@ void add_audit_subject(auth::AuditFields& fields, const Slice& body) {
   if constexpr (requires { request->table_path(); })
     fields.emplace_back("table", table_path(request->table_path()).to_string());
   if constexpr (requires { request->group_id(); }) fields.emplace_back("group", request->group_id());
+  if constexpr (requires { request->transactional_id(); })
+    fields.emplace_back("transactional_id", request->transactional_id());
   if constexpr (requires { request->cascade(); })
     fields.emplace_back("cascade", request->cascade() ? "true" : "false");
   if constexpr (requires { request->partition_spec(); }) {
@@ -93,7 +96,7 @@ bool is_audited(const rpc::ApiRow& row) {
   return operation == kCreate || operation == kDrop || operation == kAlter ||
          (operation == kWrite && resource == rpc::Resource::kCluster) ||
          row.key == rpc::ApiKey::kCreatePartition || row.key == rpc::ApiKey::kDropPartition ||
-         row.key == rpc::ApiKey::kLakeSync;
+         row.key == rpc::ApiKey::kLakeSync || row.key == rpc::ApiKey::kAbortTransaction;
 }
 
 auth::AuditFields audit_fields(rpc::ApiKey api, const Slice& body) {
@@ -114,6 +117,7 @@ auth::AuditFields audit_fields(rpc::ApiKey api, const Slice& body) {
       {kLakeSync, add_audit_subject<proto::LakeSyncRequest>},
       {kTruncateLog, add_audit_subject<proto::TruncateLogRequest>},
       {kDeleteGroup, add_audit_subject<proto::DeleteGroupRequest>},
+      {kAbortTransaction, add_audit_subject<proto::AbortTransactionRequest>},
       {kAlterClusterConfigs, add_audit_subject<proto::AlterClusterConfigsRequest>},
       {kAddServerTag, add_audit_subject<proto::AddServerTagRequest>},
       {kRemoveServerTag, add_audit_subject<proto::RemoveServerTagRequest>},

@@ -43,6 +43,7 @@ class RequestGuard {
     add_table_id_rules(rules_);
     add_status_rules(rules_);
     add_group_rules(rules_);
+    add_transaction_rules(rules_);
     add_dropped_rules(rules_);
   }
 

@@ -93,6 +93,7 @@ void add_metadata_rules(AccessRules& rules);
 void add_table_id_rules(AccessRules& rules);
 void add_status_rules(AccessRules& rules);
 void add_group_rules(AccessRules& rules);
+void add_transaction_rules(AccessRules& rules);
 void add_dropped_rules(AccessRules& rules);
 
 // Whether requests of this API are written to the audit log, and the fields that say what one is about.

@@ -23,6 +23,7 @@ TABLE = "vault.t"
 RESOURCES = {"Cluster": CLUSTER, "Database": access.database("vault"), "Table": access.table(TABLE)}
 RESOURCES["AclTarget"] = RESOURCES["Database"]
 RESOURCES["Group"] = access.group("readers")
+RESOURCES["TransactionalId"] = access.transactional_id("job")
 
 
 def api_rows():
@@ -123,6 +124,8 @@ def requests(table):
         "STROM_DESCRIBE_GROUP": Request(text(1, "readers")),
         "STROM_COMMIT_OFFSETS": Request(group_commit(table.id)),
         "STROM_DELETE_GROUP": Request(text(1, "readers")),
+        "STROM_LIST_TRANSACTIONS": Request(text(2, "job")),
+        "STROM_ABORT_TRANSACTION": Request(text(1, "job")),
         "STROM_CREATE_GROUP_TABLE": Request(number(1, 1)),
     }
 
