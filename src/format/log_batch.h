@@ -31,6 +31,9 @@ enum class LogMagic : uint8_t { kV0 = 0, kV1 = 1, kV2 = 2 };
 // Size of the header without statistics: 48, 52 or 56.
 size_t log_batch_header_size(LogMagic magic);
 
+// What a stored Kafka batch is to a transaction. The values are bits of the attributes.
+enum class TransactionRole : uint8_t { kNone = 0, kData = 0x20, kCommit = 0x60, kAbort = 0xe0 };
+
 struct LogBatchHeader {
   model::Offset base_offset;
   size_t size = 0;  // of the whole batch, kLogBatchOverhead included
@@ -39,7 +42,7 @@ struct LogBatchHeader {
   model::LeaderEpoch leader_epoch{-1};  // -1 below magic 2
   uint32_t crc = 0;
   model::SchemaId schema;
-  uint8_t attributes = 0;  // bit 0: append-only
+  uint8_t attributes = 0;  // bit 0: append-only; bits 5 to 7: TransactionRole
   int32_t last_offset_delta = 0;
   model::WriterId writer = model::kNoWriter;
   model::BatchSequence sequence = model::kNoSequence;
@@ -59,6 +62,13 @@ struct LogBatchHeader {
   // record_count.
   model::Offset next_offset() const { return last_offset().next(); }
   bool append_only() const { return (attributes & 1) != 0; }
+  // Only a batch of schema 0, which is a stored Kafka batch, has a role.
+  TransactionRole transaction_role() const {
+    return static_cast<TransactionRole>(schema.value == 0 ? attributes & 0xe0 : 0);
+  }
+  // Whether it is a transactional batch or a marker.
+  bool is_transactional() const { return transaction_role() != TransactionRole::kNone; }
+  bool is_marker() const { return transaction_role() > TransactionRole::kData; }
   bool has_writer() const { return writer.value >= 0; }
   // A batch without records, written for a put that changed nothing, so that the writer's sequence advances.
   bool is_empty() const { return record_count == 0; }

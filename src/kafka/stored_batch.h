@@ -9,6 +9,7 @@
 
 #include "format/log_batch.h"
 #include "kafka/record_batch.h"
+#include "model/transaction_marker.h"
 
 namespace strom::kafka {
 
@@ -19,13 +20,19 @@ struct StoredFields {
   model::Timestamp commit_timestamp{0};
   model::WriterId writer = model::kNoWriter;
   model::BatchSequence sequence = model::kNoSequence;
+  bool aborts = false;  // of a marker
 };
 
 // Returns the stored form of a batch with a valid CRC and a last offset delta below 2^31 - 1. The Fluss
-// header counts one record per offset, even if compaction has removed some.
+// header counts one record per offset, even if compaction has removed some. Its transaction role follows the
+// flags of the Kafka batch.
 Buffer to_stored(const RecordBatch& batch, const StoredFields& fields);
 // Writes only the Fluss header, to the 48 bytes at `to`.
 void write_stored_header(uint8_t* to, const RecordBatch& batch, const StoredFields& fields);
+
+// Returns a stored control batch. A negative number stores none, which leaves the producer's last one in
+// force.
+Buffer stored_marker(const model::TransactionMarker& marker, model::Timestamp now);
 
 // Returns the Kafka batch in a stored one. kCorruptRecord if it is none, or the two headers disagree.
 Result<RecordBatch> parse_stored(const format::LogBatchView& stored);

@@ -122,6 +122,8 @@ class Log {
   model::Timestamp max_timestamp() const { return max_timestamp_; }
   uint64_t size_bytes() const;
   std::vector<SegmentInfo> segments() const;
+  // The segment that contains `offset`, which is not before the start.
+  SegmentInfo segment_of(model::Offset offset) const;
   size_t segment_count() const { return segments_.size(); }
   LogVersion version() const {
     return {start_offset(),   end_,       durable_, segments_.front()->max_timestamp(),
@@ -130,6 +132,14 @@ class Log {
   size_t writer_count() const { return writers_.size(); }
   // The source positions at next_offset().
   const SourceState& sources() const { return writers_.sources(); }
+  // The producers and their transactions at next_offset().
+  const WriterState& writers() const { return writers_; }
+  const TransactionState& transactions() const { return writers_.transactions(); }
+  // These work like those of TransactionState.
+  void note_committed(model::Offset high_watermark) {
+    writers_.transactions().note_committed(high_watermark);
+  }
+  void mark_transactions_known(bool had_aborts) { writers_.transactions().mark_known(had_aborts); }
   const LogCounters& counters() const { return counters_; }
   // Why the log can't be written any more, else what of it was found damaged; nothing while all is well. A
   // damaged segment is not served any more, the others are.
@@ -166,6 +176,11 @@ class Log {
   async::Task<Result<WriterSnapshot>> writers_at_start();
   // Returns the text of the snapshot at a segment's base offset, as read_writer_snapshot() does.
   async::Task<Result<std::string>> writers_at(model::Offset offset);
+  // Stores a rebuilt snapshot, unless no segment starts at its offset or the log has left that `generation`.
+  async::Task<Status> store_writers(WriterSnapshot snapshot, uint64_t generation);
+  // Replaces all snapshots with this one, and replays the log. Appends wait meanwhile. kInvalidUpdateVersion
+  // if the log does not start at the snapshot's offset.
+  async::Task<Status> reload_writers(WriterSnapshot at_start);
   // Base offset of the first batch with a commit timestamp of at least `timestamp`; nothing when all are
   // older.
   async::Task<Result<std::optional<model::Offset>>> offset_for_timestamp(model::Timestamp timestamp);

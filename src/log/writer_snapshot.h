@@ -18,6 +18,8 @@ struct WriterSnapshot {
 WriterSnapshot make_writer_snapshot(const WriterState& writers, model::Offset offset);
 // kCorruptMessage when `json` is no snapshot that can have been made at `offset`.
 Result<WriterState> parse_writer_snapshot(std::string_view json, model::Offset offset);
+// The same for only the transactions, which costs little even if there are many writers.
+Result<TransactionState> parse_snapshot_transactions(std::string_view json, model::Offset offset);
 // Returns the text of a snapshot file, which may be corrupt, or an empty one if there is no file. A snapshot
 // above the limits is first reduced to them in place. Blocks.
 Result<std::string> read_writer_snapshot(async::Disk& disk, const std::string& path, model::Offset offset,

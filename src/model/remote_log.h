@@ -21,6 +21,16 @@ struct CompactedSegment {
   friend bool operator==(const CompactedSegment&, const CompactedSegment&) = default;
 };
 
+// What a manifest records about the Kafka transactions in a segment's file, so that a read loads few writer
+// snapshots. Format: docs/formats/transaction-log.md.
+struct SegmentTransactions {
+  static constexpr Offset kNone{INT64_MAX};
+  Offset lowest_aborted = kNone;  // the lowest first offset of the transactions that its markers abort
+  Offset oldest_open = kNone;     // the first offset of the oldest transaction that is open at its end
+  bool is_unknown = false;        // The manifest was rebuilt, so the two offsets mean nothing.
+  friend bool operator==(const SegmentTransactions&, const SegmentTransactions&) = default;
+};
+
 // Replicas roll at different offsets, so files may overlap after a failover. Logical ranges never do.
 //     file A  [0 ........ 100)             logical [0, 100)
 //     file B  [0 ................ 130)     logical [100, 130)
@@ -34,6 +44,7 @@ struct RemoteSegment {
   uint64_t bytes = 0;
   std::optional<SchemaId> min_schema = std::nullopt;  // the lowest of its batches; absent: unknown
   std::optional<CompactedSegment> compacted = std::nullopt;
+  SegmentTransactions transactions = {};
 
   // The number of records in the logical range of a compacted segment, if it is known.
   std::optional<int64_t> compacted_records() const {

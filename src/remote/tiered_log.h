@@ -15,6 +15,7 @@
 namespace strom::remote {
 
 class LogAudit;
+class TransactionIndex;
 
 // A committed manifest and its location.
 struct RemoteLog {
@@ -29,6 +30,12 @@ struct Download {
   std::string directory;
   std::vector<model::RemoteSegment> segments;
   uint64_t first_position = 0;  // in the first segment
+};
+
+// The result of a read, and the aborted ranges that overlap it, in the order of their markers.
+struct CommittedRead {
+  log::ReadResult read;
+  std::vector<model::AbortedRange> aborted = {};
 };
 
 // Calls that need remote storage fail with kStorage (retriable) or kCorruptRecord. They never answer from the
@@ -58,6 +65,16 @@ class TieredLog final : public kv::Changelog {
   async::Task<Result<model::Offset>> start() override;
   // Like log::Log::read(), from either tier. Offsets of the base are read from it even while they are local.
   async::Task<Result<log::ReadResult>> read(log::ReadRequest request) override;
+  // Like read(), for a topic and an upper bound that is at most the last stable offset. A batch is aborted if
+  // it is_transactional() and a range of its producer contains it. Costs nothing more than read() unless the
+  // log has an abort at or after `request.from`. kStorage while another call rebuilds a writer snapshot.
+  async::Task<Result<CommittedRead>> read_committed(log::ReadRequest request);
+  // Returns the aborted ranges that overlap the offsets from `from` to before `to`, which is at most the last
+  // stable offset. Compaction must not pass `from` meanwhile, so other readers use read_committed().
+  async::Task<Result<std::vector<model::AbortedRange>>> aborted(model::Offset from, model::Offset to);
+  // Returns the last stable offset of a log that ends with this remote log; kNoEnd if it has no segments.
+  async::Task<Result<model::Offset>> stable_end(std::shared_ptr<const RemoteLog> remote);
+  TransactionIndex& transaction_index() const { return *transaction_index_; }
   // Like log::Log::offset_for_timestamp().
   async::Task<Result<std::optional<model::Offset>>> offset_for_timestamp(model::Timestamp timestamp);
   // `from` is before the local start. kLogOffsetOutOfRange.
@@ -114,6 +131,7 @@ class TieredLog final : public kv::Changelog {
   async::Turns loading_;
   TieringActivity activity_;
   std::unique_ptr<LogAudit> audit_;
+  std::unique_ptr<TransactionIndex> transaction_index_;
 };
 
 }  // namespace strom::remote

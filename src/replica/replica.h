@@ -48,6 +48,18 @@ struct AppendAnswer {
   model::Offset base_offset;
 };
 
+// A transactional batch for a topic.
+struct TransactionalAppend {
+  Slice stored;
+  // What the coordinator gave when it confirmed that the transaction lists this bucket. Without it, the batch
+  // can only continue an open transaction.
+  std::optional<model::TransactionNumber> number = std::nullopt;
+  Acks acks = Acks::kAll;
+  async::Instant deadline;
+  bool may_resume = false;      // see log::AppendOptions
+  bool starts_at_zero = false;  // Version 2 of the protocol: an epoch without batches needs sequence 0.
+};
+
 // One bucket's part of a fetch.
 struct FetchSpec {
   model::Offset from;  // resolved: not "earliest"
@@ -107,6 +119,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
     bool is_salvaged = false;    // the log is what an accepted loss has left
     bool has_only_copy = false;  // of some of its rows
     std::function<void(Error)> on_term_ended = [](const Error&) {};
+    bool checks_transaction_numbers = true;  // A simulation clears this to show that it finds the anomalies.
   };
   // `high_watermark` is what the checkpoint says; it is bounded by the log's end.
   Replica(async::EventLoop& loop, Config config, model::PhysicalTablePath path, std::unique_ptr<log::Log> log,
@@ -129,7 +142,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // INV-11: rows that were confirmed before this server led may lie above its watermark at first. Who reads
   // rows, or asks where they end, waits until they don't, or readers would miss what they have seen.
   bool has_caught_up() const { return high_watermark_ >= leader_start_; }
-  // kLeaderNotAvailable when that lasts; kNotLeaderOrFollower.
+  // Also waits until a topic's transactions are known. kLeaderNotAvailable when that lasts;
+  // kNotLeaderOrFollower.
   async::Task<Status> catch_up();
   const log::Log& log() const { return *log_; }
   log::Log& log() { return *log_; }
@@ -245,6 +259,35 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // Until the high watermark reaches `end`. kNotLeaderOrFollower, kRequestTimeOut.
   async::Task<Status> wait_until_committed(model::Offset end, async::Instant deadline);
 
+  // --- of a topic's Kafka transactions (replica_transactions.cc). Codes in capitals are Kafka's.
+  // The last stable offset, on leaders and followers: every transaction before it has a committed marker. It
+  // is the high watermark in a log without transactions, and always the first offset of a batch. It is 0
+  // while lost writer snapshots are rebuilt, which catch_up() waits for. Watchers hear when it advances.
+  model::Offset readable_end() const {
+    const log::TransactionState& state = log_->transactions();
+    return state.is_used() || !state.is_known() ? last_stable_offset() : high_watermark_;
+  }
+  // Whether the log, with the appends in flight, has an open transaction of this producer in this epoch.
+  bool has_open_transaction(model::Producer producer) const;
+  // Like append_to_topic(), with these further errors:
+  // - INVALID_TXN_STATE: the transaction with that number has its marker, or there is neither a number nor an
+  //   open transaction.
+  // - kInvalidProducerId: the bucket has a newer epoch.
+  // - kNotEnoughReplicas, which clients retry: an earlier transaction of the producer has yet to be aborted,
+  //   or the transactions are not known yet.
+  async::Task<Result<AppendAnswer>> append_transactional(TransactionalAppend batch);
+  // Appends the marker, unless its number is not above the producer's last one, and returns once it or that
+  // last one is committed. A bucket that refuses other writes for its lake or a drop still takes markers. All
+  // errors but kInvalidTable (not a topic) call for a retry.
+  async::Task<Status> append_marker(model::TransactionMarker marker, async::Instant deadline);
+  // Aborts the transaction if it is still open at that offset, and returns whether it was. The marker uses no
+  // number and keeps the epoch. A leader whose epoch follows data loss aborts all open ones by itself, with
+  // the next epoch. Errors: those of append_marker().
+  async::Task<Result<bool>> abort_transaction(model::OpenTransaction transaction, async::Instant deadline);
+  // Oldest first, with the appends in flight. Without any, this neither allocates nor searches. For all
+  // producers, see log().writers().producers().
+  std::vector<model::OpenTransaction> open_transactions() const;
+
   // --- of a diskless table
   bool is_diskless() const { return config_.wal != nullptr; }
   // Returns null for other tables.
@@ -290,6 +333,16 @@ class Replica : public std::enable_shared_from_this<Replica> {
                                               async::Instant deadline,
                                               std::optional<model::Timestamp> max_record_time,
                                               std::optional<model::SourceCondition> source, bool may_resume);
+  // replica_transactions.cc
+  model::Offset last_stable_offset() const;
+  Status admit_plain(ByteView stored) const;
+  Status admit_in_transaction(int64_t producer_id) const;
+  Status admit_transactional(const TransactionalAppend& batch);
+  async::Task<Status> write_marker(model::TransactionMarker marker, async::Instant deadline);
+  // Makes the transactions known, and aborts those that data loss has left open.
+  void review_transactions();
+  async::Task<void> repair_transactions();
+  async::Task<Status> repair_transactions_once();
   // replica_topic.cc
   async::Task<Result<log::ReadResult>> read_topic(log::ReadRequest request, ReadSchema target,
                                                   bool kafka_batches, rpc::Payload& records);
@@ -372,6 +425,9 @@ class Replica : public std::enable_shared_from_this<Replica> {
   model::Offset deleted_before_{0};   // by DeleteRecords
   // The active segment of a topic, as it was when a retention check first found records in it.
   std::optional<log::SegmentInfo> first_seen_active_;
+  model::Offset lost_before_{0};          // Transactions that began before it may have lost their markers.
+  std::vector<model::Offset> overtaken_;  // the first offsets of such open transactions
+  bool repairs_transactions_ = false;     // repair_transactions() runs
   std::unique_ptr<Durability> durability_;
   WriteTraffic writes_;
   LakeState lake_{*this};
