@@ -171,6 +171,9 @@ class Log {
   // Reads whole batches of one segment, beginning with the one that contains `request.from`. Nothing to read
   // below the bound: an empty result. kLogOffsetOutOfRange: `from` is before the start or behind the end.
   async::Task<Result<ReadResult>> read(ReadRequest request);
+  // Returns how much read() would return within `max_bytes`, from the batches' headers alone. Returns nothing
+  // if they are many, or not in the page cache, or if read() would fail.
+  std::optional<BatchExtent> measure(const ReadRequest& request);
   // The state of the writers where the log begins, for a copy that has to begin there; no text when it is not
   // known.
   async::Task<Result<WriterSnapshot>> writers_at_start();
@@ -248,6 +251,8 @@ class Log {
   // log_read.cc
   std::optional<BatchPosition> known_position(model::Offset offset) const;
   void remember_position(BatchPosition position);
+  std::optional<BatchPosition> cached_position(size_t segment, model::Offset offset,
+                                               std::optional<BatchPosition> earlier);
   Result<SegmentRead> read_cached(SegmentIo& io, const Segment& segment, const SegmentView& view,
                                   const ReadRequest& request, std::optional<BatchPosition> start);
   // Returns an empty range if the bytes are not in the page cache, or too many files are lent.

@@ -12,6 +12,8 @@ using Mode = SegmentIo::Mode;
 namespace {
 
 constexpr size_t kKnownPositions = 16;
+// Each header takes a system call, so more batches than this are cheaper to read.
+constexpr size_t kMaxMeasuredBatches = 64;
 
 // What a worker hands back to the shard.
 template <class T>
@@ -46,6 +48,42 @@ void Log::remember_position(BatchPosition position) {
   if (known_position(position.offset)) return;
   known_positions_.push_back(position);
   if (known_positions_.size() > kKnownPositions) known_positions_.pop_front();
+}
+
+// Returns the start of the batch that contains `offset`, if that can be found without waiting for the disk.
+std::optional<BatchPosition> Log::cached_position(size_t segment, Offset offset,
+                                                  std::optional<BatchPosition> earlier) {
+  if (offset == segments_[segment]->base()) return BatchPosition{offset, 0};
+  if (const auto known = known_position(offset)) return known;
+  SegmentIo io(directory_.files(), Mode::kCached);
+  const auto found = locate(io, segments_[segment]->view(end_of(segment), true), offset, earlier);
+  if (!found.ok()) return std::nullopt;
+  if (found->offset == offset) remember_position(*found);
+  return *found;
+}
+
+std::optional<BatchExtent> Log::measure(const ReadRequest& request) {
+  if (exclusive_ || closing_ || request.from < start_offset() || request.from > end_) return std::nullopt;
+  BatchExtent extent{.next_offset = request.from};
+  const Offset bound = std::min(request.upper_bound, end_);
+  if (request.from >= bound) return extent;
+  const size_t index = index_of(request.from);
+  if (segments_[index]->damage()) return std::nullopt;
+  const std::optional<BatchPosition> start = cached_position(index, request.from, std::nullopt);
+  if (!start) return std::nullopt;
+  const SegmentView view = segments_[index]->view(end_of(index), false);
+  SegmentIo io(directory_.files(), Mode::kCached);
+  HeaderWalk walk(io, view, *start);
+  BatchPosition end = *start;
+  while (end.offset < std::min(bound, view.end)) {
+    const Result<bool> found = walk.next();
+    if (!found.ok() || !*found || extent.batches == kMaxMeasuredBatches) return std::nullopt;
+    if (walk.end().offset > bound || extent.bytes + walk.header().size > request.max_bytes) break;
+    end = walk.end();
+    extent = {end.offset, extent.bytes + walk.header().size, extent.batches + 1};
+  }
+  if (extent.batches > 0) remember_position(end);
+  return extent;
 }
 
 Segment* Log::segment_at(Offset base) {
@@ -114,6 +152,14 @@ async::Task<Result<ReadResult>> Log::read(ReadRequest request) {
     // The file ends before its offsets do: a segment is missing, which the search then reports.
     if (start && start->position >= segment.bytes()) start.reset();
     SegmentView view = segment.view(end_of(index), !start.has_value());
+    // What follows the bound would only be discarded. After an open transaction, that may be a lot.
+    if (request.upper_bound < view.end && !request.filter && !request.projection) {
+      if (const auto bound = cached_position(index, request.upper_bound, start);
+          bound && bound->offset > request.from) {
+        view.end = bound->offset;
+        view.bytes = bound->position;
+      }
+    }
     const Offset base = view.base;
     const uint64_t generation = generation_;
 

@@ -146,8 +146,10 @@ Result<ByteView> HeaderWalk::read(uint64_t position, size_t size) {
   return ByteView(bytes_).subspan(static_cast<size_t>(position - bytes_start_), size);
 }
 
-Result<BatchPosition> locate(SegmentIo& io, const SegmentView& segment, model::Offset offset) {
-  HeaderWalk walk(io, segment, STROM_TRY(near(io, segment, offset)));
+Result<BatchPosition> locate(SegmentIo& io, const SegmentView& segment, model::Offset offset,
+                             std::optional<BatchPosition> known) {
+  const BatchPosition indexed = STROM_TRY(near(io, segment, offset));
+  HeaderWalk walk(io, segment, known && known->position > indexed.position ? *known : indexed);
   while (STROM_TRY(walk.next())) {
     if (walk.header().next_offset() > offset)
       return BatchPosition{walk.header().base_offset, walk.position()};

@@ -66,6 +66,13 @@ struct ReadResult {
   std::vector<BatchPosition> range_batches = {};
 };
 
+// The size of consecutive whole batches.
+struct BatchExtent {
+  model::Offset next_offset;  // after the last one
+  size_t bytes = 0;
+  size_t batches = 0;
+};
+
 struct SegmentRead {
   ReadResult result;
   uint64_t end_position = 0;  // behind the last batch of the result
@@ -106,8 +113,10 @@ class HeaderWalk {
   format::LogBatchHeader header_;
 };
 
-// The batch that contains `offset`, which is in [segment.base, segment.end).
-Result<BatchPosition> locate(SegmentIo& io, const SegmentView& segment, model::Offset offset);
+// The batch that contains `offset`, which is in [segment.base, segment.end). The search starts no earlier
+// than `known`, which is not after that batch.
+Result<BatchPosition> locate(SegmentIo& io, const SegmentView& segment, model::Offset offset,
+                             std::optional<BatchPosition> known = std::nullopt);
 // `request.from` is in the segment. `start`: where its batch starts, if that is known. choosing_reader.cc
 // has what filters and projections need.
 Result<SegmentRead> read_chosen(SegmentIo& io, const SegmentView& segment, const ReadRequest& request,
