@@ -130,6 +130,7 @@ struct StorageUsage {
   int64_t upload_backlog_bytes = 0;
   int64_t lake_pending_records = 0;
   std::string upload_error = {};
+  bool is_counted = true;  // false for a topic with transactions, whose `rows` are incomplete
 };
 
 struct TableStatus {
@@ -155,6 +156,7 @@ struct LeaderStatus {
   std::optional<model::Offset> remote_end;
   std::optional<model::Offset> lake_end;
   StorageUsage usage;
+  std::optional<model::Offset> last_stable = std::nullopt;  // only while a Kafka transaction is open
 };
 
 struct BucketStatus {

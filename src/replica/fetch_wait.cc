@@ -13,6 +13,8 @@ struct FetchWaits::Known {
   struct Bucket {
     model::Offset high_watermark;
     model::Offset end;
+    model::Offset last_stable;
+    model::LeaderEpoch epoch;
     std::vector<async::WaitList*> waiting = {};
   };
   using Buckets = std::unordered_map<model::TableBucket, Bucket>;
@@ -59,12 +61,17 @@ void FetchWaits::Address::watch(Replica& replica, Replica::Reader reader, bool h
   };
   if (!replica.watch(known_.get(), reader, std::move(changed))) return;
   known_->run([known = known_, reader, bucket, watermark = replica.high_watermark(),
-               end = replica.log().end_offset()] { known->of(reader).try_emplace(bucket, watermark, end); });
+               end = replica.log().end_offset(), stable = replica.high_watermark(),
+               epoch = replica.leader_epoch()] {
+    known->of(reader).try_emplace(bucket, watermark, end, stable, epoch);
+  });
 }
 
-bool FetchWaits::is_idle_at(const model::TableBucket& bucket, model::Offset offset) const {
+bool FetchWaits::is_idle_at(const model::TableBucket& bucket, model::Offset offset,
+                            std::optional<model::LeaderEpoch> epoch) const {
   const Known::Bucket* known = known_->find({bucket, offset});
-  return known != nullptr && known->high_watermark == offset;
+  return known != nullptr && known->high_watermark == offset && known->last_stable == offset &&
+         (!epoch || *epoch == known->epoch);
 }
 
 Task<bool> FetchWaits::wait(std::vector<FetchPosition> positions, async::Deadline deadline) {

@@ -39,8 +39,10 @@ class FetchWaits {
   };
   Address address() const { return Address(known_); }
 
-  // Whether the bucket is watched for clients and its high watermark is at this offset.
-  bool is_idle_at(const model::TableBucket& bucket, model::Offset offset) const;
+  // Whether the bucket is watched for clients, its high watermark and last stable offset are at this offset,
+  // and it is in this leader epoch, if one is given.
+  bool is_idle_at(const model::TableBucket& bucket, model::Offset offset,
+                  std::optional<model::LeaderEpoch> epoch = std::nullopt) const;
   // True when the reader must read again: a bucket has something behind its position, or is not watched
   // (any more). False at the deadline and after cancel_all().
   async::Task<bool> wait(std::vector<FetchPosition> positions, async::Deadline deadline);

@@ -78,6 +78,16 @@ struct FetchSpec {
   // With this, a follower in the reader's rack serves the fetch, and a leader elsewhere may name that
   // follower.
   std::shared_ptr<const RackReader> rack_reader = nullptr;
+  // Only with `kafka_batches`: the fetch ends at the high watermark instead of the last stable offset.
+  bool uncommitted = false;
+  // The reader wants only the size of the result, so FetchAnswer::measured may take the place of its records.
+  bool counts_only = false;
+  std::optional<model::LeaderEpoch> leader_epoch = std::nullopt;  // that a Kafka consumer takes for current
+};
+// How a Kafka consumer is told of an aborted transaction.
+struct AbortedStart {
+  int64_t producer_id = 0;
+  model::Offset first;
 };
 struct FetchAnswer {
   model::Offset high_watermark;
@@ -89,6 +99,10 @@ struct FetchAnswer {
   size_t too_large = 0;        // see log::ReadResult
   model::Offset log_start{0};  // Fluss clients are told 0, as by all Fluss servers; they ask LIST_OFFSETS
   std::optional<model::ServerId> read_replica = std::nullopt;  // where to fetch instead; there are no records
+  model::Offset last_stable{0};
+  model::Offset end{0};                    // of what this reader may see: one of the two offsets above
+  size_t measured = 0;                     // the bytes of the batches before `next` that were not read
+  std::vector<AbortedStart> aborted = {};  // among the records, for a read_committed Kafka consumer
 };
 
 // INV-6: a loss of power may take the end of a log, and leave what its state has of it. Before other rows get
@@ -190,7 +204,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // committed no earlier than `max_record_time`, so that a search by commit time passes no later record.
   async::Task<Result<AppendAnswer>> append_to_topic(Slice stored, model::Timestamp max_record_time, Acks acks,
                                                     async::Instant deadline, bool may_resume = false);
-  // Whole batches below the high watermark. Errors: kNotLeaderOrFollower, kLogOffsetOutOfRange,
+  // Whole batches below readable_end(). Errors: kNotLeaderOrFollower, kLogOffsetOutOfRange,
   // kInvalidColumnProjection, kCorruptRecord.
   async::Task<Result<FetchAnswer>> fetch(FetchSpec spec);
   // The same for a follower, up to the log's end; what it asks for says how far it is, which may move the

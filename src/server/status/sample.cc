@@ -100,7 +100,8 @@ ReplicaSample sample_replica(replica::Replica& replica, model::Timestamp now) {
                        .log_bytes = static_cast<int64_t>(log.size_bytes()),
                        .segments = static_cast<int32_t>(log.segment_count()),
                        .remote = replica.tiers().stats(retention, replica.high_watermark()),
-                       .writes = replica.writes()};
+                       .writes = replica.writes(),
+                       .readable_end = replica.high_watermark()};
   const model::Offset start =
       std::min(sample.remote.remote_start.value_or(sample.local_start), sample.local_start);
   if (start == model::Offset(0) || !sample.remote.enabled || replica.tiers().last_remote() != nullptr)

@@ -31,8 +31,10 @@ struct ReplicaSample {
   Millis lake_lag{0};                     // the age of the oldest row that the lake lacks
   remote::TieringStats remote;
   replica::WriteTraffic writes;
+  model::Offset readable_end{0};
+  bool has_transactions = false;
 
-  int64_t lake_pending() const { return lake_end ? std::max<int64_t>(high_watermark - *lake_end, 0) : 0; }
+  int64_t lake_pending() const { return lake_end ? std::max<int64_t>(readable_end - *lake_end, 0) : 0; }
 };
 
 // Sums over leader replicas.
@@ -56,6 +58,7 @@ struct LeaderTotals {
   std::string upload_error;
   Cause upload_cause = Cause::kNone;
   bool unshared = false;
+  bool has_transactions = false;  // `rows` lacks the buckets that have them
 };
 
 struct TableSample {
