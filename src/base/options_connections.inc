@@ -48,6 +48,19 @@ STROM_OPTION(kGroupMemoryPerBucket, "strom.group.memory-per-bucket", MemorySize,
              at_least(65536),
              "Maximum memory for the consumer groups of one bucket. At the limit, new groups, members and "
              "offsets are refused.")
+STROM_OPTION(kTransactionBuckets, "strom.transaction.buckets", int32_t, "4", kTablet, between(1, 256),
+             "Number of buckets of the table that stores Kafka's transactional IDs. It applies when the "
+             "first one is used.")
+STROM_OPTION(kTransactionIdRetention, "strom.transaction.id-retention", Duration, "7 d", kTablet,
+             at_least(1000),
+             "Time without a transaction after which a transactional ID is deleted. It applies when the "
+             "first one is used.")
+STROM_OPTION(kTransactionMaxTimeout, "strom.transaction.max-timeout", Duration, "1 h", kTablet,
+             between(1, 2147483647), "Largest transaction.timeout.ms that a Kafka producer may use.")
+STROM_OPTION(kTransactionHangingAfter, "strom.transaction.hanging-after", Duration, "1 min", kTablet,
+             at_least(100),
+             "Age of an open Kafka transaction at which a partition's leader asks the coordinators about it, "
+             "and aborts it if none lists it.")
 
 // TLS.
 STROM_OPTION(kSslEnabledListeners, "security.ssl.enabled.listeners", std::string, "", kServer, {},

@@ -17,8 +17,8 @@ const Features& supported_features() {
       std::string(feature::kKafkaTopics),      std::string(feature::kLakeLayout),
       std::string(feature::kPeerIdentity),     std::string(feature::kBackupCopies),
       std::string(feature::kLakeRemovals),     std::string(feature::kSequenceGroups),
-      std::string(feature::kSecondaryIndexes), std::string(feature::kKafkaAcls),
-      std::string(feature::kRegistryMetadata),
+      std::string(feature::kSecondaryIndexes), std::string(feature::kKafkaTransactions),
+      std::string(feature::kKafkaAcls),        std::string(feature::kRegistryMetadata),
   };
   return features;
 }

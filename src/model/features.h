@@ -19,6 +19,8 @@ namespace feature {
 inline constexpr std::string_view kPeerIdentity = "peer-identity";
 // A table may be a Kafka topic, whose log has batches with schema ID 0.
 inline constexpr std::string_view kKafkaTopics = "kafka-topics";
+// Topics may hold transactions, whose open and aborted records an older server would show to every reader.
+inline constexpr std::string_view kKafkaTransactions = "kafka-transactions";
 // The cluster has the internal table of consumer groups, whose name older releases take for invalid.
 inline constexpr std::string_view kConsumerGroups = "consumer-groups";
 // Logs may hold the source positions of ingest pipelines, which must never expire.

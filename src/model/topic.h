@@ -43,6 +43,7 @@ struct Producer {
     return {(writer.value - kFirstWriter) >> 15, static_cast<int16_t>(writer.value & INT16_MAX)};
   }
   constexpr WriterId writer() const { return WriterId(kFirstWriter + (id << 15) + epoch); }
+  friend constexpr bool operator==(const Producer&, const Producer&) = default;
 };
 
 }  // namespace strom::model

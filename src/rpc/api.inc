@@ -180,6 +180,16 @@ STROM_API(kListViews, 20153, "STROM_LIST_VIEWS", 0, 0, kBoth, kAdmin, kDescribe,
 STROM_API(kIndexLookup, 20160, "STROM_INDEX_LOOKUP", 0, 0, kTablet, kRead, kRead, kTable, IndexLookup)
 STROM_API(kIndexStatus, 20161, "STROM_INDEX_STATUS", 0, 0, kTablet, kAdmin, kDescribe, kTable, IndexStatus)
 STROM_API(kProduceRecord, 20165, "STROM_PRODUCE_RECORD", 0, 0, kTablet, kWrite, kWrite, kTable, ProduceRecord)
+STROM_API(kCreateTransactionTable, 20170, "STROM_CREATE_TRANSACTION_TABLE", 0, 0, kCoordinator, kControl,
+          kInternal, kCluster, CreateTransactionTable)
+STROM_API(kJoinTransaction, 20171, "STROM_JOIN_TRANSACTION", 0, 0, kTablet, kControl, kInternal, kCluster,
+          JoinTransaction)
+STROM_API(kWriteMarkers, 20172, "STROM_WRITE_MARKERS", 0, 0, kTablet, kControl, kInternal, kCluster,
+          WriteMarkers)
+STROM_API(kFindTransactions, 20173, "STROM_FIND_TRANSACTIONS", 0, 0, kTablet, kControl, kInternal, kCluster,
+          FindTransactions)
+STROM_API(kFenceTransaction, 20174, "STROM_FENCE_TRANSACTION", 0, 0, kTablet, kControl, kInternal, kCluster,
+          FenceTransaction)
 STROM_API(kListTransactions, 20177, "STROM_LIST_TRANSACTIONS", 0, 0, kTablet, kAdmin, kDescribe,
           kTransactionalId, ListTransactions)
 STROM_API(kAbortTransaction, 20178, "STROM_ABORT_TRANSACTION", 0, 0, kTablet, kAdmin, kWrite,

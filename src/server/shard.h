@@ -59,10 +59,11 @@ struct Shard {
   Peers peers;
   std::unique_ptr<TabletParts> tablet;  // null on a pure coordinator
   rpc::Dispatcher dispatcher;
-  std::unique_ptr<Services> services;         // set by the server, which knows the other shards
-  std::shared_ptr<GroupShard> groups;         // null on a pure coordinator
-  std::shared_ptr<KafkaShard> kafka;          // null without a Kafka listener
-  std::unique_ptr<rpc::ConnectionHost> host;  // set by the server
+  std::unique_ptr<Services> services;              // set by the server, which knows the other shards
+  std::shared_ptr<GroupShard> groups;              // null on a pure coordinator
+  std::shared_ptr<TransactionShard> transactions;  // likewise
+  std::shared_ptr<KafkaShard> kafka;               // null without a Kafka listener
+  std::unique_ptr<rpc::ConnectionHost> host;       // set by the server
 };
 
 }  // namespace strom::server

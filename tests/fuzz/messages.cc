@@ -39,6 +39,7 @@
 #include "rpc/proto/table_offsets.pb.h"
 #include "rpc/proto/topic.pb.h"
 #include "rpc/proto/transaction_admin.pb.h"
+#include "rpc/proto/transactions.pb.h"
 #include "rpc/proto/truncate_log.pb.h"
 #include "rpc/proto/view.pb.h"
 #include "rpc/proto/wal.pb.h"

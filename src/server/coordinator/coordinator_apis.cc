@@ -13,6 +13,7 @@ void serve_coordinator_apis(rpc::Dispatcher& dispatcher, Services& services) {
   serve_drop_database(dispatcher, services);
   serve_create_table(dispatcher, services);
   serve_create_group_table(dispatcher, services);
+  serve_create_transaction_table(dispatcher, services);
   serve_attach_table(dispatcher, services);
   serve_alter_table(dispatcher, services);
   serve_drop_table(dispatcher, services);

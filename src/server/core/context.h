@@ -72,6 +72,7 @@ class ServerList;
 class ServerTls;
 class StallMonitor;
 class StoreActivity;
+class TransactionShard;
 class WalKeeper;
 class WalService;
 
@@ -136,6 +137,8 @@ struct TabletShard {
   WriteGate* write_gate = nullptr;  // null only in tests
   GroupShard* groups = nullptr;     // set before requests come
   bool has_stale_metadata = false;  // see LeadershipCheck
+  // It is set before requests come.
+  TransactionShard* transactions = nullptr;
 };
 
 // Facts about this process that don't change while it runs.

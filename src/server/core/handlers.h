@@ -71,6 +71,7 @@ void serve_alter_database(rpc::Dispatcher& dispatcher, Services& services);
 void serve_drop_database(rpc::Dispatcher& dispatcher, Services& services);
 void serve_create_table(rpc::Dispatcher& dispatcher, Services& services);
 void serve_create_group_table(rpc::Dispatcher& dispatcher, Services& services);
+void serve_create_transaction_table(rpc::Dispatcher& dispatcher, Services& services);
 void serve_alter_table(rpc::Dispatcher& dispatcher, Services& services);
 void serve_drop_table(rpc::Dispatcher& dispatcher, Services& services);
 void serve_create_partition(rpc::Dispatcher& dispatcher, Services& services);
