@@ -182,7 +182,8 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::open(const Leadership& order,
       .wal = table->is_diskless() ? wal_ : nullptr,
       .is_salvaged = is_salvaged(order.bucket),
       .has_only_copy = caches_.contains(order.bucket) && caches_.at(order.bucket).is_only_copy,
-      .on_term_ended = std::bind_front(&ReplicaSet::end_term, this, order.bucket)};
+      .on_term_ended = std::bind_front(&ReplicaSet::end_term, this, order.bucket),
+      .checks_transaction_numbers = config_.checks_transaction_numbers};
   auto replica = std::make_shared<Replica>(loop_, config, order.path, std::move(log), std::move(table),
                                            std::move(schemas), watermark);
   if (const auto updated = updated_tables_.find(order.bucket.table); updated != updated_tables_.end())

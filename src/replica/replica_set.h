@@ -69,7 +69,8 @@ class ReplicaSet {
     log::LogConfig log;
     Fetcher::Config fetch;  // with who this server is
     ReplicationMetrics metrics = {};
-    bool standby_stores = true;  // strom.kv.standby.enabled
+    bool standby_stores = true;              // strom.kv.standby.enabled
+    bool checks_transaction_numbers = true;  // See Replica::Config.
     // Hears of replicas that fail while no order is about them: the coordinator does not know.
     std::function<void(ReplicaFailure)> failed = [](const ReplicaFailure&) {};
     // What the logs of this server must hold, and a call that returns when changes to that are durable.

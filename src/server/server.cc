@@ -234,6 +234,7 @@ Task<Status> Server::open_storage(Backends backends) {
   facts_.remote = remote_.get();
   if (roles_.tablet_server) {
     tablet_ = std::make_unique<TabletRole>(runtime_, options_, metrics_);
+    if (!backends.checks_transaction_numbers) tablet_->ignore_transaction_numbers();
     STROM_CO_TRY(co_await tablet_->open_directories(facts_.server, handles.files));
     facts_.life = tablet_->life();
     STROM_CO_TRY(

@@ -54,6 +54,7 @@ struct Backends {
   coordinator::IngestPort* ingest = nullptr;  // outlives the server; without it, no pipeline runs
   const CatalogListener* catalog = nullptr;   // It outlives the server, and may be null.
   bool exports_health = false;                // Health is checked periodically, for its metrics.
+  bool checks_transaction_numbers = true;     // See Replica::Config.
 };
 
 class Server {

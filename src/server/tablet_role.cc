@@ -100,6 +100,7 @@ void TabletRole::add_parts(Shard& shard, size_t index, model::ServerId server) {
         std::make_unique<FailureReports>(runtime_, shard.peers.coordinator(), server, life().incarnation);
   const auto share = [this](MemorySize all) { return static_cast<size_t>(all.bytes) / runtime_.shards(); };
   replica::ReplicaSet::Config config = replica_config(options_, server, life().incarnation);
+  config.checks_transaction_numbers = checks_transaction_numbers_;
   config.metrics = replica::ReplicationMetrics(
       metrics_.scope("fluss_tabletserver", {{"server_id", fmt::format("{}", server)}}));
   config.fetch.bucket_visits =

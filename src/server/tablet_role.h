@@ -36,6 +36,8 @@ class TabletRole {
   const model::ServerLife& life() const { return directories_->life(); }
   // Puts logs of tables that are gone aside, loads the log inventory, and makes the stores of states.
   async::Task<Status> open_stores(metastore::Metastore& metastore, MakeStores make_stores);
+  // Plants a fault for the simulation to find. To be called before add_parts().
+  void ignore_transaction_numbers() { checks_transaction_numbers_ = false; }
   // To be called for each shard before the first request.
   void add_parts(Shard& shard, size_t index, model::ServerId server);
   void connect(Shard& shard, const MetricScope& server);
@@ -96,6 +98,7 @@ class TabletRole {
   std::unique_ptr<TableMetrics> table_metrics_;
   Peers* home_peers_ = nullptr;
   rpc::Channel* coordinator_ = nullptr;  // since start_work()
+  bool checks_transaction_numbers_ = true;
 };
 
 }  // namespace strom::server

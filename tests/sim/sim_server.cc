@@ -68,6 +68,7 @@ SimServer::SimServer(async::SimWorld& world, const ServerSettings& settings,
       object_store_(settings.object_store),
       lake_(settings.lake),
       writes_descriptors_(settings.writes_descriptors),
+      checks_transaction_numbers_(settings.checks_transaction_numbers),
       machine_(world.add_machine(settings.machine, settings.shards)),
       own_store_(cluster == nullptr ? std::make_unique<metastore::SimMetastoreService>(world) : nullptr),
       store_(cluster == nullptr ? *own_store_ : *cluster) {}
@@ -93,7 +94,8 @@ Task<SimServer::Started> SimServer::begin() {
                                                                       : fs::open_file_system(runtime, root);
                                     },
                                 .lake = lake_,
-                                .writes_descriptors = writes_descriptors_},
+                                .writes_descriptors = writes_descriptors_,
+                                .checks_transaction_numbers = checks_transaction_numbers_},
                                roles_);
 }
 

@@ -35,6 +35,7 @@ struct ServerSettings {
   coordinator::LakePort* lake = nullptr;       // if set, tables can enable the lake
   bool kafka = false;                          // Kafka clients connect to port 9092
   bool writes_descriptors = false;
+  bool checks_transaction_numbers = true;
   std::map<std::string, std::string> options = {};  // these take precedence
 };
 
@@ -88,6 +89,7 @@ class SimServer {
   SimObjectStore* object_store_;
   coordinator::LakePort* lake_;
   bool writes_descriptors_;
+  bool checks_transaction_numbers_;
   async::SimMachine& machine_;
   std::unique_ptr<metastore::SimMetastoreService> own_store_;  // null in a cluster
   metastore::SimMetastoreService& store_;
