@@ -179,6 +179,8 @@ class AppendWriter::Round {
       const SegmentAppend& one = *append_of(task);
       STROM_TRY(write_index(writer_.files_, one.segment->offset_index, one.offset_index));
       STROM_TRY(write_index(writer_.files_, one.segment->time_index, one.time_index));
+      if (!one.record_times.empty())
+        append_record_times(writer_.files_, one.segment->record_times, one.record_times);
     }
     return {};
   }

@@ -27,6 +27,7 @@ struct SegmentPaths {
   std::string log;
   std::string offset_index;
   std::string time_index;
+  std::string record_times = {};  // exists only for larger segments of topics
 };
 
 // Entries for an index file. May be empty.
@@ -37,6 +38,8 @@ struct IndexWrite {
 
 // Writes them; without entries there need be no file.
 Status write_index(FileCache& files, const std::string& path, const IndexWrite& write);
+// Adds entries to a record time index. A failure only leaves a gap in it.
+void append_record_times(FileCache& files, const std::string& path, ByteView entries);
 
 struct SegmentAppend {
   std::shared_ptr<const SegmentPaths> segment;
@@ -44,6 +47,7 @@ struct SegmentAppend {
   Slice records;
   IndexWrite offset_index;
   IndexWrite time_index;
+  Buffer record_times = {};
 };
 
 // Anything else that must happen between the appends of a log: runs on the writer's thread.

@@ -47,8 +47,6 @@ struct AppendOptions {
   // Called with the offsets that the batches get, before a later append gets its own and before any of them
   // is written. Not called when nothing is appended: after an error, and for duplicates.
   std::move_only_function<void(model::Offset base, model::Offset next)> planned = nullptr;
-  // The commit timestamp is at least this, even if the clock is behind it.
-  model::Timestamp min_timestamp = model::kNoTimestamp;
   // Required for the batch of a source, which must come alone. See SourceState::admit().
   std::optional<model::SourcePosition> follows = std::nullopt;
   // The writer has no earlier batch that it will send again. See WriterStateUpdate.
@@ -187,6 +185,12 @@ class Log {
   // Base offset of the first batch with a commit timestamp of at least `timestamp`; nothing when all are
   // older.
   async::Task<Result<std::optional<model::Offset>>> offset_for_timestamp(model::Timestamp timestamp);
+  // Returns the spans of the topic's segment at `base`, in order and without a gap. They may reach past the
+  // end of the log. What the index lacks is scanned and added, in steps between which `deadline` counts.
+  // kLogOffsetOutOfRange: there is no such segment. kRequestTimeOut.
+  async::Task<Result<std::vector<TimeSpan>>> record_times(model::Offset base, async::Deadline deadline);
+  // The highest record timestamp of that segment, if it is known without I/O.
+  std::optional<model::Timestamp> max_record_time(model::Offset base) const;
 
   // Goes on with a scrub: checks about so many bytes of a closed segment, on a worker. Damage takes the
   // segment out of service, as in read(); the scrub goes on behind it.
@@ -262,6 +266,9 @@ class Log {
   void note_damage(model::Offset segment_base, const Error& error);
   // The segment that has this base, unless it went away.
   Segment* segment_at(model::Offset base);
+
+  // log_record_times.cc
+  void save_time_spans(const Segment& segment, Buffer entries);
 
   // log_flush.cc
   async::Task<Status> begin_maintenance();

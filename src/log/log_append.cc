@@ -75,7 +75,7 @@ Result<Log::AppendPlan> Log::plan_append(ByteView records, AppendOrigin origin,
   const model::Timestamp now(clock_.wall_ms());
   AppendPlan plan(writers_, origin, options.may_resume);
   plan.base = plan.next = next_;
-  plan.timestamp = std::max({next_min_timestamp_, now, options.min_timestamp});
+  plan.timestamp = std::max(next_min_timestamp_, now);
   plan.bytes = records.size();
   format::LogBatchIterator batches(records, format::PartialTail::kError);
   while (true) {
@@ -131,7 +131,14 @@ void Log::hand_over(Slice records, AppendPlan& plan, WriterCall& call) {
   plan.update.commit();
   SegmentAppend append{
       .segment = active().paths(), .position = active().assigned_bytes(), .records = std::move(records)};
-  for (const LogBatchHeader& batch : plan.batches) active().add(batch, spec_.config.index_interval_bytes);
+  for (const LogBatchHeader& batch : plan.batches) {
+    const uint64_t position = active().assigned_bytes();
+    if (const auto time = record_time(batch, append.records.view().subspan(position - append.position)))
+      active().time_spans().add(batch, *time, position);
+    active().add(batch, spec_.config.index_interval_bytes);
+  }
+  if (active().time_spans().bytes() >= kUnindexedBytes)
+    append.record_times = active().take_time_spans(kUnindexedBytes);
   if (active().offset_index().not_taken() >= kIndexEntriesPerWrite)
     append.offset_index = active().offset_index().take();
   if (active().time_index().not_taken() >= kIndexEntriesPerWrite)
@@ -232,6 +239,7 @@ void Log::start_segment() {
   new_files_ = new_files_ || !sync;
   unchanged_ = false;
   writer_.submit(std::move(task));
+  save_time_spans(old, old.take_time_spans(kMinIndexedBytes));
 }
 
 void Log::flush_soon() {

@@ -176,6 +176,8 @@ async::Task<Status> Log::finish() {
   if (auto failed = directory_.offline()) co_return *failed;
   if (unchanged_) co_return Status();
   active().finish_time_index();
+  save_time_spans(active(), active().take_time_spans(kMinIndexedBytes));
+  co_await drain();
   co_return co_await sync_written(true);
 }
 

@@ -25,7 +25,8 @@ class Loader {
     loaded_ = STROM_TRY(load_segments(disk_, request_, bases_));
     for (Offset base : loaded_.dropped) {
       const auto names = segment_paths(request_.path, base);
-      doomed_.insert(doomed_.end(), {names->log, names->offset_index, names->time_index});
+      doomed_.insert(doomed_.end(),
+                     {names->log, names->offset_index, names->time_index, names->record_times});
       std::erase(bases_, base);
     }
     STROM_TRY(look_at_writers());

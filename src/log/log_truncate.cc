@@ -68,6 +68,7 @@ async::Task<Status> Log::truncate_to(Offset offset) {
   std::vector<std::string> doomed;
   for (size_t i = segments_.size(); i-- > index + 1;) {
     for (std::string& path : all_of(*segments_[i]->paths())) doomed.push_back(std::move(path));
+    doomed.push_back(segments_[i]->paths()->record_times);
   }
   auto change = [&files, doomed = std::move(doomed), cut, directory = spec_.path,
                  path = segments_[index]->paths()->log]() -> Status {
@@ -148,6 +149,7 @@ async::Task<Result<size_t>> Log::delete_segments_before(Offset bound,
   size_t count = 0;
   while (count + 1 < infos.size() && infos[count].end_offset <= bound && may_delete(infos[count])) {
     for (std::string& path : all_of(*segments_[count]->paths())) doomed.push_back(std::move(path));
+    doomed.push_back(segments_[count]->paths()->record_times);
     doomed.push_back(snapshot_path(spec_.path, infos[count].base_offset));
     ++count;
   }

@@ -14,6 +14,7 @@ std::shared_ptr<const SegmentPaths> segment_paths(const std::string& directory, 
       .log = path(paths::LogFileKind::kLog),
       .offset_index = path(paths::LogFileKind::kIndex),
       .time_index = path(paths::LogFileKind::kTimeIndex),
+      .record_times = path(paths::LogFileKind::kRecordTimes),
   });
 }
 
@@ -56,6 +57,10 @@ void Segment::add(const format::LogBatchHeader& batch, uint64_t index_interval) 
 void Segment::finish_time_index() {
   if (max_timestamp_ == model::kNoTimestamp) return;
   time_index_.add({max_timestamp_.value, static_cast<int32_t>(max_timestamp_offset_ - base_)});
+}
+
+Buffer Segment::take_time_spans(uint32_t min_bytes) {
+  return time_spans_.bytes() < min_bytes ? Buffer() : encode_time_spans(time_spans_.take(), base_);
 }
 
 SegmentView Segment::view(model::Offset end, bool with_indexes) const {

@@ -13,6 +13,7 @@
 #include "log/append_writer.h"
 #include "log/config.h"
 #include "log/index_file.h"
+#include "log/record_times.h"
 
 namespace strom::log {
 
@@ -75,6 +76,14 @@ class Segment {
   // Makes the time index complete: called when the segment gets no more batches for now.
   void finish_time_index();
 
+  // Of a topic: the spans that are not in the record time index yet.
+  TimeSpanBuilder& time_spans() { return time_spans_; }
+  // Returns them as entries and forgets them, if they cover at least `min_bytes`.
+  Buffer take_time_spans(uint32_t min_bytes);
+  // The highest record timestamp, once a search has found it and the segment gets no more batches.
+  std::optional<model::Timestamp> max_record_time() const { return max_record_time_; }
+  void set_max_record_time(model::Timestamp time) { max_record_time_ = time; }
+
   SegmentView view(model::Offset end, bool with_indexes) const;
 
   // True once it has got its last batch, and is on stable storage with its indexes.
@@ -111,6 +120,8 @@ class Segment {
   model::Offset max_timestamp_offset_;  // base offset of the first batch that has it
   SparseIndex<OffsetEntry> offset_index_;
   SparseIndex<TimeEntry> time_index_;
+  TimeSpanBuilder time_spans_;
+  std::optional<model::Timestamp> max_record_time_;
   bool sealed_ = false;
   std::optional<Error> damage_;
 };

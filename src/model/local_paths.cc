@@ -14,8 +14,8 @@ namespace {
 
 constexpr size_t kOffsetDigits = 20;
 
-constexpr std::array<std::string_view, 4> kSuffixes = {kLogSuffix, kIndexSuffix, kTimeIndexSuffix,
-                                                       kWriterSnapshotSuffix};
+constexpr std::array<std::string_view, 5> kSuffixes = {kLogSuffix, kIndexSuffix, kTimeIndexSuffix,
+                                                       kWriterSnapshotSuffix, kRecordTimesSuffix};
 
 template <class Number>
 std::optional<Number> number(std::string_view text) {

@@ -53,9 +53,10 @@ inline constexpr std::string_view kLogSuffix = ".log";
 inline constexpr std::string_view kIndexSuffix = ".index";
 inline constexpr std::string_view kTimeIndexSuffix = ".timeindex";
 inline constexpr std::string_view kWriterSnapshotSuffix = ".writer_snapshot";
-inline constexpr std::string_view kDeletedSuffix = ".deleted";  // appended to any of the others
+inline constexpr std::string_view kRecordTimesSuffix = ".recordtimes";  // Strom's own, for topics
+inline constexpr std::string_view kDeletedSuffix = ".deleted";          // appended to any of the others
 
-enum class LogFileKind : uint8_t { kLog, kIndex, kTimeIndex, kWriterSnapshot };
+enum class LogFileKind : uint8_t { kLog, kIndex, kTimeIndex, kWriterSnapshot, kRecordTimes };
 
 // 20 digits and a suffix. The offset is the segment's base, or for a writer snapshot the end of what it
 // covers.

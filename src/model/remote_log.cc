@@ -21,6 +21,7 @@ Json remote_segment_to_json(const RemoteSegment& segment) {
   json["max_timestamp"] = segment.max_timestamp.value;
   json["size_in_bytes"] = segment.bytes;
   if (segment.min_schema) json["min_schema_id"] = segment.min_schema->value;
+  if (segment.max_record_time) json["max_record_time"] = segment.max_record_time->value;
   if (segment.compacted) {
     Json& compacted = json["compacted"] = Json::object();
     if (segment.compacted->records) compacted["records"] = *segment.compacted->records;
@@ -72,6 +73,8 @@ Result<RemoteSegment> parse_remote_segment(const Json& json) {
   segment.bytes = static_cast<uint64_t>(bytes);
   if (const auto schema = STROM_TRY(object.optional_int32("min_schema_id")))
     segment.min_schema.emplace(*schema);
+  if (const auto time = STROM_TRY(object.optional_int64("max_record_time")))
+    segment.max_record_time.emplace(*time);
   if (const Json* compacted = object.find("compacted"))
     segment.compacted = STROM_TRY(parse_compacted_segment(*compacted, segment.end - segment.start));
   return segment;

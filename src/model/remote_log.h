@@ -44,6 +44,7 @@ struct RemoteSegment {
   uint64_t bytes = 0;
   std::optional<SchemaId> min_schema = std::nullopt;  // the lowest of its batches; absent: unknown
   std::optional<CompactedSegment> compacted = std::nullopt;
+  std::optional<Timestamp> max_record_time = std::nullopt;  // of a topic: no record is later; absent: unknown
   SegmentTransactions transactions = {};
 
   // The number of records in the logical range of a compacted segment, if it is known.

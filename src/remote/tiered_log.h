@@ -4,6 +4,7 @@
 // Lives on: the bucket's shard. Upstream counterparts: log/remote/{RemoteLogTablet,RemoteLogManager}.
 #pragma once
 
+#include <map>
 #include <memory>
 
 #include "async/turns.h"
@@ -77,6 +78,9 @@ class TieredLog final : public kv::Changelog {
   TransactionIndex& transaction_index() const { return *transaction_index_; }
   // Like log::Log::offset_for_timestamp().
   async::Task<Result<std::optional<model::Offset>>> offset_for_timestamp(model::Timestamp timestamp);
+  // The highest record timestamps that searches have found for remote segments whose manifest entries have
+  // none, by segment ID. The next commit adds them to the manifest. See record_search.h.
+  std::map<std::string, model::Timestamp>& found_record_times() { return found_record_times_; }
   // `from` is before the local start. kLogOffsetOutOfRange.
   async::Task<Result<Download>> download(model::Offset from);
 
@@ -106,6 +110,8 @@ class TieredLog final : public kv::Changelog {
   async::Task<Status> restart_at(model::Offset remote_end);
 
  private:
+  friend class RecordSearch;
+
   async::Task<Result<std::shared_ptr<const RemoteLog>>> load();
   async::Task<Result<std::shared_ptr<const RemoteLog>>> load_manifest(model::RemoteLogNode node,
                                                                       std::vector<std::string> directories);
@@ -129,6 +135,7 @@ class TieredLog final : public kv::Changelog {
   Kind kind_ = Kind::kTable;
   std::optional<model::Offset> node_end_;  // what the metadata node said in this version
   async::Turns loading_;
+  std::map<std::string, model::Timestamp> found_record_times_;
   TieringActivity activity_;
   std::unique_ptr<LogAudit> audit_;
   std::unique_ptr<TransactionIndex> transaction_index_;

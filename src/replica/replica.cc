@@ -155,20 +155,18 @@ void Replica::wake() {
 
 Task<Result<AppendAnswer>> Replica::append(Slice records, Acks acks, async::Instant deadline,
                                            std::optional<model::SourceCondition> source, bool may_resume) {
-  return append_as(shared_from_this(), std::move(records), acks, deadline, std::nullopt, source, may_resume);
+  return append_as(shared_from_this(), std::move(records), acks, deadline, false, source, may_resume);
 }
 
-Task<Result<AppendAnswer>> Replica::append_to_topic(Slice stored, model::Timestamp max_record_time, Acks acks,
-                                                    async::Instant deadline, bool may_resume) {
+Task<Result<AppendAnswer>> Replica::append_to_topic(Slice stored, Acks acks, async::Instant deadline,
+                                                    bool may_resume) {
   STROM_CHECK(table_->is_topic(), "table {} is not a topic", path_);
-  return append_as(shared_from_this(), std::move(stored), acks, deadline, max_record_time, std::nullopt,
-                   may_resume);
+  return append_as(shared_from_this(), std::move(stored), acks, deadline, true, std::nullopt, may_resume);
 }
 
-// `self` keeps it until the end. Only Kafka batches have a `max_record_time`.
+// `self` keeps it until the end.
 Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/, Slice records, Acks acks,
-                                              async::Instant deadline,
-                                              std::optional<model::Timestamp> max_record_time,
+                                              async::Instant deadline, bool is_kafka,
                                               std::optional<model::SourceCondition> source, bool may_resume) {
   WriteTimer timer(loop_, writes_, table_traffic().writes, records.size());
   if (is_leader() && log_->outruns_disk(records.size())) co_await log_->wait_for_disk(records.size());
@@ -177,7 +175,7 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
     co_return make_error(ErrorCode::kInvalidTable,
                          "table {} is a primary-key table: use upserts (PUT_KV), not appends", path_);
   }
-  if (table_->is_topic() && !max_record_time) {
+  if (table_->is_topic() && !is_kafka) {
     co_return make_error(ErrorCode::kInvalidTable,
                          "table {} is the Kafka topic {}: write to it with a Kafka producer", path_,
                          table_->options.topic.name);
@@ -193,8 +191,7 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
   const LakeState::RunningWrite running(lake_);
   const WalRequest waiting(durability_->wal_load(), records.size());
   auto append = log_->append_as_leader(std::move(records),
-                                       {.check_crc = !max_record_time,
-                                        .min_timestamp = max_record_time.value_or(model::kNoTimestamp),
+                                       {.check_crc = !is_kafka,
                                         .follows = source ? std::optional(source->follows) : std::nullopt,
                                         .may_resume = may_resume});
   auto appended = co_await std::move(append);

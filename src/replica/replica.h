@@ -14,6 +14,7 @@
 #include "kv/kv_tablet.h"
 #include "log/log.h"
 #include "model/assignment.h"
+#include "model/leader_epochs.h"
 #include "model/partition.h"
 #include "model/table_info.h"
 #include "remote/tiered_log.h"
@@ -153,6 +154,9 @@ class Replica : public std::enable_shared_from_this<Replica> {
   bool is_ahead_of_leader() const { return ahead_of_leader_; }
   // The log's end when this server began to lead (ListOffsets type 3).
   model::Offset leader_start() const { return leader_start_; }
+  // For Kafka clients. A follower knows the start of an epoch once its leader has responded.
+  const model::LeaderEpochs& epochs() const { return epochs_; }
+  const model::EpochStart& epoch_start() const { return epochs_.current(); }
   // INV-11: rows that were confirmed before this server led may lie above its watermark at first. Who reads
   // rows, or asks where they end, waits until they don't, or readers would miss what they have seen.
   bool has_caught_up() const { return high_watermark_ >= leader_start_; }
@@ -200,10 +204,9 @@ class Replica : public std::enable_shared_from_this<Replica> {
   async::Task<Result<AppendAnswer>> append(Slice records, Acks acks, async::Instant deadline,
                                            std::optional<model::SourceCondition> source = std::nullopt,
                                            bool may_resume = false);
-  // The same for a topic, which takes only stored Kafka batches whose CRC is known to be right. They are
-  // committed no earlier than `max_record_time`, so that a search by commit time passes no later record.
-  async::Task<Result<AppendAnswer>> append_to_topic(Slice stored, model::Timestamp max_record_time, Acks acks,
-                                                    async::Instant deadline, bool may_resume = false);
+  // The same for a topic, which takes only stored Kafka batches whose CRC is known to be right.
+  async::Task<Result<AppendAnswer>> append_to_topic(Slice stored, Acks acks, async::Instant deadline,
+                                                    bool may_resume = false);
   // Whole batches below readable_end(). Errors: kNotLeaderOrFollower, kLogOffsetOutOfRange,
   // kInvalidColumnProjection, kCorruptRecord.
   async::Task<Result<FetchAnswer>> fetch(FetchSpec spec);
@@ -344,8 +347,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void wake();
   async::Task<Status> stop_leading();
   async::Task<Result<AppendAnswer>> append_as(std::shared_ptr<Replica> self, Slice records, Acks acks,
-                                              async::Instant deadline,
-                                              std::optional<model::Timestamp> max_record_time,
+                                              async::Instant deadline, bool is_kafka,
                                               std::optional<model::SourceCondition> source, bool may_resume);
   // replica_transactions.cc
   model::Offset last_stable_offset() const;
@@ -421,6 +423,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   bool ahead_of_leader_ = false;
   bool closed_ = false;
   model::Offset leader_start_;
+  model::LeaderEpochs epochs_;
   model::Offset high_watermark_;
   // In which it was learned. One that a start has read from a file promises nothing after a loss.
   model::LeaderEpoch watermark_epoch_{-1};

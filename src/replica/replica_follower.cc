@@ -47,6 +47,7 @@ Task<Status> Replica::follow(model::LeaderEpoch epoch, CopyAnswer answer) {
 
 Task<Status> Replica::take(CopyAnswer answer) {
   STROM_CHECK(!leads_, "INV-4: bucket {} replicates while it leads", bucket());
+  epochs_.begin({state_.leader_epoch, answer.leader.epoch_start}, state_.loss_epoch);
   ahead_of_leader_ = trusts_watermark() && answer.leader.end < high_watermark_;
   if (answer.refused && !match_) match_.emplace(own_log(), high_watermark_, trusts_watermark());
   if (match_ && !STROM_CO_TRY(co_await match(answer))) co_return Status();

@@ -37,8 +37,8 @@ Task<Result<replica::AppendAnswer>> append_to_topic(TabletShard& shard, TopicApp
   auto replica = shard.replicas.find_existing(part.bucket);
   const Status accepted = replica.ok() ? take_room(shard, **replica, part.stored.size()) : replica.error();
   if (!accepted.ok()) return async::ready<Result<replica::AppendAnswer>>(accepted.error());
-  return (*replica)->append_to_topic(std::move(part.stored), part.max_timestamp, part.terms.acks,
-                                     part.terms.deadline, may_resume(part.rank, (*replica)->leader_epoch()));
+  return (*replica)->append_to_topic(std::move(part.stored), part.terms.acks, part.terms.deadline,
+                                     may_resume(part.rank, (*replica)->leader_epoch()));
 }
 
 // A batch on its way to the log.
