@@ -28,6 +28,10 @@ STROM_OPTION(kKafkaDatabase, "kafka.database", std::string, "kafka", kServer, {}
 STROM_OPTION(
     kKafkaAutoCreateTopics, "strom.kafka.auto-create-topics", bool, "true", kTablet, {},
     "Whether a Kafka client's first use of a topic creates it, with default.bucket.number partitions.")
+STROM_OPTION(
+    kKafkaTopicDefaults, "strom.kafka.topic-defaults", std::string, "", kTablet, {},
+    "Comma-separated list of Kafka topic settings that a new topic gets unless its creator sets them, "
+    "such as `retention.ms=-1,cleanup.policy=compact,delete`.")
 
 // Consumer groups.
 STROM_OPTION(

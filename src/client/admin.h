@@ -125,6 +125,10 @@ class Admin {
                                                 async::Deadline deadline);
   async::Task<Status> create_table(model::TablePath path, model::TableDescriptor descriptor,
                                    IfExists if_exists, async::Deadline deadline);
+  // The same, and returns what the server wants the user to know about the new table, or an empty string.
+  async::Task<Result<std::string>> create_table_with_notice(model::TablePath path,
+                                                            model::TableDescriptor descriptor,
+                                                            IfExists if_exists, async::Deadline deadline);
   async::Task<Status> alter_table(model::TablePath path, std::vector<PropertyChange> changes,
                                   async::Deadline deadline);
   // At the end of the table; they must be nullable.

@@ -37,6 +37,7 @@ Task<Numbers> ask_offsets(Channel channel, std::shared_ptr<const Placement> plac
                           : position.kind == Position::Kind::kLatest ? kLatest
                                                                      : kByTime);
   if (position.kind == Position::Kind::kTime) request.set_starttimestamp(position.value);
+  if (position.by_record_time) request.set_by_record_time(true);
   auto response =
       STROM_CO_TRY(co_await rpc::call<ApiKey::kListOffsets>(*channel, std::move(request), deadline));
   std::vector<BucketNumber> offsets;

@@ -93,13 +93,22 @@ Task<Result<model::SchemaInfo>> Admin::schema(model::TablePath path, std::option
 
 Task<Status> Admin::create_table(model::TablePath path, model::TableDescriptor descriptor, IfExists if_exists,
                                  Deadline deadline) {
+  STROM_CO_TRY(
+      co_await create_table_with_notice(std::move(path), std::move(descriptor), if_exists, deadline));
+  co_return Status();
+}
+
+Task<Result<std::string>> Admin::create_table_with_notice(model::TablePath path,
+                                                          model::TableDescriptor descriptor,
+                                                          IfExists if_exists, Deadline deadline) {
   const bool ignore = if_exists == IfExists::kIgnore;
   proto::CreateTableRequest request;
   set_path(request.mutable_table_path(), path);
   request.set_table_json(descriptor.to_json());
   request.set_ignore_if_exists(ignore);
-  co_return co_await order<ApiKey::kCreateTable>(connection_, std::move(request),
-                                                 ignore ? Repeat::kAlways : Repeat::kUnlessSent, deadline);
+  const auto response = STROM_CO_TRY(co_await ask_coordinator<ApiKey::kCreateTable>(
+      connection_, std::move(request), ignore ? Repeat::kAlways : Repeat::kUnlessSent, deadline));
+  co_return response.notice();
 }
 
 Task<Status> Admin::alter_table(model::TablePath path, std::vector<PropertyChange> changes,

@@ -56,13 +56,15 @@ struct CreateTable {
   TablePath path;
   model::TableDescriptor descriptor;
   bool ignore_if_exists = false;
-  std::optional<LakeDdl> applied = std::nullopt;  // what the lake catalog has done for this event
+  std::optional<LakeDdl> applied = std::nullopt;       // what the lake catalog has done for this event
+  std::vector<std::vector<ServerId>> assignment = {};  // the replicas of each bucket of a topic; empty: any
 };
 // Another bucket count for the partitions that are created from now on, or more buckets for a topic. See
 // rescale.h.
 struct Rescale {
   int32_t bucket_count = 0;
   bool fenced = false;  // all leaders refuse requests that carry no routing bucket count
+  std::vector<std::vector<ServerId>> assignment = {};  // as in CreateTable, for the new buckets
 };
 // Properties and columns can't be changed in one request.
 struct AlterTable {

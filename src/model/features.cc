@@ -19,6 +19,7 @@ const Features& supported_features() {
       std::string(feature::kLakeRemovals),     std::string(feature::kSequenceGroups),
       std::string(feature::kSecondaryIndexes), std::string(feature::kKafkaTransactions),
       std::string(feature::kKafkaAcls),        std::string(feature::kRegistryMetadata),
+      std::string(feature::kKafkaTimestamps),
   };
   return features;
 }

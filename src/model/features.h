@@ -40,6 +40,8 @@ inline constexpr std::string_view kRegistryMetadata = "registry-metadata";
 // Rules may have Kafka's resource types and operations, and users the verifiers of Kafka clients. An older
 // server would ignore those rules and users.
 inline constexpr std::string_view kKafkaAcls = "kafka-acls";
+// A topic may have a timestamp type and timestamp limits of its own, which an older leader would ignore.
+inline constexpr std::string_view kKafkaTimestamps = "kafka-timestamps";
 }  // namespace feature
 
 inline constexpr std::string_view kFeaturesNode = "/strom/features";

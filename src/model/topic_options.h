@@ -37,7 +37,11 @@ struct TopicOptions {
   int64_t retention_bytes = -1;              // per bucket; negative: unlimited
   std::optional<int32_t> segment_bytes;      // unset: log.segment.file-size
   Millis segment_age{7LL * 24 * 60 * 60 * 1000};
-  int32_t min_in_sync = 1;  // the server's minimum applies if it is higher
+  int32_t min_in_sync = 1;       // the server's minimum applies if it is higher
+  bool log_append_time = false;  // the server's clock replaces the timestamps of records
+  // How far a producer's timestamp may be behind and ahead of that clock.
+  Millis timestamp_before_max = Millis::max();
+  Millis timestamp_after_max{60LL * 60 * 1000};
   StartOffsets start_offsets;
 
   // Returns the offset below which DeleteRecords has deleted the bucket's records, or 0. It may be inside a
