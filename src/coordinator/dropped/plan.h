@@ -8,6 +8,10 @@
 
 namespace strom::coordinator {
 
+// Returns whether the table's leaders must refuse writes before a drop that is kept. Those of a diskless
+// table upload their logs, and those of a topic wait for the markers of open transactions, which a dropped
+// topic no longer gets.
+bool needs_drop_seal(const State& state, const TableState& table);
 // Adds to `plan` that the table is dropped, but keeps an entry.
 void keep_table(const State& state, const TableState& table, const KeepDropped& keep, Timestamp now,
                 Plan& plan);

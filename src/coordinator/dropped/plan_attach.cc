@@ -11,6 +11,7 @@
 #include "coordinator/views.h"
 #include "coordinator/wal/rules.h"
 #include "model/node_paths.h"
+#include "model/topic_options.h"
 
 namespace strom::coordinator {
 
@@ -238,6 +239,10 @@ Status check_attachment(const State& state, const AttachTable& event) {
 std::optional<std::string> undrop_risk(const State& state, const DroppedState& dropped) {
   if (dropped.entry.coordinator_epoch < state.keeping_since.value_or(state.epoch))
     return "a restore or an older release has run since its drop, and may have deleted replicas";
+  if (dropped.entry.incomplete && !is_diskless(dropped.table))
+    return "transactions may have been open at the drop, which the undrop aborts in this topic";
+  if (dropped.entry.incomplete && dropped.table.registration.properties.contains(model::kKafkaTopicKey))
+    return "its newest rows were not uploaded before the drop, or transactions were open";
   if (dropped.entry.incomplete) return "its newest rows were not uploaded before the drop";
   std::optional<std::string> risk;
   if (is_diskless(dropped.table)) return risk;

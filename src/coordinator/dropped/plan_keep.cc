@@ -6,6 +6,8 @@
 #include "coordinator/lake/rules.h"
 #include "coordinator/wal/rules.h"
 #include "model/node_paths.h"
+#include "model/topic_options.h"
+#include "model/transaction_table.h"
 
 namespace strom::coordinator {
 
@@ -14,8 +16,7 @@ namespace node_paths = model::node_paths;
 
 namespace {
 
-// A diskless bucket loses its write-ahead tail, so all its rows must be in the remote log.
-bool is_consolidated(const TableState& table, const PartitionSeal& seal, Timestamp now) {
+bool is_sealed_for_drop(const TableState& table, const PartitionSeal& seal, Timestamp now) {
   bool sealed = true;
   each_bucket_of(table, [&](const TableBucket& name, const BucketState& bucket) {
     const auto found = seal.leaders.find(name);
@@ -23,6 +24,11 @@ bool is_consolidated(const TableState& table, const PartitionSeal& seal, Timesta
              now < seal.valid_until;
   });
   return sealed;
+}
+
+bool may_have_transactions(const State& state, const TableState& table) {
+  return table.registration.properties.contains(model::kKafkaTopicKey) &&
+         state.find_table(model::transaction_table_path()) != nullptr;
 }
 
 Operation put_entry(const model::DroppedTable& entry) {
@@ -76,6 +82,10 @@ void expire_entry(const State& state, const Settings& settings, DroppedState dro
 
 }  // namespace
 
+bool needs_drop_seal(const State& state, const TableState& table) {
+  return is_diskless(table) || may_have_transactions(state, table);
+}
+
 std::vector<ReplicaStop> closing_stops(const TableState& table, ServerId server) {
   std::vector<ReplicaStop> stops;
   each_bucket_of(table, [&](const TableBucket& name, const BucketState& bucket) {
@@ -102,25 +112,28 @@ std::vector<const DroppedState*> dropped_named(const State& state, const TablePa
 
 void keep_table(const State& state, const TableState& table, const KeepDropped& keep, Timestamp now,
                 Plan& plan) {
-  DroppedState dropped{{.id = table.id(),
-                        .path = table.path,
-                        .dropped = keep.dropped,
-                        .expires = keep.expires,
-                        .protected_until = keep.protected_until,
-                        .incomplete = is_diskless(table) && !is_consolidated(table, keep.seal, now),
-                        .has_lake = is_lake_table(table) || table.lake.has_value(),
-                        .shares_lake = table.lake && table.lake->is_shared,
-                        .local_bytes = keep.local_bytes,
-                        .remote_bytes = keep.remote_bytes,
-                        .coordinator_epoch = state.epoch,
-                        .incarnations = state.known_servers.incarnations},
-                       table,
-                       state.databases.at(table.path.database)};
+  DroppedState dropped{
+      {.id = table.id(),
+       .path = table.path,
+       .dropped = keep.dropped,
+       .expires = keep.expires,
+       .protected_until = keep.protected_until,
+       .incomplete = needs_drop_seal(state, table) && !is_sealed_for_drop(table, keep.seal, now),
+       .has_lake = is_lake_table(table) || table.lake.has_value(),
+       .shares_lake = table.lake && table.lake->is_shared,
+       .local_bytes = keep.local_bytes,
+       .remote_bytes = keep.remote_bytes,
+       .coordinator_epoch = state.epoch,
+       .incarnations = state.known_servers.incarnations},
+      table,
+      state.databases.at(table.path.database)};
   if (dropped.entry.incomplete && keep.protected_until != model::kNoTimestamp) {
-    plan.reply = make_error(ErrorCode::kRequestTimeOut,
-                            "timed out uploading the newest rows of diskless table {}, so its drop could not "
-                            "be undone; check `strom cluster health` and retry",
-                            table.path);
+    plan.reply = make_error(
+        ErrorCode::kRequestTimeOut,
+        "timed out {} {}, so its drop could not be undone; check `strom cluster health` and retry",
+        may_have_transactions(state, table) ? "waiting for the transactions and newest rows of table"
+                                            : "uploading the newest rows of diskless table",
+        table.path);
     return;
   }
   // An entry counts only once the table's node is empty, which comes last.

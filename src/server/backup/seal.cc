@@ -23,10 +23,13 @@ Task<SealedBucket> seal_and_roll(TabletShard& shard, model::TableBucket bucket, 
     co_return SealedBucket();
   log::Log& log = (*found)->log();
   const model::Offset end = log.next_offset();
+  const bool has_transactions = log.transactions().is_used() || !log.transactions().is_known();
+  if (has_transactions && (*found)->readable_end() < end) co_return SealedBucket();
   proto::PbBackupBucket sealed;
   write(bucket, *sealed.mutable_bucket());
   sealed.set_target(end.value);
   sealed.set_sealed_in_epoch((*found)->leader_epoch().value);
+  if (!(*found)->is_diskless()) co_return sealed;
   if (log.segments().back().base_offset < end && !(co_await log.roll()).ok()) co_return SealedBucket();
   co_return sealed;
 }
@@ -50,6 +53,7 @@ Task<Result<proto::BackupFlushResponse>> seal_and_upload(Services& services,
        co_await async::for_each(services.loop(), std::move(buckets), kConcurrentDropSeals, on_owner)) {
     if (sealed) *response.add_buckets() = *std::move(sealed);
   }
+  if (response.buckets().empty()) co_return response;
   STROM_CO_TRY(co_await services.home([](Home& home) -> Status {
     if (home.log_tiering != nullptr) home.log_tiering->run_soon();
     return {};

@@ -1,5 +1,6 @@
-// A STROM_BACKUP_FLUSH with a seal: before a diskless table is dropped, its leaders refuse writes and upload
-// their logs. Lives on: the connection's shard. Rationale: docs/decisions/0090-undrop.md.
+// A STROM_BACKUP_FLUSH with a seal: before a diskless table or a topic is dropped, its leaders refuse writes,
+// and the diskless ones upload their logs. Lives on: the connection's shard. Rationale:
+// docs/decisions/0090-undrop.md.
 #pragma once
 
 #include "rpc/proto/backup.pb.h"
@@ -7,8 +8,8 @@
 
 namespace strom::server::backup {
 
-// Does not wait for the uploads. The response has the buckets that this server leads and that no write is
-// under way to.
+// Does not wait for the uploads. The response has the buckets that this server leads, that no write is
+// under way to, and whose transactions all have committed markers.
 async::Task<Result<proto::BackupFlushResponse>> seal_and_upload(Services& services,
                                                                 proto::BackupFlushRequest request);
 

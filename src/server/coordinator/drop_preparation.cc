@@ -78,7 +78,7 @@ Task<void> DropPreparation::measure(coordinator::KeepDropped& keep) {
 DropPreparation::Buckets DropPreparation::unsealed() const {
   Buckets found;
   const coordinator::TableState* table = coordinator_.state().find_table(table_);
-  if (table == nullptr || !coordinator::is_diskless(*table)) return found;
+  if (table == nullptr || !coordinator::needs_drop_seal(coordinator_.state(), *table)) return found;
   coordinator::each_bucket_of(*table, [&](const TableBucket& name, const BucketState& bucket) {
     const model::LeaderAndIsr& now = bucket.leadership;
     const auto sealed = sealed_.find(name);
@@ -97,7 +97,9 @@ Task<Status> DropPreparation::seal_on(ServerId server, std::vector<TableBucket> 
   for (const proto::PbBackupBucket& entry : response.buckets()) {
     const TableBucket name = table_bucket(entry.bucket());
     const auto place = coordinator_.state().find_bucket(name);
-    if (place && entry.has_sealed_in_epoch() &&
+    if (!place || !entry.has_sealed_in_epoch()) continue;
+    // A diskless bucket loses its write-ahead tail, so all its rows must be in the remote log.
+    if (!coordinator::is_diskless(*place->table) ||
         place->bucket->leadership.wal.consolidated.value >= entry.target())
       sealed_[name] = model::LeaderEpoch(entry.sealed_in_epoch());
   }

@@ -1,6 +1,7 @@
 // DropPreparation: what the tablet servers do before a drop that is kept. They report the table's size, and
 // the leaders of a diskless table refuse writes and upload their logs, because its write-ahead objects are
-// not kept. One object per drop. Lives on: the home shard.
+// not kept. The leaders of a topic refuse writes and wait for the markers of open transactions. One object
+// per drop. Lives on: the home shard.
 #pragma once
 
 #include <functional>
