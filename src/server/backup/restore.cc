@@ -22,6 +22,7 @@
 #include "model/store_generation.h"
 #include "model/table_index.h"
 #include "model/topic_options.h"
+#include "model/transaction_table.h"
 #include "server/backup/descriptor_files.h"
 #include "server/backup/restore_copy.h"
 #include "server/backup/restore_in_place.h"
@@ -294,6 +295,11 @@ Status mark_stored_positions(Nodes& nodes, std::optional<model::Timestamp> now, 
     nodes[std::string(coordinator::kRestoredProducersNode) + path.substr(node_paths::kProducers.size())] =
         data;
   }
+  if (!data_of(nodes, node_paths::table(model::transaction_table_path())).empty()) {
+    findings.warnings.emplace_back(
+        "Kafka transactions that were open are aborted when the servers start, and transactional producers "
+        "are fenced until they initialize again");
+  }
   const std::string_view groups = data_of(nodes, node_paths::table(model::group_table_path()));
   if (groups.empty()) return {};
   const int32_t buckets = STROM_TRY(model::TableRegistration::parse_json(groups)).bucket_count;
@@ -422,6 +428,8 @@ Status restore_features(Nodes& nodes, const std::string& cluster) {
       nodes.try_emplace(prefix + std::string(model::feature::kDisklessTables));
     if (path == model::group_table_path())
       nodes.try_emplace(prefix + std::string(model::feature::kConsumerGroups));
+    if (path == model::transaction_table_path())
+      nodes.try_emplace(prefix + std::string(model::feature::kKafkaTransactions));
     if (table.properties.contains("table.sequence-groups"))
       nodes.try_emplace(prefix + std::string(model::feature::kSequenceGroups));
     if (model::has_indexes(table.properties))
