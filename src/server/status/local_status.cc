@@ -14,12 +14,14 @@
 #include "server/metadata/dynamic_options.h"
 #include "server/stall/stall_monitor.h"
 #include "server/status/future_timestamps.h"
+#include "server/status/open_transactions.h"
 #include "server/status/remote_loss.h"
 #include "server/status/sample.h"
 #include "server/status/store_health.h"
 #include "server/storage/failed_deletions.h"
 #include "server/storage/log_tiering.h"
 #include "server/storage/remote_storage.h"
+#include "server/transactions/transaction_report.h"
 #include "server/wal/service.h"
 #include "tls/context.h"
 
@@ -260,6 +262,8 @@ async::Task<Status> LocalStatus::add_storage(proto::PbServerStatus& status) cons
   if (home_.kv_snapshots != nullptr) lost = home_.kv_snapshots->lost();
   co_await add_remote_loss_issues(services_, std::move(lost), status);
   add_future_timestamps_issue(services_, sample, status);
+  if (TransactionShard* transactions = services_.tablet().transactions)
+    add_transaction_issues(co_await sample_transactions(*transactions), status);
   if (home_.wal_service != nullptr) home_.wal_service->report(status);
   co_return Status();
 }
