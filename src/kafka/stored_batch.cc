@@ -1,10 +1,12 @@
 #include "kafka/stored_batch.h"
 
 #include <algorithm>
+#include <array>
 
 #include "base/crc32c.h"
 #include "base/endian.h"
 #include "format/log_batch_layout.h"
+#include "kafka/batch_builder.h"
 #include "model/topic.h"
 
 namespace strom::kafka {
@@ -30,7 +32,11 @@ void write_stored_header(uint8_t* to, const RecordBatch& batch, const StoredFiel
   to[layout::kMagic] = static_cast<uint8_t>(format::LogMagic::kV0);
   store_le(to + layout::kCommitTimestamp, fields.commit_timestamp.value);
   store_le(to + kAt.schema, static_cast<int16_t>(model::kKafkaSchema.value));
-  to[kAt.attributes] = 1;  // append-only
+  // Append-only, and the transaction role, whose two lower bits are Kafka's flags.
+  constexpr uint16_t kRoleFlags = BatchHeader::kTransactional | BatchHeader::kControl;
+  static_assert(kRoleFlags << 1 == static_cast<uint8_t>(format::TransactionRole::kCommit));
+  to[kAt.attributes] =
+      static_cast<uint8_t>(1 | (batch.header.flags & kRoleFlags) << 1 | (fields.aborts ? 0x80 : 0));
   store_le(to + kAt.last_offset_delta, batch.header.last_offset_delta);
   store_le(to + kAt.writer, fields.writer.value);
   store_le(to + kAt.sequence, fields.sequence.value);
@@ -46,6 +52,23 @@ Buffer to_stored(const RecordBatch& batch, const StoredFields& fields) {
   write_stored_header(stored.data(), batch, fields);
   append(stored, batch.body);
   return stored;
+}
+
+Buffer stored_marker(const model::TransactionMarker& marker, model::Timestamp now) {
+  // Both start with a version of 0. The key then has the type, and the value the coordinator's epoch.
+  const std::array<uint8_t, 4> key{0, 0, 0, static_cast<uint8_t>(marker.commits ? 1 : 0)};
+  std::array<uint8_t, 6> value{};
+  store_be(value.data() + 2, marker.coordinator_epoch);
+  BatchBuilder builder({.flags = BatchHeader::kTransactional | BatchHeader::kControl,
+                        .producer_id = marker.producer.id,
+                        .producer_epoch = marker.producer.epoch});
+  builder.add({.timestamp = now.value, .key = ByteView(key), .value = ByteView(value)});
+  const Buffer batch = std::move(builder).finish();
+  const int64_t number = marker.number.value < 0 ? model::kNoSequence.value : marker.number.value & INT32_MAX;
+  return to_stored(RecordBatch::parse(batch).value(),
+                   {.writer = marker.producer.writer(),
+                    .sequence = model::BatchSequence(static_cast<int32_t>(number)),
+                    .aborts = !marker.commits});
 }
 
 Result<RecordBatch> parse_stored(const format::LogBatchView& stored) {

@@ -123,8 +123,17 @@ std::vector<SegmentInfo> Log::segments() const {
   return infos;
 }
 
+SegmentInfo Log::segment_of(Offset offset) const {
+  const size_t index = index_of(offset);
+  const Segment& segment = *segments_[index];
+  const bool is_active = index + 1 == segments_.size();
+  return {segment.base(), is_active ? end_ : segments_[index + 1]->base(), segment.bytes(),
+          segment.max_timestamp(), is_active};
+}
+
 size_t Log::expire_writers(model::Timestamp now) {
-  return writers_.expire(now - spec_.config.writer_expiration.count());
+  const size_t expired = writers_.expire_transactional(now);
+  return expired + writers_.expire(now - spec_.config.writer_expiration.count());
 }
 
 Status Log::usable() const {

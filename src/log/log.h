@@ -120,7 +120,8 @@ class Log {
   model::Timestamp max_timestamp() const { return max_timestamp_; }
   uint64_t size_bytes() const;
   std::vector<SegmentInfo> segments() const;
-  // The segment that contains `offset`, which is not before the start.
+  // The segment that contains `offset`, which is not before the start. A closed one ends where the next
+  // one begins, even while appends to it are in flight.
   SegmentInfo segment_of(model::Offset offset) const;
   size_t segment_count() const { return segments_.size(); }
   LogVersion version() const {

@@ -102,9 +102,10 @@ Result<Log::AppendPlan> Log::plan_append(ByteView records, AppendOrigin origin,
                         plan.next, batch.base_offset);
     }
     if (batch.has_writer()) {
-      auto original =
-          STROM_TRY(plan.update.add(batch.writer, {batch.sequence, batch.last_offset(),
-                                                   batch.last_offset_delta, batch.commit_timestamp}));
+      auto original = STROM_TRY(plan.update.add(
+          batch.writer,
+          {batch.sequence, batch.last_offset(), batch.last_offset_delta, batch.commit_timestamp},
+          batch.transaction_role()));
       if (original && !plan.batches.empty()) return behind_new_ones(batch);
       if (original) {
         plan.originals.push_back(*original);
@@ -127,7 +128,8 @@ Result<Log::AppendPlan> Log::plan_append(ByteView records, AppendOrigin origin,
 
 void Log::hand_over(Slice records, AppendPlan& plan, WriterCall& call) {
   // The snapshot that ends a segment must not know of what follows.
-  if (!active().has_room(plan.bytes, plan.next - 1, segment_config_)) start_segment();
+  if (!active().has_room(plan.bytes, plan.next - 1, segment_config_) || transactions().is_segment_full())
+    start_segment();
   plan.update.commit();
   SegmentAppend append{
       .segment = active().paths(), .position = active().assigned_bytes(), .records = std::move(records)};
@@ -211,6 +213,7 @@ void Log::start_segment() {
   const bool sync = directory_.sync_before_ack();
   old.finish_time_index();
   due_snapshots_.push_back(make_writer_snapshot(writers_, next_));
+  writers_.transactions().start_segment(next_);
   bytes_since_snapshot_ = 0;
   segments_.push_back(std::make_unique<Segment>(spec_.path, next_));
 

@@ -100,7 +100,9 @@ async::Task<Status> Log::sync_written(bool closing) {
     STROM_CO_TRY(co_await wait_for_rolls());
   }
   const Offset target = end_;
-  if (closing || (bytes_since_snapshot_ > kBytesPerInnerSnapshot && writers_.size() > 0)) {
+  // The snapshot at a base offset has the aborted ranges of the previous segment, which this one would lack.
+  const bool is_taken = transactions().is_used() && next_ == active().base();
+  if (!is_taken && (closing || (bytes_since_snapshot_ > kBytesPerInnerSnapshot && writers_.size() > 0))) {
     due_snapshots_.push_back(make_writer_snapshot(writers_, next_));
     bytes_since_snapshot_ = 0;
   }

@@ -87,7 +87,7 @@ class Loader {
         auto parsed = content.ok() ? parse_writer_snapshot(as_text(*content), offset) : content.error();
         if (parsed.ok()) {
           writers_ = *std::move(parsed);
-          if (offset < start) writers_.sources().restart_at(start);
+          if (offset < start) restart_writers_at(start);
           from = std::max(start, offset);
           found = true;
           continue;
@@ -98,12 +98,19 @@ class Loader {
         doomed_.push_back(path);
       }
     }
-    if (!found) writers_.sources().restart_at(start);
+    if (!found) restart_writers_at(start);
     if (writers_.limit(request_.config.writer_limits) > 0)
       missing_snapshots_.push_back(make_writer_snapshot(writers_, from));
+    if (std::ranges::binary_search(bases_, from)) writers_.transactions().start_segment(from);
     STROM_TRY(replay_from(from));
+    writers_.expire_transactional(request_.now);
     writers_.expire(request_.now - request_.config.writer_expiration.count());
     return {};
+  }
+
+  void restart_writers_at(Offset start) {
+    writers_.sources().restart_at(start);
+    writers_.transactions().restart_at(start);
   }
 
   Status replay_from(Offset from) {
@@ -114,8 +121,10 @@ class Loader {
       if (end <= from) continue;
       SegmentView view = loaded_.segments[i].segment->view(end, true);
       view.bytes = loaded_.segments[i].segment->assigned_bytes();
-      if (view.base > from && !writers_.sources().empty())
+      if (view.base > from && (!writers_.sources().empty() || writers_.transactions().is_used())) {
         missing_snapshots_.push_back(make_writer_snapshot(writers_, view.base));
+        writers_.transactions().start_segment(view.base);
+      }
       BatchPosition start{view.base, 0};
       if (from > view.base) start = STROM_TRY(locate(io, view, from));
       HeaderWalk walk(io, view, start);
@@ -193,7 +202,8 @@ class Loader {
   std::vector<std::string> doomed_;
   LoadedSegments loaded_;
   WriterState writers_;
-  // A crash after a roll leaves a segment without one, and retention would then lose source positions.
+  // A crash after a roll leaves a segment without one, and retention would then lose source positions
+  // and open transactions.
   // A snapshot above the limits is replaced too.
   std::vector<WriterSnapshot> missing_snapshots_;
 };

@@ -209,6 +209,17 @@ async::Task<Result<std::string>> Log::writers_at(Offset offset) {
   co_return co_await async::run_on(directory_.runtime().pool(), loop_, std::move(read));
 }
 
+async::Task<Status> Log::store_writers(WriterSnapshot snapshot, uint64_t generation) {
+  Operation operation(*this);
+  STROM_CO_TRY(co_await begin_maintenance());
+  Maintenance maintenance(*this);
+  if (generation != generation_ || segment_at(snapshot.offset) == nullptr) co_return Status();
+  std::erase_if(due_snapshots_, [&](const WriterSnapshot& due) { return due.offset == snapshot.offset; });
+  auto write = [&disk = directory_.files().disk(), path = snapshot_path(spec_.path, snapshot.offset),
+                json = std::move(snapshot.json)] { return disk.replace_file(path, as_bytes(json)); };
+  co_return co_await async::run_on(directory_.runtime().pool(), loop_, std::move(write));
+}
+
 async::Task<Result<std::optional<Offset>>> Log::offset_for_timestamp(model::Timestamp timestamp) {
   Operation operation(*this);
   FileCache& files = directory_.files();

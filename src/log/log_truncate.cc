@@ -103,6 +103,28 @@ async::Task<Status> Log::truncate_fully_and_start_at(Offset offset, std::string 
   co_return co_await change_files(Offset(0), std::move(change));
 }
 
+async::Task<Status> Log::reload_writers(WriterSnapshot at_start) {
+  Operation operation(*this);
+  STROM_CO_TRY(co_await begin_maintenance());
+  Maintenance maintenance(*this);
+  exclusive_ = true;
+  co_await drain();
+  STROM_CO_TRY(usable());
+  if (at_start.offset != start_offset()) {
+    co_return make_error(ErrorCode::kInvalidUpdateVersion, "the log of bucket {} starts at {}, not at {}",
+                         spec_.bucket, start_offset(), at_start.offset);
+  }
+  auto change = [&files = directory_.files(), directory = spec_.path,
+                 snapshot = std::move(at_start)]() -> Status {
+    std::vector<std::string> doomed = STROM_TRY(files_newest_first(files.disk(), directory));
+    std::erase_if(doomed,
+                  [](const std::string& path) { return !path.ends_with(paths::kWriterSnapshotSuffix); });
+    STROM_TRY(remove_files(files, doomed));
+    return files.disk().replace_file(snapshot_path(directory, snapshot.offset), as_bytes(snapshot.json));
+  };
+  co_return co_await change_files(recovery_point(), std::move(change));
+}
+
 async::Task<void> Log::wait_for_truncation() {
   while (exclusive_ && !closing_) co_await changed_.wait(async::Deadline{});
 }
@@ -139,8 +161,9 @@ async::Task<Result<size_t>> Log::delete_segments_before(Offset bound,
   STROM_CO_TRY(co_await begin_maintenance());
   Maintenance maintenance(*this);
   STROM_CO_TRY(co_await wait_for_rolls());
-  // Only the snapshot at the new start will have the source positions of the deleted segments.
-  if (!sources().empty() && !due_snapshots_.empty()) {
+  // Only the snapshot at the new start will have the source positions and open transactions of the deleted
+  // segments.
+  if ((!sources().empty() || transactions().is_used()) && !due_snapshots_.empty()) {
     STROM_CO_TRY(co_await sync_written(false));
     if (!due_snapshots_.empty()) bound = std::min(bound, due_snapshots_.front().offset - 1);
   }

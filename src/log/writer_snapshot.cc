@@ -6,6 +6,7 @@
 
 #include "base/crc32c.h"
 #include "json/json.h"
+#include "log/transaction_snapshot.h"
 
 namespace strom::log {
 namespace {
@@ -21,6 +22,10 @@ constexpr std::string_view kEarlier = "earlier_batches";
 constexpr std::string_view kSourcesFrom = "sources_known_from";
 // Ours: WriterState::highest_evicted(), which is left out if it is empty.
 constexpr std::string_view kEvicted = "highest_evicted";
+// Ours: the last marker of a Kafka producer, whose entry then need not have a batch.
+constexpr std::string_view kLastMarker = "marker";
+// Ours: the TransactionState, which is left out if the log has had no transaction. Only the checksum follows.
+constexpr std::string_view kTransactionsMember = "transactions";
 constexpr std::string_view kEntriesStart = R"({"version":1,"writer_id_entries":[)";
 // Ours: of the text before the member, which is the last one.
 constexpr std::string_view kChecksum = R"(,"crc32c":)";
@@ -61,9 +66,9 @@ Result<WrittenBatch> batch_of(const Json& object, const BatchNames& names, model
                       static_cast<int32_t>(delta), model::Timestamp(timestamp)};
 }
 
-Status restore(WriterState& writers, const Json& entry, model::Offset offset) {
+Status restore_batches(WriterState& writers, model::WriterId writer, const Json& entry,
+                       model::Offset offset) {
   const WrittenBatch last = STROM_TRY(batch_of(entry, kLastNames, offset));
-  const model::WriterId writer(STROM_TRY(number(entry, "writer_id", 0, INT64_MAX)));
   if (auto earlier = entry.find(kEarlier); earlier != entry.end()) {
     if (!earlier->is_array() || earlier->size() >= WriterWindow::kBatches) {
       return malformed("'{}' is not an array of at most {} entries", kEarlier, WriterWindow::kBatches - 1);
@@ -73,6 +78,30 @@ Status restore(WriterState& writers, const Json& entry, model::Offset offset) {
   }
   writers.restore(writer, last);
   return {};
+}
+
+Status restore(WriterState& writers, const Json& entry, model::Offset offset) {
+  if (!entry.is_object()) return malformed("an entry is not an object");
+  const model::WriterId writer(STROM_TRY(number(entry, "writer_id", 0, INT64_MAX)));
+  const auto found = entry.find(kLastMarker);
+  if (found == entry.end() || entry.contains(kLastOffset))
+    STROM_TRY(restore_batches(writers, writer, entry, offset));
+  if (found == entry.end()) return {};
+  if (!model::Producer::is_producer(writer))
+    return malformed("writer {} has a marker, but is not a Kafka producer", writer);
+  LastMarker marker;
+  marker.number.value = static_cast<int32_t>(STROM_TRY(number(*found, "number", -1, INT32_MAX)));
+  marker.offset.value = STROM_TRY(number(*found, "offset", 0, offset.value - 1));
+  marker.timestamp.value = STROM_TRY(number(*found, "timestamp", INT64_MIN, INT64_MAX));
+  marker.raised_epoch = STROM_TRY(number(*found, "raised_epoch", 0, 1)) == 1;
+  writers.restore(model::Producer::of(writer), marker);
+  return {};
+}
+
+Result<TransactionState> transactions_in(const Json& document, model::Offset offset) {
+  const auto found = document.find(kTransactionsMember);
+  if (found == document.end()) return TransactionState();
+  return decode_transactions(*found, offset);
 }
 
 // A parsed document takes seven times the memory of its text. So this splits all entries but the last off a
@@ -108,13 +137,13 @@ Status check_crc(const Json& document, std::string_view json) {
   return {};
 }
 
-std::string entry_of(model::WriterId writer, std::vector<WrittenBatch> batches) {
+std::string batch_members(std::vector<WrittenBatch> batches) {
+  if (batches.empty()) return "";
   const WrittenBatch last = batches.back();
   batches.pop_back();
   std::string json =
-      fmt::format(R"({{"writer_id":{},"last_batch_sequence":{},"{}":{},"offset_delta":{},)"
-                  R"("last_batch_timestamp":{})",
-                  writer, last.sequence, kLastOffset, last.last_offset, last.offset_delta, last.timestamp);
+      fmt::format(R"(,"last_batch_sequence":{},"{}":{},"offset_delta":{},"last_batch_timestamp":{})",
+                  last.sequence, kLastOffset, last.last_offset, last.offset_delta, last.timestamp);
   std::string separator = fmt::format(R"(,"{}":[)", kEarlier);
   for (const WrittenBatch& batch : batches) {
     fmt::format_to(std::back_inserter(json),
@@ -122,14 +151,23 @@ std::string entry_of(model::WriterId writer, std::vector<WrittenBatch> batches) 
                    batch.sequence, batch.last_offset, batch.offset_delta, batch.timestamp);
     separator = ",";
   }
-  return json + (batches.empty() ? "}" : "]}");
+  return json + (batches.empty() ? "" : "]");
+}
+
+std::string marker_member(const WriterState& writers, model::WriterId writer) {
+  if (!model::Producer::is_producer(writer)) return "";
+  const LastMarker* marker = writers.last_marker(model::Producer::of(writer).id);
+  if (marker == nullptr) return "";
+  return fmt::format(R"(,"{}":{{"number":{},"offset":{},"timestamp":{},"raised_epoch":{:d}}})", kLastMarker,
+                     marker->number, marker->offset, marker->timestamp, marker->raised_epoch);
 }
 
 }  // namespace
 
 WriterSnapshot make_writer_snapshot(const WriterState& writers, model::Offset offset) {
   std::map<model::WriterId, std::vector<WrittenBatch>> sorted;
-  for (const auto& [writer, window] : writers.windows()) sorted.emplace(writer, window.batches());
+  for (const auto& entry : writers.windows())
+    sorted.emplace(WriterState::writer_of(entry), entry.second.batches());
   for (const auto& [source, entry] : writers.sources().entries()) {
     const model::SourcePoint end{source, entry.position};
     sorted[end.writer()].push_back({end.sequence(), entry.last_offset, 0, entry.timestamp});
@@ -137,7 +175,8 @@ WriterSnapshot make_writer_snapshot(const WriterState& writers, model::Offset of
   std::string json(kEntriesStart);
   const char* separator = "";
   for (auto& [writer, batches] : sorted) {
-    json += separator + entry_of(writer, std::move(batches));
+    fmt::format_to(std::back_inserter(json), R"({}{{"writer_id":{}{}{}}})", separator, writer,
+                   batch_members(std::move(batches)), marker_member(writers, writer));
     separator = ",";
   }
   json += "]";
@@ -145,6 +184,8 @@ WriterSnapshot make_writer_snapshot(const WriterState& writers, model::Offset of
     json += fmt::format(R"(,"{}":{})", kSourcesFrom, from);
   if (const auto evicted = writers.highest_evicted(); !evicted.empty())
     json += fmt::format(R"(,"{}":[{}])", kEvicted, fmt::join(evicted, ","));
+  if (const TransactionState& state = writers.transactions(); state.is_used() || !state.is_known())
+    json += fmt::format(R"(,"{}":{})", kTransactionsMember, encode_transactions(state));
   json += fmt::format("{}{}}}", kChecksum, crc32c(as_bytes(json)));
   return {offset, std::move(json)};
 }
@@ -162,10 +203,24 @@ Result<WriterState> parse_writer_snapshot(std::string_view json, model::Offset o
   if (document.contains(kSourcesFrom))
     writers.sources().restart_at(model::Offset(STROM_TRY(number(document, kSourcesFrom, 0, offset.value))));
   STROM_TRY(restore_evicted(writers, document));
+  writers.transactions() = STROM_TRY(transactions_in(document, offset));
   for (const std::string_view entry : first_entries)
     STROM_TRY(restore(writers, json::parse_or_null(entry), offset));
   for (const Json& entry : *entries) STROM_TRY(restore(writers, entry, offset));
   return writers;
+}
+
+Result<TransactionState> parse_snapshot_transactions(std::string_view json, model::Offset offset) {
+  const size_t member = json.rfind(fmt::format(R"(,"{}":)", kTransactionsMember));
+  const size_t checksum = json.rfind(kChecksum);
+  if (checksum == std::string_view::npos) {
+    const WriterState writers = STROM_TRY(parse_writer_snapshot(json, offset));
+    return writers.transactions();
+  }
+  const Json tail = json::parse_or_null(fmt::format("{{{}", json.substr(std::min(member, checksum) + 1)));
+  if (!tail.is_object()) return malformed("expected a JSON object");
+  STROM_TRY(check_crc(tail, json));
+  return transactions_in(tail, offset);
 }
 
 Result<std::string> read_writer_snapshot(async::Disk& disk, const std::string& path, model::Offset offset,

@@ -14,6 +14,14 @@ model::BatchSequence first_sequence(model::WriterId writer, const WrittenBatch& 
       static_cast<int32_t>((int64_t{batch.sequence.value} - batch.offset_delta) & INT32_MAX));
 }
 
+int16_t writer_epoch(model::WriterId writer) {
+  return model::Producer::is_producer(writer) ? model::Producer::of(writer).epoch : int16_t{0};
+}
+
+model::WriterId window_key(model::WriterId writer) {
+  return model::WriterId(writer.value - writer_epoch(writer));
+}
+
 }  // namespace
 
 model::BatchSequence next_sequence(model::BatchSequence sequence) {
@@ -44,76 +52,107 @@ WriterState::Pool& WriterState::pool_of(model::WriterId writer) {
   return model::kShortLivedWriters.contains(writer) ? short_lived_ : issued_;
 }
 
-WriterWindow& WriterState::window_for(model::WriterId writer, const WrittenBatch& batch) {
+WriterWindow& WriterState::window_for(model::WriterId writer, LastUse use) {
   Pool& pool = pool_of(writer);
-  pool.newest = std::max(pool.newest, batch.timestamp);
-  const auto [found, is_new] = windows_.try_emplace(writer);
+  pool.newest = std::max(pool.newest, use.timestamp);
+  const auto [found, is_new] = windows_.try_emplace(window_key(writer));
   if (!is_new) return found->second;
-  pool.by_offset.emplace(batch.last_offset, writer);
-  if (model::Producer::is_producer(writer)) {
-    const model::Producer producer = model::Producer::of(writer);
-    int16_t& newest = epochs_[producer.id];
-    newest = std::max(newest, producer.epoch);
-  }
+  pool.by_offset.emplace(use.offset, found->first);
+  ++pool.size;
+  found->second.epoch_ = writer_epoch(writer);
+  found->second.is_queued_ = true;
   return found->second;
 }
 
 void WriterState::replay(const format::LogBatchHeader& batch) {
   if (!batch.has_writer()) return;
-  append(batch.writer,
-         {batch.sequence, batch.last_offset(), batch.last_offset_delta, batch.commit_timestamp});
+  append(batch.writer, {batch.sequence, batch.last_offset(), batch.last_offset_delta, batch.commit_timestamp},
+         batch.transaction_role());
 }
 
 void WriterState::restore(model::WriterId writer, const WrittenBatch& batch) {
-  if (!model::SourcePoint::is_source(writer)) return window_for(writer, batch).add(batch);
-  const auto end = model::SourcePoint::of(writer, batch.sequence);
-  if (end.valid()) sources_.set(end.source, {end.position, batch.last_offset, batch.timestamp});
+  if (model::SourcePoint::is_source(writer)) {
+    const auto end = model::SourcePoint::of(writer, batch.sequence);
+    if (end.valid()) sources_.set(end.source, {end.position, batch.last_offset, batch.timestamp});
+    return;
+  }
+  WriterWindow& window = window_for(writer, {batch.last_offset, batch.timestamp});
+  // The snapshots of earlier releases list every epoch.
+  if (writer_epoch(writer) < window.epoch_) return;
+  if (writer_epoch(writer) > window.epoch_) window.start_epoch(writer_epoch(writer));
+  window.add(batch);
 }
 
-void WriterState::append(model::WriterId writer, const WrittenBatch& batch) {
+void WriterState::append(model::WriterId writer, const WrittenBatch& batch, format::TransactionRole role) {
   if (model::SourcePoint::is_source(writer)) return restore(writer, batch);
-  WriterWindow& window = window_for(writer, batch);
-  // After a gap, the leader had forgotten the writer, and so does this log now.
-  if (first_sequence(writer, batch) != next_sequence(window.last().sequence)) window = WriterWindow();
+  if (role != format::TransactionRole::kNone && model::Producer::is_producer(writer)) [[unlikely]] {
+    const model::Producer producer = model::Producer::of(writer);
+    if (role != format::TransactionRole::kData)
+      return append_marker(producer, batch, role != format::TransactionRole::kCommit);
+    transactions_.open({producer, batch.base_offset(), batch.timestamp});
+  }
+  WriterWindow& window = window_for(writer, {batch.last_offset, batch.timestamp});
+  // After a gap or with an older epoch, the leader had forgotten the writer, and so does this log now.
+  if (writer_epoch(writer) != window.epoch_ ||
+      first_sequence(writer, batch) != next_sequence(window.last().sequence))
+    window.start_epoch(writer_epoch(writer));
   window.add(batch);
   evict(pool_of(writer));
 }
 
-WriterState::Windows::iterator WriterState::longest_idle(Pool& pool) {
-  while (true) {
-    const auto [offset, writer] = pool.by_offset.top();
-    const auto found = windows_.find(writer);
-    if (found->second.last().last_offset == offset) return found;
-    pool.by_offset.pop();
-    pool.by_offset.emplace(found->second.last().last_offset, writer);
-  }
+model::WriterId WriterState::writer_of(const Windows::value_type& entry) {
+  return model::WriterId(entry.first.value + entry.second.epoch_);
 }
 
-void WriterState::forget_longest_idle(Pool& pool) {
-  const model::WriterId writer = longest_idle(pool)->first;
+WriterState::LastUse WriterState::last_use(const Windows::value_type& entry) const {
+  const auto& [writer, window] = entry;
+  if (window.has_marker_) {
+    const LastMarker& marker = markers_.at(model::Producer::of(writer).id);
+    if (window.empty() || marker.offset > window.last().last_offset) return {marker.offset, marker.timestamp};
+  }
+  return {window.last().last_offset, window.last().timestamp};
+}
+
+WriterState::Windows::iterator WriterState::longest_idle(Pool& pool) {
+  while (!pool.by_offset.empty()) {
+    const auto [offset, writer] = pool.by_offset.top();
+    const auto found = windows_.find(writer);
+    const model::Offset used = last_use(*found).offset;
+    const bool is_open = is_in_transaction(writer);
+    if (used == offset && !is_open) return found;
+    pool.by_offset.pop();
+    found->second.is_queued_ = !is_open;
+    if (!is_open) pool.by_offset.emplace(used, writer);
+  }
+  return windows_.end();
+}
+
+void WriterState::forget(Pool& pool, Windows::iterator longest_idle) {
   pool.by_offset.pop();
-  windows_.erase(writer);
-  if (!model::Producer::is_producer(writer)) return;
-  const model::Producer producer = model::Producer::of(writer);
-  const auto newest = epochs_.find(producer.id);
-  if (newest != epochs_.end() && newest->second == producer.epoch) epochs_.erase(newest);
+  --pool.size;
+  if (longest_idle->second.has_marker_) markers_.erase(model::Producer::of(longest_idle->first).id);
+  windows_.erase(longest_idle);
 }
 
 void WriterState::forget_before(Pool& pool, model::Timestamp before) {
-  while (!pool.by_offset.empty() && longest_idle(pool)->second.last().timestamp < before)
-    forget_longest_idle(pool);
+  while (true) {
+    const auto idle = longest_idle(pool);
+    if (idle == windows_.end() || last_use(*idle).timestamp >= before) return;
+    forget(pool, idle);
+  }
 }
 
 // Each HTTP request adds writers, so those expire sooner than others. Their age counts from the newest.
 void WriterState::evict(Pool& pool) {
   if (&pool == &keys_) return forget_before(pool, pool.newest - model::kSingleBatchWriters.lifetime.count());
   if (&pool == &short_lived_) forget_before(pool, pool.newest - model::kShortLivedWriters.lifetime.count());
-  while (pool.by_offset.size() > limits_.writers) {
-    const auto& [writer, window] = *longest_idle(pool);
-    const bool may_retry = window.last().timestamp > pool.newest - kRetryTime.count();
-    if (may_retry && pool.by_offset.size() <= kBurstFactor * limits_.writers) return;
-    note_evicted(writer);
-    forget_longest_idle(pool);
+  while (pool.size > limits_.writers) {
+    const auto idle = longest_idle(pool);
+    if (idle == windows_.end()) return;
+    const bool may_retry = last_use(*idle).timestamp > pool.newest - kRetryTime.count();
+    if (may_retry && pool.size <= kBurstFactor * limits_.writers) return;
+    note_evicted(writer_of(*idle));
+    forget(pool, idle);
   }
 }
 
@@ -162,21 +201,21 @@ void WriterStateUpdate::turn_to(model::WriterId writer) {
   if (const auto changed = others_.find(writer); changed != others_.end()) {
     window_ = changed->second;
   } else {
-    const auto known = state_.windows_.find(writer);
+    const auto known = state_.windows_.find(window_key(writer));
     window_ = known == state_.windows_.end() ? WriterWindow() : known->second;
   }
 }
 
-// A leader appends one Kafka batch at a time, so the committed epochs are the newest.
 Status WriterStateUpdate::check_epoch(model::Producer producer, model::BatchSequence first) const {
-  const auto known = state_.epochs_.find(producer.id);
-  if (known == state_.epochs_.end()) return {};
-  if (producer.epoch < known->second) {
+  if (window_.empty() && !window_.has_marker_) return {};
+  if (producer.epoch < window_.epoch_) {
     return make_error(ErrorCode::kInvalidProducerId,
                       "producer {} uses epoch {}, but has written with epoch {}", producer.id, producer.epoch,
-                      known->second);
+                      window_.epoch_);
   }
-  if (!window_.empty() || first.value == 0) return {};
+  const bool is_new =
+      producer.epoch > window_.epoch_ || (window_.empty() && state_.markers_.at(producer.id).raised_epoch);
+  if (!is_new || first.value == 0) return {};
   return make_error(ErrorCode::kOutOfOrderSequence,
                     "new epoch {} of producer {}: expected sequence 0, found {}", producer.epoch, producer.id,
                     first);
@@ -203,7 +242,7 @@ Result<std::optional<WrittenBatch>> WriterStateUpdate::check(const WrittenBatch&
   const bool is_producer = model::Producer::is_producer(writer_);
   const model::BatchSequence first = first_sequence(writer_, batch);
   if (is_producer) STROM_TRY(check_epoch(model::Producer::of(writer_), first));
-  if (window_.empty()) {
+  if (window_.empty() || writer_epoch(writer_) != window_.epoch_) {
     STROM_TRY(is_key ? state_.admit_key(batch.timestamp) : check_unknown(first));
     return std::optional<WrittenBatch>();
   }
@@ -222,21 +261,23 @@ Result<std::optional<WrittenBatch>> WriterStateUpdate::check(const WrittenBatch&
                     batch.base_offset(), expected, first);
 }
 
-Result<std::optional<WrittenBatch>> WriterStateUpdate::add(model::WriterId writer,
-                                                           const WrittenBatch& batch) {
-  if (origin_ == AppendOrigin::kLeader && !model::SourcePoint::is_source(writer)) {
+Result<std::optional<WrittenBatch>> WriterStateUpdate::add(model::WriterId writer, const WrittenBatch& batch,
+                                                           format::TransactionRole role) {
+  if (origin_ == AppendOrigin::kLeader && !model::SourcePoint::is_source(writer) &&
+      role <= format::TransactionRole::kData) {
     if (writer != writer_) turn_to(writer);
     if (const auto original = STROM_TRY(check(batch))) return original;
+    if (writer_epoch(writer) != window_.epoch_) window_.start_epoch(writer_epoch(writer));
     window_.add(batch);
   }
   if (last_batch_) earlier_batches_.push_back(*last_batch_);
-  last_batch_.emplace(writer, batch);
+  last_batch_ = Added{writer, batch, role};
   return std::optional<WrittenBatch>();
 }
 
 void WriterStateUpdate::commit() {
-  for (const auto& [writer, batch] : earlier_batches_) state_.append(writer, batch);
-  if (last_batch_) state_.append(last_batch_->first, last_batch_->second);
+  for (const auto& [writer, batch, role] : earlier_batches_) state_.append(writer, batch, role);
+  if (last_batch_) state_.append(last_batch_->writer, last_batch_->batch, last_batch_->role);
 }
 
 }  // namespace strom::log

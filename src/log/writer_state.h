@@ -39,7 +39,6 @@ class WriterWindow {
  public:
   static constexpr size_t kBatches = 5;
   void add(const WrittenBatch& batch);
-  void clear() { next_ = count_ = 0; }
   bool empty() const { return count_ == 0; }  // of an unknown writer, or of an epoch that has only a marker
   const WrittenBatch& last() const { return batches_[(next_ + kBatches - 1) % kBatches]; }
   std::optional<WrittenBatch> find(model::BatchSequence sequence) const;
@@ -49,6 +48,11 @@ class WriterWindow {
  private:
   friend class WriterState;
   friend class WriterStateUpdate;
+
+  void start_epoch(int16_t epoch) {
+    next_ = count_ = 0;
+    epoch_ = epoch;
+  }
 
   std::array<WrittenBatch, kBatches> batches_;
   uint8_t next_ = 0;

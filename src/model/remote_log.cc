@@ -28,7 +28,31 @@ Json remote_segment_to_json(const RemoteSegment& segment) {
     if (segment.compacted->oldest_tombstone != kNoTimestamp)
       compacted["oldest_tombstone"] = segment.compacted->oldest_tombstone.value;
   }
+  if (const SegmentTransactions& summary = segment.transactions; summary != SegmentTransactions()) {
+    Json& transactions = json["transactions"] = Json::object();
+    if (summary.lowest_aborted != SegmentTransactions::kNone)
+      transactions["lowest_aborted"] = summary.lowest_aborted.value;
+    if (summary.oldest_open != SegmentTransactions::kNone)
+      transactions["oldest_open"] = summary.oldest_open.value;
+    if (summary.is_unknown) transactions["unknown"] = true;
+  }
   return json;
+}
+
+Result<SegmentTransactions> parse_segment_transactions(const Json& json, Offset end) {
+  const JsonObject object(json, kBadManifest, "transactions of a segment");
+  STROM_TRY(object.check());
+  const auto offset = [&](std::string_view name) -> Result<Offset> {
+    const auto value = STROM_TRY(object.optional_int64(name));
+    if (!value) return SegmentTransactions::kNone;
+    if (*value >= 0 && *value < end.value) return Offset(*value);
+    return make_error(kBadManifest, "a segment has '{}' {}; expected 0 to {}", name, *value, end - 1);
+  };
+  SegmentTransactions summary;
+  summary.lowest_aborted = STROM_TRY(offset("lowest_aborted"));
+  summary.oldest_open = STROM_TRY(offset("oldest_open"));
+  summary.is_unknown = STROM_TRY(object.boolean_or("unknown", false));
+  return summary;
 }
 
 Result<CompactedSegment> parse_compacted_segment(const Json& json, int64_t offsets) {
@@ -77,6 +101,8 @@ Result<RemoteSegment> parse_remote_segment(const Json& json) {
     segment.max_record_time.emplace(*time);
   if (const Json* compacted = object.find("compacted"))
     segment.compacted = STROM_TRY(parse_compacted_segment(*compacted, segment.end - segment.start));
+  if (const Json* transactions = object.find("transactions"))
+    segment.transactions = STROM_TRY(parse_segment_transactions(*transactions, segment.end));
   return segment;
 }
 

@@ -13,6 +13,7 @@
 #include "remote/log_audit.h"
 #include "remote/segment_files.h"
 #include "remote/segment_reader.h"
+#include "remote/transaction_index.h"
 
 namespace strom::remote {
 
@@ -262,6 +263,7 @@ Task<Result<RemoteSegment>> LogUploader::upload(log::SegmentInfo segment, bool w
                      .max_timestamp = segment.max_timestamp,
                      .bytes = segment.bytes,
                      .min_schema = min_schema};
+  copy.transactions = co_await log_.transaction_index().summarize(segment);
   const Status uploaded = co_await upload_files(copy, with_writers);
   if (!uploaded.ok()) {
     (void)co_await discard({.segments = {copy.id}});  // otherwise the next round's cleanup does it
@@ -286,9 +288,11 @@ Task<Result<std::string>> LogUploader::read_writers(Offset end) {
 }
 
 // A rebuilt manifest has no writers, and earlier releases read only the file. Ordinary writers then start a
-// new sequence, but source positions and the writers of a diskless bucket must survive both.
+// new sequence, but source positions and the writers of a diskless bucket must survive both. So must
+// aborted ranges, which outlive the next upload too.
 Task<std::string> LogUploader::writers_to_inline(log::SegmentInfo segment) {
-  if (round_.keeps_writers || !is_small_object(base_->directory, {.bytes = segment.bytes}))
+  if (round_.keeps_writers || log_.local().transactions().is_used() ||
+      !is_small_object(base_->directory, {.bytes = segment.bytes}))
     co_return std::string();
   auto read = [&disk = runtime_.disk(), path = log::snapshot_path(log_.local().path(), segment.end_offset)] {
     return disk.read_file(path, kMaxInlineWritersBytes);

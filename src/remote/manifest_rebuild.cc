@@ -182,6 +182,7 @@ Task<Result<std::optional<RemoteSegment>>> describe_segment(LogStore& store, std
     segment.bytes = end.at.position;
     segment.max_timestamp = end.timestamp;
     if (time_in_base(end.last) != model::kNoTimestamp) segment.compacted.emplace();
+    segment.transactions.is_unknown = !segment.compacted && end.last.schema == model::kKafkaSchema;
     co_return std::optional(std::move(segment));
   }
   co_return std::optional<RemoteSegment>();

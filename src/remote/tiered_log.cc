@@ -10,6 +10,7 @@
 #include "remote/log_audit.h"
 #include "remote/segment_files.h"
 #include "remote/segment_reader.h"
+#include "remote/transaction_index.h"
 
 namespace strom::remote {
 
@@ -22,7 +23,8 @@ TieredLog::TieredLog(async::EventLoop& loop, LogStore* store, model::PhysicalTab
       path_(std::move(path)),
       local_(local),
       loading_(loop),
-      audit_(std::make_unique<LogAudit>(loop, *this)) {}
+      audit_(std::make_unique<LogAudit>(loop, *this)),
+      transaction_index_(std::make_unique<TransactionIndex>(loop, *this)) {}
 
 TieredLog::~TieredLog() = default;
 

@@ -35,6 +35,7 @@ Replica::Replica(async::EventLoop& loop, Config config, model::PhysicalTablePath
   state_.leader_epoch = model::LeaderEpoch(-1);
   state_.bucket_epoch = model::BucketEpoch(-1);
   apply_topic_options();
+  review_transactions();
 }
 
 Replica::~Replica() { STROM_CHECK(closed_, "the replica of bucket {} was not closed", log_->bucket()); }
@@ -93,6 +94,7 @@ Task<Status> Replica::lead_or_follow(Leadership leadership, async::StopSource& s
     advance_high_watermark();
     if (!state_.eligible.empty()) review_in_sync();
   }
+  review_transactions();
   wake();
   if (!leads) STROM_CO_TRY(co_await stop_leading());
   if (standby_ != nullptr && !is_standby()) standby_->retire();
@@ -167,7 +169,8 @@ Task<Result<AppendAnswer>> Replica::append_to_topic(Slice stored, Acks acks, asy
 // `self` keeps it until the end.
 Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/, Slice records, Acks acks,
                                               async::Instant deadline, bool is_kafka,
-                                              std::optional<model::SourceCondition> source, bool may_resume) {
+                                              std::optional<model::SourceCondition> source, bool may_resume,
+                                              const TransactionalAppend* transaction) {
   WriteTimer timer(loop_, writes_, table_traffic().writes, records.size());
   if (is_leader() && log_->outruns_disk(records.size())) co_await log_->wait_for_disk(records.size());
   STROM_CO_TRY(check_leads());
@@ -187,6 +190,12 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
         ErrorCode::kStorage,
         "bucket {} ends at offset {}, but its records were deleted up to {}; restart its leader", bucket(),
         log_->next_offset(), deleted_before_);
+  }
+  // Nothing waits between these checks and the append, so no marker can come between them.
+  if (transaction != nullptr) {
+    STROM_CO_TRY(admit_transactional(records.view(), transaction->number));
+  } else if (!log_->transactions().open().empty()) {
+    STROM_CO_TRY(admit_plain(records.view()));
   }
   const LakeState::RunningWrite running(lake_);
   const WalRequest waiting(durability_->wal_load(), records.size());

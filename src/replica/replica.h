@@ -348,15 +348,17 @@ class Replica : public std::enable_shared_from_this<Replica> {
   async::Task<Status> stop_leading();
   async::Task<Result<AppendAnswer>> append_as(std::shared_ptr<Replica> self, Slice records, Acks acks,
                                               async::Instant deadline, bool is_kafka,
-                                              std::optional<model::SourceCondition> source, bool may_resume);
+                                              std::optional<model::SourceCondition> source, bool may_resume,
+                                              const TransactionalAppend* transaction = nullptr);
   // replica_transactions.cc
   model::Offset last_stable_offset() const;
   Status admit_plain(ByteView stored) const;
   Status admit_in_transaction(int64_t producer_id) const;
-  Status admit_transactional(const TransactionalAppend& batch);
+  Status admit_transactional(ByteView stored, std::optional<model::TransactionNumber> number);
   async::Task<Status> write_marker(model::TransactionMarker marker, async::Instant deadline);
   // Makes the transactions known, and aborts those that data loss has left open.
   void review_transactions();
+  bool needs_transaction_repair() const;
   async::Task<void> repair_transactions();
   async::Task<Status> repair_transactions_once();
   // replica_topic.cc
@@ -443,7 +445,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // The active segment of a topic, as it was when a retention check first found records in it.
   std::optional<log::SegmentInfo> first_seen_active_;
   model::Offset lost_before_{0};          // Transactions that began before it may have lost their markers.
-  std::vector<model::Offset> overtaken_;  // the first offsets of such open transactions
+  std::vector<model::Offset> overtaken_;  // the first offsets of those that are is_overtaken
   bool repairs_transactions_ = false;     // repair_transactions() runs
   std::unique_ptr<Durability> durability_;
   WriteTraffic writes_;

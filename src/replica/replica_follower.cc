@@ -62,6 +62,7 @@ Task<Status> Replica::take(CopyAnswer answer) {
   const Offset before = high_watermark_;
   high_watermark_ = trusts_watermark() ? std::max(high_watermark_, certain) : certain;
   watermark_epoch_ = leader_epoch();
+  if (log_->transactions().is_used()) log_->note_committed(high_watermark_);
   has_all_committed_ = certain == answer.high_watermark;
   if (has_all_committed_) had_all_committed_ = loop_.now();
   if (high_watermark_ != before) wake();
@@ -113,6 +114,7 @@ Task<Status> Replica::cut(MatchStep step, std::string writers) {
   STROM_CO_TRY(co_await (all ? log_->truncate_fully_and_start_at(step.at, std::move(writers))
                              : log_->truncate_to(step.at)));
   high_watermark_ = all ? step.at : std::min(high_watermark_, log_->end_offset());
+  review_transactions();
   co_return Status();
 }
 

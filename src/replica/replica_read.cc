@@ -26,6 +26,10 @@ Error no_projection(const model::TableBucket& bucket, std::string_view format) {
 }  // namespace
 
 Error Replica::not_caught_up() const {
+  if (has_caught_up()) {
+    return make_error(ErrorCode::kLeaderNotAvailable,
+                      "bucket {} is rebuilding its lost writer snapshots; retry", bucket());
+  }
   return make_error(ErrorCode::kLeaderNotAvailable,
                     "the leader of bucket {} has not caught up yet: it is at offset {} of {}; retry",
                     bucket(), high_watermark_, leader_start_);
@@ -35,7 +39,7 @@ Task<Status> Replica::catch_up() {
   auto self = shared_from_this();
   const async::Deadline deadline = async::Deadline::after(loop_, kCatchUpTime);
   STROM_CO_TRY(check_leads());
-  while (!has_caught_up()) {
+  while (!has_caught_up() || (table_->is_topic() && !log_->transactions().is_known())) {
     if (co_await moved_.wait(deadline) == async::WaitResult::kTimeout) co_return not_caught_up();
     STROM_CO_TRY(check_leads());
   }

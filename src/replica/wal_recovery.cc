@@ -7,6 +7,7 @@
 #include "remote/log_audit.h"
 #include "remote/segment_reader.h"
 #include "remote/tiered_log.h"
+#include "remote/writer_rebuild.h"
 
 namespace strom::replica {
 
@@ -154,6 +155,15 @@ Task<Result<std::string>> WalRecovery::read_writers() {
     if (text) writers = to_string(*text);
   }
   if (manifest.copied_end == end && log::parse_writer_snapshot(writers, end).ok()) co_return writers;
+  // After the rebuild of a topic's manifest, the replay starts at a snapshot or at the start of the log.
+  if (manifest.end() == end && manifest.segments.back().transactions.is_unknown) {
+    STROM_CO_TRY(co_await log_->truncate_fully_and_start_at(end));
+    remote::WriterRebuild request{
+        .aborted_from = end, .end = end, .cancelled = [this] { return stop_.stop_requested(); }};
+    const log::WriterState rebuilt =
+        STROM_CO_TRY(co_await remote::rebuild_writers(remote_.loop(), tiers, std::move(request)));
+    co_return log::make_writer_snapshot(rebuilt, end).json;
+  }
   co_return make_error(ErrorCode::kCorruptRecord, "the remote log in {} lacks the writer state at offset {}",
                        (*remote)->directory, end);
 }

@@ -22,6 +22,17 @@ Error in_file(const Source& source, const Error& error) {
   return in_context(error, "{} is corrupt", source.path);
 }
 
+void list_transactions(const log::TransactionState& state, Report& report) {
+  report.begin_list("open_transactions", {"producer_id", "epoch", "first_offset", "timestamp"});
+  for (const auto& [first, open] : state.open())
+    report.entry({open.producer.id, open.producer.epoch, first.value, json_of(open.started)});
+  report.end_list();
+  report.begin_list("aborted_transactions", {"producer_id", "first_offset", "marker_offset"});
+  for (const model::AbortedRange& range : state.history().aborted)
+    report.entry({range.producer_id, range.first_offset.value, range.marker_offset.value});
+  report.end_list();
+}
+
 }  // namespace
 
 Result<bool> writer_snapshot(const Source& source, Report& report) {
@@ -33,7 +44,8 @@ Result<bool> writer_snapshot(const Source& source, Report& report) {
   report.fact("offset", source.log_file ? Json(offset.value) : Json());
   report.fact("writers", writers->size());
   std::map<model::WriterId, std::vector<log::WrittenBatch>> sorted;
-  for (const auto& [writer, window] : writers->windows()) sorted.emplace(writer, window.batches());
+  for (const auto& entry : writers->windows())
+    sorted.emplace(log::WriterState::writer_of(entry), entry.second.batches());
   report.begin_list("batches", {"writer_id", "sequence", "base_offset", "last_offset", "timestamp"});
   for (const auto& [writer, batches] : sorted) {
     for (const log::WrittenBatch& batch : batches) {
@@ -42,6 +54,7 @@ Result<bool> writer_snapshot(const Source& source, Report& report) {
     }
   }
   report.end_list();
+  if (writers->transactions().is_used()) list_transactions(writers->transactions(), report);
   if (writers->sources().empty()) return true;
   report.begin_list("sources", {"source_id", "position", "last_offset", "timestamp"});
   for (const auto& [id, last] : writers->sources().entries())

@@ -12,6 +12,7 @@
 #include "remote/log_uploader.h"
 #include "remote/segment_files.h"
 #include "remote/segment_reader.h"
+#include "remote/transaction_index.h"
 
 namespace strom::remote {
 
@@ -30,6 +31,16 @@ constexpr int kRoundsBeforeFirstMerge = 60;
 constexpr int kRoundsAfterFailedMerge = 10;
 // The round's uploads are not committed until its merges have ended.
 constexpr async::Duration kMergeTimeout = std::chrono::minutes(1);
+
+// Returns the snapshot at the end of `merged` with all its aborted ranges, or nothing if that is corrupt.
+std::optional<Buffer> with_aborted(ByteView snapshot, const RemoteSegment& merged,
+                                   std::vector<model::AbortedRange> aborted) {
+  auto writers = log::parse_writer_snapshot(as_text(snapshot), merged.end);
+  if (!writers.ok()) return std::nullopt;
+  writers->transactions().set_aborted(merged.start, std::move(aborted));
+  const std::string json = log::make_writer_snapshot(*writers, merged.end).json;
+  return Buffer(json.begin(), json.end());
+}
 
 }  // namespace
 
@@ -54,6 +65,7 @@ struct Merger::Output {
   RemoteSegment segment;
   Buffer records = {};
   IndexBuilder indexes = {};
+  std::vector<model::AbortedRange> aborted = {};
 
   // Appends the logical range of `source`. No CRC covers the base offsets, so they are checked too.
   Status add(const RemoteSegment& source, ByteView file) {
@@ -156,6 +168,7 @@ Task<Result<RemoteSegment>> Merger::merge(SegmentRun sources) {
     STROM_CO_TRY(co_await read_sources(group, output));
     if (cancelled_()) co_return LogUploader::cancelled_error();
   }
+  STROM_CO_TRY(co_await unite_transactions(sources, output));
   const Status written = co_await write_files(output, sources.back());
   if (written.ok()) co_return output.segment;
   log_.activity().may_have_orphans = true;
@@ -184,6 +197,27 @@ Task<Status> Merger::read_sources(SegmentRun sources, Output& output) {
   co_return in_context(added.error(), "segment {}", sources[at].id);
 }
 
+// If the sources' entries do not tell all, the merged segment's is unknown too, and readers find out.
+Task<Status> Merger::unite_transactions(SegmentRun sources, Output& output) {
+  model::SegmentTransactions& united = output.segment.transactions;
+  const log::TransactionState& state = log_.local().transactions();
+  const bool is_cut = sources.back().end != output.segment.end && (state.is_used() || !state.is_known());
+  united.is_unknown = is_cut || std::ranges::any_of(sources, [](const RemoteSegment& one) {
+                        return one.transactions.is_unknown;
+                      });
+  if (united.is_unknown) co_return Status();
+  united.oldest_open = sources.back().transactions.oldest_open;
+  for (const RemoteSegment& source : sources) {
+    if (source.transactions.lowest_aborted == model::SegmentTransactions::kNone) continue;
+    const auto ranges = STROM_CO_TRY(co_await log_.transaction_index().aborted_in(directory_, source));
+    for (const model::AbortedRange& range : ranges) {
+      output.aborted.push_back(range);
+      united.lowest_aborted = std::min(united.lowest_aborted, range.first_offset);
+    }
+  }
+  co_return Status();
+}
+
 Task<Status> Merger::write_files(Output& output, const RemoteSegment& last) {
   fs::FileSystem& files = store_.files();
   async::EventLoop& loop = store_.loop();
@@ -203,6 +237,10 @@ Task<Status> Merger::write_files(Output& output, const RemoteSegment& last) {
   if (last.end == segment.end) {
     auto writers = STROM_CO_TRY(
         co_await files.read(loop, segment_file(directory_, last, LogFileKind::kWriterSnapshot), deadline_));
+    if (writers && !output.aborted.empty()) {
+      const auto unite = [&] { return with_aborted(*writers, segment, std::move(output.aborted)); };
+      writers = co_await async::run_on(runtime_.pool(), loop, unite);
+    }
     if (writers) STROM_CO_TRY(co_await write(LogFileKind::kWriterSnapshot, *std::move(writers)));
   }
   // INV-7: the sources may be the only other copy of these rows.

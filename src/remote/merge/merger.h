@@ -59,6 +59,7 @@ class Merger {
   bool is_paused(const RemoteLog& committed);
   async::Task<Result<model::RemoteSegment>> merge(SegmentRun sources);
   async::Task<Status> read_sources(SegmentRun sources, Output& output);
+  async::Task<Status> unite_transactions(SegmentRun sources, Output& output);
   async::Task<Status> write_files(Output& output, const model::RemoteSegment& last);
 
   async::Runtime& runtime_;
