@@ -139,6 +139,10 @@ class Log {
     writers_.transactions().note_committed(high_watermark);
   }
   void mark_transactions_known(bool had_aborts) { writers_.transactions().mark_known(had_aborts); }
+  // The log may have lost data at this offset, and so the markers of transactions that began before it. The
+  // owner sets it, and it is not stored.
+  model::Offset lost_at() const { return lost_at_; }
+  void set_lost_at(model::Offset offset) { lost_at_ = offset; }
   const LogCounters& counters() const { return counters_; }
   // Why the log can't be written any more, else what of it was found damaged; nothing while all is well. A
   // damaged segment is not served any more, the others are.
@@ -297,6 +301,7 @@ class Log {
   model::Offset next_;                             // of the next append: end_ and what is in flight
   model::Offset end_;
   model::Offset durable_;
+  model::Offset lost_at_{0};
   model::Timestamp max_timestamp_ = model::kNoTimestamp;       // before end_
   model::Timestamp next_min_timestamp_ = model::kNoTimestamp;  // with what is in flight
   std::optional<Error> error_;                                 // no more writes

@@ -84,6 +84,7 @@ Task<Status> Replica::lead_or_follow(Leadership leadership, async::StopSource& s
   const bool new_term = new_epoch || !leads_;
   // Snapshots from before an unclean election may have been discarded.
   if (next.loss_epoch > state_.loss_epoch) min_retain_ = Offset(0);
+  if (next.loss_epoch > state_.loss_epoch && !is_diskless()) log_->set_lost_at(Offset(0));
   state_ = next;
   replicas_ = std::move(leadership.replicas);
   leads_ = leads;

@@ -444,7 +444,6 @@ class Replica : public std::enable_shared_from_this<Replica> {
   model::Offset deleted_before_{0};   // by DeleteRecords
   // The active segment of a topic, as it was when a retention check first found records in it.
   std::optional<log::SegmentInfo> first_seen_active_;
-  model::Offset lost_before_{0};          // Transactions that began before it may have lost their markers.
   std::vector<model::Offset> overtaken_;  // the first offsets of those that are is_overtaken
   bool repairs_transactions_ = false;     // repair_transactions() runs
   std::unique_ptr<Durability> durability_;

@@ -67,7 +67,7 @@ Status Replica::admit_in_transaction(int64_t producer_id) const {
                       "bucket {} is rebuilding its lost writer snapshots; retry", bucket());
   }
   const OpenTransaction* open = log_->transactions().find_open(producer_id);
-  if (open == nullptr || open->first_offset >= lost_before_) return {};
+  if (open == nullptr || open->first_offset >= log_->lost_at()) return {};
   return make_error(ErrorCode::kNotEnoughReplicas,
                     "bucket {} may have lost data, and is aborting the transaction of producer {}; retry",
                     bucket(), producer_id);
@@ -168,7 +168,7 @@ bool Replica::needs_transaction_repair() const {
   const log::TransactionState& state = log_->transactions();
   if (closed_ || !table_->is_topic()) return false;
   return !state.is_known() ||
-         (is_leader() && !state.open().empty() && state.open().begin()->first < lost_before_);
+         (is_leader() && !state.open().empty() && state.open().begin()->first < log_->lost_at());
 }
 
 Task<void> Replica::repair_transactions() {

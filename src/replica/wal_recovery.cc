@@ -86,6 +86,11 @@ Task<Status> WalRecovery::recover() {
              "discarding cached rows that the write-ahead log lacks bucket={} table={} start={} end={}",
              request_.order.bucket, request_.order.path, verified_, log_->end_offset());
   }
+  // A restore or an undrop ends the tail with a span of the loss epoch, in which no server has led.
+  const model::LeaderEpoch loss_epoch = request_.order.state.loss_epoch;
+  if (has_had_loss() && loss_epoch >= request_.tail.last_epoch())
+    log_->set_lost_at(loss_epoch == request_.tail.last_epoch() ? request_.tail.spans.back().start
+                                                               : verified_);
   co_return co_await log_->truncate_to(verified_);
 }
 
