@@ -44,6 +44,23 @@ Part expect_rows(Part part, int64_t rows, Error shortfall) {
   };
 }
 
+// The same for a bucket with transactions, whose offsets have gaps anyway. The part starts at `from`.
+Part expect_uncompacted(Part part, const ScanParts& parts, model::BucketId bucket, Offset from,
+                        Error shortfall) {
+  return [part = std::move(part), &parts, bucket, from,
+          shortfall = std::move(shortfall)]() -> Result<BatchStream> {
+    BatchStream stream = STROM_TRY(part());
+    return BatchStream(
+        [stream = std::move(stream), &parts, bucket, from, shortfall]() mutable -> Result<Batch> {
+          Batch batch = STROM_TRY(stream());
+          if (batch != nullptr) return batch;
+          client::TopicTransactions now = STROM_TRY(ask_transactions(parts));
+          if (now[bucket].compacted_end > from) return shortfall;
+          return batch;
+        });
+  };
+}
+
 class LogRangePlanner {
  public:
   explicit LogRangePlanner(const ScanParts& parts)
@@ -165,10 +182,14 @@ class LogRangePlanner {
     bucket.end = last;
     to.push_back(parts_.log(bucket, from));
     if (!must_be_dense) return {};
-    to.back() = expect_rows(std::move(to.back()), last - from,
-                            make_error(ErrorCode::kInvalidTimestamp,
+    const Error shortfall = make_error(ErrorCode::kInvalidTimestamp,
                                        "compaction has removed records that {} of {} had at that time",
-                                       tier::describe(bucket), request_.table.path));
+                                       tier::describe(bucket), request_.table.path);
+    if (timeline_.transactions(bucket) != nullptr) {
+      to.back() = expect_uncompacted(std::move(to.back()), parts_, bucket.id.bucket, from, shortfall);
+    } else {
+      to.back() = expect_rows(std::move(to.back()), last - from, shortfall);
+    }
     return {};
   }
 

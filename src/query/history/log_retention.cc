@@ -64,6 +64,9 @@ Result<std::string> LogRetention::check_compaction(const SourceBucket& bucket, i
 Result<Offset> LogRetention::first_missing_offset(const SourceBucket& bucket) {
   if (const auto known = first_missing_.find(bucket.id); known != first_missing_.end()) return known->second;
   Offset next = STROM_TRY(timeline_.cut(bucket, before_ms_));
+  // Transactions leave gaps too, so any compacted offset counts as missing.
+  if (const client::BucketTransactions* transactions = timeline_.transactions(bucket))
+    return next < transactions->compacted_end ? next : bucket.end;
   columnar::BatchStream records = STROM_TRY(parts_.reader().read_log(bucket, next, bucket.end));
   while (const columnar::Batch batch = STROM_TRY(records())) {
     STROM_TRY(parts_.check_running());
@@ -92,6 +95,8 @@ Result<std::string> LogRetention::check_lake(LakeHistory& history, int64_t time_
     if (name == model::kHistoricalPartition) continue;
     int64_t missing = -rows_of(splits_of(splits, name, -1));
     for (const SourceBucket& bucket : buckets) {
+      if (timeline_.transactions(bucket) != nullptr)
+        return std::string("it has had Kafka transactions, and was altered since then");
       const int64_t tiered = timeline_.lake_end(bucket).value_or(Offset(0)).value;
       missing += tiered - rows_of(splits_of(splits, name, bucket.id.bucket.value));
     }

@@ -48,6 +48,10 @@ Result<ServerBuckets> Timeline::list() {
 
 Status Timeline::load(const std::vector<int64_t>& times) {
   now_ms_ = parts_.source().runtime.clock().wall_ms();
+  // Before the listing, so that a transaction which ends meanwhile cannot have held back a log's end
+  // unnoticed.
+  if (parts_.request().as_of_ms && parts_.request().table.is_topic())
+    transactions_ = STROM_TRY(ask_transactions(parts_));
   for (const auto& [name, buckets] : STROM_TRY(list())) {
     for (const SourceBucket& bucket : buckets) {
       for (const int64_t time : times) STROM_TRY(cut(bucket, time));
@@ -92,6 +96,11 @@ bool Timeline::was_repaired() const {
          std::ranges::any_of(registration_->node.prepared, [](const model::PreparedOffsets& prepared) {
            return prepared.is_repair || prepared.losses > 0;
          });
+}
+
+const client::BucketTransactions* Timeline::transactions(const SourceBucket& bucket) const {
+  const auto found = transactions_.find(bucket.id.bucket);
+  return found != transactions_.end() ? &found->second : nullptr;
 }
 
 Result<Timeline::Cuts> Timeline::ask_cuts(const SourceBucket& bucket, int64_t time_ms) {
@@ -164,6 +173,23 @@ Status Timeline::check_not_future(int64_t time_ms) {
                     parts_.request().table.path, instant_text(time_ms), instant_text(now_ms_));
 }
 
+// The rows from the start of an open transaction on cannot be read yet, so the result would change later.
+Status Timeline::check_before_open_transactions(int64_t time_ms) const {
+  std::optional<int64_t> oldest;
+  for (const auto& [name, buckets] : partitions_) {
+    for (const SourceBucket& bucket : buckets) {
+      const client::BucketTransactions* known = transactions(bucket);
+      if (known != nullptr && known->open_since)
+        oldest = std::min(oldest.value_or(INT64_MAX), known->open_since->value);
+    }
+  }
+  if (!oldest || time_ms < *oldest) return {};
+  return make_error(ErrorCode::kInvalidTimestamp,
+                    "cannot read {} as of {}: a Kafka transaction that began before then is still open; the "
+                    "latest possible time is {}. `strom transaction list` shows it",
+                    parts_.request().table.path, instant_text(time_ms), instant_text(*oldest - 1));
+}
+
 // Searches with the checks themselves, so that a scan as of the result succeeds.
 Result<std::optional<int64_t>> Timeline::earliest_after(int64_t time_ms,
                                                         const std::vector<TimeCheck>& checks) const {
@@ -182,6 +208,7 @@ Result<std::optional<int64_t>> Timeline::earliest_after(int64_t time_ms,
 
 Status Timeline::require(int64_t time_ms, std::vector<TimeCheck> checks, std::string_view advice) {
   STROM_TRY(check_not_future(time_ms));
+  STROM_TRY(check_before_open_transactions(time_ms));
   const model::TableInfo& table = parts_.request().table;
   const int64_t created = std::max<int64_t>(table.created.value, 0);
   std::string reason = time_ms < created ? "the table did not exist yet" : "";
@@ -192,6 +219,12 @@ Status Timeline::require(int64_t time_ms, std::vector<TimeCheck> checks, std::st
   return make_error(
       ErrorCode::kInvalidTimestamp, "cannot read {} as of {}: {}; the earliest possible time is {}{}",
       table.path, instant_text(time_ms), reason, earliest ? instant_text(*earliest) : "the present", advice);
+}
+
+Result<client::TopicTransactions> ask_transactions(const ScanParts& parts) {
+  return parts.source().ask([&](client::Admin&, async::Deadline until) {
+    return client::topic_transactions(parts.source().connection, parts.request().table.path, until);
+  });
 }
 
 std::string instant_text(int64_t time_ms) {

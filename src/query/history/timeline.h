@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "client/topic_transactions.h"
 #include "model/lake_lineage.h"
 #include "query/history/selection.h"
 #include "query/scan_parts.h"
@@ -44,6 +45,10 @@ class Timeline {
   // Whether a repair or an accepted loss may have moved offsets, as far as the registration remembers.
   bool was_repaired() const;
 
+  // Only for a scan as of a time. Returns null unless the bucket has had Kafka transactions, whose markers
+  // and aborted records leave gaps in its offsets.
+  const client::BucketTransactions* transactions(const tier::SourceBucket& bucket) const;
+
   int64_t now_ms() const { return now_ms_; }
   // Returns the offset of the first retained record that was committed after this time, or the log's end.
   Result<model::Offset> cut(const tier::SourceBucket& bucket, int64_t time_ms);
@@ -61,16 +66,20 @@ class Timeline {
   Result<Cuts> ask_cuts(const tier::SourceBucket& bucket, int64_t time_ms);
   Result<model::Offset> cut_by_reading(const tier::SourceBucket& bucket, int64_t time_ms);
   Status check_not_future(int64_t time_ms);
+  Status check_before_open_transactions(int64_t time_ms) const;
   Result<std::optional<int64_t>> earliest_after(int64_t time_ms, const std::vector<TimeCheck>& checks) const;
 
   const ScanParts& parts_;
   Selection& selection_;
   int64_t now_ms_ = 0;
   ServerBuckets partitions_;
+  client::TopicTransactions transactions_;
   std::optional<model::LakeRecord> registration_;
   std::map<std::pair<std::optional<model::PartitionId>, int64_t>, Cuts> cuts_;
 };
 
+// Asks the leaders of the scanned topic.
+Result<client::TopicTransactions> ask_transactions(const ScanParts& parts);
 // Returns a time such as "2024-02-29T13:45:07.123Z", which `--as-of` and SQL accept.
 std::string instant_text(int64_t time_ms);
 // Returns the commit time of the first record in [from, bucket.end), if there is one.
