@@ -42,6 +42,7 @@ void seal_sparse_batch(MutableBytes stored, model::Offset end, model::WriterId w
                   offsets <= INT32_MAX,
               "the batch at offset {} cannot end at {}", view.base_offset(), end);
   batch.header.last_offset_delta = static_cast<int32_t>(offsets - 1);
+  batch.header.flags &= static_cast<uint16_t>(~(BatchHeader::kTransactional | BatchHeader::kControl));
   batch.header.producer_id = -1;
   batch.header.producer_epoch = -1;
   batch.header.base_sequence = -1;

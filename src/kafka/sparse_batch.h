@@ -23,7 +23,8 @@ Result<Buffer> retain_records(const format::LogBatchView& stored, OffsetWindow w
                               const std::function<bool(const Record&)>& keep);
 
 // Makes a batch of retain_records() cover the offsets before `end`, and replaces its producer by `writer`,
-// which only the Fluss header has. `end` is after its last record, and less than 2^31 past its start.
+// which only the Fluss header has. The batch leaves its transaction. `end` is after its last record, and less
+// than 2^31 past its start.
 void seal_sparse_batch(MutableBytes stored, model::Offset end, model::WriterId writer);
 
 }  // namespace strom::kafka

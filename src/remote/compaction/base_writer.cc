@@ -24,7 +24,7 @@ Timestamp time_in_base(const format::LogBatchHeader& header) {
   return is_in_base ? Timestamp(kEnteredAtZero - header.writer.value) : model::kNoTimestamp;
 }
 
-Status BaseWriter::add(ByteView batches, Offset until) {
+Status BaseWriter::add(ByteView batches, Offset until, const kafka::HiddenBatches& hidden) {
   STROM_CHECK(until - start_ <= INT32_MAX, "a segment cannot have the offsets {} to {}", start_, until - 1);
   format::LogBatchIterator iterator(batches, format::PartialTail::kError);
   const uint64_t limit = read_bytes_ + kafka::kMaxBatchBytes;
@@ -33,12 +33,12 @@ Status BaseWriter::add(ByteView batches, Offset until) {
     STROM_CHECK(batch.base_offset() <= end_ && end_ < batch.next_offset(),
                 "INV-1: expected a batch with offset {}, found offsets {} to {}", end_, batch.base_offset(),
                 batch.last_offset());
-    STROM_TRY(add_batch(batch, std::min(batch.next_offset(), until)));
+    STROM_TRY(add_batch(batch, std::min(batch.next_offset(), until), hidden.contains(batch.header())));
   }
   return {};
 }
 
-Status BaseWriter::add_batch(const format::LogBatchView& batch, Offset to) {
+Status BaseWriter::add_batch(const format::LogBatchView& batch, Offset to, bool is_hidden) {
   const Timestamp earlier = time_in_base(batch.header());
   const Timestamp entered = earlier != model::kNoTimestamp ? earlier : std::max(now_, Timestamp(0));
   const bool drops_tombstones = is_tombstone_expired(earlier, topic_, now_);
@@ -47,7 +47,7 @@ Status BaseWriter::add_batch(const format::LogBatchView& batch, Offset to) {
     read_bytes_ += record.encoded.size();
     const bool is_tombstone = record.key && !record.value;
     const bool is_superseded = record.key && keys_.find(*record.key) > record.offset;
-    if (is_superseded || (is_tombstone && drops_tombstones)) {
+    if (is_hidden || is_superseded || (is_tombstone && drops_tombstones)) {
       ++removed_;
       return false;
     }

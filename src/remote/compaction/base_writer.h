@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "format/log_batch.h"
+#include "kafka/hidden_batches.h"
 #include "model/remote_log.h"
 #include "model/topic_options.h"
 #include "remote/compaction/key_map.h"
@@ -34,7 +35,7 @@ class BaseWriter {
   // Adds the surviving records from end() to `until`, as far as `batches` have them. The first batch must
   // contain end(), and `until` may be at most 2^31 - 1 after start(). It begins no further batch after
   // 32 MiB of decompressed records, so that a round can be cancelled in time. kCorruptRecord.
-  Status add(ByteView batches, model::Offset until);
+  Status add(ByteView batches, model::Offset until, const kafka::HiddenBatches& hidden = {});
 
   model::Offset start() const { return start_; }
   model::Offset end() const { return end_; }
@@ -47,7 +48,7 @@ class BaseWriter {
   Output finish() &&;
 
  private:
-  Status add_batch(const format::LogBatchView& batch, model::Offset to);
+  Status add_batch(const format::LogBatchView& batch, model::Offset to, bool is_hidden);
   // Extends the last batch to end(), and indexes it.
   void seal_last_batch();
 

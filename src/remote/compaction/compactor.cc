@@ -22,11 +22,16 @@ constexpr int64_t kSegmentsPerTtl = 4;
 
 // Adds the keys in `range` until the map is full, and returns the first offset that it did not look at. Like
 // BaseWriter::add(), it limits the bytes that it decompresses.
-Result<Offset> add_keys(KeyMap& keys, ByteView batches, OffsetRange range, bool& is_full) {
+Result<Offset> add_keys(KeyMap& keys, ByteView batches, OffsetRange range, const kafka::HiddenBatches& hidden,
+                        bool& is_full) {
   format::LogBatchIterator iterator(batches, format::PartialTail::kError);
   size_t bytes = 0;
   while (!is_full && range.from < range.to && bytes < kafka::kMaxBatchBytes && STROM_TRY(iterator.next())) {
     Offset next = std::min(iterator.batch().next_offset(), range.to);
+    if (hidden.contains(iterator.batch().header())) {
+      range.from = next;
+      continue;
+    }
     STROM_TRY(kafka::visit_records(iterator.batch(), [&](const kafka::Record& record) {
       bytes += record.encoded.size();
       if (record.offset < range.from || record.offset >= next || !record.key) return;
@@ -37,6 +42,14 @@ Result<Offset> add_keys(KeyMap& keys, ByteView batches, OffsetRange range, bool&
     range.from = next;
   }
   return range.from;
+}
+
+Result<bool> has_transactional_batch(ByteView batches) {
+  format::LogBatchIterator iterator(batches, format::PartialTail::kError);
+  while (STROM_TRY(iterator.next())) {
+    if (iterator.batch().header().is_transactional()) return true;
+  }
+  return false;
 }
 
 }  // namespace
@@ -52,8 +65,10 @@ Compactor::Compactor(async::Runtime& runtime, TieredLog& log, const UploadMetric
 
 Task<Status> Compactor::run() {
   input_ = STROM_CO_TRY(co_await log_.remote());
-  const auto plan =
-      plan_compaction(input_->manifest, log_.local().start_offset(), config_.topic, round_.retention);
+  // A restore has only the remote log, and aborts what is open at its end. Such a record must replace none.
+  Retention retention = round_.retention;
+  retention.lake_end = std::min(retention.lake_end, STROM_CO_TRY(co_await log_.stable_end(input_)));
+  const auto plan = plan_compaction(input_->manifest, log_.local().start_offset(), config_.topic, retention);
   if (!plan || log_.audit().has_damage()) co_return Status();
   const Status done = co_await compact(*plan);
   co_return superseded_ ? Status() : done;
@@ -88,8 +103,8 @@ Task<Result<Offset>> Compactor::map_keys(CompactionPlan plan) {
   while (!is_full && next < plan.dirty_end) {
     const RemoteSegment& segment = *input_->manifest.find(next);
     SegmentReader reader(ahead, segment);
-    const Consumer add = [&](ByteView batches, Offset from) {
-      return add_keys(*keys_, batches, {from, segment.logical_end}, is_full);
+    const Consumer add = [&](ByteView batches, Offset from, const kafka::HiddenBatches& hidden) {
+      return add_keys(*keys_, batches, {from, segment.logical_end}, hidden, is_full);
     };
     while (!is_full && next < segment.logical_end) next = STROM_CO_TRY(co_await consume(reader, next, add));
   }
@@ -109,8 +124,13 @@ Task<Result<Offset>> Compactor::consume(SegmentReader& reader, Offset from, Cons
   }
   STROM_CHECK(read->next_offset > from, "a read of bucket {} at {} returned nothing", log_.local().bucket(),
               from);
+  kafka::HiddenBatches hidden;
+  if (STROM_CO_TRY(has_transactional_batch(read->records.view()))) {
+    auto aborted = STROM_CO_TRY(co_await log_.aborted(from, read->next_offset));
+    hidden = kafka::HiddenBatches(std::move(aborted));
+  }
   co_return co_await async::run_on(runtime_.pool(), store_.loop(),
-                                   [&] { return consumer(read->records.view(), from); });
+                                   [&] { return consumer(read->records.view(), from, hidden); });
 }
 
 Task<Result<Offset>> Compactor::rewrite(Offset from, Offset end) {
@@ -122,8 +142,8 @@ Task<Result<Offset>> Compactor::rewrite(Offset from, Offset end) {
   for (const RemoteSegment* segment = &first;; segment = input_->manifest.find(writer.end())) {
     SegmentReader reader(ahead, *segment);
     const Offset until = std::min(segment->logical_end, end);
-    const Consumer add = [&](ByteView batches, Offset) -> Result<Offset> {
-      STROM_TRY(writer.add(batches, until));
+    const Consumer add = [&](ByteView batches, Offset, const kafka::HiddenBatches& hidden) -> Result<Offset> {
+      STROM_TRY(writer.add(batches, until, hidden));
       return writer.end();
     };
     // A clean segment is never cut, since its remainder would have no record count.

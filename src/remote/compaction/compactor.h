@@ -43,7 +43,8 @@ class Compactor {
 
  private:
   // Consumes batches from an offset on, and returns the offset after them.
-  using Consumer = std::function<Result<model::Offset>(ByteView batches, model::Offset from)>;
+  using Consumer = std::function<Result<model::Offset>(ByteView batches, model::Offset from,
+                                                       const kafka::HiddenBatches& hidden)>;
 
   async::Task<Status> compact(CompactionPlan plan);
   // Returns the offset up to which the map has all keys.
