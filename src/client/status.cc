@@ -88,6 +88,8 @@ StorageUsage storage_usage_of(const Message& message) {
 }
 
 TableStatus from_status_message(const proto::PbTableStatus& message) {
+  StorageUsage usage = storage_usage_of(message.usage());
+  usage.is_counted = !message.usage().has_transactions();
   return {.path = {message.path().database_name(), message.path().table_name()},
           .created = message.has_created_ms() ? model::Timestamp(message.created_ms()) : model::kNoTimestamp,
           .has_primary_key = message.has_primary_key(),
@@ -97,7 +99,7 @@ TableStatus from_status_message(const proto::PbTableStatus& message) {
           .bucket_count = message.bucket_count(),
           .replication_factor = message.replication_factor(),
           .counts = from_status_message(message.counts()),
-          .usage = storage_usage_of(message.usage()),
+          .usage = std::move(usage),
           .max_bucket_bytes = message.usage().max_bucket_bytes(),
           .misrouted_keys = message.usage().misrouted_keys()};
 }
@@ -110,7 +112,9 @@ LeaderStatus from_status_message(const proto::PbReplicaStatus& message) {
       .log_end = model::Offset(message.log_end_offset()),
       .remote_end = if_present<model::Offset>(message.has_remote_end_offset(), message.remote_end_offset()),
       .lake_end = if_present<model::Offset>(message.has_lake_end_offset(), message.lake_end_offset()),
-      .usage = storage_usage_of(message)};
+      .usage = storage_usage_of(message),
+      .last_stable =
+          if_present<model::Offset>(message.has_last_stable_offset(), message.last_stable_offset())};
 }
 
 BucketStatus from_status_message(const proto::PbBucketStatus& message) {

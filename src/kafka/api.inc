@@ -3,7 +3,7 @@
 
 // Data. Produce is advertised from version 0 and refused below 3, or old librdkafka does not compress.
 STROM_KAFKA_API(Produce, 0, 0, 9, 9)
-STROM_KAFKA_API(Fetch, 1, 4, 12, 12)
+STROM_KAFKA_API(Fetch, 1, 4, 13, 12)
 STROM_KAFKA_API(ListOffsets, 2, 1, 6, 6)
 STROM_KAFKA_API(Metadata, 3, 0, 11, 9)
 STROM_KAFKA_API(ApiVersions, 18, 0, 3, 3)

@@ -73,8 +73,15 @@ class ArrowConverter {
 
   Result<format::ConvertedBatches> convert(ByteView stored) && {
     format::LogBatchIterator batches(stored, format::PartialTail::kError);
+    bool ends_hidden = false;
     while (!result_.stopped_at && STROM_TRY(batches.next())) {
       if (batches.batch().next_offset() <= next_) continue;
+      ends_hidden = request_.hidden.contains(batches.batch().header());
+      if (ends_hidden) {
+        base_ = batches.batch().last_offset();
+        commit_timestamp_ = batches.batch().commit_timestamp();
+        continue;
+      }
       // A projection may keep the result small, however much is decompressed for it.
       if (decompressed_bytes_ >= kMaxBatchBytes) {
         result_.stopped_at = next_;
@@ -88,6 +95,7 @@ class ArrowConverter {
       }
       result_.stopped_at = next_;
     }
+    if (ends_hidden) (void)flush();
     return std::move(result_);
   }
 

@@ -144,10 +144,10 @@ uint32_t RecordBatch::body_crc() const {
                        body.size() - kAttributesAt);
 }
 
-void write_batch_prefix(uint8_t* to, model::Offset base_offset, size_t body_bytes) {
+void write_batch_prefix(uint8_t* to, model::Offset base_offset, size_t body_bytes, model::LeaderEpoch epoch) {
   store_be(to, base_offset.value);
   store_be(to + kLengthAt, static_cast<int32_t>(body_bytes + kBatchPrefixBytes - kLeaderEpochAt));
-  store_be(to + kLeaderEpochAt, int32_t{-1});
+  store_be(to + kLeaderEpochAt, epoch.value);
 }
 
 void write_batch_header(MutableBytes batch, const BatchHeader& header) {

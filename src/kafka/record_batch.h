@@ -56,8 +56,9 @@ struct RecordBatch {
   uint32_t body_crc() const;
 };
 
-// Writes the prefix of a batch with this much body. The leader epoch is -1.
-void write_batch_prefix(uint8_t* to, model::Offset base_offset, size_t body_bytes);
+// Writes the prefix of a batch with this much body.
+void write_batch_prefix(uint8_t* to, model::Offset base_offset, size_t body_bytes,
+                        model::LeaderEpoch epoch = model::LeaderEpoch(-1));
 // Writes the header, with the CRC, at the start of a batch whose records are in place.
 void write_batch_header(MutableBytes batch, const BatchHeader& header);
 

@@ -80,7 +80,7 @@ Result<RecordBatch> parse_stored(const format::LogBatchView& stored) {
   return batch;
 }
 
-Result<std::vector<Slice>> to_fetched(const Slice& stored) {
+Result<std::vector<Slice>> to_fetched(const Slice& stored, const model::EpochStart& epochs) {
   std::vector<Slice> parts;
   // All copied bytes share one allocation, of which only the written part is touched.
   const SharedBuffer copied(stored.size());
@@ -90,7 +90,8 @@ Result<std::vector<Slice>> to_fetched(const Slice& stored) {
   format::LogBatchIterator batches(stored.view(), format::PartialTail::kError);
   while (STROM_TRY(batches.next())) {
     const RecordBatch batch = STROM_TRY(parse_stored(batches.batch()));
-    write_batch_prefix(copied.data() + end, batch.header.base_offset, batch.body.size());
+    const model::Offset base = batch.header.base_offset;
+    write_batch_prefix(copied.data() + end, base, batch.body.size(), epochs.epoch_of(base));
     end += kBatchPrefixBytes;
     if (batch.body.size() < kMinSharedBody) {
       std::ranges::copy(batch.body, copied.data() + end);

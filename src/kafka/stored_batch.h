@@ -9,6 +9,7 @@
 
 #include "format/log_batch.h"
 #include "kafka/record_batch.h"
+#include "model/leader_epochs.h"
 #include "model/transaction_marker.h"
 
 namespace strom::kafka {
@@ -39,7 +40,7 @@ Result<RecordBatch> parse_stored(const format::LogBatchView& stored);
 
 // Returns whole stored batches as consumers get them. Large batches share the memory of `stored`.
 // kCorruptRecord.
-Result<std::vector<Slice>> to_fetched(const Slice& stored);
+Result<std::vector<Slice>> to_fetched(const Slice& stored, const model::EpochStart& epochs = {});
 
 struct TimedOffset {
   model::Offset offset;

@@ -61,7 +61,7 @@ void FetchWaits::Address::watch(Replica& replica, Replica::Reader reader, bool h
   };
   if (!replica.watch(known_.get(), reader, std::move(changed))) return;
   known_->run([known = known_, reader, bucket, watermark = replica.high_watermark(),
-               end = replica.log().end_offset(), stable = replica.high_watermark(),
+               end = replica.log().end_offset(), stable = replica.readable_end(),
                epoch = replica.leader_epoch()] {
     known->of(reader).try_emplace(bucket, watermark, end, stable, epoch);
   });

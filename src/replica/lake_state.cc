@@ -18,7 +18,8 @@ void LakeState::set_end(Offset end, model::Timestamp since) {
 
 std::optional<LakeLag> LakeState::last_lag(model::Timestamp now) const {
   if (!replica_.table().options.lake_enabled || !end()) return std::nullopt;
-  LakeLag lag{std::min(std::max(*end(), floor_), replica_.high_watermark()), replica_.high_watermark()};
+  const Offset target = replica_.readable_end();
+  LakeLag lag{std::min(std::max(*end(), floor_), target), target};
   if (lag.rows() > 0 && oldest_untiered_ && oldest_untiered_->first == lag.lake_end)
     lag.age = Millis(std::max<int64_t>(now - oldest_untiered_->second, 0));
   return lag;

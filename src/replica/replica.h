@@ -213,10 +213,10 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // The same for a follower, up to the log's end; what it asks for says how far it is, which may move the
   // watermark. kNotLeaderOrFollower, kFencedLeaderEpoch: it follows another leader, or in another epoch.
   async::Task<Result<CopyAnswer>> copy(CopyRequest request);
-  // Offset of the first batch that was committed at `timestamp` or later; the high watermark when there is
+  // Offset of the first batch that was committed at `timestamp` or later; readable_end() when there is
   // none. kInvalidTimestamp when `timestamp` is after `now` and after the newest batch.
   async::Task<Result<model::Offset>> offset_at(model::Timestamp timestamp, model::Timestamp now);
-  // Batches with the last `limit` records below the watermark; a few more may come before them.
+  // Batches with the last `limit` records below readable_end(); a few more may come before them.
   // kRecordTooLarge when that is more than `max_bytes`.
   async::Task<Result<rpc::Payload>> last_records(int64_t limit, size_t max_bytes = SIZE_MAX);
 
@@ -363,7 +363,13 @@ class Replica : public std::enable_shared_from_this<Replica> {
   async::Task<Status> repair_transactions_once();
   // replica_topic.cc
   async::Task<Result<log::ReadResult>> read_topic(log::ReadRequest request, ReadSchema target,
-                                                  bool kafka_batches, rpc::Payload& records);
+                                                  rpc::Payload& records);
+  async::Task<Result<log::ReadResult>> read_kafka_batches(log::ReadRequest request, bool committed,
+                                                          FetchAnswer& answer);
+  async::Task<Result<rpc::Payload>> last_topic_records(int64_t limit, size_t max_bytes);
+  // replica_read.cc
+  bool measure(const FetchSpec& spec, FetchAnswer& answer);
+  async::Task<Status> read_batches(FetchSpec spec, FetchAnswer& answer);
   // replica_leader.cc
   void begin_term();
   bool decides_alone(const model::LeaderAndIsr& role) const;

@@ -92,6 +92,7 @@ Task<Result<CopyAnswer>> Replica::copy(CopyRequest request) {
   }
   answer.refused = request.from < answer.leader.start || request.from > answer.leader.end;
   if (answer.refused || request.from == answer.leader.end) co_return answer;
+  if (request.max_bytes == 0 && request.largest_batch == 0) co_return answer;
   log::ReadRequest wanted{.from = request.from,
                           .upper_bound = answer.leader.end,
                           .max_bytes = request.max_bytes,

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "format/batch_converter.h"
+#include "kafka/stored_batch.h"
 #include "replica/read_conversion.h"
 #include "replica/replica.h"
 #include "rpc/yield.h"
@@ -57,9 +58,16 @@ Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
     co_return make_error(ErrorCode::kInvalidColumnProjection, "bucket {}: the projection has no columns",
                          bucket());
   }
-  const Offset watermark = high_watermark_;
-  ReadSchema target{.id = spec.schema.value_or(table_->schema_id), .format = table_->options.log_format};
-  if (spec.project) target.positions = std::move(spec.projection);
+  FetchAnswer answer{.high_watermark = high_watermark_,
+                     .records = {},
+                     .next = spec.from,
+                     .first = spec.from,
+                     .last_stable = readable_end()};
+  answer.end = spec.uncommitted ? answer.high_watermark : answer.last_stable;
+  if (answer.end == Offset(0) && answer.high_watermark > Offset(0) && !log_->transactions().is_known()) {
+    co_return make_error(ErrorCode::kStorage, "the transactions of bucket {} are being recovered; retry",
+                         bucket());
+  }
   Offset start = log_->start_offset();
   if (spec.from < start) start = STROM_CO_TRY(co_await tiers_.start());
   // A segment with truncated rows stays for as long as its later rows do.
@@ -69,21 +77,44 @@ Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
                                                        "bucket {} has offsets {} to {}; {} is out of range",
                                                        bucket(), start, log_->end_offset(), spec.from));
   }
-  FetchAnswer answer{.high_watermark = watermark, .records = {}, .next = spec.from, .first = spec.from};
-  answer.read_replica = redirect(spec);
+  if (!spec.counts_only) answer.read_replica = redirect(spec);
   if (answer.read_replica) co_return answer;
-  if (spec.from >= watermark || (spec.max_bytes == 0 && !spec.at_least_one_batch)) co_return answer;
+  if (spec.from >= answer.end || (spec.max_bytes == 0 && !spec.at_least_one_batch)) co_return answer;
+  if (spec.counts_only && measure(spec, answer)) co_return answer;
+  STROM_CO_TRY(co_await read_batches(std::move(spec), answer));
+  co_return answer;
+}
+
+// Returns false if only a read can tell the size.
+bool Replica::measure(const FetchSpec& spec, FetchAnswer& answer) {
+  if (spec.project || spec.filter || table_->is_topic() != spec.kafka_batches ||
+      spec.from < tiers_.base_end())
+    return false;
+  const std::optional<log::BatchExtent> extent =
+      log_->measure({.from = spec.from, .upper_bound = answer.end, .max_bytes = spec.max_bytes});
+  if (!extent) return false;
+  answer.next = extent->next_offset;
+  answer.measured = extent->bytes - (spec.kafka_batches ? extent->batches * kafka::kStoredOverhead : 0);
+  return true;
+}
+
+Task<Status> Replica::read_batches(FetchSpec spec, FetchAnswer& answer) {
+  ReadSchema target{.id = spec.schema.value_or(table_->schema_id), .format = table_->options.log_format};
+  if (spec.project) target.positions = std::move(spec.projection);
+  // Kafka batches have no statistics.
+  const bool filters = target.format == model::LogFormat::kArrow && !table_->is_topic();
   log::ReadRequest request{.from = spec.from,
-                           .upper_bound = watermark,
+                           .upper_bound = answer.end,
                            .max_bytes = spec.max_bytes,
                            .at_least_one_batch = spec.at_least_one_batch,
                            .largest_batch = spec.largest_batch,
-                           .filter = arrow ? spec.filter : nullptr};
-  if (spec.accepts_file_ranges) request.file_range = {.stable_end = watermark, .min_schema = target.id};
+                           .filter = filters ? spec.filter : nullptr};
+  if (spec.accepts_file_ranges) request.file_range = {.stable_end = answer.end, .min_schema = target.id};
   const async::Instant began = loop_.now();
-  auto reading = table_->is_topic() ? read_topic(request, target, spec.kafka_batches, answer.records)
-                 : spec.project     ? read_projected(request, target)
-                                    : tiers_.read(request);
+  auto reading = spec.kafka_batches   ? read_kafka_batches(request, !spec.uncommitted, answer)
+                 : table_->is_topic() ? read_topic(request, target, answer.records)
+                 : spec.project       ? read_projected(request, target)
+                                      : tiers_.read(request);
   auto read = co_await std::move(reading);
   if (!read.ok()) co_return std::move(read).error();
   if (auto pending = ReadConversion::pending(target, read->records.view()); pending.empty()) {
@@ -97,12 +128,12 @@ Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
   answer.next = read->next_offset;
   answer.first = std::max(spec.from, read->base_offset);
   answer.too_large = read->too_large;
-  if (read->next_offset == watermark && read->last_left_out) {
+  if (read->next_offset == answer.end && read->last_left_out) {
     answer.last_left_out = std::max(spec.from, *read->last_left_out);
   }
   // What was left out took time, and the reader may want many buckets: others have their turn first.
   if (answer.first > spec.from) co_await rpc::Yield{loop_};
-  co_return answer;
+  co_return Status();
 }
 
 // Most batches are written with the reader's schema. A plan for another one is made when a batch needs it,
@@ -131,7 +162,8 @@ Task<Result<Offset>> Replica::offset_at(model::Timestamp timestamp, model::Times
   }
   auto found = co_await tiers_.offset_for_timestamp(timestamp);
   if (!found.ok()) co_return std::move(found).error();
-  co_return std::min(std::max(found->value_or(high_watermark_), deleted_before_), high_watermark_);
+  const Offset end = readable_end();
+  co_return std::min(std::max(found->value_or(end), deleted_before_), end);
 }
 
 Task<Result<rpc::Payload>> Replica::last_records(int64_t limit, size_t max_bytes) {
@@ -141,6 +173,7 @@ Task<Result<rpc::Payload>> Replica::last_records(int64_t limit, size_t max_bytes
     co_return make_error(ErrorCode::kLogOffsetOutOfRange, "bucket {}: the limit is {}, expected 0 or more",
                          bucket(), limit);
   }
+  if (table_->is_topic()) co_return co_await last_topic_records(limit, max_bytes);
   const Offset end = high_watermark_;
   Offset from = std::max(end - limit, deleted_before_);
   if (from < log_->start_offset()) from = std::max(from, STROM_CO_TRY(co_await tiers_.start()));
@@ -152,8 +185,7 @@ Task<Result<rpc::Payload>> Replica::last_records(int64_t limit, size_t max_bytes
     const log::ReadRequest request{
         .from = from, .upper_bound = end, .max_bytes = std::min(left, kScanReadBytes), .largest_batch = left};
     rpc::Payload batches;
-    auto reading = table_->is_topic() ? read_topic(request, target, false, batches) : tiers_.read(request);
-    auto read = co_await std::move(reading);
+    auto read = co_await tiers_.read(request);
     if (!read.ok()) co_return std::move(read).error();
     batches.add(read->records);
     if (auto pending = ReadConversion::pending(target, read->records.view()); !pending.empty())

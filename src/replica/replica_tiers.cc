@@ -32,6 +32,10 @@ remote::Retention Replica::retention(model::Timestamp now) const {
   if (table_->is_topic() && config_.ingest_holds != nullptr)
     retention.lake_end = std::max(config_.ingest_holds->needed_from(bucket()), deleted_before_);
   retention.lake_end = std::min(retention.lake_end, durability_->retain_from());
+  // Nothing expires or is compacted from the last stable offset on, but uploaded segments still leave the
+  // disk.
+  if (const Offset stable = readable_end(); stable < high_watermark_)
+    retention.lake_end = std::min(retention.lake_end, stable);
   lake_.apply_to(retention);
   return retention;
 }

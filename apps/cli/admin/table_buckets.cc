@@ -76,7 +76,8 @@ Result<std::vector<BucketLine>> known_bucket_lines(const model::TableInfo& table
                    std::nullopt});
     const auto& leader = bucket.leader_status;
     if (leader && leader->log_start)
-      all.back().offsets = OffsetRange{*leader->log_start, leader->high_watermark};
+      all.back().offsets =
+          OffsetRange{*leader->log_start, leader->last_stable.value_or(leader->high_watermark)};
   }
   return all;
 }

@@ -45,7 +45,7 @@ Result<std::vector<Json>> listed_tables(Session& session) {
   for (const client::TableStatus& table : *tables) {
     Json entry = listed_table_json(table.path);
     entry["type"] = table.has_primary_key ? "primary-key" : "log";
-    entry["rows"] = table.usage.rows;
+    entry["rows"] = table.usage.is_counted ? Json(table.usage.rows) : Json();
     entry["local_bytes"] = table.usage.local_log_bytes + table.usage.kv_bytes;
     entry["remote_bytes"] = table.usage.remote_log_bytes;
     entries.push_back(std::move(entry));
@@ -54,7 +54,7 @@ Result<std::vector<Json>> listed_tables(Session& session) {
 }
 
 std::string listed_table_cell(const Json& entry, const char* key) {
-  return entry.contains(key) ? json::unquoted(entry[key]) : "-";
+  return entry.contains(key) && !entry[key].is_null() ? json::unquoted(entry[key]) : "-";
 }
 
 std::string listed_table_name(const Json& entry) {

@@ -213,7 +213,7 @@ export interface Buckets extends Page, Incomplete {
     unknown: number;
     size_bytes: number;
     max_size_bytes: number;
-    rows: Int64;
+    rows: Int64 | null;
     skew: number | null;
   };
   buckets: Bucket[];

@@ -18,6 +18,7 @@ struct BucketTotals {
   int64_t bytes = 0;
   int64_t max_bytes = 0;
   int64_t rows = 0;
+  bool is_counted = true;  // A topic with transactions is not.
 
   void add(const BucketStatus& bucket) {
     ++buckets;
@@ -27,6 +28,7 @@ struct BucketTotals {
     bytes += bucket_bytes(bucket);
     max_bytes = std::max(max_bytes, bucket_bytes(bucket));
     rows += bucket.leader_status().rows();
+    is_counted = is_counted && !bucket.leader_status().has_transactions();
   }
 
   // Relative to the mean size.
@@ -83,7 +85,7 @@ ApiTask list_buckets(ApiCall& call) {
                      {"unknown", totals.unknown},
                      {"size_bytes", totals.bytes},
                      {"max_size_bytes", totals.max_bytes},
-                     {"rows", std::to_string(totals.rows)},
+                     {"rows", json_if(totals.is_counted, std::to_string(totals.rows))},
                      {"skew", totals.skew(totals.max_bytes)}};
   Json& list = body["buckets"] = Json::array();
   for (const BucketStatus* bucket : page.of(matches)) list.push_back(bucket_json(*bucket, totals));

@@ -105,8 +105,9 @@ class LogSeek {
   Task<BucketLog> describe_log(const BucketStatus& bucket) {
     const proto::PbReplicaStatus& leader = bucket.leader_status();
     const model::TableBucket key = bucket_key(bucket);
-    BucketLog log{.all = {key, model::ServerId(bucket.leader()), Offset(first_offset(leader)),
-                          Offset(leader.high_watermark()), std::nullopt, bucket_counts_[key.partition]},
+    const Offset end(leader.has_last_stable_offset() ? leader.last_stable_offset() : leader.high_watermark());
+    BucketLog log{.all = {key, model::ServerId(bucket.leader()), Offset(first_offset(leader)), end,
+                          std::nullopt, bucket_counts_[key.partition]},
                   .local_start = Offset(leader.local_start_offset())};
     if (leader.has_last_write_ms()) log.all.last_write = model::Timestamp(leader.last_write_ms());
     if (bucket.path().has_partition_name()) log.partition_name = bucket.path().partition_name();

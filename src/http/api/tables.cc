@@ -117,7 +117,7 @@ Json table_usage_json(const TableStatuses& statuses, const model::TablePath& pat
   const bool complete = usage.leaders() == counts.buckets();
   const std::string_view led_state = counts.under_replicated() > 0 ? "under_replicated" : "ok";
   return {{"state", counts.active_leaders() < counts.buckets() ? "leaderless" : led_state},
-          {"rows", json_if(complete, std::to_string(usage.rows()))},
+          {"rows", json_if(complete && !usage.has_transactions(), std::to_string(usage.rows()))},
           {"size_bytes", json_if(complete, usage.local_log_bytes() + usage.kv_bytes())}};
 }
 

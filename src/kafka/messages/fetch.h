@@ -8,6 +8,8 @@ namespace strom::kafka {
 
 struct FetchRequest {
   static constexpr ApiKey kKey = ApiKey::kFetch;
+  static constexpr int16_t kTopicIdVersion = 13;  // From here on, IDs replace the names of topics.
+  static constexpr int8_t kReadCommitted = 1;
   struct Partition {
     int32_t index = 0;
     int32_t leader_epoch = -1;
@@ -27,12 +29,14 @@ struct FetchRequest {
   struct Topic {
     std::string name = {};
     std::vector<Partition> partitions = {};
-    void fields(Codec& c) { c(name, partitions); }
+    Uuid id = {};
+    void fields(Codec& c) { c.since(kTopicIdVersion) ? c(id, partitions) : c(name, partitions); }
   };
   struct ForgottenTopic {
     std::string name = {};
     std::vector<int32_t> partitions = {};
-    void fields(Codec& c) { c(name, partitions); }
+    Uuid id = {};
+    void fields(Codec& c) { c.since(kTopicIdVersion) ? c(id, partitions) : c(name, partitions); }
   };
   int32_t replica = -1;
   int32_t max_wait_ms = 0;
@@ -60,27 +64,37 @@ struct FetchResponse {
     int64_t first_offset = 0;
     void fields(Codec& c) { c(producer_id, first_offset); }
   };
+  struct Leader {
+    int32_t id = -1;
+    int32_t epoch = -1;
+    void fields(Codec& c) { c(id, epoch); }
+  };
   struct Partition {
     int32_t index = 0;
     Code error = Code::kNone;
     int64_t high_watermark = -1;
     int64_t last_stable_offset = -1;
     int64_t log_start_offset = -1;
-    std::vector<AbortedTransaction> aborted = {};
+    std::optional<std::vector<AbortedTransaction>> aborted = std::nullopt;
     int32_t preferred_replica = -1;
     Records records = {};
+    std::optional<Leader> current_leader = std::nullopt;
     void fields(Codec& c) {
       c(index, error, high_watermark, last_stable_offset);
       if (c.since(5)) c(log_start_offset);
       c(aborted);
       if (c.since(11)) c(preferred_replica);
       c(records);
+      c.tagged(1, current_leader);
     }
   };
   struct Topic {
     std::string name = {};
     std::vector<Partition> partitions = {};
-    void fields(Codec& c) { c(name, partitions); }
+    Uuid id = {};
+    void fields(Codec& c) {
+      c.since(FetchRequest::kTopicIdVersion) ? c(id, partitions) : c(name, partitions);
+    }
   };
   int32_t throttle_ms = 0;
   Code error = Code::kNone;

@@ -22,7 +22,8 @@ constexpr size_t kLogRangeRequestsAtOnce = 16;
 
 struct CommittedLog {
   model::Offset start;
-  model::Offset end;
+  model::Offset end;  // the last stable offset
+  model::Offset high_watermark;
 };
 using CommittedLogs = std::map<model::TableBucket, std::optional<CommittedLog>>;
 using LogRangeRequests = std::map<model::ServerId, std::vector<proto::ListTableOffsetsRequest>>;
@@ -80,7 +81,8 @@ Task<Status> read_log_ranges(GroupShard& shard, model::ServerId leader,
   const MetadataCache::Table* table = shard.services.metadata().find(id);
   for (const proto::PbBucketOffsetRange& range : response.buckets()) {
     const model::TableBucket bucket = table_bucket(id, range);
-    CommittedLog log{model::Offset(range.start_offset()), model::Offset(range.high_watermark())};
+    CommittedLog log{model::Offset(range.start_offset()), model::Offset(range.high_watermark()),
+                     model::Offset(std::max(range.high_watermark(), range.unstable_end()))};
     if (table != nullptr)
       log.start = std::max(log.start, table->info->options.topic.start_offset(bucket.bucket));
     logs[bucket] = log;
@@ -103,7 +105,7 @@ void add_table_lag(const CommittedLogs& logs, proto::PbGroupTable& table) {
     offset.set_log_end(log->end.value);
     offset.set_lag(std::max<int64_t>(0, log->end - std::max(committed, log->start)));
     lag += offset.lag();
-    out_of_range += committed < log->start || committed > log->end;
+    out_of_range += committed < log->start || committed > log->high_watermark;
   }
   table.set_offset_sum(static_cast<int64_t>(sum));
   if (!is_complete) return;

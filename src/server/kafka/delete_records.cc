@@ -1,5 +1,6 @@
-// DeleteRecords. Each partition's leader checks the offset against its high watermark, and the coordinator
-// then stores the new start offsets of a topic in one commit. Retention removes the segments later.
+// DeleteRecords. Each partition's leader checks the offset against its last stable offset, and the
+// coordinator then stores the new start offsets of a topic in one commit. Retention removes the segments
+// later.
 #include "kafka/messages/delete_records.h"
 
 #include "async/join.h"
@@ -30,7 +31,7 @@ Task<Result<CheckedDeletion>> check_deletion_at_leader(TabletShard& shard, model
                                                        int64_t offset) {
   const auto replica = STROM_CO_TRY(shard.replicas.find(bucket));
   STROM_CO_TRY(co_await replica->catch_up());
-  const model::Offset end = replica->high_watermark();
+  const model::Offset end = replica->readable_end();
   const model::LeaderEpoch epoch = replica->leader_epoch();
   const model::Offset wanted = offset == DeleteRecordsRequest::kHighWatermark ? end : model::Offset(offset);
   if (wanted < model::Offset(0) || wanted > end)

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "kafka/gap_batches.h"
 #include "server/core/costs.h"
 #include "server/kafka/kafka_shard.h"
 #include "server/kafka/partition_errors.h"
@@ -12,6 +13,7 @@
 #include "server/kafka/read_replicas.h"
 #include "server/kafka/requests.h"
 #include "server/tablet/fetch_reader.h"
+#include "server/tablet/fetch_tally.h"
 #include "server/tablet/session_reader.h"
 
 namespace strom::server {
@@ -39,7 +41,22 @@ struct KafkaFetch {
   size_t min_bytes = 0;
   async::Deadline until = {};
   uint64_t access_generation = 0;  // before its topics were authorized
+  bool reads_committed = false;
 };
+
+bool has_topic_ids(const KafkaCall& call) { return call.header.version >= FetchRequest::kTopicIdVersion; }
+
+template <class Named>
+Result<Topic> fetched_topic(const KafkaCall& call, const Named& named) {
+  return has_topic_ids(call) ? call.topic_by_id(named.id) : call.topic(named.name);
+}
+
+// kafka-go goes back to offset 1 after a response that has only an empty batch. Its reader uses no later
+// version than 10, and no leader epochs.
+bool needs_filled_gap(const KafkaCall& call, const FetchPartAnswer& done) {
+  return done.bytes() == kafka::kBatchHeaderBytes && call.header.version <= 10 && !done.part.leader_epoch &&
+         done.part.from > model::Offset(0);
+}
 
 // Whether more data may come soon enough to be worth waiting for.
 bool should_wait(const KafkaFetch& fetch, const FetchPartAnswers& answers) {
@@ -47,7 +64,7 @@ bool should_wait(const KafkaFetch& fetch, const FetchPartAnswers& answers) {
   bool can_grow = false;
   for (const FetchPartAnswer& part : answers) {
     if (part.answer.error || part.answer_full || part.read_replica) return false;
-    bytes += part.bytes();
+    bytes += part.available();
     can_grow = can_grow || !part.held_back;
   }
   return bytes < fetch.min_bytes && can_grow && answers.size() == fetch.buckets;
@@ -83,7 +100,7 @@ rpc::Payload fetch_frame(const kafka::RequestHeader& header, FetchResponse& resp
   return frame;
 }
 
-// After either error, a client sends a full request.
+// After any such error, a client sends a full request.
 rpc::Response session_error(const KafkaCall& call, kafka::Code code) {
   return kafka::encode_response(call.header, FetchResponse{.error = code});
 }
@@ -91,8 +108,13 @@ rpc::Response session_error(const KafkaCall& call, kafka::Code code) {
 kafka::Code check_session(const KafkaCall& call, const FetchRequest& request) {
   const auto session = FetchSession::find(call.context, request.session_id);
   if (session == nullptr) return kafka::Code::kFetchSessionIdNotFound;
-  return request.session_epoch == session->epoch() + 1 ? kafka::Code::kNone
-                                                       : kafka::Code::kInvalidFetchSessionEpoch;
+  if (request.session_epoch != session->epoch() + 1) return kafka::Code::kInvalidFetchSessionEpoch;
+  if (session->kafka_mode().has_topic_ids != has_topic_ids(call))
+    return kafka::Code::kFetchSessionTopicIdError;
+  // The session would not read its idle partitions again.
+  if (session->kafka_mode().reads_committed != (request.isolation_level == FetchRequest::kReadCommitted))
+    return kafka::Code::kFetchSessionIdNotFound;
+  return kafka::Code::kNone;
 }
 
 int32_t unused_session_id(const KafkaCall& call) {
@@ -114,13 +136,15 @@ std::shared_ptr<FetchSession> join_session(const KafkaCall& call, const FetchReq
                   .epoch = request.session_epoch,
                   .is_incremental = is_incremental};
   for (const FetchRequest::ForgottenTopic& forgotten : request.forgotten) {
-    const Result<Topic> topic = call.topic(forgotten.name);
+    const Result<Topic> topic = fetched_topic(call, forgotten);
     if (!is_incremental || !topic.ok()) continue;
     for (const int32_t index : forgotten.partitions)
       read.session.forgotten.push_back({topic->table->table_id, std::nullopt, model::BucketId(index)});
   }
   std::shared_ptr<FetchSession> session = FetchSession::join(call.services(), call.context, read);
-  if (session != nullptr) fetch.read = std::move(read);
+  if (session == nullptr) return nullptr;
+  session->set_kafka_mode({.has_topic_ids = has_topic_ids(call), .reads_committed = fetch.reads_committed});
+  fetch.read = std::move(read);
   return session;
 }
 
@@ -134,7 +158,7 @@ bool list_partitions(const KafkaCall& call, KafkaFetch& fetch, FetchPartAnswers&
     if (i == 0 || answers[i - 1].part.key.table != part.key.table) {
       const std::optional<Topic> topic = call.shard.topics.resolve(part.key.table);
       if (!topic || !call.topic(topic->name).ok()) return false;
-      fetch.response.topics.push_back({topic->name});
+      fetch.response.topics.push_back({.name = topic->name, .id = topic->id});
       fetch.places.emplace_back();
     }
     part.table = fetch.places.size() - 1;
@@ -150,8 +174,8 @@ class KafkaFetchHandler {
  public:
   explicit KafkaFetchHandler(KafkaShard& shard)
       : services_(shard.services),
-        reader_(shard.services, fetch_partition),
-        session_reader_(shard.services, fetch_partition),
+        committed_(shard.services, fetch_partition),
+        uncommitted_(shard.services, fetch_uncommitted),
         errors_(shard, kafka::ApiKey::kFetch, 6) {}
 
   Task<rpc::Response> serve(KafkaCall call, FetchRequest request) {
@@ -171,17 +195,26 @@ class KafkaFetchHandler {
   }
 
  private:
+  // Those of one isolation level.
+  struct Readers {
+    Readers(Services& services, ReadBucket read) : alone(services, read), in_session(services, read) {}
+    FetchReader alone;
+    SessionReader in_session;
+  };
+
+  Readers& readers(const KafkaFetch& fetch) { return fetch.reads_committed ? committed_ : uncommitted_; }
+
   Task<rpc::Response> serve_in_session(const KafkaCall& call, KafkaFetch& fetch, FetchSession& session) {
     const auto id = static_cast<int32_t>(fetch.read.session.id);
     if (session.size() == 0) {
       FetchSession::close(call.context, id);
       co_return kafka::encode_response(call.header, FetchResponse{});
     }
-    auto answers = co_await session_reader_.read(call.context, session, fetch.read,
-                                                 {.min_bytes = fetch.min_bytes,
-                                                  .until = fetch.until.at,
-                                                  .errors_end_wait = true,
-                                                  .rack_reader = rack_reader_of(call, fetch.rack)});
+    auto answers = co_await readers(fetch).in_session.read(call.context, session, fetch.read,
+                                                           {.min_bytes = fetch.min_bytes,
+                                                            .until = fetch.until.at,
+                                                            .errors_end_wait = true,
+                                                            .rack_reader = rack_reader_of(call, fetch.rack)});
     if (!answers.ok()) co_return std::move(answers).error();
     if (session.is_closed() || !list_partitions(call, fetch, *answers)) {
       FetchSession::close(call.context, id);
@@ -196,16 +229,22 @@ class KafkaFetchHandler {
     const std::vector<FetchFilters::Filter> no_filters(fetch.read.tables.size());
     const auto rack_reader = rack_reader_of(call, fetch.rack);
     bool is_last = fetch.has_errors || fetch.min_bytes == 0;
+    FetchTally tally;
     while (true) {
       // The last read asks every shard, so a response that is short of min_bytes is never out of date.
       is_last = is_last || fetch.until.passed(services_.loop());
-      auto answers = co_await reader_.read(context, fetch.read, no_filters, 0, !is_last, rack_reader);
+      if (is_last) tally = {};
+      auto answers = co_await readers(fetch).alone.read(context, fetch.read, no_filters, 0, !is_last,
+                                                        rack_reader, {}, &tally);
       if (!answers.ok()) co_return std::move(answers).error();
-      if (is_last || !should_wait(fetch, *answers)) co_return respond(call, fetch, *answers);
+      is_last = is_last || !should_wait(fetch, *answers);
+      if (is_last && tally.is_counting()) continue;
+      if (is_last) co_return respond(call, fetch, *answers);
       std::vector<replica::FetchPosition> positions;
-      for (const FetchPartAnswer& part : *answers)
-        positions.push_back(
-            {part.part.key, std::max(part.next, part.answer.high_watermark.value_or(part.next))});
+      for (FetchPartAnswer& part : *answers) {
+        positions.push_back({part.part.key, std::max(part.next, part.high_watermark)});
+        tally.add(part);
+      }
       answers->clear();
       context.memory->release();
       is_last = !co_await services_.tablet().waits.wait(std::move(positions), fetch.until);
@@ -216,13 +255,15 @@ class KafkaFetchHandler {
     KafkaFetch fetch{
         .read = {.max_bytes = std::clamp(request.max_bytes, 1, kMaxFetchBytes), .read_through = true},
         .rack = request.rack,
-        .access_generation = call.access().generation()};
+        .access_generation = call.access().generation(),
+        .reads_committed = request.isolation_level == FetchRequest::kReadCommitted};
     fetch.min_bytes = static_cast<size_t>(std::clamp(request.min_bytes, 0, fetch.read.max_bytes));
     fetch.until =
         call.context.deadline.earlier(services_.loop().now() + Millis(std::max(request.max_wait_ms, 0)));
     for (const FetchRequest::Topic& asked : request.topics) {
-      const Result<Topic> topic = call.topic(asked.name);
-      auto& partitions = fetch.response.topics.emplace_back(FetchResponse::Topic{asked.name}).partitions;
+      const Result<Topic> topic = fetched_topic(call, asked);
+      fetch.response.topics.push_back({.name = topic.ok() ? topic->name : asked.name, .id = asked.id});
+      auto& partitions = fetch.response.topics.back().partitions;
       std::vector<size_t>& places = fetch.places.emplace_back();
       rpc::FetchLogRequest::Table& table = fetch.read.tables.emplace_back();
       if (topic.ok()) table = {.table = topic->table->table_id, .reader_schema = topic->table->schema_id};
@@ -239,9 +280,12 @@ class KafkaFetchHandler {
         places.push_back(partitions.size());
         // This error remains only if the bucket's shard is stopping.
         partitions.push_back({partition.index, kafka::Code::kNotLeaderOrFollower});
+        // The first batch comes whatever the limit is.
         table.buckets.push_back({.bucket = bucket->bucket,
                                  .fetch_offset = model::Offset(partition.offset),
-                                 .max_fetch_bytes = partition.max_bytes});
+                                 .max_fetch_bytes = std::max(partition.max_bytes, 1)});
+        if (partition.leader_epoch >= 0)
+          table.buckets.back().leader_epoch = model::LeaderEpoch(partition.leader_epoch);
         ++fetch.buckets;
       }
     }
@@ -262,15 +306,24 @@ class KafkaFetchHandler {
       if (done.answer.error) {
         partition.error = errors_.report(call, topic.name, partition.index, *done.answer.error);
         send_back_to_leader(call, done.part, partition);
+        if (partition.error == kafka::Code::kNotLeaderOrFollower ||
+            partition.error == kafka::Code::kFencedLeaderEpoch)
+          partition.current_leader = known_leader(call, done.part.key);
         continue;
       }
       partition.error = kafka::Code::kNone;
-      // Without transactions, all that is replicated is stable.
-      partition.high_watermark = partition.last_stable_offset = done.answer.high_watermark->value;
+      partition.high_watermark = done.high_watermark.value;
+      partition.last_stable_offset = done.last_stable.value;
+      if (fetch.reads_committed) partition.aborted.emplace();
       partition.log_start_offset = done.answer.log_start_offset.value_or(model::Offset(-1)).value;
       if (done.read_replica) partition.preferred_replica = done.read_replica->value;
+      if (needs_filled_gap(call, done))
+        done.answer.records =
+            rpc::Payload(Slice::own(kafka::filled_gap_batch(done.part.from, done.read_end)));
       partition.records.external = done.bytes();
       if (done.bytes() == 0) continue;
+      for (const replica::AbortedStart& aborted : done.aborted)
+        partition.aborted->push_back({aborted.producer_id, aborted.first.value});
       replica::Traffic& traffic = *services_.tablet().replicas.traffic().of(done.part.key.table);
       traffic.bytes_out += static_cast<int64_t>(done.bytes());
       traffic.rows_out += done.rows;
@@ -281,8 +334,8 @@ class KafkaFetchHandler {
   }
 
   Services& services_;
-  FetchReader reader_;
-  SessionReader session_reader_;
+  Readers committed_;
+  Readers uncommitted_;
   PartitionErrors errors_;
   RackTraffic racks_{services_};
 };

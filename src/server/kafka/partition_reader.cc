@@ -1,6 +1,7 @@
 #include "server/kafka/partition_reader.h"
 
 #include "server/kafka/kafka_shard.h"
+#include "server/kafka/leader_epochs.h"
 #include "server/kafka/table_reader.h"
 
 namespace strom::server {
@@ -31,6 +32,7 @@ Offset known_start(replica::Replica& replica) {
 Task<Result<replica::FetchAnswer>> fetch_partition(TabletShard& shard,
                                                    std::shared_ptr<replica::Replica> replica,
                                                    replica::FetchSpec spec) {
+  if (spec.leader_epoch) STROM_CO_TRY(check_leader_epoch(*replica, spec.leader_epoch->value));
   if (spec.from < deleted_before(*replica)) {
     co_return make_error(ErrorCode::kLogOffsetOutOfRange,
                          "the records of bucket {} before offset {} were deleted", replica->bucket(),
@@ -41,6 +43,13 @@ Task<Result<replica::FetchAnswer>> fetch_partition(TabletShard& shard,
   Result<replica::FetchAnswer> read = co_await std::move(reading);
   if (read.ok()) read->log_start = known_start(*replica);
   co_return read;
+}
+
+Task<Result<replica::FetchAnswer>> fetch_uncommitted(TabletShard& shard,
+                                                     std::shared_ptr<replica::Replica> replica,
+                                                     replica::FetchSpec spec) {
+  spec.uncommitted = replica->table().is_topic();
+  return fetch_partition(shard, std::move(replica), std::move(spec));
 }
 
 Task<Result<Offset>> partition_start(replica::Replica& replica) {

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string_view>
 
+#include "kafka/messages/fetch.h"
 #include "model/table_bucket.h"
 #include "replica/rack_reader.h"
 #include "server/kafka/kafka_call.h"
@@ -17,5 +18,9 @@ std::shared_ptr<const replica::RackReader> rack_reader_of(const KafkaCall& call,
 
 // Returns the leader of a partition if that is another broker, and live.
 std::optional<model::ServerId> other_leading_broker(const KafkaCall& call, const model::TableBucket& bucket);
+
+// Returns the leader of a partition and its epoch, if it has a live one.
+std::optional<kafka::FetchResponse::Leader> known_leader(const KafkaCall& call,
+                                                         const model::TableBucket& bucket);
 
 }  // namespace strom::server

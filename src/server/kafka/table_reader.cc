@@ -1,6 +1,7 @@
 #include "server/kafka/table_reader.h"
 
 #include "async/worker.h"
+#include "kafka/gap_batches.h"
 #include "kafka/table_records.h"
 #include "server/kafka/kafka_shard.h"
 
@@ -9,9 +10,15 @@ namespace strom::server {
 using async::Task;
 using model::Offset;
 
-Task<Result<replica::FetchAnswer>> fetch_table_rows(TabletShard& shard,
-                                                    std::shared_ptr<replica::Replica> replica,
-                                                    replica::FetchSpec spec) {
+namespace {
+
+// A fetch passes this many reads without a row, and then only moves the consumer's position.
+constexpr int kMaxReadsWithoutRows = 64;
+
+// The result has no records if its offsets have no rows.
+Task<Result<replica::FetchAnswer>> convert_table_rows(TabletShard& shard,
+                                                      std::shared_ptr<replica::Replica> replica,
+                                                      replica::FetchSpec spec) {
   const MetadataCache::Table* known = shard.metadata.find(replica->bucket().table);
   if (known == nullptr)
     co_return make_error(ErrorCode::kNotLeaderOrFollower, "table {} has changed; retry", replica->path());
@@ -32,8 +39,31 @@ Task<Result<replica::FetchAnswer>> fetch_table_rows(TabletShard& shard,
   answer.first = spec.from;
   answer.next = fits ? converted.next : spec.from;
   answer.too_large = !fits && spec.at_least_one_batch ? size : 0;
-  if (fits) answer.records.add(Slice::own(std::move(converted.batches)));
+  if (fits)
+    answer.records.add(
+        Slice::own(kafka::batches_with_records(std::move(converted.batches), replica->epoch_start())));
   co_return answer;
+}
+
+}  // namespace
+
+Task<Result<replica::FetchAnswer>> fetch_table_rows(TabletShard& shard,
+                                                    std::shared_ptr<replica::Replica> replica,
+                                                    replica::FetchSpec spec) {
+  const Offset from = spec.from;
+  for (int reads = 1;; ++reads) {
+    replica::FetchAnswer answer = STROM_CO_TRY(co_await convert_table_rows(shard, replica, spec));
+    if (!answer.records.empty() || answer.measured > 0) co_return answer;
+    if (answer.next == spec.from) {
+      answer.first = answer.next = from;
+      co_return answer;
+    }
+    spec.from = answer.next;
+    if (answer.next < answer.end && reads < kMaxReadsWithoutRows) continue;
+    answer.first = answer.next;
+    answer.records.add(Slice::own(kafka::gap_batch(answer.next, replica->epoch_start())));
+    co_return answer;
+  }
 }
 
 Task<Result<std::optional<kafka::TimedOffset>>> table_offset_at_time(replica::Replica& replica,

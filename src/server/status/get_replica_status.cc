@@ -18,11 +18,14 @@ void write_replica_status(const ReplicaSample& replica, proto::PbReplicaStatus& 
   if (replica.log_start) status.set_log_start_offset(replica.log_start->value);
   status.set_local_start_offset(replica.local_start.value);
   status.set_high_watermark(replica.high_watermark.value);
+  if (replica.readable_end < replica.high_watermark)
+    status.set_last_stable_offset(replica.readable_end.value);
   status.set_log_end_offset(replica.log_end.value);
   status.set_local_log_bytes(replica.log_bytes);
   status.set_local_segments(replica.segments);
   if (replica.kv_bytes) status.set_kv_bytes(*replica.kv_bytes);
   if (replica.rows) status.set_rows(*replica.rows);
+  if (replica.has_transactions) status.set_has_transactions(true);
   if (replica.last_write != model::kNoTimestamp) status.set_last_write_ms(replica.last_write.value);
   status.set_bytes_in(replica.writes.bytes);
   status.set_rows_in(replica.writes.rows);
@@ -63,6 +66,7 @@ void write_table_usage(model::TableId id, const TableSample& table, proto::PbTab
   usage.set_table_id(id.value);
   usage.set_leaders(totals.leaders);
   usage.set_rows(totals.rows);
+  if (totals.has_transactions) usage.set_has_transactions(true);
   usage.set_local_log_bytes(totals.log_bytes);
   usage.set_remote_log_bytes(totals.remote_bytes);
   usage.set_kv_bytes(totals.kv_bytes);

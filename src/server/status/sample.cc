@@ -68,6 +68,7 @@ void LeaderTotals::add(const ReplicaSample& replica) {
   const auto remote = static_cast<int64_t>(replica.remote.remote_bytes);
   ++leaders;
   rows += replica.rows.value_or(0);
+  has_transactions = has_transactions || replica.has_transactions;
   log_bytes += replica.log_bytes;
   kv_bytes += kv;
   index_bytes += replica.index_bytes;
@@ -101,7 +102,8 @@ ReplicaSample sample_replica(replica::Replica& replica, model::Timestamp now) {
                        .segments = static_cast<int32_t>(log.segment_count()),
                        .remote = replica.tiers().stats(retention, replica.high_watermark()),
                        .writes = replica.writes(),
-                       .readable_end = replica.high_watermark()};
+                       .readable_end = replica.readable_end(),
+                       .has_transactions = log.transactions().is_used()};
   const model::Offset start =
       std::min(sample.remote.remote_start.value_or(sample.local_start), sample.local_start);
   if (start == model::Offset(0) || !sample.remote.enabled || replica.tiers().last_remote() != nullptr)
@@ -115,7 +117,8 @@ ReplicaSample sample_replica(replica::Replica& replica, model::Timestamp now) {
     sample.kv_bytes = static_cast<int64_t>(store->store_bytes());
     sample.rows = store->mark().row_count;
     if (store->indexes() != nullptr) sample_indexes(*store->indexes(), sample);
-  } else if (!replica.table().has_primary_key() && !replica.is_historical() && sample.log_start) {
+  } else if (!replica.table().has_primary_key() && !replica.is_historical() && sample.log_start &&
+             !sample.has_transactions) {
     sample.rows = std::max<int64_t>(sample.high_watermark - start - sample.remote.removed_records, 0);
   }
   return sample;

@@ -29,6 +29,7 @@ void merge_table_usage(const proto::PbTableUsage& part, proto::PbTableUsage& sum
   sum.set_table_id(part.table_id());
   sum.set_leaders(sum.leaders() + part.leaders());
   sum.set_rows(sum.rows() + part.rows());
+  if (part.has_transactions()) sum.set_has_transactions(true);
   sum.set_local_log_bytes(sum.local_log_bytes() + part.local_log_bytes());
   sum.set_remote_log_bytes(sum.remote_log_bytes() + part.remote_log_bytes());
   sum.set_kv_bytes(sum.kv_bytes() + part.kv_bytes());

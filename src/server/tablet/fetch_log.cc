@@ -12,6 +12,7 @@
 #include "server/core/costs.h"
 #include "server/core/handlers.h"
 #include "server/tablet/fetch_reader.h"
+#include "server/tablet/fetch_tally.h"
 #include "server/tablet/fetch_turns.h"
 #include "server/tablet/session_reader.h"
 
@@ -83,11 +84,14 @@ class FetchLogHandler {
     const int32_t at_most = std::max(1, request.max_bytes);
     const size_t min_bytes = min_bytes_of(request);
     const size_t first = turns_.next(context.connection->id, request);
+    FetchTally tally;
     bool last_look = false;
     while (true) {
       // The last look asks every shard, so a response that is short of min_bytes is never out of date.
       last_look = last_look || min_bytes == 0 || services_.loop().now() >= until;
-      auto answers = STROM_CO_TRY(co_await reader_.read(context, request, filters, first, !last_look));
+      if (last_look) tally = {};
+      auto answers = STROM_CO_TRY(
+          co_await reader_.read(context, request, filters, first, !last_look, nullptr, {}, &tally));
       if (!request.read_through && request.follower == model::kNoServer && has_downloads(answers) &&
           !co_await token_covers_remote_logs(services_, context.connection->session)) {
         request.read_through = true;
@@ -99,22 +103,25 @@ class FetchLogHandler {
       bool can_grow = false;  // some bucket was read to its end
       bool unread = false;
       for (const FetchPartAnswer& part : answers) {
-        bytes += part.bytes();
+        bytes += part.available();
         can_wait = can_wait && part.can_wait && !part.answer_full;
         can_grow = can_grow || (!part.answer.error && !part.held_back);
         unread = unread || part.unread;
-        if (part.part.filter && !part.answer.error) bucket_of(request, part.part).fetch_offset = part.next;
+        if (part.part.filter && !part.part.count_from && !part.answer.error)
+          bucket_of(request, part.part).fetch_offset = part.next;
       }
       const bool late = last_look || context.deadline.stopped();
       if (bytes >= min_bytes || !can_wait || !can_grow || late) {
+        last_look = true;
+        if (tally.is_counting()) continue;
         STROM_CO_TRY(co_await reader_.add_last_batches(context, answers, static_cast<size_t>(at_most)));
         if (request.follower == model::kNoServer) count_traffic(answers);
         count_rack_traffic(request.follower, answers);
         co_return assemble(request, std::move(answers));
       }
+      for (FetchPartAnswer& part : answers) tally.add(part);
       if (unread) continue;
       context.memory->release();
-      for (FetchPartAnswer& part : answers) part.answer.records.reset();
       last_look = !co_await wait_for_data(context, answers, until);
     }
   }
@@ -124,7 +131,7 @@ class FetchLogHandler {
     return static_cast<size_t>(std::clamp(request.min_bytes.value_or(0), 0, std::max(1, request.max_bytes)));
   }
 
-  // Counted here, because a long poll may read the same records several times.
+  // Counted here, because a long poll may read the same records twice.
   void count_traffic(const FetchPartAnswers& answers) const {
     for (const FetchPartAnswer& part : answers) {
       if (part.bytes() == 0) continue;
@@ -158,7 +165,7 @@ class FetchLogHandler {
     for (const FetchPartAnswer& part : answers) {
       if (part.answer.error) continue;
       // With data at hand that is less than asked for, only more data counts.
-      const model::Offset seen = std::max(part.next, part.answer.high_watermark.value_or(part.next));
+      const model::Offset seen = std::max(part.next, part.high_watermark);
       positions.push_back(
           {part.part.key, seen, part.part.follower ? part.answer.high_watermark : std::nullopt});
     }

@@ -5,6 +5,7 @@
 #include "async/join.h"
 #include "server/core/fetch_session_pool.h"
 #include "server/tablet/fetch_quota.h"
+#include "server/tablet/fetch_tally.h"
 #include "server/tablet/remote_fetch.h"
 #include "server/tablet/routing.h"
 
@@ -50,12 +51,20 @@ Error nothing_there(const FetchPart& part, const replica::LeaderLog& log) {
                     part.key, log.start, log.end, part.from);
 }
 
+// What cannot be measured ends the wait.
+void count_copy(log::Log& log, FetchPartAnswer& done) {
+  const std::optional<log::BatchExtent> extent =
+      log.measure({.from = done.part.position(), .upper_bound = done.next, .max_bytes = SIZE_MAX});
+  done.counted = done.part.counted + (extent ? extent->bytes : 0);
+  done.answer_full = !extent || extent->next_offset < done.next;
+}
+
 Task<FetchPartAnswer> read_copy(std::shared_ptr<replica::Replica> replica, FetchPartAnswer done,
                                 size_t budget, size_t largest_first) {
   const FetchPart& part = done.part;
   auto copy = co_await replica->copy({.follower = *part.follower,
                                       .from = part.from,
-                                      .max_bytes = std::min(part.max_bytes, budget),
+                                      .max_bytes = part.count_from ? 0 : std::min(part.max_bytes, budget),
                                       .largest_batch = largest_first,
                                       .accepts_file_ranges = part.accepts_file_ranges,
                                       .subscription = part.subscription});
@@ -72,7 +81,8 @@ Task<FetchPartAnswer> read_copy(std::shared_ptr<replica::Replica> replica, Fetch
   }
   done.can_wait = !copy->is_news;
   done.is_settled = copy->is_settled;
-  done.next = copy->leader.end;
+  done.next = done.read_end = copy->leader.end;
+  if (part.count_from) count_copy(replica->log(), done);
   done.too_large = copy->too_large;
   done.answer.records = std::move(copy->records);
   done.answer.records->add(std::move(copy->range));
@@ -83,16 +93,43 @@ Task<FetchPartAnswer> read_remote_info(replica::Replica& replica, FetchPartAnswe
                                        model::SchemaId schema) {
   auto info = co_await remote_fetch_info(replica, done.next, schema);
   if (!info.ok()) co_return failed(std::move(done), std::move(info).error());
-  done.answer.high_watermark = replica.high_watermark();
+  done.answer.high_watermark = replica.readable_end();
   done.answer.log_start_offset = model::Offset(0);
   done.answer.remote = std::move(*info);
   done.can_wait = false;
   co_return done;
 }
 
+// `is_rationed`: the bucket got less of the whole answer than its own limit.
+FetchPartAnswer answer_with(FetchPartAnswer done, replica::FetchAnswer read, bool is_rationed) {
+  done.answer.high_watermark = done.part.read != nullptr ? read.high_watermark : read.last_stable;
+  done.answer.log_start_offset = read.log_start;
+  done.too_large = read.too_large;
+  done.read_replica = read.read_replica;
+  done.rows = read.next - read.first;
+  done.counted = done.part.counted + read.measured;
+  done.read_end = read.next;
+  done.high_watermark = read.high_watermark;
+  done.last_stable = read.last_stable;
+  done.aborted = std::move(read.aborted);
+  const bool more = read.next < read.end;
+  done.unread = more && read.records.empty() && read.measured == 0 && read.next > done.next;
+  if (!done.unread) (is_rationed ? done.answer_full : done.held_back) = more;
+  if (done.part.filter) {
+    done.answer.filtered_end_offset = read.next;
+    done.last_left_out = read.last_left_out;
+    done.next = read.records.empty() ? read.last_left_out.value_or(read.first) : read.first;
+  }
+  // Present even when empty: Java clients fail on a bucket without records, and lose those of the others.
+  done.answer.records = std::move(read.records);
+  return done;
+}
+
 // A first batch above the budget is read if it is no larger than `largest_first`.
 Task<FetchPartAnswer> read_part(TabletShard& shard, FetchPart part, size_t budget, size_t largest_first) {
-  FetchPartAnswer done{part, {.partition = part.key.partition, .bucket = part.key.bucket}, part.from, true};
+  FetchPartAnswer done{
+      part, {.partition = part.key.partition, .bucket = part.key.bucket}, part.position(), true};
+  if (part.count_from) largest_first = 0;
   auto replica = shard.replicas.find(part.key);
   if (!replica.ok()) co_return failed(std::move(done), std::move(replica).error());
   if (part.follower) {
@@ -104,7 +141,7 @@ Task<FetchPartAnswer> read_part(TabletShard& shard, FetchPart part, size_t budge
   if (Status current = check_reader_layout(shard.metadata, part.key.table, part.origin); !current.ok())
     co_return failed(std::move(done), std::move(current).error());
   const model::SchemaId schema = part.origin.schema.value_or((*replica)->table().schema_id);
-  if (part.from == rpc::kFetchFromEarliest && (*replica)->is_leader()) {
+  if (done.next == rpc::kFetchFromEarliest && (*replica)->is_leader()) {
     const auto start = co_await (*replica)->readable_start();
     if (!start.ok()) co_return failed(std::move(done), start.error());
     done.next = *start;
@@ -125,27 +162,14 @@ Task<FetchPartAnswer> read_part(TabletShard& shard, FetchPart part, size_t budge
                           .filter = part.filter,
                           .schema = schema,
                           .accepts_file_ranges = part.accepts_file_ranges,
-                          .rack_reader = part.rack_reader};
+                          .rack_reader = part.rack_reader,
+                          .counts_only = part.count_from.has_value(),
+                          .leader_epoch = part.leader_epoch};
   auto reading =
       part.read != nullptr ? part.read(shard, *replica, std::move(spec)) : (*replica)->fetch(std::move(spec));
   auto read = co_await std::move(reading);
   if (!read.ok()) co_return failed(std::move(done), std::move(read).error());
-  done.answer.high_watermark = read->high_watermark;
-  done.answer.log_start_offset = read->log_start;
-  done.too_large = read->too_large;
-  done.read_replica = read->read_replica;
-  done.rows = read->next - read->first;
-  const bool more = read->next < read->high_watermark;
-  done.unread = more && read->records.empty() && read->next > done.next;
-  if (!done.unread) (budget < part.max_bytes ? done.answer_full : done.held_back) = more;
-  if (part.filter) {
-    done.answer.filtered_end_offset = read->next;
-    done.last_left_out = read->last_left_out;
-    done.next = read->records.empty() ? read->last_left_out.value_or(read->first) : read->first;
-  }
-  // Present even when empty: Java clients fail on a bucket without records, and lose those of the others.
-  done.answer.records = std::move(read->records);
-  co_return done;
+  co_return answer_with(std::move(done), *std::move(read), budget < part.max_bytes);
 }
 
 size_t bytes_of(const FetchPartAnswers& parts) {
@@ -193,10 +217,12 @@ Task<FetchPartAnswers> read_parts(TabletShard& shard, std::vector<FetchPart> par
 
 // What read_part() returns at the high watermark.
 FetchPartAnswer idle_answer(FetchPart part) {
-  FetchPartAnswer done{part, {.partition = part.key.partition, .bucket = part.key.bucket}, part.from, true};
-  done.answer.high_watermark = part.from;
+  const model::Offset end = part.position();
+  FetchPartAnswer done{part, {.partition = part.key.partition, .bucket = part.key.bucket}, end, true};
+  done.answer.high_watermark = done.high_watermark = done.last_stable = done.read_end = end;
+  done.counted = part.counted;
   if (part.read == nullptr) done.answer.log_start_offset = model::Offset(0);
-  if (part.filter) done.answer.filtered_end_offset = part.from;
+  if (part.filter) done.answer.filtered_end_offset = end;
   done.answer.records.emplace();
   return done;
 }
@@ -221,6 +247,7 @@ std::vector<FetchPart> parts_in_turn(const rpc::RequestContext& context, const F
       parts.back().accepts_file_ranges = context.accepts_file_ranges;
       parts.back().read_through = request.read_through;
       parts.back().routing_bucket_count = bucket.routing_bucket_count;
+      parts.back().leader_epoch = bucket.leader_epoch;
       parts.back().origin = {context.connection->opened, table.reader_schema};
       if (request.follower != model::kNoServer) {
         parts.back().follower = {request.follower, request.follower_incarnation, bucket.leader_epoch};
@@ -274,7 +301,7 @@ Task<Result<FetchPartAnswers>> FetchReader::read(
     const rpc::RequestContext& context, const FetchLogRequest& request,
     const std::vector<FetchFilters::Filter>& filters, size_t first, bool may_wait,
     std::shared_ptr<const replica::RackReader> rack_reader,
-    std::span<const std::shared_ptr<replica::Subscription>> subscriptions) {
+    std::span<const std::shared_ptr<replica::Subscription>> subscriptions, const FetchTally* tally) {
   const size_t max_bytes = static_cast<size_t>(std::max(0, request.max_bytes));
   const replica::FetchWaits& waits = services_.tablet().waits;
   std::optional<FetchPart> lead;
@@ -288,8 +315,9 @@ Task<Result<FetchPartAnswers>> FetchReader::read(
       part.rack_reader = rack_reader;
       if (!subscriptions.empty())
         part.subscription = subscriptions[(first + part.turn) % subscriptions.size()];
+      if (tally != nullptr) tally->prepare(part);
       // A follower's fetch is also its heartbeat for each bucket.
-      if (may_wait && !part.follower && waits.is_idle_at(part.key, part.from)) {
+      if (may_wait && !part.follower && waits.is_idle_at(part.key, part.position(), part.leader_epoch)) {
         idle.push_back(idle_answer(std::move(part)));
       } else {
         asked += part.max_bytes;

@@ -22,6 +22,9 @@ using ReadBucket = async::Task<Result<replica::FetchAnswer>> (*)(TabletShard& sh
 
 // One bucket of a fetch.
 struct FetchPart {
+  // Where this look begins.
+  model::Offset position() const { return count_from.value_or(from); }
+
   size_t table = 0;  // index in the request
   size_t bucket = 0;
   model::TableBucket key;
@@ -39,10 +42,16 @@ struct FetchPart {
   ReadBucket read = nullptr;
   std::shared_ptr<const replica::RackReader> rack_reader = nullptr;
   std::shared_ptr<replica::Subscription> subscription = nullptr;  // of a fetch session; the read arms it
+  std::optional<model::LeaderEpoch> leader_epoch = std::nullopt;  // as the request has it
+  // Set by a FetchTally: the look only counts the bytes from here on, and adds them to those before.
+  std::optional<model::Offset> count_from = std::nullopt;
+  size_t counted = 0;
 };
 
 struct FetchPartAnswer {
   size_t bytes() const { return answer.records ? answer.records->size() : 0; }
+  // What a read would return now.
+  size_t available() const { return counted + bytes(); }
 
   FetchPart part;
   rpc::FetchLogResponse::Bucket answer;
@@ -56,10 +65,17 @@ struct FetchPartAnswer {
   int64_t rows = 0;                                            // the offsets that a client's records span
   std::optional<model::ServerId> read_replica = std::nullopt;  // see replica::FetchAnswer
   bool is_settled = true;                                      // see replica::CopyAnswer
+  size_t counted = 0;                                          // bytes that are there, but not in the answer
+  model::Offset read_end{0};                                   // after what is available
+  // The replica's own, whereas a Fluss client is told the last stable offset as the high watermark.
+  model::Offset high_watermark{0};
+  model::Offset last_stable{0};
+  std::vector<replica::AbortedStart> aborted = {};
 };
 using FetchPartAnswers = std::vector<FetchPartAnswer>;
 
 struct FetchLimits;
+class FetchTally;
 
 class FetchReader {
  public:
@@ -68,12 +84,14 @@ class FetchReader {
   // Reads as much as there is memory for, and waits when that is not enough for a batch. The buckets have
   // their turn from the `first` on; those of shards that stop are missing. If the fetch `may_wait`, the
   // buckets are watched from then on, and a client's idle ones are not read. A session passes
-  // its `subscriptions` instead, one for each bucket in the order of the request.
+  // its `subscriptions` instead, one for each bucket in the order of the request. A `tally` that is counting
+  // makes it count instead of read.
   async::Task<Result<FetchPartAnswers>> read(
       const rpc::RequestContext& context, const rpc::FetchLogRequest& request,
       const std::vector<FetchFilters::Filter>& filters, size_t first, bool may_wait,
       std::shared_ptr<const replica::RackReader> rack_reader = nullptr,
-      std::span<const std::shared_ptr<replica::Subscription>> subscriptions = {});
+      std::span<const std::shared_ptr<replica::Subscription>> subscriptions = {},
+      const FetchTally* tally = nullptr);
 
   // Some readers know that they have reached an offset only by a batch that does: `to_arrow` of the Python
   // client would wait for ever. So a log's last batch comes with the answer, whether it can match or not.

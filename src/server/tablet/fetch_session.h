@@ -41,6 +41,14 @@ class FetchSession {
   int64_t epoch() const { return epoch_; }
   size_t size() const { return entries_.size(); }
 
+  // What the request that opened a Kafka consumer's session has chosen.
+  struct KafkaMode {
+    bool has_topic_ids = false;
+    bool reads_committed = false;
+  };
+  const KafkaMode& kafka_mode() const { return kafka_mode_; }
+  void set_kafka_mode(KafkaMode mode) { kafka_mode_ = mode; }
+
  private:
   friend class SessionReader;
   struct Entry {
@@ -82,6 +90,7 @@ class FetchSession {
   size_t bytes_ = 0;
   bool is_busy_ = false;  // from join() until its request has been read
   bool is_closed_ = false;
+  KafkaMode kafka_mode_;
 };
 
 }  // namespace strom::server

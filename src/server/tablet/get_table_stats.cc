@@ -1,5 +1,6 @@
 // GET_TABLE_STATS: the number of rows of buckets. In a log table that is what lies between its start and its
-// watermark, less what compaction has removed; the state of a primary-key table counts its own.
+// watermark, less what compaction has removed; the state of a primary-key table counts its own. A topic with
+// transactions is not counted, because markers and aborted records have offsets too.
 #include "async/join.h"
 #include "rpc/proto/scan.pb.h"
 #include "server/convert/names.h"
@@ -22,6 +23,12 @@ Task<Result<int64_t>> row_count(TabletShard& shard, model::TableBucket bucket) {
     const auto tablet = STROM_CO_TRY(replica->kv());
     co_return co_await tablet->count_rows();
   }
+  if (replica->log().transactions().is_used()) {
+    co_return make_error(ErrorCode::kInvalidTable,
+                         "the rows of {} are not counted, because it has had Kafka transactions; scan it, or "
+                         "use count(*) in `strom sql`",
+                         replica->path());
+  }
   const model::Offset start = STROM_CO_TRY(co_await replica->readable_start());
   int64_t removed = 0;
   if (replica->table().is_topic() && replica->tiers().store() != nullptr)
@@ -31,12 +38,38 @@ Task<Result<int64_t>> row_count(TabletShard& shard, model::TableBucket bucket) {
 
 using BucketStats = proto::PbTableStatsRespForBucket;
 
+enum class StatsKind : uint8_t { kRowCount, kLogSizes, kTransactions };
+
+Task<Result<BucketStats>> transaction_stats(std::shared_ptr<replica::Replica> replica) {
+  STROM_CO_TRY(co_await replica->catch_up());
+  BucketStats stats;
+  if (!replica->log().transactions().is_used()) co_return stats;
+  stats.set_has_transactions(true);
+  // The state of the writers includes markers that are not committed yet, so the log is asked.
+  const log::ReadRequest first_open{
+      .from = replica->readable_end(), .upper_bound = replica->high_watermark(), .max_bytes = 1};
+  if (first_open.from < first_open.upper_bound) {
+    const log::ReadResult read = STROM_CO_TRY(co_await replica->tiers().read(first_open));
+    const auto header = format::LogBatchHeader::parse(read.records.view());
+    if (!header.ok())
+      co_return make_error(ErrorCode::kNotLeaderOrFollower, "the log of bucket {} was truncated",
+                           replica->bucket());
+    stats.set_open_since_ms(header->commit_timestamp.value);
+  }
+  if (replica->tiers().store() != nullptr &&
+      (replica->log().start_offset() > model::Offset(0) || replica->table().options.topic.compacts))
+    STROM_CO_TRY(co_await replica->tiers().remote());
+  stats.set_compacted_end_offset(replica->tiers().base_end().value);
+  co_return stats;
+}
+
 Task<Result<BucketStats>> bucket_stats(TabletShard& shard, model::TableBucket bucket, RoutingCount routing,
-                                       bool log_sizes) {
+                                       StatsKind kind) {
   auto replica = STROM_CO_TRY(shard.replicas.find(bucket));
   STROM_CO_TRY(check_routing(shard, *replica, routing));
+  if (kind == StatsKind::kTransactions) co_return co_await transaction_stats(replica);
   BucketStats stats;
-  if (!log_sizes) {
+  if (kind == StatsKind::kRowCount) {
     stats.set_row_count(STROM_CO_TRY(co_await row_count(shard, bucket)));
     co_return stats;
   }
@@ -48,10 +81,9 @@ Task<Result<BucketStats>> bucket_stats(TabletShard& shard, model::TableBucket bu
 }
 
 Task<Result<BucketStats>> ask(Services& services, model::TableBucket bucket, RoutingCount routing,
-                              bool log_sizes) {
+                              StatsKind kind) {
   co_return co_await services.tablet(
-      services.owner(bucket),
-      [=](TabletShard& shard) { return bucket_stats(shard, bucket, routing, log_sizes); },
+      services.owner(bucket), [=](TabletShard& shard) { return bucket_stats(shard, bucket, routing, kind); },
       Services::stopping);
 }
 
@@ -67,11 +99,14 @@ Task<Result<BucketStats>> lake_stats(Services& services, model::TableBucket buck
 // `target_columns` asks for statistics of columns, which no server has: clients send none.
 Task<Result<proto::GetTableStatsResponse>> get_table_stats(Services& services,
                                                            proto::GetTableStatsRequest request) {
+  const StatsKind kind = request.transactions() ? StatsKind::kTransactions
+                         : request.log_sizes()  ? StatsKind::kLogSizes
+                                                : StatsKind::kRowCount;
   std::vector<Task<Result<BucketStats>>> tasks;
   for (const auto& asked : request.buckets_req()) {
     const model::TableBucket bucket = table_bucket(model::TableId(request.table_id()), asked);
     tasks.push_back(request.lake_lag() ? lake_stats(services, bucket)
-                                       : ask(services, bucket, routing_count_of(asked), request.log_sizes()));
+                                       : ask(services, bucket, routing_count_of(asked), kind));
   }
   // Each bucket that does not know its lake offset loads those of the whole table, which spares the later
   // ones.

@@ -38,7 +38,7 @@ Task<Result<Offset>> find_offset(TabletShard& shard, Question question) {
     case kLatest:
       if (question.follower) co_return replica->log().end_offset();
       STROM_CO_TRY(co_await replica->catch_up());
-      co_return replica->high_watermark();
+      co_return replica->readable_end();
     case kByTimestamp:
       if (!question.timestamp) {
         co_return make_error(ErrorCode::kUnknownServerError,

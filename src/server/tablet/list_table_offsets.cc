@@ -21,6 +21,7 @@ struct RoutedBucket {
 struct ReadableRange {
   model::Offset start;
   model::Offset end;
+  model::Offset high_watermark;
 };
 
 // The high watermark is read last, so that it is not below the start. A new leader reports it only once it
@@ -32,7 +33,7 @@ Task<Result<ReadableRange>> readable_range(TabletShard& shard, RoutedBucket aske
   STROM_CO_TRY(check_routing(shard, *replica, asked.bucket_count));
   const model::Offset start = STROM_CO_TRY(co_await replica->readable_start());
   STROM_CO_TRY(co_await replica->catch_up());
-  co_return ReadableRange{start, replica->high_watermark()};
+  co_return ReadableRange{start, replica->readable_end(), replica->high_watermark()};
 }
 
 Task<Result<proto::ListTableOffsetsResponse>> list_table_offsets(Services& services,
@@ -57,6 +58,7 @@ Task<Result<proto::ListTableOffsetsResponse>> list_table_offsets(Services& servi
     entry.set_bucket_id(asked.bucket_id());
     entry.set_start_offset(range->start.value);
     entry.set_high_watermark(range->end.value);
+    if (range->high_watermark > range->end) entry.set_unstable_end(range->high_watermark.value);
   }
   co_return response;
 }

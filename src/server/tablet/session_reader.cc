@@ -4,6 +4,7 @@
 #include <map>
 
 #include "server/access/client_tokens.h"
+#include "server/tablet/fetch_tally.h"
 
 namespace strom::server {
 
@@ -21,7 +22,7 @@ constexpr async::Duration kRackCheckInterval = std::chrono::seconds(2);
 
 // Whether the bucket has records that the response has no room for.
 bool is_starved(const FetchPartAnswer& done) {
-  if (done.answer.error || done.bytes() > 0) return false;
+  if (done.answer.error || done.available() > 0) return false;
   return done.part.follower ? done.part.from < done.next : done.answer_full || done.held_back;
 }
 
@@ -62,6 +63,7 @@ class SessionReader::Poll {
       is_last =
           !co_await services_.tablet().waits.wait(*session_.changed_, {terms_.until, context_.deadline.stop});
     }
+    if (tally_.is_counting()) STROM_CO_TRY(co_await look(stop_counting()));
     FetchPartAnswers answers = conclude();
     const auto max_bytes = static_cast<size_t>(std::max(1, look_.max_bytes));
     STROM_CO_TRY(co_await reader_.reader_.add_last_batches(context_, answers, max_bytes));
@@ -80,11 +82,11 @@ class SessionReader::Poll {
     bool has_watermark = false;  // that the follower does not know
   };
 
-  // Whether the bucket has more to say than its high watermark. It is then read in every look.
+  // Whether the bucket has more to say than its high watermark.
   static bool is_open(const Read& read) {
     const FetchPartAnswer& done = read.done;
     const auto& filtered_end = done.answer.filtered_end_offset;
-    return done.answer.error || done.answer.remote || done.read_replica || done.bytes() > 0 ||
+    return done.answer.error || done.answer.remote || done.read_replica || done.available() > 0 ||
            is_starved(done) || (filtered_end && filtered_end != read.entry->asked.fetch_offset);
   }
 
@@ -96,7 +98,7 @@ class SessionReader::Poll {
     const std::vector<FetchFilters::Filter> filters = STROM_CO_TRY(co_await reader_.filters_.of(look_));
     while (true) {
       FetchPartAnswers answers = STROM_CO_TRY(co_await reader_.reader_.read(
-          context_, look_, filters, 0, false, terms_.rack_reader, subscriptions));
+          context_, look_, filters, 0, false, terms_.rack_reader, subscriptions, &tally_));
       if (answers.size() < subscriptions.size()) co_return Services::stopping();
       const auto is_download = [](const FetchPartAnswer& done) { return done.answer.remote.has_value(); };
       if (look_.read_through || std::ranges::none_of(answers, is_download) ||
@@ -134,7 +136,7 @@ class SessionReader::Poll {
   void keep(FetchPartAnswer done) {
     Read& read = reads_[done.part.key];
     read.entry = &session_.entries_.at(done.part.key);
-    read.from = done.part.filter && !done.answer.error ? done.next : done.part.from;
+    read.from = done.part.filter && !done.part.count_from && !done.answer.error ? done.next : done.part.from;
     read.done = std::move(done);
   }
 
@@ -145,7 +147,7 @@ class SessionReader::Poll {
     for (const auto& [bucket, read] : reads_) {
       const FetchPartAnswer& done = read.done;
       const bool has_failed = done.answer.error.has_value();
-      bytes += done.bytes();
+      bytes += done.available();
       if (has_failed || done.held_back) ++stuck;
       if (done.answer_full || done.answer.remote || done.read_replica ||
           (has_failed && (terms_.errors_end_wait || !done.can_wait)))
@@ -163,10 +165,22 @@ class SessionReader::Poll {
     std::vector<TableBucket> open;
     for (auto& [bucket, read] : reads_) {
       if (!is_open(read)) continue;
-      open.push_back(bucket);
-      read.done.answer.records.reset();
+      tally_.add(read.done);
+      if (read.done.counted == 0 || read.done.unread) open.push_back(bucket);
     }
     return open;
+  }
+
+  // Returns the buckets that the final look must read.
+  std::vector<TableBucket> stop_counting() {
+    tally_ = {};
+    std::vector<TableBucket> counted;
+    for (auto& [bucket, read] : reads_) {
+      if (!is_open(read)) continue;
+      counted.push_back(bucket);
+      read.done.answer.records.reset();
+    }
+    return counted;
   }
 
   // Notes what the response says, and what the next request must read.
@@ -209,6 +223,7 @@ class SessionReader::Poll {
   Terms terms_;
   FetchLogRequest look_;  // the buckets of the current look
   std::map<TableBucket, Read> reads_;
+  FetchTally tally_;
 };
 
 Task<Result<FetchPartAnswers>> SessionReader::read(const rpc::RequestContext& context, FetchSession& session,
