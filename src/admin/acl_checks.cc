@@ -24,11 +24,17 @@ Status check_rule_can_match(const auth::Acl& rule) {
     return make_error(ErrorCode::kInvalidConfig,
                       "CREATE has no effect on a table; grant it with --database to allow creating tables");
   }
+  if (is_prefix_type(rule.resource.type) && rule.resource.name.ends_with('*')) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "a prefix has no wildcard, found '{}'; leave out the *, or grant on the name * for all",
+                      excerpt(rule.resource.name));
+  }
   if (!is_fluss_type(rule.resource.type) && rule.resource.name != auth::kWildcard &&
       rule.resource.name.ends_with('*')) {
-    return make_error(ErrorCode::kInvalidConfig,
-                      "'{}' looks like a prefix, but names match exactly; grant on each name, or on *",
-                      excerpt(rule.resource.name));
+    return make_error(
+        ErrorCode::kInvalidConfig,
+        "'{}' looks like a prefix, but names match exactly; grant on a prefix, on each name, or on *",
+        excerpt(rule.resource.name));
   }
   return {};
 }

@@ -79,6 +79,11 @@ Operations AclIndex::Rules::covering(const Resource& resource, std::string_view 
   if (const auto prefix_type = prefix_type_of(resource.type)) result |= on_prefixes(*prefix_type, name, host);
   if (resource.type != ResourceType::kCluster)
     result |= inherited_by(resource.type, on(ResourceType::kCluster, kClusterName, host));
+  if (resource.type == ResourceType::kKafkaCluster) {
+    // The name "*" covers no database, so it allows no new topics.
+    const Operations inherited = inherited_by(resource.type, on(ResourceType::kCluster, kWildcard, host));
+    result |= static_cast<Operations>(inherited & ~bit_of(Operation::kCreate));
+  }
   if (resource.type == ResourceType::kTable) {
     result |= on(ResourceType::kDatabase, name.substr(0, name.find('.')), host);
   }

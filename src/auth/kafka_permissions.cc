@@ -1,6 +1,23 @@
 #include "auth/kafka_permissions.h"
 
+#include <algorithm>
+
 namespace strom::auth {
+namespace {
+
+bool holds_rights_of(const AccessControl& access, const Session& session, const Principal& other) {
+  if (access.allows(session, Operation::kAll, Resource::cluster())) return true;
+  const AclFilter of_other{.principal = other, .fluss_types_only = true};
+  const auto index = access.acls();
+  return std::ranges::all_of(index->acls(), [&](const Acl& acl) {
+    if (!of_other.matches(acl, access.config().ignore_case)) return true;
+    Session from_host = session;
+    from_host.host = canonical_ip(acl.host).value_or(acl.host);
+    return contains(index->allowed(from_host, acl.resource), acl.operation);
+  });
+}
+
+}  // namespace
 
 Operations allowed_on_topic(const AccessControl& access, const Session& session, std::string_view topic,
                             const model::TablePath& table) {
@@ -27,6 +44,25 @@ bool may_write_some_topic(const AccessControl& access, const Session& session) {
   const Grants grants = access.grants(session, Operation::kWrite);
   if (grants.all || !grants.databases.empty() || !grants.tables.empty()) return true;
   return access.is_current(session) && access.acls()->allows_some_topic(session, Operation::kWrite);
+}
+
+Status authorize_credentials_change(const AccessControl& access, const Session& session,
+                                    const std::string& user, std::string_view request) {
+  if (session.internal || access.is_super_user({session.principal_type, session.principal_name})) return {};
+  const Principal target{.name = user};
+  if (access.is_super_user(target) || std::ranges::count(access.config().internal_principals, target) > 0) {
+    return access.deny(
+        session, request,
+        fmt::format("{} is not authorized to change user {}, which is a super user or an internal "
+                    "principal; only a super user may",
+                    session.principal(), user));
+  }
+  if (holds_rights_of(access, session, target)) return {};
+  return access.deny(
+      session, request,
+      fmt::format("{} is not authorized to change user {}, which has more rights on tables, databases "
+                  "or the cluster; a principal with ALL on the cluster may",
+                  session.principal(), user));
 }
 
 int8_t kafka_number_of(Operation operation) {

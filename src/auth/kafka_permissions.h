@@ -17,6 +17,11 @@ Operations allowed_on_table_as_topic(const AccessControl& access, const Session&
 bool may_create_topic(const AccessControl& access, const Session& session, std::string_view topic,
                       const std::string& database);
 bool may_write_some_topic(const AccessControl& access, const Session& session);
+// Whoever sets a user's password gains the user's rights. So a session that may manage users must also have
+// all that user's rights on tables, databases and the cluster, and only a super user may change a super user
+// or an internal principal. kAuthorization, which is audited.
+Status authorize_credentials_change(const AccessControl& access, const Session& session,
+                                    const std::string& user, std::string_view request);
 
 // The number of an operation in Kafka's protocol.
 int8_t kafka_number_of(Operation operation);

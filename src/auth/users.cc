@@ -47,12 +47,6 @@ Status validate_user_name(std::string_view name) {
   return {};
 }
 
-bool Account::needs_kafka_acls() const {
-  return std::ranges::any_of(std::array{Hash::kSha256, Hash::kSha512}, [this](Hash hash) {
-    return !verifiers[static_cast<size_t>(hash)].validate(hash).ok();
-  });
-}
-
 ConfiguredAccounts ConfiguredAccounts::derive(const ConfiguredPasswords& passwords, std::string salt_key) {
   ConfiguredAccounts accounts{.salt_key = std::move(salt_key)};
   accounts.general = derive_accounts(passwords.general, accounts.salt_key);

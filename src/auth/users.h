@@ -24,9 +24,6 @@ struct Account {
   Verifiers verifiers = {};
 
   friend bool operator==(const Account&, const Account&) = default;
-  // Whether a verifier is absent or has another salt size or iteration count than Strom's, which releases
-  // without the feature kafka-acls cannot read.
-  bool needs_kafka_acls() const;
 };
 
 using Accounts = std::map<std::string, Account, std::less<>>;  // by user name

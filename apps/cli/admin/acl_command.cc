@@ -26,6 +26,11 @@ struct AclArguments {
   std::optional<std::string> table;
   std::optional<std::string> group;
   std::optional<std::string> transactional_id;
+  bool kafka_cluster = false;
+  std::optional<std::string> topic;
+  std::optional<std::string> topic_prefix;
+  std::optional<std::string> group_prefix;
+  std::optional<std::string> transactional_id_prefix;
   std::optional<std::string> host;
   bool if_exists = false;
 };
@@ -36,6 +41,14 @@ std::optional<auth::Resource> acl_resource(const AclArguments& arguments) {
   if (arguments.database) resource = auth::Resource::database(*arguments.database);
   if (arguments.group) resource = auth::Resource::group(*arguments.group);
   if (arguments.transactional_id) resource = auth::Resource::transactional_id(*arguments.transactional_id);
+  if (arguments.kafka_cluster) resource = auth::Resource::kafka_cluster();
+  if (arguments.topic) resource = auth::Resource::topic(*arguments.topic);
+  if (arguments.topic_prefix)
+    resource = auth::Resource{auth::ResourceType::kTopicPrefix, *arguments.topic_prefix};
+  if (arguments.group_prefix)
+    resource = auth::Resource{auth::ResourceType::kGroupPrefix, *arguments.group_prefix};
+  if (arguments.transactional_id_prefix)
+    resource = auth::Resource{auth::ResourceType::kTransactionalIdPrefix, *arguments.transactional_id_prefix};
   if (arguments.table) {
     // Not validated here, so that rules with names that Fluss accepted can be listed and revoked.
     const bool qualified = *arguments.table == auth::kWildcard || arguments.table->contains('.');
@@ -97,9 +110,9 @@ Status grant_acls(const AclArguments& arguments, Session& session) {
   std::vector<auth::Acl> acls;
   for (const auth::AclFilter& filter : filters) {
     if (!filter.resource_type) {
-      return make_error(
-          ErrorCode::kInvalidConfig,
-          "no resource is named; specify --cluster, --database, --table, --group or --transactional-id");
+      return make_error(ErrorCode::kInvalidConfig,
+                        "no resource is named; specify --cluster, --database, --table, --group or another "
+                        "resource of --help");
     }
     acls.push_back(
         {{*filter.resource_type, *filter.resource_name}, *filter.principal, host, *filter.operation});
@@ -113,7 +126,7 @@ Status revoke_acls(const AclArguments& arguments, Session& session) {
   if (!filters.front().principal && !filters.front().resource_type) {
     return make_error(ErrorCode::kInvalidConfig,
                       "this would revoke rules of every principal on every resource; specify --principal, "
-                      "--cluster, --database, --table, --group or --transactional-id");
+                      "--cluster, --database, --table, --group or another resource of --help");
   }
   const auto dropped = STROM_TRY(session.ask(&Admin::drop_acls, filters));
   if (!dropped.empty() || arguments.if_exists) return print_acls(arguments.output, dropped);
@@ -123,6 +136,29 @@ Status revoke_acls(const AclArguments& arguments, Session& session) {
       "list` shows");
 }
 
+void add_acl_resource_options(CLI::App& command, AclArguments& arguments) {
+  const std::vector<CLI::Option*> options = {
+      command.add_flag("--cluster", arguments.cluster, "The cluster, with all databases, tables and groups."),
+      command.add_option("--database", arguments.database,
+                         "A database with all its tables, or * for all databases without their tables."),
+      command.add_option("--table", arguments.table, "A table (database.table), or * for all tables."),
+      command.add_option("--group", arguments.group, "A consumer group, or * for all groups."),
+      command.add_option("--group-prefix", arguments.group_prefix,
+                         "The consumer groups whose IDs start with this."),
+      command.add_option("--topic", arguments.topic, "A topic, or * for all topics, for Kafka clients only."),
+      command.add_option("--topic-prefix", arguments.topic_prefix,
+                         "The topics whose names start with this, for Kafka clients only."),
+      command.add_option("--transactional-id", arguments.transactional_id,
+                         "A Kafka producer's transactional ID, or * for all of them."),
+      command.add_option("--transactional-id-prefix", arguments.transactional_id_prefix,
+                         "The transactional IDs that start with this."),
+      command.add_flag("--kafka-cluster", arguments.kafka_cluster,
+                       "Kafka's cluster resource, which covers no table, topic or group.")};
+  for (size_t i = 0; i < options.size(); ++i) {
+    for (size_t earlier = 0; earlier < i; ++earlier) options[i]->excludes(options[earlier]);
+  }
+}
+
 CLI::App* add_acl_subcommand(CLI::App& group, const std::string& name, std::string help,
                              AclArguments& arguments) {
   CLI::App* command = group.add_subcommand(name, std::move(help));
@@ -130,27 +166,13 @@ CLI::App* add_acl_subcommand(CLI::App& group, const std::string& name, std::stri
   command->add_option("--principal", arguments.principal, "User name, TYPE:NAME, or * for every principal.")
       ->required(grants);
   command
-      ->add_option("--operation", arguments.operations,
-                   "Comma-separated list of read, write, describe, create, alter, drop, or all.")
+      ->add_option(
+          "--operation", arguments.operations,
+          "Comma-separated list of read, write, describe, create, alter, drop, or all. Kafka's resources "
+          "also take describe_configs, alter_configs, cluster_action, idempotent_write and two_phase_commit.")
       ->delimiter(',')
       ->required(grants);
-  CLI::Option* cluster = command->add_flag("--cluster", arguments.cluster,
-                                           "The cluster, with all databases, tables and groups.");
-  CLI::Option* database =
-      command
-          ->add_option("--database", arguments.database,
-                       "A database with all its tables, or * for all databases without their tables.")
-          ->excludes(cluster);
-  CLI::Option* table =
-      command->add_option("--table", arguments.table, "A table (database.table), or * for all tables.")
-          ->excludes(cluster, database);
-  CLI::Option* consumer_group =
-      command->add_option("--group", arguments.group, "A consumer group, or * for all groups.")
-          ->excludes(cluster, database, table);
-  command
-      ->add_option("--transactional-id", arguments.transactional_id,
-                   "A Kafka producer's transactional ID, or * for all of them.")
-      ->excludes(cluster, database, table, consumer_group);
+  add_acl_resource_options(*command, arguments);
   command->add_option("--host", arguments.host, "IP address of the client; by default any.");
   if (!grants) add_output_option(*command, arguments.output);
   add_server_options(*command, arguments.server);
@@ -162,7 +184,7 @@ CLI::App* add_acl_subcommand(CLI::App& group, const std::string& name, std::stri
 Command add_acl_command(CLI::App& app) {
   auto arguments = std::make_shared<AclArguments>();
   CLI::App* group = app.add_subcommand(
-      "acl", "List, grant and revoke access to the cluster, databases, tables and groups.");
+      "acl", "List, grant and revoke access to the cluster, databases, tables, topics and groups.");
   group->require_subcommand(1);
   CLI::App* list =
       add_acl_subcommand(*group, "list", "List the ACLs that match all given flags.", *arguments);

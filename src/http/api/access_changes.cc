@@ -25,6 +25,8 @@ Result<std::vector<auth::Acl>> acls_in_body(const ApiCall& call) {
   acl.resource.type = STROM_TRY(auth::parse_resource_type(type));
   if (name) {
     acl.resource.name = *name;
+  } else if (acl.resource.type == auth::ResourceType::kKafkaCluster) {
+    acl.resource = auth::Resource::kafka_cluster();
   } else if (acl.resource.type != auth::ResourceType::kCluster) {
     return make_error(ErrorCode::kInvalidConfig, "the field resource_name is required");
   }

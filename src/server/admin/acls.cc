@@ -1,8 +1,10 @@
 // CREATE_ACLS, LIST_ACLS, DROP_ACLS. Changing a rule needs ALL on its database, or on the cluster for a rule
-// outside any database. Upstream counterpart: DefaultAuthorizer.
+// outside any database. ALTER on Kafka's cluster is enough for rules on Kafka's resources. Upstream
+// counterpart: DefaultAuthorizer.
 #include <algorithm>
 
 #include "rpc/acl_messages.h"
+#include "server/access/access_changes.h"
 #include "server/access/at_home.h"
 #include "server/core/handlers.h"
 
@@ -22,14 +24,6 @@ constexpr int kMaxAclFilters = 1000;
 // A filter that names no resource is compared with every rule.
 constexpr int kMaxBroadAclFilters = 16;
 
-Status check_authorizer_enabled(const auth::AccessControl& access) {
-  if (access.authorizes()) return {};
-  return make_error(
-      ErrorCode::kSecurityDisabled,
-      "authorization is disabled: all operations are allowed, and there are no ACLs to list or alter; "
-      "set authorizer.enabled and restart");
-}
-
 Status check_acl_request_size(int entries, int limit) {
   if (entries <= limit) return {};
   return make_error(ErrorCode::kInvalidConfig, "the request has {} entries, the limit is {}; split it",
@@ -38,11 +32,21 @@ Status check_acl_request_size(int entries, int limit) {
 
 Status authorize_acl_change(const auth::AccessControl& access, const rpc::RequestContext& context,
                             const auth::Resource& resource) {
+  if (!is_fluss_type(resource.type) &&
+      access.allows(context.connection->session, auth::Operation::kAlter, auth::Resource::kafka_cluster())) {
+    return {};
+  }
   auth::Resource owner = is_fluss_type(resource.type) ? resource : auth::Resource::cluster();
   if (resource.type == auth::ResourceType::kTable)
     owner = auth::Resource::database(resource.name.substr(0, resource.name.find('.')));
   return access.authorize(context.connection->session, auth::Operation::kAll, owner,
                           rpc::api_name(context.api));
+}
+
+bool may_see_acl(const auth::AccessControl& access, const auth::Session& session, const auth::Acl& acl) {
+  return access.allows(session, auth::Operation::kDescribe, acl.resource) ||
+         (!is_fluss_type(acl.resource.type) &&
+          access.allows(session, auth::Operation::kDescribe, auth::Resource::kafka_cluster()));
 }
 
 std::set<auth::Acl> acls_on(const auth::AclIndex& index, const auth::Resource& resource) {
@@ -52,14 +56,7 @@ std::set<auth::Acl> acls_on(const auth::AclIndex& index, const auth::Resource& r
 
 void audit_acls(const auth::AccessControl& access, const rpc::RequestContext& context, std::string_view event,
                 const std::vector<auth::Acl>& acls, const Status& outcome) {
-  for (const auth::Acl& acl : acls) {
-    access.audit(event, context.connection->session,
-                 {{"grantee", acl.principal.to_string()},
-                  {"host", acl.host},
-                  {"operation", std::string(name_of(acl.operation))},
-                  {"resource", fmt::format("{}:{}", name_of(acl.resource.type), acl.resource.name)},
-                  {"result", outcome.ok() ? "OK" : std::string(error_name(outcome.code()))}});
-  }
+  for (const auth::Acl& acl : acls) audit_acl_change(access, context, event, acl, outcome);
 }
 
 // `added` gets the rules that are new.
@@ -98,6 +95,7 @@ Task<Result<proto::CreateAclsResponse>> create_acls(Services& services, rpc::Req
   STROM_CO_TRY(check_acl_request_size(request.acl_size(), kMaxAclsPerRequest));
   proto::CreateAclsResponse response;
   AclsByResource wanted;
+  bool is_gated = false;
   for (const proto::PbAclInfo& message : request.acl()) {
     auto& result = *response.add_aclres();
     *result.mutable_acl() = message;
@@ -106,6 +104,7 @@ Task<Result<proto::CreateAclsResponse>> create_acls(Services& services, rpc::Req
     const Status valid = acl.ok() ? acl->validate() : Status(acl.error());
     if (valid.ok()) {
       wanted[acl->resource].insert(*acl);
+      is_gated = is_gated || acl->needs_kafka_acls();
     } else {
       result.set_error_code(static_cast<int32_t>(valid.code()));
       result.set_error_message(valid.error().message);
@@ -113,6 +112,7 @@ Task<Result<proto::CreateAclsResponse>> create_acls(Services& services, rpc::Req
   }
   for (const auto& [resource, acls] : wanted) STROM_CO_TRY(authorize_acl_change(access, context, resource));
   if (wanted.empty()) co_return response;
+  if (is_gated) STROM_CO_TRY(co_await require_kafka_acls(services));
   std::vector<auth::Acl> added;
   const Status outcome =
       co_await change_access(services, [&] { return plan_new_acls(*access.acls(), wanted, added); });
@@ -139,8 +139,7 @@ Result<std::map<auth::Acl, int>> find_acls_to_drop(const auth::AccessControl& ac
     for (const auth::Acl& acl : candidates) {
       if (!filter.matches(acl, access.config().ignore_case)) continue;
       // The error must not name a resource that the session may not see.
-      const bool visible =
-          access.allows(context.connection->session, auth::Operation::kDescribe, acl.resource);
+      const bool visible = may_see_acl(access, context.connection->session, acl);
       STROM_TRY(authorize_acl_change(access, context, visible ? acl.resource : auth::Resource::cluster()));
       matches.emplace(acl, i);
     }
@@ -203,7 +202,7 @@ Task<Result<proto::ListAclsResponse>> list_acls(Services& services, rpc::Request
   proto::ListAclsResponse response;
   for (const auth::Acl& acl : index->acls()) {
     if (filter.matches(acl, access.config().ignore_case) &&
-        access.allows(context.connection->session, auth::Operation::kDescribe, acl.resource)) {
+        may_see_acl(access, context.connection->session, acl)) {
       rpc::write_acl(acl, *response.add_acl());
     }
   }

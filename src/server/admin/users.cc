@@ -2,8 +2,10 @@
 // that users can be created before logins are required.
 #include <cstring>
 
+#include "auth/kafka_permissions.h"
 #include "rpc/acl_messages.h"
 #include "rpc/typed.h"
+#include "server/access/access_changes.h"
 #include "server/access/at_home.h"
 #include "server/core/handlers.h"
 
@@ -22,20 +24,31 @@ struct UserChange {
   auth::Verifiers verifiers = {};
   bool lenient = false;
   int64_t now_ms = 0;
+  std::vector<auth::Hash> removed = {};
 };
 
 Result<UserChange> read_user_change(const proto::AlterUserRequest& request, int64_t now_ms) {
   STROM_TRY(auth::validate_user_name(request.name()));
-  if (request.action() < 0 || request.action() > static_cast<int32_t>(UserAction::kDrop)) {
-    return make_error(ErrorCode::kInvalidConfig,
-                      "invalid action {}; valid values: 0 (create), 1 (set password), 2 (drop)",
-                      request.action());
+  if (request.action() < 0 || request.action() > static_cast<int32_t>(UserAction::kChangeVerifiers)) {
+    return make_error(
+        ErrorCode::kInvalidConfig,
+        "invalid action {}; valid values: 0 (create), 1 (set password), 2 (drop), 3 (change verifiers)",
+        request.action());
   }
   UserChange change{.name = request.name(),
                     .action = UserAction(request.action()),
                     .lenient = request.lenient(),
                     .now_ms = now_ms};
-  if (change.action != UserAction::kDrop) change.verifiers = STROM_TRY(rpc::read_verifiers(request));
+  if (change.action == UserAction::kChangeVerifiers) {
+    change.verifiers = STROM_TRY(rpc::read_imported_verifiers(request));
+    for (const auto scram : {auth::Mechanism::kScramSha256, auth::Mechanism::kScramSha512}) {
+      const auto& names = request.removed_mechanisms();
+      if (std::find(names.begin(), names.end(), name_of(scram)) != names.end())
+        change.removed.push_back(hash_of(scram));
+    }
+  } else if (change.action != UserAction::kDrop) {
+    change.verifiers = STROM_TRY(rpc::read_verifiers(request));
+  }
   return change;
 }
 
@@ -45,18 +58,7 @@ Status authorize_user_change(const auth::AccessControl& access, const auth::Sess
   const bool own = session.account && session.principal_name == change.name && access.is_current(session);
   if (own && change.action == UserAction::kSetPassword) return {};
   STROM_TRY(access.authorize(session, auth::Operation::kAll, auth::Resource::cluster(), request));
-  // Whoever sets an account's password gains its rights, and these have more than any ACL can give.
-  const auth::Principal target{.name = change.name};
-  const bool privileged =
-      access.is_super_user(target) || std::ranges::count(access.config().internal_principals, target) > 0;
-  if (!privileged || session.internal ||
-      access.is_super_user({session.principal_type, session.principal_name}))
-    return {};
-  return access.deny(
-      session, request,
-      fmt::format("{} is not authorized to change user {}, which is a super user or an internal "
-                  "principal; only a super user may",
-                  session.principal(), change.name));
+  return auth::authorize_credentials_change(access, session, change.name, request);
 }
 
 // Positive, and exact in JSON tools.
@@ -64,6 +66,14 @@ int64_t new_account_id() {
   uint64_t bits = 0;
   std::memcpy(&bits, auth::random_bytes(sizeof bits).data(), sizeof bits);
   return static_cast<int64_t>(bits >> 12) + 1;
+}
+
+auth::Verifiers changed_verifiers(auth::Verifiers verifiers, const UserChange& change) {
+  for (const auth::Hash hash : change.removed) verifiers[static_cast<size_t>(hash)] = {};
+  for (size_t i = 0; i < verifiers.size(); ++i) {
+    if (!change.verifiers[i].absent()) verifiers[i] = change.verifiers[i];
+  }
+  return verifiers;
 }
 
 Result<AccessStore::Edits> plan_user_change(const auth::Users& users, const UserChange& change) {
@@ -82,7 +92,7 @@ Result<AccessStore::Edits> plan_user_change(const auth::Users& users, const User
                   : "change security.sasl.plain.credentials or the JAAS option in the servers' files and "
                     "restart them");
   }
-  if (change.action != UserAction::kCreate && !exists) {
+  if (change.action != UserAction::kCreate && change.action != UserAction::kChangeVerifiers && !exists) {
     if (change.action == UserAction::kDrop && change.lenient) return AccessStore::Edits();
     return make_error(ErrorCode::kInvalidConfig, "user {} does not exist; `strom user list` shows the users",
                       change.name);
@@ -98,27 +108,28 @@ Result<AccessStore::Edits> plan_user_change(const auth::Users& users, const User
   auth::Account account =
       exists ? stored->second : auth::Account{.id = new_account_id(), .created_ms = change.now_ms};
   account.modified_ms = change.now_ms;
-  account.verifiers = change.verifiers;
+  account.verifiers = changed_verifiers(account.verifiers, change);
+  if (account.verifiers == auth::Verifiers())
+    return exists ? AccessStore::Edits{{path, std::nullopt}} : AccessStore::Edits();
   return AccessStore::Edits{{path, auth::account_to_json(account)}};
 }
 
 Task<Result<proto::AlterUserResponse>> alter_user(Services& services, rpc::RequestContext context,
                                                   proto::AlterUserRequest request) {
-  constexpr std::array<std::string_view, 3> kEvents = {"user created", "password changed", "user dropped"};
+  constexpr std::array<std::string_view, 4> kEvents = {"user created", "password changed", "user dropped",
+                                                       "password changed"};
   const auth::AccessControl& access = *services.facts().access;
   const UserChange change = STROM_CO_TRY(read_user_change(request, services.now().value));
   STROM_CO_TRY(authorize_user_change(access, context.connection->session, change));
+  if (change.action == UserAction::kChangeVerifiers) STROM_CO_TRY(co_await require_kafka_acls(services));
   bool planned = false;
   const Status outcome = co_await change_access(services, [&] {
     auto edits = plan_user_change(*access.users(), change);
     planned = edits.ok() && !edits->empty();
     return edits;
   });
-  if (planned) {
-    access.audit(
-        kEvents.at(static_cast<size_t>(change.action)), context.connection->session,
-        {{"user", change.name}, {"result", outcome.ok() ? "OK" : std::string(error_name(outcome.code()))}});
-  }
+  if (planned)
+    audit_user_change(access, context, kEvents.at(static_cast<size_t>(change.action)), change.name, outcome);
   if (!outcome.ok()) co_return outcome.error();
   co_return proto::AlterUserResponse();
 }
