@@ -71,6 +71,8 @@ enum class Code : int16_t {
   kSaslAuthenticationFailed = 58,
   kUnknownProducerId = 59,
   kReassignmentInProgress = 60,
+  kDelegationTokenAuthDisabled = 61,
+  kDelegationTokenRequestNotAllowed = 64,
   kInvalidPrincipalType = 67,
   kNonEmptyGroup = 68,
   kGroupIdNotFound = 69,

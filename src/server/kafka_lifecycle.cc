@@ -25,6 +25,12 @@ void serve_kafka(Shard& shard, const Options& options, const MetricScope& metric
   serve_kafka_describe_configs(kafka);
   serve_kafka_alter_configs(kafka);
   serve_kafka_describe_cluster(kafka);
+  serve_kafka_acls(kafka);
+  serve_kafka_scram_credentials(kafka);
+  serve_kafka_client_quotas(kafka);
+  serve_kafka_replica_placement(kafka);
+  serve_kafka_list_config_resources(kafka);
+  serve_kafka_refused_requests(kafka);
   serve_kafka_groups(kafka);
 
   shard.tablet->shared.kafka = &kafka;

@@ -1,12 +1,19 @@
 #include "tests/fuzz/kafka_admin.h"
 
+#include "auth/kafka_acls.h"
 #include "kafka/config/topic_config.h"
+#include "kafka/messages/acls.h"
+#include "kafka/messages/client_quotas.h"
 #include "kafka/messages/create_partitions.h"
 #include "kafka/messages/create_topics.h"
 #include "kafka/messages/delete_records.h"
 #include "kafka/messages/delete_topics.h"
+#include "kafka/messages/describe_cluster.h"
 #include "kafka/messages/describe_log_dirs.h"
+#include "kafka/messages/list_config_resources.h"
+#include "kafka/messages/replica_placement.h"
 #include "kafka/messages/sasl.h"
+#include "kafka/messages/scram_credentials.h"
 #include "model/topic.h"
 #include "server/kafka/sasl_login.h"
 
@@ -36,6 +43,19 @@ void apply_config_changes(const kafka::IncrementalAlterConfigsRequest& request) 
     };
     STROM_CHECK(std::ssize(kafka::describe_settings(table, {})) ==
                 std::ranges::count_if(kafka::topic_settings(), is_described));
+  }
+}
+
+// A binding that is accepted must come back as it was written.
+void translate_bindings(const kafka::CreateAclsRequest& request) {
+  std::vector<auth::KafkaBinding> bindings;
+  bindings.reserve(request.bindings.size());
+  for (const kafka::AclBinding& one : request.bindings)
+    bindings.push_back(
+        {one.resource_type, one.name, one.pattern, one.principal, one.host, one.operation, one.permission});
+  const auto acls = auth::acls_of(bindings);
+  for (size_t i = 0; i < acls.size(); ++i) {
+    STROM_CHECK(!acls[i].ok() || auth::bindings_of(*acls[i], {}) == std::vector{bindings[i]});
   }
 }
 
@@ -71,6 +91,15 @@ void kafka_admin_requests(ByteView input) {
   decode_admin_request<kafka::CreateTopicsRequest, kafka::DeleteTopicsRequest, kafka::CreatePartitionsRequest,
                        kafka::DeleteRecordsRequest, kafka::DescribeConfigsRequest, kafka::AlterConfigsRequest,
                        kafka::DescribeLogDirsRequest>(header, *message);
+  decode_admin_request<kafka::DescribeClusterRequest, kafka::DescribeAclsRequest, kafka::DeleteAclsRequest,
+                       kafka::DescribeUserScramCredentialsRequest, kafka::AlterUserScramCredentialsRequest,
+                       kafka::DescribeClientQuotasRequest, kafka::AlterClientQuotasRequest,
+                       kafka::ListPartitionReassignmentsRequest, kafka::AlterPartitionReassignmentsRequest,
+                       kafka::ElectLeadersRequest, kafka::ListConfigResourcesRequest>(header, *message);
+  if (header.key == kafka::ApiKey::kCreateAcls) {
+    const auto acls = kafka::decode<kafka::CreateAclsRequest>(header.key, header.version, *message);
+    if (acls.ok()) translate_bindings(*acls);
+  }
   if (header.key != kafka::ApiKey::kIncrementalAlterConfigs) return;
   const auto request =
       kafka::decode<kafka::IncrementalAlterConfigsRequest>(header.key, header.version, *message);
@@ -88,6 +117,20 @@ std::vector<Buffer> kafka_admin_request_seeds() {
       admin_frame(4, kafka::DescribeConfigsRequest{.resources = {{kafka::kTopicResource, "t"}}}),
       admin_frame(0,
                   kafka::AlterConfigsRequest{.resources = {{kafka::kTopicResource, "t", {{"a", 0, "b"}}}}}),
+      admin_frame(2, kafka::DescribeClusterRequest()),
+      admin_frame(0, kafka::DescribeAclsRequest()),
+      admin_frame(3, kafka::CreateAclsRequest{.bindings = {{2, "t", 4, "User:a", "*", 3, 3},
+                                                           {2, "tt", 3, "User:*", "*", 4, 2}}}),
+      admin_frame(1, kafka::DeleteAclsRequest{.filters = {kafka::AclBindingFilter()}}),
+      admin_frame(0, kafka::DescribeUserScramCredentialsRequest()),
+      admin_frame(0,
+                  kafka::AlterUserScramCredentialsRequest{.deletions = {{"a", 1}}, .upsertions = {{"b", 2}}}),
+      admin_frame(1, kafka::DescribeClientQuotasRequest{.components = {{"user", 2}}}),
+      admin_frame(0, kafka::AlterClientQuotasRequest{.entries = {kafka::AlterClientQuotasRequest::Entry()}}),
+      admin_frame(0, kafka::ListPartitionReassignmentsRequest()),
+      admin_frame(1, kafka::AlterPartitionReassignmentsRequest{.topics = {{.name = "t"}}}),
+      admin_frame(2, kafka::ElectLeadersRequest()),
+      admin_frame(1, kafka::ListConfigResourcesRequest{.types = {kafka::kTopicResource}}),
       admin_frame(3, kafka::DescribeLogDirsRequest())};
   for (const kafka::Setting& setting : kafka::topic_settings()) {
     kafka::IncrementalAlterConfigsRequest request{.resources = {{kafka::kTopicResource, "t"}}};

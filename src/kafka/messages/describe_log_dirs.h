@@ -35,7 +35,14 @@ struct DescribeLogDirsResponse {
     Code error = Code::kNone;
     std::string path = {};
     std::vector<Topic> topics = {};
-    void fields(Codec& c) { c(error, path, topics); }
+    int64_t total_bytes = -1;  // of its disk
+    int64_t usable_bytes = -1;
+    bool is_cordoned = false;
+    void fields(Codec& c) {
+      c(error, path, topics);
+      if (c.since(4)) c(total_bytes, usable_bytes);
+      if (c.since(5)) c(is_cordoned);
+    }
   };
   int32_t throttle_ms = 0;
   Code error = Code::kNone;

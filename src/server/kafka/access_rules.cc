@@ -39,6 +39,24 @@ const KafkaRule* find_kafka_rule(kafka::ApiKey key) {
       {kIncrementalAlterConfigs, kTopic, auth::Operation::kAlterConfigs},
       {kDescribeCluster, kNothing, kAll},
       {kDescribeLogDirs, kCluster, kDescribe},
+      {kDescribeAcls, kCluster, kDescribe},
+      {kCreateAcls, kCluster, kAlter},
+      {kDeleteAcls, kCluster, kAlter},
+      {kDescribeUserScramCredentials, kCluster, kDescribe},
+      {kAlterUserScramCredentials, kCluster, kAlter},
+      {kDescribeClientQuotas, kCluster, auth::Operation::kDescribeConfigs},
+      {kListPartitionReassignments, kCluster, kDescribe},
+      {kElectLeaders, kCluster, kAlter},
+      {kListConfigResources, kCluster, auth::Operation::kDescribeConfigs},
+
+      {kAlterClientQuotas, kCluster, auth::Operation::kAlterConfigs},
+      {kAlterPartitionReassignments, kCluster, kAlter},
+      {kCreateDelegationToken, kNothing, kAll},
+      {kRenewDelegationToken, kNothing, kAll},
+      {kExpireDelegationToken, kNothing, kAll},
+      {kDescribeDelegationToken, kNothing, kAll},
+      {kDescribeQuorum, kCluster, kDescribe},
+      {kUpdateFeatures, kCluster, kAlter},
   };
   for (const KafkaRule& rule : kRules) {
     if (rule.key == key) return &rule;

@@ -18,11 +18,22 @@ using kafka::DescribeLogDirsResponse;
 
 namespace {
 
-Task<Result<kafka::DescribeClusterResponse>> handle_describe_cluster(
-    KafkaCall call, kafka::DescribeClusterRequest /*request*/) {
+Task<Result<kafka::DescribeClusterResponse>> handle_describe_cluster(KafkaCall call,
+                                                                     kafka::DescribeClusterRequest request) {
   STROM_CO_TRY(co_await begin_admin_request(call, 0));
+  if (request.endpoint_type != kafka::DescribeClusterRequest::kBrokers) {
+    const bool is_known = request.endpoint_type == kafka::DescribeClusterRequest::kControllers;
+    co_return kafka::DescribeClusterResponse{
+        .error = is_known ? kafka::Code::kMismatchedEndpointType : kafka::Code::kUnsupportedEndpointType,
+        .message = "Strom has only broker endpoints; connect with bootstrap.servers"};
+  }
   const ServerFacts& facts = call.services().facts();
   kafka::DescribeClusterResponse response{.cluster_id = facts.identity->cluster_id()};
+  if (request.include_operations) {
+    const auth::Resource cluster = auth::Resource::kafka_cluster();
+    response.operations =
+        call.allows(auth::Operation::kDescribe, cluster) ? call.authorized_operations(cluster) : 0;
+  }
   for (const auto& [id, address] : call.services().metadata().servers()) {
     const model::Endpoint* endpoint = call.shard.broker(id, call.listener());
     if (endpoint == nullptr) continue;
@@ -50,6 +61,23 @@ std::vector<TopicReplicaSize> topic_replica_sizes(TabletShard& shard) {
   return sizes;
 }
 
+// As in Kafka, a directory that is offline has only its error.
+Task<DescribeLogDirsResponse::Directory> describe_disk(const KafkaCall& call, std::string path) {
+  DescribeLogDirsResponse::Directory described{.path = path};
+  for (const auto& [directory, allowance] : call.services().tablet().disks) {
+    if (directory->path() == path && directory->offline()) described.error = kafka::Code::kStorageError;
+  }
+  if (described.error != kafka::Code::kNone || call.header.version < 4) co_return described;
+  async::Runtime& runtime = call.services().runtime();
+  auto measure = [disk = &runtime.disk(), path = std::move(path)] { return disk->space(path); };
+  const auto space = co_await async::run_on(runtime.pool(), call.services().loop(), std::move(measure));
+  if (space.ok()) {
+    described.total_bytes = static_cast<int64_t>(space->total_bytes);
+    described.usable_bytes = static_cast<int64_t>(space->free_bytes);
+  }
+  co_return described;
+}
+
 Task<Result<DescribeLogDirsResponse>> handle_describe_log_dirs(KafkaCall call,
                                                                DescribeLogDirsRequest request) {
   if (const Status allowed = call.authorize_request(); !allowed.ok())
@@ -72,7 +100,8 @@ Task<Result<DescribeLogDirsResponse>> handle_describe_log_dirs(KafkaCall call,
   }
   DescribeLogDirsResponse response;
   for (auto& [path, topics] : directories) {
-    response.directories.push_back({.path = path});
+    response.directories.push_back(co_await describe_disk(call, path));
+    if (response.directories.back().error != kafka::Code::kNone) continue;
     for (auto& [name, partitions] : topics)
       response.directories.back().topics.push_back({name, std::move(partitions)});
   }

@@ -39,5 +39,11 @@ void serve_kafka_delete_records(KafkaShard& shard);
 void serve_kafka_describe_configs(KafkaShard& shard);
 void serve_kafka_alter_configs(KafkaShard& shard);
 void serve_kafka_describe_cluster(KafkaShard& shard);
+void serve_kafka_acls(KafkaShard& shard);
+void serve_kafka_scram_credentials(KafkaShard& shard);
+void serve_kafka_client_quotas(KafkaShard& shard);
+void serve_kafka_replica_placement(KafkaShard& shard);
+void serve_kafka_list_config_resources(KafkaShard& shard);
+void serve_kafka_refused_requests(KafkaShard& shard);
 
 }  // namespace strom::server
