@@ -39,6 +39,17 @@ add_library(ZooKeeper::client UNKNOWN IMPORTED)
 set_target_properties(ZooKeeper::client PROPERTIES IMPORTED_LOCATION ${ZOOKEEPER_LIBRARY}
                       INTERFACE_COMPILE_DEFINITIONS THREADED)
 
+# RE2 is linked statically, because its shared library has another name in each release of a distribution. Releases since
+# 2023 need Abseil, which pkg-config then lists.
+pkg_check_modules(strom_pc_re2 REQUIRED re2)
+find_library(RE2_LIBRARY NAMES libre2.a re2 HINTS ${strom_pc_re2_LIBRARY_DIRS} REQUIRED)
+mark_as_advanced(RE2_LIBRARY)
+list(FILTER strom_pc_re2_LINK_LIBRARIES EXCLUDE REGEX "/libre2\\.")
+add_library(RE2::static UNKNOWN IMPORTED)
+set_target_properties(RE2::static PROPERTIES IMPORTED_LOCATION ${RE2_LIBRARY}
+                      INTERFACE_INCLUDE_DIRECTORIES "${strom_pc_re2_INCLUDE_DIRS}"
+                      INTERFACE_LINK_LIBRARIES "${strom_pc_re2_LINK_LIBRARIES}")
+
 include(s3)
 include(arrow)
 include(duckdb)

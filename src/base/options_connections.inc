@@ -46,6 +46,14 @@ STROM_OPTION(kGroupMinSessionTimeout, "strom.group.min-session-timeout", Duratio
              at_least(1), "Smallest session.timeout.ms that a member of a consumer group may use.")
 STROM_OPTION(kGroupMaxSessionTimeout, "strom.group.max-session-timeout", Duration, "30 min", kTablet,
              at_least(1), "Largest session.timeout.ms that a member of a consumer group may use.")
+STROM_OPTION(kGroupConsumerSessionTimeout, "strom.group.consumer-session-timeout", Duration, "45 s", kTablet,
+             between(100, 3600000),
+             "Time without a heartbeat after which a member with group.protocol=consumer is removed from its "
+             "group.")
+STROM_OPTION(kGroupConsumerHeartbeatInterval, "strom.group.consumer-heartbeat-interval", Duration, "5 s",
+             kTablet, between(10, 3600000),
+             "Time between the heartbeats of a member with group.protocol=consumer. At most a third of its "
+             "session timeout is used.")
 STROM_OPTION(kGroupMaxMembers, "strom.group.max-members", int32_t, "2000", kTablet, between(1, 10000),
              "Maximum number of members of one consumer group.")
 STROM_OPTION(kGroupMemoryPerBucket, "strom.group.memory-per-bucket", MemorySize, "64mb", kTablet,

@@ -42,7 +42,9 @@ GroupInfo group_info_of(const proto::PbGroup& message) {
                   .coordinator = model::ServerId(message.coordinator_id()),
                   .member_count = message.member_count(),
                   .protocol = message.protocol(),
-                  .generation = message.generation()};
+                  .generation = message.generation(),
+                  .group_protocol = message.group_protocol(),
+                  .open_transactions = message.open_transactions()};
   if (message.has_last_commit_ms()) group.last_commit = model::Timestamp(message.last_commit_ms());
   PartitionOwners owners;
   for (const proto::PbGroupMember& entry : message.members()) {
@@ -128,6 +130,17 @@ Task<Result<bool>> delete_group(Connection& connection, std::string group,
   if (table) request.set_table_id(table->value);
   const auto response = STROM_CO_TRY(co_await ask_any<ApiKey::kDeleteGroup>(connection, request, deadline));
   co_return response.found();
+}
+
+Task<Result<GroupDeletion>> delete_group_offsets(Connection& connection, std::string group,
+                                                 model::TableId table, Deadline deadline) {
+  proto::DeleteGroupRequest request;
+  request.set_group_id(std::move(group));
+  request.set_table_id(table.value);
+  const auto response = STROM_CO_TRY(co_await ask_any<ApiKey::kDeleteGroup>(connection, request, deadline));
+  GroupDeletion deletion{response.found()};
+  if (response.has_deleted_offsets()) deletion.offsets = response.deleted_offsets();
+  co_return deletion;
 }
 
 }  // namespace strom::client

@@ -47,7 +47,7 @@ struct GroupMemberInfo {
 
 struct GroupInfo {
   std::string id;
-  std::string state;          // Empty, PreparingRebalance, CompletingRebalance or Stable
+  std::string state;  // Empty, PreparingRebalance, CompletingRebalance, Assigning, Reconciling or Stable
   std::string protocol_type;  // such as "consumer" or "connect"; empty if the group has never had a member
   model::ServerId coordinator;
   int32_t member_count = 0;
@@ -57,6 +57,9 @@ struct GroupInfo {
   std::string protocol;
   int32_t generation = 0;
   std::vector<GroupMemberInfo> members;
+  // Both calls set these. In the consumer protocol, `protocol` is the assignor and `generation` the epoch.
+  std::string group_protocol = "classic";  // or "consumer", as in Kafka's setting group.protocol
+  int32_t open_transactions = 0;           // whose offsets are pending
 
   // Returns the lag of all tables, or nothing if that of one is unknown.
   std::optional<int64_t> lag() const;
@@ -87,5 +90,14 @@ async::Task<Status> commit_offsets(Connection& connection, OffsetCommit commit, 
 // work of a retried attempt. kInvalidConfig while the group has members.
 async::Task<Result<bool>> delete_group(Connection& connection, std::string group,
                                        std::optional<model::TableId> table, async::Deadline deadline);
+
+struct GroupDeletion {
+  bool found = false;
+  // The number of offsets that the last attempt deleted in the table. An older server does not report it.
+  std::optional<int32_t> offsets = std::nullopt;
+};
+// The same as delete_group() with a table.
+async::Task<Result<GroupDeletion>> delete_group_offsets(Connection& connection, std::string group,
+                                                        model::TableId table, async::Deadline deadline);
 
 }  // namespace strom::client

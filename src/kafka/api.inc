@@ -10,8 +10,8 @@ STROM_KAFKA_API(ApiVersions, 18, 0, 3, 3)
 STROM_KAFKA_API(InitProducerId, 22, 0, 4, 2)
 
 // Consumer groups.
-STROM_KAFKA_API(OffsetCommit, 8, 2, 8, 8)
-STROM_KAFKA_API(OffsetFetch, 9, 1, 8, 6)
+STROM_KAFKA_API(OffsetCommit, 8, 2, 9, 8)
+STROM_KAFKA_API(OffsetFetch, 9, 1, 9, 6)
 STROM_KAFKA_API(FindCoordinator, 10, 0, 4, 3)
 STROM_KAFKA_API(JoinGroup, 11, 0, 9, 6)
 STROM_KAFKA_API(Heartbeat, 12, 0, 4, 4)
@@ -22,6 +22,8 @@ STROM_KAFKA_API(ListGroups, 16, 0, 5, 3)
 STROM_KAFKA_API(DeleteGroups, 42, 0, 2, 2)
 STROM_KAFKA_API(OffsetDelete, 47, 0, 0, kNeverFlexible)
 STROM_KAFKA_API(ConsumerGroupHeartbeat, 68, 0, 1, 0)
+STROM_KAFKA_API(ConsumerGroupDescribe, 69, 0, 1, 0)
+STROM_KAFKA_API(TxnOffsetCommit, 28, 0, 5, 3)
 
 // Logins and administration.
 STROM_KAFKA_API(SaslHandshake, 17, 0, 1, kNeverFlexible)

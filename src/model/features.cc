@@ -12,14 +12,14 @@ namespace strom::model {
 
 const Features& supported_features() {
   static const Features features{
-      std::string(feature::kConsumerGroups),   std::string(feature::kDisklessTables),
-      std::string(feature::kIngest),           std::string(feature::kIngestRepair),
-      std::string(feature::kKafkaTopics),      std::string(feature::kLakeLayout),
-      std::string(feature::kPeerIdentity),     std::string(feature::kBackupCopies),
-      std::string(feature::kLakeRemovals),     std::string(feature::kSequenceGroups),
-      std::string(feature::kSecondaryIndexes), std::string(feature::kKafkaTransactions),
-      std::string(feature::kKafkaAcls),        std::string(feature::kRegistryMetadata),
-      std::string(feature::kKafkaTimestamps),
+      std::string(feature::kConsumerGroups),    std::string(feature::kConsumerProtocol),
+      std::string(feature::kDisklessTables),    std::string(feature::kIngest),
+      std::string(feature::kIngestRepair),      std::string(feature::kKafkaTopics),
+      std::string(feature::kLakeLayout),        std::string(feature::kPeerIdentity),
+      std::string(feature::kBackupCopies),      std::string(feature::kLakeRemovals),
+      std::string(feature::kSequenceGroups),    std::string(feature::kSecondaryIndexes),
+      std::string(feature::kKafkaTransactions), std::string(feature::kKafkaAcls),
+      std::string(feature::kRegistryMetadata),  std::string(feature::kKafkaTimestamps),
   };
   return features;
 }

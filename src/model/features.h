@@ -23,6 +23,9 @@ inline constexpr std::string_view kKafkaTopics = "kafka-topics";
 inline constexpr std::string_view kKafkaTransactions = "kafka-transactions";
 // The cluster has the internal table of consumer groups, whose name older releases take for invalid.
 inline constexpr std::string_view kConsumerGroups = "consumer-groups";
+// A group may use the protocol of KIP-848, whose members an older server would not see, or have an empty or
+// long ID, which it would take for corrupt.
+inline constexpr std::string_view kConsumerProtocol = "consumer-protocol";
 // Logs may hold the source positions of ingest pipelines, which must never expire.
 inline constexpr std::string_view kIngest = "ingest";
 // A source's batch may name the end of the previous one, which an older leader would not check.

@@ -4,3 +4,4 @@ strom_module(server PCH server
              COLD_UNITS admin backup schemas
              APART convert/metadata.cc storage/remote_storage.cc TEST_UNITS convert)
 target_compile_definitions(strom_server PRIVATE STROM_VERSION="${PROJECT_VERSION}")
+target_link_libraries(strom_server PRIVATE RE2::static)

@@ -79,6 +79,8 @@ Status show_consumer_group(const GroupArguments& arguments, Session& session) {
   report.fact("generation", group->generation);
   report.fact("coordinator", group->coordinator.value);
   report.fact("lag", json_or_null(group->lag()));
+  report.fact("group_protocol", group->group_protocol);
+  report.fact("open_transactions", group->open_transactions);
   report_group_offsets(*group, report);
   report_group_members(*group, report);
   report.finish();
@@ -93,16 +95,27 @@ Status show_consumer_group(const GroupArguments& arguments, Session& session) {
 }
 
 Status delete_consumer_group(const GroupArguments& arguments, Session& session) {
-  std::vector<std::optional<model::TableId>> targets;
-  targets.reserve(arguments.tables.size());
-  for (const std::string& name : arguments.tables)
-    targets.emplace_back(STROM_TRY(table_of(session, STROM_TRY(parse_table(name)))).table_id);
-  if (targets.empty()) targets.emplace_back();
-  for (const auto& table : targets) {
+  const auto missing = [&] { return arguments.if_exists ? Status() : group_not_found(arguments.group); };
+  if (arguments.tables.empty()) {
     const bool found = STROM_TRY(session.run([&](Deadline until) {
-      return client::delete_group(session.connection(), arguments.group, table, until);
+      return client::delete_group(session.connection(), arguments.group, std::nullopt, until);
     }));
-    if (!found && !arguments.if_exists) return group_not_found(arguments.group);
+    return found ? Status() : missing();
+  }
+  std::map<model::TableId, model::TablePath> tables;
+  for (const std::string& name : arguments.tables) {
+    const model::TablePath path = STROM_TRY(parse_table(name));
+    tables.emplace(STROM_TRY(table_of(session, path)).table_id, path);
+  }
+  for (const auto& table : tables) {
+    const client::GroupDeletion deletion = STROM_TRY(session.run([&](Deadline until) {
+      return client::delete_group_offsets(session.connection(), arguments.group, table.first, until);
+    }));
+    if (!deletion.found) return missing();
+    if (deletion.offsets == 0) {
+      fmt::print(stderr, "note: nothing to delete: group {} has no offsets in {}\n",
+                 printable(arguments.group), table.second);
+    }
   }
   return {};
 }

@@ -324,12 +324,14 @@ export interface Rebalance extends Page {
   moves: Move[];
 }
 
-export type GroupState = "Empty" | "PreparingRebalance" | "CompletingRebalance" | "Stable";
+export type GroupState = "Empty" | "PreparingRebalance" | "CompletingRebalance" | "Assigning" | "Reconciling" | "Stable";
 
 export interface GroupSummary {
   id: string;
   state: GroupState;
   type: string;
+  group_protocol: "classic" | "consumer";
+  open_transactions: number;
   coordinator: number;
   member_count: number;
   last_commit: number | null;

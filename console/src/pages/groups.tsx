@@ -14,6 +14,8 @@ const STATES: Record<GroupState, [tone: Tone, label: string]> = {
   Empty: ["neutral", "No members"],
   PreparingRebalance: ["info", "Rebalancing"],
   CompletingRebalance: ["info", "Rebalancing"],
+  Assigning: ["info", "Rebalancing"],
+  Reconciling: ["info", "Rebalancing"],
   Stable: ["good", "Stable"],
 };
 const LISTED_TABLES = 3;
@@ -110,7 +112,14 @@ function GroupDetails({ details, group }: { details: Group; group: GroupSummary 
           value={count(group.member_count)}
           detail={[group.type, details.protocol].filter(Boolean).join(", ")}
         />
-        <Stat label="Generation" value={count(details.generation)} />
+        <Stat
+          label={group.group_protocol === "consumer" ? "Epoch" : "Generation"}
+          value={count(details.generation)}
+          detail={group.type === "consumer" ? `group.protocol=${group.group_protocol}` : undefined}
+        />
+        {group.open_transactions > 0 && (
+          <Stat label="Open transactions" value={count(group.open_transactions)} detail="Their offsets are not shown yet" />
+        )}
         <Stat label="Coordinator" value={`Server ${group.coordinator}`} />
       </dl>
       <Card title="Committed offsets">

@@ -24,6 +24,8 @@ Json group_summary_json(const client::GroupInfo& group) {
   return {{"id", group.id},
           {"state", group.state},
           {"type", group.protocol_type},
+          {"group_protocol", group.group_protocol},
+          {"open_transactions", group.open_transactions},
           {"coordinator", group.coordinator.value},
           {"member_count", group.member_count},
           {"last_commit", json_if(group.last_commit != model::kNoTimestamp, group.last_commit.value)},

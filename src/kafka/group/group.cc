@@ -56,8 +56,9 @@ Code Group::heartbeat(const MemberClaim& claim, GroupTime now) {
 
 Code Group::admit_commit(const MemberClaim& claim, GroupTime now) {
   if (claim.generation < Generation(0) && members_.empty()) return Code::kNone;
-  if (claim.is_anonymous()) return Code::kUnknownMemberId;
+  if (claim.is_anonymous()) return claim.is_transactional ? Code::kNone : Code::kUnknownMemberId;
   if (const Code error = check_generation(claim); error != Code::kNone) return error;
+  if (claim.is_transactional) return Code::kNone;
   // Members commit while a rebalance is prepared, before they give up their partitions. Once the generation
   // has advanced, they do not know yet which partitions are theirs.
   if (state_ == GroupState::kCompletingRebalance) return Code::kRebalanceInProgress;

@@ -24,6 +24,8 @@ struct MemberClaim {
   std::string member_id = {};
   std::optional<std::string> instance_id = std::nullopt;
   Generation generation = kNoGeneration;
+  bool is_transactional = false;  // a producer commits for the member
+  bool knows_epochs = false;      // the request has a version that the consumer protocol may use
 
   // A client that assigns partitions itself, or an administrator, commits without being a member.
   bool is_anonymous() const { return generation < Generation(0) && member_id.empty() && !instance_id; }

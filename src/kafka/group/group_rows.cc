@@ -7,6 +7,7 @@
 #include "format/key/key_encoder.h"
 #include "format/kv_batch.h"
 #include "format/row/row_codec.h"
+#include "kafka/group/group_documents.h"
 #include "model/group_table.h"
 
 namespace strom::kafka {
@@ -17,8 +18,10 @@ using format::ArrayValue;
 using format::RowValue;
 using format::Value;
 
-// The table ID in the key of a group's own row.
+// The table IDs in the keys of the rows that are not offsets.
 constexpr int64_t kMembershipRowId = -1;
+constexpr int64_t kTransactionRowId = -2;
+constexpr int64_t kConsumersRowId = -3;
 
 // The positions of the columns of model::group_table_descriptor().
 namespace group_column {
@@ -76,7 +79,19 @@ RowValue group_row_value(const GroupRow& row) {
   value.fields[kTable] = row.bucket ? row.bucket->table.value : kMembershipRowId;
   value.fields[kPartition] = row.bucket && row.bucket->partition ? row.bucket->partition->value : int64_t{-1};
   value.fields[kBucket] = row.bucket ? row.bucket->bucket.value : int32_t{-1};
-  if (row.offset) {
+  if (row.is_of_consumers) value.fields[kTable] = kConsumersRowId;
+  if (row.producer) {
+    value.fields[kTable] = kTransactionRowId;
+    value.fields[kPartition] = row.producer->value;
+  }
+  if (row.transaction) {
+    value.fields[kUpdated] = format::Timestamp{row.transaction->time.value};
+    value.fields[kMetadata] = encode_group_transaction(*row.transaction);
+  } else if (row.consumers) {
+    if (row.consumers->emptied != model::kNoTimestamp)
+      value.fields[kUpdated] = format::Timestamp{row.consumers->emptied.value};
+    value.fields[kMetadata] = encode_consumer_membership(*row.consumers);
+  } else if (row.offset) {
     value.fields[kUpdated] = format::Timestamp{row.offset->committed.value};
     value.fields[kOffset] = row.offset->offset.value;
     value.fields[kEpoch] = row.offset->leader_epoch.value;
@@ -139,6 +154,7 @@ Membership read_stored_membership(Value& value, bool& complete) {
 
 bool is_consistent_membership(const Membership& membership) {
   const std::vector<GroupMember>& members = membership.members;
+  if (membership.state > GroupState::kStable) return false;
   if (members.empty() || membership.state == GroupState::kEmpty)
     return members.empty() && membership.state == GroupState::kEmpty;
   const auto is_timeout = [](Millis time) { return time > Millis(0) && time <= Millis(INT32_MAX); };
@@ -175,7 +191,7 @@ std::vector<Buffer> encode_group_rows(std::span<const GroupRow> rows, size_t bat
       batches.push_back(std::exchange(batch, format::KvBatchBuilder(options)).finish());
     const RowValue value = group_row_value(row);
     const Buffer key = codec.primary_key.encode(value).value();
-    if (row.offset || row.membership) {
+    if (row.has_value()) {
       batch.put(key, format::encode_row(format::RowFormat::kCompacted, codec.row_type, value).value());
     } else {
       batch.remove(key);
@@ -196,8 +212,18 @@ Result<GroupRow> decode_group_row(ByteView bytes) {
   const model::BucketId bucket(fields.take<int32_t>());
   const auto updated = fields.optional<format::Timestamp>();
   const model::Timestamp time = updated ? model::Timestamp(updated->millis) : model::kNoTimestamp;
-  if (table.value < kMembershipRowId) return row;
-  if (table.value == kMembershipRowId) {
+  if (table.value < kConsumersRowId) return row;
+  const Value& metadata = value.get<RowValue>().fields[group_column::kMetadata];
+  const ByteView document = metadata.is<Buffer>() ? ByteView(metadata.get<Buffer>()) : ByteView();
+  if (table.value == kConsumersRowId) {
+    row.is_of_consumers = true;
+    row.consumers = decode_consumer_membership(document);
+    if (row.consumers) row.consumers->emptied = time;
+  } else if (table.value == kTransactionRowId) {
+    row.producer = model::WriterId(partition.value);
+    row.transaction = decode_group_transaction(document);
+    if (row.transaction) row.transaction->time = time;
+  } else if (table.value == kMembershipRowId) {
     row.membership = read_stored_membership(value.get<RowValue>().fields[group_column::kMembership], valid);
     row.membership->emptied = time;
     valid = valid && is_consistent_membership(*row.membership);
@@ -206,7 +232,7 @@ Result<GroupRow> decode_group_row(ByteView bytes) {
     row.offset = {model::Offset(fields.take<int64_t>()), model::LeaderEpoch(fields.take<int32_t>()),
                   strom::to_string(fields.take<Buffer>()), time};
   }
-  if (valid && is_valid_group_name(row.group) && time >= model::kNoTimestamp) return row;
+  if (valid && row.has_value() && is_valid_group_id(row.group) && time >= model::kNoTimestamp) return row;
   return make_error(ErrorCode::kCorruptRecord, "a stored row of consumer group '{}' is corrupt",
                     excerpt(row.group));
 }

@@ -9,7 +9,7 @@
 
 namespace strom::kafka {
 
-// Returns the bucket that stores the group, as a Fluss client would compute it. `group` is a valid name.
+// Returns the bucket that stores the group, as a Fluss client would compute it. `group` is a valid ID.
 model::BucketId bucket_of_group(std::string_view group, int32_t bucket_count);
 
 // Returns KV batches of about `batch_bytes` each. Without rows it returns one empty batch.

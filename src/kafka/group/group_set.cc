@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "kafka/group/consumer_protocol.h"
 
 namespace strom::kafka {
 
@@ -22,40 +23,53 @@ size_t offset_entry_bytes(std::string_view id, const CommittedOffset& value) {
 }  // namespace
 
 void GroupSet::restore(GroupRow row, GroupTime now) {
+  const bool has_pending = row.transaction && !row.transaction->offsets.empty();
+  if (row.transaction) pending_.restore(row.group, row.producer.value(), *std::move(row.transaction), now);
+  if (!row.membership && !row.offset && !row.consumers && !has_pending) return;
   auto entry = entries_.find(row.group);
+  if (entry == entries_.end()) entry = create(row.group, {}, now);
+  if (row.offset) put_offset(entry, row.bucket.value(), *std::move(row.offset));
+  if (row.consumers)
+    set_consumers(entry, std::make_unique<ConsumerGroup>(limits_, lookup_, *std::move(row.consumers), now));
   if (row.membership) {
-    std::map<model::TableBucket, CommittedOffset> offsets;
-    if (entry != entries_.end()) {
-      offsets = entry->second.offsets;
-      forget(entry);
-    }
-    entry = create(row.group, *std::move(row.membership), now);
-    for (auto& [bucket, value] : offsets) put_offset(entry, bucket, std::move(value));
-  } else if (row.offset) {
-    if (entry == entries_.end()) entry = create(row.group, {}, now);
-    put_offset(entry, row.bucket.value(), *std::move(row.offset));
+    bytes_ -= entry->second.member_bytes();
+    Entry restored{Group(limits_, *std::move(row.membership), now), std::move(entry->second.offsets),
+                   entry->second.last_commit, std::move(entry->second.consumers)};
+    entry = entries_.emplace_hint(entries_.erase(entry), row.group, std::move(restored));
+    account(entry, 0);
   }
+  // A change of the protocol was stored in part, so no member has been told of it.
+  if (entry->second.consumers && entry->second.group.size() > 0) set_consumers(entry, nullptr);
+}
+
+void GroupSet::set_consumers(Entries::iterator entry, std::unique_ptr<ConsumerGroup> consumers) {
+  const size_t before = entry->second.member_bytes();
+  if (entry->second.consumers) changed_[entry->first].consumers = true;
+  entry->second.consumers = std::move(consumers);
+  account(entry, before);
 }
 
 GroupSet::Entries::iterator GroupSet::create(const std::string& id, Membership membership, GroupTime now) {
-  STROM_CHECK(is_valid_group_name(id), "invalid group ID of {} bytes", id.size());
+  STROM_CHECK(is_valid_group_id(id), "invalid group ID of {} bytes", id.size());
   const auto entry = entries_.emplace(id, Entry{Group(limits_, std::move(membership), now)}).first;
-  bytes_ += group_entry_bytes(id) + entry->second.group.bytes();
+  bytes_ += group_entry_bytes(id) + entry->second.member_bytes();
   next_deadline_ = std::min(next_deadline_, entry->second.group.next_deadline());
   return entry;
 }
 
 void GroupSet::forget(Entries::iterator entry) {
   const std::string& id = entry->first;
-  bytes_ -= group_entry_bytes(id) + entry->second.group.bytes();
+  bytes_ -= group_entry_bytes(id) + entry->second.member_bytes();
   for (const auto& [bucket, value] : entry->second.offsets) bytes_ -= offset_entry_bytes(id, value);
   entries_.erase(entry);
 }
 
 void GroupSet::erase(Entries::iterator entry) {
-  STROM_CHECK(entry->second.group.size() == 0, "group {} is deleted while it has members", entry->first);
+  STROM_CHECK(entry->second.size() == 0, "group {} is deleted while it has members", entry->first);
   ChangedRows& changed = changed_[entry->first];
   changed.membership = true;
+  changed.consumers = changed.consumers || entry->second.consumers != nullptr;
+  pending_.remove(entry->first, std::nullopt);
   for (const auto& [bucket, value] : entry->second.offsets) changed.offsets.insert(bucket);
   const size_t before = bytes_;
   forget(entry);
@@ -63,37 +77,87 @@ void GroupSet::erase(Entries::iterator entry) {
 }
 
 size_t GroupSet::room() const {
-  return limits_.max_bytes - std::min(limits_.max_bytes, bytes_ + deleted_bytes_);
+  return limits_.max_bytes - std::min(limits_.max_bytes, bytes() + deleted_bytes_);
 }
 
-size_t GroupSet::membership_room(const Group& group) const {
-  return std::min(room(), kMaxMembershipBytes - std::min(kMaxMembershipBytes, group.bytes()));
+size_t GroupSet::membership_room(const Entry& entry) const {
+  return std::min(room(), kMaxMembershipBytes - std::min(kMaxMembershipBytes, entry.member_bytes()));
 }
 
 void GroupSet::account(Entries::iterator entry, size_t before) {
   Group& group = entry->second.group;
-  bytes_ = bytes_ - before + group.bytes();
+  bytes_ = bytes_ - before + entry->second.member_bytes();
   if (group.take_changed()) changed_[entry->first].membership = true;
   next_deadline_ = std::min(next_deadline_, group.next_deadline());
+  if (ConsumerGroup* consumers = entry->second.consumers.get()) {
+    if (consumers->take_changed()) changed_[entry->first].consumers = true;
+    next_deadline_ = std::min(next_deadline_, consumers->next_deadline());
+  }
 }
 
 void GroupSet::join(const std::string& id, MemberJoin request, GroupTime now, JoinReply reply) {
   auto entry = entries_.find(id);
   const bool is_new = entry == entries_.end();
   if (is_new) entry = create(id, {.emptied = now.wall}, now);
+  if (entry->second.consumers && entry->second.size() > 0) {
+    const bool may_wait = request.protocol_type == kConsumerProtocolType;
+    return reply({.error = may_wait ? Code::kCoordinatorLoadInProgress : Code::kInconsistentGroupProtocol,
+                  .member_id = request.member.id});
+  }
   Group& group = entry->second.group;
-  const size_t before = group.bytes();
-  group.join(std::move(request), membership_room(group), now, std::move(reply));
+  const size_t before = entry->second.member_bytes();
+  group.join(std::move(request), membership_room(entry->second), now, std::move(reply));
   account(entry, before);
+  if (entry->second.consumers && group.size() > 0) {
+    set_consumers(entry, nullptr);
+    changed_[id].membership = true;  // Without a row with members, the offsets could expire after a failover.
+  }
   if (is_new && group.is_idle()) forget(entry);  // The request was refused.
+}
+
+ConsumerRenewal GroupSet::renew_consumer(const std::string& id, const ConsumerHeartbeat& request,
+                                         GroupTime now) {
+  const auto entry = entries_.find(id);
+  if (entry == entries_.end() || !entry->second.consumers) return {};
+  const size_t before = entry->second.member_bytes();
+  ConsumerRenewal renewal = entry->second.consumers->renew(request, now);
+  bytes_ = bytes_ - before + entry->second.member_bytes();
+  if (entry->second.consumers->take_changed()) changed_[id].consumers = true;
+  return renewal;
+}
+
+ConsumerOutcome GroupSet::consumer_heartbeat(const std::string& id, ConsumerHeartbeat request,
+                                             GroupTime now) {
+  auto entry = entries_.find(id);
+  const bool is_new = entry == entries_.end();
+  const bool converts = is_new || !entry->second.consumers;
+  if (converts && request.epoch != kJoiningEpoch)
+    return {Code::kUnknownMemberId, "the group has no such member; join it again"};
+  if (converts && !is_new && entry->second.size() > 0) {
+    if (entry->second.protocol_type() != kConsumerProtocolType)
+      return {Code::kGroupIdNotFound, "the group's members are not consumers; use another group.id"};
+    return {Code::kCoordinatorLoadInProgress,
+            "waiting until the members with group.protocol=classic have left"};
+  }
+  if (is_new) entry = create(id, {}, now);
+  if (converts)
+    set_consumers(entry, std::make_unique<ConsumerGroup>(limits_, lookup_, ConsumerMembership(), now));
+  const size_t before = entry->second.member_bytes();
+  ConsumerOutcome outcome =
+      entry->second.consumers->heartbeat(std::move(request), membership_room(entry->second), now);
+  // A refused join has changed nothing, and leaves nothing.
+  if (converts && outcome.error != Code::kNone) entry->second.consumers.reset();
+  account(entry, before);
+  if (is_new && outcome.error != Code::kNone) forget(entry);
+  return outcome;
 }
 
 void GroupSet::sync(const std::string& id, MemberSync request, GroupTime now, SyncReply reply) {
   const auto entry = entries_.find(id);
   if (entry == entries_.end()) return reply({.error = Code::kUnknownMemberId});
   Group& group = entry->second.group;
-  const size_t before = group.bytes();
-  group.sync(std::move(request), membership_room(group), now, std::move(reply));
+  const size_t before = entry->second.member_bytes();
+  group.sync(std::move(request), membership_room(entry->second), now, std::move(reply));
   account(entry, before);
 }
 
@@ -105,21 +169,29 @@ Code GroupSet::heartbeat(const std::string& id, const MemberClaim& claim, GroupT
 Code GroupSet::leave(const std::string& id, const MemberClaim& claim, GroupTime now) {
   const auto entry = entries_.find(id);
   if (entry == entries_.end()) return Code::kUnknownMemberId;
-  const size_t before = entry->second.group.bytes();
-  const Code error = entry->second.group.leave(claim, now);
+  const size_t before = entry->second.member_bytes();
+  ConsumerGroup* consumers = entry->second.consumers.get();
+  const Code error =
+      consumers != nullptr ? consumers->leave(claim, now) : entry->second.group.leave(claim, now);
   if (error == Code::kNone) account(entry, before);
   return error;
+}
+
+Code GroupSet::admit_commit(Entries::iterator entry, const MemberClaim& claim,
+                            std::span<const OffsetUpdate> updates, GroupTime now) {
+  if (entry == entries_.end()) {
+    if (claim.generation < Generation(0)) return Code::kNone;
+    return claim.knows_epochs ? Code::kGroupIdNotFound : Code::kIllegalGeneration;
+  }
+  if (entry->second.consumers) return entry->second.consumers->admit_commit(claim, updates);
+  return entry->second.group.admit_commit(claim, now);
 }
 
 Code GroupSet::commit(const std::string& id, const MemberClaim& claim, std::vector<OffsetUpdate> updates,
                       GroupTime now) {
   auto entry = entries_.find(id);
   const bool is_new = entry == entries_.end();
-  if (is_new && claim.generation >= Generation(0)) return Code::kIllegalGeneration;
-  if (!is_new) {
-    const Code error = entry->second.group.admit_commit(claim, now);
-    if (error != Code::kNone) return error;
-  }
+  if (const Code error = admit_commit(entry, claim, updates, now); error != Code::kNone) return error;
   if (updates.empty()) return Code::kNone;
   // An offset that replaces one of the same size needs no room, so a full set keeps serving its consumers.
   size_t growth = is_new ? group_entry_bytes(id) : 0;
@@ -139,8 +211,31 @@ Code GroupSet::commit(const std::string& id, const MemberClaim& claim, std::vect
     update.value.committed = now.wall;
     put_offset(entry, update.bucket, std::move(update.value));
     changed.offsets.insert(update.bucket);
+    pending_.supersede(id, update.bucket);
   }
   return Code::kNone;
+}
+
+Code GroupSet::commit_pending(const std::string& id, MemberClaim claim, const GroupAdmission& admission,
+                              std::vector<OffsetUpdate> updates, GroupTime now) {
+  claim.is_transactional = true;
+  const auto entry = entries_.find(id);
+  if (const Code error = admit_commit(entry, claim, updates, now); error != Code::kNone) return error;
+  const size_t for_group = entry == entries_.end() ? group_entry_bytes(id) : 0;
+  if (for_group > room()) return Code::kInvalidCommitOffsetSize;
+  const Code error = pending_.add(id, admission, std::move(updates), room() - for_group, now);
+  if (error == Code::kNone && entry == entries_.end()) create(id, {}, now);
+  return error;
+}
+
+void GroupSet::end_transaction(const std::string& id, const model::TransactionMarker& marker, GroupTime now) {
+  const auto entry = entries_.find(id);
+  for (OffsetUpdate& update : pending_.end(id, marker, now)) {
+    STROM_CHECK(entry != entries_.end(), "a group has pending offsets, but does not exist");
+    update.value.committed = now.wall;
+    put_offset(entry, update.bucket, std::move(update.value));
+    changed_[id].offsets.insert(update.bucket);
+  }
 }
 
 void GroupSet::put_offset(Entries::iterator entry, const model::TableBucket& bucket, CommittedOffset value) {
@@ -154,7 +249,7 @@ void GroupSet::put_offset(Entries::iterator entry, const model::TableBucket& buc
 Code GroupSet::remove(const std::string& id) {
   const auto entry = entries_.find(id);
   if (entry == entries_.end()) return Code::kGroupIdNotFound;
-  if (entry->second.group.size() > 0) return Code::kNonEmptyGroup;
+  if (entry->second.size() > 0) return Code::kNonEmptyGroup;
   erase(entry);
   return Code::kNone;
 }
@@ -163,6 +258,7 @@ void GroupSet::remove_offsets(const std::string& id, std::span<const model::Tabl
   const auto entry = entries_.find(id);
   if (entry == entries_.end()) return;
   for (const model::TableBucket& bucket : buckets) {
+    pending_.remove(id, bucket);
     const auto removed = entry->second.offsets.extract(bucket);
     if (removed.empty()) continue;
     const size_t freed = offset_entry_bytes(id, removed.mapped());
@@ -181,8 +277,9 @@ void GroupSet::tick(GroupTime now) {
   if (now.monotonic < next_deadline_) return;
   next_deadline_ = Millis::max();
   for (auto entry = entries_.begin(); entry != entries_.end(); ++entry) {
-    const size_t before = entry->second.group.bytes();
+    const size_t before = entry->second.member_bytes();
     entry->second.group.tick(now);
+    if (entry->second.consumers) entry->second.consumers->tick(now);
     account(entry, before);
   }
 }
@@ -190,11 +287,14 @@ void GroupSet::tick(GroupTime now) {
 std::vector<std::string> GroupSet::expire(GroupTime now,
                                           const std::function<bool(const model::TableBucket&)>& exists) {
   const auto age = [now](model::Timestamp time) { return Millis(now.wall - time); };
+  pending_.expire(now);
   std::vector<std::string> expired;
   for (const auto& [id, entry] : entries_) {
     const Millis retention = entry.offsets.empty() ? std::min(kEmptyGroupRetention, limits_.offset_retention)
                                                    : limits_.offset_retention;
-    if (entry.group.is_idle() && age(std::max(entry.group.emptied(), entry.last_commit)) >= retention) {
+    const model::Timestamp emptied = entry.consumers ? entry.consumers->emptied() : entry.group.emptied();
+    if (entry.group.is_idle() && entry.size() == 0 &&
+        age(std::max(emptied, entry.last_commit)) >= retention && pending_.open_count(id) == 0) {
       expired.push_back(id);
       continue;
     }
@@ -222,10 +322,16 @@ std::vector<GroupRow> GroupSet::take_changes() {
       if (const auto found = entry->offsets.find(bucket); found != entry->offsets.end())
         row.offset = found->second;
     }
-    if (!changed.membership) continue;
-    GroupRow& row = rows.emplace_back(GroupRow{.group = id});
-    if (entry != nullptr) row.membership = entry->group.membership();
+    if (changed.membership) {
+      GroupRow& row = rows.emplace_back(GroupRow{.group = id});
+      if (entry != nullptr) row.membership = entry->group.membership();
+    }
+    if (changed.consumers) {
+      GroupRow& row = rows.emplace_back(GroupRow{.group = id, .is_of_consumers = true});
+      if (entry != nullptr && entry->consumers) row.consumers = entry->consumers->membership();
+    }
   }
+  pending_.take_changes(rows);
   deleted_bytes_ = 0;
   return rows;
 }

@@ -11,6 +11,8 @@ bool is_valid_group_name(std::string_view name) {
   return !name.empty() && name.size() <= kMaxGroupNameBytes && is_utf8(name);
 }
 
+bool is_valid_group_id(std::string_view id) { return id.size() <= kMaxGroupIdBytes && is_utf8(id); }
+
 std::string_view to_string(GroupState state) {
   switch (state) {
     case GroupState::kEmpty:
@@ -19,6 +21,10 @@ std::string_view to_string(GroupState state) {
       return "PreparingRebalance";
     case GroupState::kCompletingRebalance:
       return "CompletingRebalance";
+    case GroupState::kAssigning:
+      return "Assigning";
+    case GroupState::kReconciling:
+      return "Reconciling";
     case GroupState::kStable:
       break;
   }
@@ -27,7 +33,8 @@ std::string_view to_string(GroupState state) {
 
 std::optional<GroupState> parse_group_state(std::string_view name) {
   using enum GroupState;
-  for (const GroupState state : {kEmpty, kPreparingRebalance, kCompletingRebalance, kStable}) {
+  for (const GroupState state :
+       {kEmpty, kPreparingRebalance, kCompletingRebalance, kStable, kAssigning, kReconciling}) {
     if (model::equal_ignoring_case(name, to_string(state))) return state;
   }
   return std::nullopt;

@@ -9,19 +9,24 @@
 
 #include "base/bytes.h"
 #include "base/clock.h"
-#include "model/table_bucket.h"
+#include "kafka/group/consumer_values.h"
+#include "model/transaction_marker.h"
 
 namespace strom::kafka {
 
-// Applies to group IDs, instance IDs, protocol types and protocol names.
+inline constexpr size_t kMaxGroupIdBytes = INT16_MAX;
+// Applies to instance IDs, protocol types, protocol names, and the member IDs that clients choose.
 inline constexpr size_t kMaxGroupNameBytes = 255;
 inline constexpr size_t kMaxMemberProtocols = 32;
-// Applies to the subscriptions and assignments of one group, which are stored in one row.
+// Applies to the subscriptions and assignments of one group, and to the offsets of one transaction in a
+// group. Each is stored in one row.
 inline constexpr size_t kMaxMembershipBytes = 16 << 20;
 inline constexpr size_t kMaxOffsetMetadataBytes = 4096;
 
 // Returns whether `name` is UTF-8 of 1 to kMaxGroupNameBytes bytes.
 bool is_valid_group_name(std::string_view name);
+// Returns whether `id` is UTF-8 of at most kMaxGroupIdBytes bytes. Older releases store only valid names.
+bool is_valid_group_id(std::string_view id);
 
 struct GroupLimits {
   Millis min_session_timeout = std::chrono::seconds(6);
@@ -30,6 +35,9 @@ struct GroupLimits {
   Millis offset_retention = std::chrono::days(7);
   size_t max_members = 2000;
   size_t max_bytes = 64 << 20;  // of all groups of one GroupSet
+  // In the consumer protocol, the server chooses these.
+  Millis consumer_session_timeout = std::chrono::seconds(45);
+  Millis consumer_heartbeat_interval = std::chrono::seconds(5);
 };
 
 // Timeouts use the monotonic time. Retention uses the wall time, because it spans restarts.
@@ -38,10 +46,15 @@ struct GroupTime {
   model::Timestamp wall;
 };
 
-using Generation = StrongCounter<struct GenerationTag, int32_t>;
-inline constexpr Generation kNoGeneration{-1};
-
-enum class GroupState : uint8_t { kEmpty, kPreparingRebalance, kCompletingRebalance, kStable };
+// The last two occur only in the consumer protocol, and the two rebalances only in the classic one.
+enum class GroupState : uint8_t {
+  kEmpty,
+  kPreparingRebalance,
+  kCompletingRebalance,
+  kStable,
+  kAssigning,
+  kReconciling,
+};
 
 // Returns the state's name on the wire and in the table, such as "PreparingRebalance".
 std::string_view to_string(GroupState state);
@@ -95,13 +108,44 @@ struct CommittedOffset {
   friend bool operator==(const CommittedOffset&, const CommittedOffset&) = default;
 };
 
+struct OffsetUpdate {
+  model::TableBucket bucket;
+  CommittedOffset value;  // GroupSet sets the commit time
+};
+
+struct PendingOffset {
+  model::TableBucket bucket;
+  CommittedOffset value;
+  int64_t order = 0;           // of its arrival among the pending offsets of the table's bucket
+  bool is_superseded = false;  // an offset that arrived later has been committed
+
+  friend bool operator==(const PendingOffset&, const PendingOffset&) = default;
+};
+
+// A producer's open transaction in a group, or else the number of its last marker.
+struct GroupTransaction {
+  std::string transactional_id = {};
+  int16_t epoch = 0;
+  model::TransactionNumber number{0};
+  bool is_open = false;
+  model::Timestamp time = model::kNoTimestamp;  // of its first offsets, or of the marker
+  std::vector<PendingOffset> offsets = {};      // sorted by bucket
+
+  friend bool operator==(const GroupTransaction&, const GroupTransaction&) = default;
+};
+
 // One row of the internal table. A row without a value is a deletion.
 struct GroupRow {
   std::string group;
   std::optional<model::TableBucket> bucket;  // set in the row of an offset
   std::optional<Membership> membership;
   std::optional<CommittedOffset> offset;
+  std::optional<model::WriterId> producer = std::nullopt;  // set in the row of a transaction
+  std::optional<GroupTransaction> transaction = std::nullopt;
+  bool is_of_consumers = false;  // set in the row of the members that use the consumer protocol
+  std::optional<ConsumerMembership> consumers = std::nullopt;
 
+  bool has_value() const { return membership || offset || transaction || consumers; }
   friend bool operator==(const GroupRow&, const GroupRow&) = default;
 };
 

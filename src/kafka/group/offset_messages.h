@@ -1,4 +1,4 @@
-// The messages about a group's offsets: OffsetCommit, OffsetFetch and OffsetDelete.
+// The messages about a group's offsets: OffsetCommit, TxnOffsetCommit, OffsetFetch and OffsetDelete.
 #pragma once
 
 #include "kafka/api.h"
@@ -61,6 +61,43 @@ struct OffsetCommitResponse {
   }
 };
 
+struct TxnOffsetCommitRequest {
+  static constexpr ApiKey kKey = ApiKey::kTxnOffsetCommit;
+  struct Partition : OffsetCommitRequest::Partition {
+    void fields(Codec& c) {
+      c(index, offset);
+      if (c.since(2)) c(leader_epoch);
+      c(metadata);
+    }
+  };
+  struct Topic {
+    std::string name = {};
+    std::vector<Partition> partitions = {};
+    void fields(Codec& c) { c(name, partitions); }
+  };
+  std::string transactional_id = {};
+  std::string group = {};
+  int64_t producer_id = -1;
+  int16_t producer_epoch = -1;
+  int32_t generation = -1;
+  std::string member = {};
+  std::optional<std::string> instance = std::nullopt;
+  std::vector<Topic> topics = {};
+
+  void fields(Codec& c) {
+    c(transactional_id, group, producer_id, producer_epoch);
+    if (c.since(3)) c(generation, member, instance);
+    c(topics);
+  }
+};
+
+struct TxnOffsetCommitResponse {
+  int32_t throttle_ms = 0;
+  std::vector<TopicOutcome> topics = {};
+
+  void fields(Codec& c) { c(throttle_ms, topics); }
+};
+
 struct OffsetFetchRequest {
   static constexpr ApiKey kKey = ApiKey::kOffsetFetch;
   struct Topic {
@@ -71,7 +108,13 @@ struct OffsetFetchRequest {
   struct Group {
     std::string id = {};
     std::optional<std::vector<Topic>> topics = std::nullopt;  // null selects all
-    void fields(Codec& c) { c(id, topics); }
+    std::optional<std::string> member = std::nullopt;
+    int32_t member_epoch = -1;
+    void fields(Codec& c) {
+      c(id);
+      if (c.since(9)) c(member, member_epoch);
+      c(topics);
+    }
   };
   std::vector<Group> groups = {};  // exactly one before version 8
   bool require_stable = false;

@@ -82,8 +82,8 @@ Task<Result<proto::DescribeGroupResponse>> describe_own_group(GroupCall call,
     proto::DescribeGroupResponse response;
     const GroupSet::Entry* entry = groups.find(request.group_id());
     if (entry == nullptr) return response;
-    proto::PbGroup& group = *response.mutable_group() = report_offsets(request.group_id(), *entry, server);
-    if (!request.has_table_id()) report_members(entry->group.membership(), group);
+    proto::PbGroup& group = *response.mutable_group() = report_offsets(groups, request.group_id(), server);
+    if (!request.has_table_id()) report_members(*entry, group);
     erase_entries(*group.mutable_tables(), [&](const proto::PbGroupTable& table) {
       return request.has_table_id() && table.table_id() != request.table_id();
     });
@@ -98,7 +98,7 @@ Task<Result<proto::DescribeGroupResponse>> describe_own_group(GroupCall call,
 Task<Result<proto::DescribeGroupResponse>> describe_any_group(GroupShard& shard,
                                                               proto::DescribeGroupRequest request,
                                                               Deadline deadline) {
-  STROM_CO_TRY(validate_group_id(request.group_id()));
+  STROM_CO_TRY(validate_group_id(request.group_id(), !request.has_table_id()));
   if (!STROM_CO_TRY(co_await shard.table_exists())) co_return proto::DescribeGroupResponse();
   co_return co_await route_group_request<ApiKey::kDescribeGroup>(shard, std::move(request), deadline,
                                                                  describe_own_group);
@@ -119,7 +119,7 @@ Status check_expected_offset(const GroupSet::Entry* entry, const model::TableBuc
 
 Status commit_without_member(GroupSet& groups, const proto::CommitOffsetsRequest& request, GroupTime now) {
   const GroupSet::Entry* entry = groups.find(request.group_id());
-  if (entry != nullptr && entry->group.size() > 0) return group_has_members(request.group_id());
+  if (entry != nullptr && entry->size() > 0) return group_has_members(request.group_id());
   std::vector<kafka::OffsetUpdate> updates;
   for (const proto::PbOffsetCommit& commit : request.offsets()) {
     const model::TableBucket bucket = table_bucket(model::TableId(request.table_id()), commit);
@@ -146,7 +146,7 @@ Task<Result<proto::CommitOffsetsResponse>> commit_own_offsets(GroupCall call,
 
 // A partition may have been dropped since it was read, so only the table must exist.
 Status check_offset_commit(const MetadataCache& metadata, const proto::CommitOffsetsRequest& request) {
-  STROM_TRY(validate_group_id(request.group_id()));
+  STROM_TRY(validate_group_id(request.group_id(), false));
   if (request.offsets_size() > kMaxCommittedOffsets) {
     return make_error(ErrorCode::kInvalidConfig, "the commit has {} offsets, the limit is {}; split it",
                       request.offsets_size(), kMaxCommittedOffsets);
@@ -168,22 +168,9 @@ Task<Result<proto::CommitOffsetsResponse>> commit_any_offsets(GroupShard& shard,
   STROM_CO_TRY(check_offset_commit(shard.services.metadata(), request));
   STROM_CO_TRY(shard.services.facts().write_gate->admit());
   STROM_CO_TRY(co_await shard.ensure_table(deadline));
+  STROM_CO_TRY(co_await shard.admit_group_id(request.group_id(), deadline));
   co_return co_await route_group_request<ApiKey::kCommitOffsets>(shard, std::move(request), deadline,
                                                                  commit_own_offsets);
-}
-
-// Returns whether the group existed.
-Result<bool> delete_without_members(GroupSet& groups, const proto::DeleteGroupRequest& request) {
-  const GroupSet::Entry* entry = groups.find(request.group_id());
-  if (entry == nullptr) return false;
-  if (entry->group.size() > 0) return group_has_members(request.group_id());
-  if (!request.has_table_id()) return groups.remove(request.group_id()) == kafka::Code::kNone;
-  std::vector<model::TableBucket> buckets;
-  for (const auto& [bucket, offset] : entry->offsets) {
-    if (bucket.table.value == request.table_id()) buckets.push_back(bucket);
-  }
-  groups.remove_offsets(request.group_id(), buckets);
-  return true;
 }
 
 proto::DeleteGroupResponse group_deletion(bool found) {
@@ -192,10 +179,28 @@ proto::DeleteGroupResponse group_deletion(bool found) {
   return response;
 }
 
+Result<proto::DeleteGroupResponse> delete_without_members(GroupSet& groups,
+                                                          const proto::DeleteGroupRequest& request) {
+  const GroupSet::Entry* entry = groups.find(request.group_id());
+  if (entry == nullptr) return group_deletion(false);
+  if (entry->size() > 0) return group_has_members(request.group_id());
+  if (!request.has_table_id()) return group_deletion(groups.remove(request.group_id()) == kafka::Code::kNone);
+  std::set<model::TableBucket> all = groups.pending().buckets(request.group_id());
+  for (const auto& [bucket, offset] : entry->offsets) all.insert(bucket);
+  std::vector<model::TableBucket> buckets;
+  for (const model::TableBucket& bucket : all) {
+    if (bucket.table.value == request.table_id()) buckets.push_back(bucket);
+  }
+  groups.remove_offsets(request.group_id(), buckets);
+  proto::DeleteGroupResponse response = group_deletion(true);
+  response.set_deleted_offsets(static_cast<int32_t>(buckets.size()));
+  return response;
+}
+
 Task<Result<proto::DeleteGroupResponse>> delete_own_group(GroupCall call, proto::DeleteGroupRequest request) {
   auto remove = [request](GroupSet& groups, GroupTime) { return delete_without_members(groups, request); };
-  const Result<bool> found = STROM_CO_TRY(co_await on_groups(call, std::move(remove)));
-  co_return group_deletion(STROM_CO_TRY(found));
+  auto deleted = STROM_CO_TRY(co_await on_groups(call, std::move(remove)));
+  co_return deleted;
 }
 
 Task<Result<proto::DeleteGroupResponse>> delete_any_group(GroupShard& shard,

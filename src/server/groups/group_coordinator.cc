@@ -17,12 +17,13 @@ constexpr Millis kGroupExpiryInterval = std::chrono::minutes(1);
 }  // namespace
 
 GroupCoordinator::GroupCoordinator(async::TaskScope& scope, const Clock& clock, model::BucketId bucket,
-                                   std::unique_ptr<GroupStore> store, const kafka::GroupLimits& limits)
+                                   std::unique_ptr<GroupStore> store, const kafka::GroupLimits& limits,
+                                   kafka::TopicLookup topics)
     : CoordinatorLoop(scope, bucket, {.logger = "groups", .contents = "consumer groups", .subject = "group"}),
       clock_(clock),
       store_(std::move(store)),
       expiry_interval_(std::min(kGroupExpiryInterval, limits.offset_retention)),
-      groups_(std::make_unique<kafka::GroupSet>(limits)) {}
+      groups_(std::make_unique<kafka::GroupSet>(limits, std::move(topics))) {}
 
 kafka::GroupTime GroupCoordinator::now() const {
   return {monotonic_time(), model::Timestamp(clock_.wall_ms())};
@@ -53,7 +54,7 @@ void GroupCoordinator::tick() {
   next_expiry_ = time.monotonic + expiry_interval_;
   const auto may_exist = [this](const model::TableBucket& bucket) { return store_->may_exist(bucket); };
   for (const std::string& id : groups_->expire(time, may_exist))
-    log_info("groups", "deleted an expired consumer group group={}", printable(id));
+    log_info("groups", "deleted an expired consumer group group={}", excerpt(id, kafka::kMaxGroupNameBytes));
 }
 
 bool GroupCoordinator::collect_changes() {

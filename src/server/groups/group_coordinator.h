@@ -26,7 +26,8 @@ class GroupCoordinator final : public CoordinatorLoop {
  public:
   // `scope` and `clock` outlive it.
   GroupCoordinator(async::TaskScope& scope, const Clock& clock, model::BucketId bucket,
-                   std::unique_ptr<GroupStore> store, const kafka::GroupLimits& limits);
+                   std::unique_ptr<GroupStore> store, const kafka::GroupLimits& limits,
+                   kafka::TopicLookup topics = nullptr);
 
   // Operations run in the order of these calls. They are queued while the groups are loaded.
   void submit(GroupRequest request);

@@ -11,6 +11,8 @@ using async::Task;
 namespace {
 
 constexpr size_t kTableSeriesPerGroup = 10;
+// Each series repeats the ID, so a longer one would inflate every scrape.
+constexpr size_t kMaxExportedGroupIdBytes = 1024;
 constexpr async::Duration kGroupSampleTimeout = std::chrono::seconds(10);
 
 struct GroupSample {
@@ -58,7 +60,8 @@ std::string render_group_sample(const GroupSample& sample, model::ServerId id) {
               "Estimated memory of the consumer groups that this server coordinates, in bytes.");
   text.sample(server, static_cast<double>(sample.bytes));
   text.family("fluss_tabletserver_omittedGroupCount", "gauge",
-              "Number of consumer groups without metrics of their own because of strom.metrics.max-groups.");
+              "Number of consumer groups without metrics of their own because of strom.metrics.max-groups, "
+              "or an ID of more than 1,024 bytes.");
   text.sample(server, static_cast<double>(sample.groups - std::min(sample.groups, sample.exported.size())));
   text.family("fluss_tabletserver_group_members", "gauge", "Number of members of a consumer group.");
   for (const proto::PbGroup& group : sample.exported)
@@ -104,6 +107,7 @@ Task<void> GroupMetrics::sample() {
     sample.bytes += size->second;
     for (proto::PbGroup& group : *groups) {
       const auto tables = static_cast<size_t>(group.tables_size());
+      if (group.group_id().size() > kMaxExportedGroupIdBytes) continue;
       if (table_series + tables > max_groups_ * kTableSeriesPerGroup) continue;
       table_series += tables;
       sample.exported.push_back(std::move(group));

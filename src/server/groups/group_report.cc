@@ -2,6 +2,7 @@
 
 #include "async/join.h"
 #include "base/display_text.h"
+#include "kafka/group/assignors.h"
 #include "kafka/group/consumer_protocol.h"
 #include "rpc/proto/table_offsets.pb.h"
 #include "rpc/typed.h"
@@ -113,16 +114,62 @@ void add_table_lag(const CommittedLogs& logs, proto::PbGroupTable& table) {
   table.set_out_of_range(out_of_range);
 }
 
+template <class Member>
+proto::PbGroupMember& report_group_member(const Member& member, proto::PbGroup& group) {
+  proto::PbGroupMember& reported = *group.add_members();
+  reported.set_member_id(member.id);
+  if (member.instance_id) reported.set_instance_id(*member.instance_id);
+  reported.set_client_id(member.client_id);
+  reported.set_client_host(member.client_host);
+  return reported;
+}
+
+void report_assigned_topic(std::string_view name, const std::vector<int32_t>& partitions,
+                           proto::PbGroupMember& member) {
+  proto::PbAssignedTopic& assigned = *member.add_assignment();
+  assigned.set_topic(excerpt(name, kafka::kMaxGroupNameBytes));
+  assigned.mutable_partitions()->Add(partitions.begin(), partitions.end());
+}
+
+void report_classic_members(const kafka::Membership& membership, proto::PbGroup& group) {
+  group.set_protocol(membership.protocol);
+  group.set_generation(membership.generation.value);
+  for (const kafka::GroupMember& member : membership.members) {
+    proto::PbGroupMember& reported = report_group_member(member, group);
+    if (membership.protocol_type != kafka::kConsumerProtocolType) continue;
+    const auto topics = kafka::assigned_topics(member.assignment);
+    for (const kafka::AssignedTopic& topic : topics.value_or(std::vector<kafka::AssignedTopic>()))
+      report_assigned_topic(topic.name, topic.partitions, reported);
+  }
+}
+
+void report_consumer_members(const kafka::ConsumerGroup& consumers, proto::PbGroup& group) {
+  const kafka::ConsumerMembership membership = consumers.membership();
+  group.set_protocol(std::string(to_string(consumers.assignor())));
+  group.set_generation(membership.epoch.value);
+  std::map<model::TableId, std::string_view> names;
+  for (const kafka::SubscribedTopic& topic : membership.topics) names.emplace(topic.table, topic.name);
+  for (const kafka::ConsumerMember& member : membership.members) {
+    proto::PbGroupMember& reported = report_group_member(member, group);
+    for (const auto& [table, partitions] : kafka::partitions_by_table(member.assigned())) {
+      if (names.contains(table)) report_assigned_topic(names.at(table), partitions, reported);
+    }
+  }
+}
+
 }  // namespace
 
-proto::PbGroup report_offsets(const std::string& id, const kafka::GroupSet::Entry& entry,
+proto::PbGroup report_offsets(const kafka::GroupSet& groups, const std::string& id,
                               model::ServerId coordinator) {
+  const kafka::GroupSet::Entry& entry = *groups.find(id);
   proto::PbGroup group;
   group.set_group_id(id);
-  group.set_state(std::string(to_string(entry.group.state())));
-  group.set_protocol_type(entry.group.protocol_type());
+  group.set_state(std::string(to_string(entry.state())));
+  group.set_protocol_type(entry.protocol_type());
+  group.set_group_protocol(std::string(entry.type()));
+  group.set_open_transactions(static_cast<int32_t>(groups.pending().open_count(id)));
   group.set_coordinator_id(coordinator.value);
-  group.set_member_count(static_cast<int32_t>(entry.group.size()));
+  group.set_member_count(static_cast<int32_t>(entry.size()));
   if (entry.last_commit != model::kNoTimestamp) group.set_last_commit_ms(entry.last_commit.value);
   for (const auto& [bucket, committed] : entry.offsets) {
     auto& table = rpc::table_entry(*group.mutable_tables(), bucket.table);
@@ -134,23 +181,9 @@ proto::PbGroup report_offsets(const std::string& id, const kafka::GroupSet::Entr
   return group;
 }
 
-void report_members(const kafka::Membership& membership, proto::PbGroup& group) {
-  group.set_protocol(membership.protocol);
-  group.set_generation(membership.generation.value);
-  for (const kafka::GroupMember& member : membership.members) {
-    proto::PbGroupMember& reported = *group.add_members();
-    reported.set_member_id(member.id);
-    if (member.instance_id) reported.set_instance_id(*member.instance_id);
-    reported.set_client_id(member.client_id);
-    reported.set_client_host(member.client_host);
-    if (membership.protocol_type != kafka::kConsumerProtocolType) continue;
-    const auto topics = kafka::assigned_topics(member.assignment);
-    for (const kafka::AssignedTopic& topic : topics.value_or(std::vector<kafka::AssignedTopic>())) {
-      proto::PbAssignedTopic& assigned = *reported.add_assignment();
-      assigned.set_topic(excerpt(topic.name, kafka::kMaxGroupNameBytes));
-      assigned.mutable_partitions()->Add(topic.partitions.begin(), topic.partitions.end());
-    }
-  }
+void report_members(const kafka::GroupSet::Entry& entry, proto::PbGroup& group) {
+  if (entry.consumers) return report_consumer_members(*entry.consumers, group);
+  report_classic_members(entry.group.membership(), group);
 }
 
 // The ends are read after the offsets, so an offset past its end is a fault and not a race.
@@ -178,7 +211,7 @@ Task<Result<std::vector<proto::PbGroup>>> summarize_groups(GroupShard& shard, mo
   auto report = [limit, server = shard.services.facts().server](kafka::GroupSet& set, kafka::GroupTime) {
     std::vector<proto::PbGroup> groups;
     for (auto entry = set.entries().begin(); entry != set.entries().end() && groups.size() < limit; ++entry)
-      groups.push_back(report_offsets(entry->first, entry->second, server));
+      groups.push_back(report_offsets(set, entry->first, server));
     return groups;
   };
   auto groups = STROM_CO_TRY(

@@ -6,10 +6,11 @@
 
 namespace strom::server {
 
-// Returns a group with its offsets, but without members, names and lag. Runs on the coordinator's shard.
-proto::PbGroup report_offsets(const std::string& id, const kafka::GroupSet::Entry& entry,
+// Returns an existing group with its offsets, but without members, names and lag. Runs on the coordinator's
+// shard.
+proto::PbGroup report_offsets(const kafka::GroupSet& groups, const std::string& id,
                               model::ServerId coordinator);
-void report_members(const kafka::Membership& membership, proto::PbGroup& group);
+void report_members(const kafka::GroupSet::Entry& entry, proto::PbGroup& group);
 
 // Adds the names, log ranges and lag to the offsets of `groups`, and removes those of dropped tables and
 // partitions. A leader that does not respond within 1.5 s leaves the lag of its tables unset.

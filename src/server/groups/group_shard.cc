@@ -2,6 +2,7 @@
 
 #include "base/display_text.h"
 #include "kafka/group/group_rows.h"
+#include "model/features.h"
 #include "model/group_table.h"
 #include "rpc/identity.h"
 #include "rpc/proto/groups.pb.h"
@@ -17,20 +18,24 @@ using async::Task;
 namespace {
 
 kafka::GroupLimits group_limits_of(const Options& options) {
+  const Millis session = options.get(option::kGroupConsumerSessionTimeout);
+  const Millis interval = options.get(option::kGroupConsumerHeartbeatInterval);
   return {.min_session_timeout = options.get(option::kGroupMinSessionTimeout),
           .max_session_timeout = options.get(option::kGroupMaxSessionTimeout),
           .initial_rebalance_delay = options.get(option::kGroupInitialRebalanceDelay),
           .offset_retention = options.get(option::kGroupOffsetRetention),
           .max_members = static_cast<size_t>(options.get(option::kGroupMaxMembers)),
-          .max_bytes = static_cast<size_t>(options.get(option::kGroupMemoryPerBucket).bytes)};
+          .max_bytes = static_cast<size_t>(options.get(option::kGroupMemoryPerBucket).bytes),
+          .consumer_session_timeout = session,
+          .consumer_heartbeat_interval = std::min(interval, session / 3)};
 }
 
 }  // namespace
 
-Status validate_group_id(std::string_view group) {
-  if (kafka::is_valid_group_name(group)) return {};
+Status validate_group_id(std::string_view group, bool allows_empty) {
+  if (kafka::is_valid_group_id(group) && (allows_empty || !group.empty())) return {};
   return make_error(ErrorCode::kInvalidConfig, "invalid group ID '{}': expected 1 to {} bytes of UTF-8",
-                    excerpt(group), kafka::kMaxGroupNameBytes);
+                    excerpt(group), kafka::kMaxGroupIdBytes);
 }
 
 GroupShard::GroupShard(Services& services, const Options& options, Peers& peers, const rpc::Dispatcher& fluss)
@@ -59,6 +64,32 @@ Task<Status> GroupShard::create_table(async::Deadline deadline) {
   STROM_CO_TRY(
       co_await rpc::call<rpc::ApiKey::kCreateGroupTable>(channel_to_coordinator(), request, deadline));
   co_return Status();
+}
+
+Task<Status> GroupShard::enable_consumer_protocol(async::Deadline deadline) {
+  if (has_consumer_protocol_) co_return Status();
+  // Once the feature is in use, members can join without an active coordinator.
+  const auto node = co_await services.home([](Home& home) {
+    return home.metastore.get(fmt::format("{}/{}", model::kFeaturesNode, model::feature::kConsumerProtocol));
+  });
+  if (!node.ok() || !node->has_value()) {
+    proto::CreateGroupTableRequest request;
+    request.set_bucket_count(new_table_buckets_);
+    request.set_consumer_protocol(true);
+    const auto response = STROM_CO_TRY(
+        co_await rpc::call<rpc::ApiKey::kCreateGroupTable>(channel_to_coordinator(), request, deadline));
+    if (!response.consumer_protocol()) {
+      co_return make_error(ErrorCode::kUnsupportedVersion,
+                           "the active coordinator does not support the feature {}; finish the upgrade",
+                           model::feature::kConsumerProtocol);
+    }
+  }
+  has_consumer_protocol_ = true;
+  co_return Status();
+}
+
+Task<Status> GroupShard::admit_group_id(const std::string& group, async::Deadline deadline) {
+  return kafka::is_valid_group_name(group) ? async::ready(Status()) : enable_consumer_protocol(deadline);
 }
 
 rpc::Channel& GroupShard::channel_to_coordinator() {
@@ -91,7 +122,7 @@ void GroupShard::submit(const model::TableBucket& bucket, GroupRequest request) 
     store = with_clamped_offsets(std::move(store), *this, bucket.bucket);
   auto& coordinator = coordinators_[bucket];
   coordinator = std::make_unique<GroupCoordinator>(scope, services.runtime().clock(), bucket.bucket,
-                                                   std::move(store), limits_);
+                                                   std::move(store), limits_, topics);
   scope.spawn(coordinator->run());
   coordinator->submit(std::move(request));
 }

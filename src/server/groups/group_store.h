@@ -22,7 +22,8 @@ class GroupStore {
   // Passes every row to `restore`, after all writes of earlier epochs have taken effect or were lost.
   virtual async::Task<Status> load(std::function<void(kafka::GroupRow)> restore) = 0;
   // Returns within seconds. Success means that all in-sync replicas have the rows and follow this leader,
-  // even if there are no rows. After an error, any of the rows may still take effect. One call at a time.
+  // even if there are no rows. After an error, the rows may still take effect, each only after the
+  // earlier ones. One call at a time.
   virtual async::Task<Status> write(std::span<const kafka::GroupRow> rows) = 0;
   // Returns false if the bucket, which is one of any table, seems to have been dropped.
   virtual bool may_exist(const model::TableBucket& bucket) const = 0;

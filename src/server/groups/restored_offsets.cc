@@ -27,6 +27,32 @@ bool is_after_restore(const kafka::CommittedOffset& offset, model::Timestamp res
   return offset.committed - kRestoreClockMargin.count() > restored;
 }
 
+// Calls `visit(bucket, offset)` for the row's committed or pending offsets from before the restore.
+template <class Row, class Visit>
+void visit_restored_offsets(Row& row, model::Timestamp restored, Visit visit) {
+  if (row.bucket && row.offset && !is_after_restore(*row.offset, restored)) visit(*row.bucket, *row.offset);
+  if (!row.transaction) return;
+  for (auto& pending : row.transaction->offsets) {
+    if (!is_after_restore(pending.value, restored)) visit(pending.bucket, pending.value);
+  }
+}
+
+// Returns whether the row had members.
+bool remove_restored_members(GroupRow& row, model::Timestamp now) {
+  if (row.consumers && !row.consumers->members.empty()) {
+    row.consumers = kafka::ConsumerMembership{
+        .epoch = row.consumers->epoch, .assignment_epoch = row.consumers->epoch, .emptied = now};
+    return true;
+  }
+  if (!row.membership || row.membership->members.empty()) return false;
+  kafka::Membership empty;
+  empty.generation = row.membership->generation;
+  empty.protocol_type = row.membership->protocol_type;
+  empty.emptied = now;
+  row.membership = std::move(empty);
+  return true;
+}
+
 class ClampingGroupStore final : public GroupStore {
  public:
   ClampingGroupStore(std::unique_ptr<GroupStore> store, GroupShard& shard, model::BucketId bucket)
@@ -64,12 +90,12 @@ class ClampingGroupStore final : public GroupStore {
   Task<Result<RestoredEnds>> await_ends(const std::vector<GroupRow>& rows, model::Timestamp restored) {
     std::map<model::TableBucket, model::Offset> highest;
     std::vector<model::TableBucket> open;
-    for (const GroupRow& row : rows) {
-      if (!row.bucket || !row.offset || is_after_restore(*row.offset, restored)) continue;
-      const auto [entry, added] = highest.try_emplace(*row.bucket, row.offset->offset);
-      entry->second = std::max(entry->second, row.offset->offset);
-      if (added) open.push_back(*row.bucket);
-    }
+    const auto note = [&](const model::TableBucket& bucket, const kafka::CommittedOffset& value) {
+      const auto [entry, added] = highest.try_emplace(bucket, value.offset);
+      entry->second = std::max(entry->second, value.offset);
+      if (added) open.push_back(bucket);
+    };
+    for (const GroupRow& row : rows) visit_restored_offsets(row, restored, note);
     async::EventLoop& loop = shard_.scope.loop();
     const async::Instant until = loop.now() + kClampPatience;
     RestoredEnds ends;
@@ -99,29 +125,28 @@ std::vector<GroupRow> clamp_group_rows(std::vector<GroupRow>& rows, const Restor
   std::vector<GroupRow> changed;
   std::set<std::string> groups;
   for (GroupRow& row : rows) {
-    if (!row.bucket || !row.offset || is_after_restore(*row.offset, restored)) continue;
-    // The ID of a bucket that was not restored may be issued again.
-    const auto found = ends.find(*row.bucket);
-    const model::Offset end = found != ends.end() ? found->second.offset : model::Offset(0);
-    if (row.offset->offset <= end) continue;
-    if (found != ends.end()) {
-      log_warn("groups",
-               "clamped a group's offset to the end of the restored log group={} bucket={} from={} to={}",
-               printable(row.group), *row.bucket, row.offset->offset, end);
-      groups.insert(row.group);
-    }
-    row.offset->offset = end;
-    row.offset->leader_epoch = model::LeaderEpoch(-1);
-    changed.push_back(row);
+    bool is_clamped = false;
+    visit_restored_offsets(
+        row, restored, [&](const model::TableBucket& bucket, kafka::CommittedOffset& value) {
+          // The ID of a bucket that was not restored may be issued again.
+          const auto found = ends.find(bucket);
+          const model::Offset end = found != ends.end() ? found->second.offset : model::Offset(0);
+          if (value.offset <= end) return;
+          if (found != ends.end()) {
+            log_warn(
+                "groups",
+                "clamped a group's offset to the end of the restored log group={} bucket={} from={} to={}",
+                printable(row.group), bucket, value.offset, end);
+            groups.insert(row.group);
+          }
+          value.offset = end;
+          value.leader_epoch = model::LeaderEpoch(-1);
+          is_clamped = true;
+        });
+    if (is_clamped) changed.push_back(row);
   }
   for (GroupRow& row : rows) {
-    if (!row.membership || row.membership->members.empty() || !groups.contains(row.group)) continue;
-    kafka::Membership empty;
-    empty.generation = row.membership->generation;
-    empty.protocol_type = row.membership->protocol_type;
-    empty.emptied = now;
-    row.membership = std::move(empty);
-    changed.push_back(row);
+    if (groups.contains(row.group) && remove_restored_members(row, now)) changed.push_back(row);
   }
   // A write may take partial effect, and its repetition finds a group only by an offset that is still high.
   std::ranges::reverse(changed);

@@ -26,7 +26,9 @@ const KafkaRule* find_kafka_rule(kafka::ApiKey key) {
       {kListGroups, kGroup, kDescribe},
       {kDeleteGroups, kGroup, kDrop},
       {kOffsetDelete, kGroup, kDrop},
-      {kConsumerGroupHeartbeat, kNothing, kAll},
+      {kConsumerGroupHeartbeat, kGroup, kRead},
+      {kConsumerGroupDescribe, kGroup, kDescribe},
+      {kTxnOffsetCommit, kGroup, kRead},
 
       {kSaslHandshake, kNothing, kAll},
       {kSaslAuthenticate, kNothing, kAll},

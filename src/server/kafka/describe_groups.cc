@@ -1,4 +1,5 @@
-// DescribeGroups: the state and members of groups. A group that does not exist has the state Dead.
+// DescribeGroups: the state and members of classic groups. As in Kafka, a group that does not exist or uses
+// the consumer protocol has the state Dead.
 #include "async/join.h"
 #include "kafka/group/admin_messages.h"
 #include "server/kafka/group_calls.h"
@@ -13,17 +14,9 @@ namespace {
 
 using DescribedGroup = kafka::DescribeGroupsResponse::Group;
 
-// The positions of the bits are Kafka's numbers for READ, DELETE and DESCRIBE.
-int32_t group_operation_bits(const KafkaCall& call, const std::string& group) {
-  const auto bit = [&](auth::Operation operation, int position) {
-    return call.access().allows(call.session(), operation, auth::Resource::group(group)) ? 1 << position : 0;
-  };
-  return bit(auth::Operation::kRead, 3) | bit(auth::Operation::kDrop, 6) | bit(auth::Operation::kDescribe, 8);
-}
-
 // During a rebalance, the protocol and the assignments are undecided and left empty.
 DescribedGroup described_group_of(const kafka::GroupSet::Entry* entry) {
-  if (entry == nullptr) return {.state = "Dead"};
+  if (entry == nullptr || entry->consumers) return {.state = "Dead"};
   kafka::Membership group = entry->group.membership();
   const bool is_stable = group.state == kafka::GroupState::kStable;
   DescribedGroup described{.state = std::string(to_string(group.state)),
@@ -57,7 +50,8 @@ Task<Result<kafka::DescribeGroupsResponse>> handle_describe_groups(KafkaCall cal
     DescribedGroup& group = response.groups.emplace_back(
         groups[i].ok() ? *std::move(groups[i]) : DescribedGroup{.error = group_code(groups[i].error())});
     group.id = ids[i];
-    if (request.include_operations && groups[i].ok()) group.operations = group_operation_bits(call, ids[i]);
+    if (request.include_operations && groups[i].ok())
+      group.operations = call.authorized_operations(auth::Resource::group(ids[i]));
   }
   co_return response;
 }

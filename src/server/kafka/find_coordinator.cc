@@ -16,9 +16,9 @@ Status check_coordinator_key(const KafkaCall& call, int8_t type, const std::stri
   if (type != kafka::FindCoordinatorRequest::kGroup)
     return kafka::error(Code::kInvalidRequest, "coordinator type {} is not supported", type);
   STROM_TRY(call.authorize_group(key));
-  if (kafka::is_valid_group_name(key)) return {};
-  return kafka::error(Code::kInvalidGroupId, "invalid group ID: expected 1 to {} bytes of UTF-8",
-                      kafka::kMaxGroupNameBytes);
+  if (kafka::is_valid_group_id(key)) return {};
+  return kafka::error(Code::kInvalidGroupId, "invalid group ID: expected at most {} bytes of UTF-8",
+                      kafka::kMaxGroupIdBytes);
 }
 
 Status fill_in_coordinator(const KafkaCall& call, kafka::FindCoordinatorResponse::Coordinator& found) {

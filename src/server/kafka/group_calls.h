@@ -14,6 +14,8 @@ inline constexpr size_t kGroupsAtOnce = 256;
 Result<GroupCall> group_call(const KafkaCall& call, const std::string& group, GroupConsistency consistency);
 // The same for a request that waits for other members. The group's timeouts or a disconnect end that wait.
 Result<GroupCall> rebalance_call(const KafkaCall& call, const std::string& group);
+// As GroupShard::admit_group_id(), but INVALID_GROUP_ID during a rolling upgrade.
+async::Task<Status> admit_group_id(GroupCall call, const std::string& group);
 
 // Returns an embedded Kafka code as it is. Any other failure makes the client look for the coordinator again.
 kafka::Code group_code(const Error& error);

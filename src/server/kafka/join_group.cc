@@ -42,6 +42,15 @@ Task<Result<kafka::JoinOutcome>> begin_join(const KafkaCall& call, kafka::JoinGr
 
 Task<Result<kafka::JoinGroupResponse>> handle_join_group(KafkaCall call, kafka::JoinGroupRequest request) {
   kafka::JoinGroupResponse response{.member = request.member};
+  if (!kafka::is_valid_group_name(request.group)) {
+    const auto target = group_call(call, request.group, GroupConsistency::kConfirmed);
+    Status admitted = target.ok() ? Status() : target.error();
+    if (target.ok()) admitted = co_await admit_group_id(*target, request.group);
+    if (!admitted.ok()) {
+      response.error = group_code(admitted.error());
+      co_return response;
+    }
+  }
   auto joining = begin_join(call, std::move(request));
   auto joined = co_await std::move(joining);
   response.error = joined.ok() ? joined->error : group_code(joined.error());

@@ -13,8 +13,6 @@ namespace {
 
 using ListedGroups = std::vector<kafka::ListGroupsResponse::Group>;
 
-constexpr std::string_view kClassicGroupType = "classic";
-
 bool passes_group_filter(const std::vector<std::string>& filter, std::string_view value) {
   const auto matches = [value](const std::string& wanted) {
     return model::equal_ignoring_case(wanted, value);
@@ -25,8 +23,8 @@ bool passes_group_filter(const std::vector<std::string>& filter, std::string_vie
 ListedGroups list_group_set(kafka::GroupSet& groups, kafka::GroupTime) {
   ListedGroups listed;
   for (const auto& [id, entry] : groups.entries()) {
-    listed.push_back({id, entry.group.protocol_type(), std::string(to_string(entry.group.state())),
-                      std::string(kClassicGroupType)});
+    listed.push_back(
+        {id, entry.protocol_type(), std::string(to_string(entry.state())), std::string(entry.type())});
   }
   return listed;
 }
@@ -49,14 +47,19 @@ Task<Result<ListedGroups>> list_coordinated_groups(const KafkaCall& call) {
 }
 
 Task<Result<kafka::ListGroupsResponse>> handle_list_groups(KafkaCall call, kafka::ListGroupsRequest request) {
-  if (!passes_group_filter(request.types, kClassicGroupType)) co_return kafka::ListGroupsResponse();
+  const bool wants_classic = passes_group_filter(request.types, "classic");
+  const bool wants_consumer = passes_group_filter(request.types, "consumer");
+  if (!wants_classic && !wants_consumer) co_return kafka::ListGroupsResponse();
   auto groups = co_await list_coordinated_groups(call);
   if (!groups.ok()) co_return kafka::ListGroupsResponse{.error = Code::kCoordinatorNotAvailable};
   std::set<std::optional<kafka::GroupState>> states;
   for (const std::string& state : request.states) states.insert(kafka::parse_group_state(state));
+  // As in Kafka, DESCRIBE on the cluster shows all groups.
+  const bool sees_all = call.allows(auth::Operation::kDescribe, auth::Resource::kafka_cluster());
   std::erase_if(*groups, [&](const kafka::ListGroupsResponse::Group& group) {
-    return (!states.empty() && !states.contains(kafka::parse_group_state(group.state))) ||
-           !call.access().allows(call.session(), call.rule.operation, auth::Resource::group(group.id));
+    return !(group.type == "classic" ? wants_classic : wants_consumer) ||
+           (!states.empty() && !states.contains(kafka::parse_group_state(group.state))) ||
+           (!sees_all && !call.allows(call.rule.operation, auth::Resource::group(group.id)));
   });
   co_return kafka::ListGroupsResponse{.groups = *std::move(groups)};
 }

@@ -19,7 +19,8 @@ Result<kafka::TopicNames> delete_unused_offsets(kafka::GroupSet& groups, const s
                                                 const DeletedOffsets& deleted) {
   const kafka::GroupSet::Entry* entry = groups.find(id);
   if (entry == nullptr) return kafka::error(Code::kGroupIdNotFound, "group not found");
-  auto in_use = kafka::subscribed_topics(entry->group.membership());
+  std::optional<kafka::TopicNames> in_use = kafka::subscribed_topics(entry->group.membership());
+  if (entry->consumers) in_use = entry->consumers->subscribed_topics();
   if (!in_use) return kafka::error(Code::kNonEmptyGroup, "the group's members may use any offset");
   for (const auto& [topic, buckets] : deleted) {
     if (!in_use->contains(topic)) groups.remove_offsets(id, buckets);

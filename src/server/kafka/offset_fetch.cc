@@ -20,6 +20,8 @@ constexpr Millis kNewTableDelay = std::chrono::seconds(30);
 struct StoredOffsets {
   std::map<model::TableBucket, kafka::CommittedOffset> wanted;
   std::set<model::TableId> recent_tables;
+  std::set<model::TableBucket> unstable;  // with pending offsets, if the client waits for those
+  Code error = Code::kNone;
 };
 
 // Reads the offsets of these partitions in all tables, or else all offsets. Topics are resolved afterwards,
@@ -35,8 +37,13 @@ StoredOffsets read_stored_offsets(const kafka::GroupSet::Entry* entry,
   return stored;
 }
 
-kafka::OffsetFetchResponse::Partition fetched_offset(int32_t index, const kafka::CommittedOffset& stored) {
-  return {index, stored.offset.value, stored.leader_epoch.value, stored.metadata};
+kafka::OffsetFetchResponse::Partition fetched_offset(const StoredOffsets& stored,
+                                                     const model::TableBucket& bucket) {
+  const int32_t index = bucket.bucket.value;
+  if (stored.unstable.contains(bucket)) return {.index = index, .error = Code::kUnstableOffsetCommit};
+  const auto found = stored.wanted.find(bucket);
+  if (found == stored.wanted.end()) return {.index = index};
+  return {index, found->second.offset.value, found->second.leader_epoch.value, found->second.metadata};
 }
 
 Status check_tables_are_known(const MetadataCache& metadata, const StoredOffsets& stored) {
@@ -53,11 +60,10 @@ void add_all_offsets(const KafkaCall& call, const StoredOffsets& stored, Fetched
   for (const auto& [bucket, offset] : stored.wanted) {
     if (std::exchange(table, bucket.table) != bucket.table) {
       const std::optional<Topic> topic = call.shard.topics.resolve(bucket.table);
-      is_visible = topic && call.access().allows(call.session(), auth::Operation::kDescribe,
-                                                 auth::Resource::table(topic->table->path));
+      is_visible = topic && call.allows(auth::Operation::kDescribe, *topic);
       if (is_visible) fetched.topics.push_back({topic->name});
     }
-    if (is_visible) fetched.topics.back().partitions.push_back(fetched_offset(bucket.bucket.value, offset));
+    if (is_visible) fetched.topics.back().partitions.push_back(fetched_offset(stored, bucket));
   }
 }
 
@@ -70,9 +76,9 @@ void add_asked_offsets(const KafkaCall& call, const kafka::OffsetFetchRequest::T
   for (const int32_t index : asked.partitions) {
     partitions.push_back(
         {.index = index, .error = is_denied ? Code::kTopicAuthorizationFailed : Code::kNone});
-    if (!topic.ok()) continue;
-    const auto found = stored.wanted.find({topic->table->table_id, std::nullopt, model::BucketId(index)});
-    if (found != stored.wanted.end()) partitions.back() = fetched_offset(index, found->second);
+    if (topic.ok())
+      partitions.back() =
+          fetched_offset(stored, {topic->table->table_id, std::nullopt, model::BucketId(index)});
   }
 }
 
@@ -90,13 +96,20 @@ std::optional<std::set<int32_t>> distinct_partitions(kafka::OffsetFetchRequest::
 }
 
 Task<Status> fetch_stored_offsets(const KafkaCall& call, kafka::OffsetFetchRequest::Group& asked,
-                                  FetchedGroup& fetched) {
+                                  bool require_stable, FetchedGroup& fetched) {
   const GroupCall target = STROM_CO_TRY(group_call(call, asked.id, GroupConsistency::kConfirmed));
-  auto read = [id = asked.id, partitions = distinct_partitions(asked)](kafka::GroupSet& groups,
-                                                                       kafka::GroupTime now) {
-    return read_stored_offsets(groups.find(id), partitions, now.wall);
+  const kafka::MemberClaim claim{asked.member.value_or(""), std::nullopt,
+                                 kafka::Generation(asked.member_epoch)};
+  auto read = [id = asked.id, partitions = distinct_partitions(asked), claim, require_stable](
+                  kafka::GroupSet& groups, kafka::GroupTime now) {
+    const kafka::GroupSet::Entry* entry = groups.find(id);
+    StoredOffsets stored = read_stored_offsets(entry, partitions, now.wall);
+    if (entry != nullptr && entry->consumers) stored.error = entry->consumers->admit_fetch(claim);
+    if (require_stable) stored.unstable = groups.pending().buckets(id);
+    return stored;
   };
   const StoredOffsets stored = STROM_CO_TRY(co_await on_groups(target, std::move(read)));
+  if (stored.error != Code::kNone) co_return kafka::error(stored.error, "not a current member");
   STROM_CO_TRY(check_tables_are_known(call.services().metadata(), stored));
   if (!asked.topics) {
     add_all_offsets(call, stored, fetched);
@@ -106,9 +119,10 @@ Task<Status> fetch_stored_offsets(const KafkaCall& call, kafka::OffsetFetchReque
   co_return Status();
 }
 
-Task<FetchedGroup> fetch_group_offsets(const KafkaCall& call, kafka::OffsetFetchRequest::Group asked) {
+Task<FetchedGroup> fetch_group_offsets(const KafkaCall& call, kafka::OffsetFetchRequest::Group asked,
+                                       bool require_stable) {
   FetchedGroup fetched{asked.id};
-  const Status outcome = co_await fetch_stored_offsets(call, asked, fetched);
+  const Status outcome = co_await fetch_stored_offsets(call, asked, require_stable, fetched);
   if (outcome.ok()) co_return fetched;
   fetched.error = group_code(outcome.error());
   if (call.header.version >= 2 || !asked.topics) co_return fetched;
@@ -125,8 +139,9 @@ Task<Result<kafka::OffsetFetchResponse>> handle_offset_fetch(KafkaCall call,
                                                              kafka::OffsetFetchRequest request) {
   std::set<std::string> seen;
   std::erase_if(request.groups, [&seen](const auto& group) { return !seen.insert(group.id).second; });
-  const auto fetch = [&call](kafka::OffsetFetchRequest::Group group) {
-    return fetch_group_offsets(call, std::move(group));
+  const auto fetch = [&call,
+                      require_stable = request.require_stable](kafka::OffsetFetchRequest::Group group) {
+    return fetch_group_offsets(call, std::move(group), require_stable);
   };
   auto groups =
       co_await async::for_each(call.services().loop(), std::move(request.groups), kGroupsAtOnce, fetch);

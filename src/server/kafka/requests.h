@@ -27,6 +27,8 @@ void serve_kafka_describe_groups(KafkaShard& shard);
 void serve_kafka_list_groups(KafkaShard& shard);
 void serve_kafka_delete_groups(KafkaShard& shard);
 void serve_kafka_consumer_group_heartbeat(KafkaShard& shard);
+void serve_kafka_consumer_group_describe(KafkaShard& shard);
+void serve_kafka_txn_offset_commit(KafkaShard& shard);
 // Calls all of these.
 void serve_kafka_groups(KafkaShard& shard);
 

@@ -37,6 +37,10 @@ class TopicCatalog {
   Result<Topic> resolve_id(const kafka::Uuid& id) const;
   // Returns the topic ID of a table, which need not exist any more.
   kafka::Uuid id_of(model::TableId table) const { return kafka::topic_id(cluster_id_, table); }
+  // The reverse. Returns nothing for an ID of another cluster.
+  std::optional<model::TableId> table_of(const kafka::Uuid& id) const {
+    return kafka::table_of_topic_id(cluster_id_, id);
+  }
   // Returns the table that a name refers to, or else the table of a new topic. INVALID_TOPIC.
   Result<model::TablePath> path_of(std::string_view name) const;
   // Returns all topics, sorted by name, without ordinary tables.
