@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs equal workloads on Strom and on one Apache Kafka broker.
 
-`topics` uses Kafka's clients for both servers. `tables` uses Strom's own client and a log table for Strom.
+`topics` and `transactions` use Kafka's clients for both servers. `tables` uses Strom's own client and a log table for Strom.
 """
 
 import argparse
@@ -10,6 +10,7 @@ import re
 
 import comparison
 import kafka_topics
+import kafka_transactions
 import memory
 import page
 import paired
@@ -121,14 +122,22 @@ def compare(part, strom, kafka, groups, targets, options):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--mb", type=comparison.positive, default=2000, help="payload of each slice (default: %(default)s)")
-    parser.add_argument("--only", choices=["topics", "tables"], help="run only this part")
+    parser.add_argument("--only", choices=["topics", "tables", "transactions"], help="run only this part")
+    parser.add_argument(
+        "--transactions",
+        type=comparison.positive,
+        default=1_000_000,
+        help="transactions over which Strom's memory is measured (default: %(default)s)",
+    )
     comparison.add_options(parser)
     options = parser.parse_args()
-    if options.only != "topics":
+    if options.only in (None, "tables"):
         compare("tables", Strom, Kafka, {page.KAFKA: FIGURES}, TARGETS, options)
-    if options.only != "tables":
+    if options.only in (None, "topics"):
         groups = {page.TOPICS: kafka_topics.FIGURES}
         compare("topics", kafka_topics.Strom, kafka_topics.Kafka, groups, kafka_topics.TARGETS, options)
+    if options.only in (None, "transactions"):
+        kafka_transactions.compare(options)
 
 
 if __name__ == "__main__":

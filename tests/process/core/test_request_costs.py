@@ -9,8 +9,11 @@ import platform
 
 import pytest
 
+import kafka_wire
 import wire
 from callgrind import Costs, CountedServer
+from harness import poll
+from kafka_fixtures import with_kafka_listener
 from rows import Table
 
 pytestmark = pytest.mark.skipif(platform.machine() != "x86_64", reason="the counts are recorded for x86-64")
@@ -20,6 +23,7 @@ RECORDED = {
     "fetch": Costs(instructions=22_500, io_calls=3.1, wait_calls=1, allocations=30.4),
     "put": Costs(instructions=34_000, io_calls=3.1, wait_calls=7, allocations=61.2),
     "lookup": Costs(instructions=13_900, io_calls=2.1, wait_calls=1, allocations=21.4),
+    "produce": Costs(instructions=28_200, io_calls=3.1, wait_calls=7, allocations=29.5),
 }
 
 
@@ -31,8 +35,8 @@ def limits_of(recorded):
 @pytest.fixture(scope="module")
 def counted(tmp_path_factory):
     """The server, and a function that makes one request for each kind."""
-    server = CountedServer(tmp_path_factory.mktemp("costs"), strom__shards="1")
-    with server, server.launch().client(timeout=60) as client:
+    server = with_kafka_listener(CountedServer(tmp_path_factory.mktemp("costs"), strom__shards="1"))
+    with server, server.launch().client(timeout=60) as client, kafka_wire.Connection(server.kafka_address) as kafka:
         client.create_database("db")
         log = client.new_table("db.log")
         batch = wire.indexed_batch([(1, "x" * 50)])
@@ -41,6 +45,13 @@ def counted(tmp_path_factory):
         keyed = Table(client, "db.keyed", {"k": "INTEGER", "v": "STRING"}, key=["k"])
         keyed.put([(0, "x" * 50)])
         keys = itertools.count(1)
+
+        kafka.call(kafka_wire.METADATA, 1, b"\0\0\0\1" + kafka_wire.string("topic"))
+        poll(lambda: kafka.produce("topic", kafka_wire.batch([b"x"]))[0] == 0, "the topic takes no records", 60)
+        producer, sequences = kafka.new_producer(), itertools.count()
+
+        def produce():
+            assert kafka.produce("topic", kafka_wire.batch([b"x" * 50], producer=(producer, 0, next(sequences))))[0] == 0
 
         def fetch():
             assert len(client.fetch(tail, 0)) == len(batch)
@@ -53,6 +64,7 @@ def counted(tmp_path_factory):
             "fetch": fetch,
             "put": lambda: keyed.put([(next(keys), "x" * 50)]),
             "lookup": lookup,
+            "produce": produce,
         }
 
 

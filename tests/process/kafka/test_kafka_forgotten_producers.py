@@ -1,17 +1,15 @@
 """Idempotent producers keep writing, once and in order, after a partition has forgotten them."""
 
-import sys
-
 import pytest
 
 import kafka_wire as kw
 from harness import poll
 from kafka_clients import result
-from kafka_programs import LINE_PRODUCERS, aiokafka_command, kafkajs_command, sarama_command
+from kafka_programs import aiokafka_command, kafkajs_command, librdkafka_command, sarama_command
 from short_writers import BURST_FACTOR, MAX_WRITERS, line_writer
 
 COMMANDS = [
-    pytest.param(lambda: [sys.executable, LINE_PRODUCERS / "librdkafka_producer.py"], id="librdkafka"),
+    pytest.param(librdkafka_command, id="librdkafka"),
     *(pytest.param(command, marks=pytest.mark.full) for command in (aiokafka_command, kafkajs_command, sarama_command)),
 ]
 

@@ -1,8 +1,7 @@
-"""Kafka's command-line tools, and the clients kcat, kafka-python and franz-go. Each test also runs on Apache Kafka."""
+"""Kafka's command-line tools, and the clients kcat and kafka-python. Each test also runs on Apache Kafka."""
 
 import json
 import re
-import subprocess
 
 import pytest
 
@@ -12,7 +11,7 @@ from harness import poll
 from kafka_broker import output_of
 from kafka_clients import LIMIT_S
 from kafka_fixtures import with_kafka_listener
-from kafka_programs import franz_program, kcat_command
+from kafka_programs import kcat_command
 
 CONSOLE_CONSUMER, GROUPS = "consumer.ConsoleConsumer", "consumer.group.ConsumerGroupCommand"
 
@@ -103,12 +102,3 @@ def test_kafka_python_resumes_from_its_commit(broker, topic):
         return [(record.key, record.value, record.headers, record.timestamp) for record in records]
 
     assert read_two() + read_two() == [(b"key", b"%d" % number, [("name", b"value")], 1000 + number) for number in range(4)]
-
-
-@pytest.mark.full
-@pytest.mark.timeout(900)
-def test_franz_go_writes_and_reads_in_a_group(broker, topic):
-    broker.create(topic, 2)
-    printed = subprocess.check_output([franz_program(), broker.address, topic], text=True)
-    assert sorted(map(int, printed.split())) == list(range(100))
-    assert sum(broker.offsets(topic, partition)[1] for partition in range(2)) == 100

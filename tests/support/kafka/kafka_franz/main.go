@@ -1,17 +1,19 @@
-// Usage: kafka_franz ADDRESS TOPIC. Writes the numbers below 100 with franz-go's idempotent producer. Two group members
-// then read half of them each, one after the other, and print them.
+// The scenarios of kafka_programs.py with franz-go.
 package main
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"log"
 	"os"
 	"strconv"
-	"time"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
+
+var ctx, brokers, topic = context.Background(), kgo.SeedBrokers(strings.Split(os.Args[1], ",")...), os.Args[2]
 
 func check(err error) {
 	if err != nil {
@@ -19,37 +21,68 @@ func check(err error) {
 	}
 }
 
-func write(ctx context.Context, address, topic string, count int) {
-	client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.DefaultProduceTopic(topic))
+func write() {
+	client, err := kgo.NewClient(brokers, kgo.DefaultProduceTopic(topic))
 	check(err)
-	defer client.Close()
-	var records []*kgo.Record
-	for number := 0; number < count; number++ {
-		records = append(records, kgo.KeyStringRecord(strconv.Itoa(number), strconv.Itoa(number)))
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); fmt.Println("ok") {
+		for _, word := range strings.Fields(lines.Text()) {
+			check(client.ProduceSync(ctx, kgo.StringRecord(word)).FirstErr())
+		}
 	}
-	check(client.ProduceSync(ctx, records...).FirstErr())
 }
 
-func read(ctx context.Context, address, topic string, count int) {
-	client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.ConsumeTopics(topic), kgo.ConsumerGroup(topic), kgo.DisableAutoCommit())
+func take(poll func(context.Context, int) kgo.Fetches, count int) (records []*kgo.Record) {
+	for len(records) < count {
+		fetches := poll(ctx, count-len(records))
+		check(fetches.Err())
+		records = append(records, fetches.Records()...)
+	}
+	return records
+}
+
+func read(options []kgo.Opt, count int) {
+	client, err := kgo.NewClient(append(options, kgo.DisableAutoCommit())...)
 	check(err)
 	defer client.Close()
-	for count > 0 {
-		fetches := client.PollRecords(ctx, count)
-		check(fetches.Err())
-		records := fetches.Records()
+	records := take(client.PollRecords, count)
+	for _, record := range records {
+		fmt.Println(string(record.Value))
+	}
+	check(client.CommitRecords(ctx, records...))
+}
+
+func copyTo(options []kgo.Opt, count int, target string) {
+	session, err := kgo.NewGroupTransactSession(append(options, kgo.DefaultProduceTopic(target))...)
+	check(err)
+	defer session.Close()
+	for _, prefix := range []string{"aborted-", ""} {
+		records := take(session.PollRecords, count)
+		check(session.Begin())
 		for _, record := range records {
-			fmt.Println(string(record.Value))
+			check(session.ProduceSync(ctx, kgo.StringRecord(prefix+string(record.Value))).FirstErr())
 		}
-		check(client.CommitRecords(ctx, records...))
-		count -= len(records)
+		committed, err := session.End(ctx, prefix == "")
+		check(err)
+		if committed != (prefix == "") {
+			log.Fatal("the transaction has the wrong outcome")
+		}
 	}
 }
 
 func main() {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
-	defer cancel()
-	write(ctx, os.Args[1], os.Args[2], 100)
-	read(ctx, os.Args[1], os.Args[2], 50)
-	read(ctx, os.Args[1], os.Args[2], 50)
+	if len(os.Args) == 3 {
+		write()
+		return
+	}
+	count, err := strconv.Atoi(os.Args[5])
+	check(err)
+	options := []kgo.Opt{brokers, kgo.ConsumeTopics(topic), kgo.ConsumerGroup(os.Args[4]), kgo.FetchIsolationLevel(kgo.ReadCommitted())}
+	if os.Getenv("GROUP_PROTOCOL") == "consumer" {
+		options = append(options, kgo.ServerSideBalancer())
+	}
+	if os.Args[3] == "read" {
+		read(options, count)
+	} else {
+		copyTo(append(options, kgo.TransactionalID(os.Args[4])), count, os.Args[6])
+	}
 }
