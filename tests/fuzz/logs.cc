@@ -174,6 +174,7 @@ void checkpoint(std::string_view text) {
 
 void writer_snapshot(std::string_view text) {
   const Offset offset(1000);
+  (void)log::parse_snapshot_transactions(text, offset);
   const auto writers = log::parse_writer_snapshot(text, offset);
   if (!writers.ok()) return;
   const std::string json = log::make_writer_snapshot(*writers, offset).json;
@@ -234,6 +235,10 @@ std::vector<Buffer> small_file_seeds() {
     writers.restore(WriterId(i % 2), {BatchSequence(i), Offset(10 * i), i, Timestamp(1000 + i)});
   writers.sources().restart_at(Offset(5));
   writers.sources().set(SourceId(3), {era_start(1), Offset(90), Timestamp(1009)});
+  writers.restore(Producer{9, 1}, {BatchSequence(4), Offset(95), Timestamp(1010), true});
+  writers.transactions().open({{9, 0}, Offset(91), Timestamp(1009)});
+  writers.transactions().open({{8, 0}, Offset(92), Timestamp(1009)});
+  writers.transactions().end(9, Offset(95), true);
   const std::string snapshot = log::make_writer_snapshot(writers, Offset(1000)).json;
   const log::JournalEntry entry{"db/t-7/log-0/00000000000000000000.log", 48, as_bytes(snapshot)};
   const Buffer record = log::encode_journal_record(1, std::span(&entry, 1));

@@ -1,0 +1,173 @@
+// Kafka transactions in one bucket: what its leader admits, and the last stable offset of each replica. There
+// are two servers, each server 0 for itself and server 1 for the other.
+#include <gtest/gtest.h>
+
+#include "kafka/batch_builder.h"
+#include "kafka/error.h"
+#include "kafka/stored_batch.h"
+#include "replica/replica_testing.h"
+
+namespace strom::replica {
+namespace {
+
+using namespace std::chrono_literals;
+using model::Producer;
+using testing::bucket;
+using testing::Offset;
+using testing::ReplicaSite;
+
+constexpr ErrorCode kTransactionEnded = kafka::embed(kafka::Code::kInvalidTxnState);
+
+class BucketTransactions : public ::testing::Test {
+ protected:
+  static void elect(ReplicaSite& site, int32_t epoch, std::vector<int32_t> isr = {0}, int32_t leader = 0,
+                    int32_t loss = -1) {
+    auto& table = site.tables->tables[bucket().table];
+    model::TableInfo topic = *table;
+    topic.options.topic.name = "events";
+    table = std::make_shared<const model::TableInfo>(std::move(topic));
+    Leadership order = ReplicaSite::order(bucket(), epoch, std::move(isr), leader);
+    order.state.loss_epoch = model::LeaderEpoch(loss);
+    ASSERT_EQ(site.lead(std::move(order)), ErrorCode::kNone);
+  }
+  static Replica& replica(ReplicaSite& site) { return *site.find(bucket()); }
+
+  static Slice stored(Producer producer, int32_t sequence,
+                      uint16_t flags = kafka::BatchHeader::kTransactional) {
+    kafka::BatchBuilder builder(
+        {.flags = flags, .producer_id = producer.id, .producer_epoch = producer.epoch});
+    builder.add({.timestamp = 1});
+    const Buffer batch = std::move(builder).finish();
+    return Slice::own(
+        kafka::to_stored(kafka::RecordBatch::parse(batch).value(),
+                         {.writer = producer.writer(), .sequence = model::BatchSequence(sequence)}));
+  }
+  ErrorCode send(Producer producer, int32_t sequence, std::optional<int64_t> number = std::nullopt) {
+    TransactionalAppend batch{.stored = stored(producer, sequence),
+                              .acks = Acks::kLeader,
+                              .deadline = one_.in(1s),
+                              .may_resume = true,
+                              .starts_at_zero = starts_at_zero_};
+    if (number) batch.number = model::TransactionNumber(*number);
+    return one_.site.run(replica(one_).append_transactional(std::move(batch))).code();
+  }
+  static ErrorCode mark(ReplicaSite& site, Producer producer, int64_t number, bool commits = true) {
+    const model::TransactionMarker marker{producer, model::TransactionNumber(number), commits};
+    return site.site.run(replica(site).append_marker(marker, site.in(1s))).code();
+  }
+  static void replicate(ReplicaSite& leader, ReplicaSite& follower) {
+    for (int i = 0; i < 6; ++i) {
+      const NextCopy next = replica(follower).next_copy().value();
+      CopyRequest request{.follower = {model::ServerId(1), model::Incarnation(100), next.epoch},
+                          .from = next.from,
+                          .max_bytes = 10'000,
+                          .largest_batch = 10'000};
+      CopyAnswer answer = leader.site.run(replica(leader).copy(std::move(request))).value();
+      follower.site.run(replica(follower).follow(next.epoch, std::move(answer))).value();
+    }
+  }
+  static std::vector<model::AbortedRange> aborted(ReplicaSite& site) {
+    return site.site.run(replica(site).tiers().aborted(Offset(0), replica(site).readable_end())).value();
+  }
+
+  ReplicaSite one_;
+  ReplicaSite other_;
+  bool starts_at_zero_ = false;
+};
+
+TEST_F(BucketTransactions, OnlyAConfirmedAndUnendedTransactionOpens) {
+  elect(one_, 0);
+  EXPECT_EQ(send({7, 0}, 0), kTransactionEnded);
+  ASSERT_EQ(send({7, 0}, 0, 5), ErrorCode::kNone);
+  EXPECT_TRUE(replica(one_).has_open_transaction({7, 0}));
+  EXPECT_EQ(send({7, 0}, 1), ErrorCode::kNone);
+  EXPECT_EQ(
+      one_.site.run(replica(one_).append_to_topic(stored({7, 0}, 2, 0), Acks::kAll, one_.in(1s))).code(),
+      kTransactionEnded);
+  EXPECT_EQ(replica(one_).readable_end(), Offset(0));
+  ASSERT_EQ(mark(one_, {7, 0}, 5), ErrorCode::kNone);
+  EXPECT_EQ(replica(one_).readable_end(), Offset(3));
+
+  one_.crash(async::Crash::kProcess);
+  elect(one_, 1);
+  EXPECT_EQ(send({7, 0}, 2, 5), kTransactionEnded);
+  ASSERT_EQ(send({7, 0}, 2, 6), ErrorCode::kNone);
+  // A repeated marker does not end the next transaction.
+  EXPECT_EQ(mark(one_, {7, 0}, 5), ErrorCode::kNone);
+  EXPECT_EQ(replica(one_).log().end_offset(), Offset(4));
+  ASSERT_EQ(mark(one_, {7, 1}, 6, false), ErrorCode::kNone);
+  EXPECT_EQ(send({7, 0}, 3, 7), ErrorCode::kInvalidProducerId);
+  EXPECT_EQ(aborted(one_), (std::vector<model::AbortedRange>{{7, Offset(3), Offset(4)}}));
+}
+
+TEST_F(BucketTransactions, OnlyVersionOneResumesAnUnknownProducer) {
+  elect(one_, 0);
+  EXPECT_EQ(send({7, 0}, 9, 1), ErrorCode::kNone);
+  starts_at_zero_ = true;
+  EXPECT_EQ(send({8, 0}, 9, 1), ErrorCode::kOutOfOrderSequence);
+  EXPECT_EQ(send({8, 0}, 0, 1), ErrorCode::kNone);
+}
+
+TEST_F(BucketTransactions, AMarkerCountsOnlyOnceItIsCommitted) {
+  elect(one_, 0, {0, 1}, 0);
+  elect(other_, 0, {0, 1}, 1);
+  ASSERT_EQ(send({7, 0}, 0, 1), ErrorCode::kNone);
+  replicate(one_, other_);
+  for (int attempt = 0; attempt < 2; ++attempt) EXPECT_EQ(mark(one_, {7, 0}, 1), ErrorCode::kRequestTimeOut);
+  EXPECT_EQ(replica(one_).log().end_offset(), Offset(2));
+  EXPECT_EQ(replica(one_).high_watermark(), Offset(1));
+  EXPECT_EQ(replica(one_).readable_end(), Offset(0));
+  bool woke = false;
+  replica(one_).watch(this, Replica::Reader::kClient, [&woke] { woke = true; });
+  replicate(one_, other_);
+  EXPECT_TRUE(woke);
+  EXPECT_EQ(mark(one_, {7, 0}, 1), ErrorCode::kNone);
+  for (ReplicaSite* site : {&one_, &other_}) EXPECT_EQ(replica(*site).readable_end(), Offset(2));
+}
+
+TEST_F(BucketTransactions, ATruncatedMarkerReopensItsTransaction) {
+  elect(one_, 0, {0, 1}, 0);
+  elect(other_, 0, {0, 1}, 1);
+  ASSERT_EQ(send({7, 0}, 0, 1), ErrorCode::kNone);
+  replicate(one_, other_);
+  EXPECT_EQ(mark(one_, {7, 0}, 1, false), ErrorCode::kRequestTimeOut);
+  elect(other_, 1, {0, 1}, 0);
+  elect(one_, 1, {0, 1}, 1);
+  replicate(other_, one_);
+  EXPECT_EQ(replica(one_).log().end_offset(), Offset(1));
+  EXPECT_TRUE(replica(one_).has_open_transaction({7, 0}));
+  EXPECT_EQ(mark(other_, {7, 0}, 1, false), ErrorCode::kRequestTimeOut);
+  replicate(other_, one_);
+  for (ReplicaSite* site : {&one_, &other_})
+    EXPECT_EQ(aborted(*site), (std::vector<model::AbortedRange>{{7, Offset(0), Offset(1)}}));
+}
+
+TEST_F(BucketTransactions, ANewerEpochWaitsForTheAbortOfAHangingTransaction) {
+  elect(one_, 0);
+  ASSERT_EQ(send({7, 0}, 0, 1), ErrorCode::kNone);
+  EXPECT_EQ(send({7, 1}, 0, 2), ErrorCode::kNotEnoughReplicas);
+  const std::vector<model::OpenTransaction> open = replica(one_).open_transactions();
+  ASSERT_EQ(open.size(), 1u);
+  EXPECT_TRUE(open[0].is_overtaken);
+  EXPECT_TRUE(one_.site.run(replica(one_).abort_transaction(open[0], one_.in(1s))).value());
+  ASSERT_EQ(send({7, 1}, 0, 2), ErrorCode::kNone);
+  EXPECT_FALSE(one_.site.run(replica(one_).abort_transaction(open[0], one_.in(1s))).value());
+  EXPECT_EQ(replica(one_).readable_end(), Offset(2));
+}
+
+// Its abort marker may be among the lost data, and the producer's next commit must not decide it.
+TEST_F(BucketTransactions, DataLossAbortsAndFencesWhatWasOpen) {
+  elect(one_, 0);
+  ASSERT_EQ(send({7, 0}, 0, 1), ErrorCode::kNone);
+  elect(one_, 1, {0}, 0, 1);
+  one_.site.world.run_for(1s);
+  EXPECT_EQ(aborted(one_), (std::vector<model::AbortedRange>{{7, Offset(0), Offset(1)}}));
+  EXPECT_EQ(send({7, 0}, 1, 1), ErrorCode::kInvalidProducerId);
+  ASSERT_EQ(send({7, 1}, 0, 2), ErrorCode::kNone);
+  elect(one_, 2, {0}, 0, 1);
+  one_.site.world.run_for(1s);
+  EXPECT_TRUE(replica(one_).has_open_transaction({7, 1}));
+}
+
+}  // namespace
+}  // namespace strom::replica
