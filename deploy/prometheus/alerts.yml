@@ -281,6 +281,13 @@ groups:
           summary: "Consumer group {{ $labels.group }} has offsets outside the log of {{ $labels.database }}.{{ $labels.table }}."
           manual: docs/reference/consumer-groups.md#lag
 
+      - alert: StromHangingTransactionAborted
+        expr: sum by (job) (increase(fluss_tabletserver_hangingTransactionAbortsTotal[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "A Kafka transaction that no coordinator knew was aborted, so data may have been lost."
+          manual: docs/operations/monitoring.md#transactions
+
   - name: strom-ingest
     rules:
       - alert: StromIngestFailing

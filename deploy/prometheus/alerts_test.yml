@@ -426,6 +426,22 @@ tests:
               summary: "Consumer group billing has offsets outside the log of shop.orders."
               manual: docs/reference/consumer-groups.md#lag
 
+  - name: StromHangingTransactionAborted
+    interval: 1m
+    input_series:
+      - series: 'fluss_tabletserver_hangingTransactionAbortsTotal{job="strom", instance="a:9249", server_id="0"}'
+        values: 0x29 1x59
+    alert_rule_test:
+      - { alertname: StromHangingTransactionAborted, eval_time: 29m, exp_alerts: [] }
+      - alertname: StromHangingTransactionAborted
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels: { job: strom, severity: warning }
+            exp_annotations:
+              summary: "A Kafka transaction that no coordinator knew was aborted, so data may have been lost."
+              manual: docs/operations/monitoring.md#transactions
+      - { alertname: StromHangingTransactionAborted, eval_time: 50m, exp_alerts: [] }
+
   - name: StromIngestFailing
     interval: 1m
     input_series:

@@ -60,7 +60,7 @@ class ChaosCluster(RoleCluster):
         for tablet, name in zip(self.tablets, self.names, strict=True):
             tablet.with_options({"advertised.listeners": f"FLUSS://localhost:{name.port}"})
             with_kafka_listener(tablet).with_options(KAFKA_OPTIONS)
-        self.admin, self.worker = self.user("admin"), None
+        self.admin, self.worker, self.restores = self.user("admin"), None, 0
         self.callback(lambda: self.worker and print(*self.worker.text().splitlines()[-25:], sep="\n"))
 
     def user(self, name):
@@ -97,6 +97,7 @@ class ChaosCluster(RoleCluster):
         """Also starts the processes, and repairs the lake tables that the restore names."""
         for role in self.roles:
             role.with_options({STORE_ROOT: f"{self.root}-{self.coordinator.starts}"})
+        self.restores += 1
         warnings = ""
         for _ in range(times):
             done = try_restore(self.coordinator.options, directory=self.directory)

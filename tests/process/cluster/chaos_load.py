@@ -12,6 +12,7 @@ from chaos_cluster import PATIENCE_S
 from harness import poll
 
 KEYS = 120
+TRANSACTION_TIMEOUT_S = 10
 SHORTEST_PAUSE_S, LONGEST_PAUSE_S = 0.1, 1.5
 TABLE = [
     "--buckets",
@@ -135,6 +136,59 @@ class Producer(Appender):
             self.errors.append(str(error))
         else:
             self.certain.add((message.value().hex(),))
+
+
+class TransactionalProducer(Producer):
+    """Each batch is a transaction over both partitions. A third of them abort once their records are in the log."""
+
+    table = "payments"
+
+    def __init__(self, cluster, seed, storage):
+        super().__init__(cluster, seed, storage)
+        self.aborted = set()
+        self.unfinished = None  # the rows of a failed commit, and the number of restores before it
+        self.undecided = []  # the rows of each such transaction that has ended without a restore
+
+    def write_batch(self):
+        values = [b"%09d" % (self.batches * 100 + n) for n in range(self.random.randint(2, 30))]
+        rows, restores = {(value.hex(),) for value in values}, self.cluster.restores
+        self.batches += 1
+        self.aborted |= rows
+        try:
+            self.begin()
+            for number, value in enumerate(values):
+                self.producer.produce(self.table, value, partition=number % 2)
+            self.producer.flush()
+            if self.random.random() < 0.3:
+                self.producer.abort_transaction(TRANSACTION_TIMEOUT_S)
+                return
+            self.aborted -= rows
+            self.possible |= rows
+            self.producer.commit_transaction(TRANSACTION_TIMEOUT_S)
+            self.certain |= rows
+            self.acknowledged += 1
+        except ck.KafkaException as error:  # The next instance ends the transaction.
+            self.errors.append(str(error))
+            self.producer = None
+            if rows <= self.possible:
+                self.unfinished = rows, restores
+
+    def begin(self):
+        if self.producer is None:
+            timeouts = dict.fromkeys(("transaction.timeout.ms", "message.timeout.ms"), 1000 * TRANSACTION_TIMEOUT_S)
+            self.producer = self.cluster.kafka("writer").producer({"transactional.id": self.table, **timeouts})
+            self.producer.init_transactions(TRANSACTION_TIMEOUT_S)
+            if self.unfinished and self.unfinished[1] == self.cluster.restores:
+                self.undecided.append(self.unfinished[0])
+            self.unfinished = None
+        self.producer.begin_transaction()
+
+    def check(self, found):
+        """Only a restore may tear a transaction, and only one whose commit was not acknowledged."""
+        assert not (shown := self.aborted & set(found)), f"aborted rows are visible: {sorted(shown)[:5]}"
+        super().check(found)
+        for rows in self.undecided:
+            assert not rows & self.certain or rows <= self.certain, f"a transaction is torn: {sorted(rows - self.certain)[:5]}"
 
 
 class Upserter(Writer):

@@ -14,7 +14,7 @@ import chaos_faults as faults
 import chaos_readers as readers
 from chaos_cluster import ChaosCluster
 from chaos_ingest import Ingest
-from chaos_load import Appender, Producer, Upserter
+from chaos_load import Appender, Producer, TransactionalProducer, Upserter
 from chaos_schemas import Schemas
 from chaos_topics import TypedTopic
 from harness import poll
@@ -53,9 +53,11 @@ class Run(contextlib.ExitStack):
         admin.strom("user", "create", "writer", "--new-password-file", secret)
         admin.grant("writer", "write,read", "--database", "fluss")
         admin.grant("writer", "read", "--group", "*")  # librdkafka looks for a coordinator even if it never joins.
+        admin.grant("writer", "write", "--transactional-id", "*")
         user, storages = self.cluster.user("writer"), ("replicated", "object")
         self.table_writers = [kind(user, self.seed, storage) for kind in (Appender, Upserter) for storage in storages]
-        self.writers = [*self.table_writers, *(Producer(self.cluster, self.seed, storage) for storage in storages)]
+        producers = [kind(self.cluster, self.seed, storage) for kind in (Producer, TransactionalProducer) for storage in storages]
+        self.writers = [*self.table_writers, *producers]
         self.replicated = [writer for writer in self.writers if writer.storage == "replicated"]
         for writer in self.writers:
             writer.create(admin)
