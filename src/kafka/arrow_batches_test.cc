@@ -98,6 +98,60 @@ TEST(ArrowBatches, ProjectsAndEscapesWhatArrowCannotHold) {
   EXPECT_EQ(rows[0], (format::RowValue{{Value(), format::ArrayValue{{header}}}}));
 }
 
+// The log of three producers whose transactions interleave, and the rows of those that commit.
+struct InterleavedLog {
+  explicit InterleavedLog(std::mt19937_64& random) {
+    for (int step = 0; step < 40; ++step) {
+      const auto producer = static_cast<int64_t>(random() % 3);
+      random() % 3 == 0 ? finish(producer, random() % 2 == 0) : send(producer, random);
+    }
+    for (int64_t producer = 0; producer < 3; ++producer) finish(producer, random() % 2 == 0);
+  }
+
+  void send(int64_t producer, std::mt19937_64& random) {
+    const TestRecords records = random_records(random, end, 1 + random() % 3, 50);
+    const Buffer batch =
+        make_batch(records, {.base_offset = Offset(end), .flags = BatchHeader::kTransactional});
+    append(log, to_stored(RecordBatch::parse(batch).value(),
+                          {model::Timestamp(77), model::Producer{producer}.writer()}));
+    for (const TestRecord& record : records) open[producer][end++] = row_of(record);
+  }
+
+  void finish(int64_t producer, bool commits) {
+    RowsByOffset rows = std::exchange(open[producer], {});
+    if (!commits && !rows.empty()) aborted.push_back({producer, Offset(rows.begin()->first), Offset(end)});
+    if (commits) committed.merge(rows);
+    const Buffer marker = make_batch(
+        {{end}}, {.base_offset = Offset(end), .flags = BatchHeader::kTransactional | BatchHeader::kControl});
+    append(log, to_stored(RecordBatch::parse(marker).value(), {.commit_timestamp = model::Timestamp(77),
+                                                               .writer = model::Producer{producer}.writer(),
+                                                               .aborts = !commits}));
+    ++end;
+  }
+
+  Buffer log;
+  int64_t end = 0;
+  std::map<int64_t, RowsByOffset> open;
+  RowsByOffset committed;
+  std::vector<model::AbortedRange> aborted;
+};
+
+TEST(ArrowBatches, AScanGetsOnlyCommittedRecordsAndPassesTheLastMarker) {
+  for (uint64_t seed = 0; seed < 20; ++seed) {
+    std::mt19937_64 random(seed);
+    const InterleavedLog written(random);
+    RowsByOffset rows;
+    for (Offset next(0); next.value < written.end;) {
+      const ArrowRequest request{
+          .from = next, .max_bytes = random() % 4000, .hidden = HiddenBatches(written.aborted)};
+      const auto converted = to_arrow(written.log, request).value();
+      ASSERT_FALSE(converted.parts.empty()) << "seed " << seed;
+      next = read_converted(converted, model::topic_schema().row_type(), next, rows);
+    }
+    EXPECT_EQ(rows, written.committed) << "seed " << seed;
+  }
+}
+
 TEST(ArrowBatches, ReportsTheSizeOfABatchThatDoesNotFit) {
   Buffer log;
   append_stored(log, {{0, 1, "k", std::string(10'000, 'v')}}, {.compression = Compression::kZstd});

@@ -175,8 +175,12 @@ TEST(KafkaCodec, MessagesRoundTripInAllVersions) {
                      ProduceResponse{{{"t", {{.error = Code::kInvalidRecord, .message = "m"}}}}});
   check_all_versions(ApiKey::kFetch,
                      FetchRequest{.topics = {{"t", {{.offset = 5}}}}, .forgotten = {{"u", {3}}}});
-  check_all_versions(ApiKey::kFetch,
-                     FetchResponse{.topics = {{"t", {{.aborted = {{1, 2}}, .records = records}}}}});
+  check_all_versions(
+      ApiKey::kFetch,
+      FetchResponse{.topics = {{"t",
+                                {{.aborted = std::vector{FetchResponse::AbortedTransaction{1, 2}},
+                                  .records = records,
+                                  .current_leader = FetchResponse::Leader{3, 4}}}}}});
   check_all_versions(ApiKey::kListOffsets, ListOffsetsRequest{.topics = {{"t", {{.index = 2}}}}});
   check_all_versions(ApiKey::kListOffsets, ListOffsetsResponse{.topics = {{"t", {{.offset = 9}}}}});
   check_all_versions(ApiKey::kInitProducerId, InitProducerIdRequest{.producer_id = 4});

@@ -6,6 +6,7 @@
 #include "kafka/arrow_batches.h"
 #include "kafka/batch_builder.h"
 #include "kafka/frame.h"
+#include "kafka/gap_batches.h"
 #include "kafka/group/consumer_messages.h"
 #include "kafka/messages/api_versions.h"
 #include "kafka/messages/fetch.h"
@@ -45,6 +46,7 @@ void read_as_stored(const kafka::RecordBatch& batch) {
   if (batch.header.last_offset_delta == INT32_MAX) return;
   const Buffer stored = kafka::to_stored(batch, {});
   (void)kafka::to_fetched(Slice::copy(stored));
+  if (kafka::starts_sparse(stored)) (void)kafka::leading_gap(stored, batch.header.last_offset());
   (void)kafka::find_record(stored, {model::Offset(0), model::Timestamp(1)});
   (void)kafka::to_arrow(stored, {.max_bytes = 1 << 20});
 }

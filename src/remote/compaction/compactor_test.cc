@@ -195,6 +195,86 @@ void run_faulty_compactions(CompactedTopic& topic) {
   topic.commit = reliable;
 }
 
+// `written` gets a transaction's records when it commits.
+class CompactedTransactions : public CompactedTopic {
+ public:
+  using CompactedTopic::CompactedTopic;
+
+  void send(int64_t producer, const std::string& key, const std::string& value) {
+    const int32_t sequence = sequences_[producer]++;
+    kafka::BatchBuilder builder({.flags = kafka::BatchHeader::kTransactional,
+                                 .producer_id = producer,
+                                 .producer_epoch = 0,
+                                 .base_sequence = sequence});
+    builder.add({Offset(0), now(), as_bytes(key), as_bytes(value)});
+    open_[producer][local->end_offset().value] = {key, value, now()};
+    const Buffer batch = std::move(builder).finish();
+    const kafka::StoredFields fields{.writer = model::Producer{producer}.writer(),
+                                     .sequence = model::BatchSequence(sequence)};
+    store(kafka::to_stored(kafka::RecordBatch::parse(batch).value(), fields));
+  }
+
+  void finish(int64_t producer, bool commits) {
+    TopicRecords records = std::exchange(open_[producer], {});
+    if (commits) written.merge(records);
+    const model::TransactionMarker marker{{producer}, model::TransactionNumber(++number_), commits};
+    store(kafka::stored_marker(marker, model::Timestamp(now())));
+  }
+
+  void upload_all() {
+    site.run(local->roll()).value();
+    round().value();
+  }
+
+ private:
+  void store(Buffer stored) {
+    log::testing::append_to(site, *local, Slice::own(std::move(stored)));
+    local->note_committed(local->end_offset());
+  }
+
+  std::map<int64_t, TopicRecords> open_;
+  std::map<int64_t, int32_t> sequences_;
+  int64_t number_ = 0;
+};
+
+TEST(Compactor, KeepsOnlyTheLatestCommittedRecordsOfTransactions) {
+  for (uint64_t seed = 1; seed <= 6 && !HasFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    CompactedTransactions topic(seed);
+    if (seed % 2 == 0) topic.config.map_bytes = 300;  // Rounds end inside transactions.
+    for (int step = 0; step < 150; ++step) {
+      const auto producer = static_cast<int64_t>(topic.random() % 3);
+      if (topic.random() % 4 == 0) topic.finish(producer, topic.random() % 2 == 0);
+      topic.send(producer, std::to_string(topic.random() % 25), std::to_string(step));
+      if (topic.random() % 10 == 0) topic.upload_all();
+      if (topic.random() % 20 == 0) topic.compact().value();
+    }
+    for (int64_t producer = 0; producer < 3; ++producer) topic.finish(producer, producer == 1);
+    topic.settle();
+    topic.check_against_model();
+    EXPECT_EQ(topic.consume().size(), values_by_key(topic.written).size());
+    const log::ReadResult base =
+        topic.site.run(topic.tiers->read({.from = Offset(0), .upper_bound = topic.local->end_offset()}))
+            .value();
+    for (const format::LogBatchHeader& header : log::testing::headers_of(base.records))
+      EXPECT_FALSE(header.is_transactional());
+  }
+}
+
+TEST(Compactor, ARecordReplacesAnotherOnlyOnceItsCommitIsUploaded) {
+  CompactedTransactions topic(1);
+  topic.produce({{"k", "old"}});
+  topic.upload_all();
+  topic.send(0, "k", "new");
+  topic.upload_all();
+  topic.finish(0, true);
+  topic.compact().value();
+  EXPECT_EQ(topic.tiers->base_end(), Offset(1));
+  EXPECT_TRUE(topic.consume().contains(0));
+  topic.settle();
+  EXPECT_EQ(topic.consume(), (TopicRecords{{1, topic.written.at(1)}}));
+}
+
 TEST(Compactor, AlternatesWithMergesOfDirtySegments) {
   for (uint64_t seed = 1; seed <= 3 && !HasFailure(); ++seed) {
     SCOPED_TRACE(seed);
