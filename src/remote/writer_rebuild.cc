@@ -105,7 +105,7 @@ class WriterReplay {
 
   Task<Result<log::ReadResult>> read() {
     log::ReadRequest wanted{
-        .from = at_, .upper_bound = request_.end, .max_bytes = kWriterReplayBytes, .check_crc = true};
+        .from = at_, .upper_bound = Offset(INT64_MAX), .max_bytes = kWriterReplayBytes, .check_crc = true};
     if (at_ >= local_start_) co_return co_await local_.read(std::move(wanted));
     const RemoteSegment* segment = remote_ != nullptr ? remote_->manifest.find(at_) : nullptr;
     if (segment == nullptr) co_return interrupted();
@@ -123,6 +123,7 @@ class WriterReplay {
     format::LogBatchIterator batches(some->records.view(), format::PartialTail::kError);
     while (STROM_CO_TRY(batches.next())) {
       const format::LogBatchHeader& batch = batches.batch().header();
+      if (batch.next_offset() > request_.end) break;
       writers_.replay(batch);
       if (batch.base_offset < request_.aborted_from)
         writers_.transactions().start_segment(request_.aborted_from);

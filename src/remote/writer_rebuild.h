@@ -10,7 +10,7 @@ namespace strom::remote {
 
 struct WriterRebuild {
   model::Offset aborted_from;  // The result has the aborted ranges of the markers from here on.
-  model::Offset end;           // of a batch that is written
+  model::Offset end;           // A batch that reaches past it is left out.
   std::function<bool()> cancelled = [] { return false; };
 };
 
