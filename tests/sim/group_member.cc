@@ -1,6 +1,7 @@
 #include "tests/sim/group_member.h"
 
 #include "base/endian.h"
+#include "kafka/group/consumer_messages.h"
 #include "kafka/group/membership_messages.h"
 #include "kafka/group/offset_messages.h"
 #include "tests/sim/kafka_line.h"
@@ -24,14 +25,15 @@ Status group_status(Code code) {
 }  // namespace
 
 GroupMember::GroupMember(async::SimWorld& world, History& history, SimCluster& cluster, OffsetLedger& ledger,
-                         int index)
+                         int index, Protocol protocol)
     : world_(world),
       history_(history),
       cluster_(cluster),
       ledger_(ledger),
       runtime_(world.add_machine(fmt::format("member-{}", index)).boot()),
       scope_(runtime_->loop(0)),
-      instance_(index % 2 == 1 ? std::optional(machine()) : std::nullopt) {}
+      instance_(index % 2 == 1 ? std::optional(machine()) : std::nullopt),
+      protocol_(protocol) {}
 
 void GroupMember::start() {
   scope_.loop().post([this] { scope_.spawn(run()); });
@@ -51,7 +53,8 @@ Task<Result<Slice>> GroupMember::exchange(std::string server, Slice request) {
 // The version is chosen at random among those that have instance IDs and errors for the whole group.
 template <class Response, class Request>
 Task<Result<Response>> GroupMember::call(std::string server, Request request) {
-  const auto version = static_cast<int16_t>(kafka::api_of(Request::kKey).max_version - world_.random(0, 1));
+  const uint64_t age = protocol_ == Protocol::kClassic ? world_.random(0, 1) : 0;
+  const auto version = static_cast<int16_t>(kafka::api_of(Request::kKey).max_version - age);
   const kafka::RequestHeader header{Request::kKey, version, 1, machine()};
   const Slice frame =
       STROM_CO_TRY(co_await exchange(std::move(server), kafka::encode_request(header, std::move(request))));
@@ -73,6 +76,7 @@ Task<void> GroupMember::run() {
     switch (code) {
       case Code::kNone:
       case Code::kMemberIdRequired:
+      case Code::kStaleMemberEpoch:
         break;
       // A static member is fenced by its own first request, if that arrives late.
       case Code::kFencedInstanceId:
@@ -80,6 +84,7 @@ Task<void> GroupMember::run() {
         id_.clear();
         [[fallthrough]];
       case Code::kIllegalGeneration:
+      case Code::kFencedMemberEpoch:
       case Code::kRebalanceInProgress:
         generation_ = -1;
         break;
@@ -97,11 +102,13 @@ Task<void> GroupMember::run() {
 
 Task<Status> GroupMember::step() {
   if (coordinator_.empty()) STROM_CO_TRY(co_await find_coordinator());
+  if (protocol_ == Protocol::kConsumer) STROM_CO_TRY(co_await send_consumer_heartbeat());
   if (generation_ < 0) STROM_CO_TRY(co_await join());
   // Any server may believe that it coordinates the group.
   if (world_.chance(0.2)) (void)co_await check_offsets(any_server());
   STROM_CO_TRY(co_await check_offsets(coordinator_));
   STROM_CO_TRY(co_await commit());
+  if (protocol_ == Protocol::kConsumer) co_return Status();
   const kafka::HeartbeatRequest heartbeat{kSimulatedGroup, generation_, id_, instance_};
   co_return group_status(
       STROM_CO_TRY(co_await call<kafka::HeartbeatResponse>(coordinator_, heartbeat)).error);
@@ -131,14 +138,39 @@ Task<Status> GroupMember::join() {
   const auto synced = STROM_CO_TRY(co_await call<kafka::SyncGroupResponse>(coordinator_, sync));
   STROM_CO_TRY(group_status(synced.error));
   generation_ = joined.generation;
-  partitions_.assign(synced.assignment.view().begin(), synced.assignment.view().end());
+  own({synced.assignment.view().begin(), synced.assignment.view().end()});
+  co_return Status();
+}
+
+// Every heartbeat has all fields, as after an error.
+Task<Status> GroupMember::send_consumer_heartbeat() {
+  id_ = machine();
+  kafka::ConsumerGroupHeartbeatRequest request{kSimulatedGroup, id_, std::max(generation_, 0), instance_};
+  request.rebalance_timeout_ms = kSimulatedSessionMs;
+  request.topics.emplace(1, kGroupTopic);
+  request.owned.emplace();
+  if (generation_ > 0) request.owned->push_back({topic_id_, {partitions_.begin(), partitions_.end()}});
+  const auto response =
+      STROM_CO_TRY(co_await call<kafka::ConsumerGroupHeartbeatResponse>(coordinator_, request));
+  STROM_CO_TRY(group_status(response.error));
+  generation_ = response.epoch;
+  Buffer assigned;
+  for (const auto& [id, partitions] : response.assignment.value().topics) {
+    topic_id_ = id;
+    for (const int32_t partition : partitions) assigned.push_back(static_cast<uint8_t>(partition));
+  }
+  own(std::move(assigned));
+  co_return Status();
+}
+
+void GroupMember::own(Buffer partitions) {
+  partitions_ = std::move(partitions);
   for (const uint8_t partition : partitions_) {
     const std::string& owner = ledger_.owners.try_emplace({generation_, partition}, machine()).first->second;
     if (owner != machine())
       history_.violated("{} and {} own partition {} in generation {}", owner, machine(), partition,
                         generation_);
   }
-  co_return Status();
 }
 
 Task<Status> GroupMember::check_offsets(std::string server) {
@@ -154,6 +186,10 @@ Task<Status> GroupMember::check_offsets(std::string server) {
     const auto late = ledger_.in_transit.find(fetched[partition]);
     if (fetched[partition] >= commit.offset) continue;
     if (late != ledger_.in_transit.end() && late->second >= commit.generation) continue;
+    if (late != ledger_.in_transit.end() && protocol_ == Protocol::kConsumer &&
+        ledger_.owners.at({late->second, partition}) == ledger_.owners.at({commit.generation, partition})) {
+      continue;
+    }
     history_.violated("{} returned offset {} of partition {}, but {} was acknowledged", server,
                       fetched[partition], partition, commit.offset);
   }

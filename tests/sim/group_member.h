@@ -20,15 +20,18 @@ struct OffsetLedger {
   int64_t last_offset = 0;  // Each commit has a higher offset than all before it.
   std::map<int32_t, Commit> acknowledged = {};
   // The generations of commits that got no response. One may still arrive after a later commit, and only a
-  // new generation fences it.
+  // new generation fences it. In the consumer protocol, only the loss of its partition does.
   std::map<int64_t, int32_t> in_transit = {};
   std::map<std::pair<int32_t, int32_t>, std::string> owners = {};  // by generation and partition
 };
 
 class GroupMember {
  public:
+  enum class Protocol : uint8_t { kClassic, kConsumer };
+
   // All references outlive it. A member with an odd `index` is static.
-  GroupMember(async::SimWorld& world, History& history, SimCluster& cluster, OffsetLedger& ledger, int index);
+  GroupMember(async::SimWorld& world, History& history, SimCluster& cluster, OffsetLedger& ledger, int index,
+              Protocol protocol);
 
   const std::string& machine() const { return runtime_->machine_name(); }
   // The machine of the coordinator, as far as this member knows.
@@ -48,6 +51,8 @@ class GroupMember {
   async::Task<Status> step();
   async::Task<Status> find_coordinator();
   async::Task<Status> join();
+  async::Task<Status> send_consumer_heartbeat();
+  void own(Buffer partitions);
   async::Task<Status> check_offsets(std::string server);
   async::Task<Status> commit();
 
@@ -58,11 +63,13 @@ class GroupMember {
   std::unique_ptr<async::SimRuntime> runtime_;
   async::TaskScope scope_;
   const std::optional<std::string> instance_;
+  const Protocol protocol_;
   std::string coordinator_;
   std::string id_;
   int32_t generation_ = -1;  // while it has an assignment
   int32_t committed_generation_ = -1;
   Buffer partitions_;
+  kafka::Uuid topic_id_ = {};
 };
 
 }  // namespace strom::sim

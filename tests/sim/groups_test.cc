@@ -1,5 +1,6 @@
 // Consumer groups in a simulated cluster, through the Kafka listener. The members check every offset that
 // they fetch against what was acknowledged, and every assignment against the others of its generation.
+// Even seeds use the consumer protocol, and odd ones the classic one.
 #include <gtest/gtest.h>
 
 #include "tests/sim/cluster_faults.h"
@@ -35,8 +36,9 @@ class GroupWorld {
     run(world, admin.loop(), admin.create_table(table, kGroupPartitions, false)).value();
     run(world, admin.loop(), admin.close());
     std::vector<std::string> machines;
+    const auto protocol = seed % 2 == 0 ? GroupMember::Protocol::kConsumer : GroupMember::Protocol::kClassic;
     for (int i = 0; i < 3; ++i) {
-      members.push_back(std::make_unique<GroupMember>(world, history, cluster, ledger, i));
+      members.push_back(std::make_unique<GroupMember>(world, history, cluster, ledger, i, protocol));
       members.back()->start();
       machines.push_back(members.back()->machine());
     }

@@ -49,7 +49,7 @@ const GROUP_COLUMNS: GridColumn<GroupSummary>[] = [
     class: "wide",
     cell: ({ id }) => (
       <a class="name" href={href(["groups"], { id })}>
-        {id}
+        {id || "(empty ID)"}
       </a>
     ),
   },

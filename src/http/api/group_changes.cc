@@ -82,7 +82,7 @@ ApiTask reset_group(ApiCall& call) {
 }
 
 ApiTask delete_group(ApiCall& call) {
-  const std::string id = call.text("id").value_or("");
+  const std::string id = STROM_CO_TRY(group_id_parameter(call));
   client::Connection& connection = *STROM_CO_TRY(co_await call.session.connection(call.deadline));
   const bool found = STROM_CO_TRY(co_await client::delete_group(connection, id, std::nullopt, call.deadline));
   if (!found) co_return no_such_group(id);

@@ -68,6 +68,11 @@ void note_unknown_lag(ApiCall& call, const client::GroupInfo& group) {
 
 }  // namespace
 
+Result<std::string> group_id_parameter(const ApiCall& call) {
+  if (const auto id = call.request.parameter("id")) return std::string(*id);
+  return make_error(ErrorCode::kInvalidConfig, "missing parameter id; expected the ID of a group");
+}
+
 ApiTask list_groups(ApiCall& call) {
   const Page page = STROM_CO_TRY(call.page());
   const std::string search = to_lower(call.text("search").value_or(""));
@@ -87,7 +92,7 @@ ApiTask list_groups(ApiCall& call) {
 // The ID is a parameter, because a path cannot carry IDs such as "..".
 ApiTask get_group(ApiCall& call) {
   const Page page = STROM_CO_TRY(call.page());
-  const std::string id = call.text("id").value_or("");
+  const std::string id = STROM_CO_TRY(group_id_parameter(call));
   client::Connection& connection = *STROM_CO_TRY(co_await call.session.connection(call.deadline));
   const auto found = STROM_CO_TRY(co_await client::describe_group(connection, id, call.deadline));
   const client::GroupInfo group = found.value_or(client::GroupInfo());

@@ -37,6 +37,8 @@ ApiTask delete_group(ApiCall& call);
 // groups.cc
 ApiTask list_groups(ApiCall& call);
 ApiTask get_group(ApiCall& call);
+// The parameter is required, but may be empty, as a group's ID may.
+Result<std::string> group_id_parameter(const ApiCall& call);
 // rebalance.cc
 ApiTask get_rebalance(ApiCall& call);
 ApiTask start_rebalance(ApiCall& call);

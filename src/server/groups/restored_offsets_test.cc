@@ -33,6 +33,18 @@ TEST(RestoredOffsets, OnlyOffsetsPastTheEndMoveAndOnlyTheirGroupsLoseMembers) {
   EXPECT_TRUE(clamp_group_rows(rows, ends, model::Timestamp(4), model::Timestamp(6)).empty());
 }
 
+TEST(RestoredOffsets, PendingOffsetsMoveTooAndConsumersJoinAgain) {
+  const model::TableBucket bucket{model::TableId(1), std::nullopt, model::BucketId(0)};
+  std::vector<kafka::GroupRow> rows(2, {"group"});
+  rows[0].transaction = kafka::GroupTransaction{.is_open = true, .offsets = {{bucket, {model::Offset(20)}}}};
+  rows[1].consumers = kafka::ConsumerMembership{.epoch = kafka::Generation(3), .members = {{.id = "m"}}};
+  const coordinator::RestoredEnds ends{{bucket, {model::Offset(10), true}}};
+  EXPECT_EQ(clamp_group_rows(rows, ends, model::Timestamp(4), model::Timestamp(5)).size(), 2u);
+  EXPECT_EQ(rows[0].transaction->offsets[0].value.offset, model::Offset(10));
+  EXPECT_TRUE(rows[1].consumers->members.empty());
+  EXPECT_EQ(rows[1].consumers->epoch, kafka::Generation(3));
+}
+
 TEST(RestoredOffsets, CommitsThatAnEarlierReleaseTookAfterTheRestoreStay) {
   const model::TableBucket bucket{model::TableId(1), std::nullopt, model::BucketId(0)};
   const model::Timestamp restored(1'000'000);
