@@ -41,7 +41,10 @@ async::Task<Result<client::BucketPositions>> reset_offsets(client::Admin& admin,
                                                            async::Deadline deadline) {
   using client::Position;
   const model::PhysicalTablePath& path = target.path;
-  const Position to = target.to;
+  // A topic's consumers mean the timestamps of its records.
+  const Position to = target.to.kind == Position::Kind::kTime
+                          ? Position::record_time(model::Timestamp(target.to.value))
+                          : target.to;
   const auto placement = STROM_CO_TRY(co_await admin.placement(path, target.table, deadline));
   const auto starts = STROM_CO_TRY(co_await admin.offsets(path, Position::earliest(), deadline));
   auto wanted = co_await admin.offsets(path, to, deadline);

@@ -123,4 +123,22 @@ Result<std::optional<TimedOffset>> find_record(ByteView stored, TimedOffset leas
   return std::optional<TimedOffset>();
 }
 
+Result<std::optional<TimedOffset>> find_newest_record(ByteView stored, model::Offset from, model::Offset to) {
+  RawBuffer scratch;
+  TimedOffset newest{model::Offset(-1), model::kNoTimestamp};
+  format::LogBatchIterator batches(stored, format::PartialTail::kError);
+  while (STROM_TRY(batches.next())) {
+    const RecordBatch batch = STROM_TRY(parse_stored(batches.batch()));
+    if (batch.header.max_timestamp <= newest.timestamp.value) continue;
+    Result<RecordReader> reader = RecordReader::open(batch, scratch);
+    for (Record record; reader.ok() && reader->next(record);) {
+      if (record.offset >= from && record.offset < to && record.timestamp > newest.timestamp.value)
+        newest = {record.offset, model::Timestamp(record.timestamp)};
+    }
+    if (const Status read = reader.ok() ? reader->status() : reader.error(); !read.ok())
+      return corrupt_stored(batches.batch(), read.error().message);
+  }
+  return newest.timestamp > model::kNoTimestamp ? std::optional(newest) : std::nullopt;
+}
+
 }  // namespace strom::kafka

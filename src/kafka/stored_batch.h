@@ -49,5 +49,8 @@ struct TimedOffset {
 // Returns the first record in whole stored batches whose offset and timestamp are at least those of `least`.
 // kCorruptRecord.
 Result<std::optional<TimedOffset>> find_record(ByteView stored, TimedOffset least);
+// Returns the first of their records from `from` to before `to` that has the highest timestamp, unless that
+// is negative. kCorruptRecord.
+Result<std::optional<TimedOffset>> find_newest_record(ByteView stored, model::Offset from, model::Offset to);
 
 }  // namespace strom::kafka

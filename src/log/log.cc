@@ -117,8 +117,8 @@ std::vector<SegmentInfo> Log::segments() const {
   std::vector<SegmentInfo> infos;
   for (size_t i = 0; i < segments_.size(); ++i) {
     const Segment& segment = *segments_[i];
-    infos.push_back(
-        {segment.base(), end_of(i), segment.bytes(), segment.max_timestamp(), i + 1 == segments_.size()});
+    infos.push_back({segment.base(), end_of(i), segment.bytes(), segment.max_timestamp(),
+                     i + 1 == segments_.size(), segment.max_record_time()});
   }
   return infos;
 }

@@ -67,6 +67,8 @@ struct SegmentInfo {
   uint64_t bytes = 0;
   model::Timestamp max_timestamp;  // kNoTimestamp: no batch
   bool active = false;
+  // Of a topic's closed segment, once record_times() has found it.
+  std::optional<model::Timestamp> max_record_time = std::nullopt;
 };
 
 // Two equal versions of an open log have the same segments, offsets and synced part.
@@ -194,8 +196,6 @@ class Log {
   // end of the log. What the index lacks is scanned and added, in steps between which `deadline` counts.
   // kLogOffsetOutOfRange: there is no such segment. kRequestTimeOut.
   async::Task<Result<std::vector<TimeSpan>>> record_times(model::Offset base, async::Deadline deadline);
-  // The highest record timestamp of that segment, if it is known without I/O.
-  std::optional<model::Timestamp> max_record_time(model::Offset base) const;
 
   // Goes on with a scrub: checks about so many bytes of a closed segment, on a worker. Damage takes the
   // segment out of service, as in read(); the scrub goes on behind it.

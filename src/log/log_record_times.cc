@@ -109,11 +109,6 @@ void Log::save_time_spans(const Segment& segment, Buffer entries) {
   writer_.submit(std::move(task));
 }
 
-std::optional<model::Timestamp> Log::max_record_time(Offset base) const {
-  const Segment& segment = *segments_[index_of(base)];
-  return segment.base() == base ? segment.max_record_time() : std::nullopt;
-}
-
 async::Task<Result<std::vector<TimeSpan>>> Log::record_times(Offset base, async::Deadline deadline) {
   Operation operation(*this);
   std::optional<TimeCover> cover;
@@ -139,7 +134,7 @@ async::Task<Result<std::vector<TimeSpan>>> Log::record_times(Offset base, async:
       save_time_spans(*segment, encode_time_spans(scanned.spans(), base));
     if (cover->is_complete()) {
       if (segment != &active() && cover->segment.bytes == segment->assigned_bytes())
-        segment->set_max_record_time(log::max_record_time(cover->spans));
+        segment->set_max_record_time(max_record_time(cover->spans));
       co_return std::move(cover->spans);
     }
     if (deadline.passed(loop_) || deadline.stopped()) {

@@ -18,7 +18,9 @@ void append_index_entry(Buffer& index, const Entry& entry) {
 
 }  // namespace
 
-void IndexBuilder::add(const format::LogBatchHeader& header, model::Offset start, size_t position) {
+void IndexBuilder::add(const format::LogBatchHeader& header, ByteView batch, model::Offset start,
+                       size_t position) {
+  if (const auto time = log::record_time(header, batch)) spans_.add(header, *time, position);
   const bool is_newer = header.commit_timestamp > newest_;
   newest_ = std::max(newest_, header.commit_timestamp);
   if (position - indexed_position_ < kBuiltIndexIntervalBytes) return;

@@ -22,7 +22,9 @@ constexpr size_t kScrubStepBytes = 16 << 20;
 // The records are uploaded first, so a file that is newer than all the others was written by something else.
 bool looks_rewritten(const std::vector<fs::FileEntry>& entries, const fs::FileEntry& records) {
   return std::ranges::none_of(entries, [&records](const fs::FileEntry& entry) {
-    return &entry != &records && model::local_paths::parse_log_file(entry.name) &&
+    // A search may add a record time index at any time.
+    const auto file = model::local_paths::parse_log_file(entry.name);
+    return &entry != &records && file && file->kind != model::local_paths::LogFileKind::kRecordTimes &&
            entry.modified_ms >= records.modified_ms;
   });
 }

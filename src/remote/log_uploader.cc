@@ -11,6 +11,7 @@
 #include "fs/uri.h"
 #include "model/remote_log_paths.h"
 #include "remote/log_audit.h"
+#include "remote/record_times.h"
 #include "remote/segment_files.h"
 #include "remote/segment_reader.h"
 #include "remote/transaction_index.h"
@@ -254,6 +255,9 @@ Task<Status> LogUploader::upload_file(const RemoteSegment& segment, std::string 
 Task<Result<RemoteSegment>> LogUploader::upload(log::SegmentInfo segment, bool with_writers) {
   STROM_CHECK(!segment.active, "the active segment {} is uploaded", segment.base_offset);
   const auto min_schema = STROM_CO_TRY(co_await check_segment(segment));
+  std::vector<log::TimeSpan> spans;
+  if (log_.kind() != TieredLog::Kind::kTable)
+    spans = STROM_CO_TRY(co_await log_.local().record_times(segment.base_offset, {}));
   const async::Instant begin = store_.loop().now();
   RemoteSegment copy{.id = new_id(),
                      .start = segment.base_offset,
@@ -264,7 +268,9 @@ Task<Result<RemoteSegment>> LogUploader::upload(log::SegmentInfo segment, bool w
                      .bytes = segment.bytes,
                      .min_schema = min_schema};
   copy.transactions = co_await log_.transaction_index().summarize(segment);
-  const Status uploaded = co_await upload_files(copy, with_writers);
+  if (!spans.empty()) copy.max_record_time = log::max_record_time(spans);
+  Status uploaded = co_await upload_files(copy, with_writers);
+  if (uploaded.ok()) uploaded = co_await write_record_times(store_, base_->directory, copy, std::move(spans));
   if (!uploaded.ok()) {
     (void)co_await discard({.segments = {copy.id}});  // otherwise the next round's cleanup does it
     co_return uploaded.error();
@@ -305,6 +311,10 @@ Task<std::string> LogUploader::writers_to_inline(log::SegmentInfo segment) {
 
 Task<Result<fs::ReleasePermit>> LogUploader::commit(RemoteLogManifest manifest,
                                                     std::vector<std::string> added) {
+  for (RemoteSegment& segment : manifest.segments) {
+    if (auto found = log_.found_record_times().extract(segment.id)) segment.max_record_time = found.mapped();
+  }
+  log_.found_record_times().clear();
   const std::string name = manifest_file_name(new_id(), manifest);
   const std::string path = manifest_dir_of(*base_) + "/" + name;
   const std::string json = manifest.to_json();

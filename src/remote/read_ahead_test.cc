@@ -95,7 +95,7 @@ class DistantLog final : public LogStore {
     IndexBuilder index;
     for (int64_t offset = start; offset < segment.end.value; ++offset) {
       const Buffer batch = log::testing::make_batch({.payload = shape.payload, .base_offset = offset});
-      index.add(format::LogBatchHeader::parse(batch).value(), segment.start, bytes.size());
+      index.add(format::LogBatchHeader::parse(batch).value(), batch, segment.start, bytes.size());
       append(bytes, batch);
     }
     segment.bytes = bytes.size();

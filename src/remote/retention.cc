@@ -18,7 +18,7 @@ bool Retention::is_expired(Timestamp max_timestamp) const {
 }
 
 bool Retention::is_locally_expired(Timestamp max_timestamp) const {
-  return tiered ? exceeds_ttl(max_timestamp, now, local_ttl) : is_expired(max_timestamp);
+  return is_expired(max_timestamp) || (tiered && exceeds_ttl(max_timestamp, now, local_ttl));
 }
 
 Offset Retention::local_bound(std::span<const log::SegmentInfo> segments, Offset copied_end) const {
@@ -28,8 +28,7 @@ Offset Retention::local_bound(std::span<const log::SegmentInfo> segments, Offset
     if (segment.active || segment.end_offset > keep_from) break;
     const bool surplus = remaining > local_segments || segment.end_offset <= base_end ||
                          is_locally_expired(segment.max_timestamp);
-    if (!may_drop(segment.end_offset, segment.max_timestamp) &&
-        !(surplus && segment.end_offset <= copied_end))
+    if (!may_drop(segment.end_offset, aged_from(segment)) && !(surplus && segment.end_offset <= copied_end))
       break;
     bound = segment.end_offset;
     --remaining;
@@ -40,7 +39,7 @@ Offset Retention::local_bound(std::span<const log::SegmentInfo> segments, Offset
 size_t Retention::expired_count(const model::RemoteLogManifest& manifest) const {
   size_t count = 0;
   for (const model::RemoteSegment& segment : manifest.segments) {
-    if (segment.logical_end > keep_from || !may_drop(segment.logical_end, segment.max_timestamp)) break;
+    if (segment.logical_end > keep_from || !may_drop(segment.logical_end, aged_from(segment))) break;
     ++count;
   }
   return count;

@@ -45,6 +45,11 @@ struct Retention {
   bool may_drop(model::Offset end, model::Timestamp max_timestamp) const {
     return end <= lake_end && (end <= released || is_expired(max_timestamp));
   }
+  // A topic's segment also stays until its records' own timestamps have expired, as in Kafka.
+  template <class Segment>
+  static model::Timestamp aged_from(const Segment& segment) {
+    return std::max(segment.max_timestamp, segment.max_record_time.value_or(model::kNoTimestamp));
+  }
   // Whether rows have exceeded the local TTL.
   bool is_locally_expired(model::Timestamp max_timestamp) const;
 

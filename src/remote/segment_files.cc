@@ -4,6 +4,7 @@
 
 #include "fs/uri.h"
 #include "model/cluster_marker.h"
+#include "model/topic.h"
 #include "remote/segment_reader.h"
 
 namespace strom::remote {
@@ -38,9 +39,12 @@ bool is_small_object(const std::string& directory, const RemoteSegment& segment)
 
 std::vector<std::string> segment_file_names(const RemoteSegment& segment) {
   using model::local_paths::log_file;
-  return {log_file(LogFileKind::kLog, segment.start), log_file(LogFileKind::kIndex, segment.start),
-          log_file(LogFileKind::kTimeIndex, segment.start),
-          log_file(LogFileKind::kWriterSnapshot, segment.end)};
+  std::vector<std::string> names{
+      log_file(LogFileKind::kLog, segment.start), log_file(LogFileKind::kIndex, segment.start),
+      log_file(LogFileKind::kTimeIndex, segment.start), log_file(LogFileKind::kWriterSnapshot, segment.end)};
+  if (segment.min_schema == model::kKafkaSchema)
+    names.push_back(log_file(LogFileKind::kRecordTimes, segment.start));
+  return names;
 }
 
 Task<Result<FilesBySegment>> list_bucket_files(fs::FileSystem& files, async::EventLoop& loop,

@@ -168,7 +168,7 @@ Task<Status> TieredLog::verify_copies(Retention retention) {
     if (segment.active || segment.end_offset > wanted) break;
     if (segment.end_offset <= verified_end_) continue;
     // An expired segment needs no copy, but the ones after it do.
-    if (retention.may_drop(segment.end_offset, segment.max_timestamp)) continue;
+    if (retention.may_drop(segment.end_offset, Retention::aged_from(segment))) continue;
     if (committed->manifest.contiguous_start(segment.end_offset) > segment.base_offset) break;
     auto verified = co_await verify_copy(*committed, segment);
     if (version != version_ || !STROM_CO_TRY(std::move(verified))) break;
@@ -209,7 +209,15 @@ Task<Result<bool>> TieredLog::verify_copy(const RemoteLog& remote, log::SegmentI
 }
 
 Task<Result<size_t>> TieredLog::delete_local_segments(Retention retention) {
-  const Offset bound = retention.local_bound(local_.segments(), verified_end_);
+  Offset bound = retention.local_bound(local_.segments(), verified_end_);
+  if (kind_ != Kind::kTable && bound > local_.start_offset()) {
+    // Only a segment that is about to expire needs its record times. One that cannot be read expires anyway.
+    for (const log::SegmentInfo& segment : local_.segments()) {
+      if (segment.end_offset > bound || !retention.is_expired(segment.max_timestamp)) break;
+      if (!segment.max_record_time) (void)co_await local_.record_times(segment.base_offset, {});
+    }
+    bound = std::min(bound, retention.local_bound(local_.segments(), verified_end_));
+  }
   if (bound <= local_.start_offset()) co_return size_t{0};
   co_return co_await local_.delete_segments_before(bound, [](const log::SegmentInfo&) { return true; });
 }

@@ -74,7 +74,7 @@ Status BaseWriter::add_batch(const format::LogBatchView& batch, Offset to, bool 
 void BaseWriter::seal_last_batch() {
   const MutableBytes batch = MutableBytes(output_.records).subspan(last_position_);
   kafka::seal_sparse_batch(batch, end_, model::WriterId(kEnteredAtZero - last_entered_.value));
-  indexes_.add(format::LogBatchHeader::parse(batch).value(), start_, last_position_);
+  indexes_.add(format::LogBatchHeader::parse(batch).value(), batch, start_, last_position_);
 }
 
 BaseWriter::Output BaseWriter::finish() && {
@@ -90,6 +90,8 @@ BaseWriter::Output BaseWriter::finish() && {
                      .bytes = size(),
                      .min_schema = model::kKafkaSchema,
                      .compacted = model::CompactedSegment{records_, oldest_tombstone_}};
+  output_.segment.max_record_time = indexes_.max_record_time();
+  output_.time_spans = indexes_.time_spans();
   return std::move(output_);
 }
 

@@ -26,6 +26,7 @@ class BaseWriter {
     Buffer records;
     Buffer offset_index;
     Buffer time_index;
+    std::vector<log::TimeSpan> time_spans = {};
   };
 
   // `keys` and `topic` outlive the writer.

@@ -7,6 +7,7 @@
 #include "base/uuid.h"
 #include "kafka/sparse_batch.h"
 #include "remote/log_audit.h"
+#include "remote/record_times.h"
 
 namespace strom::remote {
 
@@ -209,6 +210,8 @@ Task<Status> Compactor::write_files(BaseWriter::Output output) {
   STROM_CO_TRY(co_await write(LogFileKind::kLog, std::move(output.records)));
   STROM_CO_TRY(co_await write(LogFileKind::kIndex, std::move(output.offset_index)));
   STROM_CO_TRY(co_await write(LogFileKind::kTimeIndex, std::move(output.time_index)));
+  STROM_CO_TRY(
+      co_await write_record_times(store_, input_->directory, output.segment, std::move(output.time_spans)));
   // A leader that has lost its log continues with the producers' sequence numbers from this snapshot.
   const RemoteSegment& last = *input_->manifest.find(output.segment.end - 1);
   if (last.end != output.segment.end) co_return Status();

@@ -10,6 +10,7 @@
 #include "remote/index_builder.h"
 #include "remote/log_audit.h"
 #include "remote/log_uploader.h"
+#include "remote/record_times.h"
 #include "remote/segment_files.h"
 #include "remote/segment_reader.h"
 #include "remote/transaction_index.h"
@@ -75,12 +76,13 @@ struct Merger::Output {
       if (batch.base_offset() < source.logical_start) continue;
       if (batch.base_offset() != segment.end) break;
       STROM_TRY(batch.check_crc());
-      indexes.add(batch.header(), segment.start, records.size());
+      indexes.add(batch.header(), file.subspan(batches.position()), segment.start, records.size());
       append(records, file.subspan(batches.position(), batch.size()));
       segment.end = segment.logical_end = batch.next_offset();
       segment.min_schema = std::min(segment.min_schema.value_or(batch.schema()), batch.schema());
     }
     segment.bytes = records.size();
+    segment.max_record_time = indexes.max_record_time();
     segment.max_timestamp = std::max(segment.max_timestamp, source.max_timestamp);
     if (segment.end == source.logical_end) return {};
     return make_error(ErrorCode::kCorruptRecord, "its batches reach offset {}, expected {}", segment.end,
@@ -233,6 +235,7 @@ Task<Status> Merger::write_files(Output& output, const RemoteSegment& last) {
   if (!is_small_object(directory_, segment)) {
     STROM_CO_TRY(co_await write(LogFileKind::kIndex, output.indexes.take_offset_index()));
     STROM_CO_TRY(co_await write(LogFileKind::kTimeIndex, output.indexes.take_time_index()));
+    STROM_CO_TRY(co_await write_record_times(store_, directory_, segment, output.indexes.time_spans()));
   }
   if (last.end == segment.end) {
     auto writers = STROM_CO_TRY(

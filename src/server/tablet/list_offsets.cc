@@ -3,6 +3,7 @@
 #include "rpc/proto/log.pb.h"
 #include "server/convert/names.h"
 #include "server/core/handlers.h"
+#include "server/tablet/record_times.h"
 #include "server/tablet/routing.h"
 
 namespace strom::server {
@@ -21,7 +22,18 @@ struct Question {
   std::optional<model::Timestamp> timestamp;
   model::Timestamp now;
   RoutingCount routing;
+  async::Worker* record_search_pool = nullptr;  // set if a topic is searched by the timestamps of its records
 };
+
+// Returns the end for readers if no record is that late.
+Task<Result<Offset>> offset_at_record_time(std::shared_ptr<replica::Replica> replica, async::Worker& pool,
+                                           model::Timestamp time) {
+  STROM_CO_TRY(co_await replica->catch_up());
+  const Offset end = replica->readable_end();
+  const auto deadline = async::Deadline::after(replica->loop(), kRecordSearchTimeout);
+  const auto found = STROM_CO_TRY(co_await search_record_times(replica, pool, time, deadline));
+  co_return found ? std::min(found->offset, end) : end;
+}
 
 Task<Result<Offset>> find_offset(TabletShard& shard, Question question) {
   auto replica = STROM_CO_TRY(shard.replicas.find(question.bucket));
@@ -44,6 +56,8 @@ Task<Result<Offset>> find_offset(TabletShard& shard, Question question) {
         co_return make_error(ErrorCode::kUnknownServerError,
                              "listing offsets by timestamp requires startTimestamp");
       }
+      if (question.record_search_pool != nullptr && replica->table().is_topic())
+        co_return co_await offset_at_record_time(replica, *question.record_search_pool, *question.timestamp);
       co_return co_await replica->offset_at(*question.timestamp, question.now);
     case kLeaderStart:
       co_return replica->leader_start();
@@ -78,6 +92,7 @@ Task<Result<proto::ListOffsetsResponse>> list_offsets(Services& services, proto:
         .now = services.now(),
         .routing = routing_count_of(request)};
     if (request.has_starttimestamp()) question.timestamp = model::Timestamp(request.starttimestamp());
+    if (request.by_record_time()) question.record_search_pool = &services.runtime().pool();
     tasks.push_back(ask(services, std::move(question)));
   }
   auto offsets = co_await async::when_all(services.loop(), std::move(tasks));
