@@ -98,6 +98,32 @@ Servers servers_for_replicas(const State& state, int32_t wanted, size_t min_in_s
   return std::ssize(padded) == wanted ? padded : servers;
 }
 
+Result<std::map<BucketId, std::vector<ServerId>>> accept_assignment(
+    const State& state, const std::vector<std::vector<ServerId>>& chosen, int32_t bucket_count,
+    int32_t replication_factor) {
+  constexpr ErrorCode kRefused = ErrorCode::kInvalidReplicationFactor;
+  if (std::ssize(chosen) != bucket_count)
+    return make_error(kRefused, "the assignment has {} buckets, expected {}", chosen.size(), bucket_count);
+  const auto is_alive = [&state](ServerId server) { return state.is_reachable(server); };
+  std::map<BucketId, std::vector<ServerId>> assignment;
+  for (const std::vector<ServerId>& replicas : chosen) {
+    const std::set<ServerId> distinct(replicas.begin(), replicas.end());
+    if (std::ssize(replicas) != replication_factor || distinct.size() != replicas.size())
+      return make_error(kRefused, "expected {} different servers for each bucket", replication_factor);
+    for (const ServerId server : replicas) {
+      const auto tag = state.server_tags.tags.find(server);
+      if ((tag != state.server_tags.tags.end() && tag->second == model::ServerTag::kPermanentOffline) ||
+          (!state.servers.contains(server) && !state.known_servers.incarnations.contains(server))) {
+        return make_error(kRefused, "tablet server {} is unknown or decommissioned; assign another", server);
+      }
+    }
+    if (std::ranges::none_of(replicas, is_alive))
+      return make_error(kRefused, "a bucket is assigned only to servers that are down; assign a live one");
+    assignment.emplace(BucketId(static_cast<int32_t>(assignment.size())), replicas);
+  }
+  return assignment;
+}
+
 Result<std::map<BucketId, std::vector<ServerId>>> assign_replicas(int32_t bucket_count,
                                                                   int32_t replication_factor,
                                                                   const Servers& servers, uint64_t random,

@@ -25,4 +25,10 @@ Result<std::map<BucketId, std::vector<ServerId>>> assign_replicas(
     const std::map<ServerId, model::TabletServerRegistration>& servers, uint64_t random,
     std::string_view leader_rack = {});
 
+// Returns a client's choice of replicas for `bucket_count` buckets in the same form. Each bucket needs
+// `replication_factor` different servers of the cluster, of which one is alive. kInvalidReplicationFactor.
+Result<std::map<BucketId, std::vector<ServerId>>> accept_assignment(
+    const State& state, const std::vector<std::vector<ServerId>>& chosen, int32_t bucket_count,
+    int32_t replication_factor);
+
 }  // namespace strom::coordinator

@@ -269,7 +269,8 @@ Status check_tiering_options(const TableOptions& options) {
                       options.tiered_local_segments);
   }
   Millis local = options.log_local_ttl.value_or(Millis(0));
-  if (options.log_ttl > Millis(0) && local > options.log_ttl) {
+  // Kafka accepts that for a topic without tiered storage.
+  if (options.log_ttl > Millis(0) && local > options.log_ttl && options.topic.name.empty()) {
     return make_error(kConfig, "'{}' must not be longer than '{}'", model::kLogLocalTtlKey,
                       model::kLogTtlKey);
   }

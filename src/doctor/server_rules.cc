@@ -83,6 +83,7 @@ constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
     {"transaction_open",
      "Let its producer finish, or end it with `strom transaction abort ID`. One that is already committing "
      "or aborting needs a leader for each of its partitions."},
+    {"table_hidden", "To keep the topic, copy the table to another name, or read it with a Fluss client."},
     {"wal_backlog", "Check that the bucket has a leader, and that its uploads to remote storage succeed."},
     {"wal_replaced", "Remove any lifecycle rule on remote.data.dir. After a restore, stop the old servers."},
     {"wal_only_copy",

@@ -4,8 +4,10 @@
 // Data. Produce is advertised from version 0 and refused below 3, or old librdkafka does not compress.
 STROM_KAFKA_API(Produce, 0, 0, 9, 9)
 STROM_KAFKA_API(Fetch, 1, 4, 13, 12)
-STROM_KAFKA_API(ListOffsets, 2, 1, 6, 6)
-STROM_KAFKA_API(Metadata, 3, 0, 11, 9)
+STROM_KAFKA_API(ListOffsets, 2, 1, 11, 6)
+STROM_KAFKA_API(Metadata, 3, 0, 13, 9)
+STROM_KAFKA_API(OffsetForLeaderEpoch, 23, 0, 4, 4)
+STROM_KAFKA_API(DescribeTopicPartitions, 75, 0, 0, 0)
 STROM_KAFKA_API(ApiVersions, 18, 0, 3, 3)
 STROM_KAFKA_API(InitProducerId, 22, 0, 4, 2)
 
@@ -28,8 +30,8 @@ STROM_KAFKA_API(TxnOffsetCommit, 28, 0, 5, 3)
 // Logins and administration.
 STROM_KAFKA_API(SaslHandshake, 17, 0, 1, kNeverFlexible)
 STROM_KAFKA_API(SaslAuthenticate, 36, 0, 2, 2)
-STROM_KAFKA_API(CreateTopics, 19, 0, 6, 5)
-STROM_KAFKA_API(DeleteTopics, 20, 0, 5, 4)
+STROM_KAFKA_API(CreateTopics, 19, 0, 7, 5)
+STROM_KAFKA_API(DeleteTopics, 20, 0, 6, 4)
 STROM_KAFKA_API(DeleteRecords, 21, 0, 2, 2)
 STROM_KAFKA_API(DescribeConfigs, 32, 0, 4, 4)
 STROM_KAFKA_API(AlterConfigs, 33, 0, 2, 2)

@@ -56,7 +56,9 @@ void BatchBuilder::add(const Record& record) {
   if (header_.record_count == 0 && header_.base_timestamp == -1 && record.encoded.empty())
     header_.base_timestamp = record.timestamp;
   int64_t timestamp_delta = 0;
-  STROM_CHECK(!__builtin_sub_overflow(record.timestamp, header_.base_timestamp, &timestamp_delta));
+  // With LogAppendTime, readers ignore the delta.
+  if ((header_.flags & BatchHeader::kLogAppendTime) == 0)
+    STROM_CHECK(!__builtin_sub_overflow(record.timestamp, header_.base_timestamp, &timestamp_delta));
   count(record);
   append_number(bytes_, 1 + number_size(timestamp_delta) + number_size(last_delta_) +
                             nullable_size(record.key) + nullable_size(record.value) +

@@ -31,23 +31,45 @@ Status check_produced_header(const BatchHeader& header) {
   return {};
 }
 
+bool limits_old_timestamps(const ProduceRules& rules) {
+  return !rules.log_append_time && rules.max_before_ms != INT64_MAX;
+}
+
+// The timestamp -1 stands for none.
+Status check_timestamp(int64_t timestamp, const ProduceRules& rules) {
+  if (rules.log_append_time || timestamp == -1) return {};
+  const int64_t now = rules.now.value;
+  if (timestamp > now && timestamp - now > rules.max_after_ms) {
+    return error(Code::kInvalidTimestamp,
+                 "a record has the timestamp {}, over {} ms after the server's time {}; check the producer's "
+                 "clock and that timestamps are in milliseconds, or raise message.timestamp.after.max.ms",
+                 timestamp, rules.max_after_ms, now);
+  }
+  if (!limits_old_timestamps(rules) || timestamp >= now - rules.max_before_ms) return {};
+  return error(Code::kInvalidTimestamp,
+               "a record has the timestamp {}, over {} ms before the server's time {}; check the producer's "
+               "clock, or raise message.timestamp.before.max.ms",
+               timestamp, rules.max_before_ms, now);
+}
+
 // Returns the highest timestamp. The header's count and increasing offsets leave no room for a gap.
 Result<int64_t> check_produced_records(const RecordBatch& batch, const ProduceRules& rules,
                                        RawBuffer& scratch) {
   RecordReader reader = STROM_TRY(RecordReader::open(batch, scratch, rules.max_decompressed_bytes));
-  int64_t max_timestamp = reader.skip_plain(rules.needs_keys);
+  // Skipping tells only the highest timestamp.
+  const bool checks_each = limits_old_timestamps(rules);
+  const auto skip = [&] { return checks_each ? INT64_MIN : reader.skip_plain(rules.needs_keys); };
+  int64_t max_timestamp = skip();
   for (Record record; reader.next(record);) {
     if (rules.needs_keys && !record.key)
       return error(Code::kInvalidRecord, "the record at index {} has no key, which a compacted topic needs",
                    record.offset);
-    max_timestamp = std::max({max_timestamp, record.timestamp, reader.skip_plain(rules.needs_keys)});
+    if (checks_each) STROM_TRY(check_timestamp(record.timestamp, rules));
+    max_timestamp = std::max({max_timestamp, record.timestamp, skip()});
   }
   STROM_TRY(reader.status());
-  if (max_timestamp <= rules.now.value + kMaxFutureMs) return max_timestamp;
-  return error(Code::kInvalidTimestamp,
-               "a record has the timestamp {}, over an hour after the server's time {}; check the producer's "
-               "clock, and that timestamps are in milliseconds",
-               max_timestamp, rules.now);
+  STROM_TRY(check_timestamp(max_timestamp, rules));
+  return max_timestamp;
 }
 
 // Sequences count records, and 0 follows 2^31 - 1.
@@ -80,9 +102,13 @@ Result<ProducedBatch> accept_batch(const Slice& records, size_t headroom, const 
                  records.size() - batch.size());
   STROM_TRY(batch.check_crc());
   STROM_TRY(check_produced_header(batch.header));
-  const int64_t max_timestamp = STROM_TRY(check_produced_records(batch, rules, scratch));
+  int64_t max_timestamp = STROM_TRY(check_produced_records(batch, rules, scratch));
+  if (rules.log_append_time) {
+    batch.header.flags |= BatchHeader::kLogAppendTime;
+    max_timestamp = rules.now.value;
+  }
   // Some producers do not set this field, and searches by time rely on it.
-  if (std::exchange(batch.header.max_timestamp, max_timestamp) != max_timestamp)
+  if (std::exchange(batch.header.max_timestamp, max_timestamp) != max_timestamp || rules.log_append_time)
     write_batch_header(records.writable(), batch.header);
   const StoredFields fields = producer_fields(batch.header);
   ProducedBatch produced{.max_timestamp = model::Timestamp(max_timestamp), .writer = fields.writer};

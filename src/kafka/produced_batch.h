@@ -6,7 +6,7 @@
 
 namespace strom::kafka {
 
-// A record's timestamp may be this far ahead of the server's clock, as in Kafka 4.
+// By default, a record's timestamp may be this far ahead of the server's clock, as in Kafka 4.
 inline constexpr int64_t kMaxFutureMs = 60 * 60 * 1000;
 
 struct ProduceRules {
@@ -14,6 +14,10 @@ struct ProduceRules {
   size_t max_decompressed_bytes = kMaxBatchBytes;  // of its records
   bool needs_keys = false;                         // the topic is compacted
   model::Timestamp now{0};
+  // The records get `now` as their timestamp. Otherwise, theirs may be this far behind and ahead of it.
+  bool log_append_time = false;
+  int64_t max_before_ms = INT64_MAX;
+  int64_t max_after_ms = kMaxFutureMs;
 };
 
 struct ProducedBatch {

@@ -253,6 +253,7 @@ bool RecordReader::next(Record& record) {
     return fail("its offset is out of order");
   if (__builtin_add_overflow(header_.base_timestamp, timestamp_delta, &record.timestamp))
     return fail("its timestamp overflows");
+  if ((header_.flags & BatchHeader::kLogAppendTime) != 0) record.timestamp = header_.max_timestamp;
   record.offset = header_.base_offset + offset_delta;
   record.header_count = static_cast<int32_t>(headers);
   record.encoded = rest_.first(rest_.size() - outer.rest().size());

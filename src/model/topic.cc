@@ -38,6 +38,13 @@ std::string topic_table_name(std::string_view topic) {
   return fmt::format("{}_{:08x}", stem.substr(0, kMaxNameLength - kHashLength), crc32c(as_bytes(topic)));
 }
 
+std::optional<TablePath> table_named_like(std::string_view topic) {
+  // The server's own tables are no topics.
+  if (!topic.contains('.') || topic.starts_with(kReservedNamePrefix)) return std::nullopt;
+  Result<TablePath> path = TablePath::parse(topic);
+  return path.ok() ? std::optional(*std::move(path)) : std::nullopt;
+}
+
 const Schema& topic_schema() {
   static const Schema schema =
       SchemaBuilder()

@@ -3,11 +3,13 @@
 // Format: docs/formats/kafka.md.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "model/ids.h"
 #include "model/table_descriptor.h"
+#include "model/table_path.h"
 #include "model/topic_options.h"
 
 namespace strom::model {
@@ -27,6 +29,17 @@ const Schema& topic_schema();
 TableDescriptor topic_descriptor(std::string_view topic);
 // Checks that a table with kKafkaTopicKey has the name and the layout of that topic. kInvalidTable.
 Status validate_topic_table(std::string_view table_name, const TableDescriptor& descriptor);
+
+// Returns whether a table property is one that needs the feature kafka-timestamps.
+inline bool is_timestamp_option(std::string_view key) {
+  return key.starts_with("table.kafka.message.timestamp.");
+}
+
+// This custom property marks a topic that was created on first use, has a name that a table could have, and
+// has never had a record. Such a topic yields its name to that table.
+inline constexpr std::string_view kProvisionalTopicKey = "kafka.provisional";
+// Returns the table that Kafka clients could read under a topic's name, which need not exist.
+std::optional<TablePath> table_named_like(std::string_view topic);
 
 // An idempotent Kafka producer. Its writer ID is 2^62 + id * 2^15 + epoch.
 struct Producer {

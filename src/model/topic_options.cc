@@ -46,6 +46,11 @@ bool read_cleanup_policy(std::string_view text, TopicOptions& to) {
   return true;
 }
 
+bool read_timestamp_type(std::string_view text, TopicOptions& to) {
+  to.log_append_time = text == "LogAppendTime";
+  return to.log_append_time || text == "CreateTime";
+}
+
 bool read_start_offsets(std::string_view text, TopicOptions& to) {
   to.start_offsets.clear();
   for (const std::string_view entry : split(text, ',')) {
@@ -99,6 +104,14 @@ constexpr auto kTopicOptions = std::to_array<TopicOption>({
     {"table.kafka.min.cleanable.dirty.ratio", "0.5", "a number from 0 to 1",
      STROM_READ_TOPIC(read_in_range(value, to.min_cleanable_dirty_ratio, 0.0, 1.0)),
      "Uncompacted share of a partition's bytes at which it is due for compaction."},
+    {"table.kafka.message.timestamp.type", "CreateTime", "CreateTime or LogAppendTime", read_timestamp_type,
+     "`CreateTime` keeps the producer's timestamps, and `LogAppendTime` replaces them with the server's."},
+    {"table.kafka.message.timestamp.before.max.ms", "9223372036854775807", "a 64-bit integer of at least 0",
+     STROM_READ_TOPIC(read_milliseconds(value, to.timestamp_before_max, 0)),
+     "Milliseconds by which a producer's timestamp may be behind the server's clock."},
+    {"table.kafka.message.timestamp.after.max.ms", "3600000", "a 64-bit integer of at least 0",
+     STROM_READ_TOPIC(read_milliseconds(value, to.timestamp_after_max, 0)),
+     "Milliseconds by which a producer's timestamp may be ahead of the server's clock."},
     {kStartOffsetsKey, "", "a comma-separated list of BUCKET:OFFSET", read_start_offsets,
      "Offsets below which DeleteRecords or TRUNCATE has deleted the records, by bucket. Only the server sets "
      "it, also for a truncated log table."},

@@ -2,7 +2,9 @@
 
 #include "model/table_path.h"
 #include "server/kafka/kafka_shard.h"
+#include "server/kafka/name_claims.h"
 #include "server/kafka/requests.h"
+#include "server/kafka/topic_admin.h"
 #include "server/shard.h"
 
 namespace strom::server {
@@ -10,10 +12,13 @@ namespace strom::server {
 void serve_kafka(Shard& shard, const Options& options, const MetricScope& metrics) {
   shard.kafka = std::make_shared<KafkaShard>(*shard.services, options, metrics, shard.dispatcher);
   KafkaShard& kafka = *shard.kafka;
+  kafka.claims = std::make_shared<NameClaims>(kafka);
   serve_kafka_api_versions(kafka);
   serve_kafka_produce(kafka);
   serve_kafka_fetch(kafka);
   serve_kafka_list_offsets(kafka);
+  serve_kafka_offset_for_leader_epoch(kafka);
+  serve_kafka_describe_topic_partitions(kafka);
   serve_kafka_init_producer_id(kafka);
   serve_kafka_metadata(kafka);
 
@@ -44,6 +49,7 @@ Status check_kafka_options(const Options& options) {
   if (database == model::kSystemDatabase)
     return make_error(ErrorCode::kInvalidConfig, "kafka.database: {} is reserved for Strom's own tables",
                       database);
+  STROM_TRY(check_topic_defaults(options));
   if (options.get(option::kGroupMinSessionTimeout) > options.get(option::kGroupMaxSessionTimeout)) {
     return make_error(ErrorCode::kInvalidConfig,
                       "strom.group.min-session-timeout must not exceed strom.group.max-session-timeout");

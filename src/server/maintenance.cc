@@ -2,6 +2,8 @@
 
 #include "base/logging.h"
 #include "server/core/scanners.h"
+#include "server/kafka/kafka_shard.h"
+#include "server/kafka/name_claims.h"
 #include "server/lake/clearance.h"
 #include "server/metadata/cached_reads.h"
 #include "server/storage/ingest_holds.h"
@@ -14,6 +16,7 @@ using async::Task;
 namespace {
 
 constexpr async::Duration kMetricSampleInterval = std::chrono::seconds(5);
+constexpr async::Duration kNameClaimInterval = std::chrono::seconds(10);
 constexpr async::Duration kSchemaLoadInterval = std::chrono::seconds(5);
 constexpr async::Duration kStateIsIdle = std::chrono::seconds(5);
 
@@ -30,6 +33,11 @@ Task<bool> expire(TabletShard& shard, model::Timestamp now, bool roll_active) {
 
 Task<bool> expire_scanners_of(TabletShard& shard) {
   co_await shard.scanners.expire();
+  co_return true;
+}
+
+Task<bool> claim_names_of(TabletShard& shard) {
+  if (shard.kafka != nullptr) co_await shard.kafka->claims->sweep();
   co_return true;
 }
 
@@ -74,9 +82,16 @@ void Maintenance::start(rpc::Channel& coordinator, std::function<void()> checkpo
   scope_.spawn(repeat(kStateIsIdle, &Maintenance::rebalance_row_caches));
   scope_.spawn(repeat(kMetricSampleInterval, &Maintenance::sample_metrics));
   scope_.spawn(repeat(kSchemaLoadInterval, &Maintenance::load_schemas));
+  if (options_.get(option::kKafkaEnabled))
+    scope_.spawn(repeat(kNameClaimInterval, &Maintenance::claim_topic_names));
 }
 
 Task<void> Maintenance::load_schemas() { return load_missing_schemas(services_, scope_); }
+
+Task<void> Maintenance::claim_topic_names() {
+  for (size_t shard = 0; shard < services_.tablet_shards(); ++shard)
+    co_await services_.tablet(shard, [](TabletShard& tablet) { return claim_names_of(tablet); }, false);
+}
 
 Task<void> Maintenance::repeat(async::Duration interval, Round round) {
   while (co_await async::sleep_for(scope_.loop(), interval, &scope_.stop_source()) ==

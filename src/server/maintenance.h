@@ -42,6 +42,7 @@ class Maintenance {
   async::Task<void> rebalance_row_caches();
   async::Task<void> sample_metrics();
   async::Task<void> load_schemas();
+  async::Task<void> claim_topic_names();
 
   const Services& services_;
   log::DataDirectories& directories_;

@@ -10,7 +10,9 @@
 #include "kafka/messages/delete_topics.h"
 #include "kafka/messages/describe_cluster.h"
 #include "kafka/messages/describe_log_dirs.h"
+#include "kafka/messages/describe_topic_partitions.h"
 #include "kafka/messages/list_config_resources.h"
+#include "kafka/messages/offset_for_leader_epoch.h"
 #include "kafka/messages/replica_placement.h"
 #include "kafka/messages/sasl.h"
 #include "kafka/messages/scram_credentials.h"
@@ -35,10 +37,14 @@ void apply_config_changes(const kafka::IncrementalAlterConfigsRequest& request) 
     changes.reserve(resource.changes.size());
     for (const auto& change : resource.changes)
       changes.push_back({change.name, change.value, kafka::ConfigChange::Operation{change.operation}});
-    const auto translated = kafka::translate_changes(table, changes, {});
+    const auto defaults = kafka::parse_topic_defaults(resource.name);
+    const kafka::BrokerSettings broker{.topic_defaults = defaults.ok() ? *defaults : kafka::TopicDefaults()};
+    const auto translated = kafka::translate_changes(table, changes, broker);
     if (!translated.ok()) continue;
     translated->apply_to(table);
     const auto is_described = [&](const kafka::Setting& setting) {
+      if (setting.kind == kafka::Setting::Kind::kRemoved)
+        return table.custom_properties.contains(setting.property());
       return setting.kind != kafka::Setting::Kind::kTableOption || table.properties.contains(setting.name);
     };
     STROM_CHECK(std::ssize(kafka::describe_settings(table, {})) ==
@@ -90,7 +96,8 @@ void kafka_admin_requests(ByteView input) {
   if (!message.ok()) return;
   decode_admin_request<kafka::CreateTopicsRequest, kafka::DeleteTopicsRequest, kafka::CreatePartitionsRequest,
                        kafka::DeleteRecordsRequest, kafka::DescribeConfigsRequest, kafka::AlterConfigsRequest,
-                       kafka::DescribeLogDirsRequest>(header, *message);
+                       kafka::DescribeLogDirsRequest, kafka::DescribeTopicPartitionsRequest,
+                       kafka::OffsetForLeaderEpochRequest>(header, *message);
   decode_admin_request<kafka::DescribeClusterRequest, kafka::DescribeAclsRequest, kafka::DeleteAclsRequest,
                        kafka::DescribeUserScramCredentialsRequest, kafka::AlterUserScramCredentialsRequest,
                        kafka::DescribeClientQuotasRequest, kafka::AlterClientQuotasRequest,
@@ -112,6 +119,9 @@ std::vector<Buffer> kafka_admin_request_seeds() {
                   kafka::CreateTopicsRequest{
                       .topics = {{.name = "t", .assignments = {{0, {1}}}, .configs = {{"a", "b"}}}}}),
       admin_frame(1, kafka::DeleteTopicsRequest{.topics = {"t"}}),
+      admin_frame(6, kafka::DeleteTopicsRequest{.targets = {{"t"}}}),
+      admin_frame(0, kafka::DescribeTopicPartitionsRequest{.cursor = kafka::PartitionCursor{"t", 1}}),
+      admin_frame(4, kafka::OffsetForLeaderEpochRequest{.topics = {{"t", {{.index = 1}}}}}),
       admin_frame(2, kafka::CreatePartitionsRequest{.topics = {{"t", 2}}}),
       admin_frame(2, kafka::DeleteRecordsRequest{.topics = {{"t", {{0, 1}}}}}),
       admin_frame(4, kafka::DescribeConfigsRequest{.resources = {{kafka::kTopicResource, "t"}}}),

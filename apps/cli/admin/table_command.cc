@@ -152,7 +152,9 @@ Status create(const Arguments& arguments, Session& session) {
   if (arguments.from.dry_run) return make_error(ErrorCode::kInvalidConfig, "--dry-run needs --from");
   const auto descriptor = STROM_TRY(descriptor_of(arguments, STROM_TRY(parse_columns(arguments.columns))));
   const auto if_exists = arguments.ignore ? client::IfExists::kIgnore : client::IfExists::kFail;
-  STROM_TRY(session.ask(&Admin::create_table, path, descriptor, if_exists));
+  const std::string notice =
+      STROM_TRY(session.ask(&Admin::create_table_with_notice, path, descriptor, if_exists));
+  if (!notice.empty()) fmt::print(stderr, "warning: {}\n", notice);
   if (!arguments.set.empty()) warn_of_new_table(path, descriptor, session);
   return {};
 }

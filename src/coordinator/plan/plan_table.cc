@@ -7,6 +7,7 @@
 #include "coordinator/lake/rules.h"
 #include "coordinator/leader_rack.h"
 #include "coordinator/plan.h"
+#include "coordinator/topic_names.h"
 #include "coordinator/validation.h"
 #include "coordinator/views.h"
 #include "model/lake_ready.h"
@@ -59,6 +60,8 @@ Result<model::TableDescriptor> check_descriptor(const State& state, const Settin
   // A table that exists is not checked against limits that it may predate.
   if (state.find_table(event.path) != nullptr) return descriptor;
   STROM_TRY(check_no_view(state, event.path));
+  if (const TableState* table = table_behind_topic(state, descriptor.properties))
+    return make_error(ErrorCode::kTableAlreadyExist, "{} already exists as a table", table->path);
   STROM_TRY(check_leader_rack(state, descriptor.properties));
   STROM_TRY(check_database_directory(event.path.database));
   STROM_TRY(check_table_limits(event.path, descriptor, nullptr, settings.max_partition_num));
@@ -112,9 +115,11 @@ Plan plan_create_table(const State& state, const Settings& settings, const Creat
     auto options = model::TableOptions::parse(descriptor->properties);
     if (!options.ok()) return refuse(options.error());
     const int32_t factor = options->replication_factor.value_or(1);
-    auto assigned = assign_replicas(registration->bucket_count, factor,
-                                    servers_for_replicas(state, factor, min_in_sync(state, settings)),
-                                    input.random, options->leader_rack);
+    auto assigned = !event.assignment.empty()
+                        ? accept_assignment(state, event.assignment, registration->bucket_count, factor)
+                        : assign_replicas(registration->bucket_count, factor,
+                                          servers_for_replicas(state, factor, min_in_sync(state, settings)),
+                                          input.random, options->leader_rack);
     if (!assigned.ok()) return refuse(assigned.error());
     assignment = std::move(*assigned);
     const Status fits = check_document_size(ErrorCode::kBucketMaxNum, "the replica assignment",

@@ -30,14 +30,17 @@ Status check_added_buckets(const TableState& table, int32_t count) {
                     count - current, table.path, kMaxAddedBuckets);
 }
 
-// Adds the buckets from the current count up to `count` to `table`, and their nodes to `plan`.
-Status assign_added_buckets(const State& state, const Settings& settings, int32_t count, uint64_t random,
-                            TableState& table, Plan& plan) {
+// Adds the buckets from the current count up to the new one to `table`, and their nodes to `plan`.
+Status assign_added_buckets(const State& state, const Settings& settings, const Rescale& rescale,
+                            uint64_t random, TableState& table, Plan& plan) {
+  const int32_t count = rescale.bucket_count;
   const int32_t first = table.registration.bucket_count;
   const int32_t factor = table_info(table).options.replication_factor.value_or(1);
   const auto servers = servers_for_replicas(state, factor, min_in_sync(state, settings));
   const auto assigned =
-      STROM_TRY(assign_replicas(count - first, factor, servers, random, leader_rack_of(table)));
+      STROM_TRY(rescale.assignment.empty()
+                    ? assign_replicas(count - first, factor, servers, random, leader_rack_of(table))
+                    : accept_assignment(state, rescale.assignment, count - first, factor));
   for (const auto& [index, replicas] : assigned) {
     const BucketId id(first + index.value);
     const BucketState bucket{replicas, elect_first(state, table, replicas)};
@@ -115,7 +118,7 @@ Result<Plan> plan_add_buckets(const State& state, const Settings& settings, cons
   TableState grown = table;
   // The sum makes repeated additions start on different servers.
   const auto start = static_cast<uint64_t>(table.id().value + table.registration.bucket_count);
-  STROM_TRY(assign_added_buckets(state, settings, count, start, grown, plan));
+  STROM_TRY(assign_added_buckets(state, settings, *event.rescale, start, grown, plan));
   auto ddl = STROM_TRY(required_lake_ddl(table.path, &previous, descriptor));
   if (ddl && ddl != event.applied) return Plan{.answer = *std::move(ddl)};
   grown.registration.modified = std::max(now, table.registration.modified);

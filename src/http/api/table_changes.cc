@@ -45,11 +45,12 @@ ApiTask create_database(ApiCall& call) {
 ApiTask create_table(ApiCall& call) {
   const NewTable table = STROM_CO_TRY(parse_new_table(call.request.body));
   auto cluster = STROM_CO_TRY(co_await call.admin());
-  STROM_CO_TRY(co_await cluster.create_table(table.path, table.descriptor, if_exists_of(table.if_not_exists),
-                                             call.deadline));
+  const std::string clash = STROM_CO_TRY(co_await cluster.create_table_with_notice(
+      table.path, table.descriptor, if_exists_of(table.if_not_exists), call.deadline));
   const auto created = co_await call.table(table.path);  // The server has chosen the lake format.
   std::vector<std::string> warnings;
   if (created.ok()) warnings = admin::new_table_warnings(created->descriptor(), table.descriptor);
+  if (!clash.empty()) warnings.push_back(clash);
   Json response = changed_table_json(table.path, warnings);
   if (auto notice = created.ok() ? admin::expiry_notice(*created) : std::nullopt)
     response["expiry"] = *notice;

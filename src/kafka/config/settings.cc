@@ -15,52 +15,57 @@ constexpr auto all_topic_settings() {
   using enum ConfigType;
   using enum Setting::Kind;
   constexpr std::string_view kNever = "9223372036854775807";
-  constexpr std::string_view kTimestamps = "Strom keeps the producer's timestamps, however old they are";
-  constexpr std::string_view kSameLimit = "the limit is the same for all topics";
-  constexpr std::string_view kFlushes = "set the server option strom.log.sync-before-ack instead";
-  constexpr std::string_view kTiering = "the server option remote.data.dir decides this for all topics";
+  constexpr std::string_view kCodecs = "Strom stores batches as the producer compressed them";
+  constexpr std::string_view kFlushes = "the server option strom.log.sync-before-ack decides this";
+  constexpr std::string_view kIndexes = "the server options log.index.* decide this";
+  constexpr std::string_view kTiering = "the server option remote.data.dir decides this";
   return std::to_array<Setting>({
       {"cleanup.policy", kList, kTopicOption},
-      {"compression.gzip.level", kInt, kTuning, "-1"},
-      {"compression.lz4.level", kInt, kTuning, "9"},
-      {"compression.type", kString, kFixed, "producer", "set compression.type in the producer instead"},
-      {"compression.zstd.level", kInt, kTuning, "3"},
+      {"compression.gzip.level", kInt, kInert, "-1", kCodecs, -1, 9},
+      {"compression.lz4.level", kInt, kInert, "9", kCodecs, 1, 17},
+      {"compression.type", kString, kInert, "producer", kCodecs, 0, 0,
+       "producer,uncompressed,gzip,snappy,lz4,zstd"},
+      {"compression.zstd.level", kInt, kInert, "3", kCodecs, -131'072, 22},
       {"delete.retention.ms", kLong, kTopicOption},
-      {"errors.deadletterqueue.group.enable", kBoolean, kFixed, "false", "Strom has no share groups"},
-      {"file.delete.delay.ms", kLong, kTuning, "0"},
-      {"flush.messages", kLong, kFixed, "", kFlushes},
-      {"flush.ms", kLong, kFixed, kNever, kFlushes},
-      {"follower.replication.throttled.replicas", kList, kTuning},
-      {"index.interval.bytes", kInt, kTuning},
-      {"leader.replication.throttled.replicas", kList, kTuning},
-      {"local.retention.bytes", kLong, kFixed, "-2",
-       "set the table option table.log.tiered.local-segments instead"},
+      {"errors.deadletterqueue.group.enable", kBoolean, kInert, "false", "Strom has no share groups"},
+      {"file.delete.delay.ms", kLong, kInert, "0", "", 0},
+      {"flush.messages", kLong, kInert, "", kFlushes, 1},
+      {"flush.ms", kLong, kInert, kNever, kFlushes, 0},
+      {"follower.replication.throttled.replicas", kList, kInert},
+      {"index.interval.bytes", kInt, kInert, "", kIndexes, 0},
+      {"internal.segment.bytes", kInt, kRemoved},
+      {"leader.replication.throttled.replicas", kList, kInert},
+      {"local.retention.bytes", kLong, kInert, "-2",
+       "the table option table.log.tiered.local-segments decides this", -2},
       {"local.retention.ms", kLong, kLocalTtl, "-2"},
       {"max.compaction.lag.ms", kLong, kTopicOption},
-      {"max.decompressed.message.bytes", kInt, kFixed, "", kSameLimit},
-      {"max.message.bytes", kInt, kTopicOption},
-      {"message.timestamp.after.max.ms", kLong, kFixed, "3600000", kSameLimit},
-      {"message.timestamp.before.max.ms", kLong, kFixed, kNever, kTimestamps},
-      {"message.timestamp.type", kString, kFixed, "CreateTime", kTimestamps},
+      {"max.decompressed.message.bytes", kInt, kInert, "", "the limit is 32 MiB for all topics"},
+      {"max.message.bytes", kInt, kTopicOption, "", "the limit is at most 32 MiB"},
+      {"message.downconversion.enable", kBoolean, kRemoved},
+      {"message.format.version", kString, kRemoved},
+      {"message.timestamp.after.max.ms", kLong, kTimestampOption},
+      {"message.timestamp.before.max.ms", kLong, kTimestampOption},
+      {"message.timestamp.difference.max.ms", kLong, kRemoved},
+      {"message.timestamp.type", kString, kTimestampOption},
       {"min.cleanable.dirty.ratio", kDouble, kTopicOption},
       {"min.compaction.lag.ms", kLong, kTopicOption},
       {"min.insync.replicas", kInt, kTopicOption},
-      {"preallocate", kBoolean, kTuning, "false"},
-      {"remote.copy.lag.bytes", kLong, kTuning, "-1"},
-      {"remote.copy.lag.ms", kLong, kTuning, "0"},
-      {"remote.log.copy.disable", kBoolean, kFixed, "false", kTiering},
-      {"remote.log.delete.on.disable", kBoolean, kFixed, "false", kTiering},
-      {"remote.storage.enable", kBoolean, kFixed, "", kTiering},
+      {"preallocate", kBoolean, kInert, "false"},
+      {"remote.copy.lag.bytes", kLong, kInert, "-1", kTiering},
+      {"remote.copy.lag.ms", kLong, kInert, "0", kTiering},
+      {"remote.log.copy.disable", kBoolean, kInert, "false", kTiering},
+      {"remote.log.delete.on.disable", kBoolean, kInert, "false", kTiering},
+      {"remote.storage.enable", kBoolean, kInert, "", kTiering},
       {"retention.bytes", kLong, kTopicOption},
       {"retention.ms", kLong, kTtl},
       {"segment.bytes", kInt, kTopicOption},
-      {"segment.index.bytes", kInt, kTuning},
-      {"segment.jitter.ms", kLong, kTuning, "0"},
+      {"segment.index.bytes", kInt, kInert, "", kIndexes, 4},
+      {"segment.jitter.ms", kLong, kInert, "0", "", 0},
       {"segment.ms", kLong, kTopicOption},
       {model::kLeaderRackKey, kString, kTableOption},
       {model::kStorageKey, kString, kTableOption, "replicated"},
-      {"unclean.leader.election.enable", kBoolean, kFixed, "false",
-       "an operator can accept a loss with `strom cluster elect`"},
+      {"unclean.leader.election.enable", kBoolean, kInert, "false",
+       "an operator accepts a loss with `strom cluster elect`"},
   });
 }
 
@@ -73,8 +78,10 @@ std::string Setting::property() const {
   if (kind == Kind::kTableOption) return std::string(name);
   if (kind == Kind::kTtl) return std::string(model::kLogTtlKey);
   if (kind == Kind::kLocalTtl) return std::string(model::kLogLocalTtlKey);
-  return fmt::format("{}{}", kind == Kind::kTopicOption ? model::kTopicOptionPrefix : "kafka.config.", name);
+  return is_inert() ? custom_property() : fmt::format("{}{}", model::kTopicOptionPrefix, name);
 }
+
+std::string Setting::custom_property() const { return fmt::format("kafka.config.{}", name); }
 
 std::string Setting::default_value(const BrokerSettings& broker) const {
   if (name == "flush.messages") return fmt::to_string(broker.flush_messages);
@@ -86,8 +93,15 @@ std::string Setting::default_value(const BrokerSettings& broker) const {
   if (name == "segment.bytes") return fmt::to_string(std::min<int64_t>(broker.segment_bytes, INT32_MAX));
   if (name == "segment.index.bytes") return fmt::to_string(broker.index_bytes);
   if (kind == Kind::kTtl) return fmt::to_string(model::TableOptions().log_ttl.count());
-  return std::string(kind == Kind::kTopicOption ? model::find_topic_option(property())->default_text
-                                                : constant);
+  const model::TopicOption* option = model::find_topic_option(property());
+  return std::string(option != nullptr ? option->default_text : constant);
+}
+
+const std::string* Setting::configured_default(const BrokerSettings& broker) const {
+  for (const auto& [key, value] : broker.topic_defaults) {
+    if (key == name) return &value;
+  }
+  return nullptr;
 }
 
 std::span<const Setting> topic_settings() { return kTopicSettings; }

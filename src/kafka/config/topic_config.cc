@@ -46,41 +46,51 @@ Status check_topic_option(const Setting& setting, std::string_view value) {
   const model::TopicOption& option = *model::find_topic_option(setting.property());
   model::TopicOptions read;
   if (!option.read(value, read)) return invalid_setting(setting, value, option.expected);
-  if (static_cast<size_t>(read.max_message_bytes.value_or(0)) > kMaxBatchBytes)
-    return invalid_setting(setting, value, fmt::format("at most {}, which is Strom's limit", kMaxBatchBytes));
   return {};
 }
 
-// A server that syncs before every acknowledgement meets any demand for flushes.
-bool follows_fixed(const Setting& setting, std::string_view value, const BrokerSettings& broker) {
-  return value == setting.default_value(broker) ||
-         (broker.syncs_before_ack && setting.name.starts_with("flush."));
+Status check_inert_setting(const Setting& setting, const std::string& value) {
+  if (!setting.words.empty() && std::ranges::count(split(setting.words, ','), value) == 0)
+    return invalid_setting(setting, value, fmt::format("one of {}", setting.words));
+  if (setting.type != ConfigType::kInt && setting.type != ConfigType::kLong) return {};
+  const bool is_narrow = setting.type == ConfigType::kInt;
+  const int64_t min = is_narrow ? std::max<int64_t>(setting.min, INT32_MIN) : setting.min;
+  const int64_t max = is_narrow ? std::min<int64_t>(setting.max, INT32_MAX) : setting.max;
+  if (const int64_t number = std::stoll(value); number >= min && number <= max) return {};
+  return invalid_setting(setting, value, fmt::format("{} to {}", min, max));
 }
 
 // Returns what to store under the setting's property, or nothing to reset it.
-Result<std::optional<std::string>> property_value(const Setting& setting, const std::string& value,
-                                                  const BrokerSettings& broker) {
+Result<std::optional<std::string>> property_value(const Setting& setting, const std::string& value) {
   using enum Setting::Kind;
   if (setting.kind == kTtl || setting.kind == kLocalTtl) return ttl_property(setting, value);
-  if (setting.kind == kTuning) return std::optional<std::string>();
-  if (setting.kind == kFixed && !follows_fixed(setting, value, broker)) {
-    return error(Code::kInvalidConfig, "{}={} is not supported, only {}; {}", setting.name, excerpt(value),
-                 setting.default_value(broker), setting.advice);
-  }
   if (setting.kind == kTableOption) {
     model::Properties alone;
     alone.set(setting.name, value);
     if (const auto parsed = model::TableOptions::parse(alone); !parsed.ok())
       return error(Code::kInvalidConfig, "{}", parsed.error().message);
+  } else {
+    STROM_TRY(setting.is_inert() ? check_inert_setting(setting, value) : check_topic_option(setting, value));
   }
-  if (setting.kind == kTopicOption) STROM_TRY(check_topic_option(setting, value));
   return std::optional(value);
 }
 
 // `value` has been accepted by property_value().
 bool lacks_effect(const Setting& setting, const std::string& value, const BrokerSettings& broker) {
-  if (setting.name == "min.insync.replicas") return std::stoll(value) < broker.min_in_sync;
-  return setting.kind == Setting::Kind::kTuning && value != setting.default_value(broker);
+  if (setting.name == "min.insync.replicas") return parse_integer(value).value_or(0) < broker.min_in_sync;
+  if (setting.name == "max.message.bytes") return parse_integer(value).value_or(0) > int64_t{kMaxBatchBytes};
+  // A server that syncs before every acknowledgement meets any demand for flushes.
+  if (broker.syncs_before_ack && setting.name.starts_with("flush.")) return false;
+  return setting.is_inert() && value != setting.default_value(broker);
+}
+
+// Other distributions of Kafka have settings of their own, which a mirrored topic may bring along. Returns
+// the pattern that the name matches, or nothing.
+std::optional<std::string_view> vendor_setting(std::string_view name) {
+  for (const std::string_view pattern : {"confluent.*", "redpanda.*"}) {
+    if (name.starts_with(pattern.substr(0, pattern.size() - 1))) return pattern;
+  }
+  return std::nullopt;
 }
 
 // Appends to, or subtracts from, a comma-separated list.
@@ -111,13 +121,53 @@ Result<std::string> wanted_value(const Setting& setting, const ConfigChange& cha
   return edit_list(current, *change.value, change.operation == kAppend);
 }
 
-// Returns null unless the topic has a value of its own, and that value is in effect.
-const std::string* stored_setting(const Setting& setting, const model::TableDescriptor& table,
-                                  const BrokerSettings& broker) {
-  if (setting.kind == Setting::Kind::kTuning) return nullptr;
-  if (setting.kind != Setting::Kind::kFixed) return table.properties.find(setting.property());
-  const std::string* value = table.custom_properties.find(setting.property());
-  return value != nullptr && follows_fixed(setting, *value, broker) ? value : nullptr;
+// Returns null unless the topic has a value of its own.
+const std::string* stored_setting(const Setting& setting, const model::TableDescriptor& table) {
+  const std::string* value = table.properties.find(setting.property());
+  return value != nullptr ? value : table.custom_properties.find(setting.custom_property());
+}
+
+void change_property(PropertyChanges& changes, const std::string& key,
+                     const std::optional<std::string>& value) {
+  std::erase(changes.reset, key);
+  if (value) {
+    changes.set.set(key, *value);
+  } else {
+    changes.set.erase(key);
+    changes.reset.push_back(key);
+  }
+}
+
+Status translate_change(const model::TableDescriptor& table, const Setting& setting, ConfigChange change,
+                        const BrokerSettings& broker, PropertyChanges& result) {
+  using enum ConfigChange::Operation;
+  const bool is_table_option = setting.kind == Setting::Kind::kTableOption;
+  const std::string key = setting.property();
+  const std::string* current = result.set.find(key);
+  if (current == nullptr && std::ranges::count(result.reset, key) == 0)
+    current = stored_setting(setting, table);
+  if (const std::string* configured = setting.configured_default(broker);
+      configured != nullptr && change.operation == kDelete && !is_table_option) {
+    change = {change.name, *configured, kSet};
+  }
+  std::erase(result.without_effect, setting.name);
+  const std::string fallback = setting.default_value(broker);
+  std::optional<std::string> stored;
+  if (change.operation != kDelete) {
+    const std::string wanted =
+        STROM_TRY(wanted_value(setting, change, current != nullptr ? *current : fallback));
+    stored = STROM_TRY(property_value(setting, wanted));
+    if (lacks_effect(setting, wanted, broker)) result.without_effect.push_back(setting.name);
+  }
+  // A tool that writes back what it has read must not fail on an option that cannot be altered.
+  if (is_table_option && current != nullptr && stored == *current) return {};
+  if (setting.kind == Setting::Kind::kTimestampOption) {
+    std::optional<std::string> recorded;
+    if (stored == fallback) recorded.swap(stored);
+    change_property(result, setting.custom_property(), recorded);
+  }
+  change_property(result, key, stored);
+  return {};
 }
 
 }  // namespace
@@ -136,31 +186,47 @@ Result<PropertyChanges> translate_changes(const model::TableDescriptor& table,
   PropertyChanges result;
   for (const ConfigChange& change : changes) {
     const Setting* setting = find_topic_setting(change.name);
-    if (setting == nullptr)
+    if (setting != nullptr) {
+      STROM_TRY(translate_change(table, *setting, change, broker, result));
+    } else if (const auto pattern = vendor_setting(change.name)) {
+      std::erase(result.without_effect, *pattern);
+      result.without_effect.push_back(*pattern);
+    } else {
       return error(Code::kInvalidConfig, "unknown topic setting '{}'", excerpt(change.name));
-    const std::string key = setting->property();
-    const std::string* current = result.set.find(key);
-    const bool was_reset = std::erase(result.reset, key) > 0;
-    if (current == nullptr && !was_reset) current = stored_setting(*setting, table, broker);
-    std::erase(result.without_effect, setting->name);
-    std::optional<std::string> stored;
-    if (change.operation != ConfigChange::Operation::kDelete) {
-      const std::string fallback = setting->default_value(broker);
-      const std::string wanted =
-          STROM_TRY(wanted_value(*setting, change, current != nullptr ? *current : fallback));
-      stored = STROM_TRY(property_value(*setting, wanted, broker));
-      if (lacks_effect(*setting, wanted, broker)) result.without_effect.push_back(setting->name);
-    }
-    // A tool that writes back what it has read must not fail on an option that cannot be altered.
-    if (setting->kind == Setting::Kind::kTableOption && current != nullptr && stored == *current) continue;
-    if (stored) {
-      result.set.set(key, *stored);
-    } else if (setting->kind != Setting::Kind::kTuning) {
-      result.set.erase(key);
-      result.reset.push_back(key);
     }
   }
   return result;
+}
+
+Result<PropertyChanges> apply_new_settings(model::TableDescriptor& table,
+                                           std::span<const ConfigChange> settings,
+                                           const BrokerSettings& broker) {
+  std::vector<ConfigChange> all;
+  all.reserve(broker.topic_defaults.size() + settings.size());
+  for (const auto& [name, value] : broker.topic_defaults) all.push_back({name, value});
+  all.insert(all.end(), settings.begin(), settings.end());
+  PropertyChanges changes = STROM_TRY(translate_changes(table, all, broker));
+  changes.apply_to(table);
+  return changes;
+}
+
+Result<TopicDefaults> parse_topic_defaults(std::string_view text) {
+  TopicDefaults defaults;
+  if (trim(text).empty()) return defaults;
+  for (const std::string_view item : split(text, ',')) {
+    const size_t equals = item.find('=');
+    if (equals == std::string_view::npos && !defaults.empty()) {
+      defaults.back().second += fmt::format(",{}", item);
+      continue;
+    }
+    const std::string name(trim(item.substr(0, equals)));
+    if (equals == std::string_view::npos)
+      return error(Code::kInvalidConfig, "expected NAME=VALUE, found '{}'", excerpt(item));
+    if (std::ranges::count(defaults, name, &TopicDefaults::value_type::first) > 0)
+      return error(Code::kInvalidConfig, "duplicate topic setting '{}'", excerpt(name));
+    defaults.emplace_back(name, trim(item.substr(equals + 1)));
+  }
+  return defaults;
 }
 
 std::vector<ConfigChange> delete_all_settings() {
@@ -180,19 +246,25 @@ std::vector<DescribedSetting> describe_settings(const model::TableDescriptor& ta
   const bool expires = options.log_ttl > Millis(0) && local_ttl > Millis(0);
   std::vector<DescribedSetting> described;
   for (const Setting& setting : topic_settings()) {
-    const std::string* own = stored_setting(setting, table, broker);
-    if (own == nullptr && setting.kind == Setting::Kind::kTableOption) continue;
+    const std::string* own = stored_setting(setting, table);
+    if (own == nullptr &&
+        (setting.kind == Setting::Kind::kTableOption || setting.kind == Setting::Kind::kRemoved))
+      continue;
     std::string value = own != nullptr ? *own : setting.default_value(broker);
     if (setting.kind == Setting::Kind::kTtl) value = fmt::to_string(expires ? options.log_ttl.count() : -1);
     if (setting.kind == Setting::Kind::kLocalTtl && own != nullptr)
       value = fmt::to_string(local_ttl > Millis(0) ? local_ttl.count() : -1);
     if (setting.name == "min.insync.replicas")
       value = fmt::to_string(std::max(options.topic.min_in_sync, broker.min_in_sync));
+    std::string note;
+    if (lacks_effect(setting, value, broker))
+      note =
+          fmt::format("This value has no effect{}{}.", setting.instead.empty() ? "" : ": ", setting.instead);
     described.push_back({.name = setting.name,
                          .value = std::move(value),
                          .type = setting.type,
                          .overridden = own != nullptr,
-                         .read_only = setting.kind == Setting::Kind::kTuning});
+                         .note = std::move(note)});
   }
   return described;
 }

@@ -53,10 +53,15 @@ struct CreateTopicsResponse {
     int32_t partitions = -1;
     int16_t replication_factor = -1;
     std::optional<std::vector<Config>> configs = std::nullopt;
+    Uuid id = {};
+    std::optional<Code> config_error = std::nullopt;
     void fields(Codec& c) {
-      c(name, error);
+      c(name);
+      if (c.since(7)) c(id);
+      c(error);
       if (c.since(1)) c(message);
       if (c.since(5)) c(partitions, replication_factor, configs);
+      c.tagged(0, config_error);
     }
   };
   int32_t throttle_ms = 0;

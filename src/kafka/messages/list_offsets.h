@@ -8,6 +8,10 @@ namespace strom::kafka {
 
 inline constexpr int64_t kLatestTimestamp = -1;
 inline constexpr int64_t kEarliestTimestamp = -2;
+inline constexpr int64_t kMaxTimestamp = -3;                    // from version 7 on
+inline constexpr int64_t kEarliestLocalTimestamp = -4;          // from version 8 on
+inline constexpr int64_t kLatestTieredTimestamp = -5;           // from version 9 on
+inline constexpr int64_t kEarliestPendingUploadTimestamp = -6;  // from version 11 on
 
 struct ListOffsetsRequest {
   static constexpr ApiKey kKey = ApiKey::kListOffsets;
@@ -29,11 +33,13 @@ struct ListOffsetsRequest {
   int32_t replica = -1;
   int8_t isolation_level = 0;
   std::vector<Topic> topics = {};
+  int32_t timeout_ms = 0;
 
   void fields(Codec& c) {
     c(replica);
     if (c.since(2)) c(isolation_level);
     c(topics);
+    if (c.since(10)) c(timeout_ms);
   }
 };
 

@@ -60,7 +60,7 @@ struct MetadataResponse {
   };
   struct Topic {
     Code error = Code::kNone;
-    std::string name = {};
+    std::optional<std::string> name = std::nullopt;  // null only for a request by ID, from version 12 on
     Uuid id = {};
     bool is_internal = false;
     std::vector<Partition> partitions = {};
@@ -79,6 +79,7 @@ struct MetadataResponse {
   int32_t controller = -1;
   std::vector<Topic> topics = {};
   int32_t cluster_operations = kOperationsOmitted;
+  Code error = Code::kNone;
 
   void fields(Codec& c) {
     if (c.since(3)) c(throttle_ms);
@@ -87,6 +88,7 @@ struct MetadataResponse {
     if (c.since(1)) c(controller);
     c(topics);
     if (c.since(8) && c.until(10)) c(cluster_operations);
+    if (c.since(13)) c(error);
   }
 };
 

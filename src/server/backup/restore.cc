@@ -21,7 +21,7 @@
 #include "model/node_paths.h"
 #include "model/store_generation.h"
 #include "model/table_index.h"
-#include "model/topic_options.h"
+#include "model/topic.h"
 #include "model/transaction_table.h"
 #include "server/backup/descriptor_files.h"
 #include "server/backup/restore_copy.h"
@@ -424,6 +424,10 @@ Status restore_features(Nodes& nodes, const std::string& cluster) {
   for (const auto& [path, table] : STROM_TRY(tables_in(nodes))) {
     if (table.properties.contains(model::kKafkaTopicKey))
       nodes.try_emplace(prefix + std::string(model::feature::kKafkaTopics));
+    for (const auto& [key, value] : table.properties) {
+      if (model::is_timestamp_option(key))
+        nodes.try_emplace(prefix + std::string(model::feature::kKafkaTimestamps));
+    }
     if (coordinator::is_diskless(table.properties))
       nodes.try_emplace(prefix + std::string(model::feature::kDisklessTables));
     if (path == model::group_table_path())

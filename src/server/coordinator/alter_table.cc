@@ -39,6 +39,7 @@ Result<coordinator::AlterTable> alteration(const proto::AlterTableRequest& reque
                         event.path);
     }
     event.rescale = coordinator::Rescale{request.modify_bucket_count().new_bucket_count()};
+    event.rescale->assignment = chosen_replicas(request.modify_bucket_count().assignment());
   }
   return event;
 }

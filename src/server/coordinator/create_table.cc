@@ -1,4 +1,7 @@
 // CREATE_TABLE.
+#include "base/logging.h"
+#include "coordinator/coordinator.h"
+#include "coordinator/topic_names.h"
 #include "rpc/proto/table.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
@@ -9,6 +12,21 @@ namespace strom::server {
 
 namespace {
 
+// The table has been created, so the response is empty rather than an error if it is gone again.
+Result<proto::CreateTableResponse> describe_created_table(Home& home, const model::TablePath& path) {
+  proto::CreateTableResponse response;
+  const auto active = home.coordinator;
+  const coordinator::TableState* table = active != nullptr ? active->state().find_table(path) : nullptr;
+  if (table == nullptr) return response;
+  response.set_table_id(table->id().value);
+  const std::string clash = coordinator::describe_hiding_topic(
+      active->state(), active->settings().options.get(option::kKafkaDatabase), path);
+  if (clash.empty()) return response;
+  log_warn("coordinator", "a topic hides a new table table={} reason={}", path, clash);
+  response.set_notice(clash);
+  return response;
+}
+
 async::Task<Result<proto::CreateTableResponse>> create(Services& services, std::string client,
                                                        proto::CreateTableRequest request) {
   coordinator::CreateTable event;
@@ -17,8 +35,11 @@ async::Task<Result<proto::CreateTableResponse>> create(Services& services, std::
   STROM_CO_TRY(check_descriptor_bytes(ErrorCode::kInvalidTable, request.table_json().size()));
   event.descriptor = STROM_CO_TRY(model::TableDescriptor::parse_json(request.table_json()));
   event.ignore_if_exists = request.ignore_if_exists();
+  event.assignment = chosen_replicas(request.assignment());
+  auto describe = [path = event.path](Home& home) { return describe_created_table(home, path); };
   STROM_CO_TRY(co_await submit(services, std::move(event), std::move(client)));
-  co_return proto::CreateTableResponse();
+  const auto response = co_await services.home(std::move(describe));
+  co_return response.ok() ? *response : proto::CreateTableResponse();
 }
 
 }  // namespace

@@ -11,9 +11,12 @@ namespace {
 
 async::Task<Result<proto::DropTableResponse>> drop(Services& services, std::string client,
                                                    proto::DropTableRequest request) {
-  const auto entries = STROM_CO_TRY(co_await on_dropped_tables(
-      services, [path = table_path(request.table_path()), how = drop_request(request, std::move(client))](
-                    DroppedTables& dropped) { return dropped.drop_table(path, how); }));
+  DropRequest how = drop_request(request, std::move(client));
+  if (request.has_table_id()) how.id = model::TableId(request.table_id());
+  auto work = [path = table_path(request.table_path()), how](DroppedTables& dropped) {
+    return dropped.drop_table(path, how);
+  };
+  const auto entries = STROM_CO_TRY(co_await on_dropped_tables(services, std::move(work)));
   ++*services.facts().table_changes;  // The response may overtake UPDATE_METADATA.
   proto::DropTableResponse response;
   if (request.has_options()) write_dropped_tables(entries, *response.mutable_outcome());

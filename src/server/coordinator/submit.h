@@ -54,6 +54,17 @@ auto on_coordinator(Services& services, F function) {
   return services.home([function = std::move(function)](Home& home) { return run_at_home(home, function); });
 }
 
+// Returns the replicas that a request has chosen, from its PbReplicaList messages.
+template <class Messages>
+std::vector<std::vector<model::ServerId>> chosen_replicas(const Messages& messages) {
+  std::vector<std::vector<model::ServerId>> chosen;
+  for (const auto& message : messages) {
+    std::vector<model::ServerId>& replicas = chosen.emplace_back();
+    for (const int32_t server : message.server_id()) replicas.emplace_back(server);
+  }
+  return chosen;
+}
+
 // Bound the work of decoding a DDL request, which is quadratic in places.
 Status check_change_count(int changes);
 Status check_descriptor_bytes(ErrorCode code, size_t bytes);

@@ -10,6 +10,7 @@
 #include "model/property_effects.h"
 #include "model/sequence_groups.h"
 #include "model/table_index.h"
+#include "model/topic.h"
 
 namespace strom::server {
 
@@ -60,6 +61,22 @@ async::Task<Status> enable_indexes(coordinator::Coordinator& active, coordinator
     STROM_CO_TRY(model::check_indexes(given, found->schema));
   }
   co_return co_await coordinator::require_feature(active, model::feature::kSecondaryIndexes);
+}
+
+async::Task<Status> enable_timestamp_options(coordinator::Coordinator& active, coordinator::Event event) {
+  const model::Properties given = properties_given(event);
+  model::Properties timestamps;
+  for (const auto& [key, value] : given) {
+    if (model::is_timestamp_option(key) && model::find_topic_option(key) != nullptr)
+      timestamps.set(key, value);
+  }
+  if (timestamps.empty()) co_return Status();
+  const auto* alter = std::get_if<coordinator::AlterTable>(&event);
+  const coordinator::TableState* found = alter != nullptr ? active.state().find_table(alter->path) : nullptr;
+  if (!(found != nullptr ? found->registration.properties : given).contains(model::kKafkaTopicKey))
+    co_return Status();
+  STROM_CO_TRY(model::TableOptions::parse(timestamps));
+  co_return co_await coordinator::require_feature(active, model::feature::kKafkaTimestamps);
 }
 
 void log_idle_properties(const coordinator::Coordinator& active, const model::TablePath& path,

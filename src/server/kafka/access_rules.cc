@@ -13,6 +13,8 @@ const KafkaRule* find_kafka_rule(kafka::ApiKey key) {
       {kProduce, kTopic, kWrite},
       {kFetch, kTopic, kRead},
       {kListOffsets, kTopic, kDescribe},
+      {kOffsetForLeaderEpoch, kTopic, kDescribe},
+      {kDescribeTopicPartitions, kTopic, kDescribe},
       {kInitProducerId, kAnyTopic, kWrite},
 
       {kFindCoordinator, kGroup, kDescribe},

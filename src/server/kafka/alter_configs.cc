@@ -3,10 +3,7 @@
 #include <fmt/ranges.h>
 
 #include "kafka/messages/configs.h"
-#include "rpc/proto/table.pb.h"
-#include "rpc/typed.h"
 #include "rpc/yield.h"
-#include "server/convert/names.h"
 #include "server/kafka/kafka_shard.h"
 #include "server/kafka/requests.h"
 #include "server/kafka/topic_admin.h"
@@ -24,25 +21,6 @@ struct TopicAlteration {
   bool validate_only = false;
 };
 
-proto::AlterTableRequest alter_table_request(const model::TablePath& path,
-                                             const kafka::PropertyChanges& changes) {
-  proto::AlterTableRequest request;
-  write(path, *request.mutable_table_path());
-  request.set_ignore_if_not_exists(false);
-  for (const auto& [key, value] : changes.set) {
-    proto::PbAlterConfig& change = *request.add_config_changes();
-    change.set_config_key(key);
-    change.set_config_value(value);
-    change.set_op_type(0);
-  }
-  for (const std::string& key : changes.reset) {
-    proto::PbAlterConfig& change = *request.add_config_changes();
-    change.set_config_key(key);
-    change.set_op_type(1);
-  }
-  return request;
-}
-
 Task<Status> alter_topic(const KafkaCall& call, TopicAlteration alteration, const KafkaDefaults& defaults) {
   if (alteration.resource_type != kafka::kTopicResource) {
     co_return kafka::error(
@@ -57,9 +35,7 @@ Task<Status> alter_topic(const KafkaCall& call, TopicAlteration alteration, cons
     changes.apply_to(descriptor);
     co_return validate_topic_descriptor(std::move(descriptor), defaults);
   }
-  const auto altered = co_await rpc::call<rpc::ApiKey::kAlterTable>(
-      call.shard.coordinator(), alter_table_request(topic.table->path, changes), call.context.deadline);
-  Status outcome = altered.ok() ? Status() : Status(altered.error());
+  Status outcome = co_await alter_topic_table(call.shard, topic.table->path, changes, call.context.deadline);
   std::vector<std::string> keys = changes.reset;
   for (const auto& [key, value] : changes.set) keys.push_back(key);
   call.audit({{"topic", topic.name}, {"keys", fmt::to_string(fmt::join(keys, ","))}}, outcome);

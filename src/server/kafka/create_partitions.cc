@@ -18,9 +18,6 @@ namespace {
 Result<Topic> topic_to_grow(const KafkaCall& call, const CreatePartitionsRequest::Topic& wanted,
                             const KafkaDefaults& defaults) {
   Topic topic = STROM_TRY(topic_to_change(call, wanted.name));
-  if (wanted.assignments && !wanted.assignments->empty())
-    return kafka::error(kafka::Code::kInvalidReplicaAssignment,
-                        "replica assignments are not supported; give only the partition count");
   if (wanted.count <= topic.table->bucket_count) {
     return kafka::error(kafka::Code::kInvalidPartitions,
                         "topic {} has {} partitions; expected a higher count, found {}", topic.name,
@@ -34,11 +31,39 @@ Result<Topic> topic_to_grow(const KafkaCall& call, const CreatePartitionsRequest
   return topic;
 }
 
-Task<Status> grow_topic(const KafkaCall& call, const Topic& topic, int32_t count) {
+Result<ReplicaLists> assigned_partitions(const KafkaCall& call, const Topic& topic,
+                                         const CreatePartitionsRequest::Topic& wanted, bool validate_only) {
+  ReplicaLists lists;
+  if (!wanted.assignments || wanted.assignments->empty()) return lists;
+  for (const CreatePartitionsRequest::Assignment& assignment : *wanted.assignments)
+    lists.push_back(assignment.brokers);
+  if (const int32_t added = wanted.count - topic.table->bucket_count; std::ssize(lists) != added) {
+    return kafka::error(kafka::Code::kInvalidReplicaAssignment,
+                        "the request has {} assignments; expected one for each of the {} new partitions",
+                        lists.size(), added);
+  }
+  // As in CreateTopics, a diskless topic takes the first broker of each.
+  for (std::vector<int32_t>& brokers : lists) {
+    if (topic.table->options.storage == model::TableStorage::kObject && !brokers.empty()) brokers.resize(1);
+  }
+  const auto factor = static_cast<size_t>(topic.table->options.replication_factor.value_or(1));
+  STROM_TRY(check_replica_lists(call, lists, factor, validate_only));
+  return lists;
+}
+
+Task<Status> grow_topic(const KafkaCall& call, const CreatePartitionsRequest::Topic& wanted,
+                        bool validate_only, const KafkaDefaults& defaults) {
+  const Topic topic = STROM_CO_TRY(topic_to_grow(call, wanted, defaults));
+  const ReplicaLists assignment = STROM_CO_TRY(assigned_partitions(call, topic, wanted, validate_only));
+  if (validate_only) co_return Status();
+  const int32_t count = wanted.count;
   proto::AlterTableRequest request;
   write(topic.table->path, *request.mutable_table_path());
   request.set_ignore_if_not_exists(false);
   request.mutable_modify_bucket_count()->set_new_bucket_count(count);
+  for (const std::vector<int32_t>& servers : assignment)
+    request.mutable_modify_bucket_count()->add_assignment()->mutable_server_id()->Add(servers.begin(),
+                                                                                      servers.end());
   const auto altered = co_await rpc::call<rpc::ApiKey::kAlterTable>(
       call.shard.coordinator(), std::move(request), call.context.deadline);
   Status outcome = altered.ok() ? Status() : Status(altered.error());
@@ -46,6 +71,7 @@ Task<Status> grow_topic(const KafkaCall& call, const Topic& topic, int32_t count
   // Another request has added more partitions meanwhile.
   if (outcome.code() == ErrorCode::kInvalidAlterTable)
     co_return Error{kafka::embed(kafka::Code::kInvalidPartitions), outcome.error().message};
+  if (!outcome.ok() && !assignment.empty()) co_return as_assignment_error(outcome.error());
   co_return outcome;
 }
 
@@ -54,9 +80,7 @@ Task<Result<kafka::CreatePartitionsResponse>> handle_create_partitions(KafkaCall
   const KafkaDefaults defaults = STROM_CO_TRY(co_await begin_admin_request(call, request.topics.size()));
   kafka::CreatePartitionsResponse response;
   for (const CreatePartitionsRequest::Topic& wanted : request.topics) {
-    const Result<Topic> topic = topic_to_grow(call, wanted, defaults);
-    Status outcome = topic.ok() ? Status() : Status(topic.error());
-    if (topic.ok() && !request.validate_only) outcome = co_await grow_topic(call, *topic, wanted.count);
+    const Status outcome = co_await grow_topic(call, wanted, request.validate_only, defaults);
     response.topics.push_back({.name = wanted.name});
     set_admin_outcome(response.topics.back(), outcome);
   }

@@ -10,6 +10,8 @@
 
 namespace strom::server {
 
+class NameClaims;
+
 class KafkaShard {
  public:
   // All references outlive it. `fluss` is the shard's dispatcher of Fluss requests.
@@ -31,6 +33,7 @@ class KafkaShard {
   TablePermissions permissions;
   TopicCatalog topics;
   KafkaDispatcher dispatcher;
+  std::shared_ptr<NameClaims> claims;  // set by serve_kafka()
 
  private:
   rpc::InProcessChannel own_process_;

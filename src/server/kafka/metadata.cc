@@ -7,8 +7,8 @@
 #include "base/log_gate.h"
 #include "base/logging.h"
 #include "server/cluster/identity.h"
-#include "server/kafka/cut_off.h"
 #include "server/kafka/kafka_shard.h"
+#include "server/kafka/partition_metadata.h"
 #include "server/kafka/requests.h"
 #include "server/kafka/topic_creation.h"
 
@@ -24,31 +24,24 @@ namespace {
 constexpr size_t kMaxCreationsPerRequest = 32;
 constexpr async::Duration kCreationTimeout = std::chrono::seconds(5);
 
-MetadataResponse::Partition describe_partition(const KafkaCall& call, const MetadataCache::Buckets& buckets,
-                                               int32_t index) {
-  MetadataResponse::Partition partition{.error = kafka::Code::kLeaderNotAvailable, .index = index};
-  const auto found = buckets.find(model::BucketId(index));
-  if (found == buckets.end()) return partition;
-  const BucketMetadata& bucket = found->second;
-  if (bucket.leader && call.shard.broker(*bucket.leader, call.listener()) != nullptr) {
-    partition.error = kafka::Code::kNone;
-    partition.leader = bucket.leader->value;
-  }
-  for (const model::ServerId replica : bucket.replicas) {
-    partition.replicas.push_back(replica.value);
-    if (!call.services().metadata().servers().contains(replica))
-      partition.offline_replicas.push_back(replica.value);
-  }
-  for (const model::ServerId replica : bucket.isr) partition.isr.push_back(replica.value);
-  return partition;
+MetadataResponse::Topic describe_topic(const KafkaCall& call, const MetadataRequest& request,
+                                       const Topic& topic) {
+  MetadataResponse::Topic described{.name = topic.name, .id = topic.id};
+  for (int32_t index = 0; index < topic.table->bucket_count; ++index)
+    described.partitions.push_back(describe_partition(call, topic, index));
+  if (request.include_topic_operations) described.operations = call.authorized_operations(topic);
+  return described;
 }
 
-MetadataResponse::Topic describe_topic(const KafkaCall& call, const Topic& topic) {
-  MetadataResponse::Topic described{.name = topic.name};
-  const MetadataCache::Buckets& buckets = call.services().metadata().find(topic.table->table_id)->buckets;
-  for (int32_t index = 0; index < topic.table->bucket_count; ++index)
-    described.partitions.push_back(describe_partition(call, buckets, index));
-  return described;
+// A refusal does not tell the topic's name.
+MetadataResponse::Topic describe_topic_by_id(const KafkaCall& call, const MetadataRequest& request,
+                                             const kafka::Uuid& id) {
+  if (call.header.version < 12) return {.error = kafka::Code::kInvalidRequest, .name = "", .id = id};
+  const Result<Topic> topic = call.topic_by_id(id);
+  if (topic.ok()) return describe_topic(call, request, *topic);
+  const kafka::Code code = kafka::code_of(topic.error());
+  return {.error = code == kafka::Code::kTopicAuthorizationFailed ? code : kafka::Code::kUnknownTopicId,
+          .id = id};
 }
 
 // Every broker forwards administrative requests, so each names itself as the controller.
@@ -66,31 +59,40 @@ void describe_brokers(const KafkaCall& call, MetadataResponse& response) {
 class MetadataHandler {
  public:
   Task<Result<MetadataResponse>> serve(KafkaCall call, MetadataRequest request) {
-    // An empty cache would tell clients that their topics were deleted.
-    if (!call.services().tablet().has_roles)
-      co_return make_error(ErrorCode::kNetwork, "this server has not received the cluster's metadata yet");
-    if (call.services().tablet().has_stale_metadata) co_return stale_metadata();
-    if (!(co_await call.services().home(check_not_cut_off)).ok()) co_return stale_metadata();
+    STROM_CO_TRY(co_await check_metadata_is_current(call));
     MetadataResponse response;
     if (!request.topics || (request.topics->empty() && call.header.version == 0)) {
       for (const Topic& topic : call.topics(call.rule.operation))
-        response.topics.push_back(describe_topic(call, topic));
+        response.topics.push_back(describe_topic(call, request, topic));
     } else {
       const bool may_create =
           request.allow_creation && call.shard.options.get(option::kKafkaAutoCreateTopics);
       std::set<std::string> names;
-      for (MetadataRequest::Topic& topic : *request.topics) names.insert(std::move(topic.name).value_or(""));
+      std::set<kafka::Uuid> ids;
+      for (MetadataRequest::Topic& topic : *request.topics) {
+        if (topic.id != kafka::kNoTopicId) {
+          ids.insert(topic.id);
+        } else {
+          names.insert(std::move(topic.name).value_or(""));
+        }
+      }
+      for (const kafka::Uuid& id : ids) response.topics.push_back(describe_topic_by_id(call, request, id));
       Creations creations{.deadline =
                               call.context.deadline.earlier(call.services().loop().now() + kCreationTimeout)};
       for (const std::string& name : names) {
         Result<Topic> topic = call.topic(name);
         if (may_create && topic.code() == kafka::embed(kafka::Code::kUnknownTopicOrPartition))
           topic = co_await create(call, name, creations);
-        response.topics.push_back(topic.ok() ? describe_topic(call, *topic)
+        response.topics.push_back(topic.ok() ? describe_topic(call, request, *topic)
                                              : refuse(call, name, topic.error()));
       }
     }
     describe_brokers(call, response);
+    if (request.include_cluster_operations) {
+      const auth::Resource cluster = auth::Resource::kafka_cluster();
+      response.cluster_operations =
+          call.allows(auth::Operation::kDescribe, cluster) ? call.authorized_operations(cluster) : 0;
+    }
     co_return response;
   }
 
@@ -102,10 +104,14 @@ class MetadataHandler {
 
   Task<Result<Topic>> create(const KafkaCall& call, const std::string& name, Creations& creations) {
     const Error pending = kafka::error(kafka::Code::kLeaderNotAvailable, "topic {} is being created", name);
-    STROM_CO_TRY(check_new_topic(call, name));
+    const Status is_new = check_new_topic(call, name);
+    // The name is that of a table on which the session has no right.
+    if (is_new.code() == kafka::embed(kafka::Code::kTopicAlreadyExists))
+      co_return Error{kafka::embed(kafka::Code::kTopicAuthorizationFailed), is_new.error().message};
+    if (!is_new.ok()) co_return is_new.error();
     if (++creations.count > kMaxCreationsPerRequest || creations.deadline.passed(call.services().loop()))
       co_return pending;
-    const Status created = co_await create_topic(call, model::topic_descriptor(name), creations.deadline);
+    const Status created = co_await create_topic_on_first_use(call, name, creations.deadline);
     if (Result<Topic> topic = call.topic(name); topic.ok()) co_return topic;
     if (created.ok() || created.code() == ErrorCode::kTableAlreadyExist) co_return pending;
     if (failed_.open(call.services().loop().now().ns)) {

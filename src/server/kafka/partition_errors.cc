@@ -21,7 +21,8 @@ kafka::Code PartitionErrors::report(const KafkaCall& call, std::string_view topi
   count_.add();
   // These are part of a failover or of a client's normal work, and denials are in the audit log.
   const bool is_routine = code == kNotLeaderOrFollower || code == kUnknownTopicOrPartition ||
-                          code == kOffsetOutOfRange || code == kTopicAuthorizationFailed;
+                          code == kOffsetOutOfRange || code == kTopicAuthorizationFailed ||
+                          code == kFencedLeaderEpoch || code == kUnknownLeaderEpoch;
   if (!is_routine && logged_.open(call.services().loop().now().ns)) {
     log_warn("kafka",
              "request failed api={} topic={} partition={} peer={} code={} suppressed={} error=\"{}\"",

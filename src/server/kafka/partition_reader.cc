@@ -57,33 +57,4 @@ Task<Result<Offset>> partition_start(replica::Replica& replica) {
   co_return std::max(stored, deleted_before(replica));
 }
 
-// No batch is committed before the timestamp of its records, so the search starts at that commit time.
-Task<Result<std::optional<kafka::TimedOffset>>> offset_at_time(TabletShard& shard, replica::Replica& replica,
-                                                               model::Timestamp time,
-                                                               async::Instant deadline) {
-  if (!replica.table().is_topic()) co_return co_await table_offset_at_time(replica, time);
-  const Offset end = replica.high_watermark();
-  const std::optional<Offset> committed = STROM_CO_TRY(co_await replica.tiers().offset_for_timestamp(time));
-  kafka::TimedOffset least{std::max(committed.value_or(end), deleted_before(replica)), time};
-  while (least.offset < end) {
-    if (shard.kafka->scope.stopping()) co_return Services::stopping();
-    if (replica.loop().now() >= deadline) {
-      co_return make_error(ErrorCode::kRequestTimeOut,
-                           "timed out searching bucket {} for timestamp {}, at offset {}", replica.bucket(),
-                           time, least.offset);
-    }
-    const log::ReadResult read =
-        STROM_CO_TRY(co_await replica.tiers().read({.from = least.offset, .upper_bound = end}));
-    if (read.records.empty())
-      co_return make_error(ErrorCode::kNotLeaderOrFollower, "the log of bucket {} was truncated",
-                           replica.bucket());
-    auto search = [stored = read.records, least] { return kafka::find_record(stored.view(), least); };
-    auto found =
-        co_await async::run_on(shard.kafka->services.runtime().pool(), replica.loop(), std::move(search));
-    if (!found.ok() || *found) co_return found;
-    least.offset = read.next_offset;
-  }
-  co_return std::optional<kafka::TimedOffset>();
-}
-
 }  // namespace strom::server

@@ -19,11 +19,4 @@ async::Task<Result<replica::FetchAnswer>> fetch_uncommitted(TabletShard& shard,
 // Returns the first offset that a consumer can read.
 async::Task<Result<model::Offset>> partition_start(replica::Replica& replica);
 
-// Returns the first record below the high watermark with at least this timestamp. `replica` has caught up.
-// kRequestTimeOut.
-async::Task<Result<std::optional<kafka::TimedOffset>>> offset_at_time(TabletShard& shard,
-                                                                      replica::Replica& replica,
-                                                                      model::Timestamp time,
-                                                                      async::Instant deadline);
-
 }  // namespace strom::server

@@ -8,6 +8,7 @@
 #include "server/kafka/batch_checks.h"
 #include "server/kafka/cut_off.h"
 #include "server/kafka/kafka_shard.h"
+#include "server/kafka/name_claims.h"
 #include "server/kafka/partition_errors.h"
 #include "server/kafka/requests.h"
 #include "server/tablet/buckets.h"
@@ -28,7 +29,6 @@ constexpr size_t kBytesCheckedAtOnce = 2 << 20;
 struct TopicAppend {
   model::TableBucket bucket;
   Slice stored;
-  model::Timestamp max_timestamp;
   WriteTerms terms;
   BatchRank rank;
 };
@@ -65,6 +65,7 @@ struct KafkaProduce {
   BatchChecks checks;
   std::vector<ProduceTarget> targets;  // one per check, and later one per append
   std::optional<Error> first_error;
+  std::vector<Topic> provisional;
 };
 
 Status check_produce_request(const KafkaCall& call, const ProduceRequest& request, WriteTerms& terms) {
@@ -86,7 +87,11 @@ Result<Topic> writable_topic(const KafkaCall& call, std::string_view name) {
 }
 
 kafka::ProduceRules produce_rules(const model::TopicOptions& options, model::Timestamp now) {
-  kafka::ProduceRules rules{.needs_keys = options.compacts, .now = now};
+  kafka::ProduceRules rules{.needs_keys = options.compacts,
+                            .now = now,
+                            .log_append_time = options.log_append_time,
+                            .max_before_ms = options.timestamp_before_max.count(),
+                            .max_after_ms = options.timestamp_after_max.count()};
   if (options.max_message_bytes) rules.max_batch_bytes = static_cast<size_t>(*options.max_message_bytes);
   return rules;
 }
@@ -110,6 +115,7 @@ class ProduceHandler {
     const bool must_queue = !produce.checks.done() || queues_.contains(call.context.connection->id);
     auto appending = must_queue ? append_in_turn(call, produce) : append(call, produce);
     record(call, produce, co_await std::move(appending), order);
+    if (!produce.provisional.empty()) co_await call.shard.claims->claim(std::move(produce.provisional));
     // A producer retries a timeout at the same server, without asking whether that still leads.
     if (produce.first_error && produce.first_error->code == ErrorCode::kRequestTimeOut) {
       if (!(co_await services_.home(check_not_cut_off)).ok()) co_return stale_metadata();
@@ -131,6 +137,7 @@ class ProduceHandler {
     const Status valid = check_produce_request(call, request, produce.terms);
     for (ProduceRequest::Topic& sent : request.topics) {
       const Result<Topic> topic = valid.ok() ? writable_topic(call, sent.name) : valid.error();
+      if (topic.ok() && topic->is_provisional()) produce.provisional.push_back(*topic);
       auto& partitions =
           produce.response.topics.emplace_back(ProduceResponse::Topic{std::move(sent.name)}).partitions;
       for (ProduceRequest::Partition& partition : sent.partitions) {
@@ -151,7 +158,9 @@ class ProduceHandler {
         partitions.back().log_start_offset = options.start_offset(bucket->bucket).value;
         const size_t headroom = records.empty() ? 0 : static_cast<size_t>(records.data() - unused);
         if (!records.empty()) unused = records.data() + records.size();
-        produce.checks.add(records, headroom, produce_rules(options, services_.now()));
+        const model::Timestamp now = services_.now();
+        if (options.log_append_time) partitions.back().append_time_ms = now.value;
+        produce.checks.add(records, headroom, produce_rules(options, now));
       }
     }
     return produce;
@@ -169,8 +178,7 @@ class ProduceHandler {
         continue;
       }
       valid.push_back(target);
-      parts.push_back(
-          {target.bucket, std::move(batch->stored), batch->max_timestamp, produce.terms, target.rank});
+      parts.push_back({target.bucket, std::move(batch->stored), produce.terms, target.rank});
     }
     produce.targets = std::move(valid);
     return on_owners(services_, call.context, std::move(parts), append_to_topic);
@@ -223,6 +231,7 @@ class ProduceHandler {
     ProduceResponse::Partition& partition = topic.partitions[target.partition];
     partition.error = errors_.report(call, topic.name, partition.index, error);
     partition.message = error.message;
+    partition.append_time_ms = -1;
     if (!produce.first_error) produce.first_error = error;
   }
 

@@ -12,6 +12,8 @@ void serve_kafka_metadata(KafkaShard& shard);
 void serve_kafka_produce(KafkaShard& shard);
 void serve_kafka_fetch(KafkaShard& shard);
 void serve_kafka_list_offsets(KafkaShard& shard);
+void serve_kafka_offset_for_leader_epoch(KafkaShard& shard);
+void serve_kafka_describe_topic_partitions(KafkaShard& shard);
 void serve_kafka_init_producer_id(KafkaShard& shard);
 
 // Consumer groups.

@@ -1,9 +1,15 @@
 #include "server/kafka/topic_admin.h"
 
+#include <set>
+
 #include <fmt/ranges.h>
 
 #include "base/logging.h"
 #include "coordinator/validation.h"
+#include "model/topic.h"
+#include "rpc/proto/table.pb.h"
+#include "rpc/typed.h"
+#include "server/convert/names.h"
 #include "server/kafka/kafka_shard.h"
 #include "server/metadata/dynamic_options.h"
 #include "server/storage/stored_logs.h"
@@ -12,21 +18,99 @@ namespace strom::server {
 
 namespace {
 
-Result<KafkaDefaults> current_kafka_defaults(Home& home) {
-  const Options& options = home.options->current();
+Result<KafkaDefaults> kafka_defaults_of(const Options& options) {
+  auto topic_defaults = STROM_TRY(kafka::parse_topic_defaults(options.get(option::kKafkaTopicDefaults)));
   return KafkaDefaults{.broker = {.segment_bytes = options.get(option::kLogSegmentFileSize).bytes,
                                   .index_bytes = options.get(option::kLogIndexFileSize).bytes,
                                   .index_interval_bytes = options.get(option::kLogIndexIntervalSize).bytes,
                                   .flush_messages = options.get(option::kLogFlushIntervalMessages),
                                   .min_in_sync = options.get(option::kMinInSyncReplicas),
                                   .syncs_before_ack = options.get(option::kSyncBeforeAck),
-                                  .uploads_segments = uploads_log_segments(options)},
+                                  .uploads_segments = uploads_log_segments(options),
+                                  .topic_defaults = std::move(topic_defaults)},
                        .partitions = options.get(option::kDefaultBucketNumber),
                        .replication_factor = options.get(option::kDefaultReplicationFactor),
                        .max_partitions = options.get(option::kMaxBucketNum)};
 }
 
+Status check_default_topic(const Options& options) {
+  const KafkaDefaults defaults = STROM_TRY(kafka_defaults_of(options));
+  model::TableDescriptor descriptor = model::topic_descriptor("example");
+  STROM_TRY(kafka::apply_new_settings(descriptor, {}, defaults.broker));
+  // Only the settings are in question here.
+  return validate_topic_descriptor(std::move(descriptor), {});
+}
+
+proto::AlterTableRequest alter_table_request(const model::TablePath& path,
+                                             const kafka::PropertyChanges& changes) {
+  proto::AlterTableRequest request;
+  write(path, *request.mutable_table_path());
+  request.set_ignore_if_not_exists(false);
+  for (const auto& [key, value] : changes.set) {
+    proto::PbAlterConfig& change = *request.add_config_changes();
+    change.set_config_key(key);
+    change.set_config_value(value);
+    change.set_op_type(0);
+  }
+  for (const std::string& key : changes.reset) {
+    proto::PbAlterConfig& change = *request.add_config_changes();
+    change.set_config_key(key);
+    change.set_op_type(1);
+  }
+  return request;
+}
+
 }  // namespace
+
+Status check_topic_defaults(const Options& options) {
+  if (options.get(option::kKafkaTopicDefaults).empty()) return {};
+  const Status valid = check_default_topic(options);
+  if (valid.ok()) return {};
+  return make_error(ErrorCode::kInvalidConfig, "strom.kafka.topic-defaults: {}", valid.error().message);
+}
+
+Status check_replica_lists(const KafkaCall& call, const ReplicaLists& lists, size_t factor,
+                           bool validate_only) {
+  for (const std::vector<int32_t>& brokers : lists) {
+    const std::set<int32_t> distinct(brokers.begin(), brokers.end());
+    if (brokers.empty() || brokers.size() != factor || distinct.size() != factor) {
+      return kafka::error(
+          kafka::Code::kInvalidReplicaAssignment,
+          "a partition is assigned {} brokers, of which {} differ; expected {} different ones",
+          brokers.size(), distinct.size(), std::max<size_t>(factor, 1));
+    }
+    for (const int32_t broker : brokers) {
+      if (validate_only && !call.services().metadata().servers().contains(model::ServerId(broker)))
+        return kafka::error(kafka::Code::kInvalidReplicaAssignment, "broker {} not found", broker);
+    }
+  }
+  return {};
+}
+
+Error as_assignment_error(Error error) {
+  if (error.code == ErrorCode::kInvalidReplicationFactor)
+    error.code = kafka::embed(kafka::Code::kInvalidReplicaAssignment);
+  return error;
+}
+
+async::Task<Status> alter_topic_table(KafkaShard& shard, model::TablePath table,
+                                      kafka::PropertyChanges changes, async::Deadline deadline) {
+  auto altered = co_await rpc::call<rpc::ApiKey::kAlterTable>(shard.coordinator(),
+                                                              alter_table_request(table, changes), deadline);
+  // A coordinator of an earlier release knows no timestamp options, and so has none to reset.
+  const bool is_refused =
+      altered.code() == ErrorCode::kInvalidConfig || altered.code() == ErrorCode::kInvalidAlterTable;
+  const MetadataCache::Table* known = shard.services.metadata().find(table);
+  const auto is_absent = [known](const std::string& key) {
+    return model::is_timestamp_option(key) && known != nullptr && !known->info->properties.contains(key);
+  };
+  if (is_refused && std::erase_if(changes.reset, is_absent) > 0) {
+    altered = co_await rpc::call<rpc::ApiKey::kAlterTable>(shard.coordinator(),
+                                                           alter_table_request(table, changes), deadline);
+  }
+  if (!altered.ok()) co_return std::move(altered).error();
+  co_return Status();
+}
 
 async::Task<Result<KafkaDefaults>> begin_admin_request(const KafkaCall& call, size_t resources) {
   if (resources > kMaxKafkaAdminResources) {
@@ -36,7 +120,8 @@ async::Task<Result<KafkaDefaults>> begin_admin_request(const KafkaCall& call, si
   }
   if (!call.services().tablet().has_roles)
     co_return make_error(ErrorCode::kNetwork, "this server has not received the cluster's metadata yet");
-  co_return co_await call.services().home([](Home& home) { return current_kafka_defaults(home); });
+  co_return co_await call.services().home(
+      [](Home& home) { return kafka_defaults_of(home.options->current()); });
 }
 
 Result<Topic> topic_to_change(const KafkaCall& call, std::string_view name) {

@@ -1,6 +1,7 @@
 // What the handlers of Kafka's administrative requests share. Lives on: the connection's shard.
 #pragma once
 
+#include "base/options.h"
 #include "kafka/config/topic_config.h"
 #include "server/kafka/kafka_call.h"
 
@@ -16,6 +17,9 @@ struct KafkaDefaults {
   int32_t max_partitions = 1;
 };
 
+// Checks strom.kafka.topic-defaults at startup. kInvalidConfig.
+Status check_topic_defaults(const Options& options);
+
 // Starts a request that names so many topics or other resources. An error must close the connection: there
 // are too many, or this server has no metadata yet and would take every topic for deleted.
 async::Task<Result<KafkaDefaults>> begin_admin_request(const KafkaCall& call, size_t resources);
@@ -26,6 +30,20 @@ Result<Topic> topic_to_change(const KafkaCall& call, std::string_view name);
 
 // Checks a descriptor as the coordinator would, for a request with validate_only.
 Status validate_topic_descriptor(model::TableDescriptor descriptor, const KafkaDefaults& defaults);
+
+// The brokers of consecutive partitions, each with the preferred leader first.
+using ReplicaLists = std::vector<std::vector<int32_t>>;
+
+// Checks that each partition has `factor` different brokers. For a request with validate_only, which the
+// coordinator never sees, they must also be live. INVALID_REPLICA_ASSIGNMENT.
+Status check_replica_lists(const KafkaCall& call, const ReplicaLists& lists, size_t factor,
+                           bool validate_only);
+// Gives the coordinator's refusal of an assignment that code.
+Error as_assignment_error(Error error);
+
+// Asks the coordinator for the changes. The caller has authorized them.
+async::Task<Status> alter_topic_table(KafkaShard& shard, model::TablePath table,
+                                      kafka::PropertyChanges changes, async::Deadline deadline);
 
 // Logs the settings of `changes` that have no effect.
 void report_settings_without_effect(const KafkaCall& call, std::string_view topic,

@@ -13,15 +13,20 @@ Result<model::TableBucket> Topic::partition(int32_t index) const {
                       "partition {} not found; topic {} has {} partitions", index, name, table->bucket_count);
 }
 
+bool Topic::is_provisional() const {
+  return !table->custom_properties.empty() &&
+         table->custom_properties.contains(model::kProvisionalTopicKey) && !is_table();
+}
+
 const MetadataCache::Table* TopicCatalog::find(std::string_view name) const {
   const MetadataCache::Table* in_place =
       metadata_.find(model::TablePath{database_, model::topic_table_name(name)});
-  if (in_place != nullptr && in_place->info->options.topic.name == name) return in_place;
-  if (!name.contains('.')) return in_place;
-  const Result<model::TablePath> path = model::TablePath::parse(name);
-  if (name.starts_with(model::kReservedNamePrefix))
-    return in_place;  // The server's own tables are no topics.
-  const MetadataCache::Table* table = path.ok() ? metadata_.find(*path) : nullptr;
+  if (in_place != nullptr && in_place->info->options.topic.name == name &&
+      !in_place->info->custom_properties.contains(model::kProvisionalTopicKey)) {
+    return in_place;
+  }
+  const std::optional<model::TablePath> path = model::table_named_like(name);
+  const MetadataCache::Table* table = path ? metadata_.find(*path) : nullptr;
   return table != nullptr && !table->info->is_topic() ? table : in_place;
 }
 
@@ -68,8 +73,9 @@ Result<model::TablePath> TopicCatalog::path_of(std::string_view name) const {
 std::vector<Topic> TopicCatalog::list() const {
   std::vector<Topic> topics;
   for (const auto& [id, table] : metadata_.tables()) {
-    if (table.info->is_topic() && table.info->path.database == database_)
-      topics.push_back({table.info->options.topic.name, table.info, id_of(id)});
+    if (!table.info->is_topic() || table.info->path.database != database_) continue;
+    Topic topic{table.info->options.topic.name, table.info, id_of(id)};
+    if (!topic.is_provisional() || find(topic.name) == &table) topics.push_back(std::move(topic));
   }
   std::ranges::sort(topics, {}, &Topic::name);
   return topics;

@@ -15,6 +15,8 @@ struct Topic {
 
   // Whether this is an ordinary table, which Kafka clients can only read.
   bool is_table() const { return !table->is_topic(); }
+  // See model::kProvisionalTopicKey.
+  bool is_provisional() const;
   // UNKNOWN_TOPIC_OR_PARTITION.
   Result<model::TableBucket> partition(int32_t index) const;
 };
@@ -27,9 +29,9 @@ class TopicCatalog {
 
   const std::string& database() const { return database_; }
 
-  // A topic takes precedence over an ordinary table. UNKNOWN_TOPIC_OR_PARTITION if the topic could be
-  // created; INVALID_TOPIC if the name is invalid, another table has taken its place, or it names a
-  // partitioned table.
+  // A topic takes precedence over an ordinary table, unless it is provisional. UNKNOWN_TOPIC_OR_PARTITION if
+  // the topic could be created; INVALID_TOPIC if the name is invalid, another table has taken its place, or
+  // it names a partitioned table.
   Result<Topic> resolve(std::string_view name) const;
   // Returns nothing if the table is unknown, or no name resolves to it.
   std::optional<Topic> resolve(model::TableId table) const;

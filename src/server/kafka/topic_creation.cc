@@ -11,8 +11,9 @@ using async::Task;
 
 namespace {
 
-Task<Status> create_topic_table(rpc::Channel& coordinator, proto::CreateTableRequest table,
-                                async::Deadline deadline) {
+Task<Result<proto::CreateTableResponse>> create_topic_table(rpc::Channel& coordinator,
+                                                            proto::CreateTableRequest table,
+                                                            async::Deadline deadline) {
   auto created = co_await rpc::call<rpc::ApiKey::kCreateTable>(coordinator, table, deadline);
   if (created.code() == ErrorCode::kDatabaseNotExist) {
     proto::CreateDatabaseRequest database;
@@ -22,8 +23,7 @@ Task<Status> create_topic_table(rpc::Channel& coordinator, proto::CreateTableReq
         co_await rpc::call<rpc::ApiKey::kCreateDatabase>(coordinator, std::move(database), deadline));
     created = co_await rpc::call<rpc::ApiKey::kCreateTable>(coordinator, std::move(table), deadline);
   }
-  if (!created.ok()) co_return std::move(created).error();
-  co_return Status();
+  co_return created;
 }
 
 }  // namespace
@@ -31,8 +31,12 @@ Task<Status> create_topic_table(rpc::Channel& coordinator, proto::CreateTableReq
 Status check_new_topic(const KafkaCall& call, std::string_view name) {
   const TopicCatalog& catalog = call.shard.topics;
   STROM_TRY(model::validate_topic_name(name));
-  STROM_TRY(call.authorize(auth::Operation::kCreate, auth::Resource::database(catalog.database()),
-                           kafka::Code::kTopicAuthorizationFailed));
+  STROM_TRY(call.authorize_creation(name));
+  if (const std::optional<model::TablePath> path = model::table_named_like(name)) {
+    const MetadataCache::Table* table = call.services().metadata().find(*path);
+    if (table != nullptr && !table->info->is_topic())
+      return kafka::error(kafka::Code::kTopicAlreadyExists, "{} already exists as a table", name);
+  }
   const MetadataCache::Table* in_place =
       call.services().metadata().find(model::TablePath{catalog.database(), model::topic_table_name(name)});
   if (in_place == nullptr) return {};
@@ -43,7 +47,8 @@ Status check_new_topic(const KafkaCall& call, std::string_view name) {
                       in_place->info->path);
 }
 
-Task<Status> create_topic(KafkaCall call, model::TableDescriptor descriptor, async::Deadline deadline) {
+Task<Result<std::optional<model::TableId>>> create_topic(KafkaCall call, model::TableDescriptor descriptor,
+                                                         ReplicaLists assignment, async::Deadline deadline) {
   const std::string* name = descriptor.properties.find(model::kKafkaTopicKey);
   STROM_CHECK(name != nullptr, "the descriptor is not that of a topic");
   STROM_CO_TRY(check_new_topic(call, *name));
@@ -52,9 +57,22 @@ Task<Status> create_topic(KafkaCall call, model::TableDescriptor descriptor, asy
   write(path, *request.mutable_table_path());
   request.set_table_json(descriptor.to_json());
   request.set_ignore_if_exists(false);
-  const Status created = co_await create_topic_table(call.shard.coordinator(), std::move(request), deadline);
-  call.audit({{"topic", *name}, {"table", path.to_string()}}, created);
-  co_return created;
+  for (const std::vector<int32_t>& servers : assignment)
+    request.add_assignment()->mutable_server_id()->Add(servers.begin(), servers.end());
+  const auto created = co_await create_topic_table(call.shard.coordinator(), std::move(request), deadline);
+  call.audit({{"topic", *name}, {"table", path.to_string()}},
+             created.ok() ? Status() : Status(created.error()));
+  if (!created.ok()) co_return assignment.empty() ? created.error() : as_assignment_error(created.error());
+  co_return created->has_table_id() ? std::optional(model::TableId(created->table_id())) : std::nullopt;
+}
+
+Task<Status> create_topic_on_first_use(KafkaCall call, std::string name, async::Deadline deadline) {
+  const KafkaDefaults defaults = STROM_CO_TRY(co_await begin_admin_request(call, 1));
+  model::TableDescriptor descriptor = model::topic_descriptor(name);
+  STROM_CO_TRY(kafka::apply_new_settings(descriptor, {}, defaults.broker));
+  if (model::table_named_like(name)) descriptor.custom_properties.set(model::kProvisionalTopicKey, "true");
+  STROM_CO_TRY(co_await create_topic(call, std::move(descriptor), ReplicaLists(), deadline));
+  co_return Status();
 }
 
 }  // namespace strom::server

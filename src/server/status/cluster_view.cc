@@ -4,6 +4,7 @@
 
 #include "base/contains.h"
 #include "coordinator/leader_rack.h"
+#include "coordinator/topic_names.h"
 #include "coordinator/wal/rules.h"
 #include "server/convert/names.h"
 #include "server/status/health.h"
@@ -203,6 +204,26 @@ void write_bucket_status(const coordinator::State& state, const BucketPlace& pla
   }
 }
 
+// These are notices, since a cluster that has such a name today must not fail its health checks.
+void add_hidden_table_issues(const Coordinator& coordinator, proto::GetClusterStatusResponse& response) {
+  constexpr int kNamedHiddenTables = 20;
+  const coordinator::State& state = coordinator.state();
+  const std::string& database = coordinator.settings().options.get(option::kKafkaDatabase);
+  int named = 0;
+  for (const auto& [path, topic] : state.tables) {
+    if (path.database != database) continue;
+    const coordinator::TableState* table =
+        coordinator::table_behind_topic(state, topic.registration.properties);
+    std::string clash =
+        table != nullptr ? coordinator::describe_hiding_topic(state, database, table->path) : "";
+    if (table == nullptr || clash.empty()) continue;
+    proto::PbHealthIssue& issue = add_issue(response, Severity::kYellow, "table_hidden", std::move(clash));
+    issue.set_severity("green");
+    write(table->path, *issue.mutable_table());
+    if (++named == kNamedHiddenTables) return;
+  }
+}
+
 }  // namespace
 
 proto::GetClusterStatusResponse view_cluster(const Coordinator& coordinator) {
@@ -238,6 +259,7 @@ proto::GetClusterStatusResponse view_cluster(const Coordinator& coordinator) {
                           response);
   without_rack.report(Severity::kYellow, "leader_rack_unavailable",
                       "a table.leader.rack without a live server", response);
+  add_hidden_table_issues(coordinator, response);
   for (const auto& [id, stall] : state.stalls) add_stall_issue(state, id, stall, response);
   for (const auto& [id, load] : loads) write_cluster_server(coordinator, id, load, *response.add_servers());
   size_t partitions = 0;

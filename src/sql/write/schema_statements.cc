@@ -181,7 +181,8 @@ Result<bool> create_described_table(SqlCatalog& catalog, const ClusterStatement&
   STROM_TRY(control.check_running());
   // The coordinator reports an existing table only after it has checked the user's right and the definition.
   const model::TableDescriptor sent = lake_ready(descriptor);
-  const Status created = source.ask(&Admin::create_table, statement.path, sent, IfExists::kFail);
+  const Result<std::string> created =
+      source.ask(&Admin::create_table_with_notice, statement.path, sent, IfExists::kFail);
   const bool exists = created.code() == ErrorCode::kTableAlreadyExist;
   if (exists && statement.head.conditional) return false;
   std::optional<TableReplacement> replacement;
@@ -193,6 +194,7 @@ Result<bool> create_described_table(SqlCatalog& catalog, const ClusterStatement&
   }
   for (const std::string& warning : std::get<CreateTableStatement>(statement.body).warnings)
     print_warning(source, warning);
+  if (created.ok() && !created->empty()) print_warning(source, *created);
   warn_of_new_table(source, statement.path, descriptor);
   if (const Status filled = fill ? fill() : Status(); !filled.ok()) {
     if (replacement) return replacement->roll_back(filled.error());
