@@ -2,14 +2,14 @@
 // Included by api.{h,cc}. A server advertises only the rows for which it has a handler.
 
 // Data. Produce is advertised from version 0 and refused below 3, or old librdkafka does not compress.
-STROM_KAFKA_API(Produce, 0, 0, 9, 9)
+STROM_KAFKA_API(Produce, 0, 0, 12, 9)
 STROM_KAFKA_API(Fetch, 1, 4, 13, 12)
 STROM_KAFKA_API(ListOffsets, 2, 1, 11, 6)
 STROM_KAFKA_API(Metadata, 3, 0, 13, 9)
 STROM_KAFKA_API(OffsetForLeaderEpoch, 23, 0, 4, 4)
 STROM_KAFKA_API(DescribeTopicPartitions, 75, 0, 0, 0)
 STROM_KAFKA_API(ApiVersions, 18, 0, 3, 3)
-STROM_KAFKA_API(InitProducerId, 22, 0, 4, 2)
+STROM_KAFKA_API(InitProducerId, 22, 0, 5, 2)
 
 // Consumer groups.
 STROM_KAFKA_API(OffsetCommit, 8, 2, 9, 8)
@@ -26,6 +26,15 @@ STROM_KAFKA_API(OffsetDelete, 47, 0, 0, kNeverFlexible)
 STROM_KAFKA_API(ConsumerGroupHeartbeat, 68, 0, 1, 0)
 STROM_KAFKA_API(ConsumerGroupDescribe, 69, 0, 1, 0)
 STROM_KAFKA_API(TxnOffsetCommit, 28, 0, 5, 3)
+
+// Transactions.
+STROM_KAFKA_API(AddPartitionsToTxn, 24, 0, 3, 3)
+STROM_KAFKA_API(AddOffsetsToTxn, 25, 0, 4, 3)
+STROM_KAFKA_API(EndTxn, 26, 0, 5, 3)
+STROM_KAFKA_API(WriteTxnMarkers, 27, 0, 1, 1)
+STROM_KAFKA_API(DescribeProducers, 61, 0, 0, 0)
+STROM_KAFKA_API(DescribeTransactions, 65, 0, 0, 0)
+STROM_KAFKA_API(ListTransactions, 66, 0, 1, 0)
 
 // Logins and administration.
 STROM_KAFKA_API(SaslHandshake, 17, 0, 1, kNeverFlexible)

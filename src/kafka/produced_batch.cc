@@ -12,10 +12,11 @@ Status check_produced_header(const BatchHeader& header) {
   if ((header.flags & BatchHeader::kLogAppendTime) != 0)
     return error(Code::kInvalidTimestamp,
                  "a batch has the timestamp type LogAppendTime; expected CreateTime");
-  if (header.flags != 0) {
+  if (header.flags != 0 && (header.flags != BatchHeader::kTransactional || header.producer_id < 0)) {
     return error(Code::kInvalidRecord,
-                 "a batch has the attributes {:#x}; transactional and control batches are not supported",
-                 header.flags);
+                 "a batch has the attributes {:#x} and producer ID {}; expected no control batch, and a "
+                 "producer ID in a transactional one",
+                 header.flags, header.producer_id);
   }
   if (header.base_offset.value != 0 || header.record_count - 1 != header.last_offset_delta) {
     return error(Code::kInvalidRecord,
@@ -112,6 +113,7 @@ Result<ProducedBatch> accept_batch(const Slice& records, size_t headroom, const 
     write_batch_header(records.writable(), batch.header);
   const StoredFields fields = producer_fields(batch.header);
   ProducedBatch produced{.max_timestamp = model::Timestamp(max_timestamp), .writer = fields.writer};
+  produced.is_transactional = (batch.header.flags & BatchHeader::kTransactional) != 0;
   if (headroom < kStoredOverhead) {
     produced.stored = Slice::own(to_stored(batch, fields));
   } else {

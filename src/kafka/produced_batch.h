@@ -24,6 +24,7 @@ struct ProducedBatch {
   Slice stored;
   model::Timestamp max_timestamp;
   model::WriterId writer = model::kNoWriter;
+  bool is_transactional = false;  // It then has a writer.
 };
 
 // Returns kNoWriter unless the header has a valid producer ID and epoch.

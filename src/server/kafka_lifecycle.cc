@@ -37,6 +37,7 @@ void serve_kafka(Shard& shard, const Options& options, const MetricScope& metric
   serve_kafka_list_config_resources(kafka);
   serve_kafka_refused_requests(kafka);
   serve_kafka_groups(kafka);
+  serve_kafka_transactions(kafka);
 
   shard.tablet->shared.kafka = &kafka;
   shard.host->speak(kafka.dispatcher);

@@ -44,6 +44,7 @@
 #include "server/status/store_health.h"
 #include "server/storage/new_root.h"
 #include "server/storage/remote_storage.h"
+#include "server/transactions_lifecycle.h"
 #include "server/wal/keeper.h"
 
 namespace strom::server {
@@ -360,6 +361,7 @@ void Server::make_shards() {
       tablet_->connect(shard, scope);
       serve_tablet_apis(shard.dispatcher, *shard.services);
       serve_groups(shard, options_, metrics_);
+      serve_transactions(shard, options_, scope);
       backup::serve_flush(shard.dispatcher, *shard.services);
     }
     serve_admin_apis(shard.dispatcher, *shard.services);

@@ -9,6 +9,7 @@
 #include "server/kafka_lifecycle.h"
 #include "server/server.h"
 #include "server/status/status_service.h"
+#include "server/transactions_lifecycle.h"
 #include "server/wal/service.h"
 
 namespace strom::server {
@@ -32,6 +33,7 @@ Task<void> run_and_say(Task<void> work, Done done) {
 Task<void> stop_opening(Shard& shard) {
   if (shard.tablet != nullptr) shard.tablet->replicas.stop_opening();
   request_kafka_stop(shard);
+  request_transactions_stop(shard);
   request_groups_stop(shard);
   co_return;
 }
@@ -44,6 +46,7 @@ Task<void> stop_connections(Shard& shard) {
 Task<void> stop_calls(Shard& shard) {
   co_await shard.scope.stop();
   co_await stop_kafka(shard);
+  co_await stop_transactions(shard);
   co_await stop_groups(shard);
   if (shard.tablet != nullptr) {
     co_await shard.tablet->replicas.stop_fetching();

@@ -35,6 +35,18 @@ struct ProduceResponse {
     std::optional<std::string> message = std::nullopt;
     void fields(Codec& c) { c(index, message); }
   };
+  struct Leader {
+    int32_t id = -1;
+    int32_t epoch = -1;
+    void fields(Codec& c) { c(id, epoch); }
+  };
+  struct Broker {
+    int32_t id = -1;
+    std::string host = {};
+    int32_t port = -1;
+    std::optional<std::string> rack = std::nullopt;
+    void fields(Codec& c) { c(id, host, port, rack); }
+  };
   struct Partition {
     int32_t index = 0;
     Code error = Code::kNone;
@@ -43,11 +55,13 @@ struct ProduceResponse {
     int64_t log_start_offset = -1;
     std::vector<RecordError> record_errors = {};
     std::optional<std::string> message = std::nullopt;
+    std::optional<Leader> leader = std::nullopt;  // with NOT_LEADER_OR_FOLLOWER
     void fields(Codec& c) {
       c(index, error, base_offset);
       if (c.since(2)) c(append_time_ms);
       if (c.since(5)) c(log_start_offset);
       if (c.since(8)) c(record_errors, message);
+      if (c.since(10)) c.tagged(0, leader);
     }
   };
   struct Topic {
@@ -57,10 +71,12 @@ struct ProduceResponse {
   };
   std::vector<Topic> topics = {};
   int32_t throttle_ms = 0;
+  std::optional<std::vector<Broker>> brokers = std::nullopt;  // those leaders
 
   void fields(Codec& c) {
     c(topics);
     if (c.since(1)) c(throttle_ms);
+    if (c.since(10)) c.tagged(0, brokers);
   }
 };
 

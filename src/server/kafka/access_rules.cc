@@ -32,6 +32,14 @@ const KafkaRule* find_kafka_rule(kafka::ApiKey key) {
       {kConsumerGroupDescribe, kGroup, kDescribe},
       {kTxnOffsetCommit, kGroup, kRead},
 
+      {kAddPartitionsToTxn, kTransactionalId, kWrite},
+      {kAddOffsetsToTxn, kTransactionalId, kWrite},
+      {kEndTxn, kTransactionalId, kWrite},
+      {kWriteTxnMarkers, kCluster, kAlter},
+      {kDescribeProducers, kTopic, kRead},
+      {kDescribeTransactions, kTransactionalId, kDescribe},
+      {kListTransactions, kTransactionalId, kDescribe},
+
       {kSaslHandshake, kNothing, kAll},
       {kSaslAuthenticate, kNothing, kAll},
       {kCreateTopics, kTopic, kCreate},

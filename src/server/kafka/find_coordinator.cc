@@ -1,8 +1,11 @@
-// FindCoordinator: the leader of a group's bucket. The first request creates the internal table.
+// FindCoordinator: the leader of the bucket that stores a group or a transactional ID. The first request
+// creates the internal table.
 #include "kafka/group/membership_messages.h"
+#include "kafka/transaction/transaction_values.h"
 #include "server/kafka/cut_off.h"
 #include "server/kafka/group_calls.h"
 #include "server/kafka/requests.h"
+#include "server/transactions/transaction_shard.h"
 
 namespace strom::server {
 
@@ -12,7 +15,12 @@ using kafka::Code;
 namespace {
 
 Status check_coordinator_key(const KafkaCall& call, int8_t type, const std::string& key) {
-  if (type == kafka::FindCoordinatorRequest::kTransaction) return call.refuse_transactions();
+  if (type == kafka::FindCoordinatorRequest::kTransaction) {
+    STROM_TRY(call.authorize_transactional_id(key, auth::Operation::kDescribe));
+    if (kafka::is_valid_transactional_id(key)) return {};
+    return kafka::error(Code::kInvalidRequest, "invalid transactional ID: expected 1 to {} bytes of UTF-8",
+                        kafka::kMaxTransactionalIdBytes);
+  }
   if (type != kafka::FindCoordinatorRequest::kGroup)
     return kafka::error(Code::kInvalidRequest, "coordinator type {} is not supported", type);
   STROM_TRY(call.authorize_group(key));
@@ -21,13 +29,16 @@ Status check_coordinator_key(const KafkaCall& call, int8_t type, const std::stri
                       kafka::kMaxGroupIdBytes);
 }
 
-Status fill_in_coordinator(const KafkaCall& call, kafka::FindCoordinatorResponse::Coordinator& found) {
-  const GroupLocation location = STROM_TRY(call.services().tablet().groups->locate(found.key));
+Status fill_in_coordinator(const KafkaCall& call, bool is_group,
+                           kafka::FindCoordinatorResponse::Coordinator& found) {
+  const TabletShard& tablet = call.services().tablet();
+  const CoordinatorLocation location =
+      STROM_TRY(is_group ? tablet.groups->locate(found.key) : tablet.transactions->locate(found.key));
   const model::Endpoint* endpoint = call.shard.broker(location.server, call.listener());
   if (endpoint == nullptr) {
     return make_error(ErrorCode::kLeaderNotAvailable,
-                      "server {} coordinates the group, but is down or lacks the listener {}",
-                      location.server, call.listener());
+                      "server {} is the coordinator, but is down or lacks the listener {}", location.server,
+                      call.listener());
   }
   found.node = location.server.value;
   found.host = endpoint->host;
@@ -40,6 +51,8 @@ Task<Result<kafka::FindCoordinatorResponse>> handle_find_coordinator(KafkaCall c
   if (call.services().tablet().has_stale_metadata) co_return stale_metadata();
   if (!(co_await call.services().home(check_not_cut_off)).ok()) co_return stale_metadata();
   kafka::FindCoordinatorResponse response;
+  const bool is_group = request.key_type == kafka::FindCoordinatorRequest::kGroup;
+  const TabletShard& tablet = call.services().tablet();
   std::optional<Status> table;
   for (std::string& key : request.keys) {
     auto& found = response.coordinators.emplace_back();
@@ -48,8 +61,9 @@ Task<Result<kafka::FindCoordinatorResponse>> handle_find_coordinator(KafkaCall c
     if (!outcome.ok()) {
       found.error = kafka::code_of(outcome.error());
     } else {
-      if (!table) table = co_await call.services().tablet().groups->ensure_table(call.context.deadline);
-      outcome = table->ok() ? fill_in_coordinator(call, found) : *table;
+      if (!table && is_group) table = co_await tablet.groups->ensure_table(call.context.deadline);
+      if (!table) table = co_await tablet.transactions->table.ensure(call.context.deadline);
+      outcome = table->ok() ? fill_in_coordinator(call, is_group, found) : *table;
       if (!outcome.ok()) found.error = Code::kCoordinatorNotAvailable;
     }
     if (!outcome.ok()) found.message = outcome.error().message;

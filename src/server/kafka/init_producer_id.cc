@@ -1,44 +1,71 @@
-// InitProducerId: an ID for an idempotent producer, unique in the cluster and never given twice. A producer
-// that asks again gets a new one, as from Kafka.
+// InitProducerId. An idempotent producer gets a new ID each time, as from Kafka. A transactional one gets the
+// next epoch of its transactional ID, once the open transaction of that ID is aborted.
 #include "kafka/messages/init_producer_id.h"
 
-#include "model/node_paths.h"
-#include "model/topic.h"
-#include "server/core/id_ranges.h"
-#include "server/kafka/kafka_shard.h"
+#include "kafka/produced_batch.h"
 #include "server/kafka/requests.h"
+#include "server/kafka/transaction_requests.h"
 
 namespace strom::server {
 
+using async::Task;
+using kafka::Code;
+using kafka::InitProducerIdRequest;
+using kafka::InitProducerIdResponse;
+
 namespace {
 
-async::Task<Result<kafka::InitProducerIdResponse>> init_producer_id(WriterIds& ids, KafkaCall call,
-                                                                    bool is_transactional) {
-  using Response = kafka::InitProducerIdResponse;
-  const Status allowed = is_transactional ? call.refuse_transactions() : call.authorize_request();
-  if (!allowed.ok()) co_return Response{.error = kafka::code_of(allowed.error())};
-  const Result<int64_t> id = co_await ids.next(call.context.deadline);
-  if (!id.ok()) co_return Response{.error = kafka::Code::kCoordinatorLoadInProgress};
-  if (*id > model::Producer::kMaxId) {
-    co_return make_error(ErrorCode::kUnknownServerError,
-                         "the counter {} has reached {}, the limit is {}; check the servers' clocks",
-                         model::node_paths::kProducerIdCounter, *id, model::Producer::kMaxId);
-  }
-  co_return Response{.producer_id = *id, .producer_epoch = 0};
+Task<Result<InitProducerIdResponse>> init_idempotent_producer(WriterIds& ids, KafkaCall call) {
+  if (const Status allowed = call.authorize_request(); !allowed.ok())
+    co_return InitProducerIdResponse{.error = kafka::code_of(allowed.error())};
+  const std::optional<int64_t> id = STROM_CO_TRY(co_await next_producer_id(ids, call.context.deadline));
+  if (!id) co_return InitProducerIdResponse{.error = Code::kCoordinatorLoadInProgress};
+  co_return InitProducerIdResponse{.producer_id = *id, .producer_epoch = 0};
+}
+
+Code check_producer_init(const KafkaCall& call, const InitProducerIdRequest& request) {
+  const bool is_new = request.producer_id == -1 && request.producer_epoch == -1;
+  if (!is_new && kafka::writer_of({.producer_id = request.producer_id,
+                                   .producer_epoch = request.producer_epoch}) == model::kNoWriter)
+    return Code::kInvalidRequest;
+  const Millis timeout(request.transaction_timeout_ms);
+  const bool is_allowed =
+      timeout > Millis(0) && timeout <= call.services().tablet().transactions->max_timeout;
+  return is_allowed ? Code::kNone : Code::kInvalidTransactionTimeout;
+}
+
+Task<Result<InitProducerIdResponse>> init_transactional_producer(WriterIds& ids, KafkaCall call,
+                                                                 InitProducerIdRequest request) {
+  const std::string id = request.transactional_id.value_or("");
+  const Result<TransactionCall> target = transaction_call(call, id, auth::Operation::kWrite);
+  const Code refusal = target.ok() ? check_producer_init(call, request) : kafka::code_of(target.error());
+  if (refusal != Code::kNone) co_return InitProducerIdResponse{.error = refusal};
+  kafka::ProducerInit init{id, Millis(request.transaction_timeout_ms)};
+  if (request.producer_id >= 0) init.current = model::Producer{request.producer_id, request.producer_epoch};
+  // Most transactional IDs need no new producer ID, and should not wait for the metadata store.
+  constexpr async::Duration kIdPatience = std::chrono::seconds(2);
+  init.unused_id = STROM_CO_TRY(
+      co_await next_producer_id(ids, target->deadline.earlier(call.services().loop().now() + kIdPatience)));
+  auto operation = [init = std::move(init)](kafka::TransactionSet& set, kafka::TransactionTime now,
+                                            kafka::TransactionSet::Reply reply) mutable {
+    set.init(std::move(init), now, std::move(reply));
+  };
+  const auto reply = co_await ask_transaction(*target, id, std::move(operation));
+  if (const Code code = transaction_code(call, reply, 4); code != Code::kNone)
+    co_return InitProducerIdResponse{.error = code};
+  co_return InitProducerIdResponse{.producer_id = reply->producer.id,
+                                   .producer_epoch = reply->producer.epoch};
 }
 
 }  // namespace
 
 void serve_kafka_init_producer_id(KafkaShard& shard) {
-  // Earlier releases judge from an ID's age whether its producer has expired, so new IDs must look new.
-  const WriterIds::Counter counter{.node = model::node_paths::kProducerIdCounter,
-                                   .ids_per_ms = model::Producer::kIdsPerMillisecond,
-                                   .max_age = shard.options.get(option::kWriterIdExpirationTime) / 8};
-  shard.dispatcher.on<kafka::InitProducerIdRequest>(
-      [ids = std::make_shared<WriterIds>(shard.services, counter)](
-          KafkaCall call, const kafka::InitProducerIdRequest& request) {
+  shard.dispatcher.on<InitProducerIdRequest>(
+      [ids = make_producer_ids(shard)](KafkaCall call, InitProducerIdRequest request) {
         // Some clients send an empty ID for none.
-        return init_producer_id(*ids, std::move(call), !request.transactional_id.value_or("").empty());
+        if (request.transactional_id.value_or("").empty())
+          return init_idempotent_producer(*ids, std::move(call));
+        return init_transactional_producer(*ids, std::move(call), std::move(request));
       });
 }
 

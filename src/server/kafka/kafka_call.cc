@@ -151,12 +151,4 @@ void KafkaCall::audit(auth::AuditFields fields, const Status& outcome) const {
   access().audit("admin request", session(), std::move(fields));
 }
 
-// The Java client shows the message of an unexpected code. librdkafka retries all but authorization errors.
-Error KafkaCall::refuse_transactions() const {
-  const bool is_java = context.connection->client_software == "apache-kafka-java";
-  return kafka::error(
-      is_java ? kafka::Code::kUnsupportedVersion : kafka::Code::kTransactionalIdAuthorizationFailed,
-      "Strom does not support Kafka transactions; remove transactional.id and use an idempotent producer");
-}
-
 }  // namespace strom::server

@@ -61,9 +61,6 @@ struct KafkaCall {
 
   // Records a change of metadata and its outcome in the audit log.
   void audit(auth::AuditFields fields, const Status& outcome) const;
-
-  // The error for a request that needs transactions. Its code is one that this client does not retry.
-  Error refuse_transactions() const;
 };
 
 }  // namespace strom::server

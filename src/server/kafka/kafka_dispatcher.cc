@@ -1,6 +1,7 @@
 #include "server/kafka/kafka_dispatcher.h"
 
 #include "server/kafka/kafka_shard.h"
+#include "server/transactions/transaction_shard.h"
 
 namespace strom::server {
 
@@ -40,6 +41,12 @@ Slice KafkaDispatcher::api_versions(kafka::RequestHeader request) const {
   for (const auto& [key, route] : routes_) {
     const kafka::Api& api = kafka::api_of(key);
     response.apis.push_back({static_cast<int16_t>(key), api.min_version, api.max_version});
+  }
+  const std::string feature = "transaction.version";
+  response.supported_features.emplace().push_back({feature, 1, 2});
+  if (shard_.services.tablet().transactions->is_supported) {
+    response.finalized_epoch = 1;
+    response.finalized_features.emplace().push_back({feature, 2, 2});
   }
   return kafka::encode_response(request, std::move(response));
 }

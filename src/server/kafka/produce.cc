@@ -2,17 +2,17 @@
 // the batches of a connection reach their logs in the order of its requests (INV-5).
 #include "kafka/messages/produce.h"
 
+#include <algorithm>
 #include <map>
 
-#include "server/core/batch_order.h"
 #include "server/kafka/batch_checks.h"
 #include "server/kafka/cut_off.h"
 #include "server/kafka/kafka_shard.h"
 #include "server/kafka/name_claims.h"
 #include "server/kafka/partition_errors.h"
 #include "server/kafka/requests.h"
+#include "server/kafka/topic_append.h"
 #include "server/tablet/buckets.h"
-#include "server/tablet/writes.h"
 
 namespace strom::server {
 
@@ -25,21 +25,6 @@ namespace {
 // A shard validates this much of a request itself. The rest goes to the I/O pool, in steps of about this
 // size.
 constexpr size_t kBytesCheckedAtOnce = 2 << 20;
-
-struct TopicAppend {
-  model::TableBucket bucket;
-  Slice stored;
-  WriteTerms terms;
-  BatchRank rank;
-};
-
-Task<Result<replica::AppendAnswer>> append_to_topic(TabletShard& shard, TopicAppend part) {
-  auto replica = shard.replicas.find_existing(part.bucket);
-  const Status accepted = replica.ok() ? take_room(shard, **replica, part.stored.size()) : replica.error();
-  if (!accepted.ok()) return async::ready<Result<replica::AppendAnswer>>(accepted.error());
-  return (*replica)->append_to_topic(std::move(part.stored), part.terms.acks, part.terms.deadline,
-                                     may_resume(part.rank, (*replica)->leader_epoch()));
-}
 
 // A batch on its way to the log.
 struct ProduceTarget {
@@ -61,6 +46,7 @@ BatchOrder::Batch sequenced_batch(std::string_view topic, const ProduceRequest::
 
 struct KafkaProduce {
   ProduceResponse response;
+  std::optional<std::string> transactional_id;
   WriteTerms terms{};
   BatchChecks checks;
   std::vector<ProduceTarget> targets;  // one per check, and later one per append
@@ -73,7 +59,6 @@ Status check_produce_request(const KafkaCall& call, const ProduceRequest& reques
     return kafka::error(kafka::Code::kUnsupportedVersion,
                         "Produce version {} is not supported; use a client for Kafka 0.11 or later",
                         call.header.version);
-  if (!request.transactional_id.value_or("").empty()) return call.refuse_transactions();
   terms = STROM_TRY(accept_write(call.services(), call.context, request.acks, Millis(request.timeout_ms)));
   return {};
 }
@@ -96,6 +81,21 @@ kafka::ProduceRules produce_rules(const model::TopicOptions& options, model::Tim
   return rules;
 }
 
+// This saves the producer a Metadata request (KIP-951).
+void name_current_leader(const KafkaCall& call, const model::TableBucket& bucket,
+                         ProduceResponse::Partition& partition, ProduceResponse& response) {
+  const MetadataCache& metadata = call.services().metadata();
+  const BucketMetadata* known = metadata.find_bucket(bucket);
+  if (known == nullptr || !known->leader || known->leader == call.services().facts().server) return;
+  const model::ServerId leader = *known->leader;
+  const model::Endpoint* endpoint = call.shard.broker(leader, call.listener());
+  if (endpoint == nullptr) return;
+  partition.leader = ProduceResponse::Leader{leader.value, known->leader_epoch.value};
+  auto& brokers = response.brokers ? *response.brokers : response.brokers.emplace();
+  if (std::ranges::find(brokers, leader.value, &ProduceResponse::Broker::id) == brokers.end())
+    brokers.push_back({leader.value, endpoint->host, endpoint->port, metadata.servers().at(leader).rack});
+}
+
 class ProduceHandler {
  public:
   explicit ProduceHandler(KafkaShard& shard)
@@ -112,7 +112,8 @@ class ProduceHandler {
     KafkaProduce produce =
         plan(call, *std::move(request), message.data() - call.header.client_id.size(), order);
     produce.checks.run_within(kBytesCheckedAtOnce, scratch_);
-    const bool must_queue = !produce.checks.done() || queues_.contains(call.context.connection->id);
+    const bool must_queue =
+        !produce.checks.done() || produce.transactional_id || queues_.contains(call.context.connection->id);
     auto appending = must_queue ? append_in_turn(call, produce) : append(call, produce);
     record(call, produce, co_await std::move(appending), order);
     if (!produce.provisional.empty()) co_await call.shard.claims->claim(std::move(produce.provisional));
@@ -134,6 +135,7 @@ class ProduceHandler {
   KafkaProduce plan(const KafkaCall& call, ProduceRequest request, const uint8_t* unused,
                     BatchOrder::Request& order) {
     KafkaProduce produce;
+    produce.transactional_id = std::move(request.transactional_id);
     const Status valid = check_produce_request(call, request, produce.terms);
     for (ProduceRequest::Topic& sent : request.topics) {
       const Result<Topic> topic = valid.ok() ? writable_topic(call, sent.name) : valid.error();
@@ -166,25 +168,38 @@ class ProduceHandler {
     return produce;
   }
 
-  // The batches enter their shards' queues as soon as the task starts.
-  Task<Appended> append(const KafkaCall& call, KafkaProduce& produce) {
-    std::vector<TopicAppend> parts;
-    std::vector<ProduceTarget> valid;
+  // Leaves one target for each part.
+  template <class Part>
+  std::vector<Part> take_valid_parts(const KafkaCall& call, KafkaProduce& produce) {
+    std::vector<Part> parts;
     for (size_t i = 0; i < produce.targets.size(); ++i) {
-      ProduceTarget& target = produce.targets[i];
+      const ProduceTarget target = produce.targets[i];
       Result<kafka::ProducedBatch>& batch = produce.checks.results()[i];
+      if (batch.ok() && batch->is_transactional && !produce.transactional_id) {
+        batch = kafka::error(kafka::Code::kTransactionalIdAuthorizationFailed,
+                             "a batch is transactional, but its request has no transactional ID");
+      }
       if (!batch.ok()) {
         fail(call, produce, target, batch.error());
         continue;
       }
-      valid.push_back(target);
-      parts.push_back({target.bucket, std::move(batch->stored), produce.terms, target.rank});
+      produce.targets[parts.size()] = target;
+      parts.push_back(Part{TopicAppend{target.bucket, std::move(batch->stored), produce.terms, target.rank}});
+      if constexpr (std::is_same_v<Part, AdmittedAppend>) {
+        if (batch->is_transactional) parts.back().producer = model::Producer::of(batch->writer);
+      }
     }
-    produce.targets = std::move(valid);
-    return on_owners(services_, call.context, std::move(parts), append_to_topic);
+    produce.targets.resize(parts.size());
+    return parts;
   }
 
-  // The connection's later requests wait until this one has been validated and its appends have started.
+  // The batches enter their shards' queues as soon as the task starts.
+  Task<Appended> append(const KafkaCall& call, KafkaProduce& produce) {
+    return on_owners(services_, call.context, take_valid_parts<TopicAppend>(call, produce), append_to_topic);
+  }
+
+  // The connection's later requests wait until this one has been validated, its transaction's coordinator has
+  // admitted it, and its appends have started.
   Task<Appended> append_in_turn(const KafkaCall& call, KafkaProduce& produce) {
     const rpc::ConnectionId connection = call.context.connection->id;
     Queue& queue = queues_.try_emplace(connection, services_.loop()).first->second;
@@ -205,7 +220,10 @@ class ProduceHandler {
       };
       produce.checks = co_await async::run_on(services_.runtime().pool(), services_.loop(), std::move(step));
     }
-    auto appending = async::start(services_.loop(), append(call, produce));
+    std::vector<AdmittedAppend> parts = take_valid_parts<AdmittedAppend>(call, produce);
+    if (produce.transactional_id) co_await admit_to_transaction(call, *produce.transactional_id, parts);
+    auto appending =
+        async::start(services_.loop(), on_owners(services_, call.context, std::move(parts), append_admitted));
     turn.end();
     if (--queue.requests == 0) queues_.erase(connection);
     co_return co_await appending.join();
@@ -223,6 +241,8 @@ class ProduceHandler {
       }
       fail(call, produce, target,
            services_.metadata().with_table_name(appended[i].error(), target.bucket.table));
+      if (partition.error == kafka::Code::kNotLeaderOrFollower)
+        name_current_leader(call, target.bucket, partition, produce.response);
     }
   }
 
@@ -245,7 +265,8 @@ class ProduceHandler {
   PartitionErrors errors_;
   RawBuffer scratch_;
   async::Turns pool_turns_;
-  std::map<rpc::ConnectionId, Queue> queues_;  // of connections with a request on the pool
+  std::map<rpc::ConnectionId, Queue>
+      queues_;  // of connections with a request on the pool or at a coordinator
 };
 
 }  // namespace

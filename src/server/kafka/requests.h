@@ -34,6 +34,15 @@ void serve_kafka_txn_offset_commit(KafkaShard& shard);
 // Calls all of these.
 void serve_kafka_groups(KafkaShard& shard);
 
+// Transactions.
+void serve_kafka_add_to_txn(KafkaShard& shard);
+void serve_kafka_end_txn(KafkaShard& shard);
+void serve_kafka_describe_transactions(KafkaShard& shard);
+void serve_kafka_describe_producers(KafkaShard& shard);
+void serve_kafka_write_txn_markers(KafkaShard& shard);
+// Calls all of these.
+void serve_kafka_transactions(KafkaShard& shard);
+
 // Logins and administration.
 void serve_kafka_logins(KafkaShard& shard);
 void serve_kafka_create_topics(KafkaShard& shard);

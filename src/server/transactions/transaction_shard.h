@@ -40,9 +40,11 @@ class TransactionShard {
 
   // `bucket` belongs to this shard. Starts its coordinator if there is none.
   void submit(const model::TableBucket& bucket, TransactionRequest request);
-  // Starts the coordinators of the buckets that this shard comes to lead, so that they apply timeouts and
-  // finish transactions without a request. It runs until the scope stops.
+  // These two run on the home shard, until the scope stops. The first starts the coordinators of the buckets
+  // that this server comes to lead, so that they apply timeouts and finish transactions without a request.
+  // The second sets `is_supported` on all shards.
   async::Task<void> watch_leaders();
+  async::Task<void> watch_support();
 
   Services& services;
   async::TaskScope scope;

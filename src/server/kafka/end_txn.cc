@@ -1,0 +1,41 @@
+// EndTxn: commits or aborts, and responds when every participant has the marker (TXN-2).
+#include "kafka/transaction/producer_messages.h"
+#include "server/kafka/requests.h"
+#include "server/kafka/transaction_requests.h"
+
+namespace strom::server {
+
+namespace {
+
+async::Task<Result<kafka::EndTxnResponse>> end_txn(WriterIds& ids, KafkaCall call,
+                                                   kafka::EndTxnRequest request) {
+  using Response = kafka::EndTxnResponse;
+  const auto target = transaction_call(call, request.transactional_id, auth::Operation::kWrite);
+  if (!target.ok()) co_return Response{.error = kafka::code_of(target.error())};
+  kafka::TransactionEnd end{.transactional_id = request.transactional_id,
+                            .producer = {request.producer_id, request.producer_epoch},
+                            .commits = request.commits,
+                            .raises_epoch = call.header.version >= 5};
+  if (end.raises_epoch && request.producer_epoch == kafka::kLastProducerEpoch)
+    end.unused_id = STROM_CO_TRY(co_await next_producer_id(ids, target->deadline));
+  auto operation = [end = std::move(end)](kafka::TransactionSet& set, kafka::TransactionTime now,
+                                          kafka::TransactionSet::Reply reply) mutable {
+    set.end(std::move(end), now, std::move(reply));
+  };
+  const auto reply =
+      co_await ask_transaction(*target, std::move(request.transactional_id), std::move(operation));
+  if (const kafka::Code code = transaction_code(call, reply, 2); code != kafka::Code::kNone)
+    co_return Response{.error = code};
+  co_return Response{.producer_id = reply->producer.id, .producer_epoch = reply->producer.epoch};
+}
+
+}  // namespace
+
+void serve_kafka_end_txn(KafkaShard& shard) {
+  shard.dispatcher.on<kafka::EndTxnRequest>(
+      [ids = make_producer_ids(shard)](KafkaCall call, kafka::EndTxnRequest request) {
+        return end_txn(*ids, std::move(call), std::move(request));
+      });
+}
+
+}  // namespace strom::server

@@ -1,0 +1,190 @@
+#include "server/transactions/markers.h"
+
+#include "async/join.h"
+#include "model/node_paths.h"
+#include "rpc/typed.h"
+#include "server/groups/coordinate.h"
+#include "server/metadata/metadata_reader.h"
+#include "server/transactions/participant_messages.h"
+
+namespace strom::server {
+
+using async::Deadline;
+using async::Task;
+using kafka::Participants;
+using model::TransactionMarker;
+
+namespace {
+
+constexpr async::Duration kMarkerWriteTimeout = std::chrono::seconds(4);
+constexpr async::Duration kMarkerRequestTimeout = std::chrono::seconds(5);
+
+Task<Status> mark_own_bucket(TabletShard& shard, model::TableBucket bucket, TransactionMarker marker,
+                             async::Instant deadline) {
+  const std::shared_ptr<replica::Replica> replica = STROM_CO_TRY(shard.replicas.find(bucket));
+  // After a restore, the ID of a lost topic may belong to another table.
+  if (!replica->table().is_topic()) co_return Status();
+  co_return co_await replica->append_marker(marker, deadline);
+}
+
+Task<Status> mark_own_group(const Services& services, std::string group, TransactionMarker marker,
+                            Deadline deadline) {
+  const GroupShard& groups = *services.tablet().groups;
+  // AddOffsetsToTxn does not create the table, and without it no offsets are pending.
+  if (!STROM_CO_TRY(co_await groups.table_exists())) co_return Status();
+  const GroupLocation location = STROM_CO_TRY(groups.locate(group));
+  auto end = [group = std::move(group), marker](kafka::GroupSet& set, kafka::GroupTime now) {
+    set.end_transaction(group, marker, now);
+    return true;
+  };
+  STROM_CO_TRY(co_await on_groups({services, location.bucket, GroupConsistency::kConfirmed, deadline},
+                                  std::move(end)));
+  co_return Status();
+}
+
+Task<MarkerFailures> mark_own_participants(const Services& services, TransactionMarker marker,
+                                           Participants participants, Deadline deadline) {
+  deadline = deadline.earlier(services.loop().now() + kMarkerWriteTimeout);
+  std::vector<Task<Status>> writes;
+  writes.reserve(participants.size());
+  for (const model::TableBucket& bucket : participants.buckets) {
+    const auto mark = [bucket, marker, until = deadline.at](TabletShard& shard) {
+      return mark_own_bucket(shard, bucket, marker, until);
+    };
+    writes.push_back(services.tablet(services.owner(bucket), mark, Services::stopping));
+  }
+  for (const std::string& group : participants.groups)
+    writes.push_back(mark_own_group(services, group, marker, deadline));
+  const std::vector<Status> written = co_await async::when_all(services.loop(), std::move(writes));
+  MarkerFailures failures;
+  auto outcome = written.begin();
+  const auto has_failed = [&] {
+    const Status& status = *outcome++;
+    if (!status.ok()) failures.reason = status.error().message;
+    return !status.ok();
+  };
+  for (const model::TableBucket& bucket : participants.buckets) {
+    if (has_failed()) failures.participants.buckets.insert(bucket);
+  }
+  for (const std::string& group : participants.groups) {
+    if (has_failed()) failures.participants.groups.insert(group);
+  }
+  co_return failures;
+}
+
+Task<MarkerFailures> mark_remote_participants(TransactionShard& shard, model::ServerId server,
+                                              TransactionMarker marker, Participants participants,
+                                              Deadline deadline) {
+  proto::WriteMarkersRequest request;
+  request.set_producer_id(marker.producer.id);
+  request.set_producer_epoch(marker.producer.epoch);
+  request.set_number(marker.number.value);
+  request.set_commits(marker.commits);
+  request.set_coordinator_epoch(marker.coordinator_epoch);
+  write_participants(participants, *request.mutable_participants());
+  const Result<Slice> body =
+      co_await shard.call_in_slot(server, rpc::ApiKey::kWriteMarkers, rpc::encode_body(request), deadline);
+  if (!body.ok()) co_return MarkerFailures{std::move(participants), body.error().message};
+  const auto response = rpc::decode_body<proto::WriteMarkersResponse>(*body);
+  if (!response.ok()) co_return MarkerFailures{std::move(participants), response.error().message};
+  co_return MarkerFailures{participants_of(response->failed()), response->reason()};
+}
+
+Task<Result<proto::WriteMarkersResponse>> take_markers(const Services& services,
+                                                       proto::WriteMarkersRequest request,
+                                                       Deadline deadline) {
+  if (request.producer_id() < 0 || request.producer_id() > model::Producer::kMaxId ||
+      request.producer_epoch() < 0 || request.producer_epoch() > INT16_MAX || request.number() < 0)
+    co_return make_error(ErrorCode::kInvalidConfig, "a marker has an invalid producer or number");
+  const TransactionMarker marker{{request.producer_id(), static_cast<int16_t>(request.producer_epoch())},
+                                 model::TransactionNumber(request.number()),
+                                 request.commits(),
+                                 request.coordinator_epoch()};
+  const MarkerFailures failures =
+      co_await mark_own_participants(services, marker, participants_of(request.participants()), deadline);
+  proto::WriteMarkersResponse response;
+  write_participants(failures.participants, *response.mutable_failed());
+  if (!failures.reason.empty()) response.set_reason(failures.reason);
+  co_return response;
+}
+
+// An undoable drop keeps the table's assignment, and so does any drop until its replicas are deleted.
+Task<Result<bool>> is_stored_bucket(Home& home, model::TableBucket bucket) {
+  const auto node =
+      STROM_CO_TRY(co_await home.metastore.get(model::node_paths::table_assignment(bucket.table)));
+  if (!node) co_return false;
+  const auto assignment = STROM_CO_TRY(model::TableAssignment::parse_json(as_text(node->data)));
+  if (!assignment.buckets.contains(bucket.bucket)) co_return false;
+  const std::vector<std::string> databases = STROM_CO_TRY(co_await list_databases(home.metastore));
+  for (const std::string& database : databases) {
+    const auto names = STROM_CO_TRY(co_await list_tables(home.metastore, home.loop, database));
+    for (const std::string& name : names) {
+      const auto table = STROM_CO_TRY(co_await read_table(home.metastore, {database, name}));
+      if (table->table_id == bucket.table) co_return true;
+    }
+  }
+  co_return false;
+}
+
+}  // namespace
+
+Task<MarkerFailures> send_markers(TransactionShard& shard, TransactionMarker marker,
+                                  Participants participants, async::StopSource& stop) {
+  const Services& services = shard.services;
+  const MetadataCache& metadata = services.metadata();
+  const model::ServerId self = services.facts().server;
+  MarkerFailures failures;
+  std::map<model::ServerId, Participants> by_server;
+  for (const model::TableBucket& bucket : participants.buckets) {
+    const BucketMetadata* found = metadata.find_bucket(bucket);
+    if (found != nullptr && found->leader) {
+      by_server[*found->leader].buckets.insert(bucket);
+    } else if (metadata.find(bucket.table) != nullptr || metadata.find_dropped(bucket.table) == nullptr) {
+      failures.participants.buckets.insert(bucket);
+      failures.reason = fmt::format("bucket {} has no leader", bucket);
+    }
+  }
+  for (const std::string& group : participants.groups) {
+    const auto location = services.tablet().groups->locate(group);
+    by_server[location.ok() ? location->server : self].groups.insert(group);
+  }
+  const Deadline deadline = Deadline::after(services.loop(), kMarkerRequestTimeout, &stop);
+  std::vector<Task<MarkerFailures>> requests;
+  requests.reserve(by_server.size());
+  for (auto& [server, theirs] : by_server) {
+    requests.push_back(server == self
+                           ? mark_own_participants(services, marker, std::move(theirs), deadline)
+                           : mark_remote_participants(shard, server, marker, std::move(theirs), deadline));
+  }
+  for (MarkerFailures& part : co_await async::when_all(services.loop(), std::move(requests))) {
+    if (part.participants.empty()) continue;
+    failures.participants.add(part.participants);
+    failures.reason = std::move(part.reason);
+  }
+  co_return failures;
+}
+
+Task<void> forget_dropped_buckets(const Services& services, Participants& participants) {
+  std::map<model::TableId, model::TableBucket> first_unknown;
+  for (const model::TableBucket& bucket : participants.buckets) {
+    if (!services.metadata().knows(bucket)) first_unknown.try_emplace(bucket.table, bucket);
+  }
+  for (const auto& entry : first_unknown) {
+    const model::TableBucket first = entry.second;
+    const auto exists = co_await services.home([first](Home& home) { return is_stored_bucket(home, first); });
+    if (!exists.ok() || *exists) continue;
+    // A table's buckets are numbered without gaps.
+    std::erase_if(participants.buckets, [&first](const model::TableBucket& bucket) {
+      return bucket.table == first.table && bucket.bucket >= first.bucket;
+    });
+  }
+}
+
+void serve_markers(rpc::Dispatcher& dispatcher, const Services& services) {
+  rpc::serve<rpc::ApiKey::kWriteMarkers>(
+      dispatcher, [&services](const rpc::RequestContext& context, proto::WriteMarkersRequest request) {
+        return take_markers(services, std::move(request), context.deadline);
+      });
+}
+
+}  // namespace strom::server

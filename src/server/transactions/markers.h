@@ -1,0 +1,28 @@
+// Brings a transaction's marker to its participants: the leaders of partitions, and the coordinators of
+// groups. Used on any shard of a tablet server. Format: docs/formats/transactions.md.
+#pragma once
+
+#include "kafka/transaction/transaction_values.h"
+#include "rpc/dispatcher.h"
+#include "server/transactions/transaction_shard.h"
+
+namespace strom::server {
+
+struct MarkerFailures {
+  kafka::Participants participants = {};  // that may lack the marker
+  std::string reason = {};                // of one of them
+};
+
+// Makes one attempt, which ends within seconds, with one request to each server that is concerned. A topic
+// that this shard has seen dropped needs no marker.
+async::Task<MarkerFailures> send_markers(TransactionShard& shard, model::TransactionMarker marker,
+                                         kafka::Participants participants, async::StopSource& stop);
+
+// Removes the buckets that this shard does not know, if the metadata store confirms that they do not exist.
+// That may take a read of every table's node.
+async::Task<void> forget_dropped_buckets(const Services& services, kafka::Participants& participants);
+
+// Serves STROM_WRITE_MARKERS. `services` outlives the dispatcher.
+void serve_markers(rpc::Dispatcher& dispatcher, const Services& services);
+
+}  // namespace strom::server
