@@ -53,6 +53,11 @@ Status check_timestamp(int64_t timestamp, const ProduceRules& rules) {
                timestamp, rules.max_before_ms, now);
 }
 
+Error missing_key(const Record& record) {
+  return error(Code::kInvalidRecord, "the record at index {} has no key, which a compacted topic needs",
+               record.offset);
+}
+
 // Returns the highest timestamp. The header's count and increasing offsets leave no room for a gap.
 Result<int64_t> check_produced_records(const RecordBatch& batch, const ProduceRules& rules,
                                        RawBuffer& scratch) {
@@ -62,9 +67,7 @@ Result<int64_t> check_produced_records(const RecordBatch& batch, const ProduceRu
   const auto skip = [&] { return checks_each ? INT64_MIN : reader.skip_plain(rules.needs_keys); };
   int64_t max_timestamp = skip();
   for (Record record; reader.next(record);) {
-    if (rules.needs_keys && !record.key)
-      return error(Code::kInvalidRecord, "the record at index {} has no key, which a compacted topic needs",
-                   record.offset);
+    if (rules.needs_keys && !record.key) return missing_key(record);
     if (checks_each) STROM_TRY(check_timestamp(record.timestamp, rules));
     max_timestamp = std::max({max_timestamp, record.timestamp, skip()});
   }
@@ -122,6 +125,22 @@ Result<ProducedBatch> accept_batch(const Slice& records, size_t headroom, const 
     write_stored_header(produced.stored.writable().data(), batch, fields);
   }
   return produced;
+}
+
+std::vector<InvalidRecord> find_invalid_records(ByteView records, const ProduceRules& rules, size_t limit,
+                                                RawBuffer& scratch) {
+  const Result<RecordBatch> batch = RecordBatch::parse(records);
+  if (!batch.ok() || batch->size() != records.size() || !check_produced_header(batch->header).ok()) return {};
+  Result<RecordReader> reader = RecordReader::open(*batch, scratch, rules.max_decompressed_bytes);
+  if (!reader.ok()) return {};
+  std::vector<InvalidRecord> invalid;
+  for (Record record; invalid.size() < limit && reader->next(record);) {
+    Status valid =
+        rules.needs_keys && !record.key ? missing_key(record) : check_timestamp(record.timestamp, rules);
+    if (!valid.ok())
+      invalid.push_back({static_cast<int32_t>(record.offset.value), std::move(valid).error().message});
+  }
+  return invalid.size() == limit || reader->status().ok() ? invalid : std::vector<InvalidRecord>();
 }
 
 }  // namespace strom::kafka

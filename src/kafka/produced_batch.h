@@ -36,4 +36,13 @@ model::WriterId writer_of(const BatchHeader& header);
 Result<ProducedBatch> accept_batch(const Slice& records, size_t headroom, const ProduceRules& rules,
                                    RawBuffer& scratch);
 
+struct InvalidRecord {
+  int32_t index = 0;
+  std::string reason;
+};
+// For a batch that accept_batch() has refused: returns its first `limit` records whose key or timestamp
+// breaks the rules. Returns none if the batch has any other fault.
+std::vector<InvalidRecord> find_invalid_records(ByteView records, const ProduceRules& rules, size_t limit,
+                                                RawBuffer& scratch);
+
 }  // namespace strom::kafka

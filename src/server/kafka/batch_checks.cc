@@ -19,7 +19,19 @@ Result<kafka::ProducedBatch> BatchChecks::check_next(size_t max_decompressed, Ra
   // Setting up a decoder costs about as much as this many bytes.
   constexpr size_t kMinCost = 2048;
   spent_ += std::max({batch.records.size(), scratch.size(), kMinCost});
+  if (!result.ok()) name_invalid_records(kafka::code_of(result.error()), rules, scratch);
   return result;
+}
+
+void BatchChecks::name_invalid_records(kafka::Code refusal, const kafka::ProduceRules& rules,
+                                       RawBuffer& scratch) {
+  const size_t room = kMaxInvalidRecords - invalid_records_.size();
+  if (room == 0 || (refusal != kafka::Code::kInvalidRecord && refusal != kafka::Code::kInvalidTimestamp))
+    return;
+  const ByteView records = batches_[results_.size()].records.view();
+  for (kafka::InvalidRecord& record : kafka::find_invalid_records(records, rules, room, scratch))
+    invalid_records_.emplace_back(results_.size(), std::move(record));
+  spent_ += std::max(records.size(), scratch.size());
 }
 
 void BatchChecks::run_within(size_t budget, RawBuffer& scratch) {

@@ -11,6 +11,7 @@ namespace strom::server {
 class BatchChecks {
  public:
   static constexpr size_t kMaxRequestBytes = 256 << 20;
+  static constexpr size_t kMaxInvalidRecords = 1000;  // that are named, in all batches together
 
   // The arguments are those of kafka::accept_batch().
   void add(Slice records, size_t headroom, kafka::ProduceRules rules);
@@ -25,6 +26,8 @@ class BatchChecks {
   bool done() const { return results_.size() == batches_.size(); }
   // In the order of add().
   std::vector<Result<kafka::ProducedBatch>>& results() { return results_; }
+  // Pairs of a position in results(), and a record for which that batch was refused.
+  std::vector<std::pair<size_t, kafka::InvalidRecord>>& invalid_records() { return invalid_records_; }
 
  private:
   struct Batch {
@@ -33,9 +36,11 @@ class BatchChecks {
     kafka::ProduceRules rules;
   };
   Result<kafka::ProducedBatch> check_next(size_t max_decompressed, RawBuffer& scratch);
+  void name_invalid_records(kafka::Code refusal, const kafka::ProduceRules& rules, RawBuffer& scratch);
 
   std::vector<Batch> batches_;
   std::vector<Result<kafka::ProducedBatch>> results_;
+  std::vector<std::pair<size_t, kafka::InvalidRecord>> invalid_records_;
   size_t spent_ = 0;
 };
 

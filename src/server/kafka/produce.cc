@@ -171,6 +171,11 @@ class ProduceHandler {
   // Leaves one target for each part.
   template <class Part>
   std::vector<Part> take_valid_parts(const KafkaCall& call, KafkaProduce& produce) {
+    for (auto& [position, record] : produce.checks.invalid_records()) {
+      const ProduceTarget& target = produce.targets[position];
+      produce.response.topics[target.topic].partitions[target.partition].record_errors.push_back(
+          {record.index, std::move(record.reason)});
+    }
     std::vector<Part> parts;
     for (size_t i = 0; i < produce.targets.size(); ++i) {
       const ProduceTarget target = produce.targets[i];
