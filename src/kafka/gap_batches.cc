@@ -40,7 +40,8 @@ Buffer batches_with_records(Buffer batches, const model::EpochStart& epochs) {
     if (batch.header.record_count > 0) {
       if (kept < at) std::ranges::copy(batch.body, batches.data() + kept + kBatchPrefixBytes);
       const Offset base = batch.header.base_offset;
-      write_batch_prefix(batches.data() + kept, base, batch.body.size(), epochs.epoch_of(base));
+      write_batch_prefix(batches.data() + kept, base, batch.body.size(),
+                         epochs.epoch_of(batch.header.last_offset()));
       kept += batch.size();
     }
     at += batch.size();

@@ -91,7 +91,8 @@ Result<std::vector<Slice>> to_fetched(const Slice& stored, const model::EpochSta
   while (STROM_TRY(batches.next())) {
     const RecordBatch batch = STROM_TRY(parse_stored(batches.batch()));
     const model::Offset base = batch.header.base_offset;
-    write_batch_prefix(copied.data() + end, base, batch.body.size(), epochs.epoch_of(base));
+    write_batch_prefix(copied.data() + end, base, batch.body.size(),
+                       epochs.epoch_of(batch.header.last_offset()));
     end += kBatchPrefixBytes;
     if (batch.body.size() < kMinSharedBody) {
       std::ranges::copy(batch.body, copied.data() + end);

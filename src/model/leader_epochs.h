@@ -14,6 +14,7 @@ struct EpochStart {
   LeaderEpoch epoch{-1};
   Offset offset{0};
 
+  // A batch has the epoch of its last offset, since compaction may have stretched it across `offset`.
   LeaderEpoch epoch_of(Offset at) const {
     return at >= offset || epoch.value <= 0 ? epoch : LeaderEpoch(epoch.value - 1);
   }
