@@ -24,7 +24,8 @@ DescribeConfigsResponse::Config config_entry(DescribedSetting setting) {
           .read_only = setting.read_only,
           .is_default = !setting.overridden,
           .source = setting.overridden ? kafka::kTopicConfigSource : kafka::kDefaultConfigSource,
-          .type = static_cast<int8_t>(setting.type)};
+          .type = static_cast<int8_t>(setting.type),
+          .documentation = setting.note.empty() ? std::nullopt : std::optional(std::move(setting.note))};
 }
 
 Result<std::vector<DescribeConfigsResponse::Config>> describe_resource_settings(

@@ -42,6 +42,7 @@ struct KafkaFetch {
   async::Deadline until = {};
   uint64_t access_generation = 0;  // before its topics were authorized
   bool reads_committed = false;
+  std::vector<model::TableId> provisional_topics = {};
 };
 
 bool has_topic_ids(const KafkaCall& call) { return call.header.version >= FetchRequest::kTopicIdVersion; }
@@ -105,6 +106,17 @@ rpc::Response session_error(const KafkaCall& call, kafka::Code code) {
   return kafka::encode_response(call.header, FetchResponse{.error = code});
 }
 
+// A topic that has yielded its name to a table stays idle, so no read would show that.
+bool has_yielded_topic(const KafkaCall& call, FetchSession& session) {
+  bool has_yielded = false;
+  std::erase_if(session.provisional_topics(), [&](model::TableId table) {
+    const std::optional<Topic> topic = call.shard.topics.resolve(table);
+    has_yielded = has_yielded || !topic;
+    return !topic || !topic->is_provisional();
+  });
+  return has_yielded;
+}
+
 kafka::Code check_session(const KafkaCall& call, const FetchRequest& request) {
   const auto session = FetchSession::find(call.context, request.session_id);
   if (session == nullptr) return kafka::Code::kFetchSessionIdNotFound;
@@ -114,7 +126,7 @@ kafka::Code check_session(const KafkaCall& call, const FetchRequest& request) {
   // The session would not read its idle partitions again.
   if (session->kafka_mode().reads_committed != (request.isolation_level == FetchRequest::kReadCommitted))
     return kafka::Code::kFetchSessionIdNotFound;
-  return kafka::Code::kNone;
+  return has_yielded_topic(call, *session) ? kafka::Code::kFetchSessionIdNotFound : kafka::Code::kNone;
 }
 
 int32_t unused_session_id(const KafkaCall& call) {
@@ -144,6 +156,7 @@ std::shared_ptr<FetchSession> join_session(const KafkaCall& call, const FetchReq
   std::shared_ptr<FetchSession> session = FetchSession::join(call.services(), call.context, read);
   if (session == nullptr) return nullptr;
   session->set_kafka_mode({.has_topic_ids = has_topic_ids(call), .reads_committed = fetch.reads_committed});
+  session->provisional_topics().insert(fetch.provisional_topics.begin(), fetch.provisional_topics.end());
   fetch.read = std::move(read);
   return session;
 }
@@ -267,6 +280,7 @@ class KafkaFetchHandler {
       std::vector<size_t>& places = fetch.places.emplace_back();
       rpc::FetchLogRequest::Table& table = fetch.read.tables.emplace_back();
       if (topic.ok()) table = {.table = topic->table->table_id, .reader_schema = topic->table->schema_id};
+      if (topic.ok() && topic->is_provisional()) fetch.provisional_topics.push_back(table.table);
       for (const FetchRequest::Partition& partition : asked.partitions) {
         Result<model::TableBucket> bucket = topic.ok() ? topic->partition(partition.index) : topic.error();
         if (bucket.ok() && partition.offset < 0)

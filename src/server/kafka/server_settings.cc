@@ -93,8 +93,9 @@ void add_broker_settings(const KafkaCall& call, const KafkaDefaults& defaults, S
                                        {"message.max.bytes", "max.message.bytes"},
                                        {"min.insync.replicas", "min.insync.replicas"}}) {
     const kafka::Setting& setting = *kafka::find_topic_setting(of_topic);
-    settings.add(name, setting.default_value(defaults.broker), setting.type,
-                 fmt::format("The default of the topic setting {}.", of_topic));
+    const std::string* configured = setting.configured_default(defaults.broker);
+    settings.add(name, configured != nullptr ? *configured : setting.default_value(defaults.broker),
+                 setting.type, fmt::format("The default of the topic setting {}.", of_topic));
   }
   add_coordinator_settings(call.shard.options, settings);
 }

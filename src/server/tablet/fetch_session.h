@@ -6,6 +6,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <unordered_map>
 #include <vector>
 
@@ -48,6 +49,8 @@ class FetchSession {
   };
   const KafkaMode& kafka_mode() const { return kafka_mode_; }
   void set_kafka_mode(KafkaMode mode) { kafka_mode_ = mode; }
+  // Its topics that may still yield their names to tables.
+  std::set<model::TableId>& provisional_topics() { return provisional_topics_; }
 
  private:
   friend class SessionReader;
@@ -91,6 +94,7 @@ class FetchSession {
   bool is_busy_ = false;  // from join() until its request has been read
   bool is_closed_ = false;
   KafkaMode kafka_mode_;
+  std::set<model::TableId> provisional_topics_;
 };
 
 }  // namespace strom::server
