@@ -8,10 +8,12 @@
 
 #include "kafka/frame.h"
 #include "kafka/messages/api_versions.h"
+#include "kafka/messages/describe_topic_partitions.h"
 #include "kafka/messages/fetch.h"
 #include "kafka/messages/init_producer_id.h"
 #include "kafka/messages/list_offsets.h"
 #include "kafka/messages/metadata.h"
+#include "kafka/messages/offset_for_leader_epoch.h"
 #include "kafka/messages/produce.h"
 #include "kafka/topic_id.h"
 
@@ -183,6 +185,10 @@ TEST(KafkaCodec, MessagesRoundTripInAllVersions) {
                                   .current_leader = FetchResponse::Leader{3, 4}}}}}});
   check_all_versions(ApiKey::kListOffsets, ListOffsetsRequest{.topics = {{"t", {{.index = 2}}}}});
   check_all_versions(ApiKey::kListOffsets, ListOffsetsResponse{.topics = {{"t", {{.offset = 9}}}}});
+  check_all_versions(ApiKey::kOffsetForLeaderEpoch,
+                     OffsetForLeaderEpochRequest{.topics = {{"t", {{.index = 2}}}}});
+  check_all_versions(ApiKey::kDescribeTopicPartitions,
+                     DescribeTopicPartitionsRequest{.cursor = PartitionCursor{"t", 3}});
   check_all_versions(ApiKey::kInitProducerId, InitProducerIdRequest{.producer_id = 4});
 }
 

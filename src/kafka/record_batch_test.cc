@@ -138,6 +138,29 @@ TEST(RecordBatch, RefusesWhatKafkaRefuses) {
   EXPECT_EQ(refusal_of(flipped), kCorruptMessage);
 }
 
+TEST(RecordBatch, TimestampLimitsApplyToEveryRecordThatHasOne) {
+  const ProduceRules rules{.now = kProduceTime, .max_before_ms = 10, .max_after_ms = 20};
+  const auto refusal = [&](int64_t timestamp, const ProduceRules& given) {
+    const std::string value(40, 'v');
+    const int64_t now = kProduceTime.value;
+    return refusal_of(make_batch({{0, now, "k", value}, {1, timestamp, "k", value}, {2, now, "k", value}}),
+                      given);
+  };
+  for (const int64_t timestamp : {kProduceTime.value - 10, kProduceTime.value + 20, int64_t{-1}})
+    EXPECT_EQ(refusal(timestamp, rules), Code::kNone) << timestamp;
+  for (const int64_t timestamp : {kProduceTime.value - 11, kProduceTime.value + 21})
+    EXPECT_EQ(refusal(timestamp, rules), Code::kInvalidTimestamp) << timestamp;
+  EXPECT_EQ(refusal(INT64_MAX, {.now = kProduceTime, .max_after_ms = INT64_MAX}), Code::kNone);
+}
+
+TEST(RecordBatch, LogAppendTimeReplacesEveryTimestamp) {
+  const ProduceRules rules{.now = kProduceTime, .log_append_time = true, .max_before_ms = 0};
+  const ProducedBatch produced = accept_bytes(make_batch({{0, 5}, {1, INT64_MAX / 2}}), rules).value();
+  const TestRecords stamped{{0, kProduceTime.value}, {1, kProduceTime.value}};
+  EXPECT_EQ(records_of(to_fetched(produced.stored)->front().view()).value(), stamped);
+  EXPECT_EQ(find_record(produced.stored.view(), {Offset(0), Timestamp(6)}).value()->offset, Offset(0));
+}
+
 // Whatever passes validation with a correct CRC can be read by a consumer.
 TEST(RecordBatch, AcceptedMutationsAreReadable) {
   std::mt19937_64 random(2);

@@ -48,6 +48,7 @@ void read_as_stored(const kafka::RecordBatch& batch) {
   (void)kafka::to_fetched(Slice::copy(stored));
   if (kafka::starts_sparse(stored)) (void)kafka::leading_gap(stored, batch.header.last_offset());
   (void)kafka::find_record(stored, {model::Offset(0), model::Timestamp(1)});
+  (void)kafka::find_newest_record(stored, model::Offset(0), model::Offset(INT64_MAX));
   (void)kafka::to_arrow(stored, {.max_bytes = 1 << 20});
 }
 

@@ -218,8 +218,14 @@ void source_checkpoint(std::string_view text) {
   check_written(again, again.ok() && *again == *positions);
 }
 
-constexpr void (*kSmallFiles[])(std::string_view) = {checkpoint,  writer_snapshot, disk_properties,
-                                                     incarnation, journal,         source_checkpoint};
+void record_time_index(std::string_view text) {
+  const std::vector<log::TimeSpan> spans = log::decode_time_spans(as_bytes(text), Offset(7));
+  STROM_CHECK(log::decode_time_spans(log::encode_time_spans(spans, Offset(7)), Offset(7)) == spans,
+              "a record time index does not read back");
+}
+
+constexpr void (*kSmallFiles[])(std::string_view) = {
+    checkpoint, writer_snapshot, disk_properties, incarnation, journal, source_checkpoint, record_time_index};
 
 }  // namespace
 
@@ -242,7 +248,9 @@ std::vector<Buffer> small_file_seeds() {
   const std::string snapshot = log::make_writer_snapshot(writers, Offset(1000)).json;
   const log::JournalEntry entry{"db/t-7/log-0/00000000000000000000.log", 48, as_bytes(snapshot)};
   const Buffer record = log::encode_journal_record(1, std::span(&entry, 1));
-  return {seed({4}, record), seed({4}, ByteView(record).subspan(log::kJournalHeaderBytes)),
+  const log::TimeSpan span{.begin = Offset(7), .end = Offset(9), .end_position = 100};
+  return {seed({6}, log::encode_time_spans(std::span(&span, 1), Offset(7))), seed({4}, record),
+          seed({4}, ByteView(record).subspan(log::kJournalHeaderBytes)),
           seed({0}, log::render_checkpoint({{{TableId(7), PartitionId(1), BucketId(0)}, Offset(5)},
                                             {{TableId(7), std::nullopt, BucketId(1)}, Offset(6)}})),
           seed({1}, snapshot), seed({5}, "v1:3;0,0,0,-1;10,8,2,1,7=5,8=1"),

@@ -32,6 +32,7 @@ struct RowOptions {
 Result<bool> segment(const Source& source, const RowOptions& rows, Report& report);
 Result<bool> offset_index(const Source& source, Report& report);
 Result<bool> time_index(const Source& source, Report& report);
+Result<bool> record_times(const Source& source, Report& report);
 Result<bool> writer_snapshot(const Source& source, Report& report);
 Result<bool> offset_checkpoint(const Source& source, Report& report);
 Result<bool> disk_properties(const Source& source, Report& report);

@@ -25,12 +25,13 @@ struct Arguments {
   dump::RowOptions rows;
 };
 
-// The first four in the order of LogFileKind.
+// The first five in the order of LogFileKind.
 enum class Kind {
   kSegment,
   kOffsetIndex,
   kTimeIndex,
   kWriterSnapshot,
+  kRecordTimes,
   kOffsetCheckpoint,
   kDiskProperties,
   kIncarnation,
@@ -100,6 +101,8 @@ Result<bool> print(const Arguments& arguments, Kind kind, const Source& source, 
       return dump::offset_index(source, report);
     case Kind::kTimeIndex:
       return dump::time_index(source, report);
+    case Kind::kRecordTimes:
+      return dump::record_times(source, report);
     case Kind::kWriterSnapshot:
       return dump::writer_snapshot(source, report);
     case Kind::kOffsetCheckpoint:

@@ -51,4 +51,22 @@ Result<bool> time_index(const Source& source, Report& report) {
                                });
 }
 
+Result<bool> record_times(const Source& source, Report& report) {
+  const Buffer bytes = STROM_TRY(source.disk.read_file(source.path, SIZE_MAX));
+  const model::Offset base = source.log_file ? source.log_file->offset : model::Offset(0);
+  const std::vector<log::TimeSpan> spans = log::decode_time_spans(bytes, base);
+  report.fact("kind", "record time index");
+  report.fact("base_offset", base.value);
+  report.begin_list("entries", {"base_offset", "last_offset", "position", "bytes", "max_record_time"});
+  for (const log::TimeSpan& span : spans) {
+    const std::vector<Json> cells{span.begin.value, span.end.value - 1, span.begin_position, span.bytes(),
+                                  span.max_time.value};
+    report.entry(cells);
+  }
+  report.end_list();
+  const size_t unread = bytes.size() - spans.size() * log::kTimeSpanEntryBytes;
+  report.fact("damage", unread == 0 ? Json() : Json(fmt::format("{} bytes are no valid entries", unread)));
+  return unread == 0;
+}
+
 }  // namespace strom::app::dump

@@ -1,5 +1,5 @@
-// Checks that no topic setting is silently ignored: after random changes, each one is described with the
-// value that was asked for, was refused, or was reported.
+// Checks that no topic setting is silently ignored: after random changes, each one was refused, or is
+// described with the value that was asked for, and reported if that has no effect.
 #include "kafka/config/topic_config.h"
 
 #include <map>
@@ -60,8 +60,10 @@ TEST_F(TopicConfig, EverySettingTakesEffectIsRefusedOrIsReported) {
     }
     ++accepted[setting.name];
     const DescribedSetting now = described(setting.name);
-    EXPECT_EQ(now.value == value, changed->without_effect.empty());
-    EXPECT_EQ(now.overridden, !now.read_only);
+    EXPECT_EQ(now.value, value);
+    EXPECT_EQ(now.note.empty(), changed->without_effect.empty());
+    EXPECT_TRUE(now.overridden);
+    EXPECT_TRUE(!setting.is_inert() || !now.note.empty() || value == setting.default_value(broker_));
   }
   for (const model::TopicOption& option : model::topic_options()) {
     const std::string_view name = option.key.substr(model::kTopicOptionPrefix.size());
@@ -121,15 +123,45 @@ TEST_F(TopicConfig, InternalPropertiesAreNoSettings) {
 }
 
 TEST_F(TopicConfig, ServerOptionsDecideWhatIsInEffect) {
-  EXPECT_EQ(refusal({"flush.messages", "1"}), Code::kInvalidConfig);
+  EXPECT_EQ(alter({{"flush.messages", "1"}}).value().without_effect.size(), 1U);
   broker_ = {.min_in_sync = 2, .syncs_before_ack = true};
-  ASSERT_TRUE(alter({{"flush.messages", "1"}, {"min.insync.replicas", "1"}}).ok());
-  EXPECT_EQ(described("flush.messages").value, "1");
-  EXPECT_EQ(described("min.insync.replicas").value, "2");
+  EXPECT_TRUE(alter({{"flush.messages", "1"}}).value().without_effect.empty());
+  EXPECT_EQ(described("flush.messages").note, "");
   EXPECT_EQ(alter({{"min.insync.replicas", "1"}}).value().without_effect.size(), 1U);
+  EXPECT_EQ(described("min.insync.replicas").value, "2");
   EXPECT_TRUE(alter({{"min.insync.replicas", "2"}}).value().without_effect.empty());
-  broker_.syncs_before_ack = false;
-  EXPECT_EQ(described("flush.messages").value, "9223372036854775807");
+}
+
+TEST_F(TopicConfig, SettingsWithoutEffectDoNotCostATopicItsRetention) {
+  const std::vector<ConfigChange> mirrored = {{"compression.type", "lz4"},
+                                              {"max.message.bytes", "52428800"},
+                                              {"message.format.version", "3.0-IV1"},
+                                              {"confluent.tier.enable", "true"},
+                                              {"retention.ms", "-1"}};
+  EXPECT_EQ(alter(mirrored).value().without_effect.size(), 4U);
+  EXPECT_EQ(options().log_ttl, Millis(0));
+  EXPECT_EQ(refusal({"compression.type", "brotli"}), Code::kInvalidConfig);
+  EXPECT_EQ(refusal({"flush.messages", "0"}), Code::kInvalidConfig);
+}
+
+TEST_F(TopicConfig, OnlyATimestampSettingThatDiffersFromTheDefaultIsATableOption) {
+  ASSERT_TRUE(alter({{"message.timestamp.type", "LogAppendTime"}}).ok());
+  EXPECT_TRUE(options().topic.log_append_time);
+  ASSERT_TRUE(alter({{"message.timestamp.type", "CreateTime"}}).ok());
+  EXPECT_TRUE(table_.properties.empty());
+  EXPECT_TRUE(described("message.timestamp.type").overridden);
+}
+
+TEST_F(TopicConfig, ServerDefaultsApplyToNewTopicsAndAfterADeletion) {
+  broker_.topic_defaults = parse_topic_defaults("cleanup.policy=compact,delete, retention.ms = -1").value();
+  const std::vector<ConfigChange> given = {{"retention.ms", "5"}};
+  ASSERT_TRUE(apply_new_settings(table_, given, broker_).ok());
+  EXPECT_EQ(described("cleanup.policy").value, "compact,delete");
+  EXPECT_EQ(described("retention.ms").value, "5");
+  ASSERT_TRUE(alter(delete_all_settings()).ok());
+  EXPECT_EQ(described("retention.ms").value, "-1");
+  EXPECT_FALSE(parse_topic_defaults("forever").ok());
+  EXPECT_FALSE(parse_topic_defaults("segment.ms=1,segment.ms=2").ok());
 }
 
 }  // namespace
