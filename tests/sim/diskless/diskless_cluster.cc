@@ -59,7 +59,7 @@ DisklessCluster::DisklessCluster(uint64_t seed, const DisklessSettings& settings
 }
 
 DisklessCluster::~DisklessCluster() {
-  EXPECT_EQ(history.violation(), "") << health() << run_again(world.seed());
+  if (!expects_violation) EXPECT_EQ(history.violation(), "") << health() << run_again(world.seed());
   clients.stop();
   inspector.close();
   for (Caller& caller : callers_) {
@@ -211,6 +211,31 @@ void DisklessCluster::set_partitioned(int32_t server, bool partitioned) {
       world.fabric().heal(machine, other);
     }
   }
+}
+
+void DisklessCluster::destroy_all() {
+  std::vector<SimServer*> all{&servers.coordinator(), &servers.standby()};
+  for (int32_t id = 0; id < servers.size(); ++id) all.push_back(&servers.tablet_server(id));
+  for (SimServer* server : all) server->kill(async::Crash::kProcess);
+  for (SimServer* server : all) destroy(*server);
+  servers.metadata().expire_sessions();
+  servers.metadata().tree() = {};
+}
+
+Result<server::backup::RestorePlan> DisklessCluster::take_over(bool accept_loss) {
+  namespace backup = server::backup;
+  const backup::RestoreRequest request{.remote_roots = {files().root()}, .accept_loss = accept_loss};
+  const backup::Nodes none;
+  backup::RestorePlan plan = STROM_TRY(run(backup::plan_restore(files(), loop(), request, none)));
+  return run(backup::take_over_backup(files(), loop(), request, none, std::move(plan)));
+}
+
+void DisklessCluster::start_from(const Result<server::backup::RestorePlan>& plan) {
+  if (!plan.ok()) return history.violated("the restore failed: {}", plan.error().message);
+  const auto metadata = servers.metadata().connect(loop());
+  run(server::backup::import_nodes(*metadata, {}, plan->nodes)).value();
+  run(metadata->close()).value();
+  servers.start().value();
 }
 
 void DisklessCluster::step() {

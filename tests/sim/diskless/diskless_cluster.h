@@ -3,6 +3,7 @@
 // Used from outside of the world's loops.
 #pragma once
 
+#include "server/backup/restore.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/cluster_faults.h"
 #include "tests/sim/diskless/wal_auditor.h"
@@ -68,6 +69,12 @@ class DisklessCluster {
   // Cuts the server off from the coordinators and the metadata store, but not from clients or the store.
   void set_partitioned(int32_t server, bool partitioned);
 
+  // Kills all servers, and empties their disks and the metadata store.
+  void destroy_all();
+  // The two steps of a restore from nothing but the object store.
+  Result<server::backup::RestorePlan> take_over(bool accept_loss = false);
+  void start_from(const Result<server::backup::RestorePlan>& plan);
+
   // An operator's access to the store.
   fs::FileSystem& files() { return *files_; }
   async::EventLoop& loop() { return operator_->loop(0); }
@@ -94,6 +101,7 @@ class DisklessCluster {
   Auditor replicas{world, history, servers};
   ClusterFaults faults;
   std::optional<WalAuditor> wal;
+  bool expects_violation = false;  // of a test that has planted a fault
 
  private:
   struct Caller {

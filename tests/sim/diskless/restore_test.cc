@@ -1,6 +1,4 @@
 // Restores of diskless tables from nothing but the object store.
-#include "server/backup/restore.h"
-
 #include <gmock/gmock.h>
 
 #include "async/sim_net.h"
@@ -12,7 +10,6 @@ namespace strom::sim {
 namespace {
 
 using namespace std::chrono_literals;
-namespace backup = server::backup;
 
 class RestoredCluster : public DisklessCluster {
  public:
@@ -28,30 +25,6 @@ class RestoredCluster : public DisklessCluster {
   }
 
   void run_for_a_while() { world.run_for(std::chrono::milliseconds(world.random(100, 4'000))); }
-
-  Result<backup::RestorePlan> take_over(bool accept_loss = false) {
-    const backup::RestoreRequest request{.remote_roots = {files().root()}, .accept_loss = accept_loss};
-    const backup::Nodes none;
-    backup::RestorePlan plan = STROM_TRY(run(backup::plan_restore(files(), loop(), request, none)));
-    return run(backup::take_over_backup(files(), loop(), request, none, std::move(plan)));
-  }
-
-  void destroy_all() {
-    std::vector<SimServer*> all{&servers.coordinator(), &servers.standby()};
-    for (int32_t id = 0; id < servers.size(); ++id) all.push_back(&servers.tablet_server(id));
-    for (SimServer* server : all) server->kill(async::Crash::kProcess);
-    for (SimServer* server : all) destroy(*server);
-    servers.metadata().expire_sessions();
-    servers.metadata().tree() = {};
-  }
-
-  void start_from(const Result<backup::RestorePlan>& plan) {
-    if (!plan.ok()) return history.violated("the restore failed: {}", plan.error().message);
-    const auto metadata = servers.metadata().connect(loop());
-    run(backup::import_nodes(*metadata, {}, plan->nodes)).value();
-    run(metadata->close()).value();
-    servers.start().value();
-  }
 };
 
 TEST(DisklessRestore, LosesNoAcknowledgedRowWithManyObjectsInFlight) {
