@@ -15,6 +15,7 @@
 #include "kafka/messages/metadata.h"
 #include "kafka/messages/produce.h"
 #include "kafka/produced_batch.h"
+#include "kafka/transaction/operator_messages.h"
 #include "model/topic.h"
 
 namespace strom::fuzz {
@@ -64,6 +65,13 @@ void kafka_requests(ByteView input) {
   read_kafka_request<kafka::FetchRequest>(header, *message);
   read_kafka_request<kafka::ListOffsetsRequest>(header, *message);
   read_kafka_request<kafka::InitProducerIdRequest>(header, *message);
+  read_kafka_request<kafka::AddPartitionsToTxnRequest>(header, *message);
+  read_kafka_request<kafka::AddOffsetsToTxnRequest>(header, *message);
+  read_kafka_request<kafka::EndTxnRequest>(header, *message);
+  read_kafka_request<kafka::WriteTxnMarkersRequest>(header, *message);
+  read_kafka_request<kafka::DescribeProducersRequest>(header, *message);
+  read_kafka_request<kafka::DescribeTransactionsRequest>(header, *message);
+  read_kafka_request<kafka::ListTransactionsRequest>(header, *message);
   read_kafka_request<kafka::ConsumerGroupHeartbeatRequest>(header, *message);
 }
 
@@ -75,6 +83,15 @@ std::vector<Buffer> kafka_request_seeds() {
   add_kafka_seeds(seeds, kafka::FetchRequest{.topics = {{"t", {{.offset = 1}}}}, .forgotten = {{"u", {1}}}});
   add_kafka_seeds(seeds, kafka::ListOffsetsRequest{.topics = {{"t", {{.index = 1}}}}});
   add_kafka_seeds(seeds, kafka::InitProducerIdRequest{.transactional_id = "x"});
+  const std::vector<kafka::NamedPartitions> partitions(1, kafka::NamedPartitions{"t", {0, 1}});
+  add_kafka_seeds(seeds, kafka::AddPartitionsToTxnRequest{"x", 1, 0, partitions});
+  add_kafka_seeds(seeds, kafka::AddOffsetsToTxnRequest{"x", 1, 0, "g"});
+  add_kafka_seeds(seeds, kafka::EndTxnRequest{"x", 1, 0, true});
+  add_kafka_seeds(seeds,
+                  kafka::WriteTxnMarkersRequest{.markers = {{.producer_id = 1, .topics = partitions}}});
+  add_kafka_seeds(seeds, kafka::DescribeProducersRequest{partitions});
+  add_kafka_seeds(seeds, kafka::DescribeTransactionsRequest{.ids = {"x"}});
+  add_kafka_seeds(seeds, kafka::ListTransactionsRequest{.states = {"Ongoing"}, .producer_ids = {1}});
   add_kafka_seeds(seeds,
                   kafka::ConsumerGroupHeartbeatRequest{.group = "g", .owned = {{{.partitions = {1}}}}});
   return seeds;
@@ -89,7 +106,10 @@ void kafka_batches(ByteView input) {
   if (const auto batch = kafka::RecordBatch::parse(records.view()); batch.ok()) read_as_stored(*batch);
   RawBuffer scratch;
   const auto produced = kafka::accept_batch(records, 0, {.max_decompressed_bytes = 1 << 20}, scratch);
-  if (!produced.ok()) return;
+  if (!produced.ok()) {
+    (void)kafka::find_invalid_records(records.view(), {.max_decompressed_bytes = 1 << 20}, 10, scratch);
+    return;
+  }
   const format::LogBatchView stored = format::LogBatchView::parse(produced->stored.view()).value();
   STROM_CHECK(stored.crc_ok(), "a stored batch has a wrong CRC");
   const format::ConvertedBatches converted = kafka::to_arrow(stored.bytes(), {}).value();

@@ -39,6 +39,7 @@
 #include "tests/fuzz/sql_statements.h"
 #include "tests/fuzz/sql_writes.h"
 #include "tests/fuzz/topic_records.h"
+#include "tests/fuzz/transaction_inputs.h"
 #include "tests/fuzz/wal_files.h"
 
 namespace strom::fuzz {
@@ -86,6 +87,7 @@ constexpr Target kTargets[] = {
     {"registry_documents", registry_documents, registry_document_seeds},
     {"group_requests", group_requests, group_request_seeds},
     {"group_rows", group_rows, group_row_seeds},
+    {"transaction_rows", transaction_rows, transaction_row_seeds},
     {"catalog_inputs", catalog_inputs, catalog_seeds},
     {"http_bodies", http_bodies, http_body_seeds},
     {"http_requests", http_requests, http_request_seeds},
