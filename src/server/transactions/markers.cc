@@ -139,7 +139,7 @@ Task<MarkerFailures> send_markers(TransactionShard& shard, TransactionMarker mar
     const BucketMetadata* found = metadata.find_bucket(bucket);
     if (found != nullptr && found->leader) {
       by_server[*found->leader].buckets.insert(bucket);
-    } else if (metadata.find(bucket.table) != nullptr || metadata.find_dropped(bucket.table) == nullptr) {
+    } else {
       failures.participants.buckets.insert(bucket);
       failures.reason = fmt::format("bucket {} has no leader", bucket);
     }
@@ -164,10 +164,11 @@ Task<MarkerFailures> send_markers(TransactionShard& shard, TransactionMarker mar
   co_return failures;
 }
 
-Task<void> forget_dropped_buckets(const Services& services, Participants& participants) {
+Task<void> forget_dropped_buckets(const Services& services, Participants& participants, bool is_overdue) {
   std::map<model::TableId, model::TableBucket> first_unknown;
   for (const model::TableBucket& bucket : participants.buckets) {
-    if (!services.metadata().knows(bucket)) first_unknown.try_emplace(bucket.table, bucket);
+    const bool is_suspect = is_overdue || services.metadata().find_dropped(bucket.table) != nullptr;
+    if (is_suspect && !services.metadata().knows(bucket)) first_unknown.try_emplace(bucket.table, bucket);
   }
   for (const auto& entry : first_unknown) {
     const model::TableBucket first = entry.second;

@@ -13,14 +13,15 @@ struct MarkerFailures {
   std::string reason = {};                // of one of them
 };
 
-// Makes one attempt, which ends within seconds, with one request to each server that is concerned. A topic
-// that this shard has seen dropped needs no marker.
+// Makes one attempt, which ends within seconds, with one request to each server that is concerned.
 async::Task<MarkerFailures> send_markers(TransactionShard& shard, model::TransactionMarker marker,
                                          kafka::Participants participants, async::StopSource& stop);
 
 // Removes the buckets that this shard does not know, if the metadata store confirms that they do not exist.
-// That may take a read of every table's node.
-async::Task<void> forget_dropped_buckets(const Services& services, kafka::Participants& participants);
+// That may take a read of every table's node, so unless `is_overdue`, it asks only about tables that it saw
+// dropped.
+async::Task<void> forget_dropped_buckets(const Services& services, kafka::Participants& participants,
+                                         bool is_overdue);
 
 // Serves STROM_WRITE_MARKERS. `services` outlives the dispatcher.
 void serve_markers(rpc::Dispatcher& dispatcher, const Services& services);

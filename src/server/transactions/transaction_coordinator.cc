@@ -124,9 +124,11 @@ Task<void> TransactionCoordinator::deliver(kafka::MarkerDelivery delivery) {
                                                     tasks_.stop_source());
     if (!is_open()) co_return;
     delivery.participants = std::move(failures.participants);
-    if (pause == kLongestMarkerRetry) co_await forget_dropped_buckets(shard_.services, delivery.participants);
     if (delivery.participants.empty()) break;
-    if (pause == kLongestMarkerRetry && delivery_log_.open(scope().loop().now().ns)) {
+    const bool is_overdue = pause == kLongestMarkerRetry;
+    co_await forget_dropped_buckets(shard_.services, delivery.participants, is_overdue);
+    if (delivery.participants.empty()) break;
+    if (is_overdue && delivery_log_.open(scope().loop().now().ns)) {
       log_warn("transactions", "failed to write a transaction's markers, retrying id={} missing={} reason={}",
                printable(delivery.transactional_id), delivery.participants.size(), failures.reason);
     }
