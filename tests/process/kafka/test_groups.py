@@ -74,7 +74,7 @@ def test_a_changelog_is_resumed_and_other_scans_are_refused(server):
     assert read(server, "--changelog", table="keyed") == [1, 2]
     assert "add --changelog" in failure(server, "scan", "keyed", "--group", GROUP)
     assert "cannot be combined" in failure(server, "scan", "keyed", "--group", GROUP, "--changelog", "--last", 1)
-    assert "invalid group ID" in failure(server, "scan", "keyed", "--group", "g" * 256, "--changelog")
+    assert "invalid group ID" in failure(server, "scan", "keyed", "--group", "g" * 32768, "--changelog")
 
 
 def test_a_following_scan_commits_and_stops_when_its_offsets_are_moved(server):
@@ -103,7 +103,8 @@ def test_offsets_are_reset_and_deleted(server):
     assert "has no bucket 5" in failure(server, "group", "reset", GROUP, "--to", 0, "--bucket", 5)
     assert read(server) == [7, 8, 9]
     assert reset(server, "--to", "2001-01-01T00:00:00Z") == [(10, 0)]
-    strom(server, "group", "delete", GROUP, "--table", "events")
+    notes = [run(server, "group", "delete", GROUP, "--table", "events") for _ in range(2)]
+    assert [(done.returncode, done.stdout, "nothing to delete" in done.stderr) for done in notes] == [(0, "", False), (0, "", True)]
     assert group_info(server, GROUP)["offsets"] == []
     strom(server, "group", "delete", GROUP)
     assert "not found" in failure(server, "group", "delete", GROUP)

@@ -35,6 +35,10 @@ class VerifiableConsumer:
         return [event for event in (json.loads(line) for line in lines if line.startswith("{")) if event["name"] == name]
 
 
+def has_partitions(consumer):
+    return any(event["partitions"] for event in consumer.events("partitions_assigned"))
+
+
 def acknowledged(consumers):
     """Returns the highest successful commit of each partition."""
     commits = [event for consumer in consumers for event in consumer.events("offsets_committed") if event["success"]]
@@ -42,15 +46,17 @@ def acknowledged(consumers):
 
 
 @pytest.mark.full
-def test_killed_coordinators_lose_no_offset_and_cause_no_rebalance(kafka_cluster, topic, tmp_path):
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+def test_killed_coordinators_lose_no_offset_and_cause_no_rebalance(kafka_cluster, topic, tmp_path, protocol):
     clients, cluster = kafka_cluster, kafka_cluster.server
     clients.create(topic, PARTITIONS)
+    common = ["--group-protocol", protocol]
     with contextlib.ExitStack() as stack:
         consumers = [
             stack.enter_context(contextlib.closing(VerifiableConsumer(clients.address, topic, tmp_path / name, *arguments)))
-            for name, arguments in [("dynamic", []), ("static", ["--group-instance-id", "static"])]
+            for name, arguments in [("dynamic", common), ("static", [*common, "--group-instance-id", "static"])]
         ]
-        poll(lambda: all(consumer.events("partitions_assigned") for consumer in consumers), "a consumer has not joined", 120)
+        poll(lambda: all(map(has_partitions, consumers)), "a consumer has not joined", 120)
         generation = group_info(cluster, GROUP)["generation"]
         for finished in range(4):
             records = [{"value": b"x", "partition": index} for _ in range(PER_ROUND) for index in range(PARTITIONS)]

@@ -34,6 +34,8 @@ def kafka_process(tmp_path_factory):
         "log.cleaner.backoff.ms": RETENTION_CHECK_MS,
         "log.cleaner.dedupe.buffer.size": 8 << 20,
         "group.min.session.timeout.ms": 1000,
+        "group.consumer.min.heartbeat.interval.ms": 100,
+        "group.consumer.heartbeat.interval.ms": 100,
     }
     with KafkaBroker(tmp_path_factory.mktemp("kafka"), settings) as process:
         yield process.start()
