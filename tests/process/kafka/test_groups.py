@@ -104,7 +104,8 @@ def test_offsets_are_reset_and_deleted(server):
     assert read(server) == [7, 8, 9]
     assert reset(server, "--to", "2001-01-01T00:00:00Z") == [(10, 0)]
     notes = [run(server, "group", "delete", GROUP, "--table", "events") for _ in range(2)]
-    assert [(done.returncode, done.stdout, "nothing to delete" in done.stderr) for done in notes] == [(0, "", False), (0, "", True)]
+    assert [(done.returncode, done.stdout) for done in notes] == [(0, "")] * 2
+    assert ["nothing to delete" in done.stderr for done in notes] == [False, True]
     assert group_info(server, GROUP)["offsets"] == []
     strom(server, "group", "delete", GROUP)
     assert "not found" in failure(server, "group", "delete", GROUP)

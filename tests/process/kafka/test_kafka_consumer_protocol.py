@@ -183,7 +183,8 @@ def test_a_member_gets_only_topics_that_it_may_describe(make_server, topic, grou
     with alice.consumer(group, SETTINGS["consumer"]) as consumer:
         member = Member(consumer, f"^{topic}.*")
         poll_until([member], member.partitions, "nothing is assigned")
-        assert [one["assignment"] for one in json.loads(admin.strom("group", "info", group, "--output", "json"))["members"]] == [f"{shown}:0"]
+        info = json.loads(admin.strom("group", "info", group, "--output", "json"))
+        assert [one["assignment"] for one in info["members"]] == [f"{shown}:0"]
         assert error_of(lambda: result(bob.admin.describe_consumer_groups([group]))).name() == "TOPIC_AUTHORIZATION_FAILED"
         admin.grant("alice", "read", "--table", f"kafka.{hidden}")
         poll_until([member], lambda: assigned_topics(member) == {shown, hidden}, "the grant has no effect")

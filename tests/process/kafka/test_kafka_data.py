@@ -12,7 +12,7 @@ import kafka_wire as kw
 import sql
 from harness import expect, poll
 from kafka_broker import java_command, output_of
-from kafka_clients import LIMIT_S, error_of
+from kafka_clients import LIMIT_S
 from kafka_fixtures import with_kafka_listener
 
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
@@ -180,23 +180,9 @@ def test_sql_reads_the_fields_of_json_records(listener):
     assert sql.values(listener.server, "SELECT count(*) FROM kafka.clicks WHERE decode(value)->>'url' = '/a'") == [(2,)]
 
 
-def raise_next_error(consumer):
-    message = consumer.poll(LIMIT_S)
-    assert message is not None
-    raise ck.KafkaException(message.error())
-
-
-def test_transactions_and_the_new_group_protocol_fail_with_their_reason(listener, topic):
+def test_a_share_consumer_fails_with_its_reason(listener, topic):
     listener.create(topic)
-    error = error_of(lambda: listener.producer({"transactional.id": "t"}).init_transactions(LIMIT_S))
-    assert error.fatal()
-    expect(error.str(), "does not support Kafka transactions")
-    with listener.consumer(settings={"group.protocol": "consumer"}) as consumer:
-        consumer.subscribe([topic])
-        error = error_of(lambda: raise_next_error(consumer))
-    expect(error.str(), "Fatal", "version not supported")
-    refusals = output_of(java_command(ROUND_TRIP, listener.address, topic, "unsupported"))
-    expect(refusals, "does not support Kafka transactions", "group.protocol=classic")
+    expect(output_of(java_command(ROUND_TRIP, listener.address, topic, "unsupported")), "UnsupportedVersion", "share group")
 
 
 @pytest.mark.full

@@ -1,4 +1,4 @@
-"""Group coordinators are killed while Kafka's VerifiableConsumer reads and commits."""
+"""Coordinators are killed, and groups change their protocol, while Kafka's VerifiableConsumer reads and commits."""
 
 import contextlib
 import json
@@ -7,10 +7,11 @@ import subprocess
 import pytest
 
 import kafka_broker
-from group_clients import committed, group_info
+from group_clients import PROMPT_GROUPS, PROMPT_MEMBER, Member, committed, group_info, poll_until
 from harness import poll
+from http_api import ANY_PORT, Api
 from kafka_clients import Clients
-from status_api import await_green
+from status_api import Metrics, await_green
 
 GROUP, PARTITIONS, PER_ROUND = "verified", 6, 100
 
@@ -78,3 +79,28 @@ def test_killed_coordinators_lose_no_offset_and_cause_no_rebalance(kafka_cluster
         read = [event for consumer in consumers for event in consumer.events("record_data")]
         for partition, end in ends.items():
             assert [event["offset"] for event in read if event["partition"] == partition] == list(range(end))
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(("old", "new"), [("classic", "consumer"), ("consumer", "classic")])
+def test_a_java_consumer_waits_for_the_members_of_the_other_protocol(make_listener, topic, tmp_path, old, new):
+    clients = make_listener(PROMPT_GROUPS | ANY_PORT)
+    clients.create(topic)
+    clients.produce(topic, [b"a"])
+    # The old member sends few heartbeats, so most further requests are those of the new one.
+    quiet = PROMPT_MEMBER | {"heartbeat.interval.ms": 100_000} if old == "classic" else {"group.protocol": old}
+
+    def requests():
+        return Metrics(Api(clients.server).port).sum("request_totalTimeMs_count", request="kafkaOther")
+
+    with clients.consumer(GROUP, quiet) as consumer:
+        member = Member(consumer, topic)
+        poll_until([member], lambda: member.values, "the record is missing")
+        consumer.commit(asynchronous=False)
+        before = requests()
+        with contextlib.closing(VerifiableConsumer(clients.address, topic, tmp_path / new, "--group-protocol", new)) as waiting:
+            poll(lambda: not has_partitions(waiting) and requests() >= before + 30, "the new member does not retry", 180, 0.5)
+            consumer.close()
+            clients.produce(topic, [b"b"])
+            poll(lambda: acknowledged([waiting]) == {0: 2}, "the new member does not continue", 120, 0.2)
+            assert [event["offset"] for event in waiting.events("record_data")] == [1]

@@ -77,7 +77,7 @@ def test_the_copyright_file_covers_every_header_and_static_library(notices):
     headers = ninja("deps", *{os.path.relpath(BUILD / word, BUILD) for word in commands if word.endswith(".o")})
     used = {os.path.realpath(BUILD / word) for word in {*headers, *(word for word in commands if word.endswith(".a"))}}
     packages = packages_of(path for path in used if path.startswith(("/usr/include/", "/usr/lib/")))
-    assert {"nlohmann-json3-dev", "libcli11-dev", "libprotozero-dev"} <= packages
+    assert {"nlohmann-json3-dev", "libcli11-dev", "libprotozero-dev", "libre2-dev"} <= packages
     assert fnmatch.filter(packages, "libboost1.*-dev")
     assert_covers(notices, packages)
     assert "The libbacktrace library is licensed" in notices

@@ -7,6 +7,7 @@ import java.util.Properties;
 import java.util.concurrent.Future;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
@@ -134,14 +135,7 @@ public class KafkaRoundTrip {
   }
 
   static void printRefusals() {
-    try (var producer = producer("transactional.id", "t")) {
-      producer.initTransactions();
-    } catch (KafkaException error) {
-      System.out.println(error + " " + error.getCause());
-    }
-    Properties settings = settings("group.protocol", "consumer");
-    settings.put("group.id", "g");
-    try (var consumer = consumer(settings)) {
+    try (var consumer = new KafkaShareConsumer<>(settings("group.id", "g"), new StringDeserializer(), new StringDeserializer())) {
       consumer.subscribe(List.of(partition.topic()));
       consumer.poll(Duration.ofSeconds(60));
     } catch (KafkaException error) {
