@@ -47,9 +47,11 @@ class ConsumerGroupTest : public testing::Test {
     return groups_->commit("g", claim, {{partitions_of_clicks({index})[0].bucket(), {model::Offset(5)}}},
                            now_);
   }
-  JoinOutcome join_classic(std::string protocol_type = "consumer") {
+  JoinOutcome join_classic(std::string protocol_type = "consumer",
+                           std::optional<std::string> instance = std::nullopt) {
     MemberJoin request{{.session_timeout = 10s, .protocols = {{"range", {}}}}, std::move(protocol_type), "1"};
     request.confirms_member_id = false;
+    request.member.instance_id = std::move(instance);
     std::optional<JoinOutcome> outcome;
     groups_->join("g", std::move(request), now_, [&](JoinOutcome result) { outcome = std::move(result); });
     return outcome.value();
@@ -173,6 +175,14 @@ TEST_F(ConsumerGroupTest, TheProtocolChangesWhenTheGroupIsEmptyAndKeepsItsOffset
   for (GroupRow& row : rows) groups_->restore(std::move(row), now_);
   EXPECT_EQ(entry().type(), "classic");
   EXPECT_EQ(groups_->take_changes(), (std::vector<GroupRow>{{.group = "g", .is_of_consumers = true}}));
+}
+
+TEST_F(ConsumerGroupTest, AStaticMemberChangesItsProtocolWithoutWaitingForItsSession) {
+  EXPECT_EQ(join_classic("consumer", "host").error, Code::kNone);
+  EXPECT_EQ(send(joining("b", "other")).error, Code::kCoordinatorLoadInProgress);
+  EXPECT_EQ(send(joining("a", "host")).assignment, partitions_of_clicks({0, 1}));
+  EXPECT_EQ(join_classic("consumer", "other").error, Code::kCoordinatorLoadInProgress);
+  EXPECT_EQ(join_classic("consumer", "host").error, Code::kNone);
 }
 
 TEST_F(ConsumerGroupTest, RefusedJoinsLeaveNothingBehind) {

@@ -99,8 +99,11 @@ void GroupSet::join(const std::string& id, MemberJoin request, GroupTime now, Jo
   auto entry = entries_.find(id);
   const bool is_new = entry == entries_.end();
   if (is_new) entry = create(id, {.emptied = now.wall}, now);
+  const bool may_wait = request.protocol_type == kConsumerProtocolType;
+  // A static member that has restarted with the other protocol need not wait for its own session to expire.
+  if (entry->second.consumers && may_wait && request.member.instance_id)
+    leave(id, {.instance_id = request.member.instance_id}, now);
   if (entry->second.consumers && entry->second.size() > 0) {
-    const bool may_wait = request.protocol_type == kConsumerProtocolType;
     return reply({.error = may_wait ? Code::kCoordinatorLoadInProgress : Code::kInconsistentGroupProtocol,
                   .member_id = request.member.id});
   }
@@ -136,8 +139,10 @@ ConsumerOutcome GroupSet::consumer_heartbeat(const std::string& id, ConsumerHear
   if (converts && !is_new && entry->second.size() > 0) {
     if (entry->second.protocol_type() != kConsumerProtocolType)
       return {Code::kGroupIdNotFound, "the group's members are not consumers; use another group.id"};
-    return {Code::kCoordinatorLoadInProgress,
-            "waiting until the members with group.protocol=classic have left"};
+    if (request.instance_id) leave(id, {.instance_id = request.instance_id}, now);  // As in join().
+    if (entry->second.size() > 0)
+      return {Code::kCoordinatorLoadInProgress,
+              "waiting until the members with group.protocol=classic have left"};
   }
   if (is_new) entry = create(id, {}, now);
   if (converts)
