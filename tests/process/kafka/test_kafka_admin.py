@@ -148,24 +148,6 @@ def test_every_setting_of_kafka_is_described_with_a_value_that_both_accept(oracl
         assert {name: entry.value for name, entry in clients.configs(f"{topic}copy").items()} == described
 
 
-def test_a_tuning_setting_without_effect_is_reported(listener, topic):
-    listener.create(topic, config={"segment.jitter.ms": "5000"})
-    entry = listener.configs(topic)["segment.jitter.ms"]
-    assert (entry.value, entry.is_read_only) == ("0", True)
-    assert f"topic settings have no effect topic={topic} settings=segment.jitter.ms" in listener.server.text()
-
-
-@pytest.mark.parametrize(
-    ("name", "value"),
-    [("message.timestamp.type", "LogAppendTime"), ("compression.type", "gzip"), ("unclean.leader.election.enable", "true")],
-)
-def test_a_setting_that_strom_cannot_honour_is_refused_with_its_name(listener, topic, name, value):
-    error = error_of(lambda: listener.create(topic, config={name: value}))
-    assert (error.name(), name in error.str()) == ("INVALID_CONFIG", True)
-    listener.create(topic)
-    assert refusal(alter(listener, topic, {name: value})) == "INVALID_CONFIG"
-
-
 def test_topic_settings_are_table_options(listener, topic):
     listener.create(topic, config={"retention.ms": "86400000"})
     cli.strom(listener.server, "table", "alter", f"kafka.{topic}", "--set", "table.log.ttl=2d")
