@@ -137,14 +137,20 @@ def test_a_search_reads_little_of_a_local_log_also_after_restarts(make_listener,
     assert (status, str(YESTERDAY + COUNT - 1) in output) == (0, True)
 
 
-@pytest.mark.parametrize("kind", ["uploaded", *(pytest.param(kind, marks=pytest.mark.full) for kind in ("compacted", "diskless"))])
-def test_a_search_reads_little_of_remote_storage(make_listener, topic, tmp_path, kind):
+@pytest.mark.parametrize(
+    "settings",
+    [
+        pytest.param({}, id="uploaded"),
+        pytest.param({"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0"}, id="compacted", marks=pytest.mark.full),
+        pytest.param({"table.storage": "object"}, id="diskless", marks=pytest.mark.full),
+    ],
+)
+def test_a_search_reads_little_of_remote_storage(make_listener, topic, tmp_path, settings):
     listener = make_listener({"remote.data.dir": tmp_path / "remote", ROUNDS: "50ms"})
-    settings = {"compacted": {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0"}, "diskless": {"table.storage": "object"}}
-    listener.create(topic, config={"segment.bytes": str(40 * MB), **settings.get(kind, {})})
+    listener.create(topic, config={"segment.bytes": str(40 * MB), **settings})
     backfill(listener, topic)
     tier(listener, topic)
-    if kind == "compacted":
+    if "cleanup.policy" in settings:
         poll(lambda: all("compacted" in one for one in newest_segments(tmp_path / "remote")), "not compacted", LIMIT_S, 0.2)
     restart_quietly(listener.server)
     assert_cheap_searches(listener, topic, (COUNT // 2, COUNT - 1, 7))

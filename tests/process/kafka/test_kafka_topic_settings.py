@@ -1,4 +1,4 @@
-"""Timestamp settings, settings without effect, and the server's topic defaults. The tests that take `broker` also run on Kafka."""
+"""Timestamp settings, settings without effect, and topic defaults. The tests that take `broker` also run on Apache Kafka."""
 
 import time
 

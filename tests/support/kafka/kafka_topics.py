@@ -50,7 +50,8 @@ class TopicWire(TransactionWire):
     def describe_partitions(self, names, limit, cursor=None):
         """Returns the topics and the next cursor, which is a topic's name and a partition."""
         start = b"\1" + text(cursor[0]) + struct.pack(">ib", cursor[1], 0) if cursor else b"\xff"
-        reader = self.ask(DESCRIBE_PARTITIONS, 0, array([text(name) + b"\0" for name in names]) + struct.pack(">i", limit) + start)
+        named = array([text(name) + b"\0" for name in names])
+        reader = self.ask(DESCRIBE_PARTITIONS, 0, named + struct.pack(">i", limit) + start)
         topics = reader.structs(lambda: read_topic(reader, 5))
         return topics, (reader.text(), reader.number("i")) if reader.number("b") > 0 else None
 
