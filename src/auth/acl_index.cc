@@ -80,9 +80,9 @@ Operations AclIndex::Rules::covering(const Resource& resource, std::string_view 
   if (resource.type != ResourceType::kCluster)
     result |= inherited_by(resource.type, on(ResourceType::kCluster, kClusterName, host));
   if (resource.type == ResourceType::kKafkaCluster) {
-    // The name "*" covers no database, so it allows no new topics.
+    // The name "*" covers no database, so it neither creates nor deletes topics.
     const Operations inherited = inherited_by(resource.type, on(ResourceType::kCluster, kWildcard, host));
-    result |= static_cast<Operations>(inherited & ~bit_of(Operation::kCreate));
+    result |= static_cast<Operations>(inherited & ~(bit_of(Operation::kCreate) | bit_of(Operation::kDrop)));
   }
   if (resource.type == ResourceType::kTable) {
     result |= on(ResourceType::kDatabase, name.substr(0, name.find('.')), host);

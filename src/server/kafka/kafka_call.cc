@@ -17,6 +17,12 @@ auth::Operations allowed_on(const KafkaCall& call, const Topic& topic) {
   return call.shard.permissions.allowed_to_kafka(call.context.connection, *topic.table);
 }
 
+// As in Kafka, DELETE on the cluster allows this one request for every topic.
+bool deletes_any_topic(const KafkaCall& call) {
+  return call.header.key == kafka::ApiKey::kDeleteTopics &&
+         call.allows(auth::Operation::kDrop, auth::Resource::kafka_cluster());
+}
+
 // Audits a denial. `hint` follows the name of the request in the message.
 Error deny_kafka_call(const KafkaCall& call, kafka::Code code, auth::Operation operation,
                       const auth::Resource& named, const auth::Resource& audited,
@@ -64,7 +70,8 @@ Result<Topic> KafkaCall::topic(std::string_view name, auth::Operation operation)
     return deny_kafka_call(*this, kafka::Code::kTopicAuthorizationFailed, operation, table, table);
   }
   // To a session without any right on it, an ordinary table looks like a topic that does not exist.
-  if (!auth::contains(auth::allowed_on_topic(access(), session(), name, own), operation)) {
+  if (!auth::contains(auth::allowed_on_topic(access(), session(), name, own), operation) &&
+      !deletes_any_topic(*this)) {
     return deny_kafka_call(*this, kafka::Code::kTopicAuthorizationFailed, operation,
                            auth::Resource::topic(std::string(name)), table);
   }
