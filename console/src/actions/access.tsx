@@ -13,14 +13,25 @@ interface Closable {
 }
 
 const OPERATIONS = ["READ", "WRITE", "DESCRIBE", "CREATE", "ALTER", "DROP", "ALL"];
+const KAFKA_OPERATIONS = ["DESCRIBE_CONFIGS", "ALTER_CONFIGS"];
 const RESOURCE_HINTS = {
   TABLE: "As database.table, or * for all tables.",
   DATABASE: "The rule covers the database's tables too.",
   GROUP: "A consumer group's ID, or * for all groups.",
+  GROUP_PREFIX: "The start of consumer groups' IDs, without *.",
+  TOPIC: "A topic's name, or * for all topics. The rule applies to Kafka clients only.",
+  TOPIC_PREFIX: "The start of topics' names, without *. The rule applies to Kafka clients only.",
   TRANSACTIONAL_ID: "A Kafka producer's transactional ID, or * for all.",
+  TRANSACTIONAL_ID_PREFIX: "The start of transactional IDs, without *.",
   CLUSTER: "",
+  KAFKA_CLUSTER: "",
 };
 type ResourceType = keyof typeof RESOURCE_HINTS;
+
+function operationsOn(type: ResourceType): string[] {
+  if (type === "KAFKA_CLUSTER") return [...OPERATIONS, ...KAFKA_OPERATIONS, "CLUSTER_ACTION", "IDEMPOTENT_WRITE"];
+  return /^(TOPIC|GROUP)/.test(type) ? [...OPERATIONS, ...KAFKA_OPERATIONS] : OPERATIONS;
+}
 
 /** Creates a user, unless `user` names one. */
 function PasswordForm({ user, onClose }: Closable & { user?: string }) {
@@ -62,11 +73,13 @@ function DropUserForm({ user, onClose }: Closable & { user: string }) {
 
 function GrantForm({ onClose }: Closable) {
   const [principal, setPrincipal] = useState("");
-  const [operations, setOperations] = useState(["READ"]);
+  const [checked, setChecked] = useState(["READ"]);
   const [type, setType] = useState<ResourceType>("TABLE");
   const [name, setName] = useState("");
   const [host, setHost] = useState("");
-  const named = type !== "CLUSTER";
+  const named = RESOURCE_HINTS[type] !== "";
+  const offered = operationsOn(type);
+  const operations = offered.filter((one) => checked.includes(one));
   const run = async () => {
     const resource = { resource_type: type, resource_name: named ? name.trim() : undefined };
     await send("POST", apiUrl(["acls"]), {
@@ -83,12 +96,12 @@ function GrantForm({ onClose }: Closable) {
     <ActionForm title="Grant access" verb="Grant" ready={ready} run={run} onClose={onClose}>
       <TextField label="Principal" hint="A user's name, or * for everybody." value={principal} onChange={setPrincipal} />
       <div class="row toolbar">
-        {OPERATIONS.map((one) => (
+        {offered.map((one) => (
           <Check
             key={one}
             label={one}
             checked={operations.includes(one)}
-            onChange={(on) => setOperations(OPERATIONS.filter((other) => (other === one ? on : operations.includes(other))))}
+            onChange={(on) => setChecked(offered.filter((other) => (other === one ? on : operations.includes(other))))}
           />
         ))}
       </div>
@@ -99,8 +112,12 @@ function GrantForm({ onClose }: Closable) {
   );
 }
 
-const ruleText = (acl: Acl) =>
-  `${acl.operation} on ${acl.resource_type === "CLUSTER" ? "the cluster" : acl.resource_name} from ${acl.principal}`;
+function resourceText({ resource_type: type, resource_name: name }: Acl): string {
+  if (type === "CLUSTER") return "the cluster";
+  return /^TOPIC|_PREFIX$/.test(type) ? `${sentenceCase(type).toLowerCase()} ${name}` : name;
+}
+
+const ruleText = (acl: Acl) => `${acl.operation} on ${resourceText(acl)} from ${acl.principal}`;
 
 function RevokeForm({ acl, onClose }: Closable & { acl: Acl }) {
   const run = async () => {
