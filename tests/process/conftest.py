@@ -9,6 +9,7 @@ from cluster import Cluster
 from diskless_site import diskless_site, make_diskless  # noqa: F401 (registers the fixtures)
 from harness import poll
 from ingest_fixtures import ingest_server  # noqa: F401 (registers the fixture)
+from kafka_acls import guarded, guarded_kafka, guarded_kafka_process, guarded_strom, make_guarded  # noqa: F401 (fixtures)
 from kafka_fixtures import broker, kafka_cluster, kafka_process, listener, make_listener, oracle, topic  # noqa: F401 (fixtures)
 from minio_fixture import make_minio, minio  # noqa: F401 (registers the fixtures)
 from minio_server import why_no_minio
