@@ -1,8 +1,10 @@
 """Kafka's ACL requests, and what the rules that they create allow and do not allow."""
 
 import json
+import pathlib
 import random
 import shutil
+import subprocess
 
 import pytest
 from confluent_kafka import TopicCollection, TopicPartition
@@ -11,7 +13,9 @@ from confluent_kafka.admin import AclBindingFilter, NewPartitions, NewTopic
 import access
 import secured
 import wire
+from harness import poll
 from kafka_acls import CLUSTER, EVERY_RULE, rule
+from kafka_broker import FLINK_OPENS, SMALL_JVM, compiled_command
 from kafka_clients import LIMIT_S, alter, delete_records, error_of, refusal, result
 from kafka_messages import Requests
 from restoring import ON_DEMAND, restore, storage
@@ -287,3 +291,23 @@ def test_kafkas_tool_adds_lists_and_removes_rules(guarded, topic, tmp_path):
     assert guarded.user("alice").produce(topic, [b"v"], {"enable.idempotence": True}) == [0]
     tool("--remove", "--force", *producer)
     assert guarded.rules() == []
+
+
+@pytest.mark.full
+@pytest.mark.timeout(600)
+def test_a_streams_application_runs_under_three_prefix_rules(guarded, topic, tmp_path):
+    source, target = f"{topic}.words", f"{topic}.counts"
+    for name in (source, target):
+        guarded.root.create(name)
+    guarded.root.produce(source, [b"a", b"b", b"a"])
+    guarded.grant(*(rule("alice", "all", kind, target, "prefixed") for kind in ("topic", "group", "transactional_id")))
+    guarded.grant(rule("alice", "read", "topic", source))
+    arguments = [guarded.kafka_address, source, target, tmp_path, guarded.java_login("alice", tmp_path)]
+    jvm, program = [*SMALL_JVM, *FLINK_OPENS, f"-Djava.io.tmpdir={tmp_path}"], pathlib.Path(__file__).parent / "kafka_java"
+    application = subprocess.Popen(compiled_command(program / "StreamsCount.java", *arguments, jvm=jvm, pom="streams"))
+    try:
+        poll(lambda: application.poll() is not None or len(guarded.root.values(target)) >= 3, "no counts", 5 * LIMIT_S, 1)
+        assert [(one.key(), one.value()) for one in guarded.root.consume(target)] == [(b"a", b"1"), (b"b", b"1"), (b"a", b"2")]
+    finally:
+        application.kill()
+        application.wait()
