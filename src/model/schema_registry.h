@@ -22,6 +22,12 @@ inline constexpr std::array<std::string_view, 7> kCompatibilityLevels = {
 inline constexpr std::array<std::string_view, 4> kRegistryModes = {"READWRITE", "READONLY",
                                                                    "READONLY_OVERRIDE", "IMPORT"};
 
+// Whether a rule set, as JSON, has a rule that a reader must apply to get the producer's values, such as
+// encryption.
+bool has_decoding_rules(std::string_view rule_set);
+inline constexpr std::string_view kDecodingRulesProblem =
+    "its rules transform values when they are read, which is not supported";
+
 // The first three digits are the HTTP status.
 enum class RegistryCode : int32_t {
   kBadRequest = 400,

@@ -1,5 +1,5 @@
 // Whether a consumer with one schema can read what a producer wrote with another. The rules are listed in
-// docs/reference/kafka.md. Pure; any thread.
+// docs/formats/schema-registry.md. Pure; any thread.
 #pragma once
 
 #include "registry/avro_schema.h"
@@ -24,6 +24,8 @@ inline constexpr const char* kTooComplex = "the schemas are too complex to compa
 
 Conflict find_conflict(Reading<AvroSchema> schemas);
 Conflict find_conflict(Reading<ProtobufSchema> schemas);
-Conflict find_conflict(Reading<JsonSchema> schemas);
+// kLenient compares only the properties that both schemas list.
+enum class JsonPolicy : uint8_t { kStrict, kLenient };
+Conflict find_conflict(Reading<JsonSchema> schemas, JsonPolicy policy = JsonPolicy::kStrict);
 
 }  // namespace strom::registry

@@ -53,7 +53,10 @@ TEST(Compatibility, Protobuf) {
   expect_levels(SchemaType::kProtobuf, R"(syntax = "proto3"; message M { % } message N {})",
                 {{"int32 a = 1;", "uint64 renamed = 1; M next = 2;", "FULL"},
                  {"int32 a = 1;", "sint32 a = 1;", "NONE"},
-                 {"int32 a = 1;", "repeated int32 a = 1;", "NONE"},
+                 {"int32 a = 1;", "repeated int32 a = 1;", "BACKWARD"},
+                 {"optional int32 a = 1;", "repeated int32 a = 1;", "NONE"},
+                 {"oneof o { N a = 1; N b = 2; }", "oneof renamed { N a = 1; }", "FORWARD"},
+                 {"oneof o { N a = 1; N b = 2; }", "", "FULL"},
                  {"string a = 1;", "repeated bytes a = 1;", "FULL"},
                  {"optional int32 a = 1;", "", "FULL"},
                  {"M a = 1;", "N a = 1;", "NONE"},
@@ -65,7 +68,8 @@ TEST(Compatibility, Protobuf) {
                  {"oneof o { N a = 1; }", "oneof o { N a = 1; N b = 2; }", "BACKWARD"}});
   expect_levels(SchemaType::kProtobuf, "message M { % }",
                 {{"", "required int32 a = 1;", "NONE"},
-                 {"required int32 a = 1;", "optional int32 a = 1;", "BACKWARD"}});
+                 {"required int32 a = 1;", "optional int32 a = 1;", "NONE"},
+                 {"required string a = 1;", "optional string a = 1;", "BACKWARD"}});
 }
 
 TEST(Compatibility, JsonValues) {
@@ -88,6 +92,33 @@ TEST(Compatibility, ClosedJsonObjects) {
                  {"{}", R"({"a":{}},"required":["a"])", "NONE"},
                  {"{}", R"({"a":{"default":1}},"required":["a"])", "BACKWARD"},
                  {"{}", R"({},"patternProperties":{"^x":{"type":"string"}})", "BACKWARD"}});
+}
+
+TEST(Compatibility, UnevaluatedPropertiesAndItems) {
+  const std::string one = R"("properties":{"a":{"type":"string"}})";
+  const std::string two = R"("properties":{"a":{"type":"string"},"b":{"type":"string"}})";
+  expect_levels(SchemaType::kJson, R"({"unevaluatedProperties": false, %})",
+                {{one, two, "BACKWARD"},
+                 {one, one + R"(,"patternProperties":{"^x":{}})", "BACKWARD"},
+                 {R"("allOf":[{)" + one + "}]",
+                  R"("properties":{"c":{"type":"null"}},"allOf":[{)" + one + "}]", "BACKWARD"},
+                 {R"("anyOf":[{)" + two + "}]", R"("anyOf":[{)" + one + "}]", "NONE"}});
+  expect_levels(SchemaType::kJson, R"({"unevaluatedItems": {"type": "string"}, "prefixItems": [%]})",
+                {{"{}", R"({},{"type":"string"})", "FULL"}, {"{}", R"({},{"type":"number"})", "NONE"}});
+}
+
+TEST(Compatibility, JsonKeywordsThatMayBeRelaxed) {
+  expect_levels(SchemaType::kJson, "{%}",
+                {{R"("dependencies":{"a":["b","c"],"d":["a"]})", R"("dependencies":{"a":["b"]})", "BACKWARD"},
+                 {R"("contains":{"const":1},"minContains":2)", R"("contains":{"const":1})", "BACKWARD"},
+                 {R"("not":{"type":"number"})", R"("not":{"type":"integer"})", "BACKWARD"},
+                 {R"("propertyNames":{"maxLength":1})", R"("propertyNames":{"maxLength":2})", "BACKWARD"},
+                 {R"("if":{"minimum":0},"then":{"maximum":1})", R"("if":{"minimum":0},"then":{"maximum":2})",
+                  "BACKWARD"}});
+  expect_levels(
+      SchemaType::kJson,
+      R"({"patternProperties": {"^s_": {"type": "string"}, "^i_": {"type": "integer"}}, "properties": %})",
+      {{"{}", R"({"i_1":{"type":"number"}})", "FULL"}, {"{}", R"({"i_1":{"minimum":0}})", "FORWARD"}});
 }
 
 TEST(Compatibility, SeesChangesInReferences) {

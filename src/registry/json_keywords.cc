@@ -12,11 +12,6 @@ namespace strom::registry {
 
 namespace {
 
-std::string_view json_type_of(const Json& value) {
-  return value.is_number() && std::trunc(value.get<double>()) == value.get<double>() ? "integer"
-                                                                                     : value.type_name();
-}
-
 // Returns nothing if the schema does not enumerate its values.
 std::optional<std::span<const Json>> listed_values(const Json& schema) {
   if (schema.contains("const")) return std::span(&member(schema, "const"), 1);
@@ -40,18 +35,6 @@ Conflict compare_values(Reading<Json> schemas, std::string_view type) {
   return std::nullopt;
 }
 
-// Returns the limit and whether it is exclusive. An upper limit is negated, so a greater pair is always
-// stricter.
-std::pair<long double, bool> numeric_bound(const Json& schema, bool lower) {
-  const Json& inclusive = member(schema, lower ? "minimum" : "maximum");
-  const Json& exclusive = member(schema, lower ? "exclusiveMinimum" : "exclusiveMaximum");
-  const long double sign = lower ? 1 : -1;
-  std::pair bound(-std::numeric_limits<long double>::infinity(), false);
-  if (inclusive.is_number()) bound = {sign * inclusive.get<long double>(), exclusive == true};
-  if (exclusive.is_number()) bound = std::max(bound, {sign * exclusive.get<long double>(), true});
-  return bound;
-}
-
 Conflict compare_numbers(Reading<Json> schemas) {
   for (const bool lower : {true, false}) {
     if (numeric_bound(schemas.reader, lower) > numeric_bound(schemas.writer, lower))
@@ -65,16 +48,17 @@ Conflict compare_numbers(Reading<Json> schemas) {
   return std::abs(ratio - std::round(ratio)) < ratio * 1e-15 ? Conflict() : stricter("multipleOf");
 }
 
-// `unit` is "Length", "Items" or "Properties". The reader may have the keywords `fixed` only with the
-// writer's values.
+// `unit` is "Length", "Items", "Contains" or "Properties". The reader may have the keywords `fixed` only with
+// the writer's values.
 Conflict compare_sizes(Reading<Json> schemas, const std::string& unit,
                        std::initializer_list<std::string_view> fixed) {
   const auto limit = [](const Json& schema, const std::string& key, double absent) {
-    return schema.contains(key) ? member(schema, key).get<double>() : absent;
+    return member(schema, key).is_number() ? member(schema, key).get<double>() : absent;
   };
   const std::string min = "min" + unit;
   const std::string max = "max" + unit;
-  if (limit(schemas.reader, min, 0) > limit(schemas.writer, min, 0)) return stricter(min);
+  const double lowest = unit == "Contains" && schemas.reader.contains("contains") ? 1 : 0;
+  if (limit(schemas.reader, min, lowest) > limit(schemas.writer, min, lowest)) return stricter(min);
   if (limit(schemas.reader, max, HUGE_VAL) < limit(schemas.writer, max, HUGE_VAL)) return stricter(max);
   for (const std::string_view key : fixed) {
     const Json& read = member(schemas.reader, key);
@@ -85,6 +69,21 @@ Conflict compare_sizes(Reading<Json> schemas, const std::string& unit,
 }
 
 }  // namespace
+
+std::string_view json_type_of(const Json& value) {
+  return value.is_number() && std::trunc(value.get<double>()) == value.get<double>() ? "integer"
+                                                                                     : value.type_name();
+}
+
+std::pair<long double, bool> numeric_bound(const Json& schema, bool lower) {
+  const Json& inclusive = member(schema, lower ? "minimum" : "maximum");
+  const Json& exclusive = member(schema, lower ? "exclusiveMinimum" : "exclusiveMaximum");
+  const long double sign = lower ? 1 : -1;
+  std::pair bound(-std::numeric_limits<long double>::infinity(), false);
+  if (inclusive.is_number()) bound = {sign * inclusive.get<long double>(), exclusive == true};
+  if (exclusive.is_number()) bound = std::max(bound, {sign * exclusive.get<long double>(), true});
+  return bound;
+}
 
 bool admits_type(const Json& schema, std::string_view type) {
   if (schema.is_boolean()) return schema.get<bool>();
@@ -106,7 +105,10 @@ Conflict find_keyword_conflict(Reading<Json> schemas, std::string_view type) {
   }
   if (type == "integer" || type == "number") return compare_numbers(schemas);
   if (type == "string") return compare_sizes(schemas, "Length", {"pattern"});
-  if (type == "array") return compare_sizes(schemas, "Items", {"uniqueItems", "minContains", "maxContains"});
+  if (type == "array") {
+    const Conflict conflict = compare_sizes(schemas, "Items", {"uniqueItems"});
+    return conflict ? conflict : compare_sizes(schemas, "Contains", {});
+  }
   if (type != "object") return std::nullopt;
   for (const Json& name : member(schemas.reader, "required")) {
     const auto key = name.get<std::string_view>();
@@ -114,7 +116,7 @@ Conflict find_keyword_conflict(Reading<Json> schemas, std::string_view type) {
         !member(member(schemas.reader, "properties"), key).contains("default"))
       return fmt::format("property {} is required only by the reader, and has no default", excerpt(key));
   }
-  return compare_sizes(schemas, "Properties", {"dependencies", "dependentRequired", "dependentSchemas"});
+  return compare_sizes(schemas, "Properties", {});
 }
 
 }  // namespace strom::registry

@@ -10,6 +10,12 @@ namespace strom::registry {
 // `type` is one of kJsonTypes, with "number" standing for the numbers that are not integers. The schemas are
 // parts of a JsonSchema.
 
+std::string_view json_type_of(const Json& value);
+
+// Returns the limit and whether it is exclusive. An upper limit is negated, so a greater pair is always
+// stricter.
+std::pair<long double, bool> numeric_bound(const Json& schema, bool lower);
+
 // Whether `type`, `enum` and `const` admit any value of this type.
 bool admits_type(const Json& schema, std::string_view type);
 

@@ -113,8 +113,9 @@ class JsonLinker {
       for (const Json& child : value) {
         if (key != "dependencies" || !child.is_array()) STROM_TRY(visit(child, scope));
       }
-    } else if (contains(kOpaqueSubschemas, key) ||
-               is_one_of(key, {"items", "additionalItems", "additionalProperties"})) {
+    } else if (is_one_of(key,
+                         {"items", "additionalItems", "additionalProperties", "not", "if", "then", "else",
+                          "contains", "propertyNames", "unevaluatedItems", "unevaluatedProperties"})) {
       return visit(value, scope);
     }
     return {};
@@ -132,6 +133,9 @@ class JsonLinker {
     const std::string url = reference.substr(0, reference.find('#'));
     const std::string fragment = reference.substr(std::min(url.size() + 1, reference.size()));
     if (!url.empty()) scope.document = scope.resource = find_resource(url);
+    // Validators know the metaschemas without a reference. Here they admit every value.
+    static const Json kAnything = true;
+    if (scope.resource == nullptr && url.contains("://json-schema.org/")) return &kAnything;
     if (scope.resource == nullptr || fragment.empty()) return scope.resource;
     if (const auto anchor = anchors_.find({scope.resource, fragment}); anchor != anchors_.end())
       return anchor->second;

@@ -14,10 +14,6 @@ namespace strom::registry {
 inline constexpr std::array<std::string_view, 7> kJsonTypes = {"null",   "boolean", "integer", "number",
                                                                "string", "array",   "object"};
 
-// Keywords with one subschema, whose effect the compatibility check does not model.
-inline constexpr std::array<std::string_view, 8> kOpaqueSubschemas = {
-    "not", "if", "then", "else", "contains", "propertyNames", "unevaluatedItems", "unevaluatedProperties"};
-
 class JsonSchema {
  public:
   // Fails with kCorruptRecord.
@@ -26,6 +22,10 @@ class JsonSchema {
   const Json& root() const { return *documents_.front(); }
   // Returns what the `$ref` of a subschema names, or null if it has none or belongs to another schema.
   const Json* target(const Json& subschema) const;
+
+  // Fails with kCorruptRecord, which names the property. `format`, dynamic references and patterns that
+  // matches_pattern() does not support are not checked.
+  Status validate(const Json& value) const;
 
  private:
   std::vector<std::shared_ptr<const Json>> documents_;

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 
 #include "auth/crypto.h"
+#include "registry/avro_text.h"
 #include "registry/protobuf_file.h"
 #include "registry/schema_check.h"
 #include "registry/schema_forms.h"
@@ -124,7 +125,8 @@ TEST(SchemaForms, RefusesInvalidSchemas) {
       {{kProtobuf, "message {"}, "line 1, column 9"},
       {{kProtobuf, "AAAA"}, "base64"},
       {{kProtobuf, R"(edition = "2023";)"}, "editions"},
-      {{kProtobuf, R"(import "a";)"}, "import a: not found"},
+      {{kProtobuf, R"(import "a"; message M { optional A a = 1; })"}, "import a: not found"},
+      {{kProtobuf, "message M { optional bool a = 1 [(x) = 1]; optional bool a = 2; }"}, "already defined"},
       {{kProtobuf, R"(import "a";)", {{"a", R"(import "a";)"}}}, "cycle"},
       {{kProtobuf, repeated("message M {", 20'000)}, "100 levels"},
       {{kProtobuf, "message " + repeated("M", 2000) + " {}"}, "1024 bytes"},
@@ -133,6 +135,53 @@ TEST(SchemaForms, RefusesInvalidSchemas) {
       {{kJson, R"({"$ref": "other.json"})"}, "'other.json' not found"},
       {{kJson, R"({"$ref": "#/x", "x": {"minimum": "1"}})"}, "for 'minimum'"}};
   for (const auto& [schema, reason] : cases) EXPECT_THAT(refusal(schema), HasSubstr(reason));
+}
+
+TEST(SchemaForms, NoOptionMakesAProtobufSchemaInvalidAndEachMakesItDistinct) {
+  std::set<std::string> seen;
+  for (const char* body :
+       {"string a = 1;", R"(option (owner) = "x"; string a = 1;)", R"(option (owner) = "y"; string a = 1;)",
+        "string a = 1 [(a.b).c = {d: [1, 2]}, deprecated = true];", "string a = 1 [(a) = [1, 2]];",
+        "string a = 1 [packed = true];", "string a = 1 [(confluent.field_meta) = {unknown: 1}];",
+        "string a = 1; enum E { option allow_alias = true; A = 0; }"}) {
+    const SchemaText schema{kProtobuf, fmt::format(R"(syntax = "proto3"; message M {{ {} }})", body)};
+    ASSERT_EQ(refusal(schema), "accepted") << body;
+    EXPECT_EQ(schema_forms(schema)->text, schema.text);
+    EXPECT_TRUE(seen.insert(schema_forms(schema)->normal).second) << body;
+  }
+}
+
+TEST(SchemaForms, KeepsProtobufNamesThatOnlyLookAlike) {
+  const SchemaText schema{kProtobuf, R"(syntax = "proto3"; import "options.proto";
+    message M { string id = 1; string _id = 2; } enum A { NONE = 0; } enum B { NONE = 0; })"};
+  const SchemaForms forms = schema_forms(schema).value();
+  const pb::FileDescriptorProto file = read_proto_file(forms.serialized).value();
+  EXPECT_EQ(file.message_type(0).field(1).name(), "_id");
+  EXPECT_EQ(file.enum_type(1).value(0).name(), "NONE");
+  EXPECT_THAT(schema_forms({kProtobuf, forms.serialized})->text, HasSubstr("string _id = 2;"));
+}
+
+TEST(SchemaForms, NormalizingSortsAllButMessages) {
+  const auto normal = [](const std::string& text) {
+    return normalized_forms({kProtobuf, R"(syntax = "proto3"; )" + text})->normal;
+  };
+  const std::string any = R"(import "google/protobuf/any.proto";)";
+  const std::string empty = R"(import "google/protobuf/empty.proto";)";
+  EXPECT_EQ(normal(any + empty + R"(message M { oneof x { bool a = 1; bool b = 5; } optional bool c = 2;
+                                    oneof y { bool d = 3; } enum E { Z = 0; A = 1; B = -1; } })"),
+            normal(empty + any + R"(message M { oneof y { bool d = 3; } oneof x { bool b = 5; bool a = 1; }
+                                    optional bool c = 2; enum E { Z = 0; B = -1; A = 1; } })"));
+  EXPECT_NE(normal("message A {} message B {}"), normal("message B {} message A {}"));
+}
+
+TEST(AvroText, DefinesEachReferencedTypeAtItsFirstUse) {
+  const SchemaText schema{
+      kAvro,
+      R"({"type":"record","name":"a.R","fields":[{"name":"x","type":"E"},{"name":"y","type":["E"]}]})",
+      {{"E", R"({"type":"enum","name":"E","symbols":["A"]})"}}};
+  EXPECT_EQ(avro_text(schema, AvroReferences::kInlined).value(),
+            R"({"type":"record","name":"R","namespace":"a","fields":[{"name":"x","type":{"type":"enum",)"
+            R"("name":"E","namespace":"","symbols":["A"]}},{"name":"y","type":["E"]}]})");
 }
 
 TEST(SchemaForms, IgnoresSpellingOnly) {

@@ -35,15 +35,42 @@ ProtoField::Type encoding_of(const ProtoField& field) {
 }
 
 std::string describe_proto_type(const ProtoField& field) {
-  return fmt::format("{}{}", field.is_repeated() ? "repeated " : "",
+  return fmt::format("{}{}",
+                     field.is_repeated()   ? "repeated "
+                     : field.is_required() ? "required "
+                                           : "",
                      field.message_type() != nullptr ? field.message_type()->full_name() : field.type_name());
 }
 
+std::string_view name_in_package(const pb::Descriptor& message) {
+  const std::string& package = message.file()->package();
+  return std::string_view(message.full_name()).substr(package.empty() ? 0 : package.size() + 1);
+}
+
+bool has_written_label(const ProtoField& field) {
+  return field.is_repeated() || field.is_required() || field.has_optional_keyword();
+}
+
+// A list reads a single number, but a single field cannot read a packed list. Confluent's registry also
+// refuses to replace one label of a number with another.
+bool reads_label(const ProtoField& reader, const ProtoField& writer) {
+  if (!ProtoField::IsTypePackable(reader.type()) || reader.label() == writer.label()) return true;
+  return !writer.is_repeated() && !(has_written_label(reader) && has_written_label(writer));
+}
+
 bool reads_field(const ProtoField& reader, const ProtoField& writer) {
-  if (encoding_of(reader) != encoding_of(writer)) return false;
-  if (reader.is_packable() != writer.is_packable()) return false;  // one is a repeated number
-  return reader.message_type() == nullptr || (reader.is_map() && writer.is_map()) ||
-         reader.message_type()->full_name() == writer.message_type()->full_name();
+  if (encoding_of(reader) != encoding_of(writer) || !reads_label(reader, writer)) return false;
+  if (reader.is_map() || writer.is_map()) return reader.is_map() == writer.is_map();
+  return reader.message_type() == nullptr ||
+         name_in_package(*reader.message_type()) == name_in_package(*writer.message_type());
+}
+
+// Whether the reader has a oneof of this name, or any of its fields.
+bool keeps_oneof(const pb::Descriptor& reader, const pb::OneofDescriptor& written) {
+  for (int i = 0; i < written.field_count(); ++i) {
+    if (reader.FindFieldByNumber(written.field(i)->number()) != nullptr) return true;
+  }
+  return reader.FindOneofByName(written.name()) != nullptr;
 }
 
 // A reader keeps one field of a oneof, so the writer must be unable to set two.
@@ -66,8 +93,11 @@ Conflict compare_oneof(const pb::OneofDescriptor& reader, const pb::Descriptor& 
 class ProtobufComparison {
  public:
   Conflict run(const pb::FileDescriptor& reader, const pb::FileDescriptor& writer) {
+    if (reader.package() != writer.package())
+      return fmt::format("the package '{}' differs from the writer's, '{}'", reader.package(),
+                         writer.package());
     for (int i = 0; i < writer.message_type_count(); ++i) {
-      if (Conflict conflict = add_declared(*reader.pool(), *writer.message_type(i))) return conflict;
+      if (Conflict conflict = add_declared(reader, *writer.message_type(i))) return conflict;
     }
     std::set<Pair> seen;
     while (!pending_.empty()) {
@@ -83,10 +113,11 @@ class ProtobufComparison {
   using Pair = std::pair<const pb::Descriptor*, const pb::Descriptor*>;
 
   // A record can be of any message that the writer's file declares.
-  Conflict add_declared(const pb::DescriptorPool& reader, const pb::Descriptor& writer) {
+  Conflict add_declared(const pb::FileDescriptor& reader, const pb::Descriptor& writer) {
     if (writer.options().map_entry()) return std::nullopt;
-    const pb::Descriptor* same = reader.FindMessageTypeByName(writer.full_name());
-    if (same == nullptr) return fmt::format("the reader lacks message {}", writer.full_name());
+    const pb::Descriptor* same = reader.pool()->FindMessageTypeByName(writer.full_name());
+    if (same == nullptr || same->file() != &reader)
+      return fmt::format("the reader lacks message {}", writer.full_name());
     pending_.emplace_back(same, &writer);
     for (int i = 0; i < writer.nested_type_count(); ++i) {
       if (Conflict conflict = add_declared(reader, *writer.nested_type(i))) return conflict;
@@ -115,8 +146,8 @@ class ProtobufComparison {
       if (written.is_required())
         return fmt::format("the reader lacks the required field {}", written.full_name());
       const pb::OneofDescriptor* oneof = written.real_containing_oneof();
-      if (oneof == nullptr || reader.FindOneofByName(oneof->name()) == nullptr) return std::nullopt;
-      return fmt::format("the reader's oneof {} lacks field {}", oneof->full_name(), written.name());
+      if (oneof == nullptr || !keeps_oneof(reader, *oneof)) return std::nullopt;
+      return fmt::format("the reader lacks field {} of oneof {}", written.name(), oneof->full_name());
     }
     if (!reads_field(*read, written)) {
       return fmt::format("field {}: {} cannot be read as {}", read->full_name(), describe_proto_type(written),
@@ -132,7 +163,8 @@ class ProtobufComparison {
 }  // namespace
 
 Conflict find_conflict(Reading<ProtobufSchema> schemas) {
-  return ProtobufComparison().run(schemas.reader.file(), schemas.writer.file());
+  const Conflict conflict = ProtobufComparison().run(schemas.reader.file(), schemas.writer.file());
+  return conflict ? declared_name(*conflict) : conflict;
 }
 
 }  // namespace strom::registry

@@ -3,36 +3,18 @@
 #include <algorithm>
 
 #include <google/protobuf/compiler/parser.h>
-#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 #include <google/protobuf/reflection.h>
 
 #include "auth/crypto.h"
-#include "base/display_text.h"
 #include "base/strings.h"
 #include "registry/protobuf_imports.h"
+#include "registry/protobuf_tokens.h"
 #include "registry/schema_json.h"
 #include "registry/schema_text.h"
 
 namespace strom::registry {
 
 namespace {
-
-struct SyntaxErrors final : pb::io::ErrorCollector {
-  void AddError(int line, int column, const std::string& message) override {
-    if (first.empty())
-      first = fmt::format("line {}, column {}: {}", line + 1, column + 1, excerpt(message, 200));
-  }
-  std::string first;
-};
-
-struct ProtoTokens {
-  explicit ProtoTokens(std::string_view text)
-      : input(text.data(), static_cast<int>(text.size())), tokenizer(&input, &errors) {}
-
-  SyntaxErrors errors;
-  pb::io::ArrayInputStream input;
-  pb::io::Tokenizer tokenizer;
-};
 
 // The parser recurses without a limit, and goes on after an invalid token.
 Status check_tokens(std::string_view text) {
@@ -86,7 +68,7 @@ struct FileReview {
     reflection.ListFields(part, &fields);
     for (const pb::FieldDescriptor* field : fields) {
       if (field->name() == "uninterpreted_option") {
-        STROM_TRY(review_options(part, *field));
+        review_options(part, *field);
       } else if (field->name() == "name" || field->name() == "package") {
         name_bytes += reflection.GetString(part, field).size();
         if (name_bytes > kMaxFullNameBytes)
@@ -101,13 +83,13 @@ struct FileReview {
     return {};
   }
 
-  // Drops the standard options of later Protobuf releases, such as debug_redact. None changes the encoding.
-  Status review_options(pb::Message& options, const pb::FieldDescriptor& field) {
-    if (serialized) return invalid_schema("the descriptor has uninterpreted options; compile it with protoc");
+  // Drops the standard options of later Protobuf releases, such as debug_redact, and those that a descriptor
+  // has left uninterpreted. None changes the encoding.
+  void review_options(pb::Message& options, const pb::FieldDescriptor& field) {
     const auto list =
         options.GetReflection()->GetMutableRepeatedFieldRef<pb::UninterpretedOption>(&options, &field);
     std::vector<pb::UninterpretedOption> kept;
-    for (int i = 0; i < list.size(); ++i) {
+    for (int i = 0; i < list.size() && !serialized; ++i) {
       pb::UninterpretedOption scratch;
       const pb::UninterpretedOption& option = list.Get(i, &scratch);
       const std::string& name = option.name(0).name_part();
@@ -116,7 +98,6 @@ struct FileReview {
         kept.push_back(option);
     }
     list.CopyFrom(kept);
-    return {};
   }
 };
 
@@ -133,6 +114,24 @@ Status parse_proto_text(std::string_view text, pb::FileDescriptorProto& file) {
 }  // namespace
 
 bool is_serialized_proto(std::string_view text) { return auth::from_base64(text).has_value(); }
+
+ProtoImports imports_of(const pb::FileDescriptorProto& file) {
+  ProtoImports imports;
+  for (const std::string& path : file.dependency()) imports[path] = false;
+  for (const int32_t index : file.public_dependency()) {
+    if (index >= 0 && index < file.dependency_size()) imports[file.dependency(index)] = true;
+  }
+  return imports;
+}
+
+void set_imports(pb::FileDescriptorProto& file, const ProtoImports& imports) {
+  file.clear_dependency();
+  file.clear_public_dependency();
+  for (const auto& [path, is_public] : imports) {
+    if (is_public) file.add_public_dependency(file.dependency_size());
+    file.add_dependency(path);
+  }
+}
 
 Result<pb::FileDescriptorProto> read_proto_file(std::string_view text) {
   pb::FileDescriptorProto file;

@@ -2,6 +2,8 @@
 // module. Pure; any thread.
 #pragma once
 
+#include <map>
+
 #include <google/protobuf/descriptor.pb.h>
 
 #include "base/result.h"
@@ -15,6 +17,11 @@ bool is_serialized_proto(std::string_view text);
 
 // Takes either form. Fails with kCorruptRecord.
 Result<pb::FileDescriptorProto> read_proto_file(std::string_view text);
+
+// By path: whether the import is public.
+using ProtoImports = std::map<std::string, bool>;
+ProtoImports imports_of(const pb::FileDescriptorProto& file);
+void set_imports(pb::FileDescriptorProto& file, const ProtoImports& imports);
 
 inline bool is_map_entry(const pb::DescriptorProto& message) { return message.options().map_entry(); }
 

@@ -10,6 +10,8 @@
 #include "base/display_text.h"
 #include "registry/protobuf_file.h"
 #include "registry/protobuf_imports.h"
+#include "registry/protobuf_order.h"
+#include "registry/protobuf_repair.h"
 #include "registry/schema_json.h"
 
 namespace strom::registry {
@@ -41,18 +43,48 @@ struct PoolLoader {
   const std::vector<ReferencedText>& references;
   pb::DescriptorPool& pool;
   std::set<std::string> started = {};
+  std::map<std::string, Error> failed = {};
+  bool cyclic = false;
+  std::vector<std::string> ignored = {};  // of the file that was built last
 
+  // A file is changed only if libprotobuf refuses it, so that the stored fingerprints of the others hold.
   Result<const pb::FileDescriptor*> build(const std::string& path, std::string_view text) {
-    if (!started.insert(path).second) return invalid_schema("the imports form a cycle");
-    pb::FileDescriptorProto file = STROM_TRY(read_proto_file(text));
+    if (const auto known = failed.find(path); known != failed.end()) return known->second;
+    cyclic |= !started.insert(path).second;
+    if (cyclic) return invalid_schema("the imports form a cycle");
+    auto built = build_file(path, {std::string(text)}, /*repairs=*/false);
+    for (const DroppedOptions which : {DroppedOptions::kCustom, DroppedOptions::kAll}) {
+      if (built.ok() || cyclic) return built;
+      built = build_file(
+          path, is_serialized_proto(text) ? StrippedProto{std::string(text)} : without_options(text, which),
+          /*repairs=*/true);
+    }
+    if (!built.ok()) failed.emplace(path, built.error());
+    return built;
+  }
+
+  // An import that cannot be loaded may only declare options, so a repair tries to do without it.
+  Result<const pb::FileDescriptor*> build_file(const std::string& path, StrippedProto source, bool repairs) {
+    pb::FileDescriptorProto file = STROM_TRY(read_proto_file(source.text));
     file.set_name(path);
+    ProtoImports imports = imports_of(file);
+    std::optional<Error> missing;
     for (const std::string& dependency : file.dependency()) {
       const auto loaded = load(dependency);
-      if (!loaded.ok()) return invalid_schema("import {}: {}", excerpt(dependency), loaded.error().message);
+      if (loaded.ok()) continue;
+      if (!missing) missing = invalid_schema("import {}: {}", excerpt(dependency), loaded.error().message);
+      if (!repairs || cyclic) return *missing;
+      imports.erase(dependency);
+      source.options.push_back("import " + dependency);
     }
+    if (repairs) {
+      set_imports(file, imports);
+      separate_names(file);
+    }
+    ignored = std::move(source.options);
     BuildErrors errors;
     if (const auto* built = pool.BuildFileCollectingErrors(file, &errors)) return built;
-    return invalid_schema("{}", errors.first);
+    return missing ? *missing : invalid_schema("{}", errors.first);
   }
 
   // The library's own well-known types take precedence, because it may be unable to read a later release's.
@@ -103,6 +135,8 @@ Result<ProtobufSchema> ProtobufSchema::parse(const SchemaText& schema) {
   parsed.pool_ = std::make_shared<pb::DescriptorPool>();
   PoolLoader loader{schema.references, *parsed.pool_};
   parsed.file_ = STROM_TRY(loader.build(kRootFile, schema.text));
+  parsed.ignored_ = std::move(loader.ignored);
+  std::ranges::sort(parsed.ignored_);
   return parsed;
 }
 
@@ -123,12 +157,12 @@ std::string ProtobufSchema::to_text() const {
   const pb::LogSilencer silencer;
   pb::FileDescriptorProto proto;
   file_->CopyTo(&proto);
-  if (!expose_map_entries(*proto.mutable_message_type())) return file_->DebugString();
+  if (!expose_map_entries(*proto.mutable_message_type())) return declared_name(file_->DebugString());
   pb::DescriptorPool pool;
   for (int i = 0; i < file_->dependency_count(); ++i) copy_file(*file_->dependency(i), pool);
   const pb::FileDescriptor* exposed = pool.BuildFile(proto);
   STROM_CHECK(exposed != nullptr, "a map entry is also valid as an ordinary message");
-  std::string text = exposed->DebugString();
+  std::string text = declared_name(exposed->DebugString());
   constexpr std::string_view kMark = "option map_entry = false;\n";
   for (size_t at = text.find(kMark); at != std::string::npos; at = text.find(kMark, at))
     text.replace(at, kMark.size(), "option map_entry = true;\n");
@@ -139,7 +173,20 @@ std::string ProtobufSchema::to_base64() const {
   const pb::LogSilencer silencer;
   pb::FileDescriptorProto proto;
   file_->CopyTo(&proto);
+  restore_names(proto);
   return auth::to_base64(proto.SerializeAsString());
+}
+
+ProtobufSchema ProtobufSchema::sorted() const {
+  const pb::LogSilencer silencer;
+  pb::FileDescriptorProto proto;
+  file_->CopyTo(&proto);
+  sort_declarations(proto);
+  ProtobufSchema result = *this;
+  result.pool_ = std::make_shared<pb::DescriptorPool>();
+  for (int i = 0; i < file_->dependency_count(); ++i) copy_file(*file_->dependency(i), *result.pool_);
+  result.file_ = result.pool_->BuildFile(proto);
+  return result.file_ != nullptr ? result : *this;
 }
 
 std::map<std::string, std::string> protobuf_field_parameters(const pb::FieldDescriptor& field) {

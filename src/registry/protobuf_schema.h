@@ -25,8 +25,8 @@ namespace strom::registry {
 class ProtobufSchema {
  public:
   // Each text is a .proto file, or a FileDescriptorProto in base64. The imports google/protobuf/*,
-  // google/type/*, confluent/meta.proto and confluent/type/decimal.proto need no reference. Fails with
-  // kCorruptRecord.
+  // google/type/*, confluent/meta.proto and confluent/type/decimal.proto need no reference. Invalid options,
+  // and missing imports whose types are not used, are ignored. Fails with kCorruptRecord.
   static Result<ProtobufSchema> parse(const SchemaText& schema);
 
   const google::protobuf::FileDescriptor& file() const { return *file_; }
@@ -38,11 +38,20 @@ class ProtobufSchema {
   // These return the file in the two forms that parse() takes, without comments.
   std::string to_text() const;
   std::string to_base64() const;
+  // The options and imports that both forms lack, sorted.
+  const std::vector<std::string>& ignored() const { return ignored_; }
+  // Returns the schema with its imports, fields and enum values in a fixed order.
+  ProtobufSchema sorted() const;
 
  private:
   std::shared_ptr<google::protobuf::DescriptorPool> pool_;
   const google::protobuf::FileDescriptor* file_ = nullptr;
+  std::vector<std::string> ignored_;
 };
+
+// Returns the name of a field or enum value as its file spells it. A descriptor's name has a suffix if
+// libprotobuf would take it for a duplicate.
+std::string declared_name(std::string_view text);
 
 // Returns the `params` of the option (confluent.field_meta), such as "precision", "scale" and "connect.type".
 std::map<std::string, std::string> protobuf_field_parameters(const google::protobuf::FieldDescriptor& field);

@@ -1,4 +1,4 @@
-// Follows a schema's references through a registry. Internal to this module. Pure; any thread.
+// Follows a schema's references through a registry. Pure; any thread.
 #pragma once
 
 #include <functional>

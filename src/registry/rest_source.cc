@@ -34,16 +34,23 @@ class RestSource final : public SchemaSource {
     return in_context(found.error(), "failed to get schema {} from the registry at {}", id, options_.url);
   }
 
+  Result<std::optional<int32_t>> latest_id(const std::string& subject) override {
+    const auto version = get(fmt::format("/subjects/{}/versions/latest", percent_encode(subject)),
+                             model::RegistryCode::kSubjectNotFound);
+    if (version.code() == ErrorCode::kSchemaNotExist) return std::optional<int32_t>();
+    if (version.ok()) return std::optional(count_member(*version, "id"));
+    return in_context(version.error(), "failed to get subject '{}' from the registry at {}", excerpt(subject),
+                      options_.url);
+  }
+
  private:
   Result<std::optional<SchemaText>> fetch(int32_t id) {
     if (id < 0) return std::optional<SchemaText>();
     auto document = get(fmt::format("/schemas/ids/{}", id));
     if (document.code() == ErrorCode::kSchemaNotExist) return std::optional<SchemaText>();
     if (!document.ok()) return document.error();
-    // A rule may encrypt fields, so the decoded values would not be the producer's.
-    for (const Json& rules : member(*document, "ruleSet")) {
-      if (rules.is_array() && !rules.empty()) return invalid_schema("schemas with rules are not supported");
-    }
+    if (model::has_decoding_rules(json::print(member(*document, "ruleSet"))))
+      return invalid_schema("{}", model::kDecodingRulesProblem);
     const FetchReference fetch_version = [this](const Json& reference) {
       return get(fmt::format("/subjects/{}/versions/{}?deleted=true",
                              percent_encode(text_member(reference, "subject")),
@@ -54,7 +61,8 @@ class RestSource final : public SchemaSource {
 
   // A 404 without the registry's own code may come from a proxy or a wrong URL, and says nothing about the
   // ID.
-  Result<Json> get(const std::string& path) {
+  Result<Json> get(const std::string& path,
+                   model::RegistryCode absence = model::RegistryCode::kSchemaNotFound) {
     webclient::HttpRequest request{
         .url = options_.url + path,
         .headers = {"Accept: application/vnd.schemaregistry.v1+json, application/json"},
@@ -69,9 +77,8 @@ class RestSource final : public SchemaSource {
     }
     auto body = json::parse(response.body);
     if (response.status == 200) return body;
-    const bool absent =
-        response.status == 404 && body.ok() &&
-        count_member(*body, "error_code") == static_cast<int32_t>(model::RegistryCode::kSchemaNotFound);
+    const bool absent = response.status == 404 && body.ok() &&
+                        count_member(*body, "error_code") == static_cast<int32_t>(absence);
     return make_error(absent ? ErrorCode::kSchemaNotExist : ErrorCode::kNetwork,
                       "GET {} returned status {}: {}", path, response.status, excerpt(response.body, 200));
   }

@@ -7,7 +7,7 @@
 namespace strom::registry {
 
 // Parses and compares two schemas. An invalid one, or one of another type, is a conflict.
-Conflict find_conflict(Reading<SchemaText> schemas);
+Conflict find_conflict(Reading<SchemaText> schemas, JsonPolicy policy = JsonPolicy::kStrict);
 
 // The request and the response are JSON.
 std::string check_schema(std::string_view request);

@@ -2,9 +2,12 @@
 
 #include <algorithm>
 
+#include <fmt/ranges.h>
+
 #include "avro/names.h"
 #include "base/display_text.h"
 #include "registry/avro_schema.h"
+#include "registry/avro_text.h"
 #include "registry/json_schema.h"
 #include "registry/protobuf_file.h"
 #include "registry/protobuf_schema.h"
@@ -58,16 +61,26 @@ void normalize_avro(Json& type, const std::string& space) {
   }
 }
 
-Result<SchemaForms> avro_forms(const SchemaText& schema) {
+Status check_avro_names(const SchemaText& schema) {
   const AvroSchema parsed = STROM_TRY(parse_avro_schema(schema));
   for (const AvroType& type : parsed.types) {
     if (!type.name.empty()) STROM_TRY(check_avro_name(avro::avro_simple_name(type.name)));
     for (const AvroField& field : type.fields) STROM_TRY(check_avro_name(field.name));
     for (const std::string& symbol : type.symbols) STROM_TRY(check_avro_name(symbol));
   }
+  return {};
+}
+
+Result<SchemaForms> avro_forms(const SchemaText& schema) {
+  STROM_TRY(parse_avro_schema(schema));
   Json json = STROM_TRY(json::parse(schema.text));
   normalize_avro(json, "");
   return SchemaForms{.text = compact_json(schema.text), .normal = json::print(json)};
+}
+
+// The ignored options and imports count, since a change of them makes a new version.
+std::string normal_proto(const ProtobufSchema& schema) {
+  return fmt::format("{}{}", schema.to_text(), fmt::join(schema.ignored(), "\n"));
 }
 
 Result<SchemaForms> protobuf_forms(const SchemaText& schema) {
@@ -77,17 +90,40 @@ Result<SchemaForms> protobuf_forms(const SchemaText& schema) {
   // Clients get either form, and not every descriptor has a valid text.
   const ProtobufSchema from_text = STROM_TRY(ProtobufSchema::parse({schema.type, text, schema.references}));
   STROM_TRY(ProtobufSchema::parse({schema.type, serialized, schema.references}));
-  return SchemaForms{.text = text, .serialized = serialized, .normal = from_text.to_text()};
+  return SchemaForms{.text = text, .serialized = serialized, .normal = normal_proto(from_text)};
 }
 
 }  // namespace
 
-Result<SchemaForms> schema_forms(const SchemaText& schema) {
+Result<SchemaForms> parsed_forms(const SchemaText& schema) {
   if (schema.text.contains('\0')) return invalid_schema("the schema contains a NUL character");
   if (schema.type == SchemaType::kAvro) return avro_forms(schema);
   if (schema.type == SchemaType::kProtobuf) return protobuf_forms(schema);
   const JsonSchema parsed = STROM_TRY(JsonSchema::parse(schema));
   return SchemaForms{.text = compact_json(schema.text), .normal = json::print(parsed.root())};
+}
+
+Result<SchemaForms> schema_forms(const SchemaText& schema) {
+  SchemaForms forms = STROM_TRY(parsed_forms(schema));
+  if (schema.type == SchemaType::kAvro) STROM_TRY(check_avro_names(schema));
+  return forms;
+}
+
+SchemaForms opaque_forms(std::string_view text) {
+  const auto json = json::parse(text);
+  return {.text = std::string(text), .normal = json.ok() ? json::print(*json) : std::string(text)};
+}
+
+Result<SchemaForms> normalized_forms(const SchemaText& schema) {
+  SchemaForms forms = STROM_TRY(parsed_forms(schema));
+  if (schema.type == SchemaType::kJson) forms.text = forms.normal;
+  if (schema.type == SchemaType::kAvro) forms.text = STROM_TRY(avro_text(schema, AvroReferences::kKept));
+  if (schema.type != SchemaType::kProtobuf) return forms;
+  const ProtobufSchema sorted =
+      STROM_TRY(ProtobufSchema::parse({schema.type, forms.text, schema.references})).sorted();
+  if (sorted.ignored().empty()) return protobuf_forms({schema.type, sorted.to_text(), schema.references});
+  forms.normal = normal_proto(sorted);  // Only the given text has all options.
+  return forms;
 }
 
 }  // namespace strom::registry

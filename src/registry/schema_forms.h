@@ -17,5 +17,13 @@ struct SchemaForms {
 // Validates a new schema. Unlike the parser, it refuses Avro names that some clients cannot read. Fails with
 // kCorruptRecord.
 Result<SchemaForms> schema_forms(const SchemaText& schema);
+// The same for any schema that the parser accepts.
+Result<SchemaForms> parsed_forms(const SchemaText& schema);
+// Returns the forms of an imported schema that cannot be parsed.
+SchemaForms opaque_forms(std::string_view text);
+
+// Returns the forms that `normalize` stores. They are the same for Protobuf files that differ in the order of
+// their imports, fields and enum values.
+Result<SchemaForms> normalized_forms(const SchemaText& schema);
 
 }  // namespace strom::registry

@@ -23,6 +23,8 @@ class SchemaSource {
   // unknown, so retry later and never count the record as bad: the registry is unreachable, refuses the
   // login, or gives an invalid response. Each request times out after 10 s. Nothing is cached.
   virtual Result<std::optional<SchemaText>> find(int32_t id) = 0;
+  // Returns the ID of a subject's latest version, or nothing if the subject has none.
+  virtual Result<std::optional<int32_t>> latest_id(const std::string& subject) = 0;
 };
 
 struct SchemaSourceOptions {
@@ -35,5 +37,7 @@ struct SchemaSourceOptions {
 // Sends no request. `connection` outlives the source. Fails with kInvalidConfig.
 Result<std::unique_ptr<SchemaSource>> open_schema_source(SchemaSourceOptions options,
                                                          client::Connection& connection);
+// The same for options with a URL.
+Result<std::unique_ptr<SchemaSource>> open_external_source(SchemaSourceOptions options);
 
 }  // namespace strom::registry

@@ -5,6 +5,7 @@
 #include "base/contains.h"
 #include "base/display_text.h"
 #include "base/strings.h"
+#include "http/schemas/annotations.h"
 #include "json/object.h"
 #include "model/schema_registry.h"
 
@@ -64,19 +65,52 @@ Status read_references(const Body& list, proto::PbRegistrySchema& schema) {
   return {};
 }
 
-Result<std::string> parse_setting(std::string_view text, const char* name, RegistryCode code) {
-  const Body body = STROM_TRY(parse_body(text));
-  for (const auto& [key, value] : body.items()) {
-    if (key != name && key != "normalize" && !is_unset(value)) return unsupported_member(key);
+Status read_import_members(const Body& body, proto::PbAddVersion& add) {
+  constexpr size_t kMaxGuidBytes = 64;
+  const std::string guid = json::text_member(body, "guid");
+  if (guid.size() > kMaxGuidBytes)
+    return registry_error(RegistryCode::kInvalidSchema, "invalid 'guid' '{}'; expected a UUID",
+                          excerpt(guid));
+  if (add.schema().id() != 0) add.mutable_schema()->set_guid(to_lower(guid));
+  add.set_deleted(json::member(body, "deleted") == true);
+  return {};
+}
+
+// Returns the value as it is stored, or null to remove the setting.
+Result<Body> config_value(const std::string& name, const Body& value) {
+  const auto is_one_of = [&](std::initializer_list<std::string_view> names) { return contains(names, name); };
+  const auto invalid = [&](std::string_view expected) {
+    return registry_error(RegistryCode::kBadRequest, "expected '{}' to be {}", name, expected);
+  };
+  if (value.is_null()) return Body();
+  if (is_one_of({"normalize", "validateFields", "validateNewSchemas", "validateRules"})) {
+    if (!value.is_boolean()) return invalid("true or false");
+    return Body(value);
   }
-  return to_upper(STROM_TRY(body_text(body, name, code)));
+  if (is_one_of({"defaultMetadata", "overrideMetadata", "defaultRuleSet", "overrideRuleSet"})) {
+    const std::string text =
+        STROM_TRY(name.ends_with("Metadata") ? canonical_metadata(value) : canonical_rule_set(value));
+    return json::parse_or_null(text);
+  }
+  if (!is_one_of({"alias", "aliasForDeks", "compatibilityGroup", "compatibilityPolicy"})) {
+    if (!is_unset(value)) return unsupported_member(name);
+    return Body();
+  }
+  if (!value.is_string()) return invalid("a string");
+  const auto text = value.get<std::string>();
+  if (text.empty()) return Body();
+  if (name != "compatibilityPolicy") return Body(text);
+  if (to_upper(text) == "STRICT" || to_upper(text) == "LENIENT") return Body(to_upper(text));
+  return registry_error(RegistryCode::kInvalidCompatibility,
+                        "compatibilityPolicy '{}' is not supported; valid values: STRICT, LENIENT",
+                        excerpt(text));
 }
 
 }  // namespace
 
 Result<proto::PbAddVersion> parse_schema_body(std::string_view text) {
   Body body = STROM_TRY(parse_body(text));
-  for (const char* name : {"deleted", "ruleSet", "metadata", "schemaTagsToAdd", "schemaTagsToRemove"}) {
+  for (const char* name : {"schemaTagsToAdd", "schemaTagsToRemove"}) {
     if (!is_unset(body[name])) return unsupported_member(name);
   }
   if (body["schemaType"].is_null()) body["schemaType"] = model::kSchemaTypes.front();
@@ -88,7 +122,11 @@ Result<proto::PbAddVersion> parse_schema_body(std::string_view text) {
                           "invalid schemaType '{}'; valid values: AVRO, JSON, PROTOBUF",
                           excerpt(schema.type()));
   }
-  schema.set_text(STROM_TRY(body_text(body, "schema", RegistryCode::kInvalidSchema)));
+  if (!body["metadata"].is_null()) schema.set_metadata(STROM_TRY(canonical_metadata(body["metadata"])));
+  if (!body["ruleSet"].is_null()) schema.set_rule_set(STROM_TRY(canonical_rule_set(body["ruleSet"])));
+  const bool only_annotates =
+      (schema.has_metadata() || schema.has_rule_set()) && (body["schema"].is_null() || body["schema"] == "");
+  if (!only_annotates) schema.set_text(STROM_TRY(body_text(body, "schema", RegistryCode::kInvalidSchema)));
   if (schema.text().size() > model::kMaxRegistrySchemaBytes) {
     return registry_error(RegistryCode::kSchemaTooLarge,
                           "the schema has {} bytes, the limit is {}; split it with references",
@@ -97,15 +135,34 @@ Result<proto::PbAddVersion> parse_schema_body(std::string_view text) {
   STROM_TRY(read_references(body["references"], schema));
   schema.set_id(std::max(0, STROM_TRY(body_number(body, "id"))));
   add.set_version(std::max(0, STROM_TRY(body_number(body, "version"))));
+  STROM_TRY(read_import_members(body, add));
   return add;
 }
 
-Result<std::string> parse_compatibility_body(std::string_view body) {
-  return parse_setting(body, "compatibility", RegistryCode::kInvalidCompatibility);
+Result<proto::PbConfigChange> parse_config_body(std::string_view text) {
+  const Body body = STROM_TRY(parse_body(text));
+  proto::PbConfigChange change;
+  Body settings = Body::object();
+  for (const auto& [name, value] : body.items()) {
+    if (name != "compatibility" && name != "compatibilityLevel") {
+      settings[name] = STROM_TRY(config_value(name, value));
+    } else if (!value.is_null()) {
+      change.set_compatibility(
+          to_upper(STROM_TRY(body_text(body, name.c_str(), RegistryCode::kInvalidCompatibility))));
+    }
+  }
+  if (settings.empty() && !change.has_compatibility())
+    return registry_error(RegistryCode::kInvalidCompatibility, "expected 'compatibility' or another setting");
+  change.set_settings(json::print(settings));
+  return change;
 }
 
-Result<std::string> parse_mode_body(std::string_view body) {
-  return parse_setting(body, "mode", RegistryCode::kInvalidMode);
+Result<std::string> parse_mode_body(std::string_view text) {
+  const Body body = STROM_TRY(parse_body(text));
+  for (const auto& [name, value] : body.items()) {
+    if (name != "mode" && name != "normalize" && !is_unset(value)) return unsupported_member(name);
+  }
+  return to_upper(STROM_TRY(body_text(body, "mode", RegistryCode::kInvalidMode)));
 }
 
 }  // namespace strom::http::schemas

@@ -9,11 +9,12 @@
 
 namespace strom::http::schemas {
 
-// Reads {"schema", "schemaType", "references", "id", "version"}. The references have no IDs yet.
+// Reads {"schema", "schemaType", "references", "metadata", "ruleSet", "id", "version", "guid", "deleted"}.
+// The references have no IDs yet. The text is empty if the body only gives metadata or rules.
 Result<proto::PbAddVersion> parse_schema_body(std::string_view text);
 
-// These return the setting in upper case. It is not empty, and the coordinator validates it.
-Result<std::string> parse_compatibility_body(std::string_view body);
-Result<std::string> parse_mode_body(std::string_view body);
+// These return the level and the mode in upper case. The coordinator validates them.
+Result<proto::PbConfigChange> parse_config_body(std::string_view text);
+Result<std::string> parse_mode_body(std::string_view text);
 
 }  // namespace strom::http::schemas

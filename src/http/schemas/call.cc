@@ -2,12 +2,22 @@
 
 #include "base/display_text.h"
 #include "base/parse_integer.h"
+#include "http/schemas/checks.h"
+#include "json/object.h"
 
 namespace strom::http::schemas {
 
 using async::Task;
 
+Task<Status> Call::follow_alias() {
+  just_read = STROM_CO_TRY(co_await read_subject(subject()));
+  std::string target = json::text_member(json::parse_or_null(just_read->subject().config()), "alias");
+  if (!target.empty()) alias = std::move(target);
+  co_return Status();
+}
+
 std::string Call::subject() const {
+  if (alias) return *alias;
   const auto found = request.path_parameters.find("subject");
   return found == request.path_parameters.end() ? std::string() : found->second;
 }
@@ -48,6 +58,8 @@ Result<Json> Call::page(Json all) const {
 }
 
 Task<Result<proto::ReadRegistryResponse>> Call::read_subject(std::string name) {
+  if (auto known = std::exchange(just_read, std::nullopt); known && known->subject().name() == name)
+    return async::ready<Result<proto::ReadRegistryResponse>>(*std::move(known));
   proto::ReadRegistryRequest read;
   read.set_subject(std::move(name));
   return session.call<rpc::ApiKey::kReadRegistry>(std::move(read), deadline);
@@ -90,14 +102,42 @@ Json Call::describe(const proto::PbRegistrySchema& schema) const {
         {{"name", one.name()}, {"subject", one.subject()}, {"version", one.version()}});
   const bool serialized = request.parameter("format") == "serialized" && !schema.serialized().empty();
   json["schema"] = serialized ? schema.serialized() : schema.text();
+  if (!schema.guid().empty()) json["guid"] = schema.guid();
+  if (!schema.metadata().empty()) json["metadata"] = json::parse_or_null<Json>(schema.metadata());
+  if (!schema.rule_set().empty()) json["ruleSet"] = json::parse_or_null<Json>(schema.rule_set());
+  if (!schema.problem().empty()) json["warning"] = schema.problem();
   return json;
 }
 
-Reply Call::describe(proto::PbSubjectVersion version) {
-  const Schemas found = STROM_CO_TRY(co_await read_schemas({version.id()}));
-  Json json{{"subject", subject()}, {"version", version.version()}, {"id", version.id()}};
-  json.update(describe(found.at(version.id())));
+Reply Call::describe_id(int32_t id) {
+  Schemas found = STROM_CO_TRY(co_await read_schemas({id}));
+  const proto::PbRegistrySchema& schema = found.at(id);
+  Json json = describe(schema);
+  if (request.parameter("format") == "resolved" && schema.type() == "AVRO" && !schema.references().empty()) {
+    const std::string text = STROM_CO_TRY(co_await resolved_text(*this, id, std::move(found)));
+    json["schema"] = text;
+  }
   co_return json;
+}
+
+Reply Call::describe(proto::PbSubjectVersion version) {
+  const Json schema = STROM_CO_TRY(co_await describe_id(version.id()));
+  Json json{{"subject", subject()}, {"version", version.version()}, {"id", version.id()}};
+  json.update(schema);
+  if (version.deleted()) json["deleted"] = true;
+  co_return json;
+}
+
+Versions some_versions(const Versions& versions, size_t first) {
+  const auto some = std::span(versions).subspan(first, std::min(kSchemasPerRead, versions.size() - first));
+  return {some.begin(), some.end()};
+}
+
+std::vector<int32_t> ids_of(const Versions& versions) {
+  std::vector<int32_t> ids;
+  ids.reserve(versions.size());
+  for (const proto::PbSubjectVersion& version : versions) ids.push_back(version.id());
+  return ids;
 }
 
 Result<proto::PbSubjectVersion> find_version(const proto::PbSubject& subject, int32_t number,

@@ -1,4 +1,7 @@
 // The routes that list and return subjects, versions and schemas.
+#include "base/display_text.h"
+#include "base/strings.h"
+#include "http/schemas/annotations.h"
 #include "http/schemas/call.h"
 
 namespace strom::http::schemas {
@@ -105,8 +108,47 @@ Reply list_all_schemas(Call& call) {
 
 Reply get_schema(Call& call) {
   const int32_t id = STROM_CO_TRY(call.id());
-  const Schemas found = STROM_CO_TRY(co_await call.read_schemas({id}));
-  co_return call.describe(found.at(id));
+  co_return co_await call.describe_id(id);
+}
+
+Reply get_schema_by_guid(Call& call) {
+  const std::string guid = to_lower(call.request.path_parameters.at("guid"));
+  proto::PbVersionFilter filter;
+  filter.set_guid(guid);
+  const auto found = STROM_CO_TRY(co_await call.read_matches(std::move(filter)));
+  // An older server ignores the filter.
+  if (!found.matches().empty() && !guid.empty()) {
+    Json json = STROM_CO_TRY(co_await call.describe_id(found.matches(0).versions(0).id()));
+    if (json::text_member(json, "guid") == guid) co_return json;
+  }
+  co_return registry_error(RegistryCode::kSchemaNotFound,
+                           "schema with GUID '{}' not found; only imported schemas have one", excerpt(guid));
+}
+
+Reply get_latest_with_metadata(Call& call) {
+  std::vector<std::string> keys;
+  std::vector<std::string> values;
+  for (const auto& [name, value] : call.request.query) {
+    if (name == "key" || name == "value") (name == "key" ? keys : values).push_back(value);
+  }
+  if (keys.size() != values.size())
+    co_return registry_error(RegistryCode::kBadRequest, "expected one 'value' parameter for each 'key'");
+  const auto state = STROM_CO_TRY(co_await call.read_subject(call.subject()));
+  STROM_CO_TRY(find_version(state.subject(), model::kLatestVersion, call.flag("deleted")));
+  Versions all(state.subject().versions().rbegin(), state.subject().versions().rend());
+  std::erase_if(all, [&](const auto& version) { return !call.shows(version.deleted()); });
+  for (size_t first = 0; first < all.size(); first += kSchemasPerRead) {
+    const Versions versions = some_versions(all, first);
+    const Schemas stored = STROM_CO_TRY(co_await call.read_schemas(ids_of(versions)));
+    for (const proto::PbSubjectVersion& version : versions) {
+      bool matches = !stored.at(version.id()).metadata().empty();
+      for (size_t i = 0; i < keys.size(); ++i)
+        matches = matches && metadata_property(stored.at(version.id()), keys[i]) == values[i];
+      if (matches) co_return co_await call.describe(version);
+    }
+  }
+  co_return registry_error(RegistryCode::kSchemaNotFound, "subject '{}' has no version with this metadata",
+                           call.subject());
 }
 
 Reply list_subjects_of_schema(Call& call) {

@@ -1,5 +1,7 @@
 #include "http/schemas/routes.h"
 
+#include <fmt/ranges.h>
+
 #include "base/contains.h"
 #include "base/display_text.h"
 #include "http/schemas/call.h"
@@ -33,6 +35,7 @@ constexpr Route kRoutes[] = {
     {"GET", "/contexts", list_contexts},
     {"GET", "/schemas", list_all_schemas},
     {"GET", "/schemas/types", list_types},
+    {"GET", "/schemas/guids/{guid}", get_schema_by_guid},
     {"GET", "/schemas/ids/{id}", get_schema},
     {"GET", "/schemas/ids/{id}/schema", get_schema, true},
     {"GET", "/schemas/ids/{id}/subjects", list_subjects_of_schema},
@@ -40,6 +43,7 @@ constexpr Route kRoutes[] = {
     {"GET", "/subjects", list_subjects},
     {"POST", "/subjects/{subject}", look_up_schema},
     {"DELETE", "/subjects/{subject}", delete_versions},
+    {"GET", "/subjects/{subject}/metadata", get_latest_with_metadata},
     {"GET", "/subjects/{subject}/versions", list_versions},
     {"POST", "/subjects/{subject}/versions", register_schema},
     {"GET", "/subjects/{subject}/versions/{version}", get_version},
@@ -49,16 +53,16 @@ constexpr Route kRoutes[] = {
     {"POST", "/compatibility/subjects/{subject}/versions", test_compatibility},
     {"POST", "/compatibility/subjects/{subject}/versions/{version}", test_compatibility},
     {"GET", "/config", get_setting},
-    {"PUT", "/config", put_setting},
+    {"PUT", "/config", put_config},
     {"DELETE", "/config", delete_setting},
     {"GET", "/config/{subject}", get_setting},
-    {"PUT", "/config/{subject}", put_setting},
+    {"PUT", "/config/{subject}", put_config},
     {"DELETE", "/config/{subject}", delete_setting},
     {"GET", "/mode", get_setting},
-    {"PUT", "/mode", put_setting},
+    {"PUT", "/mode", put_mode},
     {"DELETE", "/mode", delete_setting},
     {"GET", "/mode/{subject}", get_setting},
-    {"PUT", "/mode/{subject}", put_setting},
+    {"PUT", "/mode/{subject}", put_mode},
     {"DELETE", "/mode/{subject}", delete_setting}};
 
 Response failure_response(const model::RegistryFailure& failure) {
@@ -76,13 +80,15 @@ Response restate_refusal(Response refusal) {
 
 // Ignoring these would return another schema than the client means.
 Status check_parameters(const Request& request) {
+  constexpr std::array<std::string_view, 4> kFormats = {"default", "ignore_extensions", "resolved",
+                                                        "serialized"};
   for (const auto& [name, value] : request.query) {
     if ((name == "subject" || name == "subjectPrefix") && value.starts_with(":."))
       return registry_error(RegistryCode::kInvalidSubject, "'{}' names a context; contexts are not supported",
                             excerpt(value));
-    if (name == "format" && !value.empty() && value != "serialized")
-      return registry_error(RegistryCode::kBadRequest,
-                            "format '{}' is not supported; valid values: serialized", excerpt(value));
+    if (name == "format" && !value.empty() && !contains(kFormats, value))
+      return registry_error(RegistryCode::kBadRequest, "format '{}' is not supported; valid values: {}",
+                            excerpt(value), fmt::format("{}", fmt::join(kFormats, ", ")));
   }
   return {};
 }
@@ -108,6 +114,11 @@ Task<Result<std::string>> read_body(const Request& request) {
                                kMaxRegistryBodyBytes);
   }
   co_return body;
+}
+
+Reply run_handler(const Route& route, Call& call) {
+  if (route.pattern.contains("/subjects/{subject}")) STROM_CO_TRY(co_await call.follow_alias());
+  co_return co_await route.handler(call);
 }
 
 class Runner {
@@ -139,7 +150,7 @@ class Runner {
     const Slots::Slot slot = STROM_CO_TRY(co_await running_.take(deadline, queue));
     Session session(host_, loop_, login_of(host_, request), kRegistryAttemptTimeout);
     Call call{request, std::move(body), session, checker_, registrations_, deadline};
-    Result<Json> reply = co_await route.handler(call);
+    Result<Json> reply = co_await run_handler(route, call);
     co_await session.close();
     co_return reply;
   }

@@ -1,4 +1,5 @@
 // The routes below /config and /mode.
+#include "http/schemas/annotations.h"
 #include "http/schemas/bodies.h"
 #include "http/schemas/call.h"
 
@@ -8,27 +9,20 @@ namespace {
 
 bool is_about_mode(const Call& call) { return call.request.segments.front() == "mode"; }
 
-// Fails with `unset`, if that is given, for a subject that inherits the setting.
+// Fails with `unset`, if that is given, for a subject that inherits all.
 Reply read_setting(Call& call, std::optional<RegistryCode> unset) {
   const bool mode = is_about_mode(call);
   const auto state = STROM_CO_TRY(co_await call.read_subject(call.subject()));
+  const proto::PbSubject& own = state.subject();
   if (unset && !call.subject().empty() &&
-      (mode ? state.subject().mode() : state.subject().compatibility()).empty()) {
+      (mode ? own.mode().empty() : own.compatibility().empty() && own.config().empty())) {
     co_return registry_error(*unset, "subject '{}' has no {} of its own", call.subject(),
                              mode ? "mode" : "compatibility level");
   }
-  co_return mode ? Json{{"mode", state.mode()}} : Json{{"compatibilityLevel", state.compatibility()}};
-}
-
-async::Task<Result<proto::AlterRegistryResponse>> write_setting(Call& call, const std::string& value) {
-  proto::AlterRegistryRequest change;
-  if (is_about_mode(call)) {
-    change.set_mode(value);
-  } else {
-    change.set_compatibility(value);
-  }
-  change.set_force(call.flag("force"));
-  return call.alter(std::move(change));
+  if (mode) co_return Json{{"mode", state.mode()}};
+  Json json = json::parse_or_null<Json>(unset ? own.config() : json::print(config_in_effect(state)));
+  json["compatibilityLevel"] = state.compatibility();
+  co_return json;
 }
 
 }  // namespace
@@ -39,17 +33,44 @@ Reply get_setting(Call& call) {
       call, is_about_mode(call) ? RegistryCode::kNoSubjectMode : RegistryCode::kNoSubjectCompatibility);
 }
 
-Reply put_setting(Call& call) {
-  const bool mode = is_about_mode(call);
-  const std::string value =
-      STROM_CO_TRY(mode ? parse_mode_body(call.body) : parse_compatibility_body(call.body));
-  STROM_CO_TRY(co_await write_setting(call, value));
-  co_return Json{{mode ? "mode" : "compatibility", value}};
+// A change of the level alone is sent in the form that an older coordinator knows.
+Reply put_config(Call& call) {
+  const proto::PbConfigChange given = STROM_CO_TRY(parse_config_body(call.body));
+  const auto state = STROM_CO_TRY(co_await call.read_subject(call.subject()));
+  const Json settings = json::parse_or_null<Json>(given.settings());
+  Json echo = Json::object();
+  for (const auto& entry : settings.items()) {
+    if (!entry.value().is_null()) echo[entry.key()] = entry.value();
+  }
+  proto::AlterRegistryRequest change;
+  if (given.has_compatibility() && echo.empty() && state.subject().config().empty()) {
+    change.set_compatibility(given.compatibility());
+  } else {
+    *change.mutable_config() = given;
+  }
+  STROM_CO_TRY(co_await call.alter(std::move(change)));
+  if (given.has_compatibility()) echo["compatibility"] = given.compatibility();
+  co_return echo;
+}
+
+Reply put_mode(Call& call) {
+  const std::string mode = STROM_CO_TRY(parse_mode_body(call.body));
+  proto::AlterRegistryRequest change;
+  change.set_mode(mode);
+  change.set_force(call.flag("force"));
+  STROM_CO_TRY(co_await call.alter(std::move(change)));
+  co_return Json{{"mode", mode}};
 }
 
 Reply delete_setting(Call& call) {
   Json previous = STROM_CO_TRY(co_await read_setting(call, RegistryCode::kSubjectNotFound));
-  STROM_CO_TRY(co_await write_setting(call, ""));
+  proto::AlterRegistryRequest change;
+  if (is_about_mode(call)) {
+    change.set_mode("");
+  } else {
+    change.set_compatibility("");
+  }
+  STROM_CO_TRY(co_await call.alter(std::move(change)));
   co_return previous;
 }
 

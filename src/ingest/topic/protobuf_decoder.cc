@@ -64,7 +64,8 @@ class ProtobufShapeBuilder {
       pending_.pop_back();
       for (int i = 0; i < message->field_count(); ++i) {
         const size_t node = STROM_TRY(field_node(*message->field(i)));
-        shape_.nodes[records_.at(message)].members.push_back({message->field(i)->name(), node});
+        shape_.nodes[records_.at(message)].members.push_back(
+            {registry::declared_name(message->field(i)->name()), node});
       }
     }
     return std::move(shape_);

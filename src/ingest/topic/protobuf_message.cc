@@ -53,7 +53,8 @@ Value number_value(const FieldDescriptor& field, uint64_t bits) {
       return bits >> 32 == 0 ? int64_t{static_cast<int32_t>(bits)} : static_cast<int64_t>(bits);
     case TYPE_ENUM: {
       const auto* symbol = field.enum_type()->FindValueByNumber(static_cast<int32_t>(bits));
-      return symbol != nullptr ? symbol->name() : std::to_string(static_cast<int32_t>(bits));
+      return symbol != nullptr ? registry::declared_name(symbol->name())
+                               : std::to_string(static_cast<int32_t>(bits));
     }
     default:
       return static_cast<int64_t>(bits);
@@ -78,7 +79,7 @@ Value default_value(const FieldDescriptor& field) {
     case CPPTYPE_BOOL:
       return field.default_value_bool();
     case CPPTYPE_ENUM:
-      return field.default_value_enum()->name();
+      return registry::declared_name(field.default_value_enum()->name());
     case CPPTYPE_STRING:
       return sized_value(field, as_bytes(field.default_value_string()));
     default:

@@ -26,7 +26,8 @@ constexpr size_t kMaxAlterBytes = 2 << 20;
 
 std::string describe_change(const proto::AlterRegistryRequest& request) {
   if (request.has_remove()) return request.remove().permanent() ? "permanent delete" : "soft delete";
-  if (request.has_add()) return "register";
+  if (request.has_add() || request.has_add_annotated()) return "register";
+  if (request.has_config()) return "config";
   return request.has_mode() ? "mode" : "compatibility";
 }
 
@@ -70,7 +71,7 @@ class Registry {
                                                    model::Timestamp now) {
     STROM_CO_TRY(validate_subject_name(request.subject()));
     if (request.ByteSizeLong() > kMaxAlterBytes ||
-        request.add().schema().references_size() > model::kMaxSchemaReferences) {
+        addition_of(request).schema().references_size() > model::kMaxSchemaReferences) {
       co_return registry_error(RegistryCode::kSchemaTooLarge, "the request exceeds {} bytes or {} references",
                                kMaxAlterBytes, model::kMaxSchemaReferences);
     }
@@ -126,15 +127,15 @@ class Registry {
   // An import can use up IDs, which all subjects share.
   Status authorize_change(const Session& session, const proto::AlterRegistryRequest& request) const {
     using enum auth::Operation;
-    const bool imports = request.mode() == "IMPORT" || request.add().schema().id() != kUnclaimedId;
-    const bool alters = imports || request.has_mode() || request.has_compatibility();
+    const bool imports = request.mode() == "IMPORT" || addition_of(request).schema().id() != kUnclaimedId;
+    const bool alters = imports || request.has_mode() || request.has_compatibility() || request.has_config();
     STROM_TRY(facts_.access->authorize(session,
                                        alters                 ? kAlter
                                        : request.has_remove() ? kDrop
                                                               : kWrite,
                                        imports ? Resource::cluster() : resource_of(request.subject()),
                                        rpc::api_name(rpc::ApiKey::kAlterRegistry)));
-    for (const proto::PbSchemaReference& reference : request.add().schema().references())
+    for (const proto::PbSchemaReference& reference : addition_of(request).schema().references())
       STROM_TRY(require_describe(session, resource_of(reference.subject())));
     return {};
   }
@@ -167,6 +168,7 @@ class Registry {
     Subject& subject = *response.mutable_subject() = catalog.subject(name);
     response.set_compatibility(catalog.compatibility(subject));
     response.set_mode(catalog.mode(subject));
+    response.set_global_config(catalog.subject("").config());
     response.set_revision(catalog.revision(subject));
     for (Version& version : *subject.mutable_versions()) {
       const auto entry = catalog.schemas.find(version.id());

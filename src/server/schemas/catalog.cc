@@ -31,9 +31,12 @@ std::vector<Subject> Catalog::matches(const proto::PbVersionFilter& filter) cons
   };
   const auto is_match = [&](const Version& version) {
     if (filter.has_id() && version.id() != filter.id()) return false;
-    if (!filter.has_refers_to()) return true;
+    if (!filter.has_refers_to() && !filter.has_guid()) return true;
     const auto entry = schemas.find(version.id());
-    return entry != schemas.end() && std::ranges::any_of(entry->second.schema.references(), is_target);
+    if (entry == schemas.end()) return false;
+    const Schema& schema = entry->second.schema;
+    return (!filter.has_guid() || schema.guid() == filter.guid()) &&
+           (!filter.has_refers_to() || std::ranges::any_of(schema.references(), is_target));
   };
   std::vector<Subject> found;
   for (const auto& [key, stored] : subjects) {

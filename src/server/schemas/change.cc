@@ -7,6 +7,7 @@
 
 #include "base/contains.h"
 #include "base/display_text.h"
+#include "json/json.h"
 #include "model/schema_registry.h"
 
 namespace strom::server::schemas {
@@ -23,6 +24,7 @@ constexpr size_t kMaxVersions = 50'000;
 constexpr size_t kMaxSchemaNodeBytes = 512 << 10;
 constexpr size_t kMaxCatalogBytes = 64 << 20;
 constexpr size_t kMaxFingerprintBytes = 64;
+constexpr size_t kMaxConfigBytes = 64 << 10;
 
 const Version* find_version(const Subject& subject, int32_t number) {
   const auto found = std::ranges::find(subject.versions(), number, &Version::version);
@@ -47,7 +49,10 @@ Error outdated_check(const std::string& subject) {
 Status validate_schema(const Catalog& catalog, const Schema& schema) {
   bool valid = contains(model::kSchemaTypes, schema.type()) && !schema.text().empty() &&
                is_utf8(schema.text()) && is_utf8(schema.serialized()) && is_utf8(schema.fingerprint()) &&
-               schema.fingerprint().size() <= kMaxFingerprintBytes && schema.id() >= 0;
+               schema.fingerprint().size() <= kMaxFingerprintBytes && schema.id() >= 0 &&
+               is_utf8(schema.guid()) && is_utf8(schema.problem());
+  for (const std::string* annotation : {&schema.metadata(), &schema.rule_set()})
+    valid = valid && (annotation->empty() || json::parse_or_null(*annotation).is_object());
   for (const proto::PbSchemaReference& reference : schema.references()) {
     valid = valid && is_utf8(reference.name());
     const Subject subject = catalog.subject(reference.subject());
@@ -105,6 +110,8 @@ Status plan_add(const Catalog& catalog, const proto::PbAddVersion& add, Change& 
         RegistryCode::kNotPermitted, "subject '{}' is in mode {}; {}", subject.name(), catalog.mode(subject),
         imports ? "give an 'id', or set the mode READWRITE" : "an 'id' needs the mode IMPORT");
   }
+  if (!imports && (add.deleted() || !add.schema().guid().empty()))
+    return registry_error(RegistryCode::kNotPermitted, "'deleted' and 'guid' need the mode IMPORT");
   STROM_TRY(validate_schema(catalog, add.schema()));
   const int64_t next = subject.versions().empty() ? 1 : int64_t{subject.versions().rbegin()->version()} + 1;
   const int64_t number = add.version() > 0 ? add.version() : next;
@@ -116,6 +123,7 @@ Status plan_add(const Catalog& catalog, const proto::PbAddVersion& add, Change& 
                           next);
   Version version;
   version.set_version(static_cast<int32_t>(number));
+  version.set_deleted(add.deleted());
   version.set_id(STROM_TRY(place_schema(catalog, add.schema(), change)));
   change.response.set_id(version.id());
   change.response.add_versions(version.version());
@@ -189,6 +197,7 @@ Status plan_remove(const Catalog& catalog, const proto::PbDeleteVersions& remove
   }
   if (!remove.has_version() || change.subject.versions().empty()) {
     change.subject.clear_compatibility();
+    change.subject.clear_config();
     change.subject.clear_mode();
   }
   change.response.mutable_versions()->Add(selected.begin(), selected.end());
@@ -221,14 +230,41 @@ Status plan_compatibility(const std::string& level, Subject& subject) {
                         fmt::format("{}", fmt::join(model::kCompatibilityLevels, ", ")));
 }
 
+Status plan_config(const Catalog& catalog, const proto::PbConfigChange& change, Subject& subject) {
+  if (change.has_compatibility()) STROM_TRY(plan_compatibility(change.compatibility(), subject));
+  const json::Sorted changed = json::parse_or_null(change.settings());
+  if (!changed.is_object())
+    return registry_error(RegistryCode::kBadRequest, "expected the settings as a JSON object");
+  json::Sorted config = json::parse_or_null(subject.config());
+  if (!config.is_object()) config = json::Sorted::object();
+  for (const auto& [name, value] : changed.items()) {
+    config[name] = value;
+    if (value.is_null()) config.erase(name);
+  }
+  const size_t before = subject.config().size();
+  subject.set_config(config.empty() ? "" : json::print(config));
+  if (subject.config().size() <= before) return {};
+  if (subject.config().size() > kMaxConfigBytes) {
+    return registry_error(RegistryCode::kNotPermitted, "the settings would have {} bytes, the limit is {}",
+                          subject.config().size(), kMaxConfigBytes);
+  }
+  size_t total = subject.config().size() - before;
+  for (const auto& [key, other] : catalog.subjects) total += other.config().size();
+  return check_limit(total, kMaxCatalogBytes, "bytes of settings");
+}
+
 Status plan_request(const Catalog& catalog, const proto::AlterRegistryRequest& request, Change& change) {
   if (request.has_mode()) return plan_mode(catalog, request, change.subject);
   if (const std::string mode = catalog.mode(change.subject); mode.starts_with("READONLY"))
     return registry_error(RegistryCode::kNotPermitted, "the mode is {}; set it to READWRITE first", mode);
-  if (request.has_add()) return plan_add(catalog, request.add(), change);
+  if (request.has_add() || request.has_add_annotated())
+    return plan_add(catalog, addition_of(request), change);
+  if (request.has_config()) return plan_config(catalog, request.config(), change.subject);
   if (request.has_remove()) return plan_remove(catalog, request.remove(), change);
-  if (request.has_compatibility()) return plan_compatibility(request.compatibility(), change.subject);
-  return registry_error(RegistryCode::kBadRequest, "the request has no change");
+  if (!request.has_compatibility())
+    return registry_error(RegistryCode::kBadRequest, "the request has no change");
+  if (request.compatibility().empty()) change.subject.clear_config();
+  return plan_compatibility(request.compatibility(), change.subject);
 }
 
 }  // namespace

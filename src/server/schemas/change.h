@@ -21,6 +21,11 @@ struct Change {
   void set_claimed_id(int32_t id);
 };
 
+// Returns an empty message if the request adds no version.
+inline const proto::PbAddVersion& addition_of(const proto::AlterRegistryRequest& request) {
+  return request.has_add_annotated() ? request.add_annotated() : request.add();
+}
+
 // Fails with a model::registry_error(), or with kInvalidUpdateVersion if the sender must read and check
 // again.
 Result<Change> plan_change(const Catalog& catalog, const proto::AlterRegistryRequest& request);

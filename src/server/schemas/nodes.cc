@@ -33,6 +33,14 @@ Result<Json> parse_registry_node(std::string_view text) {
                     kNodeFormat);
 }
 
+// A member that an older release lacks is left out while it is empty, so that such nodes stay as they were.
+std::string dump_with(Json node, std::initializer_list<std::pair<const char*, std::string_view>> members) {
+  for (const auto& [name, value] : members) {
+    if (!value.empty()) node[name] = value;
+  }
+  return model::dump_json(node);
+}
+
 }  // namespace
 
 std::string schema_node(int32_t id) { return fmt::format("{}/{}", kSchemasNode, id); }
@@ -56,11 +64,16 @@ std::string digest_of(const Schema& schema) {
     add(std::to_string(reference.version()));
     add(std::to_string(reference.id()));
   }
+  if (has_annotations(schema)) {
+    add(schema.metadata());
+    add(schema.rule_set());
+  }
   return sha256_hex(content);
 }
 
 bool is_unused(const Subject& subject) {
-  return subject.versions().empty() && subject.compatibility().empty() && subject.mode().empty();
+  return subject.versions().empty() && subject.compatibility().empty() && subject.mode().empty() &&
+         subject.config().empty();
 }
 
 std::string encode_node(const Head& head) {
@@ -73,25 +86,30 @@ std::string encode_node(const Schema& schema) {
   for (const proto::PbSchemaReference& one : schema.references())
     references.push_back(
         {{"name", one.name()}, {"subject", one.subject()}, {"version", one.version()}, {"id", one.id()}});
-  return model::dump_json({{"version", kNodeFormat},
-                           {"id", schema.id()},
-                           {"type", schema.type()},
-                           {"text", schema.text()},
-                           {"serialized", schema.serialized()},
-                           {"fingerprint", schema.fingerprint()},
-                           {"references", std::move(references)}});
+  return dump_with({{"version", kNodeFormat},
+                    {"id", schema.id()},
+                    {"type", schema.type()},
+                    {"text", schema.text()},
+                    {"serialized", schema.serialized()},
+                    {"fingerprint", schema.fingerprint()},
+                    {"references", std::move(references)}},
+                   {{"metadata", schema.metadata()},
+                    {"rule_set", schema.rule_set()},
+                    {"guid", schema.guid()},
+                    {"problem", schema.problem()}});
 }
 
 std::string encode_node(const Subject& subject) {
   Json versions = Json::array();
   for (const Version& one : subject.versions())
     versions.push_back({{"version", one.version()}, {"id", one.id()}, {"deleted", one.deleted()}});
-  return model::dump_json({{"version", kNodeFormat},
-                           {"name", subject.name()},
-                           {"modified", subject.modified_ms()},
-                           {"compatibility", subject.compatibility()},
-                           {"mode", subject.mode()},
-                           {"versions", std::move(versions)}});
+  return dump_with({{"version", kNodeFormat},
+                    {"name", subject.name()},
+                    {"modified", subject.modified_ms()},
+                    {"compatibility", subject.compatibility()},
+                    {"mode", subject.mode()},
+                    {"versions", std::move(versions)}},
+                   {{"config", subject.config()}});
 }
 
 Result<Head> parse_head(std::string_view text) {
@@ -114,6 +132,10 @@ Result<Schema> parse_schema(std::string_view text) {
   schema.set_text(STROM_TRY(node.text("text")));
   schema.set_serialized(STROM_TRY(node.text("serialized")));
   schema.set_fingerprint(STROM_TRY(node.text("fingerprint")));
+  schema.set_metadata(STROM_TRY(node.optional_text("metadata")).value_or(""));
+  schema.set_rule_set(STROM_TRY(node.optional_text("rule_set")).value_or(""));
+  schema.set_guid(STROM_TRY(node.optional_text("guid")).value_or(""));
+  schema.set_problem(STROM_TRY(node.optional_text("problem")).value_or(""));
   for (const Json& entry : *STROM_TRY(node.get("references"))) {
     proto::PbSchemaReference& reference = *schema.add_references();
     reference.set_name(STROM_TRY(members_of(entry).text("name")));
@@ -132,6 +154,7 @@ Result<Subject> parse_subject(std::string_view text) {
   subject.set_modified_ms(STROM_TRY(node.int64("modified")));
   subject.set_compatibility(STROM_TRY(node.text("compatibility")));
   subject.set_mode(STROM_TRY(node.text("mode")));
+  subject.set_config(STROM_TRY(node.optional_text("config")).value_or(""));
   for (const Json& entry : *STROM_TRY(node.get("versions"))) {
     Version& version = *subject.add_versions();
     version.set_version(STROM_TRY(members_of(entry).int32("version")));

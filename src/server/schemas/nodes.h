@@ -35,7 +35,10 @@ struct Head {
 // range sets none, so that it cannot use up all IDs.
 inline int64_t next_id_after(int32_t id, int64_t gap = 0) { return id > INT32_MAX / 2 ? 1 : id + gap + 1; }
 
-// Returns a hash of all but the schema's own ID.
+inline bool has_annotations(const Schema& schema) {
+  return !schema.metadata().empty() || !schema.rule_set().empty();
+}
+// Returns a hash of all but the schema's own ID, its GUID and its problem.
 std::string digest_of(const Schema& schema);
 // A subject without versions and settings has no node.
 bool is_unused(const Subject& subject);

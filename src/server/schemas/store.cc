@@ -4,6 +4,7 @@
 
 #include "auth/crypto.h"
 #include "base/logging.h"
+#include "coordinator/feature_gate.h"
 #include "coordinator/read_nodes.h"
 #include "model/features.h"
 #include "model/schema_registry.h"
@@ -227,6 +228,12 @@ Task<Result<proto::AlterRegistryResponse>> Store::alter(proto::AlterRegistryRequ
   const std::optional<metastore::Node> read = head_node_;
   Head head = head_;
   Change change = STROM_CO_TRY(plan_change(catalog_, request));
+  if (!change.subject.config().empty() || (change.added && has_annotations(*change.added))) {
+    const Status gated = co_await coordinator::require_feature(active, model::feature::kRegistryMetadata);
+    if (gated.code() == ErrorCode::kUnsupportedVersion)
+      co_return model::registry_error(model::RegistryCode::kNotPermitted, "{}", gated.error().message);
+    if (!gated.ok()) co_return gated.error();
+  }
   change.subject.set_modified_ms(std::max(change.subject.modified_ms() + 1, now.value));
   const bool removes = request.remove().permanent() || is_unused(change.subject);
   if (removes || !is_unused(catalog_.subject(request.subject()))) {  // A new subject replaces no file.
