@@ -1,5 +1,5 @@
-// strom-lake check-schema: validates one schema for the built-in registry. docs/formats/schema-registry.md
-// has the protocol.
+// strom-lake check-schema and convert-records: the child processes in which a server parses users' schemas.
+// docs/formats/schema-registry.md has their protocols.
 #include <fstream>
 #include <iostream>
 #include <sstream>
@@ -7,6 +7,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "ingest/topic/record_codec.h"
 #include "registry/schema_check.h"
 #include "subcommands.h"
 
@@ -29,12 +30,12 @@ void limit_schema_check() {
   setrlimit(RLIMIT_AS, &memory);
 }
 
-int run_check_schema() {
+int serve_schema_request(std::string (*handle)(std::string_view)) {
   limit_schema_check();
   std::ios::sync_with_stdio(false);
   std::ostringstream request;
   request << std::cin.rdbuf();
-  fmt::print("{}\n", registry::check_schema(request.view()));
+  fmt::print("{}\n", handle(request.view()));
   return 0;
 }
 
@@ -43,7 +44,12 @@ int run_check_schema() {
 Command add_check_schema_command(CLI::App& app) {
   app.add_subcommand("check-schema",
                      "Validate a schema and check its compatibility. The schema registry runs this.");
-  return run_check_schema;
+  return [] { return serve_schema_request(registry::check_schema); };
+}
+
+Command add_convert_records_command(CLI::App& app) {
+  app.add_subcommand("convert-records", "Decode or encode the records of a topic. The HTTP API runs this.");
+  return [] { return serve_schema_request(ingest::topic::convert_records); };
 }
 
 }  // namespace strom::app

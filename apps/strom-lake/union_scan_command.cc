@@ -1,6 +1,7 @@
 // strom scan, for lake tables and for the options that need Arrow.
 #include <thread>
 
+#include <arrow/array.h>
 #include <arrow/builder.h>
 #include <arrow/record_batch.h>
 #include <unistd.h>
@@ -8,6 +9,7 @@
 #include "async/resource_limits.h"
 #include "batch_sink.h"
 #include "cli/data/scan_arguments.h"
+#include "cli/data/topic_view.h"
 #include "client/row_mapping.h"
 #include "columnar/arrow_status.h"
 #include "format/change_type.h"
@@ -16,6 +18,7 @@
 #include "query_source.h"
 #include "subcommands.h"
 #include "text/progress.h"
+#include "topic_codec.h"
 
 namespace strom::app {
 
@@ -35,12 +38,57 @@ Result<std::shared_ptr<arrow::Array>> change_names(const arrow::Array& changes) 
   return columnar::from_arrow(names.Finish());
 }
 
+// Also takes the headers of a topic, which are a list of structs.
+format::Value record_cell(const arrow::Array& column, int64_t row) {
+  if (column.type_id() != arrow::Type::LIST || column.IsNull(row)) return columnar::value_at(column, row);
+  const auto headers = std::static_pointer_cast<arrow::StructArray>(
+      static_cast<const arrow::ListArray&>(column).value_slice(row));
+  format::ArrayValue cell;
+  for (int64_t i = 0; i < headers->length(); ++i) {
+    cell.elements.emplace_back(format::RowValue{
+        {columnar::value_at(*headers->field(0), i), columnar::value_at(*headers->field(1), i)}});
+  }
+  return cell;
+}
+
+// Passes the batches of a topic to the sink of its view.
+class TopicBatchSink final : public BatchSink {
+ public:
+  TopicBatchSink(TopicView& view, const model::Schema& table, const arrow::Schema& printed) {
+    std::vector<model::Column> columns;
+    for (const std::string& name : printed.field_names()) {
+      const model::Column* own = table.find(name);
+      columns.push_back({name, own != nullptr                       ? own->type
+                               : name == columnar::kBucketColumn    ? model::DataType::integer()
+                               : name == columnar::kOffsetColumn    ? model::DataType::big_int()
+                               : name == columnar::kTimestampColumn ? model::DataType::timestamp_ltz(3)
+                                                                    : model::DataType::string()});
+    }
+    sink_ = view.open_sink(std::move(columns));
+  }
+
+  Status write(const arrow::RecordBatch& batch) override {
+    std::vector<format::RowValue> rows(static_cast<size_t>(batch.num_rows()));
+    for (const auto& column : batch.columns()) {
+      for (size_t row = 0; row < rows.size(); ++row)
+        rows[row].fields.push_back(record_cell(*column, static_cast<int64_t>(row)));
+    }
+    return sink_->write(std::move(rows));
+  }
+  Status finish() override { return sink_->finish(); }
+
+ private:
+  std::unique_ptr<RowSink> sink_;
+};
+
 // The scan returns the printed columns first, then those that only --where and --last need.
 class ScanPrinter {
  public:
-  ScanPrinter(const ScanArguments& arguments, const query::Source& source, model::TableInfo table)
+  ScanPrinter(const ScanArguments& arguments, const query::Source& source, model::TableInfo table,
+              TopicView* view)
       : arguments_(arguments),
         source_(source),
+        view_(view),
         request_{.table = std::move(table), .ordered = true, .resumable = arguments.print.follow},
         left_(arguments.print.limit == 0 ? INT64_MAX : std::min<uint64_t>(arguments.print.limit, INT64_MAX)) {
   }
@@ -52,9 +100,14 @@ class ScanPrinter {
     fields.resize(printed_columns_);
     if (arguments_.print.changes) fields[0] = fields[0]->WithType(arrow::utf8());
     schema_ = arrow::schema(std::move(fields));
-    sink_ = STROM_TRY(open_batch_sink(arguments_.print.output, schema_));
+    if (view_ != nullptr && view_->decodes()) {
+      sink_ = std::make_unique<TopicBatchSink>(*view_, request_.table.schema, *schema_);
+    } else {
+      sink_ = STROM_TRY(open_batch_sink(arguments_.print.output, schema_));
+    }
     STROM_TRY(arguments_.last > 0 ? print_last() : print_all());
     while (arguments_.print.follow && left_ > 0) {
+      if (view_ != nullptr) view_->warn();
       const auto begin = std::chrono::steady_clock::now();
       const bool more = STROM_TRY(scan_->resume());
       const auto listing = std::chrono::steady_clock::now() - begin;  // long with many partitions
@@ -65,6 +118,8 @@ class ScanPrinter {
   }
 
  private:
+  bool view_filters() const { return view_ != nullptr && view_->filters(); }
+
   size_t position_of(const std::string& column) {
     std::vector<std::string>& columns = request_.columns;
     const auto position = static_cast<size_t>(std::ranges::find(columns, column) - columns.begin());
@@ -84,10 +139,15 @@ class ScanPrinter {
     printed_columns_ = request_.columns.size();
     if (arguments_.last > 0)
       std::ranges::for_each(kMetadataColumns, [&](const char* name) { position_of(name); });
-    request_.filter = STROM_TRY(scan_filter(arguments_, table)).value_or(request_.filter);
-    for (const int32_t column : STROM_TRY(client::compared_columns(request_.filter, table))) {
-      compared_[column] = static_cast<int>(position_of(table.schema.columns()[column].name));
+    std::vector<int32_t> compared{text::kRecordKey, text::kRecordValue, text::kRecordTimestamp,
+                                  text::kRecordHeaders};
+    if (!view_filters()) {
+      request_.filter = STROM_TRY(scan_filter(arguments_, table)).value_or(request_.filter);
+      const auto own = STROM_TRY(client::compared_columns(request_.filter, table));
+      compared.assign(own.begin(), own.end());
     }
+    for (const int32_t column : compared)
+      compared_[column] = static_cast<int>(position_of(table.schema.columns()[column].name));
     request_.buckets.insert(arguments_.buckets.begin(), arguments_.buckets.end());
     request_.partitions = STROM_TRY(parse_partition(arguments_.partition));
     request_.changelog = arguments_.print.changes && arguments_.from != kFromSnapshot;
@@ -109,9 +169,10 @@ class ScanPrinter {
     std::vector<int32_t> kept;
     for (int32_t row = 0; row < batch->num_rows(); ++row) {
       for (const auto& [column, position] : compared_) {
-        values.fields[column] = columnar::value_at(*columns[position], row);
+        values.fields[column] = record_cell(*columns[position], row);
       }
-      if (request_.filter.matches(values)) kept.push_back(row);
+      if (view_filters() ? view_->matches(values.fields) : request_.filter.matches(values))
+        kept.push_back(row);
     }
     return columnar::take(batch, kept);
   }
@@ -160,6 +221,7 @@ class ScanPrinter {
 
   const ScanArguments& arguments_;
   const query::Source& source_;
+  TopicView* const view_;  // may be null
   const size_t threads_ = std::min(async::read_resource_limits().cpu_cores, kMaxScanThreads);
   query::ScanRequest request_;
   size_t printed_columns_ = 0;
@@ -175,10 +237,16 @@ class ScanPrinter {
 Status run_union_scan(const ScanArguments& arguments, Session& session) {
   model::TableInfo table = STROM_TRY(table_of(session, STROM_TRY(parse_table(arguments.table))));
   STROM_TRY(validate_scan(arguments, table));
+  ingest::topic::RecordCodec codec = STROM_TRY(open_record_codec(arguments.registry, session));
+  const auto view = STROM_TRY(TopicView::open(arguments, table, codec.decoder()));
+  if (view != nullptr && !needs_union_scan(arguments, table, session))
+    return scan_on_servers(arguments, table, session, view.get());
   query::Source source =
       STROM_TRY(query_source(session, arguments.server, {arguments.config, arguments.settings}));
   source.use_lake = !arguments.no_lake;
-  return ScanPrinter(arguments, source, std::move(table)).run();
+  const Status printed = ScanPrinter(arguments, source, std::move(table), view.get()).run();
+  if (view != nullptr) view->warn();
+  return printed;
 }
 
 }  // namespace

@@ -50,6 +50,7 @@ int main(int argc, char** argv) {
       {"append", add_append_command(app)},
       {"upsert", add_upsert_command(app)},
       {"delete", add_delete_command(app)},
+      {"produce", add_strom_lake_command(app, "produce", "Append one record to a Kafka topic.")},
       {"http-upload", add_upload_command(app)},
       {"lookup", add_lookup_command(app)},
       {"scan", add_scan_command(app)},

@@ -62,17 +62,6 @@ bool is_lossless_avro(const AvroType& type, const nlohmann::json& value) {
           }));
 }
 
-// A default of bytes or fixed is a string whose code points are the bytes.
-nlohmann::json avro_default_bytes(const std::string& text) {
-  Buffer bytes;
-  for (size_t i = 0; i < text.size(); ++i) {
-    auto byte = static_cast<uint8_t>(text[i]);
-    if (byte >= 0xc0 && i + 1 < text.size()) byte = static_cast<uint8_t>((byte << 6) | (text[++i] & 0x3f));
-    bytes.push_back(byte);
-  }
-  return nlohmann::json::binary(std::move(bytes));
-}
-
 class AvroEncoder {
  public:
   AvroEncoder(Buffer& out, const AvroSchema& schema) : out_(out), schema_(schema) {}
@@ -116,7 +105,7 @@ class AvroEncoder {
         nlohmann::json fallback = field.default_value.value_or(nullptr);
         if (fallback.is_string() &&
             (field_type.kind == AvroKind::kBytes || field_type.kind == AvroKind::kFixed))
-          fallback = avro_default_bytes(fallback.get<std::string>());
+          fallback = nlohmann::json::binary(avro_default_bytes(fallback.get<std::string>()));
         STROM_TRY(encode(field_type, fallback, depth + 1));
       }
       path_.pop_back();
@@ -171,6 +160,16 @@ class AvroEncoder {
 };
 
 }  // namespace
+
+Buffer avro_default_bytes(const std::string& text) {
+  Buffer bytes;
+  for (size_t i = 0; i < text.size(); ++i) {
+    auto byte = static_cast<uint8_t>(text[i]);
+    if (byte >= 0xc0 && i + 1 < text.size()) byte = static_cast<uint8_t>((byte << 6) | (text[++i] & 0x3f));
+    bytes.push_back(byte);
+  }
+  return bytes;
+}
 
 void put_avro_long(Buffer& out, int64_t value) {
   uint64_t bits = (static_cast<uint64_t>(value) << 1) ^ static_cast<uint64_t>(value >> 63);

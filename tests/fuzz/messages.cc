@@ -25,6 +25,7 @@
 #include "rpc/proto/log.pb.h"
 #include "rpc/proto/metadata.pb.h"
 #include "rpc/proto/partition.pb.h"
+#include "rpc/proto/produce_record.pb.h"
 #include "rpc/proto/producer.pb.h"
 #include "rpc/proto/put_if.pb.h"
 #include "rpc/proto/registry.pb.h"

@@ -1,7 +1,9 @@
 #include "tests/fuzz/registry_inputs.h"
 
 #include "auth/crypto.h"
+#include "base/strings.h"
 #include "http/schemas/bodies.h"
+#include "ingest/topic/record_codec.h"
 #include "registry/schema_check.h"
 #include "registry/schema_forms.h"
 #include "server/schemas/nodes.h"
@@ -41,6 +43,7 @@ void registry_schemas(ByteView input) {
   (void)registry::find_conflict(registry::Reading<SchemaText>{schema, other});
   const auto forms = registry::schema_forms(schema);
   if (!forms.ok()) return;
+  (void)registry::normalized_forms(schema);
   const SchemaText stored{schema.type, forms->serialized.empty() ? forms->text : forms->serialized,
                           schema.references};
   const registry::Conflict conflict = registry::find_conflict(registry::Reading<SchemaText>{stored, schema});
@@ -74,6 +77,7 @@ void registry_documents(ByteView input) {
   const std::string_view text = as_text(input);
   (void)http::schemas::parse_schema_body(text);
   (void)http::schemas::parse_mode_body(text);
+  (void)http::schemas::parse_config_body(text);
   (void)registry::check_schema(text);
   reread_registry_node(server::schemas::parse_head, text);
   reread_registry_node(server::schemas::parse_schema, text);
@@ -93,6 +97,37 @@ std::vector<Buffer> registry_document_seeds() {
           seed({}, schemas::encode_node(http::schemas::parse_schema_body(body)->schema())),
           seed({}, schemas::encode_node(subject)),
           seed({}, schemas::encode_node(schemas::Head{.changes = {schemas::subject_key("a") + ":1"}}))};
+}
+
+// The input is a schema, a '|' and a value. What can be encoded is decoded again, and filtered with the text
+// after another '|'.
+void readable_records(ByteView input) {
+  Choices choices(input);
+  const char* type = std::array{"AVRO", "PROTOBUF", "JSON"}[choices.below(3)];
+  const std::vector<std::string_view> parts = split(as_text(choices.rest()), '|', "");
+  if (parts.size() != 3) return;
+  json::Sorted request{{"latest_id", 1}, {"subject", "s"}, {"text", parts[1]}};
+  request["schemas"]["1"] = {{"schemaType", type}, {"schema", parts[0]}};
+  const json::Sorted encoded = json::parse_or_null(ingest::topic::convert_records(json::print(request)));
+  request.erase("subject");
+  request.update({{"where", parts[2]}, {"limit", 1}, {"max_bytes", 1}, {"max_text_bytes", 100}});
+  request["records"].push_back(
+      {{"key", to_hex(as_bytes(parts[1]))}, {"value", json::member(encoded, "bytes")}});
+  STROM_CHECK(json::parse(ingest::topic::convert_records(json::print(request))).ok(),
+              "the response is not JSON");
+}
+
+std::vector<Buffer> readable_record_seeds() {
+  const std::string rest =
+      R"(|{"a":[1],"b":"1.50"}|value->'a'->>0 IN (1) AND NOT (key LIKE '%x_' OR headers IS NULL))";
+  return {
+      seed({0}, R"({"type":"record","name":"R","fields":[{"name":"a","type":{"type":"array","items":"int"}},
+            {"name":"b","type":["null",{"type":"bytes","logicalType":"decimal","precision":4,"scale":2}]}]})" +
+                    rest),
+      seed({1}, "message M { repeated int32 a = 1 [(x) = 1]; optional string b = 2; }" + rest),
+      seed({2}, R"({"patternProperties":{"^a":{"contains":{"minimum":1}}},"anyOf":[{"required":["b"]}],
+            "unevaluatedProperties":{"maxLength":4}})" +
+                    rest)};
 }
 
 }  // namespace strom::fuzz

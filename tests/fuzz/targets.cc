@@ -85,6 +85,7 @@ constexpr Target kTargets[] = {
     {"wal_files", wal_files, wal_file_seeds},
     {"registry_schemas", registry_schemas, registry_schema_seeds},
     {"registry_documents", registry_documents, registry_document_seeds},
+    {"readable_records", readable_records, readable_record_seeds},
     {"group_requests", group_requests, group_request_seeds},
     {"group_rows", group_rows, group_row_seeds},
     {"transaction_rows", transaction_rows, transaction_row_seeds},

@@ -15,9 +15,10 @@ constexpr uint64_t kMaxLastRows = 1'000'000;
 void add_choice_options(CLI::App& command, ScanArguments& arguments) {
   add_list(command, "--columns", arguments.columns, "Comma-separated list of columns to print, in order.");
   command
-      .add_option("--where", arguments.where,
-                  "Row filter, such as \"city = 'Berlin' AND fare > 10\". Supports =, <>, <, <=, >, >=, IN, "
-                  "LIKE, IS NULL, AND, OR, NOT and parentheses.")
+      .add_option(
+          "--where", arguments.where,
+          "Row filter, such as \"city = 'Berlin' AND fare > 10\". Supports =, <>, <, <=, >, >=, IN, "
+          "LIKE, IS NULL, AND, OR, NOT and parentheses. For a topic, also JSON fields such as value->>'url'.")
       ->option_text("CONDITION");
   command.add_option("-n,--limit", arguments.print.limit, "Maximum number of rows to print.")
       ->check(CLI::PositiveNumber);
@@ -76,6 +77,18 @@ void add_warehouse_options(CLI::App& command, ScanArguments& arguments) {
   add_repeated(command, "-D,--set", arguments.settings, "One such key, as key=value. Overrides --config.");
 }
 
+void add_topic_options(CLI::App& command, ScanArguments& arguments) {
+  CLI::Option* decode = command.add_flag("--decode", arguments.decode,
+                                         "Print and filter a topic's keys, values and headers as text or "
+                                         "JSON, and decode Avro and Protobuf. This "
+                                         "is the default on a terminal, unless --output is given.");
+  command
+      .add_flag("--raw", arguments.raw, "Print and filter a topic's keys, values and headers in hexadecimal.")
+      ->excludes(decode);
+  add_registry_options(command, arguments.registry);
+  command.final_callback([&command, &arguments] { arguments.output_given = command.count("--output") > 0; });
+}
+
 }  // namespace
 
 CLI::App* add_scan_options(CLI::App& app, ScanArguments& arguments) {
@@ -86,6 +99,7 @@ CLI::App* add_scan_options(CLI::App& app, ScanArguments& arguments) {
   command->add_flag("--metadata", arguments.metadata,
                     "Add the columns __bucket, __offset and __timestamp (the commit time).");
   add_position_options(*command, arguments);
+  add_topic_options(*command, arguments);
   add_warehouse_options(*command, arguments);
   add_history_options(*command, arguments);
   add_server_options(*command, arguments.server);

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/data/registry_arguments.h"
 #include "cli/data/scan_rows.h"
 #include "cli/session.h"
 #include "format/predicate.h"
@@ -33,6 +34,11 @@ struct ScanArguments {
   bool no_lake = false;
   std::string config;
   std::vector<std::string> settings;
+  // For topics.
+  bool decode = false;
+  bool raw = false;
+  bool output_given = false;
+  RegistryArguments registry;
 };
 
 CLI::App* add_scan_options(CLI::App& app, ScanArguments& arguments);
@@ -45,5 +51,10 @@ Result<client::Position> scan_position(const ScanArguments& arguments);
 Result<std::optional<int64_t>> scan_time(const ScanArguments& arguments, model::Timestamp now);
 Result<std::optional<format::Predicate>> scan_filter(const ScanArguments& arguments,
                                                      const model::TableInfo& table);
+
+// These two are in scan_command.cc. The second runs a scan for which the first is false; `view` may be null.
+bool needs_union_scan(const ScanArguments& arguments, const model::TableInfo& table, Session& session);
+Status scan_on_servers(const ScanArguments& arguments, const model::TableInfo& table, Session& session,
+                       TopicView* view);
 
 }  // namespace strom::app

@@ -3,11 +3,14 @@
 #include <algorithm>
 
 #include "admin/log_positions.h"
+#include "base/display_text.h"
 #include "cli/commands.h"
 #include "cli/data/scan_arguments.h"
 #include "cli/data/scan_group.h"
+#include "cli/data/topic_view.h"
 #include "cli/lake_process.h"
 #include "client/lake.h"
+#include "process/executable.h"
 
 namespace strom::app {
 
@@ -153,15 +156,41 @@ Status scan(const ScanArguments& arguments, Session& session) {
   STROM_TRY(validate_scan(arguments, table));
   STROM_TRY(check_rescaled_buckets(arguments, table, session));
   if (arguments.group) STROM_TRY(check_group_scan(arguments, table));
-  if (needs_strom_lake(arguments, table) || may_log_deleted_rows(arguments, table, session))
-    return exec_strom_lake(own_command_line());
-  if (!arguments.no_lake) warn_of_disabled_lake(table, session);
-  if (arguments.group) return scan_log_in_group(arguments, table, session);
-  const bool log = !table.has_primary_key() || arguments.print.changes;
-  return log ? scan_log(arguments, table, session) : scan_state(arguments, table, session);
+  if (needs_union_scan(arguments, table, session)) return exec_strom_lake(own_command_line());
+  const text::DecodeFramed no_decoder = [](int32_t, ByteView) -> Result<text::PartText> {
+    return Error{ErrorCode::kInvalidConfig, "strom-lake, which decodes them, is not installed"};
+  };
+  const auto view = STROM_TRY(TopicView::open(arguments, table, no_decoder));
+  if (view != nullptr && process::find_strom_lake().ok()) return exec_strom_lake(own_command_line());
+  return scan_on_servers(arguments, table, session, view.get());
 }
 
 }  // namespace
+
+bool needs_union_scan(const ScanArguments& arguments, const model::TableInfo& table, Session& session) {
+  return needs_strom_lake(arguments, table) || may_log_deleted_rows(arguments, table, session);
+}
+
+Status scan_on_servers(const ScanArguments& arguments, const model::TableInfo& table, Session& session,
+                       TopicView* view) {
+  if (!arguments.no_lake) warn_of_disabled_lake(table, session);
+  ScanArguments own = arguments;
+  own.print.view = view;
+  if (view != nullptr && view->filters()) {
+    own.where.reset();
+    own.print.columns = std::exchange(own.columns, {});
+    for (const std::string& name : own.print.columns) {
+      if (table.schema.find(name) == nullptr)
+        return make_error(ErrorCode::kInvalidConfig, "{} has no column '{}'", table.path, excerpt(name));
+    }
+  }
+  const bool log = !table.has_primary_key() || own.print.changes;
+  const Status scanned = own.group ? scan_log_in_group(own, table, session)
+                         : log     ? scan_log(own, table, session)
+                                   : scan_state(own, table, session);
+  if (view != nullptr) view->warn();
+  return scanned;
+}
 
 Command add_scan_command(CLI::App& app) {
   auto arguments = std::make_shared<ScanArguments>();

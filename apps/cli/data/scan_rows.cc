@@ -3,6 +3,8 @@
 #include <unistd.h>
 
 #include "cli/data/scan_group.h"
+#include "cli/data/topic_view.h"
+#include "model/topic.h"
 #include "text/progress.h"
 
 namespace strom::app {
@@ -81,6 +83,34 @@ Error timeout_reason(const Scanner& scanner) {
   return make_error(ErrorCode::kRequestTimeOut, "timed out waiting for the servers; raise --timeout");
 }
 
+// Takes a topic's columns or the fields of its row, which may follow the change type.
+template <class T>
+std::vector<T> printed_of(std::vector<T> all, const PrintOptions& options) {
+  if (options.columns.empty()) return all;
+  const size_t first = options.changes ? 1 : 0;
+  std::vector<T> printed(all.begin(), all.begin() + static_cast<ptrdiff_t>(first));
+  for (const std::string& name : options.columns)
+    printed.push_back(all[first + *model::topic_schema().index_of(name)]);
+  return printed;
+}
+
+// Keeps the first `limit` rows that match, and returns how many rows that has taken.
+size_t keep_matching(std::vector<RowValue>& rows, const PrintOptions& options, uint64_t limit) {
+  if (options.view == nullptr || !options.view->filters()) {
+    rows.resize(std::min<uint64_t>(rows.size(), limit));
+    return rows.size();
+  }
+  std::vector<RowValue> kept;
+  size_t taken = 0;
+  for (; taken < rows.size() && kept.size() < limit; ++taken) {
+    std::vector<format::Value>& fields = rows[taken].fields;
+    if (options.view->matches(std::span(fields).last(text::kRecordColumns)))
+      kept.push_back({printed_of(std::move(fields), options)});
+  }
+  rows = std::move(kept);
+  return taken;
+}
+
 // Writes up to `left` rows, and subtracts them.
 template <class Batch>
 Status write_batches(const std::vector<Batch>& batches, RowSink& sink, const PrintOptions& options,
@@ -88,14 +118,15 @@ Status write_batches(const std::vector<Batch>& batches, RowSink& sink, const Pri
   for (const Batch& batch : batches) {
     std::vector<RowValue> rows;
     if (left > 0) rows = STROM_TRY(rows_of(batch, options));
-    const bool is_cut = left == 0 || rows.size() > left;
-    if (is_cut) rows.resize(left);
+    [[maybe_unused]] const size_t count = rows.size();
+    [[maybe_unused]] const size_t taken = keep_matching(rows, options, left);
     if constexpr (std::is_same_v<Batch, client::LogRows>) {
-      if (is_cut && group != nullptr) STROM_TRY(group->keep_unread(batch, rows.size()));
+      if ((left == 0 || taken < count) && group != nullptr) STROM_TRY(group->keep_unread(batch, taken));
     }
     left -= rows.size();
     if (!rows.empty()) STROM_TRY(sink.write(std::move(rows)));
   }
+  if (options.view != nullptr && options.follow) options.view->warn();
   return {};
 }
 
@@ -136,7 +167,10 @@ Status print_rows(LogScanner& scanner, const PrintOptions& options, Session& ses
     columns.insert(columns.begin(),
                    model::Column{std::string(kChangeColumn), model::DataType::string().not_null()});
   }
-  STROM_TRY(copy_rows(scanner, *open_sink(options.output, columns), options, session, group));
+  columns = printed_of(std::move(columns), options);
+  const auto sink = options.view != nullptr && options.view->decodes() ? options.view->open_sink(columns)
+                                                                       : open_sink(options.output, columns);
+  STROM_TRY(copy_rows(scanner, *sink, options, session, group));
   return group != nullptr ? group->commit(scanner) : Status();
 }
 

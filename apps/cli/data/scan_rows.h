@@ -9,12 +9,16 @@
 namespace strom::app {
 
 class ScanGroup;
+class TopicView;
 
 struct PrintOptions {
   RowOutput output = RowOutput::kTable;
   uint64_t limit = 0;    // 0: no limit
   bool follow = false;   // the scan has no end
   bool changes = false;  // of a log: with a first column that says what happened to the row
+  TopicView* view = nullptr;
+  // If the view filters, the scanner has all columns, and these are printed unless it is empty.
+  std::vector<std::string> columns = {};
 };
 
 // The value of the column _change_type.

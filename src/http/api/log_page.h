@@ -13,7 +13,8 @@ struct PageRecord {
   model::Offset offset;
   model::Timestamp time;
   std::string_view change;
-  const format::RowValue& row;  // It has the table's current columns.
+  const format::RowValue& row;  // It has the table's current columns, unless the query has a selector.
+  Json* shown = nullptr;        // by that selector
 };
 
 // Gets the records in the order of reading, which is backwards unless RowQuery::forwards(). Returns the bytes

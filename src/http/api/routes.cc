@@ -96,6 +96,12 @@ constexpr ApiRoute kSlowApiRoutes[] = {
      true},
     {"POST", "/api/v1/tables/{database}/{table}/sync", kWriteTable, start_sync}};
 
+// These may each run a child process, so fewer of them run at once.
+constexpr size_t kMaxRunningRecordCalls = 4;
+constexpr ApiRoute kRecordApiRoutes[] = {
+    {"GET", "/api/v1/tables/{database}/{table}/records", kReadTable, list_records},
+    {"POST", "/api/v1/tables/{database}/{table}/records", kWriteTable, produce_record}};
+
 // Ignoring `partition=…` in a DELETE would drop more than the caller meant.
 Status check_change_arguments(const ApiRoute& route, const Request& request) {
   for (const auto& [name, value] : request.query) {
@@ -123,13 +129,14 @@ ApiTask run_authorized(const ApiRoute& route, ApiCall& call) {
 // Gives each call a session and a deadline, and bounds how many run at once.
 class ApiRunner {
  public:
-  struct Timeouts {
+  struct Limits {
     async::Duration call;
     async::Duration attempt;
+    size_t running = kMaxRunningCalls;
   };
 
-  ApiRunner(const Host& host, async::EventLoop& loop, Timeouts timeouts)
-      : host_(host), timeouts_(timeouts), finished_(loop) {}
+  ApiRunner(const Host& host, async::EventLoop& loop, Limits limits)
+      : host_(host), limits_(limits), finished_(loop) {}
 
   async::Task<Response> run(const ApiRoute& route, const Request& request, async::StopSource& stop) {
     if (route.method != "GET") {
@@ -137,13 +144,13 @@ class ApiRunner {
     }
     async::EventLoop& loop = finished_.loop();
     const auto queue_deadline = async::Deadline::after(loop, kApiTimeout, &stop);
-    while (running_ >= kMaxRunningCalls) {
+    while (running_ >= limits_.running) {
       if (co_await finished_.wait(queue_deadline) == async::WaitResult::kReady) continue;
       co_return error_response(429, fmt::format("{} API requests are running; retry later", running_));
     }
     ++running_;
-    Session session(host_, loop, login_of(host_, request), timeouts_.attempt);
-    ApiCall call{host_, request, session, async::Deadline::after(loop, timeouts_.call, &stop)};
+    Session session(host_, loop, login_of(host_, request), limits_.attempt);
+    ApiCall call{host_, request, session, async::Deadline::after(loop, limits_.call, &stop)};
     const Result<Json> body = co_await run_authorized(route, call);
     co_await session.close();
     --running_;
@@ -157,7 +164,7 @@ class ApiRunner {
 
  private:
   const Host& host_;
-  const Timeouts timeouts_;
+  const Limits limits_;
   size_t running_ = 0;
   async::WaitList finished_;
 };
@@ -165,8 +172,8 @@ class ApiRunner {
 }  // namespace
 
 void add_api_routes(Router& router, const Host& host, async::EventLoop& loop, serve::UserConnections& users) {
-  const auto add_all = [&](std::span<const ApiRoute> routes, ApiRunner::Timeouts timeouts) {
-    const auto runner = std::make_shared<ApiRunner>(host, loop, timeouts);
+  const auto add_all = [&](std::span<const ApiRoute> routes, ApiRunner::Limits limits) {
+    const auto runner = std::make_shared<ApiRunner>(host, loop, limits);
     for (const ApiRoute& route : routes) {
       router.add(std::string(route.method), route.pattern, Access::kApi,
                  [runner, &route](const Request& request, async::StopSource& stop) {
@@ -177,6 +184,8 @@ void add_api_routes(Router& router, const Host& host, async::EventLoop& loop, se
   add_all(kApiRoutes, {.call = kApiTimeout, .attempt = Session::kAttemptTimeout});
   // A change is not repeated once it was sent, so its one attempt gets all the time.
   add_all(kSlowApiRoutes, {.call = kSlowApiTimeout, .attempt = kSlowApiTimeout});
+  add_all(kRecordApiRoutes,
+          {.call = kSlowApiTimeout, .attempt = kSlowApiTimeout, .running = kMaxRunningRecordCalls});
   router.add("POST", "/api/v1/sql", Access::kApi,
              [sql = std::make_shared<SqlRunner>(host, loop, users)](
                  const Request& request, async::StopSource& stop) { return sql->run(request, stop); });

@@ -22,6 +22,9 @@ ApiTask get_cluster(ApiCall& call);
 ApiTask get_traffic(ApiCall& call);
 ApiTask get_costs(ApiCall& call);
 ApiTask get_config(ApiCall& call);
+// records.cc
+ApiTask list_records(ApiCall& call);
+ApiTask produce_record(ApiCall& call);
 // pipelines.cc
 ApiTask list_pipelines(ApiCall& call);
 // pipeline_changes.cc

@@ -134,12 +134,17 @@ Result<int64_t> parse_max_scanned(const ApiCall& call) {
   return STROM_TRY(call.integer64("max_scanned", 1, kMaxScanned)).value_or(kMaxScanned);
 }
 
-Task<Result<RowQuery>> parse_row_query(ApiCall& call, const model::TableInfo& table) {
+Result<RowQuery> parse_row_range(ApiCall& call, const model::TableInfo& table) {
   RowQuery query;
-  query.limit = static_cast<int64_t>(STROM_CO_TRY(call.page()).limit);
-  query.max_scanned = STROM_CO_TRY(parse_max_scanned(call));
-  STROM_CO_TRY(parse_start(call, query));
-  query.cursor = STROM_CO_TRY(cursor_of(call, table, query));
+  query.limit = static_cast<int64_t>(STROM_TRY(call.page()).limit);
+  query.max_scanned = STROM_TRY(parse_max_scanned(call));
+  STROM_TRY(parse_start(call, query));
+  query.cursor = STROM_TRY(cursor_of(call, table, query));
+  return query;
+}
+
+Task<Result<RowQuery>> parse_row_query(ApiCall& call, const model::TableInfo& table) {
+  RowQuery query = STROM_CO_TRY(parse_row_range(call, table));
   query.filter = STROM_CO_TRY(parse_where(call, table));
   if (call.request.parameter("key")) STROM_CO_TRY(co_await select_key(call, table, query));
   co_return query;

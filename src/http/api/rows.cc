@@ -18,6 +18,7 @@ namespace {
 constexpr int64_t kFirstFilterWindow = 1000;
 constexpr int64_t kWindowGrowth = 16;
 constexpr int64_t kMaxWindowRecords = 1 << 20;
+constexpr int64_t kMaxSelectedRecords = 16'000;  // A selector gets all rows of a window at once.
 // A step backwards fetches its whole range of every bucket, so the ranges share about this many bytes.
 constexpr int64_t kBackwardBytes = 16 << 20;
 constexpr int64_t kMinBackwardBytesPerBucket = 512 << 10;
@@ -50,12 +51,12 @@ class RowReader {
         sink_(std::move(sink)),
         start_(std::move(start)),
         logs_(start_.logs),
-        first_window_(query.filter ? kFirstFilterWindow : query.limit),
+        first_window_(query.filters() ? kFirstFilterWindow : query.limit),
         scan_deadline_(call.within(kMaxScanTime)) {}
 
   Task<Result<Json>> read() {
     for (int64_t size = first_window_; !should_stop();
-         size = std::min(size * kWindowGrowth, kMaxWindowRecords)) {
+         size = std::min(size * kWindowGrowth, query_.selector ? kMaxSelectedRecords : kMaxWindowRecords)) {
       if (!STROM_CO_TRY(co_await read_window(std::min(size, query_.max_scanned - scanned_)))) break;
     }
     co_return response();
@@ -90,9 +91,13 @@ class RowReader {
     ranges.reserve(logs_.size());
     for (const BucketLog& log : logs_) ranges.push_back(next_range(log, size));
     LogWindow window(call_, forwards ? LogWindow::Keep::kOldest : LogWindow::Keep::kNewest,
-                     static_cast<size_t>(query_.filter ? size : room()));
+                     static_cast<size_t>(query_.filters() ? size : room()));
     STROM_CO_TRY(co_await window.read(ranges));
     const int64_t scanned_before = scanned_;
+    if (query_.selector) {
+      STROM_CO_TRY(co_await select(window.parts(), ranges));
+      co_return scanned_ > scanned_before && !window.failed();
+    }
     for (const BatchPart& part : window.parts()) {
       BucketLog& log = logs_[part.range];
       if ((forwards ? part.from : part.to) != log.position)
@@ -158,6 +163,48 @@ class RowReader {
       ++records_;
       bytes_ += sink_({log.partition_name, log.all.bucket.bucket, offset, batch.commit_timestamp(),
                        change_word(record.change), record.row});
+    }
+    co_return Status();
+  }
+
+  // Does what read_window() and examine() do, in two passes around one call of the selector.
+  Task<Status> select(const std::vector<BatchPart>& parts, const std::vector<LogRange>& ranges) {
+    const bool forwards = query_.forwards();
+    std::map<size_t, Offset> reached;
+    std::vector<std::pair<const BatchPart*, size_t>> steps;  // each with its number of rows
+    std::vector<format::RowValue> rows;
+    for (const BatchPart& part : parts) {
+      Offset& position = reached.try_emplace(part.range, logs_[part.range].position).first->second;
+      if ((forwards ? part.from : part.to) != position) continue;
+      std::vector<client::ChangedRow> decoded;
+      if (!part.batch.empty()) {
+        const auto batch = STROM_CO_TRY(format::LogBatchView::parse(part.batch.view()));
+        decoded = STROM_CO_TRY(co_await decode(part, batch));
+      }
+      if (!forwards) std::ranges::reverse(decoded);
+      for (client::ChangedRow& record : decoded) rows.push_back(std::move(record.row));
+      steps.emplace_back(&part, decoded.size());
+      position = forwards ? part.to : part.from;
+      if (!forwards && position == ranges[part.range].from && position > logs_[part.range].all.from) break;
+      co_await rpc::Yield{call_.session.loop()};
+    }
+    std::vector<Json> shown;
+    if (!rows.empty())
+      shown = STROM_CO_TRY(co_await query_.selector(std::move(rows), static_cast<size_t>(room())));
+    const format::RowValue no_row;
+    auto next = shown.begin();
+    for (const auto& [part, count] : steps) {
+      BucketLog& log = logs_[part->range];
+      if (count == 0) advance(log, part->to - part->from);
+      for (size_t done = 0; done < count; ++done, ++next) {
+        if (is_full() || next == shown.end()) co_return Status();
+        const Offset offset = forwards ? log.position : log.position - 1;
+        advance(log, 1);
+        if (next->is_null()) continue;
+        ++records_;
+        bytes_ +=
+            sink_({log.partition_name, log.all.bucket.bucket, offset, part->time, "append", no_row, &*next});
+      }
     }
     co_return Status();
   }

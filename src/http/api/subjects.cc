@@ -35,6 +35,7 @@ ApiTask registered_schema_json(ApiCall& call, proto::PbSubjectVersion version) {
     Json body = subject_version_json(version);
     body["type"] = schema.type();
     body["text"] = schema.text();
+    body["warning"] = schema.problem().empty() ? Json() : Json(schema.problem());
     Json& references = body["references"] = Json::array();
     for (const proto::PbSchemaReference& one : schema.references())
       references.push_back({{"name", one.name()}, {"subject", one.subject()}, {"version", one.version()}});

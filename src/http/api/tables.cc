@@ -65,6 +65,7 @@ Json summary_json(const model::TableInfo& table) {
   return {{"database", table.path.database},
           {"table", table.path.table},
           {"kind", table.has_primary_key() ? "primary_key" : "log"},
+          {"topic", json_if(table.is_topic(), options.topic.name)},
           {"comment", or_null(table.comment)},
           {"bucket_count", table.bucket_count},
           {"replication_factor", or_null(options.replication_factor)},

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "avro/value_reader.h"
+#include "ingest/topic/avro_scalar.h"
 #include "ingest/topic/decoders.h"
 #include "ingest/topic/shape.h"
 #include "registry/avro_schema.h"
@@ -34,38 +35,6 @@ DataType avro_primitive(const AvroType& type) {
       return DataType::bytes();
     default:
       return DataType::string();
-  }
-}
-
-Scalar avro_scalar(const AvroType& type) {
-  using enum avro::AvroLogical;
-  const DataType primitive = avro_primitive(type);
-  if (auto logical = connect_logical(type.connect_name, primitive, type.connect_parameters)) return *logical;
-  switch (type.logical) {
-    case kDecimal:
-      return Scalar::decimal(type.precision, type.scale);
-    case kUuid:
-      return {.form = type.kind == AvroKind::kFixed ? Scalar::Form::kUuid : Scalar::Form::kPlain};
-    case kDate:
-      return {DataType::date()};
-    case kTimeMillis:
-      return Scalar::time(3);
-    case kTimeMicros:
-      return Scalar::time(6);
-    case kTimestampMillis:
-      return Scalar::instant(3);
-    case kTimestampMicros:
-      return Scalar::instant(6);
-    case kTimestampNanos:
-      return Scalar::instant(9);
-    case kLocalTimestampMillis:
-      return Scalar::timestamp(3);
-    case kLocalTimestampMicros:
-      return Scalar::timestamp(6);
-    case kLocalTimestampNanos:
-      return Scalar::timestamp(9);
-    default:
-      return {primitive};
   }
 }
 
@@ -153,6 +122,38 @@ class AvroDecoder final : public Decoder {
 };
 
 }  // namespace
+
+Scalar avro_scalar(const AvroType& type) {
+  using enum avro::AvroLogical;
+  const DataType primitive = avro_primitive(type);
+  if (auto logical = connect_logical(type.connect_name, primitive, type.connect_parameters)) return *logical;
+  switch (type.logical) {
+    case kDecimal:
+      return Scalar::decimal(type.precision, type.scale);
+    case kUuid:
+      return {.form = type.kind == AvroKind::kFixed ? Scalar::Form::kUuid : Scalar::Form::kPlain};
+    case kDate:
+      return {DataType::date()};
+    case kTimeMillis:
+      return Scalar::time(3);
+    case kTimeMicros:
+      return Scalar::time(6);
+    case kTimestampMillis:
+      return Scalar::instant(3);
+    case kTimestampMicros:
+      return Scalar::instant(6);
+    case kTimestampNanos:
+      return Scalar::instant(9);
+    case kLocalTimestampMillis:
+      return Scalar::timestamp(3);
+    case kLocalTimestampMicros:
+      return Scalar::timestamp(6);
+    case kLocalTimestampNanos:
+      return Scalar::timestamp(9);
+    default:
+      return {primitive};
+  }
+}
 
 Result<std::unique_ptr<Decoder>> make_avro_decoder(const registry::SchemaText& text, const Naming& naming) {
   Result<AvroSchema> schema = registry::parse_avro_schema(text);

@@ -2,6 +2,7 @@
 
 #include "base/display_text.h"
 #include "base/endian.h"
+#include "text/record_text.h"
 
 namespace strom::ingest::topic {
 
@@ -9,15 +10,7 @@ using model::DataType;
 
 namespace {
 
-// Confluent's framing is a zero byte and a big-endian schema ID.
-constexpr size_t kFramingBytes = 5;
 constexpr size_t kMaxCachedSchemas = 128;
-
-std::optional<int32_t> schema_id_of(const Buffer& bytes) {
-  if (bytes.size() < kFramingBytes || bytes[0] != 0) return std::nullopt;
-  const auto id = load_be<int32_t>(&bytes[1]);
-  return id > 0 ? std::optional(id) : std::nullopt;
-}
 
 }  // namespace
 
@@ -34,7 +27,7 @@ PartDecoder::PartDecoder(std::string format, Naming naming, bool or_string)
 }
 
 std::optional<int32_t> PartDecoder::missing_schema(const std::optional<Buffer>& bytes) const {
-  const auto id = bytes && format_ == "registry" ? schema_id_of(*bytes) : std::nullopt;
+  const auto id = bytes && format_ == "registry" ? text::framed_schema_id(*bytes) : std::nullopt;
   return id && !registered_.contains(*id) ? id : std::nullopt;
 }
 
@@ -51,14 +44,15 @@ Result<Record> PartDecoder::decode(const std::optional<Buffer>& bytes, const Col
   const std::string_view text = as_text(*bytes);
   if (json_ != nullptr && (!or_string_ || text.starts_with('{'))) return json_->decode(*bytes, columns);
   if (format_ != "registry" || (or_string_ && !text.starts_with('\0'))) return decode_primitive(*bytes);
-  const auto id = schema_id_of(*bytes);
+  const auto id = text::framed_schema_id(*bytes);
   if (!id) {
     return make_error(kBadRecord, "expected a zero byte and a schema ID, found '{}'; check {}", excerpt(text),
                       naming_.key ? "--key-format" : "--format");
   }
   const auto& decoder = registered_.at(*id);
-  Result<Record> record =
-      decoder.ok() ? (*decoder)->decode(ByteView(*bytes).subspan(kFramingBytes), columns) : decoder.error();
+  Result<Record> record = decoder.ok()
+                              ? (*decoder)->decode(ByteView(*bytes).subspan(text::kFramingBytes), columns)
+                              : decoder.error();
   if (record.ok()) return record;
   return in_context(record.error(), "schema {}", *id);
 }

@@ -56,6 +56,7 @@ struct Naming {
   std::string scalar = "value";  // the name of a value that is not a record
   bool envelope = false;         // The value is a Debezium event, whose fields are in `after`.
   bool key = false;              // Plain JSON need not be an object.
+  bool as_json = false;          // An Avro or Protobuf value is one field, which has all of it as JSON.
 };
 
 // The columns of the target table, by name. It is empty before the table exists.

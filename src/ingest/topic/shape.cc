@@ -137,6 +137,11 @@ Result<Layout> Layout::make(Shape shape, const Naming& naming) {
   Layout layout;
   layout.shape_ = std::move(shape);
   size_t row = layout.shape_.root;
+  layout.as_json_ = naming.as_json;
+  if (naming.as_json) {
+    layout.leaves_.push_back({.name = naming.scalar, .node = row, .type = DataType::string()});
+    return layout;
+  }
   if (naming.envelope) {
     const ShapeNode& root = layout.shape_[row];
     layout.operation_ = find_member(root, "op");
@@ -194,7 +199,7 @@ Result<Record> Layout::flatten(Value raw) const {
   const auto value_of = [&](const Leaf& leaf, Value& found) -> Result<Value> {
     const ShapeNode& node = shape_[leaf.node];
     if (found.is_null()) return Value();
-    if (node.kind == Kind::kScalar || leaf.type.is_nested())
+    if (!as_json_ && (node.kind == Kind::kScalar || leaf.type.is_nested()))
       return native_value(shape_, node, std::move(found));
     return Value(STROM_TRY(printer.text_of(leaf.node, found)));
   };

@@ -64,6 +64,7 @@ class Layout {
 
   Shape shape_;
   std::vector<Leaf> leaves_;
+  bool as_json_ = false;
   std::optional<size_t> operation_;  // members of an envelope
   std::optional<size_t> after_;
   std::optional<size_t> source_;

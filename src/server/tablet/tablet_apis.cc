@@ -1,11 +1,13 @@
 #include "server/core/handlers.h"
 #include "server/tablet/indexes.h"
+#include "server/tablet/produce_record.h"
 #include "server/tablet/source_positions.h"
 
 namespace strom::server {
 
 void serve_tablet_apis(rpc::Dispatcher& dispatcher, Services& services) {
   serve_produce_log(dispatcher, services);
+  serve_produce_record(dispatcher, services);
   serve_fetch_log(dispatcher, services);
   serve_list_offsets(dispatcher, services);
   serve_list_table_offsets(dispatcher, services);

@@ -77,6 +77,8 @@ def check_every_route(api, user):
         body = json.dumps(READING_POSTS[name]) if method == "post" else None
         status, headers, content = api.request(method.upper(), path, body, {"Content-Type": "application/json"})
         expected = 200 if item[method]["x-permission"] in PERMISSIONS[user] else 403 if user else 401
+        if name == "records" and expected == 200:
+            expected = 400  # The table is not a topic.
         assert status == expected, (user, path, content)
         assert ("WWW-Authenticate" in headers) == (status == 401)
         assert (b"confidential" in content) == (status == 200 and item[method]["x-permission"] == "READ table")

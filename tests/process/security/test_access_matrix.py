@@ -118,6 +118,7 @@ def requests(table):
         "STROM_LIST_TABLE_OFFSETS": Request(by_id + blob(2, number(2, 0) + number(3, 1))),
         "STROM_INDEX_LOOKUP": Request(by_id + wire.packed(2, [1]) + blob(3, bytes(8)) + blob(4, number(2, 0))),
         "STROM_INDEX_STATUS": Request(by_id + blob(2, number(2, 0))),
+        "STROM_PRODUCE_RECORD": Request(by_id + number(2, 0) + text(4, "a")),
         "STROM_READ_REGISTRY": Request(text(1, "t-value")),
         "STROM_ALTER_REGISTRY": Request(text(1, "t-value") + blob(2, b"")),
         "STROM_LIST_GROUPS": Request(b"", has(1)),
