@@ -14,6 +14,8 @@ export interface Subjects extends Page {
 export interface RegisteredSchema extends SubjectVersion {
   type: "AVRO" | "JSON" | "PROTOBUF";
   text: string;
+  /** Why pipelines cannot decode records with it. */
+  warning: string | null;
   references: { name: string; subject: string; version: number }[];
 }
 

@@ -1,4 +1,5 @@
 // The documents of the HTTP API, as docs/openapi.json specifies them. 64-bit integers and cell values are strings.
+import type { TopicRecord } from "./record_types";
 
 export type Int64 = string;
 export type Cell = string | null;
@@ -134,6 +135,8 @@ export interface Databases {
 
 export interface TableSummary extends TablePath {
   kind: TableKind | null;
+  /** The name of the Kafka topic that the table is. */
+  topic: string | null;
   comment: string | null;
   partitioned: boolean | null;
   bucket_count: number | null;
@@ -161,6 +164,7 @@ export interface Column {
 export interface Table extends TablePath {
   id: Int64;
   kind: TableKind;
+  topic: string | null;
   comment: string | null;
   schema_id: number;
   columns: Column[];
@@ -269,6 +273,8 @@ export interface LogRecord {
   time: number;
   change: "append" | "insert" | "update_before" | "update_after" | "delete";
   values: Cell[];
+  /** Only in a topic. */
+  record?: TopicRecord;
 }
 
 export interface Rows extends Incomplete {

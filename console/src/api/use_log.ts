@@ -1,9 +1,11 @@
 // One page of a table's log, or its newest records as they arrive.
 import { useEffect, useRef, useState } from "preact/hooks";
 import { joinPages, readPage, sameColumns } from "../lib/log_page";
+import { recordRows } from "../lib/records";
 import type { Query } from "../lib/url";
 import { type ApiError, get, tableUrl, toApiError } from "./client";
-import type { Rows, TablePath } from "./types";
+import type { TopicRecords } from "./record_types";
+import type { Rows, Table } from "./types";
 import { poll, type Resource, retryDelay, useRevision } from "./use_api";
 
 const TAIL_INTERVAL_MS = 1000;
@@ -37,7 +39,7 @@ async function follow(last: Rows, limit: number, read: (query: Query) => Promise
 }
 
 /** Turning `live` off freezes the records. */
-export function useLog(table: TablePath, view: LogView, live: boolean): Log {
+export function useLog(table: Table, view: LogView, live: boolean): Log {
   const [attempt, setAttempt] = useState(0);
   const [state, setState] = useState<{
     key: string;
@@ -56,7 +58,10 @@ export function useLog(table: TablePath, view: LogView, live: boolean): Log {
     const start = paused ? { before: paused.cursor } : view.start;
     let last: Rows | undefined;
     return poll(async (signal) => {
-      const read = (query: Query) => get<Rows>(tableUrl(table, "rows", { ...query, ...view.filter }), signal);
+      const read = (query: Query) =>
+        table.topic
+          ? get<TopicRecords>(tableUrl(table, "records", { ...query, where: view.filter.where }), signal).then(recordRows)
+          : get<Rows>(tableUrl(table, "rows", { ...query, ...view.filter }), signal);
       let deadline = !live && (view.filter.where || view.filter.key.length > 0) ? Date.now() + SEARCH_MS : 0;
       const stopSearch = () => {
         deadline = 0;

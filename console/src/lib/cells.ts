@@ -12,6 +12,9 @@ export function isCut(cell: Cell | undefined): boolean {
 }
 
 export const isNestedType = (type: string) => /^(ARRAY|MAP|ROW|STRUCT)\b|\]$/i.test(type);
+/** The type of a topic's keys, values and headers. */
+export const DOCUMENT_TYPE = "text or JSON";
+export const holdsJson = (type: string, cell: string) => isNestedType(type) || (type === DOCUMENT_TYPE && /^\s*[[{]/.test(cell));
 export const isTextType = (type: string) => /^(STRING|CHAR)\b/.test(type);
 
 export function isJson(text: string): boolean {
@@ -41,7 +44,7 @@ export function indentJson(text: string): string {
 }
 
 function cellJson(type: string, cell: Cell): string {
-  const isBare = isNestedType(type) || type === "BOOLEAN" || (isNumericType(type) && !type.startsWith("DECIMAL"));
+  const isBare = holdsJson(type, cell ?? "") || type === "BOOLEAN" || (isNumericType(type) && !type.startsWith("DECIMAL"));
   return cell !== null && isBare && isJson(cell) ? cell : JSON.stringify(cell);
 }
 

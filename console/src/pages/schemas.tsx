@@ -5,7 +5,7 @@ import { useApi } from "../api/use_api";
 import { indentJson } from "../lib/cells";
 import { count, plural } from "../lib/format";
 import { href, paging, setQuery } from "../lib/router";
-import { Badge, Card, Empty, PageHeader, Stat } from "../ui/basics";
+import { Badge, Card, Empty, Notice, PageHeader, Stat } from "../ui/basics";
 import { CopyButton } from "../ui/copy_button";
 import { SearchFilter } from "../ui/filters";
 import { Select } from "../ui/form";
@@ -39,6 +39,11 @@ function SchemaDetails({ subject, schema }: { subject: Subject; schema: Register
   );
   return (
     <>
+      {schema.warning && (
+        <Notice tone="warn" title="Records cannot be decoded">
+          <p class="text">{schema.warning}</p>
+        </Notice>
+      )}
       <dl class="stats">
         <Stat label="Format" value={FORMATS[schema.type]} />
         <Stat label="Schema ID" value={String(schema.id)} />

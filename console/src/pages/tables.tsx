@@ -20,10 +20,10 @@ import { BucketBadge } from "../ui/placement";
 import { DroppedTablesCard } from "./dropped_tables";
 import { ViewsCard } from "./views";
 
-export function TableBadges({ table }: { table: Pick<TableSummary, "kind" | "partitioned" | "lake_format"> }) {
+export function TableBadges({ table }: { table: Pick<TableSummary, "kind" | "topic" | "partitioned" | "lake_format"> }) {
   return (
     <span class="ids">
-      {table.kind && <Badge>{table.kind === "log" ? "Log" : "Primary key"}</Badge>}
+      {table.kind && <Badge>{table.topic ? "Topic" : table.kind === "log" ? "Log" : "Primary key"}</Badge>}
       {table.partitioned && <Badge>Partitioned</Badge>}
       {table.lake_format && <Badge tone="info">{`Lake: ${table.lake_format}`}</Badge>}
     </span>

@@ -50,6 +50,27 @@ export function TextField({ label, hint, inline, onChange, suggestions, ...input
   );
 }
 
+export function TextArea({
+  label,
+  hint,
+  onChange,
+  ...input
+}: Labelled & Pick<TextProps, "value" | "onChange"> & { rows: number }) {
+  const id = useId();
+  return (
+    <Field id={id} label={label} hint={hint}>
+      <textarea
+        id={id}
+        class="mono"
+        {...input}
+        {...VERBATIM}
+        aria-describedby={hint ? `${id}-hint` : undefined}
+        onInput={(event) => onChange(event.currentTarget.value)}
+      />
+    </Field>
+  );
+}
+
 /** Stops the browser from correcting names and values. */
 export const VERBATIM = { spellcheck: false, autocapitalize: "off", autocomplete: "off" } as const;
 

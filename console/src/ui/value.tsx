@@ -1,6 +1,6 @@
 // One cell's value, as text.
 import type { Cell } from "../api/types";
-import { indentJson, isCut, isNestedType } from "../lib/cells";
+import { holdsJson, indentJson, isCut } from "../lib/cells";
 import { Badge } from "./basics";
 
 const Null = () => <i class="null">NULL</i>;
@@ -18,7 +18,7 @@ export function WholeValue({ cell, type }: { cell?: Cell; type: string }) {
   return (
     <>
       {isCut(cell) && <Badge tone="warn">Truncated at 16 KiB</Badge>}
-      <bdi class="whole">{isNestedType(type) ? indentJson(cell) : cell}</bdi>
+      <bdi class="whole">{holdsJson(type, cell) ? indentJson(cell) : cell}</bdi>
     </>
   );
 }

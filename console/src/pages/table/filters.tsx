@@ -63,7 +63,8 @@ export function KeyFilter({ table, query }: TabProps) {
   );
 }
 
-function exampleFilter({ columns }: Table): string {
+function exampleFilter({ columns, topic }: Table): string {
+  if (topic) return "key = 'user1' AND value->>'url' LIKE '/cart%'";
   const plain = columns.filter(({ name }) => /^[a-z_]\w*$/i.test(name));
   const text = plain.find(({ type }) => isTextType(type));
   const number = plain.find(({ type }) => isNumericType(type));

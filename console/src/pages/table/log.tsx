@@ -17,6 +17,7 @@ import { KeyFilter, LimitFilter, PartitionFilter, WhereFilter } from "./filters"
 import { LogPager, logView, StartControl } from "./log_controls";
 import { HistoryLink } from "./row_actions";
 import type { TabProps } from "./tab";
+import { TopicGrid } from "./topic_grid";
 
 const DAY_LENGTH = 10;
 const CHANGES: Record<LogRecord["change"], [Tone, string]> = {
@@ -111,6 +112,7 @@ function NoRecords({ table, log, page, live, filtered }: RecordsProps & { filter
   if (filtered && !page.at_end) return <Empty title="No match so far">Go to the next page to continue the search.</Empty>;
   if (filtered) return <Empty title="No record matches">The log holds only the records within the table's retention.</Empty>;
   if (page.earlier !== "0" || page.remaining !== "0") return <Empty title="No records at this position" />;
+  if (table.topic) return <Empty title="No records" command={`strom produce ${tableName(table)} --value hello`} />;
   return (
     <Empty title="No records" command={`strom ${table.kind === "log" ? "append" : "upsert"} ${tableName(table)} rows.csv`} />
   );
@@ -129,9 +131,14 @@ function Records(props: RecordsProps) {
     </div>
   );
   return (
-    <Card title={query.has("key") ? "History of the key" : table.kind === "log" ? "Rows" : "Changes"} aside={aside}>
+    <Card
+      title={query.has("key") ? "History of the key" : table.topic ? "Records" : table.kind === "log" ? "Rows" : "Changes"}
+      aside={aside}
+    >
       {page.rows.length === 0 ? (
         <NoRecords {...props} filtered={filtered} />
+      ) : table.topic ? (
+        <TopicGrid key={query.get("page")} page={page} newestFirst={newestFirst} />
       ) : (
         <RecordGrid key={query.get("page")} {...props} newestFirst={newestFirst} />
       )}
@@ -155,7 +162,12 @@ export function LogTab({ table, query }: TabProps) {
         <StartControl query={query} />
         {!byKey && <PartitionFilter table={table} query={query} />}
         {!byKey && (
-          <NumberFilter query={query} name="bucket" label="Bucket" max={table.rescaled ? undefined : table.bucket_count - 1} />
+          <NumberFilter
+            query={query}
+            name="bucket"
+            label={table.topic ? "Partition" : "Bucket"}
+            max={table.rescaled ? undefined : table.bucket_count - 1}
+          />
         )}
         <LimitFilter query={query} />
         {table.kind !== "log" && <Check label="One key" checked={byKey || asksKey} onChange={toggleKey} />}

@@ -2,6 +2,7 @@
 
 import type { FunctionComponent } from "preact";
 import { LoadForm } from "../../actions/load";
+import { ProduceForm } from "../../actions/produce";
 import { AddRowForm } from "../../actions/rows";
 import { DropTableForm } from "../../actions/tables";
 import { tableUrl } from "../../api/client";
@@ -23,6 +24,9 @@ import { SchemaTab } from "./schema";
 import { StorageTab } from "./storage";
 import type { TabProps } from "./tab";
 import { TimeTravelTab } from "./time_travel";
+
+/** Bytes that are not text become NULL under a name that says so, instead of failing the query. */
+const TOPIC_COLUMNS = "try(decode(key)) AS key_if_text, try(decode(value)) AS value_if_text, *";
 
 /** By title; the URL has the title in lower case, with hyphens. */
 function tabsOf(table: Table, sqlEnabled?: boolean): Record<string, FunctionComponent<TabProps>> {
@@ -68,17 +72,25 @@ function Controls({ table, sqlEnabled }: { table: Table; sqlEnabled?: boolean })
   return (
     <div class="row actions">
       {sqlEnabled && (
-        <a class="button" href={href(["sql"], { q: previewQuery(table) })}>
+        <a class="button" href={href(["sql"], { q: previewQuery(table, table.topic ? TOPIC_COLUMNS : "*") })}>
           <Icon name="sql" />
           Query
         </a>
       )}
-      <Action label="Add row" icon="add" obstacle={denial(table, "write")}>
-        {(close) => <AddRowForm table={table} onClose={close} />}
-      </Action>
-      <Action label="Load file" icon="upload" obstacle={denial(table, "write")}>
-        {(close) => <LoadForm table={table} onClose={close} />}
-      </Action>
+      {table.topic ? (
+        <Action label="Produce" icon="add" obstacle={denial(table, "write")}>
+          {(close) => <ProduceForm table={table} onClose={close} />}
+        </Action>
+      ) : (
+        <>
+          <Action label="Add row" icon="add" obstacle={denial(table, "write")}>
+            {(close) => <AddRowForm table={table} onClose={close} />}
+          </Action>
+          <Action label="Load file" icon="upload" obstacle={denial(table, "write")}>
+            {(close) => <LoadForm table={table} onClose={close} />}
+          </Action>
+        </>
+      )}
       <Action label="Drop table" icon="remove" look="danger" obstacle={denial(table, "drop")}>
         {(close) => <DropTableForm table={table} onClose={close} />}
       </Action>
