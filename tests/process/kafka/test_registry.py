@@ -177,7 +177,6 @@ def test_an_import_keeps_ids_and_versions(registry):
     client.update_mode("moved", "IMPORT")
     assert registry.refusal("moved", '"float"', id=9000) == 42205
     assert registry.register("moved", '"long"', id=9000) == 9000
-    assert registry.refusal("moved", '"bytes"', id=7000, deleted=True) == 42205
     registry.register("moved", '"null"', id=2**31 - 1)
     assert registry.register("after", record("after")) == 109_002
 
@@ -210,11 +209,14 @@ def test_bad_requests_change_nothing(registry):
         (42201, "POST", path, valid | {"schemaType": "XML"}),
         (42201, "POST", path, valid | {"id": 2**31}),
         (42201, "POST", path, valid | {"references": [{"name": "a", "subject": "absent", "version": 1}]}),
+        (42201, "POST", path, valid | {"ruleSet": {"domainRules": [{}]}}),
+        (42201, "POST", path, {"metadata": {"properties": {"a": "b"}}}),
         (42202, "DELETE", f"{path}/0"),
         (42203, "PUT", "/config", {"compatibility": "SIDEWAYS"}),
         (42204, "PUT", "/mode", {"mode": "OFF"}),
-        (42205, "POST", path, valid | {"ruleSet": {"domainRules": [{"name": "encrypt"}]}}),
-        (42205, "PUT", "/config", {"compatibility": "NONE", "alias": "other"}),
+        (42205, "POST", path, valid | {"deleted": True}),
+        (42205, "POST", path, valid | {"schemaTagsToAdd": [{"tags": ["PII"]}]}),
+        (42205, "PUT", "/config", {"compatibility": "NONE", "unknown": "other"}),
         (42208, "POST", "/subjects/:.staging:bad/versions", valid),
         (42208, "POST", "/subjects/a%0A%FF/versions", valid),
         (42209, "POST", path, {"schema": " " * 300_000 + '"int"'}),

@@ -16,6 +16,7 @@ from server import BINARY
 
 WRITERS = 9  # The check stops after ten conflicts.
 SEEDS = [range(8), pytest.param(range(8, 100), marks=pytest.mark.full)]
+OPEN_KEYWORDS = ["additionalProperties", "items", "unevaluatedProperties", "unevaluatedItems"]
 SCALARS = [None, True, 0, 1, 2, 1.5, "", "a", "ab"]
 JSON_VALUES = [*SCALARS, [], {}]
 JSON_VALUES += [nested for one in JSON_VALUES for nested in ([one], [0, one], {"a": one}, {"b": one}, {"a": 1, "c": one})]
@@ -65,12 +66,14 @@ def json_schema(choose, depth=2):
         "type": lambda: choose(["integer", "number", "string", "object", "array", ["null", "string"]]),
         "enum": lambda: [choose(SCALARS), choose(SCALARS)],
         "required": lambda: [choose("ab")],
-        **dict.fromkeys(["minimum", "exclusiveMaximum", "maxLength", "minItems"], lambda: choose([0, 1, 2])),
+        "dependentRequired": lambda: {"a": [choose("bc")]},
+        **dict.fromkeys(["minimum", "exclusiveMaximum", "maxLength", "minItems", "minContains"], lambda: choose([0, 1, 2])),
     }
     if depth > 0:
         keywords |= dict.fromkeys(["properties", "patternProperties"], lambda: {choose("ab"): child()})
-        keywords |= dict.fromkeys(["additionalProperties", "items"], lambda: choose([False, {"$ref": "#"}, child()]))
-        keywords |= dict.fromkeys(["anyOf", "allOf", "prefixItems"], lambda: [child(), child()]) | {"not": child}
+        keywords |= dict.fromkeys(OPEN_KEYWORDS, lambda: choose([False, {"$ref": "#"}, child()]))
+        keywords |= dict.fromkeys(["anyOf", "allOf", "prefixItems"], lambda: [child(), child()])
+        keywords |= dict.fromkeys(["not", "if", "then", "contains", "propertyNames"], child)
     return {name: keywords[name]() for name in [choose(list(keywords)) for _ in range(choose([1, 1, 2, 3]))]}
 
 
