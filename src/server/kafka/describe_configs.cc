@@ -18,14 +18,27 @@ using kafka::DescribedSetting;
 
 namespace {
 
-DescribeConfigsResponse::Config config_entry(DescribedSetting setting) {
-  return {.name = std::string(setting.name),
-          .value = std::move(setting.value),
-          .read_only = setting.read_only,
-          .is_default = !setting.overridden,
-          .source = setting.overridden ? kafka::kTopicConfigSource : kafka::kDefaultConfigSource,
-          .type = static_cast<int8_t>(setting.type),
-          .documentation = setting.note.empty() ? std::nullopt : std::optional(std::move(setting.note))};
+std::string documentation_of(const kafka::Setting& setting) {
+  if (setting.is_inert())
+    return "The setting is stored and described, but does not change how Strom behaves.";
+  return fmt::format("The table option {}.", setting.property());
+}
+
+// Its synonyms are the values that it overrides.
+DescribeConfigsResponse::Config config_entry(DescribedSetting described,
+                                             const kafka::BrokerSettings& broker) {
+  const kafka::Setting& setting = *kafka::find_topic_setting(described.name);
+  DescribeConfigsResponse::Config config{
+      .name = std::string(described.name),
+      .value = std::move(described.value),
+      .read_only = described.read_only,
+      .is_default = !described.overridden,
+      .source = described.overridden ? kafka::kTopicConfigSource : kafka::kDefaultConfigSource,
+      .type = static_cast<int8_t>(described.type),
+      .documentation = described.note.empty() ? documentation_of(setting) : std::move(described.note)};
+  if (described.overridden && setting.kind != kafka::Setting::Kind::kTableOption)
+    config.synonyms.push_back({config.name, setting.default_value(broker), kafka::kDefaultConfigSource});
+  return config;
 }
 
 Result<std::vector<DescribeConfigsResponse::Config>> describe_resource_settings(
@@ -37,7 +50,7 @@ Result<std::vector<DescribeConfigsResponse::Config>> describe_resource_settings(
   std::vector<DescribeConfigsResponse::Config> configs;
   for (DescribedSetting& setting : kafka::describe_settings(properties, defaults.broker)) {
     setting.read_only = setting.read_only || topic.is_table();
-    configs.push_back(config_entry(std::move(setting)));
+    configs.push_back(config_entry(std::move(setting), defaults.broker));
   }
   return configs;
 }
@@ -61,7 +74,9 @@ Task<Result<DescribeConfigsResponse>> handle_describe_configs(KafkaCall call,
     for (DescribeConfigsResponse::Config& config : *settings) {
       if (resource.keys && !resource.keys->empty() && std::ranges::count(*resource.keys, config.name) == 0)
         continue;
-      if (request.include_synonyms) config.synonyms.push_back({config.name, config.value, config.source});
+      config.synonyms.insert(config.synonyms.begin(),
+                             DescribeConfigsResponse::Synonym{config.name, config.value, config.source});
+      if (!request.include_synonyms) config.synonyms.clear();
       if (!request.include_documentation) config.documentation.reset();
       entry.configs.push_back(std::move(config));
     }

@@ -62,7 +62,7 @@ def test_a_settled_cluster_has_no_reassignments_elections_or_tokens(broker, requ
 
 
 def test_config_resources_are_listed_and_described(broker, requests, topic):
-    broker.create(topic)
+    broker.create(topic, config={"cleanup.policy": "compact"})
     assert requests.ask("ListConfigResources", 0)["ConfigResources"] == []
     listed = {(one["ResourceType"], one["ResourceName"]) for one in requests.ask("ListConfigResources", 1)["ConfigResources"]}
     assert {(2, topic), (4, "0"), (8, "0")} <= listed
@@ -79,6 +79,9 @@ def test_config_resources_are_listed_and_described(broker, requests, topic):
     expected = {"offsets.retention.minutes": "10080", "transaction.max.timeout.ms": "3600000"}
     assert settings(4, "0", *expected) == expected
     assert settings(2, topic, "retention.ms") == {"retention.ms": "604800000"}
+    asked = {"ResourceType": 2, "ResourceName": topic, "ConfigurationKeys": ["cleanup.policy"]}
+    [policy] = requests.ask("DescribeConfigs", 4, Resources=[asked], IncludeSynonyms=True)["Results"][0]["Configs"]
+    assert [(one["Value"], one["Source"]) for one in policy["Synonyms"]] == [("compact", 1), ("delete", 5)]
 
 
 def test_invalid_quota_filters_are_refused(requests):
