@@ -21,6 +21,7 @@ from kafka_messages import Requests
 from restoring import ON_DEMAND, restore, storage
 
 DENIED, CLUSTER_DENIED = "TOPIC_AUTHORIZATION_FAILED", "CLUSTER_AUTHORIZATION_FAILED"
+KINDS = "topic", "group", "transactional_id"
 OPERATIONS = ["all", "read", "write", "create", "delete", "alter", "describe", "cluster_action", "describe_configs"]
 OPERATIONS += ["alter_configs", "idempotent_write"]
 
@@ -48,7 +49,7 @@ def metadata_error(site, user, topic):
 
 def test_rules_come_back_as_they_were_written_and_filters_select_them(guarded):
     resources = [(*CLUSTER, "literal")]
-    resources += [(kind, "a.b/ü", pattern) for kind in ("topic", "group", "transactional_id") for pattern in ("literal", "prefixed")]
+    resources += [(kind, "a.b/ü", pattern) for kind in KINDS for pattern in ("literal", "prefixed")]
     everything = [rule("alice", operation, *resource) for operation in OPERATIONS for resource in resources]
     wide, prefix = rule("*", "read", "topic", "*", host="10.0.0.1"), rule("bob", "write", "topic", "a.", "prefixed")
     exact, other = rule("bob", "read", "topic", "a.c"), rule("bob", "read", "topic", "a_c")
@@ -149,7 +150,7 @@ def test_a_rule_on_the_cluster_reaches_no_topic_or_group_but_creates_and_deletes
 
 
 def test_three_prefix_rules_allow_a_transaction_with_offsets(guarded, topic):
-    guarded.grant(*(rule("alice", "all", kind, f"{topic}.", "prefixed") for kind in ("topic", "group", "transactional_id")))
+    guarded.grant(*(rule("alice", "all", kind, f"{topic}.", "prefixed") for kind in KINDS))
     alice, name = guarded.user("alice"), f"{topic}.x"
     alice.create(name)
     assert refusal(alice.admin.create_topics([NewTopic(f"{topic}_y", 1)])) == DENIED
@@ -185,15 +186,16 @@ def test_kafkas_rules_reach_no_table(guarded_strom, topic):
     for table in ("fluss.secret", "kafka.plain"):
         admin.fill(table, [{"k": 1, "v": "x"}])
     site.root.create(topic)
+    clients = site.user("alice")
     names = ["fluss.secret", "kafka.plain", "plain", "__strom.consumer_groups"]
     assert [metadata_error(site, "alice", name) for name in ("fluss.secret", "fluss.none")] == [29, 29]
-    messages = [error_of(lambda name=name: site.user("alice").configs(name)).str().replace(name, "") for name in (names[0], "fluss.none")]
-    assert messages[0] == messages[1]
+    hidden, missing = (error_of(lambda name=name: clients.configs(name)).str() for name in ("fluss.secret", "fluss.none"))
+    assert hidden.replace("secret", "none") == missing
     site.grant(rule("alice", "all", *CLUSTER), *(rule("alice", "all", "topic", name) for name in ("*", *names)))
     site.grant(rule("alice", "all", "topic", "fluss.", "prefixed"))
     assert [metadata_error(site, "alice", name) for name in (topic, "fluss.none", *names)] == [0, 3, 3, 3, 17, 3]
     for name in names:
-        assert refusal(site.user("alice").admin.delete_topics([name])) in ("UNKNOWN_TOPIC_OR_PART", "TOPIC_EXCEPTION")
+        assert refusal(clients.admin.delete_topics([name])) in ("UNKNOWN_TOPIC_OR_PART", "TOPIC_EXCEPTION")
     for table in ("fluss.secret", "kafka.plain", f"kafka.{topic}"):
         assert "not authorized" in alice.failure("scan", table)
     assert "not authorized" in alice.failure("acl", "grant", "--principal", "alice", "--operation", "read", "--table", "secret")
@@ -215,11 +217,13 @@ def test_rules_on_tables_are_shown_and_only_those_on_topics_can_be_deleted(guard
     own = [rule("alice", "read", "topic", "a.b"), rule("*", "delete", "group", "g")]
     broad = [rule("bob", "write", "topic", "*"), rule("carol", "alter", "topic", "*"), rule("carol", "alter_configs", *CLUSTER)]
     assert site.rules() == sorted(own + broad)
-    assert refusal(site.user("carol").admin.create_acls([rule("carol", "read", "topic", "*")])) == CLUSTER_DENIED
+    carol = site.user("carol")
+    assert refusal(carol.admin.create_acls([rule("carol", "read", "topic", "*")])) == CLUSTER_DENIED
     with site.requests("admin") as requests:
         anything = {"ResourceTypeFilter": 1, "PatternTypeFilter": 1, "Operation": 1, "PermissionType": 1}
         [deleted] = requests.ask("DeleteAcls", 3, Filters=[anything])["FilterResults"]
-    outcomes = {(one["Principal"], one["ErrorCode"], "strom acl revoke" in (one["ErrorMessage"] or "")) for one in deleted["MatchingAcls"]}
+    matches = deleted["MatchingAcls"]
+    outcomes = {(one["Principal"], one["ErrorCode"], "strom acl revoke" in (one["ErrorMessage"] or "")) for one in matches}
     assert outcomes == {("User:alice", 0, False), ("User:*", 0, False), ("User:bob", 44, True), ("User:carol", 44, True)}
     assert site.rules() == sorted(broad)
     assert ("User:alice", "READ", "TABLE", "fluss.orders") in strom_rules(admin)
@@ -246,8 +250,9 @@ def test_the_command_line_and_the_http_api_manage_kafkas_rules(make_guarded, tmp
     assert "resource name" in admin.failure(*grant, "read", "--group-prefix", "")
     assert "operation of Kafka" in admin.failure(*grant, "alter_configs", "--table", "kafka.t")
     secured.User(site.server, "alice").revoke("alice", "read", "--topic-prefix", "a.")
-    result(site.user("alice").admin.create_acls([rule("bob", "read", "topic", "t")]))
-    result(site.user("alice").admin.delete_acls([matching(principal="User:bob")]))
+    alice = site.user("alice")
+    result(alice.admin.create_acls([rule("bob", "read", "topic", "t")]))
+    result(alice.admin.delete_acls([matching(principal="User:bob")]))
     site.server.stop()
     events = map(json.loads, (tmp_path / "audit.log").read_text().splitlines())
     assert [(one["event"], one["principal"]) for one in events if one.get("resource") == "TOPIC:t"] == [
@@ -300,7 +305,7 @@ def test_a_streams_application_runs_under_three_prefix_rules(guarded, topic, tmp
     for name in (source, target):
         guarded.root.create(name)
     guarded.root.produce(source, [b"a", b"b", b"a"])
-    guarded.grant(*(rule("alice", "all", kind, target, "prefixed") for kind in ("topic", "group", "transactional_id")))
+    guarded.grant(*(rule("alice", "all", kind, target, "prefixed") for kind in KINDS))
     guarded.grant(rule("alice", "read", "topic", source))
     arguments = [guarded.kafka_address, source, target, tmp_path, guarded.java_login("alice", tmp_path)]
     jvm, program = [*SMALL_JVM, *FLINK_OPENS, f"-Djava.io.tmpdir={tmp_path}"], pathlib.Path(__file__).parent / "kafka_java"

@@ -30,7 +30,8 @@ def in_each_version(requests, name, first=0, **fields):
 
 
 def test_the_cluster_is_described_with_its_operations(broker, requests):
-    for response in in_each_version(requests, "DescribeCluster", IncludeClusterAuthorizedOperations=True, IncludeFencedBrokers=True):
+    asked = {"IncludeClusterAuthorizedOperations": True, "IncludeFencedBrokers": True}
+    for response in in_each_version(requests, "DescribeCluster", **asked):
         [node] = response["Brokers"]
         assert (f"{node['Host']}:{node['Port']}", node.get("IsFenced", False)) == (broker.address, False)
         assert response["ClusterAuthorizedOperations"] == sum(1 << bit for bit in (5, 7, 8, 9, 10, 11, 12))
@@ -54,7 +55,7 @@ def test_a_settled_cluster_has_no_reassignments_elections_or_tokens(broker, requ
     for election in (0, 1):
         for response in in_each_version(requests, "ElectLeaders", ElectionType=election, TopicPartitions=asked):
             results = response["ReplicaElectionResults"]
-            codes = {(one["Topic"], found["PartitionId"]): found["ErrorCode"] for one in results for found in one["PartitionResult"]}
+            codes = {(one["Topic"], part["PartitionId"]): part["ErrorCode"] for one in results for part in one["PartitionResult"]}
             assert codes == {(topic, 0): NOT_NEEDED, (topic, 1): UNKNOWN_TOPIC, ("missing", 0): UNKNOWN_TOPIC}
     assert not any(one["PartitionResult"] for one in requests.ask("ElectLeaders", 2)["ReplicaElectionResults"])
     for verb in ("Create", "Renew", "Expire", "Describe"):
@@ -66,7 +67,8 @@ def test_config_resources_are_listed_and_described(broker, requests, topic):
     assert requests.ask("ListConfigResources", 0)["ConfigResources"] == []
     listed = {(one["ResourceType"], one["ResourceName"]) for one in requests.ask("ListConfigResources", 1)["ConfigResources"]}
     assert {(2, topic), (4, "0"), (8, "0")} <= listed
-    assert requests.ask("ListConfigResources", 1, ResourceTypes=[4])["ConfigResources"] == [{"ResourceName": "0", "ResourceType": 4}]
+    brokers = requests.ask("ListConfigResources", 1, ResourceTypes=[4])["ConfigResources"]
+    assert brokers == [{"ResourceName": "0", "ResourceType": 4}]
     assert requests.ask("ListConfigResources", 1, ResourceTypes=[3])["ErrorCode"] == 35
 
     def settings(kind, name, *keys):
@@ -169,7 +171,8 @@ def test_a_rebalance_is_listed_as_reassignments(tmp_path, topic):
 def test_kafkas_scripts_read_the_cluster(broker, topic):
     broker.create(topic)
     assert "No partition reassignments found" in broker.tool("reassign.ReassignPartitionsCommand", "--list")
-    assert "already elected" in broker.tool("LeaderElectionCommand", "--election-type", "preferred", "--topic", topic, "--partition", 0)
+    election = ["--election-type", "preferred", "--topic", topic, "--partition", 0]
+    assert "already elected" in broker.tool("LeaderElectionCommand", *election)
     assert "num.partitions=1" in broker.tool("ConfigCommand", "--describe", "--all", "--entity-type", "brokers")
     assert "consumer.session.timeout.ms=45000" in broker.tool("ConfigCommand", "--describe", "--all", "--group", topic)
     assert broker.tool("ConfigCommand", "--describe", "--entity-type", "clients") == ""

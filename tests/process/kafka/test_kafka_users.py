@@ -15,7 +15,8 @@ CLUSTER_DENIED = "CLUSTER_AUTHORIZATION_FAILED"
 
 
 def upsertion(user, mechanism=SHA_256, iterations=4096, password=None):
-    return UserScramCredentialUpsertion(user, ScramCredentialInfo(mechanism, iterations), (password or secured.password(user)).encode())
+    secret = password or secured.password(user)
+    return UserScramCredentialUpsertion(user, ScramCredentialInfo(mechanism, iterations), secret.encode())
 
 
 def change(clients, *changes):

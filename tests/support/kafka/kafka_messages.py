@@ -73,7 +73,8 @@ class Message:
                 self.read_varint(source)
                 source.read(self.read_varint(source))
             return value
-        length = self.read_varint(source) - 1 if self.flexible else self.read({}, "int16" if kind == "string" else "int32", source)
+        prefix = "int16" if kind == "string" else "int32"
+        length = self.read_varint(source) - 1 if self.flexible else self.read({}, prefix, source)
         if length < 0:
             assert covers(field.get("nullableVersions", "none"), self.version), f"{field['name']} is null"
             return None
