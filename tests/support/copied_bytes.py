@@ -19,3 +19,10 @@ class CopiedBytes:
 
     def per_byte(self, fetched):
         return (self.total() - self.before) / fetched
+
+
+class ReadBytes(CopiedBytes):
+    """Also counts what sendfile moves."""
+
+    def total(self):
+        return int(dict(line.split(": ") for line in self.path.read_text().splitlines())["rchar"])

@@ -8,9 +8,11 @@ import pytest
 
 import kafka_wire as kw
 from cli import failure, scan, strom, write
+from copied_bytes import ReadBytes
 from harness import poll
 from http_api import Api
 from kafka_clients import LIMIT_S, Clients
+from kafka_fetch import Fetcher
 from kafka_fixtures import with_kafka_listener
 from kafka_sessions import Session
 from role_cluster import RoleCluster
@@ -123,6 +125,28 @@ def test_a_follower_wakes_a_long_poll_and_leaves_range_errors_to_the_leader(zone
     assert fetch(zones, 1, topic, 0, "c") == (NOT_LEADER, 0, False)
     assert fetch(zones, 1, topic, 0, "") == (NOT_LEADER, NO_REPLICA, False)
     poll(lambda: fetch(zones, 0, topic, 1000, "b") == (kw.OUT_OF_RANGE, NO_REPLICA, False), "no range error", LIMIT_S)
+
+
+def test_a_follower_serves_committed_records_and_reads_them_once(zones, topic):
+    fill(zones, topic)
+    producer, follower = zones.producer({"transactional.id": topic, "linger.ms": 0}), zones.server.tablets[1]
+    producer.init_transactions(LIMIT_S)
+    key, count = (topic, 0), 60
+    with Fetcher(follower.kafka_address) as client:
+        poll(lambda: client.ask({key: 0}, rack="b").only.high_watermark == len(VALUES), "the follower does not serve", LIMIT_S)
+        read = ReadBytes(follower.process.pid)
+        request = client.begin({key: len(VALUES)}, rack="b", committed=True, wait_ms=600_000, min_bytes=count * 4000)
+        for number in range(count):
+            if number % 10 == 0:
+                producer.begin_transaction()
+            producer.produce(topic, bytes(4000))
+            producer.flush(LIMIT_S)
+            if number % 10 == 9:
+                (producer.abort_transaction if number == 19 else producer.commit_transaction)(LIMIT_S)
+        response = client.end(request)
+        assert read.per_byte(response.size) <= 3
+    assert response.only.last_stable == len(VALUES) + count + count // 10
+    assert [first for _, first in response.only.aborted] == [len(VALUES) + 11]
 
 
 def test_a_fetch_session_is_redirected_served_by_a_follower_and_sent_back(zones, topic):
