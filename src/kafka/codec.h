@@ -60,7 +60,7 @@ class Codec {
     if (!flexible_ || (!reads_ && !value)) return;
     const Length mark = reads_ ? find_tag(tag) : begin_tag(tag);
     if (!mark) return;
-    field(value ? *value : value.emplace());
+    field(value ? *value : value.emplace(T{}));
     end_tag(*mark);
   }
   // The end of a struct or header in flexible versions. Structs with fields() need no call.
@@ -113,7 +113,7 @@ class Codec {
     int8_t presence = value ? 1 : -1;
     field(presence);
     if (presence < 0 || failure_ != nullptr) return value.reset();
-    field(value ? *value : value.emplace());
+    field(value ? *value : value.emplace(Struct{}));
   }
   template <class T>
   void field(std::vector<T>& values) {

@@ -39,7 +39,8 @@ void keep_valid_partitions(AssignedTopicStates& topics, std::span<AssignedMember
     });
     for (const ConsumerPartition& partition : member.partitions)
       topics.at(partition.table).is_taken[static_cast<size_t>(partition.index)] = true;
-    std::ranges::stable_sort(member.partitions, {}, &ConsumerPartition::index);
+    std::ranges::sort(member.partitions, {},
+                      [](const ConsumerPartition& one) { return std::pair(one.index, one.table); });
   }
 }
 
