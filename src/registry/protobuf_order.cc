@@ -1,6 +1,7 @@
 #include "registry/protobuf_order.h"
 
 #include <algorithm>
+#include <list>
 #include <map>
 
 namespace strom::registry {
@@ -9,8 +10,12 @@ namespace {
 
 template <class T, class Key>
 void sort_repeated(pb::RepeatedPtrField<T>* list, const Key& key, int skipped = 0) {
-  std::stable_sort(list->pointer_begin() + std::min(skipped, list->size()), list->pointer_end(),
-                   [&](const T* a, const T* b) { return key(*a) < key(*b); });
+  // The sort is stable. std::stable_sort does not compile without a warning with libstdc++ 12.
+  const auto less = [&](const T* a, const T* b) { return key(*a) < key(*b); };
+  const auto first = list->pointer_begin() + std::min(skipped, list->size());
+  std::list<T*> sorted(first, list->pointer_end());
+  sorted.sort(less);
+  std::copy(sorted.begin(), sorted.end(), first);
 }
 
 template <class Type>
