@@ -79,6 +79,11 @@ Result<Topic> KafkaCall::topic(std::string_view name, auth::Operation operation)
   return kafka::error(kafka::Code::kUnknownTopicOrPartition, "topic {} not found", name);
 }
 
+Result<Topic> KafkaCall::topic_by_id(const kafka::Uuid& id, auth::Operation operation) const {
+  const Topic found = STROM_TRY(shard.topics.resolve_id(id));
+  return topic(found.name, operation);
+}
+
 std::vector<Topic> KafkaCall::topics(auth::Operation operation) const {
   std::vector<Topic> all = shard.topics.list();
   std::erase_if(all, [&](const Topic& topic) { return !allows(operation, topic); });
