@@ -34,6 +34,11 @@ from open_transactions import Job, committed_values
 ONE_BUCKET = {"strom.transaction.buckets": 1}
 
 
+@pytest.fixture(params=[pytest.param("oracle", marks=pytest.mark.full), "listener"])
+def broker(request):
+    return request.getfixturevalue(request.param)
+
+
 def connect(clients):
     wire = TransactionWire(clients.address)
     assert settled(lambda: wire.find_coordinator("any"))[0] == 0
