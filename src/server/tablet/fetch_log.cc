@@ -64,7 +64,7 @@ class FetchLogHandler {
     const SessionReader::Terms terms{.min_bytes = min_bytes_of(request),
                                      .until = wait_until(context, request)};
     FetchPartAnswers answers = STROM_CO_TRY(co_await sessions_.read(context, *session, request, terms));
-    if (request.follower == model::kNoServer) count_traffic(answers);
+    if (request.follower == model::kNoServer) finish_for_client(answers);
     count_rack_traffic(request.follower, answers);
     FetchLogResponse response;
     for (FetchPartAnswer& part : answers) {
@@ -115,7 +115,7 @@ class FetchLogHandler {
         last_look = true;
         if (tally.is_counting()) continue;
         STROM_CO_TRY(co_await reader_.add_last_batches(context, answers, static_cast<size_t>(at_most)));
-        if (request.follower == model::kNoServer) count_traffic(answers);
+        if (request.follower == model::kNoServer) finish_for_client(answers);
         count_rack_traffic(request.follower, answers);
         co_return assemble(request, std::move(answers));
       }
@@ -131,10 +131,13 @@ class FetchLogHandler {
     return static_cast<size_t>(std::clamp(request.min_bytes.value_or(0), 0, std::max(1, request.max_bytes)));
   }
 
-  // Counted here, because a long poll may read the same records twice.
-  void count_traffic(const FetchPartAnswers& answers) const {
-    for (const FetchPartAnswer& part : answers) {
+  // Traffic is counted here, because a long poll may read the same records twice.
+  void finish_for_client(FetchPartAnswers& answers) const {
+    for (FetchPartAnswer& part : answers) {
       if (part.bytes() == 0) continue;
+      // An empty batch does not move the Rust client's batch scanner, which would never pass an aborted run.
+      const MetadataCache::Table* table = services_.metadata().find(part.part.key.table);
+      if (table != nullptr && table->info->is_topic()) part.answer.filtered_end_offset = part.read_end;
       replica::Traffic& traffic = *services_.tablet().replicas.traffic().of(part.part.key.table);
       traffic.bytes_out += static_cast<int64_t>(part.bytes());
       traffic.rows_out += part.rows;

@@ -23,7 +23,23 @@ struct Question {
   model::Timestamp now;
   RoutingCount routing;
   async::Worker* record_search_pool = nullptr;  // set if a topic is searched by the timestamps of its records
+  bool wants_last_row = false;                  // the latest offset must follow a row
 };
+
+// The Rust and Python clients end a bounded read only at a row, so they would wait after a marker, or after
+// records that compaction has removed. Without remote storage, the log's end is the best that is known.
+Task<Offset> offset_after_last_row(std::shared_ptr<replica::Replica> replica) {
+  const Offset end = replica->readable_end();
+  const model::TableInfo& table = replica->table();
+  if (!table.is_topic() || !(table.options.topic.compacts || replica->log().transactions().is_used()))
+    co_return end;
+  const Result<rpc::Payload> last = co_await replica->last_records(1);
+  if (!last.ok()) co_return end;
+  if (!last->empty())
+    co_return format::LogBatchHeader::parse(last->parts().back().view()).value().next_offset();
+  const Result<Offset> start = co_await replica->readable_start();
+  co_return start.ok() ? *start : end;
+}
 
 // Returns the end for readers if no record is that late.
 Task<Result<Offset>> offset_at_record_time(std::shared_ptr<replica::Replica> replica, async::Worker& pool,
@@ -50,6 +66,7 @@ Task<Result<Offset>> find_offset(TabletShard& shard, Question question) {
     case kLatest:
       if (question.follower) co_return replica->log().end_offset();
       STROM_CO_TRY(co_await replica->catch_up());
+      if (question.wants_last_row) co_return co_await offset_after_last_row(replica);
       co_return replica->readable_end();
     case kByTimestamp:
       if (!question.timestamp) {
@@ -81,7 +98,8 @@ Task<std::optional<Offset>> incomplete_end(Services& services, model::TableBucke
       std::optional<Offset>());
 }
 
-Task<Result<proto::ListOffsetsResponse>> list_offsets(Services& services, proto::ListOffsetsRequest request) {
+Task<Result<proto::ListOffsetsResponse>> list_offsets(Services& services, rpc::RequestContext context,
+                                                      proto::ListOffsetsRequest request) {
   std::vector<Task<Result<Offset>>> tasks;
   for (int32_t bucket : request.bucket_id()) {
     Question question{
@@ -93,6 +111,7 @@ Task<Result<proto::ListOffsetsResponse>> list_offsets(Services& services, proto:
         .routing = routing_count_of(request)};
     if (request.has_starttimestamp()) question.timestamp = model::Timestamp(request.starttimestamp());
     if (request.by_record_time()) question.record_search_pool = &services.runtime().pool();
+    question.wants_last_row = context.connection->client_software == "fluss-rust";
     tasks.push_back(ask(services, std::move(question)));
   }
   auto offsets = co_await async::when_all(services.loop(), std::move(tasks));
