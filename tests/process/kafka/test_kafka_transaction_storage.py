@@ -7,11 +7,12 @@ import pytest
 
 import sql
 from cli import strom
-from diskless_site import CONSOLIDATING, STORAGE
+from diskless_site import CONSOLIDATING, STORAGE, wipe
 from harness import find, poll
 from kafka_clients import LIMIT_S
 from restoring import ON_DEMAND, restore, storage
 from server import command
+from status_api import status
 from tiering import TIERING, local_bases, remote_files, wait_until_tiered
 
 TOPIC = "payments"
@@ -94,6 +95,7 @@ def test_lost_writer_snapshots_are_rebuilt(make_listener, tmp_path, lost):
     server.start()
     listener.await_partitions(TOPIC, 1)
     transactions.check(server)
+    assert lost == "local" or "rebuilt writer snapshot" in server.text()
     transactions.end(transactions.long, commits=False)
     transactions.run_short(2)
     transactions.check(server)
@@ -137,4 +139,30 @@ def test_a_diskless_topic_keeps_its_transactions_without_its_disk(make_diskless,
     transactions.check(site.coordinator, "fluss")
     transactions.end(transactions.long, commits=True)
     transactions.run_short(2)
+    transactions.check(site.coordinator, "fluss")
+
+
+@pytest.mark.full
+def test_a_follower_that_starts_after_an_open_transaction_takes_over(make_diskless):
+    """The topic is replicated, and its remote log is on S3."""
+    site = make_diskless({**TIERING, "default.replication.factor": 2}, error_rate=0).start()
+    clients = site.kafka()
+    clients.create(TOPIC)
+    strom(site.coordinator, "table", "alter", f"fluss.{TOPIC}", "--set", "table.log.tiered.local-segments=1")
+    transactions = Transactions(clients)
+    transactions.run_short(14)
+    transactions.send(transactions.long)
+    transactions.run_short(14)
+    leader = site.leader(TOPIC)
+    [follower] = (tablet for tablet in site.tablets if tablet is not leader)
+    poll(lambda: local_bases(leader.directory / "data", TOPIC)[0] > 28, "the open transaction is still local", LIMIT_S)
+    wipe(follower)
+    site.start()
+    poll(lambda: "starts_anew_at" in follower.text(), "the follower has not restarted its log", LIMIT_S)
+    poll(lambda: all(len(bucket["isr"]) == 2 for bucket in status(site.port, "Bucket")["buckets"]), "no full ISR", LIMIT_S)
+    leader.stop()
+    clients.reconnect()
+    clients.await_partitions(TOPIC, 1)
+    transactions.check(site.coordinator, "fluss")
+    transactions.end(transactions.long, commits=False)
     transactions.check(site.coordinator, "fluss")
