@@ -21,7 +21,7 @@ MB = 1_000_000
 COUNT, VALUE = 100_000, bytes(1000)
 YESTERDAY = 1000 * (int(time.time()) - 86_400)
 ROUNDS = "remote.log.task-interval-duration"
-QUIET = {ROUNDS: "1h", "log.retention.check-interval": "1h", "strom.scrub.interval": "0"}
+QUIET = {ROUNDS: "1h", "log.retention.check-interval": "1h", "strom.scrub.interval": "0s"}
 
 
 def backfill(clients, topic, count=COUNT, batch_bytes=MB):
@@ -187,7 +187,7 @@ def test_segments_of_an_earlier_release_are_indexed_by_the_first_search(make_lis
     listener = make_listener({"remote.data.dir": remote, ROUNDS: "50ms"})
     server = listener.server
     listener.create(topic, config={"segment.bytes": str(40 * MB)})
-    backfill(listener, topic, batch_bytes=2000)
+    backfill(listener, topic, batch_bytes=16_384)
     tier(listener, topic)
     server.stop()
     assert (len(remote_files(remote, "recordtimes")), len(local_bases(server.directory / "data", topic))) == (2, 1)

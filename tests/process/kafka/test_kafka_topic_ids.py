@@ -9,7 +9,7 @@ import kafka_topics as kt
 import kafka_wire as kw
 from cli import strom
 from harness import poll
-from kafka_clients import LIMIT_S, result
+from kafka_clients import LIMIT_S, Clients, result
 from restoring import ON_DEMAND, restore, storage
 
 
@@ -146,6 +146,8 @@ def test_invalid_assignments_are_refused(broker, topic, validate_only):
 
 def test_assigned_replicas_take_over_with_a_new_epoch(kafka_cluster, topic):
     tablets = kafka_cluster.server.tablets
+    # A broker closes connections until it has the cluster's metadata.
+    Clients(tablets[0].kafka_address).admin.list_topics(timeout=LIMIT_S)
     with kt.TopicWire(tablets[0].kafka_address) as client:
         assert client.create(topic, [(0, [2, 0, 1]), (1, [1, 2, 0])])[0] == 0
         kafka_cluster.await_partitions(topic, 2)

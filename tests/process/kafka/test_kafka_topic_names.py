@@ -66,7 +66,7 @@ def test_a_topic_with_records_keeps_its_name_and_the_clash_is_reported(listener)
     expect(run(server, "doctor").stdout, NAME, "same name")
 
     strom(server, *re.search(r"`strom (.*)`", warning)[1].split())
-    listener.await_partitions(NAME, 1)
+    poll(lambda: not listener.partitions(NAME), "the topic is still listed", LIMIT_S)
     assert rows_of(listener) == ROWS
     assert "table_hidden" not in strom(server, "cluster", "health", "--output", "json")
 
