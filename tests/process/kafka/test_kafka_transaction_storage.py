@@ -17,6 +17,7 @@ from tiering import TIERING, local_bases, remote_files, wait_until_tiered
 
 TOPIC = "payments"
 UNCOMMITTED = {"isolation.level": "read_uncommitted"}
+LOSSES = ["all snapshots", *(pytest.param(one, marks=pytest.mark.full) for one in ("local", "manifest too"))]
 
 
 class Transactions:
@@ -52,7 +53,8 @@ class Transactions:
         end = min((self.sent.index(values[0]) for values in self.pending.values()), default=len(self.sent))
         visible = [value for value in self.sent[:end] if value in self.committed]
         assert self.clients.values(TOPIC) == visible
-        assert sql.values(server, f'SELECT decode("value") FROM {database}.{TOPIC} ORDER BY 1') == [(one.decode(),) for one in visible]
+        rows = sql.values(server, f'SELECT decode("value") FROM {database}.{TOPIC} ORDER BY 1')
+        assert rows == [(one.decode(),) for one in visible]
         assert [message.value() for message in self.clients.consume(TOPIC, settings=UNCOMMITTED)] == self.sent
 
 
@@ -71,7 +73,7 @@ def tiered_with_an_open_transaction(listener):
     return transactions
 
 
-@pytest.mark.parametrize("lost", ["all snapshots", *(pytest.param(one, marks=pytest.mark.full) for one in ("local", "manifest too"))])
+@pytest.mark.parametrize("lost", LOSSES)
 def test_lost_writer_snapshots_are_rebuilt(make_listener, tmp_path, lost):
     remote = tmp_path / "remote"
     listener = make_listener({**TIERING, "remote.data.dir": remote, "strom.remote.merge-size": "0b"})
