@@ -47,6 +47,7 @@ BatchOrder::Batch sequenced_batch(std::string_view topic, const ProduceRequest::
 struct KafkaProduce {
   ProduceResponse response;
   std::optional<std::string> transactional_id;
+  bool wants_response = true;
   WriteTerms terms{};
   BatchChecks checks;
   std::vector<ProduceTarget> targets;  // one per check, and later one per append
@@ -103,38 +104,63 @@ class ProduceHandler {
         errors_(shard, ProduceRequest::kKey, 4),
         pool_turns_(shard.services.loop()) {}
 
+  // Its frame must stay small enough for the pool, so it leaves all that it can to other functions. `message`
+  // keeps the request's memory reserved, also for batches that are copied.
   Task<rpc::Response> serve(KafkaCall call, Slice message) {
-    auto request = kafka::decode<ProduceRequest>(call.header.key, call.header.version, message);
-    if (!request.ok()) co_return KafkaDispatcher::invalid(call.header, request.error());
-    const bool wants_response = request->acks != 0;
     BatchOrder::Request order(*services_.facts().batch_order, services_.loop());
-    // `message` keeps the request's memory reserved, also for batches that are copied.
-    KafkaProduce produce =
-        plan(call, *std::move(request), message.data() - call.header.client_id.size(), order);
+    KafkaProduce produce;
+    if (!decode_and_plan(call, message, produce, order))
+      co_return KafkaDispatcher::invalid(call.header, *produce.first_error);
     produce.checks.run_within(kBytesCheckedAtOnce, scratch_);
     const bool must_queue =
         !produce.checks.done() || produce.transactional_id || queues_.contains(call.context.connection->id);
-    auto appending = must_queue ? append_in_turn(call, produce) : append(call, produce);
-    record(call, produce, co_await std::move(appending), order);
-    if (!produce.provisional.empty()) co_await call.shard.claims->claim(std::move(produce.provisional));
-    // A producer retries a timeout at the same server, without asking whether that still leads.
-    if (produce.first_error && produce.first_error->code == ErrorCode::kRequestTimeOut) {
-      if (!(co_await services_.home(check_not_cut_off)).ok()) co_return stale_metadata();
+    if (!must_queue && has_one_plain_batch(produce)) {
+      record(call, produce, produce.targets[0], co_await append_only_batch(call, produce), order);
+    } else {
+      auto appending = must_queue ? append_in_turn(call, produce) : append(call, produce);
+      record_all(call, produce, co_await std::move(appending), order);
     }
-    if (wants_response) co_return kafka::encode_response(call.header, std::move(produce.response));
-    // Only a closed connection makes such a producer refresh its metadata.
-    if (produce.first_error)
-      co_return in_context(*produce.first_error, "a Kafka Produce request with acks=0 failed");
-    co_return rpc::Payload();
+    if (produce.first_error || !produce.provisional.empty())
+      co_return co_await respond_after_checks(call, produce);
+    co_return respond(call, produce);
   }
 
  private:
   using Appended = std::vector<Result<replica::AppendAnswer>>;
 
+  Task<rpc::Response> respond_after_checks(const KafkaCall& call, KafkaProduce& produce) {
+    if (!produce.provisional.empty()) co_await call.shard.claims->claim(std::move(produce.provisional));
+    // A producer retries a timeout at the same server, without asking whether that still leads.
+    if (produce.first_error && produce.first_error->code == ErrorCode::kRequestTimeOut) {
+      if (!(co_await services_.home(check_not_cut_off)).ok()) co_return stale_metadata();
+    }
+    co_return respond(call, produce);
+  }
+
+  static rpc::Response respond(const KafkaCall& call, KafkaProduce& produce) {
+    if (produce.wants_response) return kafka::encode_response(call.header, std::move(produce.response));
+    // Only a closed connection makes such a producer refresh its metadata.
+    if (produce.first_error)
+      return in_context(*produce.first_error, "a Kafka Produce request with acks=0 failed");
+    return rpc::Payload();
+  }
+
+  // Returns false, and sets the first error, if the request is malformed.
+  bool decode_and_plan(const KafkaCall& call, const Slice& message, KafkaProduce& produce,
+                       BatchOrder::Request& order) {
+    auto request = kafka::decode<ProduceRequest>(call.header.key, call.header.version, message);
+    if (request.ok()) {
+      plan(call, *request, message.data() - call.header.client_id.size(), produce, order);
+    } else {
+      produce.first_error = request.error();
+    }
+    return request.ok();
+  }
+
   // The request's bytes from `unused` on have been decoded, so all but the batches may be overwritten.
-  KafkaProduce plan(const KafkaCall& call, ProduceRequest request, const uint8_t* unused,
-                    BatchOrder::Request& order) {
-    KafkaProduce produce;
+  void plan(const KafkaCall& call, ProduceRequest& request, const uint8_t* unused, KafkaProduce& produce,
+            BatchOrder::Request& order) {
+    produce.wants_response = request.acks != 0;
     produce.transactional_id = std::move(request.transactional_id);
     const Status valid = check_produce_request(call, request, produce.terms);
     for (ProduceRequest::Topic& sent : request.topics) {
@@ -165,7 +191,19 @@ class ProduceHandler {
         produce.checks.add(records, headroom, produce_rules(options, now));
       }
     }
-    return produce;
+  }
+
+  static bool has_one_plain_batch(KafkaProduce& produce) {
+    const std::vector<Result<kafka::ProducedBatch>>& batches = produce.checks.results();
+    return batches.size() == 1 && batches[0].ok() && !batches[0]->is_transactional;
+  }
+
+  // Most requests have one batch, which needs none of the lists that several do.
+  Task<Result<replica::AppendAnswer>> append_only_batch(const KafkaCall& call, KafkaProduce& produce) {
+    const ProduceTarget& target = produce.targets[0];
+    TopicAppend part{target.bucket, std::move(produce.checks.results()[0]->stored), produce.terms,
+                     target.rank};
+    return on_owner(services_, call.context, std::move(part), append_to_topic);
   }
 
   // Leaves one target for each part.
@@ -177,6 +215,7 @@ class ProduceHandler {
           {record.index, std::move(record.reason)});
     }
     std::vector<Part> parts;
+    parts.reserve(produce.targets.size());
     for (size_t i = 0; i < produce.targets.size(); ++i) {
       const ProduceTarget target = produce.targets[i];
       Result<kafka::ProducedBatch>& batch = produce.checks.results()[i];
@@ -234,21 +273,24 @@ class ProduceHandler {
     co_return co_await appending.join();
   }
 
-  void record(const KafkaCall& call, KafkaProduce& produce, Appended appended, BatchOrder::Request& order) {
-    for (size_t i = 0; i < appended.size(); ++i) {
-      const ProduceTarget& target = produce.targets[i];
-      ProduceResponse::Topic& topic = produce.response.topics[target.topic];
-      ProduceResponse::Partition& partition = topic.partitions[target.partition];
-      order.settle(target.ordinal, appended[i]);
-      if (appended[i].ok()) {
-        partition.base_offset = appended[i]->base_offset.value;
-        continue;
-      }
-      fail(call, produce, target,
-           services_.metadata().with_table_name(appended[i].error(), target.bucket.table));
-      if (partition.error == kafka::Code::kNotLeaderOrFollower)
-        name_current_leader(call, target.bucket, partition, produce.response);
+  void record_all(const KafkaCall& call, KafkaProduce& produce, Appended appended,
+                  BatchOrder::Request& order) {
+    for (size_t i = 0; i < appended.size(); ++i)
+      record(call, produce, produce.targets[i], std::move(appended[i]), order);
+  }
+
+  void record(const KafkaCall& call, KafkaProduce& produce, const ProduceTarget& target,
+              Result<replica::AppendAnswer> appended, BatchOrder::Request& order) {
+    ProduceResponse::Partition& partition =
+        produce.response.topics[target.topic].partitions[target.partition];
+    order.settle(target.ordinal, appended);
+    if (appended.ok()) {
+      partition.base_offset = appended->base_offset.value;
+      return;
     }
+    fail(call, produce, target, services_.metadata().with_table_name(appended.error(), target.bucket.table));
+    if (partition.error == kafka::Code::kNotLeaderOrFollower)
+      name_current_leader(call, target.bucket, partition, produce.response);
   }
 
   void fail(const KafkaCall& call, KafkaProduce& produce, const ProduceTarget& target, const Error& error) {
