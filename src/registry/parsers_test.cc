@@ -143,6 +143,7 @@ TEST(SchemaForms, NoOptionMakesAProtobufSchemaInvalidAndEachMakesItDistinct) {
        {"string a = 1;", R"(option (owner) = "x"; string a = 1;)", R"(option (owner) = "y"; string a = 1;)",
         "string a = 1 [(a.b).c = {d: [1, 2]}, deprecated = true];", "string a = 1 [(a) = [1, 2]];",
         "string a = 1 [packed = true];", "string a = 1 [(confluent.field_meta) = {unknown: 1}];",
+        "string a = 1; } extend google.protobuf.FieldOptions { string owner = 50000;",
         "string a = 1; enum E { option allow_alias = true; A = 0; }"}) {
     const SchemaText schema{kProtobuf, fmt::format(R"(syntax = "proto3"; message M {{ {} }})", body)};
     ASSERT_EQ(refusal(schema), "accepted") << body;

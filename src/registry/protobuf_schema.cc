@@ -19,6 +19,7 @@ namespace strom::registry {
 namespace {
 
 constexpr const char* kRootFile = "default";
+constexpr const char* kDescriptorFile = "google/protobuf/descriptor.proto";
 constexpr int kMetaOption = 1088;
 constexpr int kMetaParams = 2;
 
@@ -78,6 +79,8 @@ struct PoolLoader {
       source.options.push_back("import " + dependency);
     }
     if (repairs) {
+      // Confluent's registry lets a file declare options without this import.
+      if (file.extension_size() > 0 && load(kDescriptorFile).ok()) imports.emplace(kDescriptorFile, false);
       set_imports(file, imports);
       separate_names(file);
     }
