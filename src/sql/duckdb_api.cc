@@ -2,6 +2,7 @@
 
 #include <dlfcn.h>
 
+#include "sql/json_on_bytes.h"
 #include "sql/pinned.h"
 #include "sql/query_errors.h"
 
@@ -43,6 +44,9 @@ Error duckdb_error(DUCKDB_V2_ERROR code, duckdb_v2_error_info_handle info) {
   if (info != nullptr) STROM_DUCKDB(error_info_get_text)(info, &text);
   Error error{kQueryInvalid, std::string(view_of(text))};
   STROM_DUCKDB(error_info_destroy)(&info);
+  if (error.message.starts_with("Binder Error: Could not choose") &&
+      error.message.contains(kUndecodedParameter))
+    error.message.replace(0, error.message.find("\n\nLINE"), fmt::format("Binder Error: {}", kJsonOnBytes));
   if (code == DUCKDB_V2_ERROR_RESOURCE_OUT_OF_MEMORY) error.code = kQueryOutOfMemory;
   if (code == DUCKDB_V2_ERROR_RUNTIME_INTERRUPT) error.code = kQueryInterrupted;
   if (code == DUCKDB_V2_ERROR_RUNTIME_INTERNAL || code == DUCKDB_V2_ERROR_RUNTIME_FATAL)

@@ -4,9 +4,9 @@
 
 #include <arrow/type.h>
 
-#include "sql/blob_json_cast.h"
 #include "sql/duckdb_catalog.h"
 #include "sql/duckdb_query.h"
+#include "sql/json_on_bytes.h"
 #include "sql/pg_catalog/pg_catalog.h"
 #include "sql/postgres/register_host.h"
 #include "sql/spill_directory.h"
@@ -42,7 +42,7 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
   Status start() {
     hook_ = make_view_hook(*this, *session_, make_write_hook(*this));
     STROM_TRY(register_catalog(session_->connection(), catalog_));
-    STROM_TRY(register_blob_json_cast(session_->connection()));
+    STROM_TRY(refuse_json_on_bytes(session_->connection()));
     if (options_.sandbox) STROM_TRY(postgres::register_host_function(session_->connection()));
     return runner_.start();
   }

@@ -1,91 +1,71 @@
-#include "sql/blob_json_cast.h"
+#include "sql/json_on_bytes.h"
 
-#include "base/display_text.h"
-#include "json/syntax.h"
-#include "sql/duckdb_callbacks.h"
-#include "sql/query_errors.h"
-#include "text/record_text.h"
+#include "base/strings.h"
 
 namespace strom::sql {
 
 namespace {
 
-// A registry's JSON Schema format is JSON after the framing. Avro could be by chance, but hardly an object.
-Result<std::string_view> json_in_blob(std::string_view bytes) {
-  const bool framed = text::framed_schema_id(as_bytes(bytes)).has_value();
-  std::string_view document = bytes.substr(framed ? text::kFramingBytes : 0);
-  if (document.starts_with("\xEF\xBB\xBF")) document.remove_prefix(3);
-  if ((!framed || document.starts_with('{')) && json::is_valid(document)) return document;
-  if (framed) {
-    return Error{
-        kQueryInvalid,
-        "the bytes are not JSON, but start as Avro and Protobuf records of a schema registry do; read "
-        "them with `strom scan --decode`, or derive a table with `strom ingest create --format registry`"};
-  }
-  return make_error(kQueryInvalid,
-                    "expected JSON, found the bytes '{}'; TRY_CAST(… AS JSON) gives NULL for such bytes, and "
-                    "to_json(…) a string",
-                    excerpt(bytes));
-}
+// DuckDB's overloads of these functions take JSON, and then the second type unless that is empty.
+constexpr std::string_view kJsonExtractors =
+    "->> json_extract json_extract_string json_extract_path json_extract_path_text json_value";
+constexpr std::pair<std::string_view, std::string_view> kJsonOverloads[] = {
+    {kJsonExtractors, "VARCHAR"},
+    {kJsonExtractors, "BIGINT"},
+    {kJsonExtractors, "VARCHAR[]"},
+    {"json_keys json_type json_array_length json_exists json_contains json_transform from_json", "VARCHAR"},
+    {"json_keys json_type json_array_length json_valid json_structure json_pretty", ""}};
 
-Status cast_blobs(duckdb_v2_cast_function_exec_info_handle info) {
-  duckdb_v2_vector_handle input = nullptr;
-  duckdb_v2_vector_handle output = nullptr;
-  duckdb_v2_vector_view view{};
-  duckdb_v2_arena_handle arena = nullptr;
-  DUCKDB_V2_CAST_MODE mode{};
-  idx_t rows = 0;
-  void* cells = nullptr;
-  STROM_TRY(STROM_DUCKDB_CALL(cast_function_exec_get_mode, info, &mode));
-  STROM_TRY(STROM_DUCKDB_CALL(cast_function_exec_get_row_count, info, &rows));
-  STROM_TRY(STROM_DUCKDB_CALL(cast_function_exec_get_input, info, &input));
-  STROM_TRY(STROM_DUCKDB_CALL(cast_function_exec_get_output, info, &output));
-  STROM_TRY(STROM_DUCKDB_CALL(vector_flatten, input));
-  STROM_TRY(STROM_DUCKDB_CALL(vector_get_view, input, &view));
-  STROM_TRY(STROM_DUCKDB_CALL(vector_set_size, output, rows));
-  STROM_TRY(STROM_DUCKDB_CALL(vector_get_data_mutable, output, &cells));
-  STROM_TRY(STROM_DUCKDB_CALL(vector_get_arena, output, &arena));
-  for (idx_t row = 0; row < rows; ++row) {
-    std::optional<std::string_view> cell = text_cell(view, row);
-    if (cell) {
-      const Result<std::string_view> document = json_in_blob(*cell);
-      if (!document.ok() && mode == DUCKDB_V2_CAST_MODE_NORMAL) return document.error();
-      cell = document.ok() ? std::optional(*document) : std::nullopt;
-    }
-    STROM_TRY(store_text_cell(arena, cell.value_or(""), static_cast<duckdb_v2_bytes*>(cells)[row]));
-    if (!cell) STROM_TRY(STROM_DUCKDB_CALL(vector_set_null, output, row));
-  }
-  return {};
-}
-
-void on_blob_chunk(duckdb_v2_cast_function_exec_info_handle info, duckdb_v2_context_handle,
-                   DuckdbErrorOut error) {
-  const Status status = cast_blobs(info);
-  if (status.ok()) return;
-  const duckdb_v2_str text = duckdb_text(status.error().message);
+void on_json_of_bytes(duckdb_v2_scalar_function_exec_info_handle, duckdb_v2_context_handle,
+                      duckdb_v2_error_info_handle* error) {
+  const duckdb_v2_str text = duckdb_text(kJsonOnBytes);
   STROM_DUCKDB(error_info_set_code)(*error, DUCKDB_V2_ERROR_INPUT_INVALID);
   STROM_DUCKDB(error_info_set_text)(*error, &text);
 }
 
+struct BytesOverload {
+  duckdb_v2_connection_handle connection;
+  duckdb_v2_factory_handle factory;
+  duckdb_v2_logical_type_handle bytes;
+  duckdb_v2_logical_type_handle second;  // may be null
+
+  Status add(std::string_view function_name) const {
+    const duckdb_v2_str name = duckdb_text(function_name);
+    duckdb_v2_function_signature_handle signature = nullptr;
+    auto function = STROM_DUCKDB_OWNER(scalar_function);
+    STROM_TRY(STROM_DUCKDB_CALL(scalar_function_create, factory, function.out()));
+    STROM_TRY(STROM_DUCKDB_CALL(scalar_function_set_name, function.get(), &name));
+    STROM_TRY(STROM_DUCKDB_CALL(scalar_function_get_signature, function.get(), &signature));
+    for (const auto& [parameter, type] :
+         {std::pair(kUndecodedParameter, bytes), std::pair(std::string_view("path"), second)}) {
+      if (type == nullptr) continue;
+      const duckdb_v2_str text = duckdb_text(parameter);
+      STROM_TRY(STROM_DUCKDB_CALL(function_signature_add_parameter, signature, &text, type, nullptr,
+                                  DUCKDB_V2_FUNCTION_PARAMETER_KIND_POSITIONAL_ONLY));
+    }
+    STROM_TRY(STROM_DUCKDB_CALL(function_signature_set_return_type, signature, bytes));
+    STROM_TRY(STROM_DUCKDB_CALL(scalar_function_set_exec_callback, function.get(), on_json_of_bytes));
+    return STROM_DUCKDB_CALL(connection_register_scalar_function, connection, function.get());
+  }
+};
+
 }  // namespace
 
-Status register_blob_json_cast(duckdb_v2_connection_handle connection) {
-  constexpr int64_t kImplicitCost = 100;  // That of DuckDB's own cast, so that overloads resolve as before.
-  const duckdb_v2_str blob_name = duckdb_text("BLOB");
-  const duckdb_v2_str json_name = duckdb_text("JSON");
+Status refuse_json_on_bytes(duckdb_v2_connection_handle connection) {
   duckdb_v2_factory_handle factory = nullptr;
-  auto function = STROM_DUCKDB_OWNER(cast_function);
-  auto source = STROM_DUCKDB_OWNER(logical_type);
-  auto target = STROM_DUCKDB_OWNER(logical_type);
+  auto bytes = STROM_DUCKDB_OWNER(logical_type);
   STROM_TRY(STROM_DUCKDB_CALL(connection_get_factory, connection, &factory));
-  STROM_TRY(STROM_DUCKDB_CALL(factory_create_type_from_text, factory, &blob_name, source.out()));
-  STROM_TRY(STROM_DUCKDB_CALL(factory_create_type_from_text, factory, &json_name, target.out()));
-  STROM_TRY(STROM_DUCKDB_CALL(cast_function_create, factory, function.out()));
-  STROM_TRY(STROM_DUCKDB_CALL(cast_function_set_source_type, function.get(), source.get()));
-  STROM_TRY(STROM_DUCKDB_CALL(cast_function_set_target_type, function.get(), target.get()));
-  STROM_TRY(STROM_DUCKDB_CALL(cast_function_set_implicit_cast_cost, function.get(), kImplicitCost));
-  STROM_TRY(STROM_DUCKDB_CALL(cast_function_set_exec_callback, function.get(), on_blob_chunk));
-  return STROM_DUCKDB_CALL(connection_register_cast_function, connection, function.get());
+  STROM_TRY(STROM_DUCKDB_CALL(factory_create_type_from_id, factory, DUCKDB_V2_LOGICAL_TYPE_ID_BLOB, nullptr,
+                              nullptr, idx_t{0}, bytes.out()));
+  for (const auto& [names, second_name] : kJsonOverloads) {
+    auto second = STROM_DUCKDB_OWNER(logical_type);
+    const duckdb_v2_str text = duckdb_text(second_name);
+    if (!second_name.empty())
+      STROM_TRY(STROM_DUCKDB_CALL(factory_create_type_from_text, factory, &text, second.out()));
+    const BytesOverload overload{connection, factory, bytes.get(), second.get()};
+    for (const std::string_view name : split(names, ' ')) STROM_TRY(overload.add(name));
+  }
+  return {};
 }
 
 }  // namespace strom::sql

@@ -199,14 +199,16 @@ def test_json_schema_is_decoded_validated_and_read_by_sql(topics, topic):
     assert "property n: 0 is below the minimum" in topics.produce(topic, 400, value='{"n": 0}')
     assert JSONDeserializer(text)(topics.kafka.consume(topic)[1].value(), value_of(topic)) == {"n": 2}
     assert topics.matching(topic, "value->>'n' = 2") == [1]
-    assert topics.strom("sql", f"SELECT sum((value->>'n')::INT) AS n FROM kafka.{topic}", "-o", "csv") == "n\n3\n"
+    query = f"SELECT sum((decode(value[6:])->>'n')::INT) AS n FROM kafka.{topic}"
+    assert topics.strom("sql", query, "-o", "csv") == "n\n3\n"
 
 
-def test_sql_reads_json_bytes_and_refuses_others(topics):
-    query = "SELECT TRY_CAST(value AS JSON)->>'url' AS url FROM kafka.clicks ORDER BY url"
-    assert topics.strom("sql", query, "-o", "csv").split("\n") == ["url", "/cart", "/home", "", "", ""]
-    status, document = topics.api.sql("SELECT count(*) FROM kafka.clicks WHERE (value->>'url') = '/home'")
-    assert status == 400 and "expected JSON, found the bytes 'plain" in document["error"]["message"]
+def test_sql_refuses_json_functions_on_bytes_and_names_the_remedy(topics):
+    for expression in ["value->>'url'", "value->0", "json_keys(value)", "json_extract_string(value, ['url'])"]:
+        status, document = topics.api.sql(f"SELECT {expression} FROM kafka.clicks")
+        assert status == 400 and "write decode(value)->>'name'" in document["error"]["message"]
+    query = "SELECT decode(value)->>'url' AS url FROM kafka.clicks WHERE key = 'user2'"
+    assert topics.api.sql(query)[1]["rows"] == [["/cart"]]
 
 
 def test_a_record_that_cannot_be_decoded_is_reported(topics, topic):
