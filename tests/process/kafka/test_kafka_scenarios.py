@@ -24,6 +24,11 @@ def with_clients(names, default=()):
 
 
 @pytest.fixture
+def listener(make_listener):
+    return make_listener({"remote.log.task-interval-duration": "50ms"})
+
+
+@pytest.fixture
 def command(request, broker):
     """The client's command, up to the address. Its name may end with the protocol of its groups."""
     name, _, protocol = request.param.partition("-")
