@@ -8,6 +8,7 @@ import pytest
 
 import kafka_broker
 from group_clients import PROMPT_GROUPS, PROMPT_MEMBER, Member, committed, group_info, poll_until
+from group_wire import GroupWire
 from harness import poll
 from http_api import ANY_PORT, Api
 from kafka_clients import Clients
@@ -40,6 +41,14 @@ def has_partitions(consumer):
     return any(event["partitions"] for event in consumer.events("partitions_assigned"))
 
 
+def await_new_coordinator(cluster, old):
+    """An admin client keeps asking the coordinator that it has once found, and may ask any server for it."""
+    for tablet in cluster.tablets:
+        if tablet is not cluster.tablets[old]:
+            with GroupWire(tablet.kafka_address) as wire:
+                poll(lambda wire=wire: wire.await_coordinator(GROUP) != old, "the coordinator has not moved", 60)
+
+
 def acknowledged(consumers):
     """Returns the highest successful commit of each partition."""
     commits = [event for consumer in consumers for event in consumer.events("offsets_committed") if event["success"]]
@@ -62,12 +71,12 @@ def test_killed_coordinators_lose_no_offset_and_cause_no_rebalance(kafka_cluster
         for finished in range(4):
             records = [{"value": b"x", "partition": index} for _ in range(PER_ROUND) for index in range(PARTITIONS)]
             clients.produce(topic, records, {"enable.idempotence": True})
-            victim = cluster.tablets[group_info(cluster, GROUP)["coordinator"]]
+            coordinator = group_info(cluster, GROUP)["coordinator"]
+            victim = cluster.tablets[coordinator]
             before = acknowledged(consumers)
             victim.kill()
             clients.reconnect()
-            # An admin client keeps asking the coordinator that it has once found.
-            poll(lambda: len(clients.admin.list_topics(timeout=60).brokers) == 2, "the broker is still listed", 60)
+            await_new_coordinator(cluster, coordinator)
             after = committed(Clients(clients.address), GROUP)
             assert all(after[topic, partition] >= offset for partition, offset in before.items())
             clients.produce(topic, records, {"enable.idempotence": True})

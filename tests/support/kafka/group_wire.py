@@ -29,7 +29,15 @@ class GroupWire(TransactionWire):
     """Talks to a group's coordinator, and repeats requests that fail temporarily. A member is a pair of ID and epoch."""
 
     def await_coordinator(self, group):
-        assert settled(lambda: self.ask(FIND_COORDINATOR, 3, text(group) + b"\0").numbers("h")) == (0,)
+        """Returns the coordinator's ID. Any server takes this request."""
+
+        def attempt():
+            reader = self.ask(FIND_COORDINATOR, 3, text(group) + b"\0")
+            return reader.number("h"), reader.text(), reader.number("i")
+
+        error, _, node = settled(attempt)
+        assert error == 0
+        return node
 
     def heartbeat_once(self, group, member, owned=None, version=1, **fields):
         """The fields are instance, timeout_ms, topics, pattern and assignor."""
