@@ -7,10 +7,14 @@ import pytest
 
 import kafka_topics as kt
 import kafka_wire as kw
+import secured
 from cli import strom
 from harness import poll
 from kafka_clients import LIMIT_S, Clients, result
+from kafka_fixtures import with_kafka_listener
 from restoring import ON_DEMAND, restore, storage
+
+DENIED = 29
 
 
 def epochs_of(clients, topic):
@@ -33,6 +37,24 @@ def test_a_topic_is_described_and_deleted_by_its_id(broker, topic):
         assert client.delete(topic_id=first)[0] == kt.UNKNOWN_ID
         client.await_leadership(topic)
         assert client.delete(topic) == (0, topic, second)
+
+
+def test_an_id_gives_no_right_and_tells_no_name(make_server, topic):
+    server = secured.start(with_kafka_listener(make_server(secured.SECURED | {"security.protocol.map": "FLUSS:SASL"})))
+    admin = secured.User(server, "admin")
+    admin.grant("ANONYMOUS", "create", "--database", "kafka")
+    with kt.TopicWire(server.kafka_address) as client:
+        error, topic_id = client.create(topic)
+        assert error == 0
+        admin.strom("acl", "revoke", "--principal", "ANONYMOUS", "--operation", "create", "--database", "kafka")
+        poll(lambda: client.metadata(topic_id=topic_id)[:3] == (DENIED, None, topic_id), "the topic is described", LIMIT_S)
+        assert client.delete(topic_id=topic_id) == (DENIED, None, topic_id)
+        assert client.epoch_end(topic, 0) == (DENIED, -1, -1)
+        assert [described[:4] for described in client.describe_partitions([topic], 9)[0]] == [(DENIED, topic, kt.NO_ID, [])]
+        assert client.describe_partitions([], 9) == ([], None)
+        admin.grant("ANONYMOUS", "describe", "--table", f"kafka.{topic}")
+        poll(lambda: client.metadata(topic_id=topic_id, operations=True).operations > 0, "the grant has no effect", LIMIT_S)
+        assert client.delete(topic_id=topic_id)[:2] == (DENIED, topic)
 
 
 def test_a_producer_follows_a_topic_that_is_recreated_with_fewer_partitions(broker, topic):
