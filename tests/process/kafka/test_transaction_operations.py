@@ -83,16 +83,16 @@ def test_both_sync_commands_name_the_transaction_that_holds_records_back(make_se
     clients.create("unrelated")
     strom(server, "table", "alter", "kafka.orders", "--set", "table.datalake.enabled=true")
     pipeline = Pipeline(server, "typed").create("--topics", "orders")
+    assert numbers(pipeline, "orders") == [1]
     jobs = Job(clients, "holder").begin("orders", '{"n": 2}'), Job(clients, "bystander").begin("unrelated", "x")
     clients.produce("orders", ['{"n": 3}'])
-    commands = ("lake", "sync", "kafka.orders"), ("ingest", "sync", "typed")
-    for done in (run(server, *command) for command in commands):
-        assert done.returncode == 0, done.stderr
+    lake_sync, ingest_sync = ("lake", "sync", "kafka.orders"), ("ingest", "sync", "typed")
+    for done, status in (run(server, *lake_sync), 0), (run(server, *ingest_sync, "--max-wait", "500ms"), 1):
+        assert done.returncode == status, done.stderr
         expect(done.stderr, "transaction 'holder' has been open .* topic orders")
         assert "bystander" not in done.stderr
-    assert numbers(pipeline, "orders") == [1]
     jobs[0].commit()
-    assert [run(server, *command).stderr for command in commands] == ["", ""]
+    assert [run(server, *command).stderr for command in (lake_sync, ingest_sync)] == ["", ""]
     assert numbers(pipeline, "orders") == [1, 2, 3]
 
 
@@ -127,6 +127,7 @@ def test_a_drop_waits_for_the_marker_of_an_open_transaction(make_listener, tmp_p
     server = listener.server
     listener.create("orders", config={"table.storage": kind})
     with TransactionWire(listener.address) as client, concurrent.futures.ThreadPoolExecutor() as pool:
+        settled(lambda: client.find_coordinator("job"))
         _, producer = settled(lambda: client.init("job"))
         assert settled(lambda: client.write("job", producer, "orders", [b"open"])).error == 0
         drop = pool.submit(strom, server, "table", "drop", "kafka.orders")
