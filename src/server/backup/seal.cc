@@ -24,12 +24,13 @@ Task<SealedBucket> seal_and_roll(TabletShard& shard, model::TableBucket bucket, 
   log::Log& log = (*found)->log();
   const model::Offset end = log.next_offset();
   const bool has_transactions = log.transactions().is_used() || !log.transactions().is_known();
-  if (has_transactions && (*found)->readable_end() < end) co_return SealedBucket();
+  const bool is_stable = !has_transactions || (*found)->readable_end() >= end;
   proto::PbBackupBucket sealed;
   write(bucket, *sealed.mutable_bucket());
   sealed.set_target(end.value);
-  sealed.set_sealed_in_epoch((*found)->leader_epoch().value);
-  if (!(*found)->is_diskless()) co_return sealed;
+  if (is_stable) sealed.set_sealed_in_epoch((*found)->leader_epoch().value);
+  if (!(*found)->is_diskless()) co_return is_stable ? SealedBucket(std::move(sealed)) : SealedBucket();
+  // It is uploaded beside an open transaction too, or an incomplete drop would lose all its newest rows.
   if (log.segments().back().base_offset < end && !(co_await log.roll()).ok()) co_return SealedBucket();
   co_return sealed;
 }
