@@ -125,7 +125,10 @@ Task<Status> search_buckets(TransactionShard& shard, model::Timestamp before) {
   for (const std::shared_ptr<replica::Replica>& replica : index.of(replica::ReplicaKind::kTopic)) {
     if (!replica->is_leader()) continue;
     for (const model::OpenTransaction& open : replica->open_transactions()) {
-      if (open.started > before && !open.is_overtaken) continue;
+      // A restore starts a new term, and a diskless log then has transactions that its coordinators have
+      // lost.
+      if (open.started > before && !open.is_overtaken && open.first_offset >= replica->leader_start())
+        continue;
       suspects.emplace_back(replica, open);
       producer_ids.insert(open.producer.id);
     }

@@ -60,6 +60,7 @@ def test_a_transaction_whose_abort_is_lost_stays_aborted(make_listener, tmp_path
     successor = Job(listener).begin("orders", b"next")
     assert open_transactions(server)[0]["producer_id"] > before["producer_id"]
     successor.commit()
+    poll(lambda: b"next" in listener.values("orders"), "the unfinished transaction hangs", LIMIT_S / 2)
     assert committed_values(listener, "orders") == [b"committed", b"later", b"next"]
     wait_until_green(server)
 
