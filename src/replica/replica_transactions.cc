@@ -23,7 +23,6 @@ using model::Producer;
 namespace {
 
 constexpr model::TransactionNumber kNoTransactionNumber{-1};
-constexpr async::Duration kLostTransactionAbortTime = std::chrono::seconds(10);
 
 }  // namespace
 
@@ -137,7 +136,8 @@ Task<Result<bool>> Replica::abort_transaction(OpenTransaction transaction, async
 
 // It gets its offset before the first wait, so the caller's checks still hold then.
 Task<Status> Replica::write_marker(model::TransactionMarker marker, async::Instant deadline) {
-  STROM_CO_TRY(durability_->admit(Acks::kAll));
+  // The leader's own aborts do not wait for a full ISR, since a restart would forget that they are due.
+  if (marker.number != kNoTransactionNumber || is_diskless()) STROM_CO_TRY(durability_->admit(Acks::kAll));
   log_->note_committed(high_watermark_);
   const model::Timestamp now(log_->directory().runtime().clock().wall_ms());
   Slice stored = Slice::own(kafka::stored_marker(marker, now));
@@ -194,8 +194,13 @@ Task<Status> Replica::repair_transactions_once() {
     // The next epoch keeps the producer from continuing as if the bucket still had its earlier batches.
     const Producer fenced{open.producer.id,
                           static_cast<int16_t>(std::min(open.producer.epoch + 1, INT16_MAX))};
-    co_return co_await write_marker({.producer = fenced, .number = kNoTransactionNumber},
-                                    loop_.now() + kLostTransactionAbortTime);
+    const model::TransactionMarker marker{.producer = fenced, .number = kNoTransactionNumber};
+    // Only memory says that the other aborts are due, so they do not wait until this one is committed.
+    const Status written = co_await write_marker(marker, loop_.now());
+    co_return written.code() == ErrorCode::kRequestTimeOut &&
+            log_->transactions().find_open(fenced.id) == nullptr
+        ? Status()
+        : written;
   }
   const Offset start = log_->start_offset();
   remote::WriterRebuild request{.aborted_from = start, .end = start, .cancelled = [this] { return closed_; }};

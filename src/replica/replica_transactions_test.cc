@@ -169,5 +169,17 @@ TEST_F(BucketTransactions, DataLossAbortsAndFencesWhatWasOpen) {
   EXPECT_TRUE(replica(one_).has_open_transaction({7, 1}));
 }
 
+TEST_F(BucketTransactions, AbortsAfterDataLossSurviveALeaderThatCannotCommitThem) {
+  elect(one_, 0);
+  for (const int64_t producer : {7, 8}) ASSERT_EQ(send({producer, 0}, 0, 1), ErrorCode::kNone);
+  one_.min_in_sync = 2;
+  one_.restart();
+  elect(one_, 1, {0}, 0, 1);
+  one_.site.world.run_for(1s);
+  one_.crash(async::Crash::kProcess);
+  elect(one_, 2, {0}, 0, 1);
+  EXPECT_EQ(replica(one_).log().transactions().history().aborted.size(), 2u);
+}
+
 }  // namespace
 }  // namespace strom::replica
