@@ -104,8 +104,8 @@ class ProduceHandler {
         errors_(shard, ProduceRequest::kKey, 4),
         pool_turns_(shard.services.loop()) {}
 
-  // Its frame must stay small enough for the pool, so it leaves all that it can to other functions. `message`
-  // keeps the request's memory reserved, also for batches that are copied.
+  // Its frame must stay small enough for the pool, and would include the variables of inlined functions.
+  // `message` keeps the request's memory reserved, also for batches that are copied.
   Task<rpc::Response> serve(KafkaCall call, Slice message) {
     BatchOrder::Request order(*services_.facts().batch_order, services_.loop());
     KafkaProduce produce;
@@ -137,7 +137,7 @@ class ProduceHandler {
     co_return respond(call, produce);
   }
 
-  static rpc::Response respond(const KafkaCall& call, KafkaProduce& produce) {
+  [[gnu::noinline]] static rpc::Response respond(const KafkaCall& call, KafkaProduce& produce) {
     if (produce.wants_response) return kafka::encode_response(call.header, std::move(produce.response));
     // Only a closed connection makes such a producer refresh its metadata.
     if (produce.first_error)
@@ -146,8 +146,8 @@ class ProduceHandler {
   }
 
   // Returns false, and sets the first error, if the request is malformed.
-  bool decode_and_plan(const KafkaCall& call, const Slice& message, KafkaProduce& produce,
-                       BatchOrder::Request& order) {
+  [[gnu::noinline]] bool decode_and_plan(const KafkaCall& call, const Slice& message, KafkaProduce& produce,
+                                         BatchOrder::Request& order) {
     auto request = kafka::decode<ProduceRequest>(call.header.key, call.header.version, message);
     if (request.ok()) {
       plan(call, *request, message.data() - call.header.client_id.size(), produce, order);
@@ -238,7 +238,7 @@ class ProduceHandler {
   }
 
   // The batches enter their shards' queues as soon as the task starts.
-  Task<Appended> append(const KafkaCall& call, KafkaProduce& produce) {
+  [[gnu::noinline]] Task<Appended> append(const KafkaCall& call, KafkaProduce& produce) {
     return on_owners(services_, call.context, take_valid_parts<TopicAppend>(call, produce), append_to_topic);
   }
 
@@ -279,8 +279,8 @@ class ProduceHandler {
       record(call, produce, produce.targets[i], std::move(appended[i]), order);
   }
 
-  void record(const KafkaCall& call, KafkaProduce& produce, const ProduceTarget& target,
-              Result<replica::AppendAnswer> appended, BatchOrder::Request& order) {
+  [[gnu::noinline]] void record(const KafkaCall& call, KafkaProduce& produce, const ProduceTarget& target,
+                                Result<replica::AppendAnswer> appended, BatchOrder::Request& order) {
     ProduceResponse::Partition& partition =
         produce.response.topics[target.topic].partitions[target.partition];
     order.settle(target.ordinal, appended);
