@@ -40,6 +40,9 @@ Result<model::TableInfo> find_topic(const std::string& name, Session& session) {
   Result<model::TableInfo> table = path.ok() ? table_of(session, *path) : path.error();
   if ((table.ok() && table->is_topic()) || !model::validate_topic_name(name).ok()) return table;
   Result<model::TableInfo> topic = table_of(session, {"kafka", model::topic_table_name(name)});
+  // A topic without records has yielded its name to the table, and a record would make it hide that table.
+  if (table.ok() && topic.ok() && topic->custom_properties.contains(model::kProvisionalTopicKey))
+    return table;
   if (topic.ok() && topic->options.topic.name == name) return topic;
   if (table.ok() || name.contains('.') || topic.ok()) return table;
   return in_context(topic.error(), "topic {}", name);

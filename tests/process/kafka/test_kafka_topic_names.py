@@ -49,6 +49,7 @@ def test_a_table_takes_the_name_of_a_topic_that_a_consumer_created(listener):
         assert create_table(listener.server) == ""
         assert [json.loads(early.poll(LIMIT_S).value()) for _ in ROWS] == ROWS
         assert session.fetch().error == kafka_sessions.NOT_FOUND
+    expect(run(listener.server, "produce", NAME, "--value", "record").stderr, "is not a Kafka topic")
     assert rows_of(listener) == ROWS
     assert NAME not in listener.admin.list_topics(timeout=LIMIT_S).topics
     assert "table_hidden" not in strom(listener.server, "cluster", "health", "--output", "json")
