@@ -151,7 +151,7 @@ def test_a_rebalance_is_listed_as_reassignments(tmp_path, topic):
         clients = Clients(source.kafka_address)
         clients.create(topic)
         cluster.start(target)
-        poll(lambda: len(clients.admin.list_topics(timeout=LIMIT_S).brokers) == 2, "a broker is missing", LIMIT_S)
+        clients.await_brokers(2)
         Clients(target.kafka_address).await_partitions(topic, 1)
         strom(cluster, "cluster", "tag", 0, "permanent-offline")
         with Requests(target.kafka_address) as requests:

@@ -14,7 +14,7 @@ import kafka_wire as kw
 import paimon_readers
 import sql
 import wire
-from cli import failure, scan, strom
+from cli import failure, run, scan, strom
 from harness import error_of, poll
 from http_api import ANY_PORT, Api
 from ingest_fixtures import INGEST_OPTIONS, Pipeline
@@ -123,7 +123,8 @@ def compare_readers(clients, server, lake_format, warehouse, topic):
 
         writer = write_history(clients, topic)
         pipeline.create("--topics", topic)
-        pipeline.wait_for(lambda _: topic in strom(server, "table", "list", topic, "--output", "json") and len(typed()) >= 4)
+        read = ["scan", f"{topic}.{topic}", "--output", "json"]  # It fails until the table exists.
+        pipeline.wait_for(lambda _: run(server, *read).stdout.count("_kafka_offset") >= 4)
         lag = ["lake", "status", table, "--output", "json"]
         poll(lambda: re.search(r'"lag_rows": ?0\b', strom(server, *lag)), "the lake lags", LIMIT_S, 0.1)
         check([1, 2, 3, 4])
@@ -148,7 +149,8 @@ def test_consumers_sql_the_lake_and_a_typed_table_agree(make_listener, topic, tm
 @pytest.mark.full
 @pytest.mark.parametrize("config", [{"table.storage": "object"}, {}], ids=["diskless", "replicated"])
 def test_the_readers_of_a_cluster_agree(make_diskless, topic, tmp_path, config):
-    site = make_diskless(lake_options("iceberg", tmp_path / "lake") | INGEST_OPTIONS, error_rate=0).start()
+    options = lake_options("iceberg", tmp_path / "lake") | INGEST_OPTIONS
+    site = make_diskless(options | {"kafka.database": "kafka", "strom.lake.tiering": "builtin"}, error_rate=0).start()
     clients = site.kafka()
     clients.create(topic, config=config, replicas=2)
     compare_readers(clients, site, "iceberg", tmp_path / "lake", topic)
@@ -207,7 +209,8 @@ def test_fluss_clients_http_and_the_postgres_port_read_every_tier(make_listener,
         client.send(wire.FETCH_LOG, wire.fetch_body(table_id, stable, wait_ms=600_000))
         writer.commit()
         assert [batch.count for batch in wire.batches_of(wire.fetched(wire.answer(client.receive())))] == [1, 1, 0]
-    assert [entry["rows"] for entry in json.loads(strom(server, "table", "list", "--all", "--output", "json"))] == [None]
+    listed = json.loads(strom(server, "table", "list", "--all", "--output", "json"))
+    assert [entry["rows"] for entry in listed if entry["table"] == topic] == [None]
     assert Api(server).get(f"tables/kafka/{topic}/buckets")["summary"]["rows"] is None
 
 

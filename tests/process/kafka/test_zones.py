@@ -37,7 +37,7 @@ def zones(tmp_path_factory):
         cluster.start(cluster.coordinator)
         cluster.start(*cluster.tablets)
         clients = Clients(",".join(tablet.kafka_address for tablet in cluster.tablets), cluster)
-        poll(lambda: len(clients.admin.list_topics(timeout=LIMIT_S).brokers) == 3, "a broker is missing", LIMIT_S)
+        clients.await_brokers(3)
         yield clients
 
 

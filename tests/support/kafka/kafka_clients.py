@@ -69,6 +69,15 @@ class Clients:
         result(self.admin.create_topics([NewTopic(topic, partitions, replicas, config=config or {})]))
         self.await_partitions(topic, partitions)
 
+    def await_brokers(self, count):
+        """A server closes connections until it has the cluster's metadata."""
+
+        def are_known():
+            with contextlib.suppress(ck.KafkaException):
+                return len(self.admin.list_topics(timeout=LIMIT_S).brokers) == count
+
+        poll(are_known, "a broker is missing", LIMIT_S, 0.05)
+
     def await_partitions(self, topic, count):
         def is_served():
             with contextlib.suppress(ck.KafkaException):

@@ -5,9 +5,8 @@ import uuid
 import pytest
 
 import secured
-from harness import poll
 from kafka_broker import KafkaBroker
-from kafka_clients import LIMIT_S, Clients
+from kafka_clients import Clients
 from ports import free_port
 from role_cluster import RoleCluster
 from stores import SESSION_TIMEOUT, Store
@@ -89,7 +88,7 @@ def kafka_cluster(tmp_path):
         cluster.start(cluster.coordinator)
         cluster.start(*cluster.tablets)
         clients = Clients(",".join(tablet.kafka_address for tablet in cluster.tablets), cluster)
-        poll(lambda: len(clients.admin.list_topics(timeout=LIMIT_S).brokers) == 3, "a broker is missing", LIMIT_S)
+        clients.await_brokers(3)
         yield clients
 
 
