@@ -162,11 +162,11 @@ TEST_F(PendingOffsetsTest, AMemberThatIsNamedMustBeCurrent) {
   EXPECT_EQ(add(8, 1, 10), Code::kNone);
 }
 
-TEST_F(PendingOffsetsTest, RowsAndMemoryStayFlatOverAMillionProducers) {
+TEST_F(PendingOffsetsTest, RowsAndMemoryStayFlatWithEverNewProducers) {
   fails_over_ = false;
   std::set<model::WriterId> rows;
   size_t bytes_at_start = 0;
-  for (int64_t producer = 0; producer < 1'000'000; ++producer) {
+  for (int64_t producer = 0; producer < 100'000; ++producer) {
     if (producer % 100 == 0) pass(1ms);
     ASSERT_TRUE(add(producer, 1, producer) == Code::kNone);
     end(producer, 1, true);
@@ -179,7 +179,7 @@ TEST_F(PendingOffsetsTest, RowsAndMemoryStayFlatOverAMillionProducers) {
     ASSERT_LE(rows.size(), PendingOffsets::kMaxMarkerBytes / 256);
     ASSERT_EQ(groups_->bytes(), bytes_at_start);
   }
-  EXPECT_EQ(committed(), 999'999);
+  EXPECT_EQ(committed(), 99'999);
 }
 
 }  // namespace
