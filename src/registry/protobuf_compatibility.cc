@@ -65,10 +65,11 @@ bool reads_field(const ProtoField& reader, const ProtoField& writer) {
          name_in_package(*reader.message_type()) == name_in_package(*writer.message_type());
 }
 
-// Whether the reader has a oneof of this name, or any of its fields.
+// Whether the reader has a oneof of this name, or one with any of its fields.
 bool keeps_oneof(const pb::Descriptor& reader, const pb::OneofDescriptor& written) {
   for (int i = 0; i < written.field_count(); ++i) {
-    if (reader.FindFieldByNumber(written.field(i)->number()) != nullptr) return true;
+    const ProtoField* kept = reader.FindFieldByNumber(written.field(i)->number());
+    if (kept != nullptr && kept->real_containing_oneof() != nullptr) return true;
   }
   return reader.FindOneofByName(written.name()) != nullptr;
 }
