@@ -105,6 +105,14 @@ def test_a_terminal_shows_text_without_escape_sequences(topics):
         assert "\x1b" not in shown and "\x9b" not in shown
 
 
+def test_a_long_value_does_not_widen_the_other_rows_on_a_terminal(topics):
+    values = ["short", "x" * 5000]
+    topics.kafka.create("lengths")
+    topics.kafka.produce("lengths", values)
+    lines = topics.on_terminal("scan", "kafka.lengths").splitlines()
+    assert [values[1] in line for line in lines if len(line) > 200] == [True]
+
+
 def test_output_for_scripts_stays_hexadecimal(topics):
     key = b"user2".hex()
     assert key in topics.strom("scan", "kafka.clicks")
