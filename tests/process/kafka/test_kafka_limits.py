@@ -112,5 +112,6 @@ def test_large_batches_are_sent_from_their_files(listener, topic, batch_bytes, i
         for offset in range(count):
             assert client.produce(topic, data) == (0, offset)
         copied = CopiedBytes(listener.server.process.pid)
-        assert client.fetch(topic, 0) == (0, b"".join(struct.pack(">q", offset) + data[8:] for offset in range(count)))
+        fetched = (struct.pack(">q4si", offset, data[8:12], 0) + data[16:] for offset in range(count))  # in leader epoch 0
+        assert client.fetch(topic, 0) == (0, b"".join(fetched))
         assert (copied.per_byte(count * len(data)) > 0.5) == is_copied
