@@ -104,7 +104,7 @@ class ProduceHandler {
         errors_(shard, ProduceRequest::kKey, 4),
         pool_turns_(shard.services.loop()) {}
 
-  // Its frame must stay small enough for the pool, and would include the variables of inlined functions.
+  // Its frame must stay small enough for the pool, and would include the frames of inlined coroutines.
   // `message` keeps the request's memory reserved, also for batches that are copied.
   Task<rpc::Response> serve(KafkaCall call, Slice message) {
     BatchOrder::Request order(*services_.facts().batch_order, services_.loop());
@@ -128,7 +128,7 @@ class ProduceHandler {
  private:
   using Appended = std::vector<Result<replica::AppendAnswer>>;
 
-  Task<rpc::Response> respond_after_checks(const KafkaCall& call, KafkaProduce& produce) {
+  [[gnu::noinline]] Task<rpc::Response> respond_after_checks(const KafkaCall& call, KafkaProduce& produce) {
     if (!produce.provisional.empty()) co_await call.shard.claims->claim(std::move(produce.provisional));
     // A producer retries a timeout at the same server, without asking whether that still leads.
     if (produce.first_error && produce.first_error->code == ErrorCode::kRequestTimeOut) {
@@ -137,7 +137,7 @@ class ProduceHandler {
     co_return respond(call, produce);
   }
 
-  [[gnu::noinline]] static rpc::Response respond(const KafkaCall& call, KafkaProduce& produce) {
+  static rpc::Response respond(const KafkaCall& call, KafkaProduce& produce) {
     if (produce.wants_response) return kafka::encode_response(call.header, std::move(produce.response));
     // Only a closed connection makes such a producer refresh its metadata.
     if (produce.first_error)
@@ -146,8 +146,8 @@ class ProduceHandler {
   }
 
   // Returns false, and sets the first error, if the request is malformed.
-  [[gnu::noinline]] bool decode_and_plan(const KafkaCall& call, const Slice& message, KafkaProduce& produce,
-                                         BatchOrder::Request& order) {
+  bool decode_and_plan(const KafkaCall& call, const Slice& message, KafkaProduce& produce,
+                       BatchOrder::Request& order) {
     auto request = kafka::decode<ProduceRequest>(call.header.key, call.header.version, message);
     if (request.ok()) {
       plan(call, *request, message.data() - call.header.client_id.size(), produce, order);
@@ -244,7 +244,7 @@ class ProduceHandler {
 
   // The connection's later requests wait until this one has been validated, its transaction's coordinator has
   // admitted it, and its appends have started.
-  Task<Appended> append_in_turn(const KafkaCall& call, KafkaProduce& produce) {
+  [[gnu::noinline]] Task<Appended> append_in_turn(const KafkaCall& call, KafkaProduce& produce) {
     const rpc::ConnectionId connection = call.context.connection->id;
     Queue& queue = queues_.try_emplace(connection, services_.loop()).first->second;
     ++queue.requests;
@@ -279,8 +279,8 @@ class ProduceHandler {
       record(call, produce, produce.targets[i], std::move(appended[i]), order);
   }
 
-  [[gnu::noinline]] void record(const KafkaCall& call, KafkaProduce& produce, const ProduceTarget& target,
-                                Result<replica::AppendAnswer> appended, BatchOrder::Request& order) {
+  void record(const KafkaCall& call, KafkaProduce& produce, const ProduceTarget& target,
+              Result<replica::AppendAnswer> appended, BatchOrder::Request& order) {
     ProduceResponse::Partition& partition =
         produce.response.topics[target.topic].partitions[target.partition];
     order.settle(target.ordinal, appended);
