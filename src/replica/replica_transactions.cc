@@ -137,7 +137,7 @@ Task<Result<bool>> Replica::abort_transaction(OpenTransaction transaction, async
 // It gets its offset before the first wait, so the caller's checks still hold then.
 Task<Status> Replica::write_marker(model::TransactionMarker marker, async::Instant deadline) {
   // The leader's own aborts do not wait for a full ISR, since a restart would forget that they are due.
-  if (marker.number != kNoTransactionNumber || is_diskless()) STROM_CO_TRY(durability_->admit(Acks::kAll));
+  STROM_CO_TRY(durability_->admit(marker.number == kNoTransactionNumber ? Acks::kLeader : Acks::kAll));
   log_->note_committed(high_watermark_);
   const model::Timestamp now(log_->directory().runtime().clock().wall_ms());
   Slice stored = Slice::own(kafka::stored_marker(marker, now));
