@@ -10,11 +10,11 @@ import re
 
 import comparison
 import kafka_topics
-import kafka_transactions
 import memory
 import page
 import paired
 import servers
+import transaction_peer
 from comparison import Workload
 from kafka_topics import BATCH_BYTES, LATENCY_RECORDS, RECORD_BYTES
 
@@ -137,7 +137,7 @@ def main():
         groups = {page.TOPICS: kafka_topics.FIGURES}
         compare("topics", kafka_topics.Strom, kafka_topics.Kafka, groups, kafka_topics.TARGETS, options)
     if options.only in (None, "transactions"):
-        kafka_transactions.compare(options)
+        transaction_peer.compare(options)
 
 
 if __name__ == "__main__":

@@ -7,9 +7,9 @@ import time
 
 import pytest
 
-import kafka_topics as kt
 import kafka_wire as kw
 import sql
+import topic_requests as kt
 from cli import strom
 from harness import find, poll
 from http_api import ANY_PORT, Api

@@ -5,9 +5,9 @@ import shutil
 import confluent_kafka as ck
 import pytest
 
-import kafka_topics as kt
 import kafka_wire as kw
 import secured
+import topic_requests as kt
 from cli import strom
 from harness import poll
 from kafka_clients import LIMIT_S, Clients, result

@@ -4,8 +4,8 @@ import json
 import re
 
 import kafka_sessions
-import kafka_topics as kt
 import kafka_wire as kw
+import topic_requests as kt
 from cli import run, strom, write
 from harness import expect, poll
 from kafka_clients import LIMIT_S

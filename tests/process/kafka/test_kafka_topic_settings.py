@@ -6,9 +6,9 @@ import confluent_kafka as ck
 import pytest
 from confluent_kafka.admin import AlterConfigOpType
 
-import kafka_topics as kt
 import kafka_wire as kw
 import sql
+import topic_requests as kt
 from harness import expect, poll
 from kafka_clients import LIMIT_S, alter, refusal, result
 from kafka_fixtures import with_kafka_listener

@@ -35,7 +35,8 @@ async def read(group, count):
 
 
 async def copy(group, count, target):
-    async with aiokafka.AIOKafkaProducer(bootstrap_servers=address, transactional_id=group) as producer, member(group) as consumer:
+    producer = aiokafka.AIOKafkaProducer(bootstrap_servers=address, transactional_id=group)
+    async with producer, member(group) as consumer:
         records, offsets = await take(consumer, count)
         for prefix, end in ((b"aborted-", producer.abort_transaction), (b"", producer.commit_transaction)):
             await producer.begin_transaction()
