@@ -123,7 +123,8 @@ TEST(RecordSearch, IndexesRemoteSegmentsOfAnEarlierRelease) {
     segment.max_record_time.reset();
     topic.remove(topic.index_of(segment));
   }
-  topic.write(old.committed_path, to_buffer(old.manifest.to_json()));
+  const std::string json = old.manifest.to_json();
+  topic.write(old.committed_path, Buffer(json.begin(), json.end()));
   topic.restart(async::Crash::kProcess);
   const OffsetRange all{model::Offset(0), model::Offset(40)};
   EXPECT_EQ(topic.search(all, model::Timestamp(1020)), TimedTopic::Found(20, 1020));
