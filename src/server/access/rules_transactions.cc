@@ -20,7 +20,8 @@ Task<rpc::Response> guard_list_transactions(GuardedCall call) {
   proto::ListTransactionsResponse response;
   for (proto::PbOpenTransaction& transaction : *all.mutable_transactions()) {
     erase_entries(*transaction.mutable_tables(), [&call](const proto::PbTransactionTable& table) {
-      return !call.allows(Resource::table(table_path(table.path())));
+      return !call.allows(Resource::table(table_path(table.path()))) &&
+             !call.allows(Resource::topic(table.topic()));
     });
     erase_entries(*transaction.mutable_groups(),
                   [&call](const std::string& group) { return !call.allows(Resource::group(group)); });

@@ -32,6 +32,8 @@ def test_an_open_transaction_is_listed_reported_and_aborted(make_listener):
     assert "invalid transactional ID" in failure(server, "transaction", "abort", "x" * 2000)
     listener.create("orders")
     listener.create("audit", 3)
+    assert open_transactions(server, "--topic", "orders") == open_transactions(server, "--topic", "kafka.orders") == []
+    assert "topic 'typo' not found" in failure(server, "transaction", "list", "--topic", "typo")
     job = Job(listener, NAME)
     job.begin("orders", b"committed").commit()
     job.begin("orders", b"open").add("audit", b"a", partition=2)
@@ -42,6 +44,7 @@ def test_an_open_transaction_is_listed_reported_and_aborted(make_listener):
     assert committed_values(listener, "orders") == [b"committed"]
 
     assert [entry["id"] for entry in open_transactions(server)] == [NAME, "other"]
+    assert [entry["id"] for entry in open_transactions(server, "--topic", "kafka.orders")] == [NAME]
     [entry] = open_transactions(server, "--topic", "orders")
     assert (entry["state"], entry["timeout_ms"], entry["epoch"]) == ("Ongoing", 600_000, 0)
     assert (entry["topics"], entry["groups"]) == ({"orders": [0], "audit": [2]}, ["readers"])
@@ -113,6 +116,8 @@ def test_each_command_needs_its_permission_on_the_transactional_id(make_server, 
     assert listed() == {}
     admin.grant("alice", "describe", "--transactional-id", "mine")
     assert listed() == {"mine": {"open": [0]}}
+    admin.grant("alice", "describe", "--topic-prefix", "clo")
+    assert listed() == {"mine": {"open": [0], "closed": [0]}}
     assert "not authorized" in alice.failure("transaction", "abort", "mine")
     admin.grant("alice", "write", "--transactional-id", "mine")
     assert "not authorized" in alice.failure("transaction", "abort", "theirs")
