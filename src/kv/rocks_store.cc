@@ -9,8 +9,22 @@
 
 #include "kv/rocks_small_files.h"
 #include "kv/rocks_verify.h"
+#include "model/transaction_table.h"
 
 namespace strom::kv {
+
+namespace {
+
+// Each Kafka transaction overwrites a row twice, so a large memtable would mostly hold replaced rows.
+bool is_full_for_transactions(size_t bytes, const std::string& directory) {
+  constexpr size_t kLimit = 1 << 20;
+  if (bytes < kLimit) return false;
+  const model::TablePath& table = model::transaction_table_path();
+  static const std::string infix = fmt::format("/{}/{}-", table.database, table.table);
+  return directory.contains(infix);
+}
+
+}  // namespace
 
 RocksStore::RocksStore(std::shared_ptr<RocksShared> shared, log::FileCache& files,
                        const std::string& directory, const FileMarks& marks, rocksdb::Status& opened)
@@ -78,7 +92,8 @@ Status RocksStore::apply(const BufferedPut& put) {
                         "write stall in the KV store in {}: flushes and compactions are behind",
                         directory_.path());
     }
-    if (is_full) seal(), schedule_flush();
+    if (is_full || (is_full_for_transactions(open_->bytes(), directory_.path()) && may_seal()))
+      seal(), schedule_flush();
     const size_t before = open_->bytes();
     open_->add(put);
     shared_->add_open_bytes(open_->bytes() - before);
