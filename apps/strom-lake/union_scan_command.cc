@@ -199,17 +199,43 @@ class ScanPrinter {
 
   Result<LastRows> collect_last() {
     LastRows last(arguments_.last);
+    rows_by_bucket_.clear();
+    const auto bucket_column = static_cast<int>(position_of(columnar::kBucketColumn));
     STROM_TRY(scan_->read(threads_, [&](const columnar::Batch& batch) -> Result<bool> {
+      const auto* buckets = batch->column_data(bucket_column)->GetValues<int32_t>(1);
+      for (int64_t row = 0; row < batch->num_rows(); ++row) ++rows_by_bucket_[buckets[row]];
       STROM_TRY(last.add(STROM_TRY(matching(batch))));
       return true;
     }));
     return last;
   }
 
+  // Markers, aborted records and compaction leave a topic's offsets without rows. Returns whether a bucket
+  // gave too few rows, and has offsets before those that were read.
+  Result<bool> needs_earlier_offsets() {
+    const model::PhysicalTablePath path{request_.table.path, std::nullopt};
+    const auto starts = STROM_TRY(source_.ask(&client::Admin::offsets, path, client::Position::earliest()));
+    const auto ends = STROM_TRY(source_.ask(&client::Admin::offsets, path, client::Position::latest()));
+    const bool has_lake = source_.use_lake && request_.table.options.lake_enabled;
+    for (size_t i = 0; i < std::min(starts.size(), ends.size()); ++i) {
+      const auto bucket = static_cast<int32_t>(i);
+      if (!request_.buckets.empty() && !request_.buckets.contains(bucket)) continue;
+      const int64_t offsets = ends[i].value - (has_lake ? 0 : starts[i].value);
+      if (rows_by_bucket_[bucket] < arguments_.last && offsets > -request_.from.value) return true;
+    }
+    return false;
+  }
+
   Status print_last() {
     LastRows last = STROM_TRY(collect_last());
-    // Counting back from the end skips the partitions that only the lake holds.
     const model::TableInfo& table = request_.table;
+    while (table.is_topic() && compared_.empty() && request_.from.value < 0) {
+      if (!STROM_TRY(needs_earlier_offsets())) break;
+      request_.from.value = std::max(request_.from.value, -(INT64_MAX / 8)) * 8;
+      scan_ = STROM_TRY(query::UnionScan::open(source_, request_));
+      last = STROM_TRY(collect_last());
+    }
+    // Counting back from the end skips the partitions that only the lake holds.
     if (!last.full() && compared_.empty() && table.is_partitioned() && table.options.lake_enabled) {
       request_.from = client::Position::earliest();
       scan_ = STROM_TRY(query::UnionScan::open(source_, request_));
@@ -225,7 +251,8 @@ class ScanPrinter {
   const size_t threads_ = std::min(async::read_resource_limits().cpu_cores, kMaxScanThreads);
   query::ScanRequest request_;
   size_t printed_columns_ = 0;
-  std::map<int32_t, int> compared_;  // position in the table -> position in the scan
+  std::map<int32_t, int> compared_;             // position in the table -> position in the scan
+  std::map<int32_t, uint64_t> rows_by_bucket_;  // of the last collect_last()
   uint64_t left_;
   uint64_t printed_rows_ = 0;
   std::unique_ptr<query::UnionScan> scan_;

@@ -194,7 +194,10 @@ def test_fluss_clients_http_and_the_postgres_port_read_every_tier(make_listener,
     wait_until_tiered(server.directory / "data", table=topic)
 
     assert consumed(clients, topic) == scanned(server, topic) == [1, 2, 3, 4]
+    assert [scanned(server, topic, "--last", count) for count in (1, 3, 9)] == [[4], [2, 3, 4], [1, 2, 3, 4]]
     assert paged(server, topic, "oldest") == paged(server, topic, "newest") == offsets
+    newest = Api(server).get(f"tables/kafka/{topic}/rows", limit=1, **{"from": "newest"})
+    assert [int(row["offset"]) for row in newest["rows"]] == offsets[-1:]
     with psycopg.connect(host="127.0.0.1", port=port, user="strom", dbname="kafka") as connection:
         assert connection.execute(f"SELECT __offset FROM {table} ORDER BY 1").fetchall() == [(offset,) for offset in offsets]
     interpreter = subprocess.check_output([ROOT / "tests/compat/python/interpreter"], text=True).strip()
