@@ -96,6 +96,7 @@ void ConsumerGroup::update_targets(GroupTime now) {
   if (assignment_epoch_ == epoch_ || now.monotonic < next_assignment_) return;
   // Static members are ordered by instance ID, so that their ranges survive restarts.
   std::vector<ConsumerMember*> ordered;
+  ordered.reserve(members_.size());
   for (const auto& [instance, id] : instances_) ordered.push_back(&members_.at(id).member);
   for (auto& [id, session] : members_) {
     if (!session.member.instance_id) ordered.push_back(&session.member);
