@@ -68,8 +68,7 @@ const Account* Users::find(std::string_view listener, std::string_view name) con
 Verifier Users::verifier(std::string_view listener, std::string_view name, Hash hash) const {
   // Made in either case, so that both take the same time. No client key is known to hash to zeros.
   const std::string zeros(digest_size(hash), '\0');
-  const Verifier decoy{
-      .salt = derived_salt(configured_->salt_key, name), .stored_key = zeros, .server_key = zeros};
+  Verifier decoy{.salt = derived_salt(configured_->salt_key, name), .stored_key = zeros, .server_key = zeros};
   const Account* account = find(listener, name);
   if (account == nullptr) return decoy;
   const Verifier& own = account->verifiers[static_cast<size_t>(hash)];

@@ -4,6 +4,7 @@
 #include "base/strings.h"
 #include "http/schemas/bodies.h"
 #include "ingest/topic/record_codec.h"
+#include "json/object.h"
 #include "registry/schema_check.h"
 #include "registry/schema_forms.h"
 #include "server/schemas/nodes.h"
