@@ -1,6 +1,7 @@
 // Rules that are made from Kafka's bindings are compared with a model of Kafka's authorizer, on random rules.
 #include "auth/kafka_acls.h"
 
+#include <algorithm>
 #include <random>
 
 #include <gtest/gtest.h>
