@@ -78,7 +78,7 @@ TEST(TableOptions, KnownAndAlterableKeys) {
   EXPECT_TRUE(is_alterable_table_option("table.log.ttl"));
   EXPECT_FALSE(is_alterable_table_option("table.log.format"));
   EXPECT_FALSE(is_alterable_table_option("table.unknown"));
-  EXPECT_EQ(std::ranges::count_if(known_table_options(), is_alterable_table_option), 32);
+  EXPECT_EQ(std::ranges::count_if(known_table_options(), is_alterable_table_option), 35);
 }
 
 // A table's registration and schema become one TableInfo, and back the descriptor that clients read.
