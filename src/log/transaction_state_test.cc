@@ -120,6 +120,7 @@ TEST(TransactionState, AReplicaThatRestartsAgreesWithOneThatDoesNot) {
   for (uint64_t seed = 0; seed < 20; ++seed) {
     std::mt19937_64 random(seed);
     std::vector<Producer> producers;
+    producers.reserve(12);
     for (int64_t id = 0; id < 12; ++id) producers.push_back({id, 0});
     TransactionalLog log;
     log.state.limit({.writers = 2});
