@@ -32,7 +32,9 @@ def start_load():
 
 def ask(load, *words):
     print(*words, file=load.stdin, flush=True)
-    return [float(word) for word in load.stdout.readline().split()]
+    answer = load.stdout.readline()
+    assert answer, f"the load has failed: {words}"
+    return [float(word) for word in answer.split()]
 
 
 def create(server):
@@ -50,13 +52,13 @@ def workload(load, name, producers, transactions):
     return Workload(name, run_slice, warm_up=True, latency=True)
 
 
-def report_memory(load, transactions):
+def report_memory(transactions):
     """A tenth of these transactions abort, and each transactional ID is used for a hundred of them."""
-    with servers.running(kafka_topics.Strom) as server:
+    with servers.running(kafka_topics.Strom) as server, start_load() as load:
         create(server)
         sizes = []
         for _ in range(MEMORY_STEPS):
-            assert ask(load, "churn", server.kafka_address, PRODUCERS, transactions // MEMORY_STEPS, 1)
+            ask(load, "churn", server.kafka_address, PRODUCERS, transactions // MEMORY_STEPS, 1)
             server.drain()
             sizes.append(f"{server.memory_mb():.1f}")
     print(f"Strom's memory after each tenth of {transactions:,} transactions: {', '.join(sizes)} MB (target: flat)")
@@ -64,12 +66,12 @@ def report_memory(load, transactions):
 
 def compare(options):
     run, groups = comparison.Run("kafka-transactions", options), {page.TRANSACTIONS: FIGURES}
-    with start_load() as load:
-        with servers.all_running(servers.kinds(kafka_topics.Strom, kafka_topics.Kafka, options.baseline)) as sides:
-            for server in sides.values():
-                create(server)
-            for name, producers, transactions in (("alone", 1, ALONE), ("together", PRODUCERS, TOGETHER)):
-                run.measure(workload(load, name, producers, transactions), sides, jvms=sides[paired.PEER].jvms())
-        run.report(groups, TARGETS)
-        report_memory(load, options.transactions)
+    kinds = servers.kinds(kafka_topics.Strom, kafka_topics.Kafka, options.baseline)
+    with servers.all_running(kinds) as sides, start_load() as load:
+        for server in sides.values():
+            create(server)
+        for name, producers, transactions in (("alone", 1, ALONE), ("together", PRODUCERS, TOGETHER)):
+            run.measure(workload(load, name, producers, transactions), sides, jvms=sides[paired.PEER].jvms())
+    run.report(groups, TARGETS)
+    report_memory(options.transactions)
     run.finish("./dev bench kafka --only transactions", groups, "with kafka-clients 4.4.0")
