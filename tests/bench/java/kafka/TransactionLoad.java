@@ -12,8 +12,8 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
- * Usage: TransactionLoad TOPIC PARTITIONS. Each input line is a command, which prints the p50 and p99 of the time in
- * commitTransaction(), in milliseconds. That time includes sending the records.
+ * Usage: TransactionLoad TOPIC PARTITIONS. Each input line is a command, which prints the p50 and p99 of the time to
+ * send the records and commit, in milliseconds.
  *
  * <pre>
  * commit ADDRESS PRODUCERS TRANSACTIONS RECORDS   uses the producers of earlier commands again
@@ -63,8 +63,9 @@ public class TransactionLoad {
                 producer.send(new ProducerRecord<>(topic, (first + record) % partitions, null, VALUE));
             }
             long begin = System.nanoTime();
+            // Without this, kafka-clients 4.4.0 on a busy machine may send EndTxn before the records, which fails.
+            producer.flush();
             if (churn && ++count % 10 == 0) {
-                producer.flush();
                 producer.abortTransaction();
             } else {
                 producer.commitTransaction();
