@@ -188,7 +188,8 @@ def test_a_damaged_copy_is_restored_if_the_loss_is_accepted(site, tmp_path):
 
 
 def test_every_bucket_serves_what_is_left_after_an_accepted_loss(site, tmp_path):
-    vault, original = tmp_path / "vault", site("prod", {"kv.snapshot.interval": "1h"}).start()
+    # A snapshot would keep the lost rows, and the first one may be due early in any interval.
+    vault, original = tmp_path / "vault", site("prod", {"kv.snapshot.interval": "0s"}).start()
     keyed, log = ["--primary-key", "k"], []
     iceberg = ["--set", "table.datalake.enabled=true", "--set", "table.datalake.format=iceberg"]
     diskless = ["--set", "table.storage=object"]
