@@ -194,3 +194,5 @@ STROM_API(kListTransactions, 20177, "STROM_LIST_TRANSACTIONS", 0, 0, kTablet, kA
           kTransactionalId, ListTransactions)
 STROM_API(kAbortTransaction, 20178, "STROM_ABORT_TRANSACTION", 0, 0, kTablet, kAdmin, kWrite,
           kTransactionalId, AbortTransaction)
+STROM_API(kImportSchemas, 20215, "STROM_IMPORT_SCHEMAS", 0, 0, kCoordinator, kAdmin, kAll, kCluster,
+          ImportSchemas)

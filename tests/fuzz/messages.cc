@@ -16,6 +16,7 @@
 #include "rpc/proto/dropped.pb.h"
 #include "rpc/proto/groups.pb.h"
 #include "rpc/proto/identity.pb.h"
+#include "rpc/proto/import_schemas.pb.h"
 #include "rpc/proto/index.pb.h"
 #include "rpc/proto/ingest.pb.h"
 #include "rpc/proto/kv.pb.h"
