@@ -346,6 +346,9 @@ STROM_OPTION(kIngestWorkerTimeout, "strom.ingest.worker-timeout", Duration, "30 
              between(100, 3600000), "Time without a heartbeat after which an ingest worker is replaced.")
 STROM_OPTION(kIngestMaxLag, "strom.ingest.max-lag", Duration, "5 min", kCoordinator, at_least(1),
              "Lag of a pipeline above which the cluster's health is yellow.")
+STROM_OPTION(kIngestPromoteQuietPeriod, "strom.ingest.promote.quiet-period", Duration, "10 s", kCoordinator,
+             between(10, 3600000),
+             "Time for which the end offsets of a mirror's source must not change before a promotion.")
 STROM_OPTION(kIngestSecretsDir, "strom.ingest.secrets.dir", std::string, "", kCoordinator, {},
              "If set, a pipeline may name only password and certificate files below this directory.")
 STROM_OPTION(kRegistryUrl, "strom.registry.url", std::string, "", kServer, {},

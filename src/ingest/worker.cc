@@ -3,6 +3,7 @@
 #include "base/display_text.h"
 #include "base/logging.h"
 #include "client/ingest.h"
+#include "model/mirror_promotion.h"
 
 namespace strom::ingest {
 
@@ -123,7 +124,8 @@ async::Task<Result<model::IngestOrders>> Worker::heartbeat(
                                  .worker = job_.worker,
                                  .checkpoint = std::move(checkpoint),
                                  .sync_reached = sync_reached_,
-                                 .verify_seen = verify_.last};
+                                 .verify_seen = verify_.last,
+                                 .mirror_seen = job_.mirror->version};
   if (sent_report_ != report_) request.report = sent_report_ = report_;
   Result<model::IngestOrders> orders = co_await client::ingest_heartbeat(
       connection_, std::move(request), scope_.deadline_after(kRequestTimeout));
@@ -138,6 +140,7 @@ async::Task<Result<model::IngestOrders>> Worker::heartbeat(
   }
   sync_requested_ = orders->sync_requested;
   if (orders->verify) verify_ = *orders->verify;
+  if (orders->mirror) job_.mirror = orders->mirror;
   co_return orders;
 }
 

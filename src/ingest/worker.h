@@ -80,6 +80,11 @@ class Worker {
   // Returns the last `strom ingest verify` of a target table, which any heartbeat may change. It is open
   // until a pass that began after it is reported in IngestTableReport::last_verify.
   model::VerifyRequest verify_request(const std::string& table) const { return verify_.of(table); }
+  // Returns the requested and the finished promotions of a mirror, which any heartbeat may replace.
+  model::SharedDocument<model::MirrorOrders> mirror_orders() const { return job_.mirror; }
+  // Sends the next heartbeat now, since a user waits for what report() says.
+  void report_now() { news_.notify_all(); }
+  const std::string& name() const { return job_.worker; }
 
  private:
   async::Task<void> send_heartbeats();

@@ -9,6 +9,7 @@
 #include "base/quantity.h"
 #include "model/lake_layout.h"
 #include "model/lake_path.h"
+#include "model/mirror.h"
 #include "model/sequence_groups.h"
 
 namespace strom::model {
@@ -165,6 +166,9 @@ constexpr auto kDocumentedLakeOptions = std::to_array<DocumentedOption>({
     {kLakeSortByKey, no_member,
      "Columns by which compaction [sorts](lakehouse.md#sorting) the Iceberg table's files, as in "
      "`site, ts DESC`. If not set, it sorts by the primary key, if there is one."},
+    {kMirrorKey, no_member,
+     "Marks a target of a [mirror](mirroring.md), which only its pipeline writes. `strom ingest create` sets "
+     "it, and `strom ingest promote` removes it."},
     {kLakeHistoricalPartitionKey, table_member<&TableOptions::lake_historical_partition>,
      "Whether partitions that auto-partitioning has dropped still accept writes and lookups, through the "
      "lake."},

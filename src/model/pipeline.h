@@ -15,8 +15,17 @@
 #include "model/ids.h"
 #include "model/pipeline_repair.h"
 #include "model/properties.h"
+#include "model/shared_document.h"
+#include "model/table_path.h"
 
 namespace strom::model {
+
+// The parts that only a mirror has. See mirror_report.h and mirror_promotion.h.
+struct MirrorLags;
+struct MirrorOrders;
+struct MirrorPlan;
+struct MirrorProgress;
+struct MirrorReport;
 
 inline constexpr size_t kMaxPipelines = 64;
 inline constexpr size_t kMaxPipelineTables = 1000;
@@ -41,17 +50,23 @@ inline constexpr std::string_view kOnBadValue = "on-bad-value";  // stop, null
 inline constexpr std::string_view kFormat = "format";  // json, connect-json, registry
 // Chosen by the source if absent; string, bytes, int, long, or one of the formats.
 inline constexpr std::string_view kKeyFormat = "key-format";
-inline constexpr std::string_view kMode = "mode";  // append, upsert, debezium
+inline constexpr std::string_view kMode = "mode";  // append, upsert, debezium, or kMirrorMode
 // Depends on the mode if absent; dead-letter, stop.
 inline constexpr std::string_view kOnBadRecord = "on-bad-record";
 inline constexpr std::string_view kUnchangedPlaceholder = "unchanged-placeholder";
 inline constexpr std::string_view kKafkaPrefix = "kafka.";  // followed by the key of a --kafka-property
+// Only for mirrors.
+inline constexpr std::string_view kGroups = "groups";                   // a regular expression, as for topics
+inline constexpr std::string_view kWithoutHistory = "without-history";  // false, true
 }  // namespace pipeline_setting
 
-enum class PipelineSource : uint8_t { kOwnTopics, kKafka, kPostgres, kMySql };
+inline constexpr std::string_view kMirrorMode = "mirror";
+
+enum class PipelineSource : uint8_t { kOwnTopics, kKafka, kPostgres, kMySql, kFluss };
 
 // SCHEME://[USER@]HOST[:PORT][,HOST[:PORT]...][/DATABASE][?KEY=VALUE&...], with percent escapes decoded. The
-// schemes are postgres, postgresql, mysql, mariadb and kafka. The empty text names the cluster's own topics.
+// schemes are postgres, postgresql, mysql, mariadb, kafka and fluss. The empty text names this cluster: its
+// tables for a mirror, and otherwise its topics.
 struct SourceUrl {
   struct Host {
     std::string name;   // an IPv6 address has no brackets
@@ -70,8 +85,10 @@ struct SourceUrl {
 struct Pipeline {
   // Given by the user.
   std::string name;
-  std::string from = {};      // a SourceUrl
-  std::string database = {};  // of all target tables; the worker creates it
+  std::string from = {};  // a SourceUrl
+  // Of all target tables; the worker creates it. It is empty in a mirror of topics, and in one whose targets
+  // keep the databases of their sources.
+  std::string database = {};
   // The patterns of --tables, or the regular expressions of --topics. Empty selects all tables of a database.
   std::vector<std::string> include = {};
   std::vector<std::string> exclude = {};  // in the same syntax
@@ -99,7 +116,12 @@ struct Pipeline {
 
   // Requires a valid `from`.
   PipelineSource source() const;
-  bool reads_topics() const;
+  bool reads_topics() const;    // into typed tables, or as a mirror
+  bool reads_database() const;  // PostgreSQL or MySQL
+  // Whether it has kMirrorMode. A mirror that does not read topics reads tables.
+  bool mirrors() const;
+  // Returns the path of a target that is named as in PipelineTable::table.
+  TablePath target_path(std::string_view table) const;
   std::string setting(std::string_view key, std::string_view absent = {}) const;
   // Returns the revision of the last resync that covers this target table, or 0. The worker keeps it in the
   // checkpoint, and resyncs the table when it has grown.
@@ -116,7 +138,7 @@ struct Pipeline {
 
 struct PipelineTable {
   std::string source;  // "public.orders", or a topic
-  std::string table;   // the target, in the pipeline's database
+  std::string table;   // the target: TABLE in the pipeline's database, or DATABASE.TABLE for a mirror
   friend bool operator==(const PipelineTable&, const PipelineTable&) = default;
 };
 
@@ -132,6 +154,7 @@ struct PipelineCheckpoint {
   std::map<TableId, std::vector<Offset>> topic_offsets = {};
   // The worker's own versioned document, in UTF-8. The coordinator does not read it.
   std::string state = {};
+  SharedDocument<MirrorLags> mirror = {};  // set by the coordinator
 
   std::string to_json() const;
   static Result<PipelineCheckpoint> parse_json(std::string_view text);
@@ -167,6 +190,7 @@ struct IngestTableReport {
   int64_t repaired_rows = 0;                     // written or deleted by all passes
   bool source_gone = false;  // The source table was dropped or renamed. The state stays kStreaming.
   std::vector<std::string> notes = {};  // lasting facts, such as children that are left out
+  SharedDocument<MirrorProgress> mirror = {};
 
   // Returns whether the last pass left differences in a table that still follows its source.
   bool differs() const;
@@ -192,6 +216,7 @@ struct PipelineReport {
   std::string error = {};                      // why the whole pipeline does not advance, with the remedy
   bool needs_user = false;                     // retrying cannot end `error`, so `sync` fails at once
   std::vector<SourceWarning> warnings = {};
+  SharedDocument<MirrorReport> mirror = {};
 
   std::string to_json() const;
   static Result<PipelineReport> parse_json(std::string_view text);
@@ -207,8 +232,9 @@ struct IngestJob {
   // The login for rpc::take_login(), and those of the server's strom.ingest.*, strom.registry.* and
   // strom.logging.level that are set.
   Properties options = {};
-  Properties lake = {};     // the options of the lake catalogs, secrets included; only for a database
+  Properties lake = {};  // the options of the lake catalogs, secrets included; only for a database or tables
   bool can_repair = false;  // Only for a worker: the cluster uses the feature ingest-repair.
+  SharedDocument<MirrorOrders> mirror = {};
 
   std::string to_json() const;
   static Result<IngestJob> parse_json(std::string_view text);
@@ -255,6 +281,7 @@ struct IngestJobResult {
   std::vector<IngestTableReport> reports = {};  // what `ingest-paused` read in the checkpoint
   int64_t verify_request = 0;                   // The coordinator sets it for PipelineAction::kVerify.
   std::vector<SourceWarning> notices = {};      // the coordinator's, on the effects of the change
+  SharedDocument<MirrorPlan> mirror = {};
 
   std::string to_json() const;
   static Result<IngestJobResult> parse_json(std::string_view text);
@@ -273,6 +300,7 @@ struct IngestHeartbeat {
   // there. The report must be at least as new.
   int64_t sync_reached = 0;
   int64_t verify_seen = 0;  // the worker's VerifyRequests::last
+  int64_t mirror_seen = 0;  // the worker's MirrorOrders::version
 };
 
 struct IngestOrders {
@@ -282,6 +310,7 @@ struct IngestOrders {
   // are the owners' names. The worker reports such a table as stopped, and checkpoints without it.
   std::map<std::string, std::string> foreign_tables = {};
   std::optional<VerifyRequests> verify = {};  // absent if the worker has seen them
+  SharedDocument<MirrorOrders> mirror = {};   // absent if the worker has seen them
 };
 
 }  // namespace strom::model

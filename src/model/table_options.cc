@@ -12,6 +12,7 @@
 #include "base/strings.h"
 #include "model/lake_layout.h"
 #include "model/lake_path.h"
+#include "model/mirror.h"
 #include "model/names.h"
 #include "model/sequence_groups.h"
 #include "model/table_index.h"
@@ -125,6 +126,11 @@ Status check_sequence_groups(std::string_view key, const std::string& value) {
   return {};
 }
 
+Status check_mirror_mark(std::string_view, const std::string& value, TableOptions&) {
+  STROM_TRY(MirrorMark::parse(value));
+  return {};
+}
+
 // A known key: how its value is read into the options, and whether ALTER TABLE may change it.
 struct Option {
   std::string_view key;
@@ -183,6 +189,7 @@ constexpr auto kOptions = std::to_array<Option>({
     {kLakePartitionByKey, true, check_layout_option},
     {kLakePartitionRetentionKey, true, check_layout_option},
     {kLakeSortByKey, true, check_layout_option},
+    {kMirrorKey, false, check_mirror_mark},
 });
 #undef STROM_READ
 

@@ -72,7 +72,7 @@ TEST(TableOptions, BadValuesSayWhatIsAllowed) {
 
 // Which keys exist, and which of them ALTER TABLE may change.
 TEST(TableOptions, KnownAndAlterableKeys) {
-  EXPECT_EQ(known_table_options().size(), 42 + topic_options().size());
+  EXPECT_EQ(known_table_options().size(), 43 + topic_options().size());
   EXPECT_TRUE(is_known_table_option("table.log.ttl"));
   EXPECT_FALSE(is_known_table_option("table.log"));
   EXPECT_TRUE(is_alterable_table_option("table.log.ttl"));

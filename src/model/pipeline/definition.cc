@@ -124,7 +124,20 @@ Status check_patterns(const std::vector<std::string>& patterns) {
 
 PipelineSource Pipeline::source() const { return SourceUrl::parse(from).value().kind; }
 
-bool Pipeline::reads_topics() const { return from.empty() || source() == PipelineSource::kKafka; }
+bool Pipeline::reads_topics() const { return from.empty() ? !mirrors() : source() == PipelineSource::kKafka; }
+
+bool Pipeline::reads_database() const {
+  const PipelineSource kind = source();
+  return kind == PipelineSource::kPostgres || kind == PipelineSource::kMySql;
+}
+
+bool Pipeline::mirrors() const { return setting(pipeline_setting::kMode) == kMirrorMode; }
+
+TablePath Pipeline::target_path(std::string_view table) const {
+  const size_t dot = table.find('.');
+  if (dot == std::string_view::npos) return {database, std::string(table)};
+  return {std::string(table.substr(0, dot)), std::string(table.substr(dot + 1))};
+}
 
 std::string Pipeline::setting(std::string_view key, std::string_view absent) const {
   const std::string* value = settings.find(key);

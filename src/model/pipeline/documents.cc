@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "model/json.h"
+#include "model/mirror_report.h"
 #include "model/pipeline_rules.h"
 #include "model/pipeline_status.h"
 
@@ -17,6 +18,8 @@ namespace {
 constexpr int64_t kPipelineFormat = 1;
 // An older strom-lake refuses this format. It would otherwise ignore the rules, and copy excluded columns.
 constexpr int64_t kJobWithRulesFormat = 2;
+// An older strom-lake refuses this one too. It would otherwise decode the records of a mirror's topics.
+constexpr int64_t kMirrorJobFormat = 3;
 
 template <class T, class Wanted>
 concept Is = std::same_as<std::remove_const_t<T>, Wanted>;
@@ -75,6 +78,120 @@ void members(Is<PlannedTable> auto& value, auto visit) {
   visit("descriptor", value.descriptor);
 }
 
+void members(Is<ShardRange> auto& value, auto visit) {
+  visit("shard", value.shard);
+  visit("from", value.from);
+  visit("to", value.to);
+}
+
+void members(Is<KnownLag> auto& value, auto visit) {
+  visit("records", value.records);
+  visit("time", value.time);
+}
+
+void members(Is<MirrorLags> auto& value, auto visit) { visit("targets", value.targets); }
+
+void members(Is<Promotion> auto& value, auto visit) {
+  visit("time", value.time);
+  visit("table_id", value.table_id);
+  visit("forced", value.forced);
+  visit("final_offsets", value.final_offsets);
+  visit_if_set(visit, "lag", value.lag);
+  visit("late", value.late);
+  visit_if_set(visit, "accepted", value.accepted);
+}
+
+void members(Is<MirrorOrders> auto& value, auto visit) {
+  visit("version", value.version);
+  visit("requests", value.requests);
+  visit("promoted", value.promoted);
+}
+
+void members(Is<MirrorProgress> auto& value, auto visit) {
+  visit("lag_records", value.lag_records);
+  visit("lag_ms", value.lag);
+  visit("gaps", value.gaps);
+  visit_if_set(visit, "released_partitions", value.released_partitions);
+  visit("ready", value.ready);
+  visit("not_ready", value.not_ready);
+  visit_if_set(visit, "request", value.request);
+  visit_if_set(visit, "refused", value.refused);
+  visit_if_set(visit, "held", value.held);
+  visit_if_set(visit, "final_offsets", value.final_offsets);
+  visit_if_set(visit, "late", value.late);
+  visit("promotion", value.promotion);
+}
+
+void members(Is<MirroredGroup> auto& value, auto visit) {
+  visit("id", value.id);
+  visit("state", value.state);
+  visit("detail", value.detail);
+}
+
+void members(Is<MirroredGroups> auto& value, auto visit) {
+  visit("copied", value.copied);
+  visit("behind", value.behind);
+  visit("moved", value.moved);
+  visit("active_on_both", value.active_on_both);
+  visit("failed", value.failed);
+  visit("groups", value.groups);
+  visit("synced", value.synced);
+  visit("error", value.error);
+}
+
+void members(Is<MirroredSchemas> auto& value, auto visit) {
+  visit("subjects", value.subjects);
+  visit("versions", value.versions);
+  visit("pending", value.pending);
+  visit("skipped", value.skipped);
+  visit("synced", value.synced);
+  visit("error", value.error);
+}
+
+void members(Is<MirrorReport> auto& value, auto visit) {
+  visit("groups", value.groups);
+  visit("schemas", value.schemas);
+  visit_if_set(visit, "sync_waits_for", value.sync_waits_for);
+  visit_if_set(visit, "failed_sync", value.failed_sync);
+  visit_if_set(visit, "sync_error", value.sync_error);
+}
+
+void members(Is<PlannedGroup> auto& value, auto visit) {
+  visit("id", value.id);
+  visit("type", value.type);
+  visit("action", value.action);
+  visit("topics", value.topics);
+  visit("note", value.note);
+}
+
+void members(Is<PlannedTarget> auto& value, auto visit) {
+  visit("source", value.source);
+  visit("table", value.table);
+  visit("action", value.action);
+  visit("source_buckets", value.source_buckets);
+  visit("buckets", value.buckets);
+  visit("partitions", value.partitions);
+  visit("estimated_records", value.estimated_records);
+  visit("settings", value.settings);
+  visit("notes", value.notes);
+  visit_if_set(visit, "descriptor", value.descriptor);
+}
+
+void members(Is<MirrorFinding> auto& value, auto visit) {
+  visit("code", value.code);
+  visit("subject", value.subject);
+  visit("message", value.message);
+  visit("remedy", value.remedy);
+  visit("blocks", value.blocks);
+}
+
+void members(Is<MirrorPlan> auto& value, auto visit) {
+  visit("targets", value.targets);
+  visit("groups", value.groups);
+  visit("subjects", value.subjects);
+  visit("findings", value.findings);
+}
+
 void members(Is<Pipeline> auto& value, auto visit) {
   visit("name", value.name);
   visit("from", value.from);
@@ -107,6 +224,7 @@ void members(Is<PipelineCheckpoint> auto& value, auto visit) {
   visit("tables", value.tables);
   visit("topic_offsets", value.topic_offsets);
   visit("state", value.state);
+  visit_if_set(visit, "mirror", value.mirror);
 }
 
 void members(Is<IngestTableReport> auto& value, auto visit) {
@@ -126,6 +244,7 @@ void members(Is<IngestTableReport> auto& value, auto visit) {
   visit_if_set(visit, "repaired_rows", value.repaired_rows);
   visit_if_set(visit, "source_gone", value.source_gone);
   visit_if_set(visit, "notes", value.notes);
+  visit_if_set(visit, "mirror", value.mirror);
 }
 
 void members(Is<SourceWarning> auto& value, auto visit) {
@@ -144,6 +263,7 @@ void members(Is<PipelineReport> auto& value, auto visit) {
   visit("error", value.error);
   visit("needs_user", value.needs_user);
   visit("warnings", value.warnings);
+  visit_if_set(visit, "mirror", value.mirror);
 }
 
 void members(Is<IngestJob> auto& value, auto visit) {
@@ -154,6 +274,7 @@ void members(Is<IngestJob> auto& value, auto visit) {
   visit("options", value.options);
   visit("can_repair", value.can_repair);
   visit("lake", value.lake);
+  visit_if_set(visit, "mirror", value.mirror);
 }
 
 void members(Is<IngestJobResult> auto& value, auto visit) {
@@ -164,6 +285,7 @@ void members(Is<IngestJobResult> auto& value, auto visit) {
   visit_if_set(visit, "reports", value.reports);
   visit_if_set(visit, "verify_request", value.verify_request);
   visit_if_set(visit, "notices", value.notices);
+  visit_if_set(visit, "mirror", value.mirror);
 }
 
 void members(Is<PipelineStatus> auto& value, auto visit) {
@@ -189,6 +311,11 @@ struct PipelineCodec {
   static Json write(const StrongCounter<Tag, int64_t>& number) {
     return number.value;
   }
+  static Json write(TableId value) { return value.value; }
+  template <class T>
+  static Json write(const SharedDocument<T>& value) {
+    return write(*value);
+  }
   template <class T>
   static Json write(const std::optional<T>& value) {
     return value ? write(*value) : Json();
@@ -199,8 +326,8 @@ struct PipelineCodec {
     for (const T& value : values) json.push_back(write(value));
     return json;
   }
-  template <class Key, class T>
-  static Json write(const std::map<Key, T>& values) {
+  template <class Key, class T, class Order>
+  static Json write(const std::map<Key, T, Order>& values) {
     Json json = Json::object();
     for (const auto& [key, value] : values) json[fmt::format("{}", key)] = write(value);
     return json;
@@ -262,6 +389,14 @@ struct PipelineCodec {
   bool read(const Json& json, StrongCounter<Tag, int64_t>& number) {
     return read(json, number.value);
   }
+  static bool read(const Json& json, TableId& value) { return read(json, value.value); }
+  template <class T>
+  bool read(const Json& json, SharedDocument<T>& value) {
+    T content;
+    if (!read(json, content)) return false;
+    value.set(std::move(content));
+    return true;
+  }
   template <class T>
   bool read(const Json& json, std::optional<T>& value) {
     return read(json, value.emplace());
@@ -274,8 +409,8 @@ struct PipelineCodec {
     }
     return true;
   }
-  template <class Key, class T>
-  bool read(const Json& json, std::map<Key, T>& values) {
+  template <class Key, class T, class Order>
+  bool read(const Json& json, std::map<Key, T, Order>& values) {
     if (!json.is_object()) return false;
     for (const auto& [text, element] : json.items()) {
       Key key;
@@ -309,7 +444,7 @@ Result<T> read_document(std::string_view text, std::string_view what, int64_t ne
   const auto json = parse_json_object(text, ErrorCode::kInvalidConfig);
   if (!json.ok()) return make_error(ErrorCode::kInvalidConfig, "invalid {}: expected a JSON object", what);
   if (const auto format = json->find("format");
-      format != json->end() && *format != kPipelineFormat && *format != newest)
+      format != json->end() && (!format->is_number() || *format < kPipelineFormat || *format > newest))
     return make_error(ErrorCode::kInvalidConfig, "the {} has an unknown format; upgrade Strom", what);
   T value;
   PipelineCodec codec;
@@ -341,11 +476,12 @@ Result<PipelineStatus> PipelineStatus::parse_json(std::string_view text) {
 }
 
 std::string IngestJob::to_json() const {
+  if (pipeline.mirrors()) return write_document(*this, kMirrorJobFormat);
   const bool has_rules = std::ranges::any_of(pipeline.settings, is_rule_setting, &Properties::Entry::first);
   return write_document(*this, has_rules ? kJobWithRulesFormat : kPipelineFormat);
 }
 Result<IngestJob> IngestJob::parse_json(std::string_view text) {
-  IngestJob job = STROM_TRY(read_document<IngestJob>(text, "ingest job", kJobWithRulesFormat));
+  IngestJob job = STROM_TRY(read_document<IngestJob>(text, "ingest job", kMirrorJobFormat));
   STROM_TRY(PipelineRules::parse(job.pipeline));
   return job;
 }
@@ -353,6 +489,16 @@ Result<IngestJob> IngestJob::parse_json(std::string_view text) {
 std::string VerifyRequests::to_json() const { return write_document(*this); }
 Result<VerifyRequests> VerifyRequests::parse_json(std::string_view text) {
   return read_document<VerifyRequests>(text, "list of verify requests");
+}
+
+std::string Promotion::to_json() const { return write_document(*this); }
+Result<Promotion> Promotion::parse_json(std::string_view text) {
+  return read_document<Promotion>(text, "promotion");
+}
+
+std::string MirrorOrders::to_json() const { return write_document(*this); }
+Result<MirrorOrders> MirrorOrders::parse_json(std::string_view text) {
+  return read_document<MirrorOrders>(text, "list of promotions");
 }
 
 std::string IngestJobResult::to_json() const { return write_document(*this); }

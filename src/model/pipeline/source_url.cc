@@ -24,6 +24,7 @@ constexpr auto kSourceSchemes = std::to_array<SourceScheme>({
     {"mysql://", PipelineSource::kMySql, 3306},
     {"mariadb://", PipelineSource::kMySql, 3306},
     {"kafka://", PipelineSource::kKafka, 9092},
+    {"fluss://", PipelineSource::kFluss, 9123},
 });
 
 Error invalid_url(std::string_view expected) {
@@ -89,7 +90,8 @@ Result<SourceUrl> SourceUrl::parse(std::string_view text) {
     return invalid_url(fmt::format("at most {} bytes", kMaxSourceUrlBytes));
   const auto* scheme = std::ranges::find_if(
       kSourceSchemes, [text](const SourceScheme& known) { return text.starts_with(known.prefix); });
-  if (scheme == kSourceSchemes.end()) return invalid_url("postgres://, mysql://, mariadb:// or kafka://");
+  if (scheme == kSourceSchemes.end())
+    return invalid_url("postgres://, mysql://, mariadb://, kafka:// or fluss://");
   text.remove_prefix(scheme->prefix.size());
   // The last @ counts, because people do not escape the slashes and @ signs in their passwords.
   const size_t at = text.rfind('@');
@@ -112,6 +114,9 @@ Result<SourceUrl> SourceUrl::parse(std::string_view text) {
   if (url.kind == PipelineSource::kMySql && url.hosts.size() != 1) return invalid_url("one host");
   if (url.kind == PipelineSource::kKafka && !url.database.empty())
     return Error{ErrorCode::kInvalidConfig, "invalid --from: a kafka:// URL has no path; use --topics"};
+  if (url.kind == PipelineSource::kFluss && !url.database.empty())
+    return Error{ErrorCode::kInvalidConfig,
+                 "invalid --from: a fluss:// URL has no path; use --tables 'DATABASE.*'"};
   return url;
 }
 
