@@ -1,1 +1,1 @@
-strom_module(client LEVEL DATA PCH client DEPS base async model format kafka fs rpc OWN Numbers)
+strom_module(client LEVEL DATA PCH client DEPS base async model format fs rpc OWN Numbers)
