@@ -53,6 +53,8 @@ struct SourceCondition {
   LeaderEpoch loss_epoch{-1};  // see LeaderAndIsr::loss_epoch
   // The offset after the source's last batch. Only primary-key tables check it.
   std::optional<Offset> source_end = std::nullopt;
+  // The pipeline that the table's `table.mirror` names, as mirror_number() gives it; 0 if it has none.
+  uint64_t mirror = 0;
   friend bool operator==(const SourceCondition&, const SourceCondition&) = default;
 };
 

@@ -4,6 +4,7 @@
 
 #include "base/logging.h"
 #include "model/historical.h"
+#include "model/mirror_guard.h"
 #include "replica/isr_durability.h"
 #include "replica/standby.h"
 #include "replica/wal_durability.h"
@@ -22,6 +23,7 @@ Replica::Replica(async::EventLoop& loop, Config config, model::PhysicalTablePath
       log_(std::move(log)),
       tiers_(loop, config_.remote_logs, path_, *log_),
       table_(std::move(table)),
+      mirror_(model::mirror_number(table_->properties)),
       schemas_(std::move(schemas)),
       copied_(loop),
       high_watermark_(std::clamp(high_watermark, log_->start_offset(), log_->end_offset())),
@@ -43,6 +45,7 @@ Replica::~Replica() { STROM_CHECK(closed_, "the replica of bucket {} was not clo
 void Replica::set_table(std::shared_ptr<const model::TableInfo> table) {
   const size_t previous_min_in_sync = min_in_sync();
   const auto previous = std::exchange(table_, model::table_as_stored(path_, std::move(table)));
+  mirror_ = model::mirror_number(table_->properties);
   if (standby_ != nullptr && previous->properties != table_->properties) standby_->refresh();
   apply_topic_options();
   if (min_in_sync() != previous_min_in_sync) set_min_in_sync(config_.in_sync.min_in_sync);
@@ -130,6 +133,8 @@ Status Replica::check_leads() const {
 }
 
 Status Replica::admit_write(Acks acks, const std::optional<model::SourceCondition>& source) const {
+  if (const uint64_t writer = source ? source->mirror : 0; writer != mirror_)
+    return model::check_mirror_writer(path_.path, table_->properties, writer);
   STROM_TRY(durability_->admit(acks));
   STROM_TRY(lake_.check_writable());
   if (!source || source->loss_epoch == state_.loss_epoch) return {};

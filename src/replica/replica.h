@@ -178,6 +178,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   int32_t bucket_count() const { return bucket_count_ > 0 ? bucket_count_ : table_->bucket_count; }
   // The historical partition has no KV store: there, table() has no primary key.
   bool is_historical() const { return path_.partition == model::kHistoricalPartition; }
+  // The model::mirror_number() of the only pipeline that may write to the bucket, or 0 if clients may.
+  uint64_t mirror() const { return mirror_; }
   // The state of a primary-key table learns of it by refresh_state().
   void set_table(std::shared_ptr<const model::TableInfo> table);
 
@@ -412,6 +414,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   std::unique_ptr<log::Log> log_;
   remote::TieredLog tiers_;
   std::shared_ptr<const model::TableInfo> table_;
+  uint64_t mirror_ = 0;
   std::shared_ptr<TableSchemas> schemas_;
   std::vector<model::ServerId> replicas_;
   int32_t bucket_count_ = 0;

@@ -217,6 +217,7 @@ Bucket read_records_bucket(Reader reader, const Slice& body) {
   std::optional<Slice> records;
   std::optional<model::Offset> source_end;
   model::LeaderEpoch loss_epoch(-1);
+  uint64_t mirror = 0;
   while (reader.next()) {
     switch (reader.tag_and_type()) {
       case tag(1, kVarint):
@@ -243,13 +244,16 @@ Bucket read_records_bucket(Reader reader, const Slice& body) {
       case tag(1002, kVarint):
         source_end.emplace(reader.get_int64());
         break;
+      case tag(1003, kVarint):
+        mirror = reader.get_uint64();
+        break;
       default:
         reader.skip();
     }
   }
   bucket.bucket = model::BucketId(required(id, "bucket_id"));
   bucket.records = required(std::move(records), "records");
-  if (bucket.source) *bucket.source = {bucket.source->follows, loss_epoch, source_end};
+  if (bucket.source) *bucket.source = {bucket.source->follows, loss_epoch, source_end, mirror};
   return bucket;
 }
 template <class Sink, class Bucket>
@@ -263,6 +267,7 @@ void put_records_bucket(Sink& sink, const Bucket& bucket) {
   put(sink, 1000, bucket.source->follows);
   put(sink, 1001, bucket.source->loss_epoch);
   put(sink, 1002, bucket.source->source_end);
+  if (bucket.source->mirror != 0) put(sink, 1003, static_cast<int64_t>(bucket.source->mirror));
 }
 
 // What every answer about a bucket begins with: its ids, and the error if there is one.
