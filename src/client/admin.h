@@ -108,6 +108,10 @@ struct UserInfo {
 class Admin {
  public:
   explicit Admin(Connection& connection) : connection_(connection) {}
+  // For the pipeline with this model::mirror_number(). It may alter the tables that it mirrors, and create
+  // and drop their partitions. Those calls fail with kInvalidProducerId on any other table, such as a
+  // promoted one.
+  Admin(Connection& connection, uint64_t mirror) : connection_(connection), mirror_(mirror) {}
 
   async::Task<Result<std::vector<std::string>>> list_databases(async::Deadline deadline);
   async::Task<Result<DatabaseInfo>> database(std::string name, async::Deadline deadline);
@@ -223,6 +227,7 @@ class Admin {
 
  private:
   Connection& connection_;
+  uint64_t mirror_ = 0;
 };
 
 }  // namespace strom::client

@@ -65,6 +65,7 @@ Task<Status> Admin::create_partition(model::TablePath path, model::PartitionSpec
   set_path(request.mutable_table_path(), path);
   set_spec(request.mutable_partition_spec(), spec);
   request.set_ignore_if_not_exists(ignore);
+  if (mirror_ != 0) request.set_strom_mirror(mirror_);
   co_return co_await order<ApiKey::kCreatePartition>(
       connection_, std::move(request), ignore ? Repeat::kAlways : Repeat::kUnlessSent, deadline);
 }
@@ -87,6 +88,7 @@ Task<Status> Admin::drop_partition(model::TablePath path, model::PartitionSpec s
   set_path(request.mutable_table_path(), path);
   set_spec(request.mutable_partition_spec(), spec);
   request.set_ignore_if_not_exists(ignore);
+  if (mirror_ != 0) request.set_strom_mirror(mirror_);
   co_return co_await order<ApiKey::kDropPartition>(connection_, std::move(request),
                                                    ignore ? Repeat::kAlways : Repeat::kUnlessSent, deadline);
 }

@@ -116,6 +116,7 @@ Task<Status> Admin::alter_table(model::TablePath path, std::vector<PropertyChang
   proto::AlterTableRequest request;
   set_path(request.mutable_table_path(), path);
   request.set_ignore_if_not_exists(false);
+  if (mirror_ != 0) request.set_strom_mirror(mirror_);
   add_changes(request, changes);
   co_return co_await order<ApiKey::kAlterTable>(connection_, std::move(request), Repeat::kAlways, deadline);
 }
@@ -131,6 +132,7 @@ Task<Status> Admin::alter_columns(model::TablePath path, model::ColumnChanges ch
   proto::AlterTableRequest request;
   set_path(request.mutable_table_path(), path);
   request.set_ignore_if_not_exists(false);
+  if (mirror_ != 0) request.set_strom_mirror(mirror_);
   for (const model::RenameColumn& change : changes.rename) {
     auto* renamed = request.add_rename_columns();
     renamed->set_old_column_name(change.from);
@@ -147,6 +149,7 @@ Task<Status> Admin::set_bucket_count(model::TablePath path, int32_t bucket_count
   proto::AlterTableRequest request;
   set_path(request.mutable_table_path(), path);
   request.set_ignore_if_not_exists(false);
+  if (mirror_ != 0) request.set_strom_mirror(mirror_);
   request.mutable_modify_bucket_count()->set_new_bucket_count(bucket_count);
   STROM_CO_TRY(
       co_await order<ApiKey::kAlterTable>(connection_, std::move(request), Repeat::kAlways, deadline));

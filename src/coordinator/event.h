@@ -75,6 +75,7 @@ struct AlterTable {
   bool ignore_if_missing = false;
   std::optional<LakeDdl> applied = std::nullopt;  // as in CreateTable
   std::optional<Rescale> rescale = std::nullopt;  // excludes all other changes
+  uint64_t mirror = 0;  // the pipeline that asks as the table's mirror; 0 for a user
 };
 // The leaders of these epochs have their whole logs in the lake or the remote log, and reject writes.
 struct PartitionSeal {
@@ -138,6 +139,7 @@ struct CreatePartition {
   model::PartitionSpec spec;
   bool ignore_if_exists = false;
   bool historical = false;  // the system partition, which only the coordinator creates; `spec` is ignored
+  uint64_t mirror = 0;      // as in AlterTable
 };
 struct DropPartition {
   TablePath path;
@@ -145,6 +147,7 @@ struct DropPartition {
   bool ignore_if_missing = false;
   // Set by auto-partitioning. A partition of a lake table stays unless all its buckets are sealed.
   std::optional<PartitionSeal> expiry = std::nullopt;
+  uint64_t mirror = 0;  // as in AlterTable
 };
 // Options of all servers, changed one after the other. Which may be: base/options_dynamic.h.
 struct AlterClusterConfigs {

@@ -16,6 +16,7 @@ Result<coordinator::AlterTable> alteration(const proto::AlterTableRequest& reque
   coordinator::AlterTable event;
   event.path = table_path(request.table_path());
   event.ignore_if_missing = request.ignore_if_not_exists();
+  event.mirror = request.strom_mirror();
   STROM_TRY(event.path.validate());
   auto options = STROM_TRY(option_changes(request.config_changes()));
   event.set = std::move(options.set);

@@ -37,6 +37,7 @@ async::Task<Result<proto::CreatePartitionResponse>> create(Services& services, s
   event.spec = partition_spec(request.partition_spec());
   event.ignore_if_exists =
       request.ignore_if_not_exists();  // the field's name says the opposite of what it means
+  event.mirror = request.strom_mirror();
   if (const int32_t further = request.strom_further_partitions(); further > 0) {
     STROM_CO_TRY(co_await services.home([path = event.path, spec = event.spec, further](Home& home) {
       return check_partitions_fit(home, path, spec, further);

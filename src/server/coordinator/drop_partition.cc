@@ -15,6 +15,7 @@ async::Task<Result<proto::DropPartitionResponse>> drop(Services& services, std::
   event.path = table_path(request.table_path());
   event.spec = partition_spec(request.partition_spec());
   event.ignore_if_missing = request.ignore_if_not_exists();
+  event.mirror = request.strom_mirror();
   STROM_CO_TRY(co_await submit(services, std::move(event), std::move(client)));
   co_return proto::DropPartitionResponse();
 }
