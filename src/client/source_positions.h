@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,25 +26,33 @@ struct BucketSources {
   model::Offset known_from{0};
   model::LeaderEpoch loss_epoch{-1};  // changes whenever the bucket may have lost acknowledged rows
   std::map<model::SourceId, model::SourcePosition> positions = {};
+  // Set only by parsing a compact checkpoint, which has nothing but this and `log_end`. It wraps around.
+  std::optional<uint64_t> position_sum = std::nullopt;
 
   // Returns 0 for a source without a batch.
   model::SourcePosition position(model::SourceId source) const;
   friend bool operator==(const BucketSources&, const BucketSources&) = default;
 };
 
+// The buckets of a table, or of one of its partitions.
 struct TablePositions {
   model::TableId table;
   std::vector<BucketSources> buckets = {};  // by bucket ID
+  std::optional<model::PartitionId> partition = std::nullopt;
 
   // Returns the highest position of the source in any bucket.
   model::SourcePosition highest(model::SourceId source) const;
   // Checks that the table still has all that it had at `checkpoint`. kTableNotExist: that was another table.
-  // kLogOffsetOutOfRange: a bucket has lost rows or positions.
+  // kPartitionNotExists: another partition. kLogOffsetOutOfRange: a bucket has lost rows or positions.
   Status verify(const TablePositions& checkpoint) const;
 
   // One line that needs no escaping in JSON: about 25 bytes per bucket, and 12 per source in it.
   std::string to_text() const;
-  static Result<TablePositions> parse(std::string_view text);  // kInvalidConfig
+  // The same for a table that has no other writer than its mirror: about 25 bytes, and 6 per bucket however
+  // many sources it has. The parsed text serves only as a `checkpoint`, since it has no single positions.
+  std::string to_compact_text() const;
+  // Reads either text. kInvalidConfig.
+  static Result<TablePositions> parse(std::string_view text);
   friend bool operator==(const TablePositions&, const TablePositions&) = default;
 };
 
@@ -57,5 +66,12 @@ enum class PositionDurability : uint8_t {
 async::Task<Result<TablePositions>> read_source_positions(Connection& connection, model::TablePath path,
                                                           model::TableId table, PositionDurability durability,
                                                           async::Deadline deadline);
+// The same for the partition that has this name now, or for the table if `path` names none.
+// kPartitionNotExists. kUnsupportedVersion, at once, from a server that cannot tell.
+async::Task<Result<TablePositions>> read_partition_positions(Connection& connection,
+                                                             model::PhysicalTablePath path,
+                                                             model::TableId table,
+                                                             PositionDurability durability,
+                                                             async::Deadline deadline);
 
 }  // namespace strom::client

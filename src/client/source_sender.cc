@@ -33,11 +33,15 @@ struct SourceAnswer {
 template <rpc::ApiKey kKey, class Request, class Response>
 Task<Result<SourceAnswer>> send_source_batch(Channel channel, SourceRequest batch, Deadline deadline) {
   Request request{.acks = -1, .table = batch.bucket.table, .timeout = batch.timeout};
-  request.buckets.push_back({.bucket = batch.bucket.bucket,
+  request.buckets.push_back({.partition = batch.bucket.partition,
+                             .bucket = batch.bucket.bucket,
                              .records = std::move(batch.records),
                              .routing_bucket_count = batch.bucket_count,
                              .source = batch.condition});
-  if constexpr (kKey == rpc::ApiKey::kPutKv) request.target_columns = std::move(batch.columns);
+  if constexpr (kKey == rpc::ApiKey::kPutKv) {
+    request.target_columns = std::move(batch.columns);
+    if (batch.condition.mirror != 0) request.agg_mode = rpc::kOverwriteRows;
+  }
   const Response response =
       STROM_CO_TRY(co_await rpc::call_as<Response>(*channel, kKey, std::move(request), deadline));
   if (response.buckets.size() != 1)
@@ -60,11 +64,12 @@ SourceSender::SourceSender(Connection& connection, const model::TableInfo& table
       table_(table),
       initial_(std::move(initial)),
       options_(std::move(options)),
+      target_{{table.path, options_.partition}, initial_.table, initial_.partition},
       settled_(connection.loop()),
       scope_(connection.loop()) {}
 
 Error SourceSender::fail(const Error& error) {
-  if (!failure_) failure_ = in_context(error, "failed to write to table {}", table_.path);
+  if (!failure_) failure_ = in_context(error, "failed to write to table {}", target_.path);
   scope_.request_stop();
   settled_.notify_all();
   options_.memory->freed().notify_all();
@@ -160,8 +165,7 @@ Task<Status> SourceSender::deliver(Lane& lane) {
     if (lane.queue.stored() != before) break;
     // The deadline cuts the last attempt short, before the server can give its reason.
     if (retry_reason_.empty() || !deadline.passed(scope_.loop())) retry_reason_ = sent.error().message;
-    if (sent.code() != ErrorCode::kStorageBackpressure)
-      connection_.metadata().forget({table_.path, std::nullopt});
+    if (sent.code() != ErrorCode::kStorageBackpressure) connection_.metadata().forget(target_.path);
     if (!co_await connection_.pause(pause_after(sent.code(), backoff, connection_.random()), deadline)) {
       co_return make_error(ErrorCode::kRequestTimeOut, "delivery to bucket {} timed out: {}", lane.bucket,
                            retry_reason_);
@@ -173,8 +177,9 @@ Task<Status> SourceSender::deliver(Lane& lane) {
 
 // Acknowledges the batches before the first that fails, and returns that one's error.
 Task<Status> SourceSender::send_window(Lane& lane, Deadline deadline) {
-  const auto placement = STROM_CO_TRY(
-      co_await connection_.metadata().placement({table_.path, std::nullopt}, initial_.table, deadline));
+  const auto placement =
+      STROM_CO_TRY(co_await connection_.metadata().placement(target_.path, target_.table, deadline));
+  STROM_CO_TRY(target_.check(*placement));
   const auto leader = placement->leader(lane.bucket);
   if (!leader) co_return make_error(ErrorCode::kLeaderNotAvailable, "bucket {} has no leader", lane.bucket);
   const Channel channel = STROM_CO_TRY(co_await connection_.metadata().server(*leader, deadline));
@@ -185,6 +190,7 @@ Task<Status> SourceSender::send_window(Lane& lane, Deadline deadline) {
           : &send_source_batch<rpc::ApiKey::kProduceLog, rpc::ProduceLogRequest, rpc::ProduceLogResponse>;
   model::SourceCondition condition{
       lane.queue.stored(), initial_.buckets[static_cast<size_t>(lane.bucket.value)].loss_epoch, lane.claim};
+  if (options_.mirror) condition.mirror = options_.mirror->pipeline;
   std::vector<Task<Result<SourceAnswer>>> calls;
   for (size_t i = 0, count = lane.queue.window(); i < count; ++i) {
     const SourceBatch& batch = lane.queue.sealed()[i];
@@ -212,8 +218,8 @@ Task<Status> SourceSender::send_window(Lane& lane, Deadline deadline) {
 
 // A refusal says nothing that is committed, so the position is read before any row is skipped.
 Task<Status> SourceSender::adopt_stored_position(Lane& lane, Deadline deadline) {
-  const BucketSources now = STROM_CO_TRY(
-      co_await read_bucket_positions(connection_, table_.path, initial_.table, lane.bucket, deadline));
+  const BucketSources now =
+      STROM_CO_TRY(co_await read_bucket_positions(connection_, target_, lane.bucket, deadline));
   STROM_CO_TRY(check_history(lane.bucket, now));
   const model::SourceId source = lane.queue.source();
   const model::SourcePosition stored = now.position(source);
@@ -268,8 +274,7 @@ Task<Result<TablePositions>> SourceSender::checkpoint(Deadline deadline) {
   for (const auto& lane : lanes_)
     expected.buckets[static_cast<size_t>(lane->bucket.value)].positions[lane->queue.source()] =
         lane->queue.stored();
-  auto now = co_await read_source_positions(connection_, table_.path, initial_.table,
-                                            PositionDurability::kFsynced, deadline);
+  auto now = co_await read_target_positions(connection_, target_, PositionDurability::kFsynced, deadline);
   if (!now.ok()) co_return may_pass(now.code()) ? now.error() : fail(now.error());
   // The next open() decides whether the loss reaches below the last checkpoint.
   if (const Status kept = now->verify(expected); !kept.ok())

@@ -4,6 +4,7 @@
 
 #include <unordered_map>
 
+#include "client/bucket_positions.h"
 #include "client/connection.h"
 #include "client/source_queue.h"
 #include "client/source_writer.h"
@@ -82,6 +83,7 @@ class SourceSender {
   const model::TableInfo& table_;
   const TablePositions initial_;
   const SourceWriterOptions options_;
+  const SourceTarget target_;
   std::vector<std::unique_ptr<Lane>> lanes_;
   std::unordered_map<int64_t, Lane*> lane_index_;  // by source and bucket
   uint64_t last_serial_ = 0;

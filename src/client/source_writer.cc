@@ -3,10 +3,12 @@
 #include <algorithm>
 
 #include "client/admin.h"
+#include "client/bucket_positions.h"
 #include "client/kv_batch_encoder.h"
 #include "client/log_batch_encoder.h"
 #include "client/row_router.h"
 #include "client/source_sender.h"
+#include "model/mirror_guard.h"
 
 namespace strom::client {
 
@@ -29,13 +31,16 @@ struct SourceLayout {
   RowRouter router;
   std::shared_ptr<const KvRowFormat> kv;  // null for a log table
 
-  static Result<SourceLayout> make(model::TableInfo table) {
-    if (table.is_topic() || table.is_partitioned() || !table.schema.auto_increment_columns().empty()) {
+  static Result<SourceLayout> make(model::TableInfo table, const SourceWriterOptions& options) {
+    if (options.mirror)
+      STROM_TRY(model::check_mirror_writer(table.path, table.properties, options.mirror->pipeline));
+    const bool lacks_partition = table.is_partitioned() && !options.partition;
+    if (table.is_topic() || lacks_partition || !table.schema.auto_increment_columns().empty()) {
       return make_error(ErrorCode::kInvalidTable,
                         "table {} {}, which ingest does not support; choose another target", table.path,
-                        table.is_topic()         ? "is a topic"
-                        : table.is_partitioned() ? "is partitioned"
-                                                 : "has an auto-increment column");
+                        table.is_topic()  ? "is a topic"
+                        : lacks_partition ? "is partitioned"
+                                          : "has an auto-increment column");
     }
     RowRouter router = STROM_TRY(RowRouter::make(table));
     std::shared_ptr<const KvRowFormat> kv;
@@ -87,7 +92,39 @@ Status check_source_point(SourcePoint point) {
       point.source, point.position, model::kMaxSourceId);
 }
 
+// A partition that a checkpoint knows is never created again, because its rows would be missing.
+Task<Result<SourceTarget>> locate_source_target(Connection& connection, const model::TableInfo& table,
+                                                const SourceWriterOptions& options, Deadline deadline) {
+  SourceTarget target{{table.path, options.partition}, table.table_id};
+  if (!options.partition) co_return target;
+  const auto partition =
+      STROM_CO_TRY(model::ResolvedPartition::from_name(table.partition_keys, *options.partition));
+  Admin admin(connection, options.mirror ? options.mirror->pipeline : 0);
+  Backoff backoff(connection.options().retry);
+  while (true) {
+    connection.metadata().forget(target.path);
+    const auto placement = co_await connection.placement(target.path, table.table_id, deadline);
+    if (placement.ok()) {
+      target.partition = (*placement)->partition;
+      co_return target;
+    }
+    if (placement.code() != ErrorCode::kPartitionNotExists || options.checkpoint) co_return placement.error();
+    STROM_CO_TRY(co_await admin.create_partition(table.path, partition.spec(), IfExists::kIgnore, deadline));
+    if (!co_await connection.pause(backoff.next_during_failover(connection.random()), deadline)) break;
+  }
+  co_return make_error(ErrorCode::kRequestTimeOut, "timed out waiting for the new partition {}", target.path);
+}
+
 }  // namespace
+
+model::BucketId SourceMirror::bucket_of(SourcePoint at, int32_t buckets) const {
+  const int32_t own = at.source.value - first_source.value;
+  STROM_CHECK(own >= 0 && own < source_buckets, "source {} is none of the {} from {} on", at.source,
+              source_buckets, first_source);
+  if (buckets <= source_buckets) return model::BucketId(own % buckets);
+  const int32_t turns = (buckets - own + source_buckets - 1) / source_buckets;
+  return model::BucketId(own + (source_buckets * static_cast<int32_t>(at.position.value % turns)));
+}
 
 struct SourceWriter::State {
   using Lane = SourceSender::Lane;
@@ -122,6 +159,8 @@ Result<SourceSender::Lane*> SourceWriter::State::route(const SourceRow& row) {
   model::BucketId bucket(row.at.source.value % bucket_count());
   if (layout.router.by_key() && bucket_count() > 1)
     bucket = STROM_TRY(layout.router.bucket(row.values, bucket_count()));
+  if (const auto& mirror = sender.options().mirror; mirror && !layout.router.by_key())
+    bucket = mirror->bucket_of(row.at, bucket_count());
   Lane& lane = sender.lane(row.at.source, bucket);
   const model::SourcePosition at = row.at.position;
   const model::SourcePosition stored = lane.queue.stored();
@@ -186,16 +225,17 @@ Task<Result<std::unique_ptr<SourceWriter>>> SourceWriter::open(Connection& conne
                                                                SourceWriterOptions options,
                                                                Deadline deadline) {
   model::TableInfo table = STROM_CO_TRY(co_await Admin(connection).table(path, deadline));
-  const model::TableId id = table.table_id;
-  SourceLayout layout = STROM_CO_TRY(SourceLayout::make(std::move(table)));
+  SourceLayout layout = STROM_CO_TRY(SourceLayout::make(std::move(table), options));
+  const SourceTarget target =
+      STROM_CO_TRY(co_await locate_source_target(connection, layout.table, options, deadline));
   TablePositions stored = STROM_CO_TRY(
-      co_await read_source_positions(connection, path, id, PositionDurability::kReplicated, deadline));
+      co_await read_target_positions(connection, target, PositionDurability::kReplicated, deadline));
   if (options.checkpoint && !stored.verify(*options.checkpoint).ok()) {
     // A leader that was replaced has old positions, so only its whole ISR can confirm a loss.
     stored = STROM_CO_TRY(
-        co_await read_source_positions(connection, path, id, PositionDurability::kFsynced, deadline));
+        co_await read_target_positions(connection, target, PositionDurability::kFsynced, deadline));
     if (const Status kept = stored.verify(*options.checkpoint); !kept.ok())
-      co_return in_context(kept.error(), "failed to resume table {}", path);
+      co_return in_context(kept.error(), "failed to resume table {}", target.path);
   }
   options.checkpoint.reset();
   if (options.memory == nullptr) options.memory = make_source_memory(connection.loop(), kDefaultSourceMemory);
@@ -321,7 +361,7 @@ Task<Status> SourceWriter::refresh_schema(model::SchemaId at_least, Deadline dea
     if (!found.ok()) co_return may_pass(found.code()) ? found.error() : state_->sender.fail(found.error());
     if (found->schema_id >= std::max(at_least, table().schema_id)) {
       state_->sender.seal_all();
-      state_->layout = STROM_CO_TRY(SourceLayout::make(*std::move(found)));
+      state_->layout = STROM_CO_TRY(SourceLayout::make(*std::move(found), state_->sender.options()));
       state_->scratch.reset();
       co_return Status();
     }

@@ -1,4 +1,4 @@
-// SourceWriter: writes the changes of replayable sources into one table, each exactly once.
+// SourceWriter: writes the changes of replayable sources into one table or partition, each exactly once.
 //     auto writer = STROM_CO_TRY(co_await SourceWriter::open(connection, path, {.checkpoint = last}, until));
 //     for (each change after the checkpoint) {
 //       if (writer->full()) STROM_CO_TRY(co_await writer->wait_for_room(until));
@@ -14,6 +14,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 
 #include "client/source_positions.h"
 #include "format/row/value.h"
@@ -22,18 +23,35 @@
 namespace strom::client {
 
 // Failures of a SourceWriter that need a particular reaction. Besides, kTableNotExist means that the table
-// was dropped or recreated, and after an error for which may_pass() holds, the caller replays.
+// was dropped or recreated, and kPartitionNotExists the same of the partition. After an error for which
+// may_pass() holds, the caller replays.
 //
 // A bucket may have lost rows, or another writer interfered. Open a new writer at the checkpoint, and replay.
 inline constexpr ErrorCode kSourceMustReplay = ErrorCode::kOutOfOrderSequence;
 // A bucket has less than at the checkpoint, or has lost its positions. Only a resync helps.
 inline constexpr ErrorCode kSourceTargetLost = ErrorCode::kLogOffsetOutOfRange;
-// A resync has moved a bucket to a later era, so this writer is obsolete.
+// This writer is obsolete: a resync has moved a bucket to a later era, or its mirror was promoted.
 inline constexpr ErrorCode kSourceFenced = ErrorCode::kInvalidProducerId;
 
 // Memory for rows that are not yet acknowledged, which the writers of one loop can share.
 class SourceMemory;
 std::shared_ptr<SourceMemory> make_source_memory(async::EventLoop& loop, size_t bytes);
+
+// The writer is that of a pipeline which mirrors a table. Leaders take its batches only while `table.mirror`
+// names the pipeline. Its puts and deletes overwrite, whatever the table's merge engine, sequence groups and
+// delete behaviour are, so they must have whole rows.
+struct SourceMirror {
+  uint64_t pipeline = 0;  // model::mirror_number()
+  // Bucket B of the source table or partition has the source ID `first_source` + B. Partitions share no
+  // bucket, so they can use the same IDs.
+  model::SourceId first_source{0};
+  int32_t source_buckets = 1;
+
+  // Returns the bucket for a row without a bucket key. Source bucket B goes to B modulo `buckets`. If the
+  // target has more buckets, its rows take turns among B, B + source_buckets and so on. A bucket thus has the
+  // rows of each source in their order.
+  model::BucketId bucket_of(model::SourcePoint at, int32_t buckets) const;
+};
 
 struct SourceWriterOptions {
   // The result of the checkpoint() from which the caller replays. Omit it only at the first start and for a
@@ -45,6 +63,11 @@ struct SourceWriterOptions {
   async::Duration linger = std::chrono::milliseconds(40);
   // The writer fails with kRequestTimeOut when a bucket has accepted nothing for this long.
   async::Duration delivery_timeout = std::chrono::minutes(2);
+  // A partitioned table needs a writer and a checkpoint for each partition, which this names. It takes all
+  // rows, whatever their partition columns hold. Without a checkpoint, open() creates a missing partition.
+  // The writer of an idle partition can be closed after a checkpoint, and opened again for its next row.
+  std::optional<std::string> partition = std::nullopt;
+  std::optional<SourceMirror> mirror = std::nullopt;
 };
 
 struct SourceWriterTotals {
@@ -55,8 +78,9 @@ struct SourceWriterTotals {
 
 class SourceWriter {
  public:
-  // Reads the stored positions and verifies them against the checkpoint: kSourceTargetLost, kTableNotExist.
-  // kInvalidTable for a topic, and for a table with partitions or an auto-increment column.
+  // Reads the stored positions and verifies them against the checkpoint: kSourceTargetLost, kTableNotExist,
+  // kPartitionNotExists. kInvalidTable for a topic, a table with an auto-increment column, and a partitioned
+  // table without `options.partition`. kSourceFenced unless the table is the target of `options.mirror`.
   static async::Task<Result<std::unique_ptr<SourceWriter>>> open(Connection& connection,
                                                                  model::TablePath path,
                                                                  SourceWriterOptions options,
@@ -82,7 +106,8 @@ class SourceWriter {
   // table(). An error without failure() means that nothing was taken, and the writer goes on. That is
   // kCorruptRecord for a row that does not fit the table, even if its bucket is past `at`.
 
-  // Appends to a log table, or upserts. Without a bucket key, all rows of a source go to one bucket.
+  // Appends to a log table, or upserts. Without a bucket key, all rows of a source go to one bucket,
+  // except as SourceMirror says.
   Status write(model::SourcePoint at, const format::RowValue& row);
   // Upserts only `columns`, which are ascending positions and include the primary key. The others are null.
   Status update(model::SourcePoint at, const format::RowValue& row, std::span<const int32_t> columns);

@@ -158,7 +158,7 @@ STROM_API(kSyncPipeline, 20102, "STROM_SYNC_PIPELINE", 0, 0, kCoordinator, kAdmi
           SyncPipeline)
 STROM_API(kIngestHeartbeat, 20103, "STROM_INGEST_HEARTBEAT", 0, 0, kCoordinator, kControl, kAll, kCluster,
           IngestHeartbeat)
-STROM_API(kSourcePositions, 20104, "STROM_SOURCE_POSITIONS", 0, 0, kTablet, kAdmin, kAll, kCluster,
+STROM_API(kSourcePositions, 20104, "STROM_SOURCE_POSITIONS", 0, 1, kTablet, kAdmin, kAll, kCluster,
           SourcePositions)
 STROM_API(kIngestWarning, 20105, "STROM_INGEST_WARNING", 0, 0, kCoordinator, kAdmin, kRead, kTable,
           IngestWarning)

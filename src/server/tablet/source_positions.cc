@@ -62,11 +62,13 @@ Task<Result<proto::SourcePositionsResponse>> source_positions(Services& services
                          count, kMaxPositionBuckets);
   }
   const model::TableId table(request.table_id());
+  const auto partition =
+      request.has_partition_id() ? std::optional(model::PartitionId(request.partition_id())) : std::nullopt;
   const async::Instant deadline =
       std::min(services.loop().now() + Millis(request.timeout_ms()), context.deadline.at);
   std::vector<FsyncPart> fsyncs;
   for (const proto::PbBucketFsync& asked : request.fsync_buckets()) {
-    fsyncs.push_back({{table, std::nullopt, model::BucketId(asked.bucket_id())},
+    fsyncs.push_back({{table, partition, model::BucketId(asked.bucket_id())},
                       model::LeaderEpoch(asked.leader_epoch()),
                       model::Offset(asked.log_end())});
   }
@@ -78,7 +80,7 @@ Task<Result<proto::SourcePositionsResponse>> source_positions(Services& services
     STROM_CO_TRY(std::move(done));
   std::vector<PositionsPart> reads;
   for (const int32_t bucket : request.read_buckets())
-    reads.push_back({{table, std::nullopt, model::BucketId(bucket)}, deadline});
+    reads.push_back({{table, partition, model::BucketId(bucket)}, deadline});
   proto::SourcePositionsResponse response;
   for (auto& read : co_await on_owners(services, context, std::move(reads), &read_positions))
     *response.add_buckets() = STROM_CO_TRY(std::move(read));
