@@ -2,6 +2,7 @@
 
 #include "kv/indexes.h"
 #include "kv/kv_tablet_call.h"
+#include "kv/merge/engines.h"
 #include "kv/put_condition.h"
 #include "kv/put_merge.h"
 
@@ -41,6 +42,16 @@ class KeyRows {
   std::deque<Buffer> rows_;
   std::vector<KvRecord> records_;
 };
+
+Result<std::shared_ptr<const Merger>> merger_of_put(Table& table, const PutRequest& request,
+                                                    std::vector<int32_t> targets) {
+  // With a TTL by write time, an equal row may be one that the source has inserted again after its expiry.
+  if (request.overwrite && request.source && request.source->mirror != 0 && targets.empty() &&
+      table.info()->options.merge_engine == model::MergeEngine::kFirstRow &&
+      !table.values()->tags_commit_time())
+    return std::shared_ptr<const Merger>(make_mirrored_first_row_merger(table.written_rows().rows()));
+  return table.merger({.target_columns = std::move(targets), .overwrite = request.overwrite});
+}
 
 }  // namespace
 
@@ -142,8 +153,7 @@ Task<Result<KvTablet::Write>> KvTablet::merge(PutRequest request) {
   const std::shared_ptr<Table> table = spec_.table;
   STROM_CO_TRY(check_schema(*table, batch.schema()));
   auto targets = STROM_CO_TRY(table->newest_positions(batch.schema(), std::move(request.target_columns)));
-  const auto merger =
-      STROM_CO_TRY(table->merger({.target_columns = std::move(targets), .overwrite = request.overwrite}));
+  const auto merger = STROM_CO_TRY(merger_of_put(*table, request, std::move(targets)));
   const ExpiryCutoff cutoff = table->values()->cutoff(wall_time());
   if (request.condition != nullptr) STROM_CO_TRY(request.condition->bind(table, request.records));
   PutMerge merge(*table, *merger, batch.schema(), records, cutoff, request.routing, request.condition);

@@ -86,6 +86,8 @@ std::unique_ptr<Merger> make_last_row_merger(model::DeleteBehavior deletes);
 std::unique_ptr<Merger> make_partial_merger(std::shared_ptr<const TableRows> table, TargetColumns targets,
                                             model::DeleteBehavior deletes);
 std::unique_ptr<Merger> make_first_row_merger(model::DeleteBehavior deletes);
+// For a mirror of such a table: it overwrites and deletes, but leaves an equal row alone. `rows` outlives it.
+std::unique_ptr<Merger> make_mirrored_first_row_merger(const NewestRows& rows);
 Result<std::unique_ptr<Merger>> make_versioned_merger(std::shared_ptr<const TableRows> table,
                                                       model::DeleteBehavior deletes);
 Result<std::unique_ptr<Merger>> make_aggregation_merger(std::shared_ptr<const TableRows> table,
