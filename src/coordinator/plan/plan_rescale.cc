@@ -16,14 +16,25 @@ constexpr std::string_view kBucketNumProperty = "bucket.num";
 constexpr std::string_view kIcebergBucketCount =
     "the partition spec of an Iceberg table hashes the bucket key with one bucket count for all partitions";
 
+std::string mirror_advice(const model::TableInfo& table, int32_t count) {
+  if (!table.schema.auto_increment_columns().empty()) return "Copy the rows into a new table";
+  return fmt::format(
+      "Mirror it into a new table while it is written, with `strom ingest create NAME --mode mirror --tables "
+      "{} --buckets {}`; see docs/guides/add-buckets.md",
+      table.path, count);
+}
+
 // Empty if the table can be rescaled.
-std::string rescale_obstacle(const TableState& table, const model::TableInfo& info) {
+std::string rescale_obstacle(const TableState& table, const model::TableInfo& info, int32_t count) {
   if (!info.is_partitioned()) {
-    return "it is not partitioned, so its rows would have to move. Copy them into a new table";
+    return fmt::format("it is not partitioned, so its rows would have to move. {}",
+                       mirror_advice(info, count));
   }
   if (info.options.merge_engine == model::MergeEngine::kAggregation) {
-    return "it uses the aggregation merge engine, and a running Flink sink could no longer undo its writes "
-           "after a failure. Copy the rows into a new table";
+    return fmt::format(
+        "it uses the aggregation merge engine, and a running Flink sink could no longer undo its writes "
+        "after a failure. {}",
+        mirror_advice(info, count));
   }
   if (info.options.lake_historical_partition || has_historical_partition(table)) {
     return fmt::format("its historical partition must have the bucket count of every expired partition. {}",
@@ -31,7 +42,7 @@ std::string rescale_obstacle(const TableState& table, const model::TableInfo& in
   }
   if (info.options.lake_format == model::LakeFormat::kIceberg && info.has_bucket_key() &&
       (info.options.lake_enabled || table.lake)) {
-    return fmt::format("{}. Copy the rows into a new table, or use Paimon", kIcebergBucketCount);
+    return fmt::format("{}. {}", kIcebergBucketCount, mirror_advice(info, count));
   }
   return {};
 }
@@ -80,7 +91,7 @@ Result<Plan> plan_rescale(const State& state, const Settings& settings, const Ta
     return make_error(ErrorCode::kInvalidAlterTable,
                       "the bucket count of table {} must be at least 1, found {}", table.path, count);
   }
-  if (const std::string obstacle = rescale_obstacle(table, info); !obstacle.empty()) {
+  if (const std::string obstacle = rescale_obstacle(table, info, count); !obstacle.empty()) {
     return make_error(ErrorCode::kInvalidAlterTable, "cannot change the bucket count of table {}: {}",
                       table.path, obstacle);
   }
