@@ -3,6 +3,7 @@
 #include <map>
 
 #include "coordinator/dropped/plan.h"
+#include "coordinator/mirror_guard.h"
 #include "coordinator/views.h"
 #include "coordinator/wal/rules.h"
 #include "model/node_paths.h"
@@ -131,6 +132,8 @@ struct Name {
 }  // namespace
 
 Plan plan(const State& state, const Settings& settings, const Input& input) {
+  if (Status allowed = check_mirror_guard(state, input.event); !allowed.ok())
+    return Plan{.reply = std::move(allowed)};
   Plan made = std::visit(Planner{state, settings, input}, input.event);
   STROM_CHECK(made.reply.ok() || (made.writes.empty() && made.changes.empty() && made.sends.empty()),
               "a refused request changes nothing");

@@ -4,6 +4,7 @@
 #include "coordinator/feature_gate.h"
 #include "coordinator/lake/lake.h"
 #include "model/lake_rebase.h"
+#include "model/mirror_guard.h"
 
 namespace strom::coordinator {
 
@@ -84,6 +85,11 @@ Task<Result<model::Schema>> Lake::check_removal(TablePath path, TableId id, mode
 }
 
 Status Lake::start_removal(TableId table, model::RemovalOrder order) {
+  // The lake of a mirror can lose the rows that an erasure names, and the partitions that the servers lack.
+  const TableState* found = coordinator_.state().find_table(table);
+  if (found != nullptr && !order.predicate &&
+      (!order.partition || found->partitions.contains(*order.partition)))
+    STROM_TRY(model::check_mirror_writer(found->path, found->registration.properties, 0));
   STROM_TRY(removals_.add(table, std::move(order), loop_.now()));
   schedule_.request_sync(table, now());
   return {};

@@ -7,6 +7,7 @@
 #include "coordinator/rescale.h"
 #include "coordinator/wal/rules.h"
 #include "model/topic.h"
+#include "server/coordinator/mirrored_partitions.h"
 #include "server/coordinator/system_database.h"
 #include "server/coordinator/table_properties.h"
 #include "server/wal/keeper.h"
@@ -36,6 +37,7 @@ async::Task<Status> enable_topics(coordinator::Coordinator& active, coordinator:
 async::Task<Status> submit_at_home(Home& home, coordinator::Event event, std::string client) {
   const auto coordinator = home.coordinator;
   if (coordinator == nullptr) co_return why_no_coordinator(home.metastore);
+  event = STROM_CO_TRY(co_await admit_partition_change(home, std::move(event)));
   if (creates_idempotency_table(event)) {
     coordinator::CreateDatabase database{std::string(model::kSystemDatabase), {}, true};
     STROM_CO_TRY(co_await coordinator->submit(std::move(database)));

@@ -4,6 +4,7 @@
 
 #include "base/logging.h"
 #include "coordinator/lake/snapshot_reader.h"
+#include "model/mirror_guard.h"
 #include "rpc/proto/truncate_log.pb.h"
 #include "server/convert/names.h"
 #include "server/coordinator/submit.h"
@@ -25,6 +26,7 @@ Result<model::TableInfo> truncated_table(const coordinator::State& state,
   if (found == nullptr || found->id().value != request.table_id())
     return make_error(ErrorCode::kTableNotExist, "table {} with ID {} not found", path, request.table_id());
   model::TableInfo table = coordinator::table_info(*found);
+  STROM_TRY(model::check_mirror_writer(path, table.properties, 0));
   if (table.has_primary_key() || path.database == model::kSystemDatabase) {
     return make_error(ErrorCode::kInvalidTable, "the log of {} cannot be truncated: the table {}", path,
                       table.has_primary_key() ? "has a primary key; delete its rows" : "is internal");

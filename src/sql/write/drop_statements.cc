@@ -2,6 +2,7 @@
 
 #include "admin/drop_notices.h"
 #include "base/display_text.h"
+#include "model/mirror.h"
 #include "sql/query_errors.h"
 
 namespace strom::sql {
@@ -75,6 +76,8 @@ Result<TableReplacement> TableReplacement::begin(const WriteControl& control, co
                                                  const model::TableDescriptor& descriptor,
                                                  IfNotKept if_not_kept) {
   STROM_TRY(control.check_running());
+  if (const auto mark = model::mirror_of(old.properties))
+    return Error{kQueryInvalid, model::mirror_refusal(old.path, *mark)};
   TableReplacement replacement(control.source, old);
   const bool has_lake = old.options.lake_enabled || descriptor.properties.contains(model::kLakeEnabledKey);
   STROM_TRY(replacement.drop_old(if_not_kept, has_lake));

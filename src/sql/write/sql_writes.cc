@@ -6,6 +6,7 @@
 #include <arrow/scalar.h>
 
 #include "base/display_text.h"
+#include "model/mirror.h"
 #include "sql/views/view_statements.h"
 #include "sql/write/index_statements.h"
 #include "sql/write/overwrite.h"
@@ -56,6 +57,19 @@ Result<SqlResult> result_of_show_create(const model::TableInfo& table) {
       .rows = [batch]() mutable -> Result<columnar::Batch> { return std::exchange(batch, nullptr); }};
 }
 
+// The servers refuse these too, but only after the statement has read its input, and not if it matches no
+// row. PURGE stays possible, because an erasure in the source does not reach this table's lake.
+Status check_not_mirrored(const ClusterStatement& statement) {
+  if (!statement.table || !writes_rows(statement) || statement.head.verb == HookVerb::kCreateTable) return {};
+  const std::optional<model::MirrorMark> mark = model::mirror_of(statement.table->properties);
+  if (!mark) return {};
+  const bool deletes = statement.head.verb == HookVerb::kDelete;
+  if (deletes && std::get<ChangeStatement>(statement.body).purge) return {};
+  const bool may_erase = deletes && statement.table->options.lake_enabled;
+  return make_error(kQueryInvalid, "{}{}", model::mirror_refusal(statement.path, *mark),
+                    may_erase ? "; to erase rows from its lake, add PURGE" : "");
+}
+
 class WriteHook final : public StatementHook {
  public:
   explicit WriteHook(StatementContext& context) : context_(context) {}
@@ -66,6 +80,7 @@ class WriteHook final : public StatementHook {
     if (statement->head.verb == HookVerb::kShowCreateTable)
       return std::optional(STROM_TRY(result_of_show_create(*statement->table)));
     STROM_TRY(check_no_transaction());
+    STROM_TRY(check_not_mirrored(*statement));
     STROM_TRY(make_room(*statement));
     if (changes_index(*statement)) {
       STROM_TRY(change_index(context_, *statement));

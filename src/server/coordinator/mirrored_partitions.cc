@@ -1,0 +1,51 @@
+#include "server/coordinator/mirrored_partitions.h"
+
+#include <algorithm>
+
+#include "coordinator/ingest/pipelines.h"
+#include "model/mirror.h"
+#include "model/mirror_report.h"
+
+namespace strom::server {
+
+namespace {
+
+bool has_released_partition(const coordinator::Pipelines& pipelines, const model::MirrorMark& mark,
+                            const model::TablePath& table, const std::string& partition) {
+  const auto found = pipelines.list(mark.pipeline);
+  if (!found.ok() || mark.sealed) return false;
+  const std::string name = table.to_string();
+  return std::ranges::any_of(found->front().report.tables, [&](const model::IngestTableReport& target) {
+    return target.table == name && std::ranges::count(target.mirror->released_partitions, partition) > 0;
+  });
+}
+
+}  // namespace
+
+async::Task<Result<coordinator::Event>> admit_partition_change(Home& home, coordinator::Event event) {
+  const auto* create = std::get_if<coordinator::CreatePartition>(&event);
+  auto* drop = std::get_if<coordinator::DropPartition>(&event);
+  const auto active = home.coordinator;
+  const auto pipelines = home.pipelines;
+  if (active == nullptr ||
+      ((create == nullptr || create->mirror != 0) && (drop == nullptr || drop->mirror != 0)))
+    co_return event;
+  const model::TablePath path = create != nullptr ? create->path : drop->path;
+  const coordinator::TableState* table = active->state().find_table(path);
+  const auto mark = table != nullptr ? model::mirror_of(table->registration.properties) : std::nullopt;
+  if (!mark || !table->is_partitioned()) co_return event;
+  const Error refusal{ErrorCode::kInvalidTable, model::mirror_refusal(path, *mark)};
+  if (drop == nullptr) co_return refusal;
+  const model::ResolvedPartition partition = STROM_CO_TRY(model::resolve_partition(
+      path, table->registration.partition_keys, drop->spec, model::PartitionUse::kExisting));
+  if (!table->partitions.contains(partition.name())) co_return event;
+  if (pipelines != nullptr) STROM_CO_TRY(co_await pipelines->until_loaded());
+  if (pipelines == nullptr || !has_released_partition(*pipelines, *mark, path, partition.name())) {
+    co_return in_context(refusal, "cannot drop partition {} until the pipeline has seen the source drop it",
+                         partition.qualified_name());
+  }
+  drop->mirror = mark->writer();
+  co_return event;
+}
+
+}  // namespace strom::server
