@@ -20,6 +20,7 @@ GroupTable group_table_of(const proto::PbGroupTable& message, const PartitionOwn
   GroupTable table{{message.path().database_name(), message.path().table_name()}, message.topic()};
   if (message.has_lag()) table.lag = message.lag();
   if (message.has_out_of_range()) table.out_of_range = message.out_of_range();
+  if (message.has_moved()) table.moved = message.moved();
   for (const proto::PbGroupOffset& entry : message.offsets()) {
     GroupOffset offset{.bucket = bucket_named_by(model::TableId(message.table_id()), entry),
                        .offset = model::Offset(entry.offset()),

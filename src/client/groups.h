@@ -34,6 +34,8 @@ struct GroupTable {
   std::optional<int64_t> lag;
   std::optional<int32_t> out_of_range;  // buckets whose offset has expired or is past the log's end
   std::vector<GroupOffset> offsets;
+  // Set if a mirror has copied the offsets: whether the group has since used them, which ends the copying.
+  std::optional<bool> moved = std::nullopt;
 };
 
 struct GroupMemberInfo {

@@ -194,7 +194,10 @@ std::vector<Buffer> group_row_seeds() {
       .topics = {{"t", partition.table, 1}}};
   const kafka::GroupTransaction open{
       .transactional_id = "x", .is_open = true, .offsets = {{partition.bucket()}}};
+  const kafka::CopyMark mark{
+      .topic = "t", .is_moved = true, .moved_at = {{model::BucketId(0), model::Offset(5)}}};
   return {stored_group_row({.group = "g", .membership = stable}),
+          stored_group_row({.group = "g", .marked = partition.table, .mark = mark}),
           stored_group_row({.group = "g", .is_of_consumers = true, .consumers = consumers}),
           stored_group_row({.group = "g", .producer = model::WriterId(7), .transaction = open}),
           stored_group_row({.group = "g", .bucket = model::TableBucket(), .offset = {{model::Offset(5)}}}),

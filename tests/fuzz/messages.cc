@@ -12,6 +12,7 @@
 #include "rpc/proto/backup_copy.pb.h"
 #include "rpc/proto/cluster.pb.h"
 #include "rpc/proto/connection.pb.h"
+#include "rpc/proto/copy_offsets.pb.h"
 #include "rpc/proto/database.pb.h"
 #include "rpc/proto/dropped.pb.h"
 #include "rpc/proto/groups.pb.h"

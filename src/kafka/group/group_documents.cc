@@ -76,6 +76,11 @@ class GroupDocument {
     codec_(value.transactional_id, value.epoch, value.number.value, value.is_open);
     field(value.offsets);
   }
+  void field(PartitionOffset& value) { codec_(value.partition.value, value.offset.value); }
+  void field(CopyMark& value) {
+    codec_(value.topic, value.stamp, value.is_moved, value.is_held);
+    field(value.moved_at);
+  }
 
   Codec codec_;
   const bool reads_;
@@ -123,6 +128,8 @@ Buffer encode_consumer_membership(ConsumerMembership membership) { return encode
 
 Buffer encode_group_transaction(GroupTransaction transaction) { return encode_group_document(transaction); }
 
+Buffer encode_copy_mark(CopyMark mark) { return encode_group_document(mark); }
+
 std::optional<ConsumerMembership> decode_consumer_membership(ByteView bytes) {
   ConsumerMembership group;
   if (!GroupDocument(bytes).convert(group) || !is_consistent_consumer_group(group)) return std::nullopt;
@@ -138,6 +145,12 @@ std::optional<GroupTransaction> decode_group_transaction(ByteView bytes) {
                              (transaction.is_open || transaction.offsets.empty());
   if (!is_consistent) return std::nullopt;
   return transaction;
+}
+
+std::optional<CopyMark> decode_copy_mark(ByteView bytes) {
+  CopyMark mark;
+  if (!GroupDocument(bytes).convert(mark)) return std::nullopt;
+  return mark;
 }
 
 }  // namespace strom::kafka

@@ -22,6 +22,7 @@ using format::Value;
 constexpr int64_t kMembershipRowId = -1;
 constexpr int64_t kTransactionRowId = -2;
 constexpr int64_t kConsumersRowId = -3;
+constexpr int64_t kMarkRowId = -4;
 
 // The positions of the columns of model::group_table_descriptor().
 namespace group_column {
@@ -84,7 +85,14 @@ RowValue group_row_value(const GroupRow& row) {
     value.fields[kTable] = kTransactionRowId;
     value.fields[kPartition] = row.producer->value;
   }
-  if (row.transaction) {
+  if (row.marked) {
+    value.fields[kTable] = kMarkRowId;
+    value.fields[kPartition] = row.marked->value;
+  }
+  if (row.mark) {
+    value.fields[kUpdated] = format::Timestamp{row.mark->time.value};
+    value.fields[kMetadata] = encode_copy_mark(*row.mark);
+  } else if (row.transaction) {
     value.fields[kUpdated] = format::Timestamp{row.transaction->time.value};
     value.fields[kMetadata] = encode_group_transaction(*row.transaction);
   } else if (row.consumers) {
@@ -212,10 +220,14 @@ Result<GroupRow> decode_group_row(ByteView bytes) {
   const model::BucketId bucket(fields.take<int32_t>());
   const auto updated = fields.optional<format::Timestamp>();
   const model::Timestamp time = updated ? model::Timestamp(updated->millis) : model::kNoTimestamp;
-  if (table.value < kConsumersRowId) return row;
+  if (table.value < kMarkRowId) return row;
   const Value& metadata = value.get<RowValue>().fields[group_column::kMetadata];
   const ByteView document = metadata.is<Buffer>() ? ByteView(metadata.get<Buffer>()) : ByteView();
-  if (table.value == kConsumersRowId) {
+  if (table.value == kMarkRowId) {
+    row.marked = model::TableId(partition.value);
+    row.mark = decode_copy_mark(document);
+    if (row.mark) row.mark->time = time;
+  } else if (table.value == kConsumersRowId) {
     row.is_of_consumers = true;
     row.consumers = decode_consumer_membership(document);
     if (row.consumers) row.consumers->emptied = time;

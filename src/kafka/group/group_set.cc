@@ -13,28 +13,33 @@ namespace {
 // A group without offsets stays this long after its last member, so that tools can still show it.
 constexpr Millis kEmptyGroupRetention = std::chrono::minutes(10);
 
-size_t group_entry_bytes(std::string_view id) { return 1024 + id.size(); }
+}  // namespace
+
+size_t GroupSet::entry_bytes(std::string_view id) { return 1024 + id.size(); }
 
 // Each row of an offset repeats the group's ID while it is written.
-size_t offset_entry_bytes(std::string_view id, const CommittedOffset& value) {
+size_t GroupSet::offset_bytes(std::string_view id, const CommittedOffset& value) {
   return 128 + id.size() + value.metadata.size();
 }
-
-}  // namespace
 
 void GroupSet::restore(GroupRow row, GroupTime now) {
   const bool has_pending = row.transaction && !row.transaction->offsets.empty();
   if (row.transaction) pending_.restore(row.group, row.producer.value(), *std::move(row.transaction), now);
-  if (!row.membership && !row.offset && !row.consumers && !has_pending) return;
+  if (!row.membership && !row.offset && !row.consumers && !row.mark && !has_pending) return;
   auto entry = entries_.find(row.group);
   if (entry == entries_.end()) entry = create(row.group, {}, now);
   if (row.offset) put_offset(entry, row.bucket.value(), *std::move(row.offset));
+  if (row.mark) {
+    bytes_ += mark_bytes(row.group, *row.mark);
+    entry->second.marks.emplace(row.marked.value(), *std::move(row.mark));
+  }
   if (row.consumers)
     set_consumers(entry, std::make_unique<ConsumerGroup>(limits_, lookup_, *std::move(row.consumers), now));
   if (row.membership) {
     bytes_ -= entry->second.member_bytes();
     Entry restored{Group(limits_, *std::move(row.membership), now), std::move(entry->second.offsets),
-                   entry->second.last_commit, std::move(entry->second.consumers)};
+                   entry->second.last_commit, std::move(entry->second.consumers),
+                   std::move(entry->second.marks)};
     entry = entries_.emplace_hint(entries_.erase(entry), row.group, std::move(restored));
     account(entry, 0);
   }
@@ -52,15 +57,16 @@ void GroupSet::set_consumers(Entries::iterator entry, std::unique_ptr<ConsumerGr
 GroupSet::Entries::iterator GroupSet::create(const std::string& id, Membership membership, GroupTime now) {
   STROM_CHECK(is_valid_group_id(id), "invalid group ID of {} bytes", id.size());
   const auto entry = entries_.emplace(id, Entry{Group(limits_, std::move(membership), now)}).first;
-  bytes_ += group_entry_bytes(id) + entry->second.member_bytes();
+  bytes_ += entry_bytes(id) + entry->second.member_bytes();
   next_deadline_ = std::min(next_deadline_, entry->second.group.next_deadline());
   return entry;
 }
 
 void GroupSet::forget(Entries::iterator entry) {
   const std::string& id = entry->first;
-  bytes_ -= group_entry_bytes(id) + entry->second.member_bytes();
-  for (const auto& [bucket, value] : entry->second.offsets) bytes_ -= offset_entry_bytes(id, value);
+  bytes_ -= entry_bytes(id) + entry->second.member_bytes();
+  for (const auto& [bucket, value] : entry->second.offsets) bytes_ -= offset_bytes(id, value);
+  for (const auto& [table, mark] : entry->second.marks) bytes_ -= mark_bytes(id, mark);
   entries_.erase(entry);
 }
 
@@ -71,6 +77,7 @@ void GroupSet::erase(Entries::iterator entry) {
   changed.consumers = changed.consumers || entry->second.consumers != nullptr;
   pending_.remove(entry->first, std::nullopt);
   for (const auto& [bucket, value] : entry->second.offsets) changed.offsets.insert(bucket);
+  for (const auto& [table, mark] : entry->second.marks) changed.marks.insert(table);
   const size_t before = bytes_;
   forget(entry);
   deleted_bytes_ += before - bytes_;
@@ -199,13 +206,13 @@ Code GroupSet::commit(const std::string& id, const MemberClaim& claim, std::vect
   if (const Code error = admit_commit(entry, claim, updates, now); error != Code::kNone) return error;
   if (updates.empty()) return Code::kNone;
   // An offset that replaces one of the same size needs no room, so a full set keeps serving its consumers.
-  size_t growth = is_new ? group_entry_bytes(id) : 0;
+  size_t growth = is_new ? entry_bytes(id) : 0;
   for (const OffsetUpdate& update : updates) {
     if (update.value.metadata.size() > kMaxOffsetMetadataBytes) return Code::kOffsetMetadataTooLarge;
-    size_t needed = offset_entry_bytes(id, update.value);
+    size_t needed = offset_bytes(id, update.value);
     if (!is_new) {
       const auto old = entry->second.offsets.find(update.bucket);
-      if (old != entry->second.offsets.end()) needed -= std::min(needed, offset_entry_bytes(id, old->second));
+      if (old != entry->second.offsets.end()) needed -= std::min(needed, offset_bytes(id, old->second));
     }
     growth += needed;
   }
@@ -213,6 +220,7 @@ Code GroupSet::commit(const std::string& id, const MemberClaim& claim, std::vect
   if (is_new) entry = create(id, {}, now);
   ChangedRows& changed = changed_[id];
   for (OffsetUpdate& update : updates) {
+    mark_moved(entry, update.bucket.table);
     update.value.committed = now.wall;
     put_offset(entry, update.bucket, std::move(update.value));
     changed.offsets.insert(update.bucket);
@@ -226,11 +234,16 @@ Code GroupSet::commit_pending(const std::string& id, MemberClaim claim, const Gr
   claim.is_transactional = true;
   const auto entry = entries_.find(id);
   if (const Code error = admit_commit(entry, claim, updates, now); error != Code::kNone) return error;
-  const size_t for_group = entry == entries_.end() ? group_entry_bytes(id) : 0;
+  const size_t for_group = entry == entries_.end() ? entry_bytes(id) : 0;
   if (for_group > room()) return Code::kInvalidCommitOffsetSize;
   const Code error = pending_.add(id, admission, std::move(updates), room() - for_group, now);
-  if (error == Code::kNone && entry == entries_.end()) create(id, {}, now);
-  return error;
+  if (error != Code::kNone) return error;
+  if (entry == entries_.end()) {
+    create(id, {}, now);
+  } else if (!entry->second.marks.empty()) {
+    for (const model::TableBucket& bucket : pending_.buckets(id)) mark_moved(entry, bucket.table);
+  }
+  return Code::kNone;
 }
 
 void GroupSet::end_transaction(const std::string& id, const model::TransactionMarker& marker, GroupTime now) {
@@ -246,8 +259,8 @@ void GroupSet::end_transaction(const std::string& id, const model::TransactionMa
 void GroupSet::put_offset(Entries::iterator entry, const model::TableBucket& bucket, CommittedOffset value) {
   entry->second.last_commit = std::max(entry->second.last_commit, value.committed);
   const auto [position, added] = entry->second.offsets.try_emplace(bucket);
-  if (!added) bytes_ -= offset_entry_bytes(entry->first, position->second);
-  bytes_ += offset_entry_bytes(entry->first, value);
+  if (!added) bytes_ -= offset_bytes(entry->first, position->second);
+  bytes_ += offset_bytes(entry->first, value);
   position->second = std::move(value);
 }
 
@@ -266,11 +279,12 @@ void GroupSet::remove_offsets(const std::string& id, std::span<const model::Tabl
     pending_.remove(id, bucket);
     const auto removed = entry->second.offsets.extract(bucket);
     if (removed.empty()) continue;
-    const size_t freed = offset_entry_bytes(id, removed.mapped());
+    const size_t freed = offset_bytes(id, removed.mapped());
     bytes_ -= freed;
     deleted_bytes_ += freed;
     changed_[id].offsets.insert(bucket);
   }
+  remove_unused_marks(entry);
 }
 
 const GroupSet::Entry* GroupSet::find(std::string_view id) const {
@@ -297,9 +311,11 @@ std::vector<std::string> GroupSet::expire(GroupTime now,
   for (const auto& [id, entry] : entries_) {
     const Millis retention = entry.offsets.empty() ? std::min(kEmptyGroupRetention, limits_.offset_retention)
                                                    : limits_.offset_retention;
-    const model::Timestamp emptied = entry.consumers ? entry.consumers->emptied() : entry.group.emptied();
-    if (entry.group.is_idle() && entry.size() == 0 &&
-        age(std::max(emptied, entry.last_commit)) >= retention && pending_.open_count(id) == 0) {
+    model::Timestamp used =
+        std::max(entry.consumers ? entry.consumers->emptied() : entry.group.emptied(), entry.last_commit);
+    for (const auto& [table, mark] : entry.marks) used = std::max(used, mark.is_held ? now.wall : mark.time);
+    if (entry.group.is_idle() && entry.size() == 0 && age(used) >= retention &&
+        pending_.open_count(id) == 0) {
       expired.push_back(id);
       continue;
     }
@@ -318,9 +334,18 @@ void GroupSet::abort_requests(Code error) {
 }
 
 std::vector<GroupRow> GroupSet::take_changes() {
+  // A member gets its assignment only after these rows are stored.
+  for (const auto& [id, changed] : changed_) {
+    if (changed.membership || changed.consumers) mark_subscribed(entries_.find(id));
+  }
   std::vector<GroupRow> rows;
   for (const auto& [id, changed] : std::exchange(changed_, {})) {
     const Entry* entry = find(id);
+    // Marks come first, so that no stored commit of the group counts as a copy, and no copy as its own.
+    for (const model::TableId table : changed.marks) {
+      GroupRow& row = rows.emplace_back(GroupRow{.group = id, .marked = table});
+      if (entry != nullptr && entry->marks.contains(table)) row.mark = entry->marks.at(table);
+    }
     for (const model::TableBucket& bucket : changed.offsets) {
       GroupRow& row = rows.emplace_back(GroupRow{.group = id, .bucket = bucket});
       if (entry == nullptr) continue;

@@ -19,6 +19,7 @@ class GroupSet {
     std::map<model::TableBucket, CommittedOffset> offsets = {};
     model::Timestamp last_commit = model::kNoTimestamp;
     std::unique_ptr<ConsumerGroup> consumers = nullptr;  // if the last member used the consumer protocol
+    std::map<model::TableId, CopyMark> marks = {};
 
     // These hold for both protocols.
     size_t size() const { return consumers ? consumers->size() : group.size(); }
@@ -63,6 +64,13 @@ class GroupSet {
   Code remove(const std::string& id);
   void remove_offsets(const std::string& id, std::span<const model::TableBucket> buckets);
 
+  // Stores a mirror's offsets, unless the group has moved in that topic: it has, or has had since the first
+  // copy, a member that subscribes to it or an offset of its own. Deleting all of the group's offsets
+  // in the topic undoes that. No metadata may exceed kMaxOffsetMetadataBytes.
+  CopyOutcome copy(const std::string& id, const OffsetCopy& source, GroupTime now);
+  // Starts the retention of the copied offsets in topics that are no longer mirrored.
+  void release_copies(GroupTime now, const std::function<bool(model::TableId)>& is_mirrored);
+
   // Returns null if the group does not exist.
   const Entry* find(std::string_view id) const;
   const Entries& entries() const { return entries_; }
@@ -72,7 +80,7 @@ class GroupSet {
   // Applies the session and rebalance timeouts of all groups. It has no effect before next_deadline().
   void tick(GroupTime now);
   Millis next_deadline() const { return next_deadline_; }
-  // Deletes each group that has no open transaction, and has had neither a member nor a commit for the
+  // Deletes each group that has no open transaction, and has had no member, commit or held copy for the
   // retention time, and returns their IDs. Of other groups, it deletes the offsets of that age whose bucket
   // does not exist.
   std::vector<std::string> expire(GroupTime now,
@@ -90,6 +98,7 @@ class GroupSet {
     bool membership = false;
     bool consumers = false;
     std::set<model::TableBucket> offsets;
+    std::set<model::TableId> marks;
   };
 
   Entries::iterator create(const std::string& id, Membership membership, GroupTime now);
@@ -103,6 +112,15 @@ class GroupSet {
   // Records the effects of a call to the group, which had `before` bytes.
   void account(Entries::iterator entry, size_t before);
   void put_offset(Entries::iterator entry, const model::TableBucket& bucket, CommittedOffset value);
+  static size_t offset_bytes(std::string_view id, const CommittedOffset& value);
+  static size_t mark_bytes(std::string_view id, const CopyMark& mark);
+  static size_t entry_bytes(std::string_view id);
+  // These are in copied_offsets.cc.
+  void put_mark(Entries::iterator entry, model::TableId table, std::optional<CopyMark> mark);
+  void mark_moved(Entries::iterator entry, model::TableId table);
+  void mark_subscribed(Entries::iterator entry);
+  void remove_unused_marks(Entries::iterator entry);
+  bool has_moved(Entries::iterator entry, const OffsetCopy& source);
 
   const GroupLimits limits_;
   const TopicLookup lookup_;

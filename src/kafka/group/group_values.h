@@ -134,6 +134,45 @@ struct GroupTransaction {
   friend bool operator==(const GroupTransaction&, const GroupTransaction&) = default;
 };
 
+struct PartitionOffset {
+  model::BucketId partition;
+  model::Offset offset;
+
+  friend bool operator==(const PartitionOffset&, const PartitionOffset&) = default;
+};
+
+// Says that a mirror has copied a group's offsets in one topic. Offsets without a mark are the group's own.
+struct CopyMark {
+  std::string topic = {};
+  int64_t stamp = 0;      // of the last copy
+  bool is_moved = false;  // The group has since had a member or a commit in this topic.
+  bool is_held = false;   // The group does not expire, because the topic may still be mirrored.
+  model::Timestamp time = model::kNoTimestamp;  // when it was last held
+  std::vector<PartitionOffset> moved_at = {};   // the copied offsets with which the group moved
+
+  friend bool operator==(const CopyMark&, const CopyMark&) = default;
+};
+
+// All offsets that a group has in one topic of a mirror's source.
+struct OffsetCopy {
+  model::TableId table;
+  std::string topic;
+  int64_t stamp = 0;  // grows with the time at which the source was read
+  std::vector<OffsetUpdate> offsets = {};
+  bool may_rewind = false;
+  bool may_delete = false;
+};
+
+enum class CopyOutcome : uint8_t {
+  kCopied,
+  kRewindHeld,    // An offset stays ahead of the source's. The others were copied.
+  kDeletionHeld,  // An offset stays that the source lacks. The others were copied.
+  // These change nothing.
+  kMoved,
+  kStale,  // A copy with a later stamp is stored.
+  kNoRoom,
+};
+
 // One row of the internal table. A row without a value is a deletion.
 struct GroupRow {
   std::string group;
@@ -144,8 +183,10 @@ struct GroupRow {
   std::optional<GroupTransaction> transaction = std::nullopt;
   bool is_of_consumers = false;  // set in the row of the members that use the consumer protocol
   std::optional<ConsumerMembership> consumers = std::nullopt;
+  std::optional<model::TableId> marked = std::nullopt;  // set in the row of a mark
+  std::optional<CopyMark> mark = std::nullopt;
 
-  bool has_value() const { return membership || offset || transaction || consumers; }
+  bool has_value() const { return membership || offset || transaction || consumers || mark; }
   friend bool operator==(const GroupRow&, const GroupRow&) = default;
 };
 

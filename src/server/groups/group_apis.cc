@@ -7,6 +7,7 @@
 #include "server/access/guard.h"
 #include "server/convert/names.h"
 #include "server/groups/coordinate.h"
+#include "server/groups/copy_offsets.h"
 #include "server/groups/group_report.h"
 
 namespace strom::server {
@@ -228,6 +229,7 @@ void serve_group_apis(rpc::Dispatcher& dispatcher, GroupShard& shard) {
   serve_group_api<ApiKey::kDescribeGroup>(dispatcher, shard, describe_any_group);
   serve_group_api<ApiKey::kCommitOffsets>(dispatcher, shard, commit_any_offsets);
   serve_group_api<ApiKey::kDeleteGroup>(dispatcher, shard, delete_any_group);
+  serve_group_api<ApiKey::kCopyOffsets>(dispatcher, shard, copy_group_offsets);
 }
 
 }  // namespace strom::server

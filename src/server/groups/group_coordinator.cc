@@ -18,10 +18,11 @@ constexpr Millis kGroupExpiryInterval = std::chrono::minutes(1);
 
 GroupCoordinator::GroupCoordinator(async::TaskScope& scope, const Clock& clock, model::BucketId bucket,
                                    std::unique_ptr<GroupStore> store, const kafka::GroupLimits& limits,
-                                   kafka::TopicLookup topics)
+                                   kafka::TopicLookup topics, IsMirrored is_mirrored)
     : CoordinatorLoop(scope, bucket, {.logger = "groups", .contents = "consumer groups", .subject = "group"}),
       clock_(clock),
       store_(std::move(store)),
+      is_mirrored_(std::move(is_mirrored)),
       expiry_interval_(std::min(kGroupExpiryInterval, limits.offset_retention)),
       groups_(std::make_unique<kafka::GroupSet>(limits, std::move(topics))) {}
 
@@ -52,6 +53,7 @@ void GroupCoordinator::tick() {
   groups_->tick(time);
   if (time.monotonic < next_expiry_) return;
   next_expiry_ = time.monotonic + expiry_interval_;
+  if (is_mirrored_) groups_->release_copies(time, is_mirrored_);
   const auto may_exist = [this](const model::TableBucket& bucket) { return store_->may_exist(bucket); };
   for (const std::string& id : groups_->expire(time, may_exist))
     log_info("groups", "deleted an expired consumer group group={}", excerpt(id, kafka::kMaxGroupNameBytes));

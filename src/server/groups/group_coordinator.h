@@ -24,10 +24,12 @@ struct GroupRequest {
 
 class GroupCoordinator final : public CoordinatorLoop {
  public:
+  using IsMirrored = std::function<bool(model::TableId)>;
+
   // `scope` and `clock` outlive it.
   GroupCoordinator(async::TaskScope& scope, const Clock& clock, model::BucketId bucket,
                    std::unique_ptr<GroupStore> store, const kafka::GroupLimits& limits,
-                   kafka::TopicLookup topics = nullptr);
+                   kafka::TopicLookup topics = nullptr, IsMirrored is_mirrored = nullptr);
 
   // Operations run in the order of these calls. They are queued while the groups are loaded.
   void submit(GroupRequest request);
@@ -48,6 +50,7 @@ class GroupCoordinator final : public CoordinatorLoop {
 
   const Clock& clock_;
   std::unique_ptr<GroupStore> store_;  // null once it has finished
+  const IsMirrored is_mirrored_;       // may be null
   const Millis expiry_interval_;
   Millis next_expiry_{0};
   std::unique_ptr<kafka::GroupSet> groups_;  // null once it has finished

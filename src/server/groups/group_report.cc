@@ -178,6 +178,10 @@ proto::PbGroup report_offsets(const kafka::GroupSet& groups, const std::string& 
     offset.set_offset(committed.offset.value);
     offset.set_commit_time_ms(committed.committed.value);
   }
+  for (proto::PbGroupTable& table : *group.mutable_tables()) {
+    if (const auto mark = entry.marks.find(model::TableId(table.table_id())); mark != entry.marks.end())
+      table.set_moved(mark->second.is_moved);
+  }
   return group;
 }
 

@@ -4,6 +4,7 @@
 #include "kafka/group/group_rows.h"
 #include "model/features.h"
 #include "model/group_table.h"
+#include "model/mirror.h"
 #include "rpc/identity.h"
 #include "rpc/proto/groups.pb.h"
 #include "rpc/typed.h"
@@ -117,12 +118,16 @@ void GroupShard::submit(const model::TableBucket& bucket, GroupRequest request) 
   const auto may_exist = [&tablet](const model::TableBucket& committed) {
     return !tablet.has_roles || tablet.metadata.knows(committed);
   };
+  const auto is_mirrored = [&tablet](model::TableId id) {
+    const MetadataCache::Table* table = tablet.metadata.find(id);
+    return table != nullptr ? model::mirror_of(table->info->properties).has_value() : !tablet.has_roles;
+  };
   auto store = make_replica_store(*replica, may_exist);
   if ((*replica)->state().loss_epoch >= model::LeaderEpoch(0))  // Every restore begins a loss epoch.
     store = with_clamped_offsets(std::move(store), *this, bucket.bucket);
   auto& coordinator = coordinators_[bucket];
   coordinator = std::make_unique<GroupCoordinator>(scope, services.runtime().clock(), bucket.bucket,
-                                                   std::move(store), limits_, topics);
+                                                   std::move(store), limits_, topics, is_mirrored);
   scope.spawn(coordinator->run());
   coordinator->submit(std::move(request));
 }
