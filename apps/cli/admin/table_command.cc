@@ -267,7 +267,8 @@ Command add_table_command(CLI::App& app) {
       ->add_option("--buckets", arguments->buckets,
                    "Number of buckets of the partitions that are created from now on. Java clients before "
                    "1.0.0 and the Python and Rust clients cannot use a rescaled table. A Kafka topic gets "
-                   "the added buckets at once.")
+                   "the added buckets at once. For an unpartitioned table, use `strom ingest create --mode "
+                   "mirror --buckets`.")
       ->check(CLI::Range(1, INT32_MAX));
   add_repeated(*alter_app, "--set", arguments->set, "Set a property (key=value); may be repeated.");
   add_repeated(*alter_app, "--unset", arguments->unset,

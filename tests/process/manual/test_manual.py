@@ -108,6 +108,13 @@ def test_the_dashboard_has_its_view(reader, standalone):
     reader.run()
 
 
+@follows("guides/add-buckets")
+def test_a_table_gets_more_buckets_and_keeps_its_name(reader, standalone):
+    standalone.with_options({"strom.ingest.promote.quiet-period": "200 ms"}).start()
+    reader.run()
+    assert {row["__bucket"] for row in scan(standalone, "shop.orders", "--changelog", "--metadata")} == set(range(8))
+
+
 @follows("guides/correct-and-erase")
 def test_rows_are_corrected_and_erased(reader, standalone):
     standalone.start()
