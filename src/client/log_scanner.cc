@@ -32,23 +32,38 @@ Task<Result<std::unique_ptr<LogScanner>>> LogScanner::open(Connection& connectio
 Task<Result<std::unique_ptr<LogScanner>>> LogScanner::open_range(Connection& connection,
                                                                  model::TableInfo table, ScanOptions options,
                                                                  BucketRange range, Deadline deadline) {
-  auto source = std::make_unique<Source>(Source{.path = {table.path, range.partition}});
+  std::unique_ptr<LogScanner> scanner(new LogScanner(connection, std::move(table), std::move(options)));
+  STROM_CO_TRY(scanner->choose_columns());
+  STROM_CO_TRY(co_await scanner->add_range(std::move(range), deadline));
+  scanner->scope_.spawn(scanner->run());
+  co_return scanner;
+}
+
+Result<std::unique_ptr<LogScanner>> LogScanner::open_empty(Connection& connection, model::TableInfo table,
+                                                           ScanOptions options) {
+  std::unique_ptr<LogScanner> scanner(new LogScanner(connection, std::move(table), std::move(options)));
+  STROM_TRY(scanner->choose_columns());
+  scanner->scope_.spawn(scanner->run());
+  return scanner;
+}
+
+Task<Status> LogScanner::add_range(BucketRange range, Deadline deadline) {
+  auto source = std::make_unique<Source>(Source{.path = {table_.path, range.partition}});
   if (range.partition) source->partition = std::make_shared<const std::string>(*range.partition);
-  source->placement = STROM_CO_TRY(co_await connection.placement(source->path, table.table_id, deadline));
+  source->placement = STROM_CO_TRY(co_await connection_.placement(source->path, table_.table_id, deadline));
   if (source->placement->partition != range.bucket.partition) {
     co_return make_error(ErrorCode::kPartitionNotExists, "{} was dropped and recreated", source->path);
   }
   source->bucket_count = source->placement->bucket_count();
-  source->buckets.push_back(std::make_unique<Bucket>(Bucket{.source = *source,
-                                                            .key = range.bucket,
-                                                            .next = range.from,
-                                                            .end = range.to,
-                                                            .backoff = Backoff(connection.options().retry)}));
-  std::unique_ptr<LogScanner> scanner(new LogScanner(connection, std::move(table), std::move(options)));
-  STROM_CO_TRY(scanner->choose_columns());
-  scanner->adopt(std::move(source));
-  scanner->scope_.spawn(scanner->run());
-  co_return scanner;
+  source->buckets.push_back(
+      std::make_unique<Bucket>(Bucket{.source = *source,
+                                      .key = range.bucket,
+                                      .next = range.from,
+                                      .end = range.to,
+                                      .backoff = Backoff(connection_.options().retry)}));
+  adopt(std::move(source));
+  wake();
+  co_return Status();
 }
 
 LogScanner::LogScanner(Connection& connection, model::TableInfo table, ScanOptions options)
@@ -230,6 +245,16 @@ std::map<model::TableBucket, model::Offset> LogScanner::positions() const {
       position->second = std::min(position->second, arrived.rows.first_offset());
   }
   return positions;
+}
+
+std::map<model::TableBucket, model::Offset> LogScanner::high_watermarks() const {
+  std::map<model::TableBucket, model::Offset> ends;
+  for (const auto& source : sources_) {
+    for (const auto& bucket : source->buckets) {
+      if (bucket->high_watermark) ends[bucket->key] = *bucket->high_watermark;
+    }
+  }
+  return ends;
 }
 
 Task<void> LogScanner::close() {

@@ -47,7 +47,7 @@ struct ScanOptions {
   async::Duration max_wait = std::chrono::milliseconds(500);  // of one request for new records
   int32_t request_bytes = 16 << 20;                     // of one answer; and so much may wait for poll()
   int32_t bucket_bytes = 1 << 20;                       // of one bucket in it
-  async::Duration patience = std::chrono::minutes(2);   // for this long a bucket may fail
+  async::Duration patience = std::chrono::minutes(2);   // for this long a bucket may fail; negative: never
   async::Duration discovery = std::chrono::seconds(5);  // how often new partitions are looked for
 
   // Buckets that start at these offsets instead of `from`, as LogScanner::positions() returned them.
@@ -75,7 +75,13 @@ class LogScanner {
                                                                      model::TableInfo table,
                                                                      ScanOptions options, BucketRange range,
                                                                      async::Deadline deadline);
+  // Reads nothing but what add_range() names, in the schema of `table`. It discovers no partitions.
+  static Result<std::unique_ptr<LogScanner>> open_empty(Connection& connection, model::TableInfo table,
+                                                        ScanOptions options);
   ~LogScanner();
+
+  // Adds a bucket that the scan does not have yet. kPartitionNotExists if its partition was dropped.
+  async::Task<Status> add_range(BucketRange range, async::Deadline deadline);
 
   const model::TableInfo& table() const { return table_; }
   // Of the rows: the chosen columns.
@@ -96,6 +102,8 @@ class LogScanner {
   // For each bucket, the offset at which a scan would continue with the first record that poll() has not
   // returned. Buckets of dropped partitions, and those whose start is not known yet, are left out.
   std::map<model::TableBucket, model::Offset> positions() const;
+  // The high watermark of each bucket whose leader has reported one, as of the latest response.
+  std::map<model::TableBucket, model::Offset> high_watermarks() const;
 
   // Must run to its end before the scanner goes away.
   async::Task<void> close();

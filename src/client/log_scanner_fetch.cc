@@ -112,6 +112,7 @@ Task<void> LogScanner::close_sessions() {
 
 Task<Status> LogScanner::receive(Bucket* bucket, rpc::FetchLogResponse::Bucket answer, bool projected) {
   if (answer.error) co_return *answer.error;
+  if (answer.high_watermark) bucket->high_watermark = answer.high_watermark;
   if (answer.remote) {
     bucket->download = STROM_CO_TRY(SegmentDownload::start(*std::move(answer.remote), bucket->next));
     co_return Status();

@@ -33,6 +33,7 @@ struct LogScanner::Bucket {
   Error last_error = {};      // while it is failing
   bool read_through = false;  // its last fetch asked the server to read remote segments
   std::optional<SegmentDownload> download = std::nullopt;  // takes the place of fetches while it lasts
+  std::optional<model::Offset> high_watermark = std::nullopt;
 
   bool done() const { return next >= end; }
 };
