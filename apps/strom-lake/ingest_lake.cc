@@ -32,6 +32,11 @@ class IngestLake final : public ingest::LakeAccess {
         checked.error().message, path);
   }
 
+  Result<std::optional<std::string>> owner(model::LakeFormat format, const model::TablePath& path) override {
+    const auto found = STROM_TRY(STROM_TRY(catalog(format))->ownership(path));
+    return found ? std::optional(found->owner) : std::nullopt;
+  }
+
   Status purge(const model::TableInfo& table) override {
     if (!table.options.lake_format || !table.properties.contains(model::kLakeEnabledKey)) return {};
     // The Flink job records no owner.

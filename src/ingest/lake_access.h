@@ -15,6 +15,10 @@ class LakeAccess {
   // Returns the error with which the catalog would refuse a new table, and changes nothing.
   virtual Status check_new_table(model::LakeFormat format, const model::TablePath& path,
                                  const model::TableDescriptor& descriptor) = 0;
+  // Returns the model::lake_owner() that a lake table records, which may be empty, or nothing without the
+  // table.
+  virtual Result<std::optional<std::string>> owner(model::LakeFormat format,
+                                                   const model::TablePath& path) = 0;
   // Deletes a table's lake table with its files, unless that is missing or belongs to another table.
   virtual Status purge(const model::TableInfo& table) = 0;
 };
