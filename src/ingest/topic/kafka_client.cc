@@ -128,6 +128,17 @@ Result<std::map<std::string, size_t>> KafkaClient::topics(rd_kafka_topic_t* only
   return counts;
 }
 
+Status KafkaClient::learn_brokers() {
+  STROM_TRY(connect(nullptr));
+  const rd_kafka_metadata_t* response = nullptr;
+  if (const int code = rd_kafka_metadata(handle(), 0, nullptr, &response, kKafkaTimeoutMs))
+    return failure(code);
+  rd_kafka_metadata_destroy(response);
+  rd_kafka_poll(handle(), 0);
+  connection_error_.reset();
+  return {};
+}
+
 Status KafkaClient::learn_partitions(rd_kafka_topic_t* topic, size_t count) {
   rd_kafka_poll(handle(), 0);  // Connection errors would pile up.
   if (counts_[rd_kafka_topic_name(topic)] != count) STROM_TRY(topics(topic));

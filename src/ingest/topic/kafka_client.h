@@ -48,10 +48,13 @@ class KafkaClient {
   // Returns each partition's first offset with its time or a later one, or -1. A time may be one of the
   // constants.
   Result<std::vector<int64_t>> offsets(const std::string& topic, const std::vector<int64_t>& times);
+  // Reads the list of brokers again, which requests to all of them rely on.
+  Status learn_brokers();
+  // Describes the error code of a request that was made with handle().
+  Error failure(int code);
 
  private:
   Status connect(rd_kafka_topic_s* only);
-  Error failure(int code);
 
   bool has_connected_ = false;
   bool login_refused_ = false;

@@ -1,10 +1,14 @@
 #include "ingest/topic/kafka_properties.h"
 
 #include <array>
+#include <cstdlib>
+
+#include <unistd.h>
 
 #include "base/contains.h"
 #include "base/display_text.h"
 #include "base/strings.h"
+#include "ingest/secrets.h"
 
 namespace strom::ingest::topic {
 
@@ -88,6 +92,17 @@ Result<KafkaProperties> kafka_properties(const model::Pipeline& pipeline, const 
     properties[key] = value;
   }
   STROM_TRY(add_security(pipeline, url, password, properties));
+  return properties;
+}
+
+Result<KafkaProperties> read_kafka_properties(const model::Pipeline& pipeline, const Options& options) {
+  const std::string password = STROM_TRY(read_source_password(pipeline, options));
+  KafkaProperties properties = STROM_TRY(kafka_properties(pipeline, password));
+  // The library has its own OpenSSL, and would look for the system's CAs without regard to these variables.
+  for (const char* variable : {"SSL_CERT_FILE", "SSL_CERT_DIR"}) {
+    if (const char* path = std::getenv(variable); path != nullptr && ::access(path, R_OK) == 0)
+      properties.emplace("ssl.ca.location", path);
+  }
   return properties;
 }
 

@@ -1,12 +1,9 @@
 // Reads the topics of an existing Kafka cluster. A topic has a queue of its own during its turn in the
 // ReadBudget. The others share one queue, which any reader empties into their inboxes.
-#include <cstdlib>
 #include <set>
 
 #include <librdkafka/rdkafka.h>
-#include <unistd.h>
 
-#include "ingest/secrets.h"
 #include "ingest/topic/kafka_samples.h"
 #include "ingest/topic/read_budget.h"
 #include "model/topic.h"
@@ -228,19 +225,13 @@ class KafkaTopics final : public TopicSource {
 }  // namespace
 
 Result<std::unique_ptr<TopicSource>> open_kafka_topics(Worker& worker, BlockingCalls& calls) {
-  const std::string password = STROM_TRY(read_source_password(worker.pipeline(), worker.options()));
-  KafkaProperties properties = STROM_TRY(kafka_properties(worker.pipeline(), password));
+  KafkaProperties properties = STROM_TRY(read_kafka_properties(worker.pipeline(), worker.options()));
   // The user's properties take precedence. The library refuses a smaller response limit.
   constexpr size_t kMinResponseBytes = 1'000'000;
   const size_t prefetch = ReadBudget(memory_budget(worker)).prefetch_bytes();
   properties.insert({{"fetch.max.bytes", std::to_string(std::max(prefetch / 2, kMinResponseBytes))},
                      {"queued.max.messages.kbytes", std::to_string(prefetch >> 10)},
                      {"queued.min.messages", std::to_string(prefetch / kRecordOverhead)}});
-  // The library has its own OpenSSL, and would look for the system's CAs without regard to these variables.
-  for (const char* variable : {"SSL_CERT_FILE", "SSL_CERT_DIR"}) {
-    if (const char* path = std::getenv(variable); path != nullptr && ::access(path, R_OK) == 0)
-      properties.emplace("ssl.ca.location", path);
-  }
   KafkaClients clients;
   clients.records = STROM_TRY(KafkaClient::open(properties));
   clients.offsets = STROM_TRY(KafkaClient::open(properties));

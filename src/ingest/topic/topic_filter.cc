@@ -50,13 +50,27 @@ Result<TopicFilter> TopicFilter::make(const model::Pipeline& pipeline) {
   return filter;
 }
 
+Result<TopicFilter> TopicFilter::of_groups(const std::string& pattern) {
+  auto compiled = compile_pattern(pattern);
+  if (!compiled.ok()) {
+    return make_error(
+        ErrorCode::kInvalidConfig,
+        "invalid --groups '{}'; expected a regular expression such as '.*' or 'billing|audit-.*'",
+        excerpt(pattern));
+  }
+  TopicFilter filter;
+  filter.include_.push_back(*std::move(compiled));
+  filter.has_internal_names_ = false;
+  return filter;
+}
+
 bool TopicFilter::selects(const std::string& topic) const {
   const auto matches = [&](const std::shared_ptr<regex_t>& pattern) {
     regmatch_t match{};
     return regexec(pattern.get(), topic.c_str(), 1, &match, 0) == 0 &&
            match.rm_eo - match.rm_so == std::ssize(topic);
   };
-  return !topic.starts_with("__") && std::ranges::any_of(include_, matches) &&
+  return !(has_internal_names_ && topic.starts_with("__")) && std::ranges::any_of(include_, matches) &&
          std::ranges::none_of(exclude_, matches);
 }
 
