@@ -15,6 +15,9 @@ class BatchBuilder {
   // batch may cover later offsets, or be empty.
   explicit BatchBuilder(BatchHeader header);
 
+  // Makes room for records of about this size.
+  void reserve(size_t bytes) { bytes_.reserve(kBatchHeaderBytes + bytes); }
+
   // Offsets must increase, and be less than 2^31 past the base offset.
   void add(const Record& record);
   // Copies a record that was read from a batch with the same base offset and base timestamp.

@@ -48,8 +48,10 @@ Error read_failure(int32_t partition, const char* reason) {
   return make_error(ErrorCode::kNetwork, "failed to read partition {}: {}", partition, excerpt(reason, 500));
 }
 
-Result<std::unique_ptr<KafkaClient>> KafkaClient::open(const KafkaProperties& properties) {
+Result<std::unique_ptr<KafkaClient>> KafkaClient::open(const KafkaProperties& properties,
+                                                       LogReader log_reader) {
   auto client = std::make_unique<KafkaClient>();
+  client->log_reader_ = std::move(log_reader);
   std::array<char, 512> reason{};
   KafkaHandle<rd_kafka_conf_t> config(rd_kafka_conf_new(), rd_kafka_conf_destroy);
   for (const auto& [key, value] : properties) {
@@ -59,7 +61,9 @@ Result<std::unique_ptr<KafkaClient>> KafkaClient::open(const KafkaProperties& pr
                         printable(reason.data()));
   }
   rd_kafka_conf_set_opaque(config.get(), client.get());
-  rd_kafka_conf_set_log_cb(config.get(), [](const rd_kafka_t*, int, const char*, const char* line) {
+  rd_kafka_conf_set_log_cb(config.get(), [](const rd_kafka_t* handle, int, const char*, const char* line) {
+    const auto* self = handle != nullptr ? static_cast<KafkaClient*>(rd_kafka_opaque(handle)) : nullptr;
+    if (self != nullptr && self->log_reader_ && self->log_reader_(line)) return;
     log_debug("ingest", "Kafka client message={}", printable(line));
   });
   // This runs inside rd_kafka_poll(). A refused login or certificate says more than what follows it.

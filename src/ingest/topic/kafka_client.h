@@ -3,6 +3,7 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <map>
 #include <memory>
 #include <vector>
@@ -31,8 +32,12 @@ class KafkaClient {
   static constexpr int64_t kLatest = -1;
   static constexpr int64_t kEarliest = -2;
 
+  // Takes a line of the library's log, on any of its threads. It returns true to keep the line out of ours.
+  using LogReader = std::function<bool(std::string_view line)>;
+
   // Fails with kInvalidConfig.
-  static Result<std::unique_ptr<KafkaClient>> open(const KafkaProperties& properties);
+  static Result<std::unique_ptr<KafkaClient>> open(const KafkaProperties& properties,
+                                                   LogReader log_reader = nullptr);
 
   rd_kafka_s* handle() const { return handle_.get(); }
   // Grows before the client reconnects to any broker.
@@ -63,6 +68,7 @@ class KafkaClient {
   // What librdkafka last said about a connection, which explains a timeout.
   std::optional<Error> connection_error_;
   std::atomic<uint64_t> closed_connections_ = 0;
+  LogReader log_reader_;
   KafkaHandle<rd_kafka_s> handle_{nullptr, nullptr};
 };
 

@@ -65,7 +65,11 @@ Result<TopicFilter> TopicFilter::of_groups(const std::string& pattern) {
 }
 
 bool TopicFilter::selects(const std::string& topic) const {
-  const auto matches = [&](const std::shared_ptr<regex_t>& pattern) {
+  return !(has_internal_names_ && topic.starts_with("__")) && matches(topic);
+}
+
+bool TopicFilter::matches(const std::string& topic) const {
+  const auto fits = [&](const std::shared_ptr<regex_t>& pattern) {
     regmatch_t match{};
     return regexec(pattern.get(), topic.c_str(), 1, &match, 0) == 0 &&
            match.rm_eo - match.rm_so == std::ssize(topic);

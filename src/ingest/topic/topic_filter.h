@@ -18,6 +18,8 @@ class TopicFilter {
 
   // A pattern must match the whole name. Internal topics, which start with `__`, are never selected.
   bool selects(const std::string& topic) const;
+  // The same, also for internal topics.
+  bool matches(const std::string& topic) const;
 
  private:
   std::vector<std::shared_ptr<regex_t>> include_;
