@@ -1,8 +1,7 @@
 #include "http/schemas/annotations.h"
 
-#include "base/display_text.h"
 #include "base/strings.h"
-#include "model/schema_registry.h"
+#include "model/schema_annotations.h"
 
 namespace strom::http::schemas {
 
@@ -11,31 +10,6 @@ namespace {
 using Annotation = json::Sorted;
 
 constexpr const char* kVersionProperty = "confluent:version";
-constexpr std::array<const char*, 3> kRulePhases = {"migrationRules", "domainRules", "encodingRules"};
-
-Error invalid_annotation(std::string_view name, std::string_view expected) {
-  return model::registry_error(model::RegistryCode::kInvalidSchema, "expected '{}' to be {}", excerpt(name),
-                               expected);
-}
-
-// Clients differ in whether they send what is not set.
-void remove_unset(Annotation& object) {
-  std::erase_if(object.get_ref<Annotation::object_t&>(),
-                [](const auto& entry) { return entry.second.empty() || entry.second == false; });
-}
-
-Status sort_names(Annotation& names, std::string_view what) {
-  if (names.is_null()) return {};
-  if (!names.is_array() || !std::ranges::all_of(names, &Annotation::is_string))
-    return invalid_annotation(what, "an array of strings");
-  names = names.get<std::set<std::string>>();
-  return {};
-}
-
-std::string annotation_text(Annotation object) {
-  if (object.is_object()) remove_unset(object);
-  return object.empty() ? "" : json::print(object);
-}
 
 // Members of `over` take precedence.
 Annotation merge_metadata(Annotation base, const Annotation& over) {
@@ -55,7 +29,7 @@ Annotation merge_metadata(Annotation base, const Annotation& over) {
 // A rule of `over` replaces one of the same name.
 Annotation merge_rule_sets(Annotation base, const Annotation& over) {
   if (!base.is_object()) base = Annotation::object();
-  for (const char* phase : kRulePhases) {
+  for (const char* phase : model::kRulePhases) {
     const Annotation& added = json::member(over, phase);
     std::set<std::string> names;
     for (const Annotation& rule : added) names.insert(json::text_member(rule, "name"));
@@ -73,39 +47,10 @@ Annotation merge_rule_sets(Annotation base, const Annotation& over) {
 std::string without_version(const std::string& text) {
   Annotation metadata = merge_metadata(json::parse_or_null(text), {});
   metadata["properties"].erase(kVersionProperty);
-  return annotation_text(std::move(metadata));
+  return model::annotation_text(std::move(metadata));
 }
 
 }  // namespace
-
-Result<std::string> canonical_metadata(const json::Sorted& metadata) {
-  if (!metadata.is_object()) return invalid_annotation("metadata", "an object");
-  Annotation result = metadata;
-  for (const char* name : {"tags", "properties"}) {
-    if (!result[name].is_null() && !result[name].is_object()) return invalid_annotation(name, "an object");
-  }
-  for (Annotation& tags : result["tags"]) STROM_TRY(sort_names(tags, "tags"));
-  for (Annotation& value : result["properties"]) {
-    if (value.is_structured()) return invalid_annotation("properties", "an object of strings");
-    value = json::unquoted(value);
-  }
-  STROM_TRY(sort_names(result["sensitive"], "sensitive"));
-  return annotation_text(std::move(result));
-}
-
-Result<std::string> canonical_rule_set(const json::Sorted& rule_set) {
-  if (!rule_set.is_object()) return invalid_annotation("ruleSet", "an object");
-  Annotation result = rule_set;
-  for (const char* phase : kRulePhases) {
-    if (!result[phase].is_null() && !result[phase].is_array()) return invalid_annotation(phase, "an array");
-    for (Annotation& rule : result[phase]) {
-      if (json::text_member(rule, "name").empty()) return invalid_annotation(phase, "rules with a 'name'");
-      STROM_TRY(sort_names(rule["tags"], "tags"));
-      remove_unset(rule);
-    }
-  }
-  return annotation_text(std::move(result));
-}
 
 // As in Confluent's registry, a subject with settings of its own inherits no metadata and rules.
 json::Sorted config_in_effect(const proto::ReadRegistryResponse& state) {
@@ -137,8 +82,9 @@ void inherit_annotations(proto::PbRegistrySchema& schema, const proto::PbRegistr
   const Annotation rules =
       merge_rule_sets(json::member(config, "defaultRuleSet"),
                       json::parse_or_null((schema.has_rule_set() ? schema : latest).rule_set()));
-  schema.set_metadata(annotation_text(std::move(metadata)));
-  schema.set_rule_set(annotation_text(merge_rule_sets(rules, json::member(config, "overrideRuleSet"))));
+  schema.set_metadata(model::annotation_text(std::move(metadata)));
+  schema.set_rule_set(
+      model::annotation_text(merge_rule_sets(rules, json::member(config, "overrideRuleSet"))));
 }
 
 bool has_same_annotations(const proto::PbRegistrySchema& wanted, const proto::PbRegistrySchema& stored,

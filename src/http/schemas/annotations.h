@@ -9,11 +9,6 @@
 
 namespace strom::http::schemas {
 
-// These return JSON in which equal values have the same text, or an empty string if nothing is set. They fail
-// with a model::registry_error().
-Result<std::string> canonical_metadata(const json::Sorted& metadata);
-Result<std::string> canonical_rule_set(const json::Sorted& rule_set);
-
 // Returns the settings other than the level that are in effect for a subject, as an object.
 json::Sorted config_in_effect(const proto::ReadRegistryResponse& state);
 // Whether the settings add metadata or rules to new versions.

@@ -5,14 +5,18 @@
 #include "base/contains.h"
 #include "base/display_text.h"
 #include "base/strings.h"
-#include "http/schemas/annotations.h"
 #include "json/object.h"
+#include "model/schema_annotations.h"
 #include "model/schema_registry.h"
 
 namespace strom::http::schemas {
 
+using model::canonical_metadata;
+using model::canonical_rule_set;
+using model::is_unset;
 using model::registry_error;
 using model::RegistryCode;
+using model::unsupported_member;
 
 namespace {
 
@@ -36,13 +40,6 @@ Result<int32_t> body_number(const Body& object, const char* name) {
   const auto number = json::Object(object, status).optional_int32(name, {.min = -1});
   if (status.ok()) return number.value_or(0);
   return registry_error(RegistryCode::kInvalidSchema, "expected '{}' to be a positive 32-bit integer", name);
-}
-
-// Clients send the members of features that they do not use as null, false or empty.
-bool is_unset(const Body& value) { return value == false || std::ranges::all_of(value, &Body::empty); }
-
-Error unsupported_member(std::string_view name) {
-  return registry_error(RegistryCode::kNotPermitted, "'{}' is not supported", excerpt(name));
 }
 
 Status read_references(const Body& list, proto::PbRegistrySchema& schema) {
@@ -74,36 +71,6 @@ Status read_import_members(const Body& body, proto::PbAddVersion& add) {
   if (add.schema().id() != 0) add.mutable_schema()->set_guid(to_lower(guid));
   add.set_deleted(json::member(body, "deleted") == true);
   return {};
-}
-
-// Returns the value as it is stored, or null to remove the setting.
-Result<Body> config_value(const std::string& name, const Body& value) {
-  const auto is_one_of = [&](std::initializer_list<std::string_view> names) { return contains(names, name); };
-  const auto invalid = [&](std::string_view expected) {
-    return registry_error(RegistryCode::kBadRequest, "expected '{}' to be {}", name, expected);
-  };
-  if (value.is_null()) return Body();
-  if (is_one_of({"normalize", "validateFields", "validateNewSchemas", "validateRules"})) {
-    if (!value.is_boolean()) return invalid("true or false");
-    return Body(value);
-  }
-  if (is_one_of({"defaultMetadata", "overrideMetadata", "defaultRuleSet", "overrideRuleSet"})) {
-    const std::string text =
-        STROM_TRY(name.ends_with("Metadata") ? canonical_metadata(value) : canonical_rule_set(value));
-    return json::parse_or_null(text);
-  }
-  if (!is_one_of({"alias", "aliasForDeks", "compatibilityGroup", "compatibilityPolicy"})) {
-    if (!is_unset(value)) return unsupported_member(name);
-    return Body();
-  }
-  if (!value.is_string()) return invalid("a string");
-  const auto text = value.get<std::string>();
-  if (text.empty()) return Body();
-  if (name != "compatibilityPolicy") return Body(text);
-  if (to_upper(text) == "STRICT" || to_upper(text) == "LENIENT") return Body(to_upper(text));
-  return registry_error(RegistryCode::kInvalidCompatibility,
-                        "compatibilityPolicy '{}' is not supported; valid values: STRICT, LENIENT",
-                        excerpt(text));
 }
 
 }  // namespace
@@ -145,7 +112,7 @@ Result<proto::PbConfigChange> parse_config_body(std::string_view text) {
   Body settings = Body::object();
   for (const auto& [name, value] : body.items()) {
     if (name != "compatibility" && name != "compatibilityLevel") {
-      settings[name] = STROM_TRY(config_value(name, value));
+      settings[name] = STROM_TRY(model::canonical_setting(name, value));
     } else if (!value.is_null()) {
       change.set_compatibility(
           to_upper(STROM_TRY(body_text(body, name.c_str(), RegistryCode::kInvalidCompatibility))));

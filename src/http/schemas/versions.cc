@@ -6,6 +6,7 @@
 #include "http/schemas/annotations.h"
 #include "http/schemas/bodies.h"
 #include "http/schemas/lookup.h"
+#include "model/schema_annotations.h"
 
 namespace strom::http::schemas {
 
@@ -87,9 +88,8 @@ Task<Result<proto::PbRegistrySchema>> admit_schema(Call& call, const SubjectView
 
 void note_problem(Checked& checked) {
   if (!checked.opaque && !model::has_decoding_rules(checked.schema.rule_set())) return;
-  checked.schema.set_problem(
-      fmt::format("Strom serves this schema, but its pipelines cannot decode records with it: {}",
-                  checked.opaque ? *checked.invalid : std::string(model::kDecodingRulesProblem)));
+  checked.schema.set_problem(model::undecodable_problem(
+      checked.opaque ? *checked.invalid : std::string(model::kDecodingRulesProblem)));
 }
 
 // A serializer runs the rules of the response, which the version may have inherited.
