@@ -12,6 +12,7 @@ namespace strom::model {
 
 inline constexpr size_t kMaxSubjectBytes = 512;
 inline constexpr size_t kMaxRegistrySchemaBytes = 256 << 10;
+inline constexpr size_t kMaxVersionsOfSubject = 1'000;
 inline constexpr int kMaxSchemaReferences = 100;
 inline constexpr int32_t kLatestVersion = -1;
 

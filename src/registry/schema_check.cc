@@ -108,6 +108,13 @@ Json forms_json(const Json& document, const SchemaForms& forms) {
           {"fingerprint", fingerprint_of(document, forms)}};
 }
 
+Json opaque_json(const Json& document, const Error& error) {
+  Json response = forms_json(document, opaque_forms(text_member(document, "schema")));
+  response["error"] = error.message;
+  response["opaque"] = true;
+  return response;
+}
+
 Result<Json> check_candidate(const Json& request) {
   const Json& document = member(request, "candidate");
   const SchemaText schema = STROM_TRY(resolve_by_id(document, member(request, "schemas")));
@@ -133,10 +140,7 @@ Result<Json> run_check(std::string_view text) {
   }
   Result<Json> checked = check_candidate(request);
   if (checked.ok()) return checked;
-  response = forms_json(document, opaque_forms(text_member(document, "schema")));
-  response["error"] = checked.error().message;
-  response["opaque"] = true;
-  return response;
+  return opaque_json(document, checked.error());
 }
 
 }  // namespace
@@ -146,6 +150,13 @@ Conflict find_conflict(Reading<SchemaText> schemas, JsonPolicy policy) {
   if (schemas.reader.type == SchemaType::kAvro) return parse_and_compare(parse_avro_schema, schemas);
   if (schemas.reader.type == SchemaType::kProtobuf) return parse_and_compare(ProtobufSchema::parse, schemas);
   return parse_and_compare(JsonSchema::parse, schemas, policy);
+}
+
+Json check_imported(const Json& document, const Json& documents) {
+  const Result<SchemaText> schema = resolve_by_id(document, documents);
+  if (!schema.ok()) return opaque_json(document, schema.error());
+  const Result<SchemaForms> forms = parsed_forms(*schema);
+  return forms.ok() ? forms_json(document, *forms) : opaque_json(document, forms.error());
 }
 
 std::string check_schema(std::string_view request) {

@@ -5,6 +5,7 @@
 #include "http/schemas/bodies.h"
 #include "ingest/topic/record_codec.h"
 #include "json/object.h"
+#include "registry/import_plan.h"
 #include "registry/schema_check.h"
 #include "registry/schema_forms.h"
 #include "server/schemas/nodes.h"
@@ -25,6 +26,22 @@ void reread_registry_node(Result<Document> (*parse)(std::string_view), std::stri
   const std::string written = server::schemas::encode_node(*document);
   STROM_CHECK(server::schemas::encode_node(parse(written).value()) == written,
               "a node changes when it is read");
+}
+
+// The text is the response to every request of a mirror.
+void read_as_other_registry(std::string_view text) {
+  const auto http = [text](const webclient::HttpRequest&) -> Result<webclient::HttpResponse> {
+    return webclient::HttpResponse{200, std::string(text)};
+  };
+  registry::RegistryReader reader(registry::RestClient::open({.url = "http://localhost"}, http).value());
+  (void)reader.settings("a");
+  (void)reader.contexts();
+  const auto listing = reader.list();
+  if (!listing.ok()) return;
+  std::vector<registry::VersionKey> keys;
+  for (const auto& [key, version] : *listing) keys.push_back(key);
+  const registry::ImportPlan plan = registry::plan_versions(*listing, keys);
+  STROM_CHECK(plan.entries.size() + plan.skipped.size() == keys.size(), "a version is missing from a plan");
 }
 
 }  // namespace
@@ -80,6 +97,7 @@ void registry_documents(ByteView input) {
   (void)http::schemas::parse_mode_body(text);
   (void)http::schemas::parse_config_body(text);
   (void)registry::check_schema(text);
+  read_as_other_registry(text);
   reread_registry_node(server::schemas::parse_head, text);
   reread_registry_node(server::schemas::parse_schema, text);
   reread_registry_node(server::schemas::parse_subject, text);
@@ -91,13 +109,15 @@ std::vector<Buffer> registry_document_seeds() {
     "references":[{"name":"a","subject":"b","version":1,"id":1}]})";
   schemas::Subject subject;
   subject.add_versions()->set_id(1);
-  return {seed({}, body),
-          seed({}, R"({"mode":"import","alias":null})"),
-          seed({}, R"({"compatibility":"FULL","versions":[{"version":1,"id":1}],"candidate":)" + body +
-                       R"(,"schemas":{"1":)" + body + "}}"),
-          seed({}, schemas::encode_node(http::schemas::parse_schema_body(body)->schema())),
-          seed({}, schemas::encode_node(subject)),
-          seed({}, schemas::encode_node(schemas::Head{.changes = {schemas::subject_key("a") + ":1"}}))};
+  return {
+      seed({}, body),
+      seed({}, R"([{"subject":"b","version":1,"id":2,"schema":"{}"},{"subject":"a",)" + body.substr(1) + "]"),
+      seed({}, R"({"mode":"import","alias":null})"),
+      seed({}, R"({"compatibility":"FULL","versions":[{"version":1,"id":1}],"candidate":)" + body +
+                   R"(,"schemas":{"1":)" + body + "}}"),
+      seed({}, schemas::encode_node(http::schemas::parse_schema_body(body)->schema())),
+      seed({}, schemas::encode_node(subject)),
+      seed({}, schemas::encode_node(schemas::Head{.changes = {schemas::subject_key("a") + ":1"}}))};
 }
 
 // The input is a schema, a '|' and a value. What can be encoded is decoded again, and filtered with the text
