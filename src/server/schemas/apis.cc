@@ -3,6 +3,12 @@
 #include <set>
 
 #include "auth/access_control.h"
+#include "base/display_text.h"
+#include "coordinator/ingest/pipelines.h"
+#include "model/features.h"
+#include "model/mirror.h"
+#include "model/mirror_report.h"
+#include "model/pipeline_registry.h"
 #include "model/schema_registry.h"
 #include "model/topic.h"
 #include "rpc/typed.h"
@@ -23,12 +29,34 @@ constexpr async::Duration kCopyRetryInterval = std::chrono::seconds(1);
 constexpr int kMaxReadIds = 2'000;
 constexpr size_t kMaxReadBytes = 16 << 20;
 constexpr size_t kMaxAlterBytes = 2 << 20;
+constexpr size_t kMaxImportBytes = 4 << 20;
+constexpr int kMaxImportEntries = 200;
 
 std::string describe_change(const proto::AlterRegistryRequest& request) {
   if (request.has_remove()) return request.remove().permanent() ? "permanent delete" : "soft delete";
   if (request.has_add() || request.has_add_annotated()) return "register";
   if (request.has_config()) return "config";
   return request.has_mode() ? "mode" : "compatibility";
+}
+
+Mirrors mirrors_of(const std::vector<model::PipelineStatus>& statuses) {
+  Mirrors mirrors;
+  for (const model::PipelineStatus& status : statuses) {
+    const model::Pipeline& pipeline = status.pipeline;
+    const std::string url = pipeline.setting(model::pipeline_setting::kRegistry);
+    if (!pipeline.mirrors() || url.empty() || url == model::kBuiltinRegistry) continue;
+    mirrors.pipelines[pipeline.id] = pipeline.name;
+    for (const model::IngestTableReport& target : status.report.tables) {
+      if (target.mirror->promotion) {
+        mirrors.promoted.insert(target.source);
+      } else if (!target.table.empty()) {
+        mirrors.mirrored[target.source] = pipeline.id;
+      }
+    }
+  }
+  // A promoted topic that another pipeline selects is not that pipeline's target.
+  for (const std::string& topic : mirrors.promoted) mirrors.mirrored.erase(topic);
+  return mirrors;
 }
 
 }  // namespace
@@ -81,10 +109,27 @@ class Registry {
     auth::AuditFields fields{{"request", std::string(rpc::api_name(rpc::ApiKey::kAlterRegistry))},
                              {"subject", request.subject()},
                              {"change", describe_change(request)}};
-    auto response = co_await store_.alter(std::move(request), *active, copies(), now);
+    Mirrors mirrors = STROM_CO_TRY(co_await read_mirrors());
+    auto response = co_await store_.alter(std::move(request), *active, copies(), now, std::move(mirrors));
     fields.emplace_back("result", response.ok() ? "OK" : error_name(response.code()));
     facts_.access->audit("admin request", session, std::move(fields));
     co_return response;
+  }
+
+  Task<Result<proto::ImportSchemasResponse>> import_entries(proto::ImportSchemasRequest request,
+                                                            model::Timestamp now) {
+    if (request.ByteSizeLong() > kMaxImportBytes || request.entries_size() > kMaxImportEntries) {
+      co_return registry_error(RegistryCode::kSchemaTooLarge, "the request exceeds {} bytes or {} entries",
+                               kMaxImportBytes, kMaxImportEntries);
+    }
+    const auto active = home_.coordinator;
+    if (active == nullptr) co_return no_coordinator();
+    Mirrors mirrors = STROM_CO_TRY(co_await read_mirrors());
+    if (!request.dry_run() && !mirrors.pipelines.contains(request.pipeline_id())) {
+      co_return registry_error(RegistryCode::kNotPermitted, "no pipeline with the ID '{}' mirrors a registry",
+                               excerpt(request.pipeline_id()));
+    }
+    co_return co_await store_.import_entries(std::move(request), *active, copies(), now, std::move(mirrors));
   }
 
   // Each term starts with an attempt, because the last coordinator may have failed before its copy.
@@ -103,6 +148,16 @@ class Registry {
   const Status& copy_status() const { return store_.copy_status(); }
 
  private:
+  Task<Result<Mirrors>> read_mirrors() const {
+    const auto pipelines = home_.pipelines;
+    const auto feature = STROM_CO_TRY(
+        co_await home_.metastore.get(fmt::format("{}/{}", model::kFeaturesNode, model::feature::kMirrors)));
+    if (!feature) co_return Mirrors();
+    if (pipelines == nullptr) co_return no_coordinator();
+    STROM_CO_TRY(co_await pipelines->until_loaded());
+    co_return mirrors_of(STROM_CO_TRY(pipelines->list(std::nullopt)));
+  }
+
   RemoteCopies copies() const {
     return {*facts_.remote, home_.loop, async::Deadline::after(home_.loop, kRemoteCopyTimeout)};
   }
@@ -231,6 +286,12 @@ void serve_registry(rpc::Dispatcher& dispatcher, Services& services,
         return services.home(
             [registry, request = std::move(request), connection = context.connection,
              now = services.now()](Home&) { return registry->alter(request, connection->session, now); });
+      });
+  rpc::serve<rpc::ApiKey::kImportSchemas>(
+      dispatcher, [&services, registry](const rpc::RequestContext&, proto::ImportSchemasRequest request) {
+        return services.home([registry, request = std::move(request), now = services.now()](Home&) {
+          return registry->import_entries(request, now);
+        });
       });
 }
 

@@ -19,7 +19,8 @@ async::Task<void> keep_copies(Registry& registry, async::TaskScope& scope);
 // Returns an error while remote storage may lack an acknowledged change.
 Status copy_status(const Registry& registry);
 
-// Serves STROM_READ_REGISTRY, and on a coordinator STROM_ALTER_REGISTRY. `services` outlives the dispatcher.
+// Serves STROM_READ_REGISTRY, and on a coordinator STROM_ALTER_REGISTRY and STROM_IMPORT_SCHEMAS. `services`
+// outlives the dispatcher.
 void serve_registry(rpc::Dispatcher& dispatcher, Services& services,
                     const std::shared_ptr<Registry>& registry, bool coordinator);
 

@@ -17,12 +17,8 @@ using model::RegistryCode;
 
 namespace {
 
-constexpr size_t kMaxSubjects = 10'000;
-constexpr size_t kMaxVersionsOfSubject = 1'000;
-constexpr size_t kMaxVersions = 50'000;
 // ZooKeeper takes a megabyte per transaction, and an import adds other nodes to it.
 constexpr size_t kMaxSchemaNodeBytes = 512 << 10;
-constexpr size_t kMaxCatalogBytes = 64 << 20;
 constexpr size_t kMaxFingerprintBytes = 64;
 constexpr size_t kMaxConfigBytes = 64 << 10;
 
@@ -97,7 +93,8 @@ Status insert_version(const Catalog& catalog, Subject& subject, const Version& a
   auto& versions = *subject.mutable_versions();
   std::sort(versions.pointer_begin(), versions.pointer_end(),
             [](const Version* a, const Version* b) { return a->version() < b->version(); });
-  return check_limit(static_cast<size_t>(versions.size()), kMaxVersionsOfSubject, "versions per subject");
+  return check_limit(static_cast<size_t>(versions.size()), model::kMaxVersionsOfSubject,
+                     "versions per subject");
 }
 
 Status plan_add(const Catalog& catalog, const proto::PbAddVersion& add, Change& change) {
@@ -230,29 +227,6 @@ Status plan_compatibility(const std::string& level, Subject& subject) {
                         fmt::format("{}", fmt::join(model::kCompatibilityLevels, ", ")));
 }
 
-Status plan_config(const Catalog& catalog, const proto::PbConfigChange& change, Subject& subject) {
-  if (change.has_compatibility()) STROM_TRY(plan_compatibility(change.compatibility(), subject));
-  const json::Sorted changed = json::parse_or_null(change.settings());
-  if (!changed.is_object())
-    return registry_error(RegistryCode::kBadRequest, "expected the settings as a JSON object");
-  json::Sorted config = json::parse_or_null(subject.config());
-  if (!config.is_object()) config = json::Sorted::object();
-  for (const auto& [name, value] : changed.items()) {
-    config[name] = value;
-    if (value.is_null()) config.erase(name);
-  }
-  const size_t before = subject.config().size();
-  subject.set_config(config.empty() ? "" : json::print(config));
-  if (subject.config().size() <= before) return {};
-  if (subject.config().size() > kMaxConfigBytes) {
-    return registry_error(RegistryCode::kNotPermitted, "the settings would have {} bytes, the limit is {}",
-                          subject.config().size(), kMaxConfigBytes);
-  }
-  size_t total = subject.config().size() - before;
-  for (const auto& [key, other] : catalog.subjects) total += other.config().size();
-  return check_limit(total, kMaxCatalogBytes, "bytes of settings");
-}
-
 Status plan_request(const Catalog& catalog, const proto::AlterRegistryRequest& request, Change& change) {
   if (request.has_mode()) return plan_mode(catalog, request, change.subject);
   if (const std::string mode = catalog.mode(change.subject); mode.starts_with("READONLY"))
@@ -278,10 +252,42 @@ void Change::set_claimed_id(int32_t id) {
   }
 }
 
+Status plan_config(const Catalog& catalog, const proto::PbConfigChange& change, Subject& subject) {
+  if (change.has_compatibility()) STROM_TRY(plan_compatibility(change.compatibility(), subject));
+  const json::Sorted changed = json::parse_or_null(change.settings());
+  if (!changed.is_object())
+    return registry_error(RegistryCode::kBadRequest, "expected the settings as a JSON object");
+  json::Sorted config = json::parse_or_null(subject.config());
+  if (!config.is_object()) config = json::Sorted::object();
+  for (const auto& [name, value] : changed.items()) {
+    config[name] = value;
+    if (value.is_null()) config.erase(name);
+  }
+  const size_t before = subject.config().size();
+  subject.set_config(config.empty() ? "" : json::print(config));
+  if (subject.config().size() <= before) return {};
+  if (subject.config().size() > kMaxConfigBytes) {
+    return registry_error(RegistryCode::kNotPermitted, "the settings would have {} bytes, the limit is {}",
+                          subject.config().size(), kMaxConfigBytes);
+  }
+  size_t total = subject.config().size() - before;
+  for (const auto& [key, other] : catalog.subjects) total += other.config().size();
+  return check_limit(total, kMaxCatalogBytes, "bytes of settings");
+}
+
+Status plan_version(const Catalog& catalog, const Schema& schema, Version version, Change& change) {
+  if (is_unused(change.subject))
+    STROM_TRY(check_limit(catalog.subjects.size() + 1, kMaxSubjects, "subjects"));
+  STROM_TRY(validate_schema(catalog, schema));
+  version.set_id(STROM_TRY(place_schema(catalog, schema, change)));
+  return insert_version(catalog, change.subject, version);
+}
+
 Result<Change> plan_change(const Catalog& catalog, const proto::AlterRegistryRequest& request) {
   Change change{.subject = catalog.subject(request.subject())};
   const bool is_new = is_unused(change.subject) && !request.subject().empty();
   STROM_TRY(plan_request(catalog, request, change));
+  if (request.subject().empty() && !request.has_mode()) change.subject.clear_mirror();
   if (is_new) STROM_TRY(check_limit(catalog.subjects.size() + 1, kMaxSubjects, "subjects"));
   return change;
 }

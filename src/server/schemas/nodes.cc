@@ -109,7 +109,7 @@ std::string encode_node(const Subject& subject) {
                     {"compatibility", subject.compatibility()},
                     {"mode", subject.mode()},
                     {"versions", std::move(versions)}},
-                   {{"config", subject.config()}});
+                   {{"config", subject.config()}, {"mirror", subject.mirror()}});
 }
 
 Result<Head> parse_head(std::string_view text) {
@@ -155,6 +155,7 @@ Result<Subject> parse_subject(std::string_view text) {
   subject.set_compatibility(STROM_TRY(node.text("compatibility")));
   subject.set_mode(STROM_TRY(node.text("mode")));
   subject.set_config(STROM_TRY(node.optional_text("config")).value_or(""));
+  subject.set_mirror(STROM_TRY(node.optional_text("mirror")).value_or(""));
   for (const Json& entry : *STROM_TRY(node.get("versions"))) {
     Version& version = *subject.add_versions();
     version.set_version(STROM_TRY(members_of(entry).int32("version")));

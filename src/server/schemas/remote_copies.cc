@@ -43,6 +43,13 @@ Task<Result<bool>> RemoteCopies::claim(Schema schema) const {
   co_return true;
 }
 
+Task<Result<bool>> RemoteCopies::can_claim(Schema schema) const {
+  auto read = co_await backup::read_archive(files_, loop_, schema_file(schema.id()), deadline_);
+  if (read.code() == ErrorCode::kCorruptRecord) co_return false;
+  const auto known = STROM_CO_TRY(std::move(read));
+  co_return !known || backup::data_of(*known, kDigestNode) == digest_of(schema);
+}
+
 // An ID is taken if an earlier commit has failed, or if the metadata store was rolled back.
 Task<Result<int32_t>> RemoteCopies::claim_from(int64_t first, Schema schema) const {
   for (int64_t id = first; id <= INT32_MAX; ++id) {

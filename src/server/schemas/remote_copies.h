@@ -24,6 +24,8 @@ class RemoteCopies {
   async::Deadline deadline() const { return deadline_; }
   // Binds the schema's ID to it permanently. Returns false if the ID belongs to another schema.
   async::Task<Result<bool>> claim(Schema schema) const;
+  // Returns what claim() would, and writes nothing.
+  async::Task<Result<bool>> can_claim(Schema schema) const;
   // Claims and returns an ID that is at least `first`.
   async::Task<Result<int32_t>> claim_from(int64_t first, Schema schema) const;
   // Returns nothing if the ID was never claimed, or its schema was erased.

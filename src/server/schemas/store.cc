@@ -19,6 +19,10 @@ namespace {
 constexpr size_t kListedChanges = 64;
 // Records may have IDs of the old registry that were not imported.
 constexpr int64_t kGapAfterImport = 100'000;
+// Before a mirror's first import, the source's IDs are unknown. Those of a hosted registry start at 100,001.
+constexpr int64_t kFirstIdBesideMirror = 1'000'001;
+// Clients' changes wait while a mirror imports.
+constexpr async::Duration kImportTurn = std::chrono::seconds(1);
 
 template <class Document>
 Buffer node_data(const Document& document) {
@@ -217,17 +221,61 @@ Task<Status> Store::load(std::optional<metastore::Node> node) {
   co_return Status();
 }
 
-// The version check on the head also covers a former coordinator that still takes requests.
+Task<Status> Store::check_copies(const RemoteCopies& copies, std::string subject) {
+  STROM_CO_TRY(co_await repair_copies(copies));
+  co_return co_await check_not_rolled_back(copies, catalog_.subject(subject));
+}
+
 Task<Result<proto::AlterRegistryResponse>> Store::alter(proto::AlterRegistryRequest request,
                                                         coordinator::Coordinator& active, RemoteCopies copies,
-                                                        model::Timestamp now) {
+                                                        model::Timestamp now, Mirrors mirrors) {
   const auto turn = co_await writes_.next();
   STROM_CO_TRY(co_await refresh());
-  STROM_CO_TRY(co_await repair_copies(copies));
-  STROM_CO_TRY(co_await check_not_rolled_back(copies, catalog_.subject(request.subject())));
-  const std::optional<metastore::Node> read = head_node_;
+  STROM_CO_TRY(co_await check_copies(copies, request.subject()));
+  STROM_CO_TRY(mirrors.check_writable(catalog_.subject(request.subject())));
   Head head = head_;
+  if (!mirrors.pipelines.empty() && head.next_id <= kGapAfterImport) head.next_id = kFirstIdBesideMirror;
   Change change = STROM_CO_TRY(plan_change(catalog_, request));
+  co_return co_await commit(std::move(change), std::move(head), request.remove().permanent(), active, copies,
+                            now);
+}
+
+Task<Result<proto::ImportSchemasResponse>> Store::import_entries(proto::ImportSchemasRequest request,
+                                                                 coordinator::Coordinator& active,
+                                                                 RemoteCopies copies, model::Timestamp now,
+                                                                 Mirrors mirrors) {
+  const auto turn = co_await writes_.next();
+  STROM_CO_TRY(co_await refresh());
+  proto::ImportSchemasResponse response = room_in(catalog_);
+  const async::Instant end = loop_.now() + kImportTurn;
+  const auto plan = [&](const proto::PbImportEntry& entry) {
+    return plan_import(catalog_, mirrors, request, entry);
+  };
+  for (const proto::PbImportEntry& entry : request.entries()) {
+    Import step = plan(entry);
+    // Only an ID below the next one can have been issued, and deleted since.
+    if (step.change && step.change->added && entry.schema().id() < head_.next_id &&
+        !STROM_CO_TRY(co_await copies.can_claim(*step.change->added))) {
+      step = id_conflict(entry, "a schema that was deleted");
+    }
+    if (step.change && !request.dry_run()) {
+      STROM_CO_TRY(co_await check_copies(copies, entry.subject()));
+      step = plan(entry);  // The catalog may have changed during the suspension.
+      if (step.change)
+        STROM_CO_TRY(co_await commit(*std::move(step.change), head_, false, active, copies, now));
+      STROM_CO_TRY(co_await refresh());
+    }
+    *response.add_results() = step.result;
+    if (step.result.outcome() == proto::PbImportResult::CONFLICT || loop_.now() >= end) break;
+  }
+  co_return response;
+}
+
+// The version check on the head also covers a former coordinator that still takes requests.
+Task<Result<proto::AlterRegistryResponse>> Store::commit(Change change, Head head, bool erases,
+                                                         coordinator::Coordinator& active,
+                                                         const RemoteCopies& copies, model::Timestamp now) {
+  const std::optional<metastore::Node> read = head_node_;
   if (!change.subject.config().empty() || (change.added && has_annotations(*change.added))) {
     const Status gated = co_await coordinator::require_feature(active, model::feature::kRegistryMetadata);
     if (gated.code() == ErrorCode::kUnsupportedVersion)
@@ -235,8 +283,8 @@ Task<Result<proto::AlterRegistryResponse>> Store::alter(proto::AlterRegistryRequ
     if (!gated.ok()) co_return gated.error();
   }
   change.subject.set_modified_ms(std::max(change.subject.modified_ms() + 1, now.value));
-  const bool removes = request.remove().permanent() || is_unused(change.subject);
-  if (removes || !is_unused(catalog_.subject(request.subject()))) {  // A new subject replaces no file.
+  const bool removes = erases || is_unused(change.subject);
+  if (removes || !is_unused(catalog_.subject(change.subject.name()))) {  // A new subject replaces no file.
     const auto permit = co_await active.permit_release(copies.deadline());
     if (permit.code() == ErrorCode::kStorage)
       co_return model::registry_error(model::RegistryCode::kStoreFailed, "{}", permit.error().message);

@@ -7,6 +7,7 @@
 #include "metastore/metastore.h"
 #include "model/ids.h"
 #include "server/schemas/change.h"
+#include "server/schemas/mirrors.h"
 #include "server/schemas/remote_copies.h"
 
 namespace strom::server::schemas {
@@ -26,7 +27,13 @@ class Store {
   // Has the errors of plan_change(). After any other error, the change may have been made.
   async::Task<Result<proto::AlterRegistryResponse>> alter(proto::AlterRegistryRequest request,
                                                           coordinator::Coordinator& active,
-                                                          RemoteCopies copies, model::Timestamp now);
+                                                          RemoteCopies copies, model::Timestamp now,
+                                                          Mirrors mirrors);
+  // Commits each entry that changes something. It can be repeated after an error.
+  async::Task<Result<proto::ImportSchemasResponse>> import_entries(proto::ImportSchemasRequest request,
+                                                                   coordinator::Coordinator& active,
+                                                                   RemoteCopies copies, model::Timestamp now,
+                                                                   Mirrors mirrors);
 
   // In a cluster with diskless tables, fails unless remote storage has this subject of the catalog. Otherwise
   // a repeated registration would be acknowledged without its copy.
@@ -37,6 +44,11 @@ class Store {
   const Status& copy_status() const { return copy_status_; }
 
  private:
+  // The caller holds a turn of `writes_`, and has planned the change on a refreshed catalog.
+  async::Task<Result<proto::AlterRegistryResponse>> commit(Change change, Head head, bool erases,
+                                                           coordinator::Coordinator& active,
+                                                           const RemoteCopies& copies, model::Timestamp now);
+  async::Task<Status> check_copies(const RemoteCopies& copies, std::string subject);
   bool is_current(const std::optional<metastore::Node>& head) const;
   async::Task<Status> repair_copies(const RemoteCopies& copies);
   async::Task<Status> load(std::optional<metastore::Node> node);
