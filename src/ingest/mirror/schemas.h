@@ -6,6 +6,7 @@
 
 #include <memory>
 #include <string_view>
+#include <vector>
 
 #include "ingest/worker.h"
 
@@ -26,9 +27,10 @@ class SchemaIds {
   std::vector<int32_t> ids_;  // distinct, and at most 64
 };
 
-// For `create`, `alter` and --dry-run. It changes nothing, and returns what would not carry over. It fails if
-// the registry cannot be read or does not fit, or if an ID belongs to another schema in this cluster.
-async::Task<Result<std::vector<model::SourceWarning>>> check_schemas(Worker& worker);
+// For `create`, `alter` and --dry-run. It changes nothing, and adds the subjects and the findings to `plan`.
+// A finding blocks if the registry cannot be read or does not fit, or if an ID belongs to another schema
+// here.
+async::Task<Status> check_schemas(Worker& worker, model::MirrorPlan& plan);
 
 class SchemaMirror {
  public:
@@ -56,7 +58,7 @@ class SchemaMirror {
   // Why the last round has failed, or an empty string. It is the reason to refuse a promotion.
   std::string error() const;
 
-  // Sets the part of the report that is about schemas, and appends to its warnings. It is cheap.
+  // Sets report.mirror->schemas, keeps the other members of report.mirror, and appends to report.warnings.
   void report(model::PipelineReport& report) const;
 
  private:
