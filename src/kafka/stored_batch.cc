@@ -90,6 +90,7 @@ Result<std::vector<Slice>> to_fetched(const Slice& stored, const model::EpochSta
   format::LogBatchIterator batches(stored.view(), format::PartialTail::kError);
   while (STROM_TRY(batches.next())) {
     const RecordBatch batch = STROM_TRY(parse_stored(batches.batch()));
+    if (batch.header.record_count == 0 && end > 0) continue;
     const model::Offset base = batch.header.base_offset;
     write_batch_prefix(copied.data() + end, base, batch.body.size(),
                        epochs.epoch_of(batch.header.last_offset()));

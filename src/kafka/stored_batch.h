@@ -38,8 +38,8 @@ Buffer stored_marker(const model::TransactionMarker& marker, model::Timestamp no
 // Returns the Kafka batch in a stored one. kCorruptRecord if it is none, or the two headers disagree.
 Result<RecordBatch> parse_stored(const format::LogBatchView& stored);
 
-// Returns whole stored batches as consumers get them. Large batches share the memory of `stored`.
-// kCorruptRecord.
+// Returns whole stored batches as consumers get them. Large batches share the memory of `stored`. A batch
+// without records is left out unless it is the first (gap_batches.h). kCorruptRecord.
 Result<std::vector<Slice>> to_fetched(const Slice& stored, const model::EpochStart& epochs = {});
 
 struct TimedOffset {

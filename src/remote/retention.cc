@@ -11,7 +11,24 @@ bool exceeds_ttl(Timestamp timestamp, Timestamp now, Millis ttl) {
   return ttl.count() > 0 && timestamp != model::kNoTimestamp && timestamp < now - ttl.count();
 }
 
+template <class Segment>
+Timestamp segment_aged_from(const Segment& segment, Offset end, const MirroredAges& mirrored) {
+  const Timestamp recorded = segment.max_record_time.value_or(model::kNoTimestamp);
+  Timestamp time = std::max(segment.max_timestamp, recorded);
+  if (end > mirrored.end || time == model::kNoTimestamp) return time;
+  if (!mirrored.by_arrival && recorded != model::kNoTimestamp) time = recorded;
+  return time + std::clamp<int64_t>(mirrored.last_commit - time, 0, mirrored.slack.count());
+}
+
 }  // namespace
+
+Timestamp Retention::aged_from(const log::SegmentInfo& segment) const {
+  return segment_aged_from(segment, segment.end_offset, mirrored);
+}
+
+Timestamp Retention::aged_from(const model::RemoteSegment& segment) const {
+  return segment_aged_from(segment, segment.logical_end, mirrored);
+}
 
 bool Retention::is_expired(Timestamp max_timestamp) const {
   return local_ttl.count() != 0 && exceeds_ttl(max_timestamp, now, ttl);  // 0 in either disables expiry

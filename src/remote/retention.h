@@ -6,6 +6,7 @@
 // Pure; any thread. Upstream counterparts: the retention code of LogTablet and RemoteLogTablet.
 #pragma once
 
+#include <algorithm>
 #include <span>
 
 #include "log/log.h"
@@ -23,6 +24,14 @@ struct LogRanges {
   }
 };
 
+// How the records age that a mirror has written. Format: docs/formats/mirrored-topics.md.
+struct MirroredAges {
+  model::Offset end{0};                                // after the last of them
+  model::Timestamp last_commit = model::kNoTimestamp;  // of that one
+  bool by_arrival = false;                             // rather than by their timestamps alone
+  Millis slack{0};  // A segment counts as this much younger, but not as younger than `last_commit`.
+};
+
 struct Retention {
   Millis ttl{0};               // table.log.ttl; 0: unlimited
   Millis local_ttl{0};         // table.log.local-ttl, or the former if unset
@@ -38,18 +47,20 @@ struct Retention {
   model::Offset released{0};
   // Of a compacted topic. Earlier offsets are read from the base, so their local segments are surplus.
   model::Offset base_end{0};
+  // The source of a mirror has the records from here on, so they do not expire. They may be compacted.
+  model::Offset source_start{INT64_MAX};
+  bool keeps_tombstones = false;  // because that source may still have them
+  MirroredAges mirrored = {};
 
   // Whether rows up to this timestamp have exceeded the TTL.
   bool is_expired(model::Timestamp max_timestamp) const;
-  // Whether a segment may leave the table, by its age and by what the lake has.
+  // Whether a segment may leave the table, by its age and by what the lake and a mirror's source have.
   bool may_drop(model::Offset end, model::Timestamp max_timestamp) const {
-    return end <= lake_end && (end <= released || is_expired(max_timestamp));
+    return end <= std::min(lake_end, source_start) && (end <= released || is_expired(max_timestamp));
   }
   // A topic's segment also stays until its records' own timestamps have expired, as in Kafka.
-  template <class Segment>
-  static model::Timestamp aged_from(const Segment& segment) {
-    return std::max(segment.max_timestamp, segment.max_record_time.value_or(model::kNoTimestamp));
-  }
+  model::Timestamp aged_from(const log::SegmentInfo& segment) const;
+  model::Timestamp aged_from(const model::RemoteSegment& segment) const;
   // Whether rows have exceeded the local TTL.
   bool is_locally_expired(model::Timestamp max_timestamp) const;
 

@@ -168,7 +168,7 @@ Task<Status> TieredLog::verify_copies(Retention retention) {
     if (segment.active || segment.end_offset > wanted) break;
     if (segment.end_offset <= verified_end_) continue;
     // An expired segment needs no copy, but the ones after it do.
-    if (retention.may_drop(segment.end_offset, Retention::aged_from(segment))) continue;
+    if (retention.may_drop(segment.end_offset, retention.aged_from(segment))) continue;
     if (committed->manifest.contiguous_start(segment.end_offset) > segment.base_offset) break;
     auto verified = co_await verify_copy(*committed, segment);
     if (version != version_ || !STROM_CO_TRY(std::move(verified))) break;
@@ -209,6 +209,19 @@ Task<Result<bool>> TieredLog::verify_copy(const RemoteLog& remote, log::SegmentI
 }
 
 Task<Result<size_t>> TieredLog::delete_local_segments(Retention retention) {
+  // A mirrored segment expires by its record times alone, however recently it was written.
+  if (const Offset end = std::min(retention.mirrored.end, retention.source_start);
+      retention.ttl > Millis(0) && end > local_.start_offset()) {
+    for (log::SegmentInfo segment : local_.segments()) {
+      if (segment.active || segment.end_offset > end) break;
+      if (!segment.max_record_time) {
+        const auto spans = co_await local_.record_times(segment.base_offset, {});
+        if (spans.ok()) segment.max_record_time = log::max_record_time(*spans);
+      }
+      if (segment.end_offset > retention.released && !retention.is_expired(retention.aged_from(segment)))
+        break;
+    }
+  }
   Offset bound = retention.local_bound(local_.segments(), verified_end_);
   if (kind_ != Kind::kTable && bound > local_.start_offset()) {
     // Only a segment that is about to expire needs its record times. One that cannot be read expires anyway.

@@ -12,6 +12,8 @@ namespace strom::replica {
 struct IngestHolds {
   bool known = true;  // false until a server has read the pipelines' checkpoints
   std::map<model::TableBucket, model::Offset> offsets = {};
+  // Where the logs begin in the sources of mirrored topics. The highest offset holds nothing back.
+  std::map<model::TableBucket, model::Offset> source_starts = {};
 
   void add(const model::TableBucket& bucket, model::Offset offset) {
     model::Offset& held = offsets.try_emplace(bucket, offset).first->second;
@@ -20,6 +22,11 @@ struct IngestHolds {
   model::Offset needed_from(const model::TableBucket& bucket) const {
     const auto found = offsets.find(bucket);
     return found != offsets.end() ? found->second : model::Offset(known ? INT64_MAX : 0);
+  }
+  // A mirrored bucket keeps everything until its pipeline has said where the source begins.
+  model::Offset source_start(const model::TableBucket& bucket) const {
+    const auto found = source_starts.find(bucket);
+    return found != source_starts.end() ? found->second : model::Offset(0);
   }
 };
 

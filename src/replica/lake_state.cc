@@ -56,7 +56,8 @@ std::optional<Offset> LakeState::request_clearance(model::Timestamp now) {
   Offset due(0);
   for (const log::SegmentInfo& segment : replica_.log().segments()) {
     if (segment.active || segment.end_offset > rule.keep_from) break;
-    if (rule.may_drop(segment.end_offset, segment.max_timestamp)) due = segment.end_offset;
+    if (rule.may_drop(segment.end_offset, std::min(segment.max_timestamp, rule.aged_from(segment))))
+      due = segment.end_offset;
   }
   if (const auto& remote = replica_.tiers().last_remote(); remote != nullptr && replica_.is_leader()) {
     if (const size_t expired = rule.expired_count(remote->manifest); expired > 0)

@@ -7,6 +7,7 @@
 #include "base/logging.h"
 #include "log/log_salvage.h"
 #include "replica/elect_command.h"
+#include "replica/mirrored_log.h"
 #include "replica/source_positions.h"
 
 namespace strom::replica {
@@ -30,9 +31,13 @@ model::Timestamp expired_before(const model::TableInfo& table, model::Timestamp 
   return release ? std::max(expired, now - release->count()) : expired;
 }
 
-// Whether DeleteRecords or the size limit of a topic explains where the log starts.
+// Whether DeleteRecords, the size limit of a topic, or the age of mirrored records explains where the log
+// starts. The inventory has only commit times.
 bool topic_may_have_trimmed(const model::TableInfo& table, const log::Log& log) {
   const model::TopicOptions& topic = table.options.topic;
+  if (table.is_topic() && topic.deletes && table.options.log_ttl > Millis(0) &&
+      log.start_offset() <= MirroredRange::of(log.sources()).end)
+    return true;
   return log.start_offset() <= topic.start_offset(log.bucket().bucket) ||
          (topic.retention_bytes >= 0 && std::cmp_greater_equal(log.size_bytes(), topic.retention_bytes));
 }

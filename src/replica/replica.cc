@@ -6,6 +6,7 @@
 #include "model/historical.h"
 #include "model/mirror_guard.h"
 #include "replica/isr_durability.h"
+#include "replica/mirrored_log.h"
 #include "replica/standby.h"
 #include "replica/wal_durability.h"
 
@@ -49,6 +50,7 @@ void Replica::set_table(std::shared_ptr<const model::TableInfo> table) {
   if (standby_ != nullptr && previous->properties != table_->properties) standby_->refresh();
   apply_topic_options();
   if (min_in_sync() != previous_min_in_sync) set_min_in_sync(config_.in_sync.min_in_sync);
+  if (!changes_role_) review_start_offset();
 }
 
 Status Replica::check_order(const model::LeaderAndIsr& next) const {
@@ -104,6 +106,7 @@ Task<Status> Replica::lead_or_follow(Leadership leadership, async::StopSource& s
   if (standby_ != nullptr && !is_standby()) standby_->retire();
   if (!leads && new_leader) begin_to_follow();
   changes_role_ = false;
+  review_start_offset();
   co_return Status();
 }
 
@@ -184,7 +187,8 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
     co_return make_error(ErrorCode::kInvalidTable,
                          "table {} is a primary-key table: use upserts (PUT_KV), not appends", path_);
   }
-  if (table_->is_topic() && !is_kafka) {
+  const bool is_mirrored = table_->is_topic() && source && source->mirror != 0;
+  if (table_->is_topic() && !is_kafka && !is_mirrored && mirror_ == 0) {
     co_return make_error(ErrorCode::kInvalidTable,
                          "table {} is the Kafka topic {}: write to it with a Kafka producer", path_,
                          table_->options.topic.name);
@@ -192,10 +196,17 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
   STROM_CO_TRY(admit_write(acks, source));
   // Retention would delete these records. The next election skips the deleted offsets.
   if (log_->next_offset() < deleted_before_) {
-    co_return make_error(
-        ErrorCode::kStorage,
-        "bucket {} ends at offset {}, but its records were deleted up to {}; restart its leader", bucket(),
-        log_->next_offset(), deleted_before_);
+    co_return make_error(ErrorCode::kStorage,
+                         "bucket {} ends at offset {}, but its records were deleted up to {}; {}", bucket(),
+                         log_->next_offset(), deleted_before_, fills_start_ ? "retry" : "restart its leader");
+  }
+  int64_t holes = 0;
+  if (is_mirrored) {
+    MirrorBatch batch = STROM_CO_TRY(accept_mirror_batch(
+        records, Offset(source->follows.value), {log_->sources(), log_->next_offset(), deleted_before_}));
+    records = std::move(batch.stored);
+    source->follows = batch.follows;
+    holes = batch.holes;
   }
   // Nothing waits between these checks and the append, so no marker can come between them.
   if (transaction != nullptr) {
@@ -206,7 +217,7 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
   const LakeState::RunningWrite running(lake_);
   const WalRequest waiting(durability_->wal_load(), records.size());
   auto append = log_->append_as_leader(std::move(records),
-                                       {.check_crc = !is_kafka,
+                                       {.check_crc = !is_kafka && !is_mirrored,
                                         .follows = source ? std::optional(source->follows) : std::nullopt,
                                         .may_resume = may_resume});
   auto appended = co_await std::move(append);
@@ -219,7 +230,7 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
     Status replicated = co_await wait_until_committed(appended->next_offset, deadline);
     if (!replicated.ok()) co_return replicated.error();
   }
-  timer.succeed(appended->duplicate ? 0 : appended->next_offset - appended->base_offset);
+  timer.succeed(appended->duplicate ? 0 : appended->next_offset - appended->base_offset - holes);
   co_return AppendAnswer{appended->base_offset};
 }
 

@@ -202,7 +202,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // Appends as leader and waits as `acks` says. Errors: kNotLeaderOrFollower, kNotEnoughReplicas, those of
   // the log, kRequestTimeOut (the batch is in the log, but not known to be on all replicas).
   // kOutOfOrderSequence if the bucket does not meet the condition of a source's batch.
-  // For `may_resume`, see log::AppendOptions.
+  // For `may_resume`, see log::AppendOptions. A topic takes only its mirror's batches here (mirrored_log.h).
   async::Task<Result<AppendAnswer>> append(Slice records, Acks acks, async::Instant deadline,
                                            std::optional<model::SourceCondition> source = std::nullopt,
                                            bool may_resume = false);
@@ -307,6 +307,10 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // producers, see log().writers().producers().
   std::vector<model::OpenTransaction> open_transactions() const;
 
+  // --- of a topic that is or was mirrored (replica_mirror.cc)
+  // Whether the mirror has left offsets without records, perhaps, from this one on.
+  bool has_mirror_holes(model::Offset from) const;
+
   // --- of a diskless table
   bool is_diskless() const { return config_.wal != nullptr; }
   // Returns null for other tables.
@@ -363,6 +367,12 @@ class Replica : public std::enable_shared_from_this<Replica> {
   bool needs_transaction_repair() const;
   async::Task<void> repair_transactions();
   async::Task<Status> repair_transactions_once();
+  // replica_mirror.cc
+  bool fills_start_offset(const model::LeaderAndIsr& role) const;
+  void review_start_offset();
+  async::Task<void> fill_start_offset();
+  void apply_mirror_rules(remote::Retention& retention, model::Offset& size_bound) const;
+  async::Task<bool> is_mirrored_and_expired(log::SegmentInfo active, remote::Retention rule);
   // replica_topic.cc
   async::Task<Result<log::ReadResult>> read_topic(log::ReadRequest request, ReadSchema target,
                                                   rpc::Payload& records);
@@ -450,7 +460,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   std::shared_ptr<kv::KvTablet> kv_;  // see state_if_open()
   std::shared_ptr<Standby> standby_;  // never together with kv_
   model::Offset min_retain_{0};       // of a primary-key table
-  model::Offset deleted_before_{0};   // by DeleteRecords
+  model::Offset deleted_before_{0};   // by DeleteRecords, or in the source of a mirror
+  bool fills_start_ = false;          // fill_start_offset() runs
   // The active segment of a topic, as it was when a retention check first found records in it.
   std::optional<log::SegmentInfo> first_seen_active_;
   std::vector<model::Offset> overtaken_;  // the first offsets of those that are is_overtaken

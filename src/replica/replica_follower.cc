@@ -108,8 +108,11 @@ Task<Status> Replica::cut(MatchStep step, std::string writers) {
   STROM_CHECK(!trusts_watermark() || step.at >= high_watermark_,
               "INV-3: bucket {} would truncate at offset {}, below its high watermark {}", bucket(), step.at,
               high_watermark_);
-  log_warn("replica", "truncating log to match the leader bucket={} table={} leader={} {}={} end={}",
-           bucket(), path_, state_.leader, all ? "starts_anew_at" : "from", step.at, log_->end_offset());
+  // A new replica of a mirrored topic loses nothing by beginning at the start offset.
+  if (mirror_ == 0 || log_->end_offset() > Offset(0)) {
+    log_warn("replica", "truncating log to match the leader bucket={} table={} leader={} {}={} end={}",
+             bucket(), path_, state_.leader, all ? "starts_anew_at" : "from", step.at, log_->end_offset());
+  }
   tiers_.invalidate();
   // After a loss the state may hold rows that are gone.
   if (!trusts_watermark()) STROM_CO_TRY(co_await close_state(true));

@@ -72,7 +72,9 @@ Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
   if (spec.from < start) start = STROM_CO_TRY(co_await tiers_.start());
   // A segment with truncated rows stays for as long as its later rows do.
   if (!table_->is_topic()) start = std::max(start, deleted_before_);
-  if (spec.from < start || spec.from > log_->end_offset()) {
+  // A consumer that has left the source early waits for the mirror. An error would reset its position.
+  const bool awaits_mirror = mirror_ != 0 && table_->is_topic();
+  if (spec.from < start || (spec.from > log_->end_offset() && !awaits_mirror)) {
     co_return co_await durability_->refusal(make_error(ErrorCode::kLogOffsetOutOfRange,
                                                        "bucket {} has offsets {} to {}; {} is out of range",
                                                        bucket(), start, log_->end_offset(), spec.from));

@@ -22,12 +22,14 @@ remote::Retention Replica::retention(model::Timestamp now) const {
                               .tiered = tiers_.uploads(),
                               .released = deleted_before_,
                               .base_end = tiers_.base_end()};
+  Offset excess(0);
   if (options.topic.deletes && options.topic.retention_bytes >= 0) {
     const auto& copy = tiers_.last_remote();
-    const Offset excess = remote::size_bound(log_->segments(), copy != nullptr ? &copy->manifest : nullptr,
-                                             static_cast<uint64_t>(options.topic.retention_bytes));
-    retention.released = std::max(retention.released, excess);
+    excess = remote::size_bound(log_->segments(), copy != nullptr ? &copy->manifest : nullptr,
+                                static_cast<uint64_t>(options.topic.retention_bytes));
   }
+  if (table_->is_topic()) apply_mirror_rules(retention, excess);
+  retention.released = std::max(retention.released, excess);
   // A pipeline holds back a topic as the lake does, except for records that a user has deleted.
   if (table_->is_topic() && config_.ingest_holds != nullptr)
     retention.lake_end = std::max(config_.ingest_holds->needed_from(bucket()), deleted_before_);
@@ -72,11 +74,14 @@ Task<Status> Replica::expire_segments(model::Timestamp now, bool roll_active) {
   const remote::Retention rule = retention(now);
   roll_active = roll_active || table_->is_topic();  // Kafka empties an idle partition too.
   // Only closed segments are deleted, so released rows must not stay in the active one.
-  if ((active.base_offset < rule.released && active.bytes > 0) || is_due_to_roll(active, now) ||
-      (roll_active && rule.is_locally_expired(active.max_timestamp) &&
-       active.end_offset <= high_watermark_)) {
-    STROM_CO_TRY(co_await log_->roll());
+  bool rolls =
+      (active.base_offset < rule.released && active.bytes > 0) || is_due_to_roll(active, now) ||
+      (roll_active && rule.is_locally_expired(active.max_timestamp) && active.end_offset <= high_watermark_);
+  if (!rolls && rule.mirrored.end > active.base_offset) {
+    rolls = co_await is_mirrored_and_expired(active, rule);
+    if (closed_) co_return Status();
   }
+  if (rolls) STROM_CO_TRY(co_await log_->roll());
   const size_t deleted = STROM_CO_TRY(co_await tiers_.delete_local_segments(retention(now)));
   if (deleted > 0) {
     log_info("replica", "deleted expired segments bucket={} table={} count={} start={}", bucket(), path_,
@@ -103,12 +108,15 @@ Task<Status> Replica::recover_from_remote_log(const model::LeaderAndIsr& role) {
 }
 
 // After data loss or a restore, a topic's log may end before the offset up to which its records were deleted.
-// New records must not get offsets that retention treats as deleted.
+// New records must not get offsets that retention treats as deleted. A new bucket of a mirror begins there.
 Task<Status> Replica::skip_deleted_offsets() {
   const Offset start = deleted_before_;
   if (start <= log_->next_offset()) co_return Status();
-  log_warn("replica", "log ends before its deleted records, continuing after them bucket={} end={} start={}",
-           bucket(), log_->next_offset(), start);
+  if (mirror_ == 0 || log_->next_offset() > Offset(0)) {
+    log_warn("replica",
+             "log ends before its deleted records, continuing after them bucket={} end={} start={}", bucket(),
+             log_->next_offset(), start);
+  }
   leads_ = false;
   wake();
   STROM_CO_TRY(co_await stop_leading());

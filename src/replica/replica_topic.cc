@@ -13,7 +13,8 @@ using model::Offset;
 
 namespace {
 
-// Each batch of the range is sent from the file, except its header.
+// Each batch of the range is sent from the file, except its header. As in kafka::to_fetched(), one without
+// records is left out.
 void add_ranged_batches(const log::ReadResult& read, const model::EpochStart& epochs, rpc::Payload& records) {
   const std::vector<log::BatchPosition>& batches = read.range_batches;
   STROM_CHECK(!batches.empty() && batches.front().position == read.range.offset);
@@ -22,6 +23,11 @@ void add_ranged_batches(const log::ReadResult& read, const model::EpochStart& ep
   for (size_t i = 0; i < batches.size(); ++i) {
     (void)rest.take_front(format::kMinLogBatchHeaderSize);
     const size_t body = i + 1 < batches.size() ? batches[i + 1].position - rest.offset : rest.size;
+    if (body == kafka::kBatchHeaderBytes - kafka::kBatchPrefixBytes &&
+        (i + 1 < batches.size() || !records.empty())) {
+      (void)rest.take_front(body);
+      continue;
+    }
     const size_t at = i * kafka::kBatchPrefixBytes;
     kafka::write_batch_prefix(prefixes.data() + at, batches[i].offset, body,
                               epochs.epoch_of(batches[i].offset));
@@ -112,8 +118,8 @@ Task<Result<log::ReadResult>> Replica::read_topic(log::ReadRequest request, Read
   co_return without_batches(read);
 }
 
-// Likewise for Kafka batches. The first one has a record at or after `request.from`, unless compaction has
-// left none. Only a segment's first batch can be empty, so the others have records too.
+// Likewise for Kafka batches. The first one has a record at or after `request.from`, unless compaction
+// or a mirror has left none. The others have records too.
 Task<Result<log::ReadResult>> Replica::read_kafka_batches(log::ReadRequest request, bool committed,
                                                           FetchAnswer& answer) {
   const Offset from = request.from;

@@ -114,6 +114,8 @@ Task<Status> Replica::append_marker(model::TransactionMarker marker, async::Inst
   auto self = shared_from_this();
   STROM_CO_TRY(check_leads());
   STROM_CO_TRY(admit_in_transaction(marker.producer.id));
+  // The transaction's batches were refused, and its marker would take an offset of the source.
+  if (mirror_ != 0 && log_->transactions().find_open(marker.producer.id) == nullptr) co_return Status();
   const log::LastMarker* last = log_->writers().last_marker(marker.producer.id);
   if (config_.checks_transaction_numbers && last != nullptr && last->covers(marker.number))
     co_return co_await wait_until_committed(last->offset.next(), deadline);

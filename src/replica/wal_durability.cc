@@ -13,7 +13,7 @@ using remote::wal::Chunk;
 // Recovery may have found batches that were never acknowledged. No reader sees them before the tail says
 // where this term starts, so every later leader has them too (INV-15).
 Task<Status> WalDurability::prepare_term(const model::LeaderAndIsr& role, async::StopSource& stop) {
-  STROM_CO_TRY(co_await replica_.skip_deleted_offsets());
+  if (!replica_.fills_start_offset(role)) STROM_CO_TRY(co_await replica_.skip_deleted_offsets());
   STROM_CHECK(term_ == nullptr, "INV-15: bucket {} starts a term without recovery", replica_.bucket());
   WalAttachment attachment{.term = {replica_.bucket(), role.leader_epoch}, .start = log_.end_offset()};
   const Offset deleted = replica_.table().options.topic.start_offset(replica_.bucket().bucket);

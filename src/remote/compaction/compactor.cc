@@ -62,7 +62,9 @@ Compactor::Compactor(async::Runtime& runtime, TieredLog& log, const UploadMetric
       store_(*log.store()),
       metrics_(metrics),
       round_(std::move(round)),
-      config_(std::move(config)) {}
+      config_(std::move(config)) {
+  if (round_.retention.keeps_tombstones) config_.topic.delete_retention = Millis::max();
+}
 
 Task<Status> Compactor::run() {
   input_ = STROM_CO_TRY(co_await log_.remote());

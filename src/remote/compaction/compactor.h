@@ -63,7 +63,7 @@ class Compactor {
   LogStore& store_;
   const UploadMetrics& metrics_;
   const LogUploader::Round round_;
-  const Config config_;
+  Config config_;
   std::shared_ptr<const RemoteLog> input_;  // as the round found it
   BlockCache blocks_{16 << 20};  // A round would flush the consumers' blocks from the shard's cache.
   std::optional<KeyMap> keys_;

@@ -54,6 +54,7 @@ std::optional<CompactionPlan> plan_compaction(const model::RemoteLogManifest& ma
       plan.dirty_start = segment.logical_end;
       base += logical_bytes(segment);
       has_expired_tombstones |=
+          !retention.keeps_tombstones &&
           is_tombstone_expired(segment.compacted->oldest_tombstone, topic, retention.now);
       // No dirty record is older than the newest one of the base.
       is_overdue = retention.now - segment.max_timestamp >= topic.max_compaction_lag.count();
