@@ -5,6 +5,7 @@
 #include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/kafka/kafka_shard.h"
+#include "server/kafka/mirrored_topics.h"
 #include "server/kafka/requests.h"
 #include "server/kafka/topic_admin.h"
 
@@ -18,6 +19,7 @@ namespace {
 Result<Topic> topic_to_grow(const KafkaCall& call, const CreatePartitionsRequest::Topic& wanted,
                             const KafkaDefaults& defaults) {
   Topic topic = STROM_TRY(topic_to_change(call, wanted.name));
+  STROM_TRY(check_topic_not_mirrored(*topic.table));
   if (wanted.count <= topic.table->bucket_count) {
     return kafka::error(kafka::Code::kInvalidPartitions,
                         "topic {} has {} partitions; expected a higher count, found {}", topic.name,

@@ -7,6 +7,7 @@
 #include "rpc/proto/topic.pb.h"
 #include "rpc/typed.h"
 #include "server/kafka/kafka_shard.h"
+#include "server/kafka/mirrored_topics.h"
 #include "server/kafka/requests.h"
 #include "server/kafka/topic_admin.h"
 
@@ -50,6 +51,7 @@ Task<Result<CheckedDeletion>> check_deletion(const KafkaCall& call, const Result
                                              DeleteRecordsRequest::Partition partition) {
   if (!topic.ok()) co_return topic.error();
   const model::TableBucket bucket = STROM_CO_TRY(topic->partition(partition.index));
+  STROM_CO_TRY(check_topic_not_mirrored(*topic->table));
   const model::TopicOptions& options = topic->table->options.topic;
   if (options.compacts && !options.deletes)
     co_return kafka::error(kafka::Code::kPolicyViolation, "the cleanup.policy of topic {} lacks delete",

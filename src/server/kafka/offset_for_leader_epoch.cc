@@ -1,6 +1,9 @@
 // OffsetForLeaderEpoch: where an epoch of each partition ends. See model/leader_epochs.h.
 #include "kafka/messages/offset_for_leader_epoch.h"
 
+#include <algorithm>
+
+#include "replica/mirrored_log.h"
 #include "server/kafka/kafka_shard.h"
 #include "server/kafka/leader_epochs.h"
 #include "server/kafka/partition_errors.h"
@@ -22,6 +25,18 @@ struct EpochQuery {
   OffsetForLeaderEpochRequest::Partition asked;
 };
 
+// Returns -1 if the epoch is unknown. A mirrored offset has the same record in every epoch, and a consumer
+// may have read it in an epoch of the source, so no epoch ends before the mirrored records do.
+model::Offset end_of_epoch(const replica::Replica& replica, model::LeaderEpoch epoch) {
+  model::Offset end(-1);
+  if (epoch == replica.leader_epoch()) end = replica.log().end_offset();
+  if (epoch < replica.leader_epoch()) end = replica.epochs().end_of(epoch);
+  if (!replica.table().is_topic()) return end;
+  if (replica.mirror() != 0) return model::Offset(INT64_MAX);
+  const model::Offset mirrored = replica::MirroredRange::of(replica.log().sources()).end;
+  return mirrored > model::Offset(0) ? std::max(end, mirrored) : end;
+}
+
 Task<Result<EpochEnd>> query_epoch_end(TabletShard& shard, EpochQuery query) {
   const auto replica = STROM_CO_TRY(shard.replicas.find(query.bucket));
   STROM_CO_TRY(check_leader_epoch(*replica, query.asked.current_leader_epoch));
@@ -30,11 +45,9 @@ Task<Result<EpochEnd>> query_epoch_end(TabletShard& shard, EpochQuery query) {
                          query.bucket);
   const model::LeaderEpoch epoch(query.asked.leader_epoch);
   EpochEnd end{.index = query.asked.index};
-  if (epoch.value < 0 || epoch > replica->leader_epoch()) co_return end;
-  end.leader_epoch = epoch.value;
-  end.end_offset =
-      (epoch == replica->leader_epoch() ? replica->log().end_offset() : replica->epochs().end_of(epoch))
-          .value;
+  if (epoch.value < 0) co_return end;
+  end.end_offset = end_of_epoch(*replica, epoch).value;
+  if (end.end_offset >= 0) end.leader_epoch = epoch.value;
   co_return end;
 }
 

@@ -1,5 +1,6 @@
 #include "server/kafka/topic_append.h"
 
+#include "server/kafka/mirrored_topics.h"
 #include "server/tablet/buckets.h"
 #include "server/transactions/transaction_calls.h"
 
@@ -18,8 +19,22 @@ struct OpenTransactionQuery {
   model::Producer producer;
 };
 
+// The leader decides, because a promotion returns when the leaders know of it.
+Status check_not_mirrored(const replica::Replica& replica) {
+  if (replica.mirror() == 0 || !replica.is_leader()) return {};
+  return check_topic_not_mirrored(replica.table());
+}
+
+Result<std::shared_ptr<replica::Replica>> writable_replica(TabletShard& shard, const TopicAppend& part) {
+  std::shared_ptr<replica::Replica> replica = STROM_TRY(shard.replicas.find_existing(part.bucket));
+  STROM_TRY(check_not_mirrored(*replica));
+  STROM_TRY(take_room(shard, *replica, part.stored.size()));
+  return replica;
+}
+
 Result<bool> has_open_transaction(const TabletShard& shard, const OpenTransactionQuery& query) {
   const std::shared_ptr<replica::Replica> replica = STROM_TRY(shard.replicas.find_existing(query.bucket));
+  STROM_TRY(check_not_mirrored(*replica));
   if (replica->is_leader()) return replica->has_open_transaction(query.producer);
   return make_error(ErrorCode::kNotLeaderOrFollower, "this server does not lead the partition");
 }
@@ -94,9 +109,8 @@ Task<void> admit_to_transaction(const KafkaCall& call, const std::string& transa
 }
 
 Task<Result<replica::AppendAnswer>> append_to_topic(TabletShard& shard, TopicAppend part) {
-  auto replica = shard.replicas.find_existing(part.bucket);
-  const Status accepted = replica.ok() ? take_room(shard, **replica, part.stored.size()) : replica.error();
-  if (!accepted.ok()) return async::ready<Result<replica::AppendAnswer>>(accepted.error());
+  const auto replica = writable_replica(shard, part);
+  if (!replica.ok()) return async::ready<Result<replica::AppendAnswer>>(replica.error());
   return (*replica)->append_to_topic(std::move(part.stored), part.terms.acks, part.terms.deadline,
                                      may_resume(part.rank, (*replica)->leader_epoch()));
 }
@@ -105,9 +119,8 @@ Task<Result<replica::AppendAnswer>> append_admitted(TabletShard& shard, Admitted
   if (!part.producer)
     return append_to_topic(shard, {part.bucket, std::move(part.stored), part.terms, part.rank});
   if (!part.admission.ok()) return async::ready<Result<replica::AppendAnswer>>(part.admission.error());
-  auto replica = shard.replicas.find_existing(part.bucket);
-  const Status accepted = replica.ok() ? take_room(shard, **replica, part.stored.size()) : replica.error();
-  if (!accepted.ok()) return async::ready<Result<replica::AppendAnswer>>(accepted.error());
+  const auto replica = writable_replica(shard, part);
+  if (!replica.ok()) return async::ready<Result<replica::AppendAnswer>>(replica.error());
   return (*replica)->append_transactional({.stored = std::move(part.stored),
                                            .number = part.number,
                                            .acks = part.terms.acks,

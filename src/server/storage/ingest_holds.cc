@@ -23,6 +23,14 @@ Task<bool> hosts_topics(const Services& services) {
   co_return false;
 }
 
+// A pipeline that is gone or unreadable counts as a reader, whose offsets hold back more.
+Task<Result<bool>> is_mirror_pipeline(metastore::Metastore& store, std::string name) {
+  const auto node = STROM_CO_TRY(co_await store.get(fmt::format("{}/{}", model::kPipelinesNode, name)));
+  if (!node) co_return false;
+  const auto pipeline = model::Pipeline::parse_json(as_text(node->data));
+  co_return pipeline.ok() && pipeline->mirrors();
+}
+
 Task<Result<IngestHolds>> read_ingest_holds(metastore::Metastore& store) {
   // A call would wait for the connection, and delay a shutdown.
   if (!store.connected())
@@ -40,9 +48,17 @@ Task<Result<IngestHolds>> read_ingest_holds(metastore::Metastore& store) {
                name, checkpoint.error().message);
       co_return IngestHolds{.known = false};
     }
+    if (checkpoint->topic_offsets.empty()) continue;
+    const bool mirrors = STROM_CO_TRY(co_await is_mirror_pipeline(store, name));
     for (const auto& [table, offsets] : checkpoint->topic_offsets) {
-      for (size_t i = 0; i < offsets.size(); ++i)
-        holds.add({table, std::nullopt, model::BucketId(static_cast<int32_t>(i))}, offsets[i]);
+      for (size_t i = 0; i < offsets.size(); ++i) {
+        const model::TableBucket bucket{table, std::nullopt, model::BucketId(static_cast<int32_t>(i))};
+        if (mirrors) {
+          holds.source_starts[bucket] = offsets[i];
+        } else {
+          holds.add(bucket, offsets[i]);
+        }
+      }
     }
   }
   co_return holds;

@@ -1,6 +1,7 @@
 // GET_TABLE_STATS: the number of rows of buckets. In a log table that is what lies between its start and its
 // watermark, less what compaction has removed; the state of a primary-key table counts its own. A topic with
-// transactions is not counted, because markers and aborted records have offsets too.
+// transactions is not counted, because markers and aborted records have offsets too, and neither is one in
+// which a mirror has left holes.
 #include "async/join.h"
 #include "rpc/proto/scan.pb.h"
 #include "server/convert/names.h"
@@ -30,6 +31,12 @@ Task<Result<int64_t>> row_count(TabletShard& shard, model::TableBucket bucket) {
                          replica->path());
   }
   const model::Offset start = STROM_CO_TRY(co_await replica->readable_start());
+  if (replica->has_mirror_holes(start)) {
+    co_return make_error(ErrorCode::kInvalidTable,
+                         "the rows of {} are not counted, because its mirror has left offsets without "
+                         "records; scan it, or use count(*) in `strom sql`",
+                         replica->path());
+  }
   int64_t removed = 0;
   if (replica->table().is_topic() && replica->tiers().store() != nullptr)
     removed = STROM_CO_TRY(co_await replica->tiers().remote())->manifest.removed_records(start);
@@ -43,7 +50,8 @@ enum class StatsKind : uint8_t { kRowCount, kLogSizes, kTransactions };
 Task<Result<BucketStats>> transaction_stats(std::shared_ptr<replica::Replica> replica) {
   STROM_CO_TRY(co_await replica->catch_up());
   BucketStats stats;
-  if (!replica->log().transactions().is_used()) co_return stats;
+  if (!replica->log().transactions().is_used() && !replica->has_mirror_holes(model::Offset(0)))
+    co_return stats;
   stats.set_has_transactions(true);
   // The state of the writers includes markers that are not committed yet, so the log is asked.
   const log::ReadRequest first_open{

@@ -31,8 +31,9 @@ struct Question {
 Task<Offset> offset_after_last_row(std::shared_ptr<replica::Replica> replica) {
   const Offset end = replica->readable_end();
   const model::TableInfo& table = replica->table();
-  if (!table.is_topic() || !(table.options.topic.compacts || replica->log().transactions().is_used()))
-    co_return end;
+  const bool has_gaps = table.options.topic.compacts || replica->log().transactions().is_used() ||
+                        replica->has_mirror_holes(end - 1);
+  if (!table.is_topic() || !has_gaps) co_return end;
   const Result<rpc::Payload> last = co_await replica->last_records(1);
   if (!last.ok()) co_return end;
   if (!last->empty())
