@@ -110,6 +110,10 @@ Plan plan_replicas_stopped(const State& state, const ReplicasStopped& event);
 // Plans `event.rescale` for a topic, whose bucket count differs.
 Result<Plan> plan_add_buckets(const State& state, const Settings& settings, const TableState& table,
                               const AlterTable& event, Timestamp now);
+// Checks the start offsets with which a topic is created. Only a mirror's may have any. kInvalidConfig.
+Status check_start_offsets(const model::Properties& properties);
+// Plans a mirror's request to store the start offsets of buckets that it has yet to add or to write.
+Result<Plan> plan_start_offsets(const State& state, const TableState& table, const AlterTable& event);
 // kNoRebalanceInProgress unless the last rebalance has this id.
 Status check_is_last_rebalance(const State& state, const std::string& id);
 // datalake.format as it is now: written into new tables that name none, since it decides how keys are

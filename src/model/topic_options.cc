@@ -113,8 +113,8 @@ constexpr auto kTopicOptions = std::to_array<TopicOption>({
      STROM_READ_TOPIC(read_milliseconds(value, to.timestamp_after_max, 0)),
      "Milliseconds by which a producer's timestamp may be ahead of the server's clock."},
     {kStartOffsetsKey, "", "a comma-separated list of BUCKET:OFFSET", read_start_offsets,
-     "Offsets below which DeleteRecords or TRUNCATE has deleted the records, by bucket. Only the server sets "
-     "it, also for a truncated log table."},
+     "Offsets below which DeleteRecords or TRUNCATE has deleted the records, or at which a mirrored topic "
+     "began, by bucket. Only the server sets it, also for a truncated log table."},
 });
 #undef STROM_READ_TOPIC
 

@@ -34,9 +34,7 @@ Result<model::TableDescriptor> check_descriptor(const State& state, const Settin
                                                 const CreateTable& event) {
   STROM_TRY(event.path.validate());
   STROM_TRY(model::validate_topic_table(event.path.table, event.descriptor));
-  if (event.descriptor.properties.contains(model::kStartOffsetsKey))
-    return make_error(ErrorCode::kInvalidConfig, "'{}' is set by the server; remove it",
-                      model::kStartOffsetsKey);
+  STROM_TRY(check_start_offsets(event.descriptor.properties));
   const bool has_key = event.descriptor.has_primary_key();
   const bool is_internal = event.path.database == model::kSystemDatabase;
   if (!is_internal && !(has_key ? settings.allow_kv_tables : settings.allow_log_tables)) {

@@ -1,4 +1,5 @@
-// More buckets for a Kafka topic, and deleting the oldest records of a topic or an unpartitioned log table.
+// More buckets for a Kafka topic, where those of a mirror start, and deleting the oldest records of a topic
+// or an unpartitioned log table.
 #include <algorithm>
 
 #include "coordinator/admission.h"
@@ -8,6 +9,9 @@
 #include "coordinator/leader_rack.h"
 #include "coordinator/plan.h"
 #include "coordinator/validation.h"
+#include "model/mirror.h"
+#include "model/mirror_guard.h"
+#include "model/mirror_offsets.h"
 #include "model/node_paths.h"
 
 namespace strom::coordinator {
@@ -129,6 +133,54 @@ Result<Plan> plan_add_buckets(const State& state, const Settings& settings, cons
         {{table.path, std::nullopt}, {table.id(), std::nullopt, id}, bucket.replicas, bucket.leadership});
   }
   store_topic(state, std::move(grown), std::move(buckets), plan);
+  return plan;
+}
+
+Status check_start_offsets(const model::Properties& properties) {
+  if (!properties.contains(model::kStartOffsetsKey)) return {};
+  if (!properties.contains(model::kMirrorKey) || !properties.contains(model::kKafkaTopicKey))
+    return make_error(ErrorCode::kInvalidConfig, "'{}' is set by the server; remove it",
+                      model::kStartOffsetsKey);
+  const model::TableOptions options = STROM_TRY(model::TableOptions::parse(properties));
+  const bool is_diskless = options.storage == model::TableStorage::kObject;
+  const int64_t limit = is_diskless ? model::kMaxMirrorGap : model::kMaxMirrorOffset;
+  for (const auto& [bucket, offset] : options.topic.start_offsets) {
+    if (offset.value <= limit) continue;
+    return make_error(ErrorCode::kInvalidConfig, "partition {} of {}topic {} starts at {}, the limit is {}",
+                      bucket, is_diskless ? "the diskless " : "", options.topic.name, offset, limit);
+  }
+  return {};
+}
+
+// An existing bucket keeps the start offset that it has, so a late or repeated request deletes nothing.
+Result<Plan> plan_start_offsets(const State& state, const TableState& table, const AlterTable& event) {
+  STROM_TRY(model::check_mirror_writer(table.path, table.registration.properties, event.mirror));
+  if (event.set.size() > 1 || !event.reset.empty()) {
+    return make_error(ErrorCode::kInvalidAlterTable, "'{}' of table {} needs a request of its own",
+                      model::kStartOffsetsKey, table.path);
+  }
+  const model::TableOptions wanted = STROM_TRY(model::TableOptions::parse(event.set));
+  const model::TableInfo previous = table_info(table);
+  model::StartOffsets offsets = previous.options.topic.start_offsets;
+  for (const auto& [bucket, offset] : wanted.topic.start_offsets) {
+    const bool exists = table.buckets.contains(bucket);
+    if (exists && offsets.contains(bucket)) continue;
+    if (exists && offset.value > model::kMaxMirrorGap) {
+      return make_error(ErrorCode::kInvalidConfig,
+                        "the existing bucket {} of {} cannot start at offset {}, the limit is {}; drop the "
+                        "empty topic",
+                        bucket, table.path, offset, model::kMaxMirrorGap);
+    }
+    offsets[bucket] = offset;
+  }
+  Plan plan;
+  if (offsets == previous.options.topic.start_offsets) return plan;
+  TableState altered = table;
+  altered.registration.properties.set(model::kStartOffsetsKey, model::format_start_offsets(offsets));
+  STROM_TRY(check_start_offsets(altered.registration.properties));
+  const model::TableDescriptor before = previous.descriptor();
+  STROM_TRY(check_table_limits(table.path, table_info(altered).descriptor(), &before, INT32_MAX));
+  store_topic(state, std::move(altered), {}, plan);
   return plan;
 }
 
