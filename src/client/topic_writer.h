@@ -68,17 +68,20 @@ class TopicWriter {
   // Takes the result of kafka::BatchBuilder::finish(), which is neither copied nor decompressed.
   // - Its base offset is at least end(). The writer covers a gap before it with empty batches, so it is
   //   cheaper to begin the batch at end(), and to let its last offset delta cover a gap after it.
-  // - It has at most 2^31 - 1 offsets, no producer, and no flag but kLogAppendTime, with which all its records
+  // - It has at most 2^31 - 1 offsets, no producer, and no flag but kLogAppendTime, with which all its
+  // records
   //   have its maximum timestamp.
   // - It has at most kMaxMirrorBatchBytes, and is not compressed if its records exceed kafka::kMaxBatchBytes.
   //   No record has more than kafka::kMaxRecordHeaders.
   // An error without failure() means that nothing was taken: kCorruptRecord, kRecordTooLarge.
   Status write(model::BucketId bucket, Buffer batch);
   // Covers the offsets from end() to before `to` with empty batches. Has no effect if end() is there already.
+  // kCorruptRecord for more than model::kMaxMirrorGap offsets.
   Status skip_to(model::BucketId bucket, model::Offset to);
 
   // Raises the bucket count to the size of `starts`, which has the source's first offset of each partition.
-  // Those of existing buckets are ignored. It can be repeated.
+  // New buckets begin there, and so do those whose end() is 0, as in an empty topic that the pipeline has
+  // claimed. It can be repeated, and sends no request if there is nothing to do.
   async::Task<Status> add_buckets(std::vector<model::Offset> starts, async::Deadline deadline);
 
   // Returns when the batches taken before are replicated and visible. Another task may write meanwhile.
