@@ -9,6 +9,7 @@
 #include "iceberg/name_mapping.h"
 #include "lake/column_map.h"
 #include "lake/hidden_properties.h"
+#include "model/mirror.h"
 
 namespace strom::iceberg {
 namespace {
@@ -150,7 +151,7 @@ Result<StringMap> properties_of(const model::TableDescriptor& table) {
   for (const auto* source : {&table.properties, &table.custom_properties}) {
     for (const auto& [key, value] : *source) {
       if (key.starts_with("table.datalake.iceberg.")) continue;  // the catalog's options
-      if (is_secret_property(key, value)) continue;
+      if (is_secret_property(key, value) || key == model::kMirrorKey) continue;
       properties[key.starts_with(kPrefix) ? key.substr(kPrefix.size()) : "fluss." + key] = value;
     }
   }
