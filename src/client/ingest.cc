@@ -1,6 +1,7 @@
 #include "client/ingest.h"
 
 #include "client/call.h"
+#include "model/mirror_promotion.h"
 #include "rpc/proto/ingest.pb.h"
 
 namespace strom::client {
@@ -11,12 +12,23 @@ async::Task<Result<std::vector<model::PipelineStatus>>> ask_for_pipelines(Connec
                                                                           proto::ListPipelinesRequest request,
                                                                           async::Deadline deadline) {
   request.set_knows_rules(true);
+  request.set_knows_mirrors(true);
   const auto response = STROM_CO_TRY(co_await ask_coordinator<rpc::ApiKey::kListPipelines>(
       connection, std::move(request), Repeat::kAlways, deadline));
   std::vector<model::PipelineStatus> pipelines;
   for (const std::string& json : response.status_json())
     pipelines.push_back(STROM_CO_TRY(model::PipelineStatus::parse_json(json)));
   co_return pipelines;
+}
+
+// An older coordinator would call the mode or the URL of a mirror invalid.
+async::Task<Status> check_knows_mirrors(Connection& connection, async::Deadline deadline) {
+  const auto channel = co_await connection.metadata().coordinator(deadline);
+  if (!channel.ok() ||
+      (*channel)->highest_version(rpc::ApiKey::kPromote).code() != ErrorCode::kUnsupportedVersion)
+    co_return Status();
+  co_return make_error(ErrorCode::kUnsupportedVersion,
+                       "the coordinator's release has no mirrors; upgrade all servers first");
 }
 
 }  // namespace
@@ -34,6 +46,7 @@ async::Task<Result<model::IngestJobResult>> alter_pipeline(Connection& connectio
   request.set_force(change.force);
   request.set_dry_run(change.dry_run);
   request.set_knows_rules(true);
+  request.set_knows_mirrors(true);
   request.set_full_speed(change.full_speed);
   request.set_check_timeout_ms(change.check_timeout.count());
   const Repeat repeat = change.action == kPause || change.action == kResume || change.action == kVerify
@@ -42,6 +55,8 @@ async::Task<Result<model::IngestJobResult>> alter_pipeline(Connection& connectio
   const auto response = STROM_CO_TRY(co_await ask_coordinator<rpc::ApiKey::kAlterPipeline>(
       connection, std::move(request), repeat, deadline));
   model::IngestJobResult result = STROM_CO_TRY(model::IngestJobResult::parse_json(response.result_json()));
+  if (!result.error.empty() && change.pipeline.mirrors())
+    STROM_CO_TRY(co_await check_knows_mirrors(connection, deadline));
   if (!result.error.empty()) co_return Error{ErrorCode::kInvalidConfig, std::move(result.error)};
   co_return result;
 }
@@ -104,6 +119,7 @@ async::Task<Result<model::IngestOrders>> ingest_heartbeat(Connection& connection
   if (heartbeat.checkpoint) request.set_checkpoint_json(heartbeat.checkpoint->to_json());
   request.set_sync_reached(heartbeat.sync_reached);
   request.set_verify_seen(heartbeat.verify_seen);
+  request.set_mirror_seen(heartbeat.mirror_seen);
   const auto response = STROM_CO_TRY(co_await ask_coordinator<rpc::ApiKey::kIngestHeartbeat>(
       connection, std::move(request), Repeat::kAlways, deadline));
   model::IngestOrders orders{.replaced = response.replaced(), .sync_requested = response.sync_requested()};
@@ -111,6 +127,8 @@ async::Task<Result<model::IngestOrders>> ingest_heartbeat(Connection& connection
     orders.foreign_tables[foreign.table()] = foreign.pipeline();
   if (response.has_verify_json())
     orders.verify = STROM_CO_TRY(model::VerifyRequests::parse_json(response.verify_json()));
+  if (response.has_mirror_json())
+    orders.mirror.set(STROM_CO_TRY(model::MirrorOrders::parse_json(response.mirror_json())));
   co_return orders;
 }
 

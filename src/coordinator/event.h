@@ -66,6 +66,13 @@ struct Rescale {
   bool fenced = false;  // all leaders refuse requests that carry no routing bucket count
   std::vector<std::vector<ServerId>> assignment = {};  // as in CreateTable, for the new buckets
 };
+// Sets, seals or removes table.mirror, which no request can alter. An empty value stands for none.
+struct MarkChange {
+  TableId table;
+  std::string from;  // It fails unless the table has this value, or `to` already.
+  std::string to;
+  std::map<std::string, std::string> nodes = {};  // written in the same commit, by path
+};
 // Properties and columns can't be changed in one request.
 struct AlterTable {
   TablePath path;
@@ -76,6 +83,7 @@ struct AlterTable {
   std::optional<LakeDdl> applied = std::nullopt;  // as in CreateTable
   std::optional<Rescale> rescale = std::nullopt;  // excludes all other changes
   uint64_t mirror = 0;  // the pipeline that asks as the table's mirror; 0 for a user
+  std::optional<MarkChange> mark = std::nullopt;  // excludes all other changes
 };
 // The leaders of these epochs have their whole logs in the lake or the remote log, and reject writes.
 struct PartitionSeal {

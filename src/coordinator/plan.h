@@ -114,6 +114,8 @@ Result<Plan> plan_add_buckets(const State& state, const Settings& settings, cons
 Status check_start_offsets(const model::Properties& properties);
 // Plans a mirror's request to store the start offsets of buckets that it has yet to add or to write.
 Result<Plan> plan_start_offsets(const State& state, const TableState& table, const AlterTable& event);
+Result<Plan> plan_mark_change(const State& state, const TableState& table, const MarkChange& change,
+                              Timestamp now);
 // kNoRebalanceInProgress unless the last rebalance has this id.
 Status check_is_last_rebalance(const State& state, const std::string& id);
 // datalake.format as it is now: written into new tables that name none, since it decides how keys are

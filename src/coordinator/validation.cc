@@ -10,6 +10,7 @@
 #include "coordinator/validation_rules.h"
 #include "coordinator/wal/rules.h"
 #include "model/lake_layout.h"
+#include "model/mirror.h"
 #include "model/names.h"
 #include "model/schema_mapping.h"
 #include "model/sequence_groups.h"
@@ -130,6 +131,11 @@ Status validate_alter_properties(const TableInfo& table, std::span<const std::st
   std::vector<std::string> fixed;
   for (const std::string& key : keys) {
     if (!model::is_table_property(key)) continue;
+    if (key == model::kMirrorKey) {
+      return make_error(ErrorCode::kInvalidAlterTable,
+                        "'{}' cannot be altered: a mirror sets it, and `strom ingest promote` removes it",
+                        key);
+    }
     if (!model::is_alterable_table_option(key))
       fixed.push_back("'" + key + (model::is_known_table_option(key) ? "'" : "' (unknown)"));
     if (key == model::kKvStandbyReplicaKey && !table.has_primary_key()) {

@@ -58,7 +58,7 @@ async::Task<Result<model::IngestJobResult>> check_pipeline(Worker& worker) {
 
 async::Task<Result<model::IngestJobResult>> drop_pipeline(Worker& worker) {
   return worker.blocking([&worker]() -> Result<model::IngestJobResult> {
-    if (worker.pipeline().reads_topics()) return model::IngestJobResult{};
+    if (!worker.pipeline().reads_database()) return model::IngestJobResult{};
     const auto source = STROM_TRY(open_database(worker));
     STROM_TRY(source->clean_up());
     return model::IngestJobResult{};

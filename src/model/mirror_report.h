@@ -29,6 +29,7 @@ struct MirrorProgress {
   std::string not_ready = {};  // why not, with the offsets and the remedy
   int64_t request = 0;         // the number in MirrorOrders::requests that the next members refer to
   bool refused = false;        // `not_ready` does not end by waiting, for example while producers write
+  bool failing = false;        // `not_ready` is an error, which may pass
   bool held = false;           // The worker writes nothing more until the request ends or changes its number.
   std::optional<ShardOffsets> final_offsets = {};  // present while the coordinator may commit
   std::vector<ShardRange> late = {};               // after the promotion, what only the source has
@@ -75,6 +76,9 @@ struct MirroredSchemas {
   std::string error = {};
   friend bool operator==(const MirroredSchemas&, const MirroredSchemas&) = default;
 };
+
+// The code of the warning that replaces the error of a pipeline whose targets are all promoted.
+inline constexpr std::string_view kSourceUnwatched = "source_unwatched";
 
 // The whole pipeline, in its PipelineReport.
 struct MirrorReport {

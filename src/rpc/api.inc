@@ -194,6 +194,9 @@ STROM_API(kListTransactions, 20177, "STROM_LIST_TRANSACTIONS", 0, 0, kTablet, kA
           kTransactionalId, ListTransactions)
 STROM_API(kAbortTransaction, 20178, "STROM_ABORT_TRANSACTION", 0, 0, kTablet, kAdmin, kWrite,
           kTransactionalId, AbortTransaction)
+STROM_API(kPromote, 20200, "STROM_PROMOTE", 0, 0, kCoordinator, kAdmin, kAll, kCluster, Promote)
+STROM_API(kMirrorTarget, 20201, "STROM_MIRROR_TARGET", 0, 0, kCoordinator, kAdmin, kAll, kCluster,
+          MirrorTarget)
 STROM_API(kCopyOffsets, 20210, "STROM_COPY_OFFSETS", 0, 0, kTablet, kAdmin, kAll, kCluster, CopyOffsets)
 STROM_API(kImportSchemas, 20215, "STROM_IMPORT_SCHEMAS", 0, 0, kCoordinator, kAdmin, kAll, kCluster,
           ImportSchemas)

@@ -106,7 +106,8 @@ struct CoordinatorRole::Term {
         backup(home, coordinator, channels(own), metrics),
         dropped(home, {coordinator, salvage, lake, channels(own)}, metrics),
         pipelines({home.runtime(), home.loop(), coordinator, home.facts().ingest,
-                   own_address(options, address.endpoints), metrics, [this] { backup.checkpoint_soon(); }}),
+                   own_address(options, address.endpoints), metrics, [this] { backup.checkpoint_soon(); },
+                   &control}),
         wal(home, coordinator, backup) {}
 
   ServerChannels channels(rpc::Channel* own) {

@@ -29,6 +29,7 @@
 #include "rpc/proto/partition.pb.h"
 #include "rpc/proto/produce_record.pb.h"
 #include "rpc/proto/producer.pb.h"
+#include "rpc/proto/promotion.pb.h"
 #include "rpc/proto/put_if.pb.h"
 #include "rpc/proto/registry.pb.h"
 #include "rpc/proto/remote_log.pb.h"

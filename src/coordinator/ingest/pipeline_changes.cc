@@ -3,6 +3,7 @@
 #include "base/contains.h"
 #include "base/logging.h"
 #include "coordinator/feature_gate.h"
+#include "coordinator/ingest/mirror_rules.h"
 #include "coordinator/ingest/pipelines.h"
 #include "coordinator/ingest/repair_rules.h"
 #include "coordinator/ingest/rules.h"
@@ -65,8 +66,10 @@ Task<Result<IngestJobResult>> Pipelines::apply(model::PipelineChange change) {
     next.paused = next.restored = false;
     next.pause_reason.clear();
   } else {
-    next = STROM_CO_TRY(with_resync(std::move(next), known_tables(*runner), change.tables));
-    if (!next.reads_topics()) {
+    next =
+        STROM_CO_TRY(next.mirrors() ? with_mirror_resync(context_.coordinator.state(), *runner, change.tables)
+                                    : with_resync(next, known_tables(*runner), change.tables));
+    if (next.reads_database()) {
       const Status repairs = co_await require_feature(context_.coordinator, model::feature::kIngestRepair);
       if (repairs.code() == ErrorCode::kUnsupportedVersion)
         result.warnings.push_back(
@@ -86,9 +89,9 @@ Task<Result<IngestJobResult>> Pipelines::apply(model::PipelineChange change) {
 // The revision stays, so that a comparison interrupts neither the stream nor a copy.
 Task<Result<IngestJobResult>> Pipelines::verify(PipelineRunner& runner, model::PipelineChange change) {
   Pipeline next = runner.pipeline();
-  if (next.reads_topics())
-    co_return make_error(ErrorCode::kInvalidConfig,
-                         "pipeline {} reads topics; only a database can be verified", next.name);
+  if (!next.reads_database())
+    co_return make_error(ErrorCode::kInvalidConfig, "pipeline {} {}; only a database can be verified",
+                         next.name, next.reads_topics() ? "reads topics" : "mirrors a cluster's tables");
   if (next.paused)
     co_return make_error(ErrorCode::kInvalidConfig,
                          "pipeline {0} is paused; run `strom ingest resume {0}` first", next.name);
@@ -141,16 +144,26 @@ Status Pipelines::check_tables_are_free(const Pipeline& pipeline,
                                         const std::vector<model::PipelineTable>& tables) const {
   const Owners owners = other_owners(pipeline, tables);
   if (owners.empty()) return {};
+  if (pipeline.mirrors()) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "{} belongs to pipeline {}; drop that pipeline, or leave the source out with --exclude",
+                      owners.begin()->first, owners.begin()->second);
+  }
   return make_error(ErrorCode::kInvalidConfig,
                     "table {}.{} belongs to pipeline {}; choose another --database, or leave the table out "
                     "with --exclude",
                     pipeline.database, owners.begin()->first, owners.begin()->second);
 }
 
-Task<Result<IngestJobResult>> Pipelines::check_source(StoredPipeline stored, Millis timeout) {
-  IngestJobResult found = STROM_CO_TRY(co_await run_job("ingest-check", stored, timeout));
+Task<Result<IngestJobResult>> Pipelines::check_source(StoredPipeline stored,
+                                                      const model::PipelineChange& change) {
+  IngestJobResult found = STROM_CO_TRY(co_await run_job("ingest-check", stored, change.check_timeout));
   STROM_CO_TRY(check_tables_are_free(stored.pipeline, found.tables));
   if (!found.error.empty()) co_return Error{ErrorCode::kInvalidConfig, std::move(found.error)};
+  if (stored.pipeline.mirrors()) {
+    STROM_CO_TRY(judge_mirror_plan(context_.coordinator, stored.pipeline, change.dry_run, found));
+    co_return found;
+  }
   STROM_CO_TRY(check_planned_targets(context_.coordinator, stored.pipeline, found.plan));
   STROM_CO_TRY(check_checkpoint_fits(stored.pipeline, found.tables.size(),
                                      context_.coordinator.settings().default_bucket_number));
@@ -160,9 +173,11 @@ Task<Result<IngestJobResult>> Pipelines::check_source(StoredPipeline stored, Mil
 // Gives a new pipeline its defaults, checks its source, and enables the features that it needs.
 Task<Result<IngestJobResult>> Pipelines::prepare(Pipeline& pipeline, const model::PipelineChange& change) {
   const Pipeline given = std::exchange(pipeline, with_repair_defaults(pipeline));
-  IngestJobResult found = STROM_CO_TRY(co_await check_source({pipeline, {}}, change.check_timeout));
+  IngestJobResult found = STROM_CO_TRY(co_await check_source({pipeline, {}}, change));
   found.notices = creation_notices(pipeline);
   if (change.dry_run) co_return found;
+  if (pipeline.mirrors())
+    STROM_CO_TRY(co_await require_feature(context_.coordinator, model::feature::kMirrors));
   STROM_CO_TRY(co_await require_feature(context_.coordinator, model::feature::kIngest));
   if (!needs_repair_feature(pipeline)) co_return found;
   const Status repairs = co_await require_feature(context_.coordinator, model::feature::kIngestRepair);
@@ -171,7 +186,7 @@ Task<Result<IngestJobResult>> Pipelines::prepare(Pipeline& pipeline, const model
     co_return repairs.error();
   // During an upgrade an older coordinator may take over, so the pipeline gets only what that one knows.
   pipeline = given;
-  found = STROM_CO_TRY(co_await check_source({pipeline, {}}, change.check_timeout));
+  found = STROM_CO_TRY(co_await check_source({pipeline, {}}, change));
   found.warnings.push_back(
       {"manual_repair",
        "the pipeline stops tables instead of repairing them, because " + repairs.error().message,
@@ -218,9 +233,11 @@ Task<Result<IngestJobResult>> Pipelines::alter(PipelineRunner& runner, model::Pi
   STROM_CO_TRY(check_definition(context_.coordinator, next));
   IngestJobResult found;
   if (change.dry_run || changes_source(current, next))
-    found = STROM_CO_TRY(co_await check_source({next, runner.checkpoint()}, change.check_timeout));
-  if (next.include != current.include || next.exclude != current.exclude)
+    found = STROM_CO_TRY(co_await check_source({next, runner.checkpoint()}, change));
+  if (next.include != current.include || next.exclude != current.exclude) {
+    if (next.mirrors()) STROM_CO_TRY(check_keeps_targets(context_.coordinator.state(), runner, found.tables));
     found.notices = departure_notices(next, runner.checkpoint().tables, found);
+  }
   if (change.dry_run) co_return found;
   if (needs_repair_feature(next))
     STROM_CO_TRY(co_await require_feature(context_.coordinator, model::feature::kIngestRepair));
@@ -235,10 +252,12 @@ Task<Result<IngestJobResult>> Pipelines::alter(PipelineRunner& runner, model::Pi
 // The pause is stored first, so that no worker creates the slot again if this coordinator fails midway.
 Task<Result<IngestJobResult>> Pipelines::drop(PipelineRunner& runner, bool force) {
   Pipeline pipeline = runner.pipeline();
+  IngestJobResult result;
+  if (pipeline.mirrors())
+    result.warnings = STROM_CO_TRY(check_mirror_drop(context_.coordinator.state(), runner, force));
   pipeline.paused = true;
   pipeline.pause_reason = "its drop has not finished";
   STROM_CO_TRY(co_await revise(runner, pipeline));
-  IngestJobResult result;
   if (pipeline.source() == model::PipelineSource::kPostgres) {  // the other sources keep nothing
     model::SourceWarning remains = source_remains(pipeline);
     if (pipeline.restored) {
@@ -258,12 +277,14 @@ Task<Result<IngestJobResult>> Pipelines::drop(PipelineRunner& runner, bool force
     if (!std::exchange(result.error, {}).empty()) result.warnings.push_back(remains);
   }
   auto turn = co_await writes_.next();
-  STROM_CO_TRY(co_await store_.remove(pipeline.name));
+  STROM_CO_TRY(co_await store_.remove(pipeline));
   runners_.erase(pipeline.name);
   turn.end();
   log_info("coordinator", "dropped a pipeline name={} id={}", pipeline.name, pipeline.id);
   context_.on_change();
   co_await runner.stop();
+  // If this fails, keep_marks() or the next coordinator removes them.
+  if (pipeline.mirrors()) (void)co_await remove_marks({.releases = stray_marks().releases});
   co_return result;
 }
 

@@ -45,6 +45,7 @@ Task<void> Pipelines::load() {
     if (stored.ok()) {
       for (StoredPipeline& pipeline : *stored) add(std::move(pipeline));
       loaded_ = Status();
+      scope_.spawn(keep_marks());
       break;
     }
     if (!loaded_)
@@ -97,13 +98,15 @@ Task<Result<model::PipelineSync>> Pipelines::sync(std::string name, model::Pipel
 std::optional<std::string> Pipelines::reader_warning(const TablePath& table) const {
   for (const auto& [name, runner] : runners_) {
     const std::vector<model::PipelineTable>& owned = runner->checkpoint().tables;
-    if (runner->pipeline().database != table.database ||
-        std::ranges::count(owned, table.table, &model::PipelineTable::table) == 0)
+    const bool mirrors = runner->pipeline().mirrors();
+    const std::string target = mirrors ? table.to_string() : table.table;
+    if ((!mirrors && runner->pipeline().database != table.database) ||
+        std::ranges::count(owned, target, &model::PipelineTable::table) == 0)
       continue;
     const model::PipelineStatus status = runner->status();
-    const auto found = std::ranges::find(status.report.tables, table.table, &model::IngestTableReport::table);
+    const auto found = std::ranges::find(status.report.tables, target, &model::IngestTableReport::table);
     return status.reader_warning(
-        found != status.report.tables.end() ? *found : model::IngestTableReport{.table = table.table});
+        found != status.report.tables.end() ? *found : model::IngestTableReport{.table = target});
   }
   return std::nullopt;
 }
@@ -112,7 +115,7 @@ Status Pipelines::check_can_add_partitions(const TablePath& topic) const {
   const TableState* table = context_.coordinator.state().find_table(topic);
   if (table == nullptr) return {};
   for (const auto& [name, runner] : runners_) {
-    if (!runner->checkpoint().topic_offsets.contains(table->id()) ||
+    if (!runner->checkpoint().topic_offsets.contains(table->id()) || runner->pipeline().mirrors() ||
         runner->pipeline().setting(model::pipeline_setting::kMode, "append") == "append")
       continue;
     return make_error(
@@ -126,13 +129,17 @@ Status Pipelines::check_can_add_partitions(const TablePath& topic) const {
 
 Pipelines::Owners Pipelines::other_owners(const model::Pipeline& pipeline,
                                           const std::vector<model::PipelineTable>& tables) const {
-  std::set<std::string_view> wanted;
-  for (const model::PipelineTable& table : tables) wanted.insert(table.table);
+  std::map<TablePath, std::string> wanted;
+  for (const model::PipelineTable& table : tables) wanted[pipeline.target_path(table.table)] = table.table;
   Owners owners;
   for (const auto& [name, runner] : runners_) {
-    if (name == pipeline.name || runner->pipeline().database != pipeline.database) continue;
+    const model::Pipeline& other = runner->pipeline();
+    if (name == pipeline.name ||
+        (other.database != pipeline.database && !other.mirrors() && !pipeline.mirrors()))
+      continue;
     for (const model::PipelineTable& owned : runner->checkpoint().tables) {
-      if (wanted.contains(owned.table)) owners[owned.table] = name;
+      if (const auto found = wanted.find(other.target_path(owned.table)); found != wanted.end())
+        owners[found->second] = name;
     }
   }
   return owners;
@@ -148,6 +155,7 @@ Task<Result<Pipelines::Owners>> Pipelines::store_checkpoint(PipelineRunner& runn
                                                             model::PipelineCheckpoint checkpoint) {
   const model::PipelineCheckpoint& stored = runner.checkpoint();
   checkpoint.time = stored.time;
+  checkpoint.mirror = stored.mirror;
   if (checkpoint == stored) co_return Owners();
   if (checkpoint.version != stored.version + 1) {
     co_return make_error(ErrorCode::kInvalidUpdateVersion,
@@ -156,6 +164,10 @@ Task<Result<Pipelines::Owners>> Pipelines::store_checkpoint(PipelineRunner& runn
   }
   if (Owners owners = other_owners(runner.pipeline(), checkpoint.tables); !owners.empty()) co_return owners;
   checkpoint.time = context_.now();
+  if (runner.pipeline().mirrors()) {
+    checkpoint.mirror.set(runner.mirror().lags());
+    if (checkpoint.to_json().size() > model::kMaxPipelineCheckpointBytes) checkpoint.mirror = {};
+  }
   STROM_CO_TRY(co_await store_.put(runner.pipeline().name, checkpoint));
   runner.set_checkpoint(std::move(checkpoint));
   co_return Owners();
@@ -164,7 +176,7 @@ Task<Result<Pipelines::Owners>> Pipelines::store_checkpoint(PipelineRunner& runn
 Task<Result<model::IngestOrders>> Pipelines::heartbeat(model::IngestHeartbeat heartbeat) {
   // A database's worker stores an unchanged checkpoint only before it deletes a target and its lake table.
   if (const auto asking = find(heartbeat.pipeline);
-      asking.ok() && heartbeat.checkpoint && !(*asking)->pipeline().reads_topics() &&
+      asking.ok() && heartbeat.checkpoint && (*asking)->pipeline().reads_database() &&
       heartbeat.checkpoint->version > (*asking)->checkpoint().version &&
       heartbeat.checkpoint->state == (*asking)->checkpoint().state) {
     const auto permit = co_await context_.coordinator.permit_release(scope_.until_stopped());
@@ -182,6 +194,10 @@ Task<Result<model::IngestOrders>> Pipelines::heartbeat(model::IngestHeartbeat he
     runner.take_heartbeat(std::move(heartbeat.report), heartbeat.sync_reached);
   orders.sync_requested = runner.sync_requested();
   if (heartbeat.verify_seen != runner.pipeline().verify.last) orders.verify = runner.pipeline().verify;
+  if (!runner.pipeline().mirrors()) co_return orders;
+  turn.reset();
+  co_await save_late_records(*found);
+  if (heartbeat.mirror_seen != runner.mirror().version()) orders.mirror = runner.mirror().orders();
   co_return orders;
 }
 

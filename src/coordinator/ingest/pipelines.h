@@ -6,6 +6,8 @@
 #include <set>
 
 #include "coordinator/ingest/runner.h"
+#include "model/mirror.h"
+#include "model/promotion_request.h"
 
 namespace strom::coordinator {
 
@@ -33,6 +35,12 @@ class Pipelines {
   std::optional<std::string> reader_warning(const TablePath& table) const;
   // Fails if the topic feeds a primary-key table, whose updates more partitions could reorder.
   Status check_can_add_partitions(const TablePath& topic) const;
+  // See client::promote().
+  async::Task<Result<model::PromotionResult>> promote(model::PromotionRequest request);
+  // See ingest/mirror/targets.h. `drop` drops the table so that it can be undropped.
+  async::Task<Status> change_target(model::TargetChange change, std::function<async::Task<Status>()> drop);
+  // Lets only a mirror's target be created with table.mirror. A copy of a target's options loses it.
+  Status admit_mark(CreateTable& event) const;
 
  private:
   using Runner = std::shared_ptr<PipelineRunner>;
@@ -43,6 +51,18 @@ class Pipelines {
   Result<Runner> find(const std::string& name) const;
   Owners other_owners(const model::Pipeline& pipeline, const std::vector<model::PipelineTable>& tables) const;
   async::Task<Result<Owners>> store_checkpoint(PipelineRunner& runner, model::PipelineCheckpoint checkpoint);
+
+  // pipeline_mirrors.cc
+  struct StrayMarks {
+    std::vector<AlterTable> releases;
+    std::map<Runner, std::vector<std::string>> sealed;  // the targets of unfinished forced promotions
+    bool empty() const { return releases.empty() && sealed.empty(); }
+  };
+  Runner owner_of(const model::MirrorMark& mark) const;
+  StrayMarks stray_marks() const;
+  async::Task<Status> remove_marks(StrayMarks stray);
+  async::Task<void> keep_marks();
+  async::Task<void> save_late_records(Runner runner);
 
   // pipeline_changes.cc
   async::Task<Result<model::IngestJobResult>> apply(model::PipelineChange change);
@@ -55,7 +75,8 @@ class Pipelines {
   async::Task<Status> revise(PipelineRunner& runner, model::Pipeline next);
   async::Task<Result<model::IngestJobResult>> run_job(std::string subcommand, StoredPipeline stored,
                                                       Millis timeout);
-  async::Task<Result<model::IngestJobResult>> check_source(StoredPipeline stored, Millis timeout);
+  async::Task<Result<model::IngestJobResult>> check_source(StoredPipeline stored,
+                                                           const model::PipelineChange& change);
   Status check_tables_are_free(const model::Pipeline& pipeline,
                                const std::vector<model::PipelineTable>& tables) const;
   Status check_running() const;

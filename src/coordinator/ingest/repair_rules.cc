@@ -15,13 +15,13 @@ using model::Pipeline;
 namespace setting = model::pipeline_setting;
 
 bool needs_repair_feature(const Pipeline& pipeline) {
-  if (pipeline.reads_topics()) return false;
+  if (!pipeline.reads_database()) return false;
   return model::SourceUrl::parse(pipeline.from)->hosts.size() > 1 ||
          std::ranges::any_of(pipeline.settings, model::is_rule_setting, &model::Properties::Entry::first);
 }
 
 Pipeline with_repair_defaults(Pipeline pipeline) {
-  if (pipeline.reads_topics()) return pipeline;
+  if (!pipeline.reads_database()) return pipeline;
   pipeline.settings.set(setting::kRepair, pipeline.setting(setting::kRepair, "auto"));
   pipeline.settings.set(setting::kOnTruncate, pipeline.setting(setting::kOnTruncate, "delete"));
   return pipeline;
@@ -62,7 +62,7 @@ std::vector<model::SourceWarning> departure_notices(const Pipeline& pipeline,
   for (const model::PipelineTable& table : before) {
     if (!contains(found.tables, table)) names.push_back(table.source);
   }
-  if (names.empty() || pipeline.reads_topics()) return {};
+  if (names.empty() || !pipeline.reads_database()) return {};
   return {
       {"tables_left", fmt::format("no longer mirrored: {}", fmt::join(names, ", ")),
        fmt::format("Their targets in database {} keep their rows until you drop them.", pipeline.database)}};

@@ -115,6 +115,7 @@ Status check_definition(const Coordinator& coordinator, const Pipeline& pipeline
   const Options& options = coordinator.settings().options;
   STROM_TRY(check_files(pipeline.settings, options));
   STROM_TRY(check_files(STROM_TRY(model::SourceUrl::parse(pipeline.from)).parameters, options));
+  if (pipeline.mirrors()) return {};  // Its check plans the real targets.
   if (!pipeline.reads_topics()) STROM_TRY(check_mirror_options(pipeline));
   return check_table_options(coordinator, pipeline);
 }

@@ -3,6 +3,7 @@
 #include "base/quantity.h"
 #include "coordinator/lake/rules.h"
 #include "coordinator/registrations.h"
+#include "model/mirror_report.h"
 
 namespace strom::coordinator {
 
@@ -43,6 +44,7 @@ PipelineRunner::PipelineRunner(const IngestContext& context, async::Turns& write
     : context_(context),
       writes_(writes),
       stored_(std::move(stored)),
+      mirror_(std::exchange(stored_.promotions, {}), *stored_.checkpoint.mirror),
       metrics_(context.metrics.child("ingest", {{"pipeline", pipeline().name}})),
       arrived_(std::max(checkpoint().time, pipeline().created)),
       changed_(context.loop),
@@ -59,7 +61,7 @@ PipelineRunner::PipelineRunner(const IngestContext& context, async::Turns& write
       fmt::format("{}-{:.8}-{}", pipeline().name, pipeline().id, context.coordinator.state().epoch));
   supervise();
   scope_.spawn(watch());
-  if (context.port != nullptr && !pipeline().reads_topics()) scope_.spawn(watch_paused());
+  if (context.port != nullptr && pipeline().reads_database()) scope_.spawn(watch_paused());
 }
 
 void PipelineRunner::request_stop() {
@@ -76,7 +78,13 @@ Task<void> PipelineRunner::stop() {
 
 void PipelineRunner::supervise() {
   if (pipeline().paused || context_.port == nullptr) return supervisor_.want(std::nullopt);
-  supervisor_.want(model::Properties{{"revision", std::to_string(pipeline().revision)}});
+  supervisor_.want(model::Properties{{"revision", std::to_string(pipeline().revision)},
+                                     {"restarts", std::to_string(restarts_)}});
+}
+
+void PipelineRunner::restart_worker() {
+  ++restarts_;
+  supervise();
 }
 
 void PipelineRunner::set_pipeline(model::Pipeline pipeline) {
@@ -111,6 +119,7 @@ Task<std::string> PipelineRunner::run_worker(std::string name, async::StopSource
   if (stop.stop_requested()) co_return "";
   model::IngestJob job = context_.job(stored_);
   job.can_repair = features->contains(model::feature::kIngestRepair);
+  if (pipeline().mirrors()) job.mirror = mirror_.orders();
   job.worker = worker_ = std::move(name);
   worker_revision_ = pipeline().revision;
   heard_ = context_.loop.now();
@@ -127,6 +136,7 @@ Task<void> PipelineRunner::watch() {
       supervisor_.replace(fmt::format("the worker sent no heartbeat for {} (strom.ingest.worker-timeout)",
                                       format_duration(timeout)));
     }
+    mirror_.expire_requests(context_.loop.now());
     metrics_->take(status());
     co_await async::sleep_for(context_.loop, kRunnerTick, &scope_.stop_source());
   }
@@ -173,6 +183,7 @@ void PipelineRunner::take_heartbeat(std::optional<model::PipelineReport> report,
     supervisor_.heard_from(worker_);
   }
   if (!reported_) return;
+  if (pipeline().mirrors()) mirror_.take_report(report_, context_.now());
   if (report_.lag && report_.error.empty())
     arrived_ = context_.now() - std::max<int64_t>(report_.lag->count(), 0);
   sync_reached_ = std::max(sync_reached_, std::min(sync_reached, sync_requested_));
@@ -199,11 +210,12 @@ model::PipelineStatus PipelineRunner::status() const {
                                "Look for locks and long transactions in the source, or raise --repair-load.",
                                true});
   }
+  if (pipeline().mirrors()) mirror_.complete(status);
   return status;
 }
 
 // A stopped table fails the wait only at its end, so that the other tables have arrived by then.
-Status PipelineRunner::check_can_sync(bool reached) const {
+Status PipelineRunner::check_can_sync(const model::PipelineSync& wait) const {
   // The client asks again, and learns whether the pipeline was dropped or has another coordinator.
   if (scope_.stopping())
     return make_error(ErrorCode::kNotCoordinatorLeader, "the pipeline is stopping; retry");
@@ -211,9 +223,11 @@ Status PipelineRunner::check_can_sync(bool reached) const {
     if (issue.code == "ingest_paused")
       return make_error(ErrorCode::kInvalidConfig, "{}. {}", issue.message, issue.remedy);
     if ((issue.code == "ingest_failing" && report_.needs_user) ||
-        (issue.code == "ingest_table_stopped" && reached))
+        (issue.code == "ingest_table_stopped" && wait.reached))
       return Error{ErrorCode::kInvalidConfig, issue.message};
   }
+  if (reported_ && report_.mirror->failed_sync >= wait.number)
+    return Error{ErrorCode::kInvalidConfig, report_.mirror->sync_error};
   return {};
 }
 
@@ -226,7 +240,7 @@ Task<Result<model::PipelineSync>> PipelineRunner::sync(model::PipelineSync wait)
   const async::Deadline deadline = scope_.deadline_after(kSyncPoll);
   while (true) {
     wait.reached = sync_reached_ >= wait.number;
-    STROM_CO_TRY(check_can_sync(wait.reached));
+    STROM_CO_TRY(check_can_sync(wait));
     if (wait.reached || deadline.passed(context_.loop)) co_return wait;
     co_await changed_.wait(deadline);
   }

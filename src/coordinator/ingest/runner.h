@@ -5,6 +5,7 @@
 
 #include "async/turns.h"
 #include "coordinator/ingest/metrics.h"
+#include "coordinator/ingest/mirror_state.h"
 #include "coordinator/ingest/port.h"
 #include "coordinator/ingest/store.h"
 #include "coordinator/lake/supervisor.h"
@@ -19,7 +20,8 @@ struct IngestContext {
   IngestPort* port;    // without it, pipelines neither run nor change
   std::string server;  // where a child process reaches this server
   MetricScope metrics;
-  std::function<void()> on_change;  // called after a definition was stored or removed
+  std::function<void()> on_change;   // called after a definition was stored or removed
+  ControlClient* control = nullptr;  // without it, no topic is promoted by force
 
   const Options& options() const { return coordinator.settings().options; }
   Timestamp now() const { return Timestamp(runtime.clock().wall_ms()); }
@@ -32,10 +34,15 @@ class PipelineRunner {
   PipelineRunner(const IngestContext& context, async::Turns& writes, StoredPipeline stored);
   void request_stop();
   async::Task<void> stop();
+  bool stopping() const { return scope_.stopping(); }
 
   const model::Pipeline& pipeline() const { return stored_.pipeline; }
   const model::PipelineCheckpoint& checkpoint() const { return stored_.checkpoint; }
   model::PipelineStatus status() const;
+  const model::PipelineReport& last_report() const { return report_; }
+  // It is empty unless the pipeline is a mirror.
+  MirrorState& mirror() { return mirror_; }
+  const MirrorState& mirror() const { return mirror_; }
 
   // These take what has been stored. A new revision replaces the worker.
   void set_pipeline(model::Pipeline pipeline);
@@ -43,6 +50,10 @@ class PipelineRunner {
   void set_verify_requests(model::VerifyRequests requests) { stored_.pipeline.verify = std::move(requests); }
   // Returns when no worker of an earlier revision runs.
   async::Task<void> until_old_worker_exits();
+  // Replaces the worker without a new revision.
+  void restart_worker();
+  // Returns after the next heartbeat or revision.
+  async::Task<void> until_changed(async::Deadline deadline) { (void)co_await changed_.wait(deadline); }
 
   // Returns whether this worker still runs. It may store checkpoints even while it is being stopped.
   bool has_worker(const std::string& name) const { return !worker_.empty() && name == worker_; }
@@ -58,15 +69,17 @@ class PipelineRunner {
   async::Task<void> watch();
   async::Task<void> watch_paused();
   void take_paused_result(model::IngestJobResult result);
-  Status check_can_sync(bool reached) const;
+  Status check_can_sync(const model::PipelineSync& wait) const;
 
   const IngestContext& context_;
   async::Turns& writes_;
-  StoredPipeline stored_;
+  StoredPipeline stored_;  // mirror_ has its promotions
+  MirrorState mirror_;
   std::optional<PipelineMetrics> metrics_;  // until it stops
 
   std::string worker_;  // empty between workers
   int64_t worker_revision_ = 0;
+  int64_t restarts_ = 0;
   async::Instant heard_;
   model::PipelineReport report_;
   bool reported_ = false;       // report_ is that of a running worker of the current revision

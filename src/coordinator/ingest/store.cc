@@ -19,6 +19,10 @@ std::string checkpoint_node(std::string_view name) {
   return fmt::format("{}/{}", model::kPipelineCheckpointsNode, name);
 }
 
+std::string promotions_node(std::string_view name) {
+  return fmt::format("{}/{}", model::kPromotionsNode, name);
+}
+
 Error superseded() {
   return make_error(ErrorCode::kNotCoordinatorLeader, "another coordinator has become active; retry");
 }
@@ -45,10 +49,20 @@ Task<Result<StoredPipeline>> read_pipeline(metastore::Metastore& store, std::str
   const std::string checkpoint = STROM_CO_TRY(co_await read_node(store, checkpoint_node(name)));
   if (!checkpoint.empty())
     stored.checkpoint = STROM_CO_TRY(model::PipelineCheckpoint::parse_json(checkpoint));
+  if (!stored.pipeline.mirrors()) co_return stored;
+  const auto tables = STROM_CO_TRY(co_await store.children(promotions_node(name)));
+  for (const std::string& table : tables) {
+    const std::string promotion = STROM_CO_TRY(co_await read_node(store, promotion_node(name, table)));
+    stored.promotions[table] = STROM_CO_TRY(model::Promotion::parse_json(promotion));
+  }
   co_return stored;
 }
 
 }  // namespace
+
+std::string promotion_node(std::string_view pipeline, std::string_view table) {
+  return fmt::format("{}/{}", promotions_node(pipeline), table);
+}
 
 Task<Result<std::vector<StoredPipeline>>> PipelineStore::load() {
   metastore::Metastore& store = coordinator_.store();
@@ -98,8 +112,17 @@ Task<Status> PipelineStore::put(const std::string& name, const model::PipelineCh
   co_return co_await commit({std::move(write)});
 }
 
-Task<Status> PipelineStore::remove(const std::string& name) {
-  return commit({Operation::remove(pipeline_node(name)), Operation::remove_tree(checkpoint_node(name))});
+Task<Status> PipelineStore::put(const std::string& name, const std::string& table,
+                                const model::Promotion& promotion) {
+  return commit({Operation::put(promotion_node(name, table), to_buffer(promotion.to_json()))});
+}
+
+Task<Status> PipelineStore::remove(const model::Pipeline& pipeline) {
+  const std::string& name = pipeline.name;
+  std::vector<Operation> writes{Operation::remove(pipeline_node(name)),
+                                Operation::remove_tree(checkpoint_node(name))};
+  if (pipeline.mirrors()) writes.push_back(Operation::remove_tree(promotions_node(name)));
+  return commit(std::move(writes));
 }
 
 Task<Status> PipelineStore::commit(std::vector<Operation> writes) {

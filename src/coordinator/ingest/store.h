@@ -3,6 +3,7 @@
 #pragma once
 
 #include "coordinator/coordinator.h"
+#include "model/mirror_promotion.h"
 #include "model/pipeline.h"
 
 namespace strom::coordinator {
@@ -13,7 +14,10 @@ inline constexpr std::string_view kPipelineCounterNode = "/strom/ingest/counter"
 struct StoredPipeline {
   model::Pipeline pipeline;
   model::PipelineCheckpoint checkpoint;
+  std::map<std::string, model::Promotion> promotions = {};  // of a mirror, by target
 };
+
+std::string promotion_node(std::string_view pipeline, std::string_view table);
 
 // The caller runs one write at a time. If the outcome of a write is unknown, the coordinator resigns, so that
 // its successor reads what the store holds.
@@ -32,7 +36,9 @@ class PipelineStore {
   async::Task<Status> put(const model::Pipeline& pipeline);
   // kRecordTooLarge if the checkpoint exceeds a limit.
   async::Task<Status> put(const std::string& name, const model::PipelineCheckpoint& checkpoint);
-  async::Task<Status> remove(const std::string& name);
+  async::Task<Status> put(const std::string& name, const std::string& table,
+                          const model::Promotion& promotion);
+  async::Task<Status> remove(const model::Pipeline& pipeline);
 
  private:
   async::Task<Status> commit(std::vector<metastore::Operation> writes);

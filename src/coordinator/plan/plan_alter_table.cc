@@ -196,7 +196,8 @@ Plan plan_alter_table(const State& state, const Settings& settings, const AlterT
     return refused;
   }
   const bool sets_starts = event.mirror != 0 && event.set.contains(model::kStartOffsetsKey);
-  auto made = event.rescale           ? plan_rescale(state, settings, *table, event, now)
+  auto made = event.mark              ? plan_mark_change(state, *table, *event.mark, now)
+              : event.rescale         ? plan_rescale(state, settings, *table, event, now)
               : sets_starts           ? plan_start_offsets(state, *table, event)
               : event.columns.empty() ? alter_properties(state, settings, *table, event, now)
                                       : alter_columns(state, settings, *table, event);

@@ -71,7 +71,7 @@ class PromotionGate {
   // history is unchanged, and apply its latest settings and columns; sync schemas and groups with a round
   // that starts now; have the target fsynced, and store a checkpoint.
   bool wants_settling() const { return phase_ == Phase::kSettling; }
-  // Call follow() neither during the settling nor between its end and this.
+  // Call neither follow() nor take_ends() between the start of the settling and this.
   void settled(Millis now);
 
   // Sets the gate's members of `progress`.
@@ -90,20 +90,28 @@ class PromotionGate {
     bool lasts = false;  // Waiting does not end it.
   };
   std::optional<Obstacle> obstacle() const;
+  // These two require a reading.
+  std::optional<Obstacle> source_obstacle() const;
+  bool is_quiet() const { return ends_.value().asked - still_since_ >= config_.quiet; }
   std::vector<model::ShardRange> late_ranges() const;
   void advance();
 
   Config config_;
   Phase phase_ = Phase::kMirroring;
+  int64_t version_ = -1;  // of the orders
   int64_t request_ = 0;
   Millis requested_{0};
   std::optional<model::Promotion> promotion_;
   std::optional<SourceEnds> ends_;          // the last reading
   Millis still_since_{0};                   // when these ends were first seen, and not before the request
   std::optional<model::ShardRange> moved_;  // the change that began this stillness
+  Millis last_news_{0};
+  bool read_during_request_ = false;
   bool moved_during_request_ = false;
   std::string failure_;
+  std::string settling_failure_;  // It is shown until a settling succeeds.
   Millis settled_{0};
+  model::ShardOffsets final_offsets_;
 };
 
 }  // namespace strom::ingest::mirror

@@ -6,7 +6,9 @@
 #include "base/display_text.h"
 #include "base/options_dynamic.h"
 #include "base/options_value.h"
+#include "model/mirror.h"
 #include "model/pipeline.h"
+#include "model/pipeline_defaults.h"
 #include "model/pipeline_registry.h"
 #include "model/pipeline_rules.h"
 #include "model/table_path.h"
@@ -36,7 +38,9 @@ constexpr auto kSettingRules = std::to_array<SettingRule>({
     {pipeline_setting::kOnTruncate, "delete, keep, stop"},
     {pipeline_setting::kFormat, "json, connect-json, registry", true},
     {pipeline_setting::kKeyFormat, "string, bytes, int, long, json, connect-json, registry", true},
-    {pipeline_setting::kMode, "append, upsert, debezium", true},
+    {pipeline_setting::kMode, "append, upsert, debezium, mirror", true},
+    {.key = pipeline_setting::kGroups},
+    {pipeline_setting::kWithoutHistory, "true, false"},
     {pipeline_setting::kOnBadRecord, "dead-letter, stop", true},
     {.key = pipeline_setting::kUnchangedPlaceholder, .only_topics = true},
     {.key = pipeline_setting::kRegistry, .only_topics = true},
@@ -75,15 +79,68 @@ Status check_registry_setting(const Pipeline& pipeline, std::string_view key) {
   }
   if (key != pipeline_setting::kRegistry && registry == kBuiltinRegistry)
     return make_error(ErrorCode::kInvalidConfig, "--{} requires a URL in --registry", key);
-  if (pipeline.setting(pipeline_setting::kFormat) == "registry" ||
+  if (pipeline.mirrors() && registry == kBuiltinRegistry) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "a mirror copies schemas into the built-in registry; give --registry the URL of the "
+                      "source's, or leave it out");
+  }
+  if (pipeline.mirrors() || pipeline.setting(pipeline_setting::kFormat) == "registry" ||
       pipeline.setting(pipeline_setting::kKeyFormat) == "registry")
     return {};
   return make_error(ErrorCode::kInvalidConfig,
                     "--registry requires --format registry or --key-format registry");
 }
 
+// Returns why a setting does not fit a mirror, or only fits one.
+Status check_mirror_setting(const Pipeline& pipeline, std::string_view key) {
+  namespace setting = pipeline_setting;
+  const bool topics = pipeline.reads_topics();
+  const auto refuse = [key](std::string_view why) {
+    return make_error(ErrorCode::kInvalidConfig, "--{} {}", key, why);
+  };
+  if (key == setting::kGroups && !(pipeline.mirrors() && topics))
+    return refuse("requires --from kafka://HOST:PORT and --mode mirror");
+  if (key == setting::kWithoutHistory && !(pipeline.mirrors() && !topics))
+    return refuse(
+        "applies only to a mirror of tables, from fluss://HOST:PORT or with --tables and --mode mirror");
+  if (!pipeline.mirrors()) return {};
+  if (key.starts_with(setting::kRegistry) && !topics) return refuse("applies only to topics; leave it out");
+  constexpr std::array kDecoding = {setting::kFormat, setting::kKeyFormat, setting::kOnBadRecord,
+                                    setting::kOnBadValue, setting::kUnchangedPlaceholder};
+  if (std::ranges::count(kDecoding, key) == 0 && !is_rule_setting(key)) return {};
+  return refuse(fmt::format("does not apply to a mirror, which copies {} unchanged; leave it out",
+                            topics ? "records" : "rows"));
+}
+
+// Checks the source, the selection and the targets against the mode.
+Status check_mirror_definition(const Pipeline& pipeline) {
+  const auto refuse = [](std::string_view why) { return Error{ErrorCode::kInvalidConfig, std::string(why)}; };
+  if (pipeline.table_properties.contains(kMirrorKey))
+    return refuse("--set table.mirror: a mirror sets this option itself; leave it out");
+  if (!pipeline.mirrors()) {
+    if (pipeline.source() != PipelineSource::kFluss) return {};
+    return refuse("a fluss:// source can only be mirrored; leave --mode out, or use --mode mirror");
+  }
+  if (pipeline.reads_database())
+    return refuse("--mode mirror is for Kafka, Fluss and Strom; a database is ingested without --mode");
+  if (!pipeline.reads_topics()) {
+    if (!pipeline.include.empty()) return {};
+    return refuse(
+        "a mirror needs --tables, such as 'shop.*'; to mirror topics, use --topics with --from "
+        "kafka://HOST:PORT");
+  }
+  if (pipeline.include.empty()) return refuse("a mirror of Kafka needs --topics, such as '.*'");
+  if (!pipeline.database.empty())
+    return refuse("--database does not apply to a mirror of topics, which keep their names; leave it out");
+  if (pipeline.buckets)
+    return refuse(
+        "--buckets does not apply to a mirror of topics, which keep their partitions; leave it out");
+  return {};
+}
+
 Status check_pipeline_setting(const Pipeline& pipeline, std::string_view key, std::string_view value) {
   if (key.starts_with(pipeline_setting::kKafkaPrefix)) return check_kafka_property(pipeline, key, value);
+  STROM_TRY(check_mirror_setting(pipeline, key));
   const auto* rule = std::ranges::find(kSettingRules, key, &SettingRule::key);
   if (is_rule_setting(key)) {
     if (pipeline.reads_topics())
@@ -92,7 +149,7 @@ Status check_pipeline_setting(const Pipeline& pipeline, std::string_view key, st
   }
   if (rule == kSettingRules.end())
     return make_error(ErrorCode::kInvalidConfig, "unknown pipeline setting '{}'", excerpt(key));
-  if (rule->only_topics && !pipeline.reads_topics())
+  if (rule->only_topics && !pipeline.reads_topics() && !pipeline.mirrors())
     return make_error(ErrorCode::kInvalidConfig, "--{} applies only to topics, but the source is a database",
                       key);
   if (key.starts_with(pipeline_setting::kRegistry)) {
@@ -155,6 +212,12 @@ std::string Pipeline::slot_name() const {
   return fmt::format("strom_{}_{}", shortened, id);
 }
 
+void set_pipeline_defaults(Pipeline& pipeline, const std::optional<std::string>& given) {
+  if (pipeline.from.starts_with("fluss://") && !pipeline.settings.contains(pipeline_setting::kMode))
+    pipeline.settings.set(pipeline_setting::kMode, kMirrorMode);
+  pipeline.database = given.value_or(pipeline.mirrors() && !pipeline.from.empty() ? "" : pipeline.name);
+}
+
 Status Pipeline::validate() const {
   if (invalid_new_name_reason(name) || name.size() > kMaxPipelineNameBytes) {
     return make_error(
@@ -162,17 +225,20 @@ Status Pipeline::validate() const {
         "invalid pipeline name: expected 1 to {} letters, digits, '_' or '-', not starting with '__'",
         kMaxPipelineNameBytes);
   }
-  if (invalid_new_name_reason(database)) {
+  if (invalid_new_name_reason(database) && !(mirrors() && database.empty())) {
     return make_error(
         ErrorCode::kInvalidConfig,
         "invalid --database: expected 1 to {} letters, digits, '_' or '-', not starting with '__'",
         kMaxNameLength);
   }
   STROM_TRY(SourceUrl::parse(from));
+  STROM_TRY(check_mirror_definition(*this));
   if (reads_topics() && include.empty())
     return make_error(ErrorCode::kInvalidConfig, "expected --topics, or a database in --from");
   STROM_TRY(check_patterns(include));
   STROM_TRY(check_patterns(exclude));
+  if (const std::string* groups = settings.find(pipeline_setting::kGroups))
+    STROM_TRY(check_patterns({*groups}));
   for (const auto& [key, value] : settings) STROM_TRY(check_pipeline_setting(*this, key, value));
   STROM_TRY(PipelineRules::parse(*this));
   for (const auto& [key, value] : table_properties) {

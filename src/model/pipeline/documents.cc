@@ -10,6 +10,7 @@
 #include "model/mirror_report.h"
 #include "model/pipeline_rules.h"
 #include "model/pipeline_status.h"
+#include "model/promotion_request.h"
 
 namespace strom::model {
 
@@ -116,6 +117,7 @@ void members(Is<MirrorProgress> auto& value, auto visit) {
   visit("not_ready", value.not_ready);
   visit_if_set(visit, "request", value.request);
   visit_if_set(visit, "refused", value.refused);
+  visit_if_set(visit, "failing", value.failing);
   visit_if_set(visit, "held", value.held);
   visit_if_set(visit, "final_offsets", value.final_offsets);
   visit_if_set(visit, "late", value.late);
@@ -190,6 +192,31 @@ void members(Is<MirrorPlan> auto& value, auto visit) {
   visit("groups", value.groups);
   visit("subjects", value.subjects);
   visit("findings", value.findings);
+}
+
+void members(Is<PromotionRequest> auto& value, auto visit) {
+  visit("pipeline", value.pipeline);
+  visit("pipeline_id", value.pipeline_id);
+  visit("targets", value.targets);
+  visit("all", value.all);
+  visit("force", value.force);
+  visit("accept_late", value.accept_late);
+  visit("withdraw", value.withdraw);
+}
+
+void members(Is<TargetOutcome> auto& value, auto visit) {
+  visit("source", value.source);
+  visit("table", value.table);
+  visit("state", value.state);
+  visit("reason", value.reason);
+  visit("promotion", value.promotion);
+}
+
+void members(Is<PromotionResult> auto& value, auto visit) {
+  visit("pipeline_id", value.pipeline_id);
+  visit("topics", value.topics);
+  visit("targets", value.targets);
+  visit("confirmed", value.confirmed);
 }
 
 void members(Is<Pipeline> auto& value, auto visit) {
@@ -499,6 +526,16 @@ Result<Promotion> Promotion::parse_json(std::string_view text) {
 std::string MirrorOrders::to_json() const { return write_document(*this); }
 Result<MirrorOrders> MirrorOrders::parse_json(std::string_view text) {
   return read_document<MirrorOrders>(text, "list of promotions");
+}
+
+std::string PromotionRequest::to_json() const { return write_document(*this); }
+Result<PromotionRequest> PromotionRequest::parse_json(std::string_view text) {
+  return read_document<PromotionRequest>(text, "promotion request");
+}
+
+std::string PromotionResult::to_json() const { return write_document(*this); }
+Result<PromotionResult> PromotionResult::parse_json(std::string_view text) {
+  return read_document<PromotionResult>(text, "result of a promotion");
 }
 
 std::string IngestJobResult::to_json() const { return write_document(*this); }

@@ -18,6 +18,7 @@
 #include "model/features.h"
 #include "model/group_table.h"
 #include "model/lake_layout.h"
+#include "model/mirror.h"
 #include "model/node_paths.h"
 #include "model/store_generation.h"
 #include "model/table_index.h"
@@ -274,9 +275,15 @@ Status pause_pipelines(Nodes& nodes, Findings& findings) {
     ++pipeline.revision;
     nodes[path] = pipeline.to_json();
     findings.warnings.push_back(
-        fmt::format("pipeline {0} is restored paused; once the original cluster is gone, run `strom ingest "
-                    "resume {0} --force`",
-                    pipeline.name));
+        pipeline.mirrors()
+            ? fmt::format("mirror {0} is restored paused; run `strom ingest resume {0}`, or `strom ingest "
+                          "promote {0} "
+                          "--all --force` if its source is gone",
+                          pipeline.name)
+            : fmt::format(
+                  "pipeline {0} is restored paused; once the original cluster is gone, run `strom ingest "
+                  "resume {0} --force`",
+                  pipeline.name));
   }
   // Tables may hold the source IDs of pipelines that were created after the checkpoint. Without a checkpoint,
   // only the epoch shows that earlier restores have skipped IDs too.
@@ -436,6 +443,8 @@ Status restore_features(Nodes& nodes, const std::string& cluster) {
       nodes.try_emplace(prefix + std::string(model::feature::kKafkaTransactions));
     if (table.properties.contains("table.sequence-groups"))
       nodes.try_emplace(prefix + std::string(model::feature::kSequenceGroups));
+    if (table.properties.contains(model::kMirrorKey))
+      nodes.try_emplace(prefix + std::string(model::feature::kMirrors));
     if (model::has_indexes(table.properties))
       nodes.try_emplace(prefix + std::string(model::feature::kSecondaryIndexes));
     model::TableDescriptor options;

@@ -12,6 +12,7 @@
 #include "coordinator/reservations.h"
 #include "coordinator/views.h"
 #include "model/lake_path.h"
+#include "model/mirror.h"
 #include "model/node_paths.h"
 #include "model/topic.h"
 #include "rpc/proto/attach_table.pb.h"
@@ -170,6 +171,8 @@ Task<Status> Attachment::attach() {
   coordinator::AttachTable event = STROM_CO_TRY(backup::attach_event(nodes_, table_->path, *reserved));
   model::Properties& properties = event.table.registration.properties;
   properties.set(model::kReplicationFactorKey, fmt::to_string(replication_factor()));
+  // No pipeline has this copy in its checkpoint.
+  properties.erase(model::kMirrorKey);
   if (!coordinator::check_leader_rack(active_->state(), properties).ok())
     properties.erase(model::kLeaderRackKey);
   co_return co_await active_->submit(std::move(event), client_);

@@ -6,6 +6,7 @@
 #include "coordinator/lake/lake.h"
 #include "coordinator/rescale.h"
 #include "coordinator/wal/rules.h"
+#include "model/mirror.h"
 #include "model/topic.h"
 #include "server/coordinator/mirrored_partitions.h"
 #include "server/coordinator/system_database.h"
@@ -34,6 +35,14 @@ async::Task<Status> enable_topics(coordinator::Coordinator& active, coordinator:
   co_return co_await coordinator::require_feature(active, model::feature::kKafkaTopics);
 }
 
+async::Task<Status> admit_mirror_mark(Home& home, coordinator::CreateTable& event) {
+  if (!event.descriptor.properties.contains(model::kMirrorKey)) co_return Status();
+  const auto pipelines = home.pipelines;
+  if (pipelines == nullptr) co_return no_coordinator();
+  STROM_CO_TRY(co_await pipelines->until_loaded());
+  co_return pipelines->admit_mark(event);
+}
+
 async::Task<Status> submit_at_home(Home& home, coordinator::Event event, std::string client) {
   const auto coordinator = home.coordinator;
   if (coordinator == nullptr) co_return why_no_coordinator(home.metastore);
@@ -43,6 +52,8 @@ async::Task<Status> submit_at_home(Home& home, coordinator::Event event, std::st
     STROM_CO_TRY(co_await coordinator->submit(std::move(database)));
     co_return co_await coordinator->submit(std::move(event));
   }
+  if (auto* create = std::get_if<coordinator::CreateTable>(&event))
+    STROM_CO_TRY(co_await admit_mirror_mark(home, *create));
   if (const auto* create = std::get_if<coordinator::CreateTable>(&event);
       create != nullptr && coordinator::is_diskless(create->descriptor.properties)) {
     const auto keeper = home.wal;

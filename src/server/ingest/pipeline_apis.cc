@@ -6,6 +6,7 @@
 #include "rpc/proto/ingest.pb.h"
 #include "rpc/typed.h"
 #include "server/coordinator/submit.h"
+#include "server/ingest/promotion_apis.h"
 
 namespace strom::server {
 
@@ -26,8 +27,19 @@ Result<Document> parse_pipeline_document(const std::string& json) {
   return Document::parse_json(json);
 }
 
-Task<Result<model::IngestJobResult>> change_pipeline(Home& home, model::PipelineChange change) {
+Error mirror_needs_upgrade(std::string_view name) {
+  return make_error(ErrorCode::kInvalidConfig,
+                    "pipeline {} is a mirror, which this client does not know; use a newer `strom`", name);
+}
+
+Task<Result<model::IngestJobResult>> change_pipeline(Home& home, model::PipelineChange change,
+                                                     bool knows_mirrors) {
   const auto pipelines = STROM_CO_TRY(co_await loaded_pipelines(home));
+  // The --force of an older client does not mean that clients may write unpromoted targets.
+  if (!knows_mirrors) {
+    const auto found = pipelines->list(change.pipeline.name);
+    if (found.ok() && found->front().pipeline.mirrors()) co_return mirror_needs_upgrade(change.pipeline.name);
+  }
   co_return co_await pipelines->change(std::move(change));
 }
 
@@ -49,7 +61,8 @@ Task<Result<proto::AlterPipelineResponse>> alter_pipeline(Services& services, au
   if (request.has_check_timeout_ms())
     change.check_timeout =
         std::clamp(Millis(request.check_timeout_ms()), Millis(1), model::kMaxSourceCheckTimeout);
-  auto result = co_await services.home([change](Home& home) { return change_pipeline(home, change); });
+  auto result = co_await services.home(
+      [change, knows = request.knows_mirrors()](Home& home) { return change_pipeline(home, change, knows); });
   if (const auth::AccessControl* access = services.facts().access) {
     access->audit("admin request", session,
                   {{"request", std::string(rpc::api_name(rpc::ApiKey::kAlterPipeline))},
@@ -80,7 +93,7 @@ void hide_table_errors(const auth::AccessControl* access, const auth::Session& s
   for (model::IngestTableReport& table : status.report.tables) {
     for (std::string* text : {&table.error, &table.unverified}) {
       if (!text->empty() && !access->allows(session, auth::Operation::kRead,
-                                            auth::Resource::table({status.pipeline.database, table.table})))
+                                            auth::Resource::table(status.pipeline.target_path(table.table))))
         *text = "details need READ on the table";
     }
   }
@@ -101,6 +114,10 @@ Task<Result<proto::ListPipelinesResponse>> list_pipelines(Services& services, au
       STROM_CO_TRY(co_await services.home([name](Home& home) { return read_pipelines(home, name); }));
   proto::ListPipelinesResponse response;
   for (model::PipelineStatus& status : found) {
+    if (status.pipeline.mirrors() && !request.knows_mirrors()) {
+      if (name) co_return mirror_needs_upgrade(*name);
+      continue;
+    }
     hide_table_errors(services.facts().access, session, status);
     if (!request.knows_rules()) status.pipeline.settings = without_rules(status.pipeline.settings);
     response.add_status_json(status.to_json());
@@ -127,7 +144,8 @@ Task<Result<proto::IngestHeartbeatResponse>> take_ingest_heartbeat(Home& home,
   model::IngestHeartbeat heartbeat{.pipeline = request.pipeline(),
                                    .worker = request.worker(),
                                    .sync_reached = request.sync_reached(),
-                                   .verify_seen = request.verify_seen()};
+                                   .verify_seen = request.verify_seen(),
+                                   .mirror_seen = request.mirror_seen()};
   if (request.has_report_json())
     heartbeat.report = STROM_CO_TRY(parse_pipeline_document<model::PipelineReport>(request.report_json()));
   if (request.has_checkpoint_json())
@@ -138,6 +156,7 @@ Task<Result<proto::IngestHeartbeatResponse>> take_ingest_heartbeat(Home& home,
   response.set_replaced(orders.replaced);
   response.set_sync_requested(orders.sync_requested);
   if (orders.verify) response.set_verify_json(orders.verify->to_json());
+  if (orders.mirror) response.set_mirror_json(orders.mirror->to_json());
   for (const auto& [table, owner] : orders.foreign_tables) {
     proto::PbForeignTable& foreign = *response.add_foreign_tables();
     foreign.set_table(table);
@@ -156,6 +175,7 @@ Task<Result<proto::IngestWarningResponse>> read_ingest_warning(Home& home, model
 }  // namespace
 
 void serve_pipeline_apis(rpc::Dispatcher& dispatcher, Services& services) {
+  serve_promotion_apis(dispatcher, services);
   rpc::serve<rpc::ApiKey::kAlterPipeline>(
       dispatcher, [&services](const rpc::RequestContext& context, proto::AlterPipelineRequest request) {
         return alter_pipeline(services, context.connection->session, std::move(request));

@@ -4,6 +4,7 @@
 
 #include "base/contains.h"
 #include "base/options_dynamic.h"
+#include "model/mirror.h"
 #include "model/topic_options.h"
 #include "sql/sql_tokens.h"
 
@@ -48,8 +49,8 @@ std::vector<std::string> table_elements(const model::Schema& schema) {
 // The servers add these, or other clauses express them.
 bool is_derived_option(const model::TableInfo& table, std::string_view key) {
   const auto format = table.options.lake_format;
-  return key == model::kStartOffsetsKey || key == "table.sequence-groups" || key == "bucket.num" ||
-         key == "bucket.key" || key == "auto-increment.fields" ||
+  return key == model::kStartOffsetsKey || key == model::kMirrorKey || key == "table.sequence-groups" ||
+         key == "bucket.num" || key == "bucket.key" || key == "auto-increment.fields" ||
          (format && key.starts_with(fmt::format("table.datalake.{}.", to_string(*format))));
 }
 
