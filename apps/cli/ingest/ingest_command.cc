@@ -4,6 +4,7 @@
 #include "base/quantity.h"
 #include "cli/ingest/pipeline_flags.h"
 #include "cli/ingest/pipeline_output.h"
+#include "cli/ingest/pipeline_promote.h"
 #include "cli/ingest/pipeline_sync.h"
 #include "cli/ingest/pipeline_verify.h"
 #include "client/ingest.h"
@@ -26,6 +27,8 @@ struct IngestArguments {
   bool full_speed = false;
   bool dry_run = false;
   bool force = false;
+  bool all = false;
+  bool accept_late = false;
   bool if_exists = false;
   bool if_not_exists = false;
 };
@@ -103,10 +106,10 @@ Status change_pipeline(PipelineAction action, const IngestArguments& arguments) 
 }
 
 // run_command() shortens long errors, but a source check lists statements that the user must run.
-int run_change(const CLI::App& command, PipelineAction action, const IngestArguments& arguments) {
+int run_with_long_error(const CLI::App& command, const std::function<Status()>& work) {
   std::string further_lines;
   const int exit_status = run_command(command, [&]() -> Status {
-    Status changed = change_pipeline(action, arguments);
+    Status changed = work();
     const size_t end = changed.ok() ? std::string::npos : changed.error().message.find('\n');
     if (end == std::string::npos) return changed;
     further_lines = changed.error().message.substr(end + 1);
@@ -165,6 +168,37 @@ Status wait_for_pipeline(const IngestArguments& arguments, Session& session) {
   return {};
 }
 
+Status promote_pipeline(const IngestArguments& arguments) {
+  if (arguments.all != arguments.tables.empty())
+    return make_error(ErrorCode::kInvalidConfig, "expected either the topics or tables to promote, or --all");
+  const SyncLimits limits = STROM_TRY(wait_limits(arguments));
+  const auto session = STROM_TRY(open_session(arguments.server));
+  const model::PromotionRequest request{.pipeline = arguments.name,
+                                        .targets = arguments.tables,
+                                        .all = arguments.all,
+                                        .force = arguments.force,
+                                        .accept_late = arguments.accept_late};
+  return promote_targets(*session, request, limits, arguments.output);
+}
+
+Command add_promote_flags(CLI::App* promote, const std::shared_ptr<IngestArguments>& arguments) {
+  promote->add_option("TARGET", arguments->tables, "Topics or tables, by their source or target names.");
+  promote->add_flag("--all", arguments->all, "Promote every target of the mirror.");
+  CLI::Option* force = promote->add_flag(
+      "--force", arguments->force,
+      "Fail over without the source. What was not mirrored yet is left out, and its offsets are used again.");
+  promote
+      ->add_flag(
+          "--accept-late", arguments->accept_late,
+          "Promote nothing, and stop reporting the records that the source has got since the promotion.")
+      ->excludes(force);
+  promote->add_option(
+      "--max-wait", arguments->max_wait,
+      "Time to wait even while the source is written or unreachable, such as 10min. Default: 5min, and "
+      "only for the mirror to catch up.");
+  return [=] { return run_with_long_error(*promote, [&] { return promote_pipeline(*arguments); }); };
+}
+
 }  // namespace
 
 Command add_ingest_command(CLI::App& app) {
@@ -182,7 +216,9 @@ Command add_ingest_command(CLI::App& app) {
   };
   const auto add_change = [&](PipelineAction action, const char* name, const char* description) {
     CLI::App* command = add(name, description);
-    commands.emplace_back(command, [=] { return run_change(*command, action, *arguments); });
+    commands.emplace_back(command, [=] {
+      return run_with_long_error(*command, [&] { return change_pipeline(action, *arguments); });
+    });
     return command;
   };
   CLI::App* create =
@@ -202,6 +238,9 @@ Command add_ingest_command(CLI::App& app) {
                         "Time after which the command fails, such as 10min. Default: no limit.");
   }
   commands.push_back(with_session(sync, arguments, wait_for_pipeline));
+  CLI::App* promote =
+      add("promote", "End the mirroring of topics or tables, so that clients can write them.");
+  commands.emplace_back(promote, add_promote_flags(promote, arguments));
   CLI::App* alter =
       add_change(PipelineAction::kAlter, "alter", "Change a pipeline's source, tables or settings.");
   for (CLI::App* command : {create, alter}) {
@@ -219,11 +258,13 @@ Command add_ingest_command(CLI::App& app) {
                  "After a restore, take the replication slot from the original cluster.");
   add_change(PipelineAction::kResync, "resync",
              "Make tables equal to their source, deleting the rows and columns that it lacks. A database's "
-             "tables are repaired in place, and a topic is read again.")
+             "tables are repaired in place, and a topic is read again. A mirror's target is dropped and "
+             "copied again.")
       ->add_option("TABLE", arguments->tables, "Source or target tables. Default: all tables.");
   CLI::App* drop = add_change(PipelineAction::kDrop, "drop",
                               "Remove a pipeline and its replication slot. Its tables remain.");
-  drop->add_flag("--force", arguments->force, "Drop the pipeline even if its slot cannot be removed.");
+  drop->add_flag("--force", arguments->force,
+                 "Drop the pipeline even if its slot cannot be removed, or targets are not promoted.");
   drop->add_flag("--if-exists", arguments->if_exists, "Succeed if the pipeline does not exist.");
   return choose(std::move(commands));
 }

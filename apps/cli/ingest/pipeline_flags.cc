@@ -5,6 +5,7 @@
 #include "base/contains.h"
 #include "base/options_value.h"
 #include "cli/commands.h"
+#include "model/pipeline_defaults.h"
 #include "model/pipeline_registry.h"
 #include "model/pipeline_rules.h"
 
@@ -47,16 +48,23 @@ constexpr auto kTopicFlags = std::to_array<SettingFlag>({
      "Format of record keys: string, bytes, int, long, json, connect-json or registry."},
     {setting::kRegistry, "URL",
      "Schema registry that the topics' producers use, or builtin. Default: strom.registry.url, or else the "
-     "built-in registry for Strom's own topics."},
+     "built-in registry for Strom's own topics. A mirror copies its schemas."},
     {setting::kRegistryCredentialsFile, "FILE", "File on the server with USER:PASSWORD for --registry."},
     {setting::kRegistryCaFile, "FILE", "PEM file on the server with the CA of --registry."},
-    {setting::kMode, "MODE", "How records become rows: append (default), upsert or debezium."},
+    {setting::kMode, "MODE",
+     "How records become rows: append (default), upsert or debezium. mirror copies topics with their "
+     "offsets, "
+     "or the tables of a cluster."},
     {setting::kOnBadRecord, "ACTION",
      "Handling of a record that cannot be decoded: dead-letter (default for append) or stop."},
     {setting::kUnchangedPlaceholder, "TEXT",
      "Debezium's unavailable.value.placeholder, if it is not the default."},
 });
+constexpr SettingFlag kGroupsFlag{
+    setting::kGroups, "REGEX",
+    "Regular expression that matches whole names of the consumer groups whose offsets a mirror copies."};
 constexpr const char* kTopicGroup = "Topics";
+constexpr const char* kMirrorGroup = "Mirrors";
 
 CLI::Option* add_setting_flag(CLI::App& command, const SettingFlag& flag, PipelineFlags& flags) {
   const auto take = [&flags, key = flag.key](const std::string& value) { flags.settings.set(key, value); };
@@ -81,9 +89,18 @@ void add_patterns(const std::vector<std::string>& given, bool topics, std::vecto
 
 Status apply_selection(const PipelineFlags& flags, model::Pipeline& pipeline) {
   const bool topics = pipeline.reads_topics();
+  if (pipeline.mirrors() && topics && !flags.tables.empty())
+    return make_error(ErrorCode::kInvalidConfig,
+                      "--tables does not apply to a kafka:// source; use --topics");
+  if (pipeline.mirrors() && !topics && !pipeline.reads_database() && !flags.topics.empty()) {
+    return make_error(
+        ErrorCode::kInvalidConfig,
+        "a mirror of topics requires another cluster in --from kafka://HOST:PORT; for tables, use --tables");
+  }
   if (topics && !flags.tables.empty())
     return make_error(ErrorCode::kInvalidConfig,
-                      "--tables requires a database in --from; for topics, use --topics");
+                      "--tables requires a database in --from; for topics, use --topics, and for this "
+                      "cluster's tables --mode mirror");
   if (!topics && !flags.topics.empty())
     return make_error(ErrorCode::kInvalidConfig, "--topics does not apply to a database; use --tables");
   const std::vector<std::string>& include = topics ? flags.topics : flags.tables;
@@ -123,8 +140,8 @@ void add_pipeline_flags(CLI::App& command, PipelineFlags& flags, LoginArguments&
   command.remove_option(login_flag);
   command
       .add_option("--from", flags.from,
-                  "Source, without a password: postgres://USER@HOST/DATABASE, mysql://USER@HOST/DATABASE or "
-                  "kafka://HOST:PORT. A pipeline without one reads Strom's own topics.")
+                  "Source, without a password: postgres://USER@HOST/DATABASE, mysql://USER@HOST/DATABASE, "
+                  "kafka://HOST:PORT or fluss://HOST:PORT. A pipeline without one reads this cluster.")
       ->type_name("URL");
   add_repeated_flag(command, "--tables", flags.tables,
                     creates
@@ -136,7 +153,8 @@ void add_pipeline_flags(CLI::App& command, PipelineFlags& flags, LoginArguments&
               : "Pattern of further tables or topics to leave out, whose targets remain; may be repeated.");
   if (creates) {
     command.add_option("--database", flags.database,
-                       "Database of the target tables. Default: the pipeline's name.");
+                       "Database of the target tables. Default: the pipeline's name, or from fluss:// the "
+                       "source's database.");
   } else {
     command.add_flag("--clear-excludes", flags.clear_excludes, "Remove all earlier --exclude patterns.");
     add_repeated_flag(command, "--unset", flags.unset, "Key of an earlier --set to remove; may be repeated.");
@@ -157,20 +175,26 @@ void add_pipeline_flags(CLI::App& command, PipelineFlags& flags, LoginArguments&
   add_repeated_flag(command, "--kafka-property", flags.kafka_properties,
                     "librdkafka property for a kafka:// source, as key=value; may be repeated.")
       ->group(kTopicGroup);
+  add_setting_flag(command, kGroupsFlag, flags)->group(kMirrorGroup);
+  command
+      .add_flag_callback(
+          "--without-history", [&flags] { flags.settings.set(setting::kWithoutHistory, "true"); },
+          "Mirror tables although only the source's lake has their oldest rows, which are not copied.")
+      ->group(kMirrorGroup);
 }
 
 Result<model::Pipeline> apply_pipeline_flags(const PipelineFlags& flags, model::Pipeline pipeline) {
   if (flags.from) pipeline.from = *flags.from;
-  if (flags.database) pipeline.database = *flags.database;
   if (flags.buckets) pipeline.buckets = flags.buckets;
   STROM_TRY(model::SourceUrl::parse(pipeline.from));
-  STROM_TRY(apply_selection(flags, pipeline));
   for (const auto& [key, value] : flags.settings) {
     // A relative path works where the command runs on the server's machine.
     std::error_code failed;
     const std::string path = std::filesystem::absolute(value, failed).lexically_normal();
     set_or_remove(pipeline.settings, key, key.ends_with("-file") && !value.empty() && !failed ? path : value);
   }
+  if (pipeline.id.empty()) model::set_pipeline_defaults(pipeline, flags.database);
+  STROM_TRY(apply_selection(flags, pipeline));
   const model::Properties kafka = STROM_TRY(parse_properties("--kafka-property", flags.kafka_properties));
   for (const auto& [key, value] : kafka)
     set_or_remove(pipeline.settings, std::string(setting::kKafkaPrefix) + key, value);

@@ -4,9 +4,11 @@
 
 #include "base/display_text.h"
 #include "base/strings.h"
+#include "cli/ingest/mirror_plan_output.h"
 #include "cli/ingest/plan_output.h"
 #include "cli/output/report.h"
 #include "json/object.h"
+#include "model/mirror_report.h"
 
 namespace strom::app {
 
@@ -201,14 +203,16 @@ Status print_change(const model::PipelineChange& change, const model::IngestJobR
     Json tables = Json::array();
     for (const model::PipelineTable& table : result.tables)
       tables.push_back({{"source", table.source}, {"table", table.table}});
-    return print_json({{"name", pipeline.name},
-                       {"tables", tables},
-                       {"warnings", warnings_json(result.warnings)},
-                       {"notices", warnings_json(result.notices)},
-                       {"plan", table_plan_json(result.plan)}});
+    const Json document{{"name", pipeline.name},
+                        {"tables", tables},
+                        {"warnings", warnings_json(result.warnings)},
+                        {"notices", warnings_json(result.notices)},
+                        {"plan", table_plan_json(result.plan)}};
+    return result.mirror ? print_mirror_plan(change, *result.mirror, output, document) : print_json(document);
   }
   print_warnings(stderr, result.warnings);
   print_warnings(stderr, result.notices, "note");
+  if (result.mirror) return print_mirror_plan(change, *result.mirror, output, Json());
   for (const model::PipelineTable& table : result.tables)
     fmt::print("{} -> {}.{}\n", printable(table.source), pipeline.database, printable(table.table));
   if (change.dry_run) print_table_plan(result.plan);
