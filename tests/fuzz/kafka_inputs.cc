@@ -17,6 +17,8 @@
 #include "kafka/produced_batch.h"
 #include "kafka/transaction/operator_messages.h"
 #include "model/topic.h"
+#include "replica/mirrored_log.h"
+#include "rpc/messages/mirror_batch.h"
 
 namespace strom::fuzz {
 
@@ -51,6 +53,20 @@ void read_as_stored(const kafka::RecordBatch& batch) {
   (void)kafka::find_record(stored, {model::Offset(0), model::Timestamp(1)});
   (void)kafka::find_newest_record(stored, model::Offset(0), model::Offset(INT64_MAX));
   (void)kafka::to_arrow(stored, {.max_bytes = 1 << 20});
+}
+
+// The input's own first bytes serve as a second lead.
+void offer_as_mirrored(ByteView records, const kafka::BatchHeader& header) {
+  if (header.base_offset.value < 0) return;
+  const log::SourceState sources;
+  const replica::MirrorTarget target{sources, header.base_offset, header.base_offset};
+  Buffer sent = rpc::MirrorLead{header.last_offset().next()}.encode();
+  append(sent, records);
+  for (const ByteView bytes : {ByteView(sent), records}) {
+    const auto batch = replica::accept_mirror_batch(Slice::copy(bytes), header.base_offset, target);
+    STROM_CHECK(!batch.ok() || format::LogBatchView::parse(batch->stored.view()).value().crc_ok(),
+                "a mirrored batch has a wrong CRC");
+  }
 }
 
 }  // namespace
@@ -103,7 +119,10 @@ void kafka_batches(ByteView input) {
   const Slice records = Slice::copy(input);
   store_be(records.writable().data() + 8, static_cast<int32_t>(input.size() - 12));
   store_be(records.writable().data() + 17, crc32c(input.subspan(21)));
-  if (const auto batch = kafka::RecordBatch::parse(records.view()); batch.ok()) read_as_stored(*batch);
+  if (const auto batch = kafka::RecordBatch::parse(records.view()); batch.ok()) {
+    read_as_stored(*batch);
+    offer_as_mirrored(records.view(), batch->header);
+  }
   RawBuffer scratch;
   const auto produced = kafka::accept_batch(records, 0, {.max_decompressed_bytes = 1 << 20}, scratch);
   if (!produced.ok()) {
@@ -134,6 +153,9 @@ std::vector<Buffer> kafka_batch_seeds() {
     builder.add({model::Offset(1), 4});
     seeds.push_back(std::move(builder).finish());
   }
+  kafka::BatchBuilder with_holes({.base_offset = model::Offset(7), .last_offset_delta = 9});
+  with_holes.add({model::Offset(8), 5});
+  seeds.push_back(std::move(with_holes).finish());
   return seeds;
 }
 

@@ -54,6 +54,17 @@ TEST_F(CompactionPlans, RecentRecordsAndThoseThatTheLakeLacksStay) {
   EXPECT_EQ(planned(), "0 10 10");
 }
 
+TEST_F(CompactionPlans, AMirrorsSourceHoldsBackTombstonesButNoCompaction) {
+  retention.source_start = Offset(0);
+  retention.keeps_tombstones = true;
+  EXPECT_EQ(planned(), "0 10 40");
+  topic.min_cleanable_dirty_ratio = 1;
+  topic.delete_retention = Millis(0);
+  EXPECT_EQ(planned(), "none");
+  retention.keeps_tombstones = false;
+  EXPECT_EQ(planned(), "0 10 10");
+}
+
 TEST_F(CompactionPlans, SegmentWithoutARecordCountIsDirty) {
   topic.min_cleanable_dirty_ratio = 1;
   topic.min_compaction_lag = Millis(9000);

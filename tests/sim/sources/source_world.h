@@ -49,6 +49,8 @@ class SourceWorld {
   Histories histories();
   model::TableBucket bucket(int32_t id) const { return {table_, std::nullopt, model::BucketId(id)}; }
 
+  // From now on, bucket() and the calls below mean this table, which has at least the shape's buckets.
+  void watch(model::TableId table) { table_ = table; }
   // Waits until each bucket has all replicas in sync.
   void settle();
   // Cuts the power of all tablet servers at once, restarts them, and accepts the loss.
