@@ -16,7 +16,7 @@ struct GroupTopic {
   std::vector<int64_t> ends = {};
   bool promoted = false;
   // When the last check began that found the source topic neither recreated nor truncated. Offsets are
-  // copied only within a minute of such a check, and move backwards or are deleted only after a later one.
+  // copied only within 20 s of such a check, and move backwards or are deleted only after a later one.
   // So it must advance every few seconds, also while the topic is idle and after its promotion.
   async::Instant checked = {};
 };

@@ -64,10 +64,6 @@ void copy_one_group(kafka::GroupSet& groups, const proto::PbGroupCopy& group, in
     outcomes[model::TableId(topic.table_id())] =
         groups.copy(group.group_id(), offset_copy_of(topic, stamp), now);
   const kafka::GroupSet::Entry* entry = groups.find(group.group_id());
-  if (entry != nullptr) {
-    for (const auto& [table, mark] : entry->marks)
-      outcomes.emplace(table, mark.is_moved ? CopyOutcome::kMoved : CopyOutcome::kDeletionHeld);
-  }
   result.set_group_id(group.group_id());
   for (const auto& [table, outcome] : outcomes) {
     proto::PbTopicCopyResult& topic = *result.add_topics();

@@ -1,0 +1,102 @@
+#include "ingest/mirror/groups_obstacles.h"
+
+#include <algorithm>
+
+#include "base/display_text.h"
+
+namespace strom::ingest::mirror {
+
+std::string shown_group(std::string_view id) { return id.empty() ? "''" : excerpt(id, 255); }
+
+std::string remedy_of_group_failure(const Error& failure) {
+  if (failure.code == ErrorCode::kAuthorization)
+    return "Grant the login DESCRIBE on the source's groups, or narrow --groups with `strom ingest alter`.";
+  return "Delete unused groups, or raise strom.group.memory-per-bucket.";
+}
+
+GroupObstacles::GroupObstacles(const GroupLedger& ledger) : last_request_(ledger.last_request()) {
+  const std::optional<Error>& failure = ledger.listing_failure();
+  const std::string reason = failure ? "failed to list the consumer groups: " + failure->message
+                                     : "the source's consumer groups are being listed";
+  if (failure && failure->code == ErrorCode::kAuthorization) {
+    add("", false, ledger.listing_tried(), reason);
+    add("", true, ledger.listed_request(), reason + ". " + remedy_of_group_failure(*failure));
+  } else {
+    add("", false, ledger.listed_request(), reason);
+  }
+  for (const auto& [id, group] : ledger.groups()) {
+    if (group.served < last_request_) add_group(id, group);
+    if (group.failure) continue;
+    for (const auto& [name, state] : group.topics) {
+      if (ledger.topics().contains(name)) add_topic(id, name, state);
+    }
+  }
+}
+
+void GroupObstacles::add_group(const std::string& id, const KnownGroup& group) {
+  const std::string reason =
+      group.failure ? fmt::format("group {} is not copied: {}", shown_group(id), group.failure->message)
+                    : fmt::format("the offsets of group {} are being read", shown_group(id));
+  add("", false, group.needs_user() ? group.tried : group.served, reason);
+  if (group.needs_user())
+    add("", true, group.served, reason + ". " + remedy_of_group_failure(*group.failure));
+}
+
+void GroupObstacles::add_topic(const std::string& id, const std::string& name, const GroupInTopic& state) {
+  if (state.served < last_request_) {
+    add(name, false, state.served,
+        state.held_since
+            ? fmt::format("an offset of group {} was reset or deleted, so topic {} is being checked for a "
+                          "recreation or truncation",
+                          shown_group(id), name)
+            : fmt::format("the offsets of group {} in topic {} are being copied", shown_group(id), name));
+  }
+  for (const auto& [partition, wait] : state.waits) {
+    if (wait.served >= last_request_) continue;
+    if (wait.hangs) {
+      add(name, true, wait.served,
+          fmt::format(
+              "an open transaction in the source may still change the offset of group {} in topic {}, "
+              "partition {}. Repeat this once it has ended or timed out",
+              shown_group(id), name, partition));
+    } else if (wait.unstable_since) {
+      add(name, false, wait.served,
+          fmt::format("group {} has offsets in an open transaction in the source", shown_group(id)));
+    } else {
+      add(name, false, wait.served,
+          fmt::format("group {} is at offset {} of topic {}, partition {}, which the mirror has not reached",
+                      shown_group(id), wait.offset, name, partition));
+    }
+  }
+}
+
+void GroupObstacles::add(const std::string& topic, bool lasts, int64_t served, const std::string& reason) {
+  for (Scope* scope : {&all_, &by_topic_[topic]}) {
+    Earliest& earliest = lasts ? scope->lasting : scope->passing;
+    if (served < earliest.served) earliest = {served, reason};
+  }
+}
+
+std::optional<GroupObstacle> GroupObstacles::of(int64_t request, std::string_view topic) const {
+  std::vector<const Scope*> scopes;
+  if (topic.empty()) {
+    scopes.push_back(&all_);
+  } else {
+    for (const std::string_view name : {std::string_view(), topic}) {
+      if (const auto found = by_topic_.find(name); found != by_topic_.end()) scopes.push_back(&found->second);
+    }
+  }
+  for (const Scope* scope : scopes) {
+    if (scope->passing.served < request) return GroupObstacle{scope->passing.reason};
+  }
+  for (const Scope* scope : scopes) {
+    if (scope->lasting.served >= request) continue;
+    const std::string& reason = scope->lasting.reason;
+    return GroupObstacle{
+        reason + (reason.ends_with('.') ? "" : ".") + " The groups that the status shows as copied can move.",
+        true};
+  }
+  return std::nullopt;
+}
+
+}  // namespace strom::ingest::mirror
