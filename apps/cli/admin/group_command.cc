@@ -63,6 +63,18 @@ void report_group_members(const client::GroupInfo& group, Report& report) {
   report.end_list();
 }
 
+// Only a group whose offsets a mirror has copied has these facts.
+void report_group_copies(const client::GroupInfo& group, Report& report) {
+  for (const bool moved : {false, true}) {
+    std::vector<std::string> topics;
+    for (const client::GroupTable& table : group.tables) {
+      if (table.moved == moved) topics.push_back(table.topic);
+    }
+    if (!topics.empty())
+      report.fact(moved ? "moved_in" : "copied_in", fmt::format("{}", fmt::join(topics, ",")));
+  }
+}
+
 Status show_consumer_group(const GroupArguments& arguments, Session& session) {
   const auto group = STROM_TRY(session.run(
       [&](Deadline until) { return client::describe_group(session.connection(), arguments.group, until); }));
@@ -81,6 +93,7 @@ Status show_consumer_group(const GroupArguments& arguments, Session& session) {
   report.fact("lag", json_or_null(group->lag()));
   report.fact("group_protocol", group->group_protocol);
   report.fact("open_transactions", group->open_transactions);
+  report_group_copies(*group, report);
   report_group_offsets(*group, report);
   report_group_members(*group, report);
   report.finish();

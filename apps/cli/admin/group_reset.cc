@@ -5,6 +5,7 @@
 #include "base/display_text.h"
 #include "cli/output/report.h"
 #include "client/groups.h"
+#include "model/mirror.h"
 
 namespace strom::app {
 
@@ -55,6 +56,13 @@ Result<TableReset> plan_table_reset(const GroupArguments& arguments, const model
                                     Session& session) {
   const model::TableInfo table = STROM_TRY(table_of(session, path));
   TableReset reset{path, {arguments.group}};
+  if (table.is_topic() && model::mirror_of(table.properties)) {
+    fmt::print(
+        stderr,
+        "note: after a reset, a mirror no longer copies the group's offsets in {}; to undo that, delete "
+        "them with `strom group delete --table`\n",
+        path);
+  }
   reset.commit.expected = STROM_TRY(session.run([&](Deadline until) {
     return client::committed_offsets(session.connection(), arguments.group, table.table_id, until);
   }));
