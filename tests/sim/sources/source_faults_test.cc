@@ -4,6 +4,7 @@
 
 #include "client/lookuper.h"
 #include "tests/sim/seeds.h"
+#include "tests/sim/sources/mirror_pipeline.h"
 #include "tests/sim/sources/source_world.h"
 
 namespace strom::sim {
@@ -62,6 +63,7 @@ struct SimPipeline {
   bool growing = true;
   size_t checkpointed = 0;  // steps
   std::optional<client::TablePositions> checkpoint;
+  std::optional<client::SourceMirror> mirror;
   int replays = 0;
   uint64_t skipped = 0;
 };
@@ -92,7 +94,8 @@ Task<Status> replay_steps(SimPipeline* pipeline, client::Connection* connection,
     const client::TablePositions stored = STROM_CO_TRY(co_await writer->checkpoint(deadline));
     if (next <= pipeline->checkpointed) continue;
     pipeline->checkpointed = next;
-    pipeline->checkpoint = client::TablePositions::parse(stored.to_text()).value();
+    pipeline->checkpoint =
+        client::TablePositions::parse(pipeline->mirror ? stored.to_compact_text() : stored.to_text()).value();
   }
   STROM_CO_TRY(co_await writer->checkpoint(deadline));
   co_return Status();
@@ -104,7 +107,8 @@ Task<Status> run_source_worker(SimPipeline* pipeline, client::Connection* connec
     client::SourceWriterOptions options{.checkpoint = pipeline->checkpoint,
                                         .memory = client::make_source_memory(connection->loop(), 4000),
                                         .batch_bytes = static_cast<size_t>(pipeline->below(600)),
-                                        .linger = Millis(pipeline->below(200))};
+                                        .linger = Millis(pipeline->below(200)),
+                                        .mirror = pipeline->mirror};
     const auto writer = STROM_CO_TRY(co_await SourceWriter::open(
         *connection, pipeline->w.path, std::move(options), async::Deadline::after(connection->loop(), 5min)));
     const Status done = co_await replay_steps(pipeline, connection, writer.get(), from);
@@ -176,6 +180,24 @@ void restore_skipped_changelog(SimPipeline& pipeline, SourceWorld::Histories& fo
   w.run(lookuper->close());
 }
 
+// Replaces the world's table with the target of a mirror. Its merge engine would add the values up.
+client::SourceMirror mirror_into_sums(SourceWorld& w) {
+  MirrorPipeline mirror(w, w.path, false);
+  client::Admin admin(w.connection());
+  model::TableDescriptor table = w.run(admin.table(w.path, w.until())).value().descriptor();
+  if (w.shape.keyed) {
+    model::SchemaBuilder schema;
+    schema.column("id", model::DataType::big_int())
+        .column("value", model::DataType::big_int(), std::nullopt, model::AggFunction{"sum", {}})
+        .column("note", model::DataType::string());
+    table.schema = schema.primary_key({"id"}).build().value();
+    table.properties = {{std::string(model::kMergeEngineKey), "aggregation"}};
+  }
+  w.run(admin.drop_table(w.path, client::IfMissing::kFail, w.until())).value();
+  w.watch(mirror.create_target(std::move(table)).table_id);
+  return {.pipeline = mirror.number(), .source_buckets = kSourceCount};
+}
+
 TEST(SourceFaults, EachChangeIsLoggedOnceAndInOrder) {
   int replays = 0;
   uint64_t skipped = 0;
@@ -187,6 +209,7 @@ TEST(SourceFaults, EachChangeIsLoggedOnceAndInOrder) {
                          .remote = seed % 5 == 0,
                          .segment_bytes = seed % 5 < 2 ? "4kb" : "1024m"});
     SimPipeline pipeline(w);
+    if (seed % 7 < 3) pipeline.mirror = mirror_into_sums(w);
     run_source_faults(pipeline, 1 + seed % 3);
     SourceWorld::Histories found = w.histories();
     // A row may be copied repeatedly, but only before its first change.
