@@ -5,6 +5,7 @@
 #include "base/options_value.h"
 #include "base/quantity.h"
 #include "doctor/rules.h"
+#include "model/mirror_status.h"
 #include "model/table_options.h"
 #include "text/abridged_list.h"
 
@@ -113,6 +114,26 @@ bool bucket_depends_on_client(const Evidence& evidence, const TableStatus& table
   if (options == evidence.table_options.end()) return true;
   const auto format = options->second.lake_format;
   return format != model::LakeFormat::kPaimon && format != model::LakeFormat::kIceberg;
+}
+
+void check_mirror(const model::PipelineStatus& status, Findings& findings) {
+  const std::string& name = status.pipeline.name;
+  const auto totals = model::MirrorTotals::of(status);
+  const bool done = totals.targets > 0 && totals.promoted == totals.targets;
+  findings.push_back(
+      {Level::kNote, "ingest",
+       fmt::format("pipeline {} has promoted {} of {} targets, and {} more {} ready", name, totals.promoted,
+                   totals.targets, totals.ready, totals.ready == 1 ? "is" : "are"),
+       done ? fmt::format("Once the source is shut down, run `strom ingest drop {}`.", name)
+            : fmt::format("`strom ingest status {}` shows the lag of each, and why it is not ready.", name)});
+  if (totals.gap_records == 0) return;
+  findings.push_back(
+      {Level::kWarning, "ingest",
+       fmt::format(
+           "pipeline {} lacks {} offsets that expired in the source before its first copy reached them", name,
+           totals.gap_records),
+       fmt::format("`strom ingest status {}` lists them. Check whether a consumer still needed them.",
+                   name)});
 }
 
 }  // namespace
@@ -298,10 +319,12 @@ void check_clients(const Evidence& evidence, Findings& findings) {
 void check_pipelines(const Evidence& evidence, Findings& findings) {
   for (const model::PipelineStatus& pipeline : evidence.pipelines) {
     for (const model::PipelineIssue& issue : pipeline.issues()) {
-      const bool fails = issue.code == "ingest_failing" || issue.code == "ingest_table_stopped";
+      const bool fails = issue.code == "ingest_failing" || issue.code == "ingest_table_stopped" ||
+                         issue.code == "ingest_late_records";
       const Level otherwise = issue.code == "ingest_verifying" ? Level::kNote : Level::kWarning;
       findings.push_back({fails ? Level::kError : otherwise, "ingest", issue.message, issue.remedy});
     }
+    if (pipeline.pipeline.mirrors()) check_mirror(pipeline, findings);
     if (const int64_t bad = pipeline.total(&model::IngestTableReport::dead_letters); bad > 0) {
       findings.push_back(
           {Level::kNote, "ingest",

@@ -30,10 +30,11 @@ PipelineMetrics::PipelineMetrics(const MetricScope& scope)
           "unverifiedTables", "Number of the pipeline's tables that are in doubt until a comparison ends.")),
       differing_tables_(scope.gauge(
           "differingTables", "Number of the pipeline's tables with differences that were not repaired.")),
-      repaired_(scope.gauge("repairedRows",
-                            "Number of rows that the pipeline's repairs have written or deleted.")) {}
+      repaired_(
+          scope.gauge("repairedRows", "Number of rows that the pipeline's repairs have written or deleted.")),
+      scope_(scope) {}
 
-void PipelineMetrics::take(const model::PipelineStatus& status) const {
+void PipelineMetrics::take(const model::PipelineStatus& status) {
   using Table = model::IngestTableReport;
   const auto set = [](const Gauge& gauge, int64_t value) { gauge.set(static_cast<double>(value)); };
   const model::PipelineReport& report = status.report;
@@ -55,6 +56,8 @@ void PipelineMetrics::take(const model::PipelineStatus& status) const {
       std::ranges::count_if(report.tables, [](const Table& table) { return !table.unverified.empty(); }));
   set(differing_tables_, std::ranges::count_if(report.tables, &Table::differs));
   set(repaired_, status.total(&Table::repaired_rows));
+  if (status.pipeline.mirrors() && !mirror_) mirror_.emplace(scope_);
+  if (mirror_) mirror_->take(status);
 }
 
 }  // namespace strom::coordinator

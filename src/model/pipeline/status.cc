@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 
+#include "model/mirror_status.h"
 #include "model/pipeline_status.h"
 
 namespace strom::model {
@@ -14,11 +15,17 @@ struct AffectedTables {
   std::string names = {};  // such as "table shop.orders and 2 more"
 };
 
+// A source that a mirror has refused may have no target.
+std::string target_text(const Pipeline& pipeline, const IngestTableReport& table) {
+  if (!pipeline.mirrors()) return fmt::format("{}.{}", pipeline.database, table.table);
+  return table.table.empty() ? table.source : table.table;
+}
+
 AffectedTables affected_tables(const PipelineStatus& status, auto condition) {
   const auto first = std::ranges::find_if(status.report.tables, condition);
   if (first == status.report.tables.end()) return {};
   const auto more = std::ranges::count_if(status.report.tables, condition) - 1;
-  return {&*first, fmt::format("table {}.{}{}", status.pipeline.database, first->table,
+  return {&*first, fmt::format("table {}{}", target_text(status.pipeline, *first),
                                more > 0 ? fmt::format(" and {} more", more) : "")};
 }
 
@@ -99,7 +106,7 @@ PipelineState PipelineStatus::state() const {
   using enum IngestTableState;
   if (tables_in(kStopped) > 0) return PipelineState::kStopped;
   // A topic without records waits for ever, and that is normal.
-  const bool topics = pipeline.from.empty() || pipeline.from.starts_with("kafka:");
+  const bool topics = !pipeline.mirrors() && (pipeline.from.empty() || pipeline.from.starts_with("kafka:"));
   const int64_t incomplete =
       tables_in(kCopying) + tables_in(kCatchingUp) + (topics ? 0 : tables_in(kWaiting));
   return incomplete > 0 ? PipelineState::kCopying : PipelineState::kStreaming;
@@ -111,12 +118,13 @@ std::string PipelineStatus::first_error() const {
   const auto stopped =
       std::ranges::find(report.tables, IngestTableState::kStopped, &IngestTableReport::state);
   if (stopped == report.tables.end()) return {};
-  return fmt::format("table {}.{} is stopped: {}", pipeline.database, stopped->table, stopped->error);
+  return fmt::format("table {} is stopped: {}", target_text(pipeline, *stopped), stopped->error);
 }
 
 // A table's error may quote a row, so it is left to the status, which checks the reader's permissions.
 std::vector<PipelineIssue> PipelineStatus::issues() const {
-  std::vector<PipelineIssue> found;
+  std::vector<PipelineIssue> found = pipeline.mirrors() ? mirror_issues(*this) : std::vector<PipelineIssue>();
+  const size_t of_mirror = found.size();
   const std::string& name = pipeline.name;
   if (pipeline.paused) {
     const std::string& reason = pipeline.pause_reason;
@@ -140,16 +148,18 @@ std::vector<PipelineIssue> PipelineStatus::issues() const {
     found.push_back(
         {"ingest_table_stopped",
          fmt::format("pipeline {0} has stopped {1}; see `strom ingest status {0}`", name, stopped.names),
-         "Apply the remedy that the status names. The source may retain its log until then."});
+         pipeline.mirrors()
+             ? "Apply the remedy that the status names. Nothing was deleted on either side."
+             : "Apply the remedy that the status names. The source may retain its log until then."});
   }
-  if (lagging && found.empty()) {
+  if (lagging && found.size() == of_mirror) {
     found.push_back(
         {"ingest_lagging",
          fmt::format("pipeline {} is {} s behind its source, more than strom.ingest.max-lag", name,
                      report.lag.value_or(Millis(0)).count() / 1000),
          "Check the load of the source and the coordinator, or split the tables among pipelines."});
   }
-  add_pass_issues(*this, found);
+  if (!pipeline.mirrors()) add_pass_issues(*this, found);
   for (const SourceWarning& warning : report.warnings) {
     found.push_back({"ingest_source", fmt::format("pipeline {}: {}", name, warning.message), warning.remedy,
                      warning.urgent});

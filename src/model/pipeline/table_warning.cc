@@ -1,4 +1,5 @@
 // What a worker's report means to the reader of one table.
+#include "model/mirror_status.h"
 #include "model/pipeline_status.h"
 
 namespace strom::model {
@@ -8,6 +9,7 @@ namespace {
 // Returns what follows the table's name in the warning.
 std::string table_trouble(const PipelineStatus& status, const IngestTableReport& table) {
   using enum IngestTableState;
+  if (table.mirror->promotion) return {};
   if (table.state == kStopped) return "may be stale or incomplete: its pipeline has stopped it";
   if (table.source_gone) return "no longer changes: its source table was dropped or renamed";
   if (status.pipeline.paused) return "may be stale or incomplete: its pipeline is paused";
@@ -16,9 +18,14 @@ std::string table_trouble(const PipelineStatus& status, const IngestTableReport&
     return "is unverified: it may differ from its source until a comparison ends";
   if (table.state == kCopying || table.state == kCatchingUp)
     return "is incomplete: its copy has not finished";
-  if (table.state == kWaiting && !status.pipeline.reads_topics())
+  if (table.state == kWaiting && (status.pipeline.mirrors() || !status.pipeline.reads_topics()))
     return "may be stale or incomplete: its pipeline has not started it yet";
   if (table.differs()) return "differs from its source: " + to_string(*table.last_pass);
+  if (status.pipeline.mirrors()) {
+    const int64_t seconds = lag_of(status, table).value_or(Millis(0)).count() / 1000;
+    return status.lagging && seconds > 0 ? fmt::format("may be stale: it is {} s behind its source", seconds)
+                                         : "";
+  }
   if (status.lagging)
     return fmt::format("may be stale: its pipeline is {} s behind",
                        status.report.lag.value_or(Millis(0)).count() / 1000);
@@ -34,7 +41,7 @@ std::string table_trouble(const PipelineStatus& status, const IngestTableReport&
 std::string PipelineStatus::reader_warning(const IngestTableReport& table) const {
   const std::string trouble = table_trouble(*this, table);
   if (trouble.empty()) return {};
-  return fmt::format("table {}.{} {}; see `strom ingest status {}`", pipeline.database, table.table, trouble,
+  return fmt::format("table {} {}; see `strom ingest status {}`", pipeline.target_path(table.table), trouble,
                      pipeline.name);
 }
 
