@@ -7,6 +7,7 @@
 #include "cli/output/row_sink.h"
 #include "cli/output/text_table.h"
 #include "client/index_status.h"
+#include "model/mirror.h"
 
 namespace strom::app {
 
@@ -82,8 +83,10 @@ Status print_table(Output output, const model::TableInfo& table, Session& sessio
   const std::vector<client::IndexStatus> indexes = STROM_TRY(session.run([&](async::Deadline until) {
     return client::index_status(session.connection(), table, std::nullopt, until);
   }));
+  const std::optional<model::MirrorMark> mirror = model::mirror_of(table.properties);
   if (output == Output::kJson) {
     Json json = table_json(table);
+    if (mirror) json["mirror"] = mirror->pipeline;
     for (const client::IndexStatus& index : indexes) json["indexes"].push_back(index_status_json(index));
     return print_json(json);
   }
@@ -95,6 +98,10 @@ Status print_table(Output output, const model::TableInfo& table, Session& sessio
     return fmt::format("{}", fmt::join(names, ", "));
   };
   if (table.comment) line("comment", *table.comment);
+  if (mirror) {
+    line("mirror", fmt::format("read-only target of pipeline {0}, until `strom ingest promote {0} {1}`",
+                               mirror->pipeline, table.path));
+  }
   line("id", fmt::format("{}, schema {}", table.table_id, table.schema_id));
   line("created", time_text(table.created));
   line("modified", time_text(table.modified));

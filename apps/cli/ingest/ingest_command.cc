@@ -152,10 +152,13 @@ Status wait_for_pipeline(const IngestArguments& arguments, Session& session) {
   const model::PipelineStatus status = STROM_TRY(await_pipeline(session, arguments.name, limits));
   if (arguments.output == Output::kJson) return print_pipeline(status, arguments.output);
   const size_t tables = status.report.tables.size();
-  fmt::print("pipeline {} is in sync: {} table{} in database {}\n", arguments.name, tables,
-             tables == 1 ? "" : "s", status.pipeline.database);
+  const model::Pipeline& pipeline = status.pipeline;
+  fmt::print("pipeline {} is in sync: {} {}{}{}\n", arguments.name, tables,
+             pipeline.mirrors() && pipeline.reads_topics() ? "topic" : "table", tables == 1 ? "" : "s",
+             pipeline.database.empty() ? "" : " in database " + pipeline.database);
   for (const model::SourceWarning& warning : status.report.warnings) {
-    if (warning.code == "withheld_column" && warning.urgent)
+    if ((warning.urgent && (warning.code == "withheld_column" || pipeline.mirrors())) ||
+        warning.code.starts_with("group_") || warning.code == "schema_skipped")
       fmt::print(stderr, "warning: {}\n  {}\n", printable(warning.message), printable(warning.remedy));
   }
   if (const int64_t bad = status.total(&model::IngestTableReport::dead_letters); bad > 0)

@@ -5,10 +5,12 @@
 #include "base/display_text.h"
 #include "base/strings.h"
 #include "cli/ingest/mirror_plan_output.h"
+#include "cli/ingest/mirror_status_output.h"
 #include "cli/ingest/plan_output.h"
 #include "cli/output/report.h"
 #include "json/object.h"
 #include "model/mirror_report.h"
+#include "model/mirror_status.h"
 
 namespace strom::app {
 
@@ -43,7 +45,7 @@ Json pipeline_facts(const PipelineStatus& status) {
   return {{"name", pipeline.name},
           {"state", to_string(status.state())},
           {"from", text_or_null(pipeline.from)},
-          {"database", pipeline.database},
+          {"database", text_or_null(pipeline.database)},
           {"include", pipeline.include},
           {"exclude", pipeline.exclude},
           {"settings", json_of(pipeline.settings)},
@@ -94,8 +96,10 @@ Json pipeline_document(const PipelineStatus& status) {
                       {"last_verify", pass_findings_json(table.last_verify)},
                       {"repaired_rows", table.repaired_rows},
                       {"source_gone", table.source_gone},
-                      {"notes", table.notes}});
+                      {"notes", table.notes},
+                      {"mirror", mirror_target_json(status, table)}});
   }
+  document["mirror"] = mirror_status_json(status);
   return document;
 }
 
@@ -135,6 +139,17 @@ std::string findings_text(const model::PassFindings& found) {
                      outcome);
 }
 
+void report_ingested_tables(const PipelineStatus& status, Report& report) {
+  report.begin_list("tables",
+                    {"source", "table", "state", "copied_rows", "changes", "dead_letters", "nulled_values"});
+  for (const IngestTableReport& table : status.report.tables) {
+    report.entry({Json(table.source), Json(table.table), Json(table_state_text(table)),
+                  Json(table.copied_rows), Json(table.changes), Json(table.dead_letters),
+                  Json(table.nulled_values)});
+  }
+  report.end_list();
+}
+
 // These lines follow the list of tables, whose columns scripts may read.
 void print_table_remarks(const std::vector<IngestTableReport>& tables) {
   const char* separator = "\n";
@@ -155,12 +170,26 @@ void print_table_remarks(const std::vector<IngestTableReport>& tables) {
 
 Status print_pipelines(const std::vector<PipelineStatus>& pipelines, Output output) {
   Report report(output, stdout);
-  report.begin_list("pipelines", {"name", "state", "from", "database", "tables", "stopped_tables", "lag_ms"});
+  std::vector<std::string> columns{"name", "state", "from", "database", "tables", "stopped_tables", "lag_ms"};
+  // Scripts may read the text, so it has further columns only beside a mirror.
+  const auto is_mirror = [](const PipelineStatus& status) { return status.pipeline.mirrors(); };
+  if (output == Output::kJson || std::ranges::any_of(pipelines, is_mirror))
+    columns.insert(columns.end(), {"lag_records", "ready", "promoted"});
+  report.begin_list("pipelines", columns);
   for (const PipelineStatus& status : pipelines) {
-    report.entry({Json(status.pipeline.name), Json(to_string(status.state())),
-                  text_or_null(status.pipeline.from), Json(status.pipeline.database),
-                  Json(status.report.tables.size()),
-                  Json(status.tables_in(model::IngestTableState::kStopped)), lag_ms(status)});
+    const auto totals = model::MirrorTotals::of(status);
+    std::vector<Json> cells{Json(status.pipeline.name),
+                            Json(to_string(status.state())),
+                            text_or_null(status.pipeline.from),
+                            text_or_null(status.pipeline.database),
+                            Json(status.report.tables.size()),
+                            Json(status.tables_in(model::IngestTableState::kStopped)),
+                            lag_ms(status),
+                            count_or_null(status.report.lag_records),
+                            is_mirror(status) ? Json(totals.ready) : Json(),
+                            is_mirror(status) ? Json(totals.promoted) : Json()};
+    cells.resize(columns.size());
+    report.entry(std::move(cells));
   }
   report.end_list();
   report.finish();
@@ -174,22 +203,21 @@ Status print_pipeline(const PipelineStatus& status, Output output) {
   for (const auto& [name, value] : facts.items()) {
     if (!value.empty()) report.fact(name, printable(fact_text(value)));
   }
-  report.begin_list("tables",
-                    {"source", "table", "state", "copied_rows", "changes", "dead_letters", "nulled_values"});
-  for (const IngestTableReport& table : status.report.tables) {
-    report.entry({Json(table.source), Json(table.table), Json(table_state_text(table)),
-                  Json(table.copied_rows), Json(table.changes), Json(table.dead_letters),
-                  Json(table.nulled_values)});
+  if (status.pipeline.mirrors()) {
+    report_mirror_targets(status, report);
+  } else {
+    report_ingested_tables(status, report);
   }
-  report.end_list();
   report.finish();
+  if (status.pipeline.mirrors()) print_mirror_remarks(status);
   print_table_remarks(status.report.tables);
   if (!status.pipeline.pause_reason.empty())
     fmt::print("\npaused because {}\n", printable(status.pipeline.pause_reason));
   if (!status.report.error.empty()) fmt::print("\nerror: {}\n", printable(status.report.error, "\n"));
   for (const IngestTableReport& table : status.report.tables) {
     if (!table.error.empty())
-      fmt::print("\nerror in {}: {}\n", printable(table.table), printable(table.error, "\n"));
+      fmt::print("\nerror in {}: {}\n", printable(table.table.empty() ? table.source : table.table),
+                 printable(table.error, "\n"));
   }
   if (!status.report.warnings.empty()) fmt::print("\n");
   print_warnings(stdout, status.report.warnings);

@@ -3,6 +3,7 @@
 #include "base/quantity.h"
 #include "cli/transaction_notice.h"
 #include "client/ingest.h"
+#include "model/mirror_report.h"
 #include "text/progress.h"
 
 namespace strom::app {
@@ -25,8 +26,22 @@ std::optional<double> copied_share(const model::PipelineStatus& status) {
   return copied / (copied + left);
 }
 
+// A mirror's sync also needs its groups, its schemas, and the source of its promoted targets.
+std::string sync_obstacle(const model::PipelineReport& report) {
+  if (!report.error.empty()) return report.error;
+  const model::MirrorReport& mirror = *report.mirror;
+  if (mirror.schemas && !mirror.schemas->error.empty()) return mirror.schemas->error;
+  if (mirror.groups && !mirror.groups->error.empty()) return mirror.groups->error;
+  const auto unwatched =
+      std::ranges::find(report.warnings, model::kSourceUnwatched, &model::SourceWarning::code);
+  return unwatched == report.warnings.end() ? "" : unwatched->message;
+}
+
 Error sync_timeout(const model::PipelineStatus& status, Millis limit) {
-  const std::string error = status.first_error();
+  std::string error = status.first_error();
+  if (error.empty()) error = sync_obstacle(status.report);
+  if (error.empty() && !status.report.mirror->sync_waits_for.empty())
+    error = "the sync waits for " + status.report.mirror->sync_waits_for;
   return make_error(ErrorCode::kRequestTimeOut, "timed out after {}; pipeline {} is {}{}{}",
                     format_duration(limit), status.pipeline.name, to_string(status.state()),
                     error.empty() ? "" : ": ", error);
@@ -50,12 +65,12 @@ void warn_of_held_topics(Session& session, const model::PipelineStatus& status) 
 
 // A worker that fails repeatedly looks healthy after each start, so new rows end a run of failures.
 Status PipelineWait::check(const model::PipelineStatus& status, int64_t rows) {
+  const bool fails = !sync_obstacle(status.report).empty();
   // The counts start again with each worker, so a long time without an error ends the run too.
-  if (rows > most_rows_ || (status.report.error.empty() && now() - last_error_ > limits_.failing))
-    failing_since_.reset();
+  if (rows > most_rows_ || (!fails && now() - last_error_ > limits_.failing)) failing_since_.reset();
   most_rows_ = std::max(most_rows_, rows);
   if (limits_.total && now() - began_ > *limits_.total) return sync_timeout(status, *limits_.total);
-  if (status.report.error.empty()) return {};
+  if (!fails) return {};
   last_error_ = now();
   if (!failing_since_) failing_since_ = now();
   if (now() - *failing_since_ > limits_.failing) return sync_timeout(status, limits_.failing);
