@@ -2,6 +2,8 @@
 #include "client/ingest.h"
 #include "http/api/json_body.h"
 #include "http/api/routes.h"
+#include "model/mirror_report.h"
+#include "model/pipeline_defaults.h"
 
 namespace strom::http {
 
@@ -27,6 +29,14 @@ ApiTask send_pipeline_change(ApiCall& call, model::PipelineChange change) {
     for (const model::SourceWarning& warning : *list)
       warnings.push_back(warning.remedy.empty() ? warning.message : warning.message + "\n" + warning.remedy);
   }
+  std::string blocking;
+  for (const model::MirrorFinding& finding : result.mirror->findings) {
+    const std::string text = fmt::format("{}{}{}{}{}", finding.subject, finding.subject.empty() ? "" : ": ",
+                                         finding.message, finding.remedy.empty() ? "" : "\n", finding.remedy);
+    if (finding.blocks) blocking += (blocking.empty() ? "" : "\n") + text;
+    warnings.push_back(text);
+  }
+  if (!blocking.empty()) co_return Error{ErrorCode::kInvalidConfig, blocking};
   co_return Json{{"tables", std::move(tables)}, {"warnings", std::move(warnings)}};
 }
 
@@ -39,12 +49,12 @@ ApiTask create_pipeline(ApiCall& call) {
   model::Pipeline& pipeline = change.pipeline;
   pipeline.name = body.text("name");
   pipeline.from = body.optional_text("from").value_or("");
-  pipeline.database = body.optional_text("database").value_or(pipeline.name);
   pipeline.include = body.texts("include");
   pipeline.exclude = body.texts("exclude");
   for (const auto& [key, value] : body.settings("settings")) {
     if (value) pipeline.settings.set(key, *value);
   }
+  model::set_pipeline_defaults(pipeline, body.optional_text("database"));
   change.dry_run = body.optional_boolean("dry_run").value_or(false);
   STROM_CO_TRY(body.status());
   STROM_CO_TRY(pipeline.validate());

@@ -1,5 +1,6 @@
 // GET /api/v1/pipelines
 #include "client/ingest.h"
+#include "http/api/mirrors.h"
 #include "http/api/routes.h"
 
 namespace strom::http {
@@ -22,10 +23,11 @@ Json pass_findings_json(const std::optional<model::PassFindings>& found) {
           {"kept", int64_or_null(found->kept)}};
 }
 
-Json pipeline_table_json(const std::string& database, const model::IngestTableReport& table) {
+Json pipeline_table_json(const model::PipelineStatus& status, const model::IngestTableReport& table) {
+  const model::TablePath path = status.pipeline.target_path(table.table);
   return {{"source", table.source},
-          {"database", database},
-          {"table", table.table},
+          {"database", path.database},
+          {"table", path.table},
           {"state", to_string(table.state)},
           {"copied_rows", int64_or_null(table.copied_rows)},
           {"estimated_rows", int64_or_null(table.estimated_rows)},
@@ -38,7 +40,8 @@ Json pipeline_table_json(const std::string& database, const model::IngestTableRe
           {"last_pass", pass_findings_json(table.last_pass)},
           {"repaired_rows", int64_or_null(table.repaired_rows)},
           {"source_gone", table.source_gone},
-          {"notes", table.notes}};
+          {"notes", table.notes},
+          {"mirror", mirror_target_json(status, table)}};
 }
 
 Json pipeline_json(const model::PipelineStatus& status) {
@@ -46,7 +49,7 @@ Json pipeline_json(const model::PipelineStatus& status) {
   const model::PipelineReport& report = status.report;
   Json tables = Json::array();
   for (const model::IngestTableReport& table : report.tables)
-    tables.push_back(pipeline_table_json(pipeline.database, table));
+    tables.push_back(pipeline_table_json(status, table));
   Json issues = Json::array();
   for (const model::PipelineIssue& issue : status.issues())
     issues.push_back({{"code", issue.code}, {"message", issue.message}, {"remedy", issue.remedy}});
@@ -59,6 +62,7 @@ Json pipeline_json(const model::PipelineStatus& status) {
           {"retained_bytes", or_null(report.retained_bytes)},
           {"position", json_if(!report.position.empty(), report.position)},
           {"checkpoint", time_json(status.checkpointed)},
+          {"mirror", mirror_json(status)},
           {"issues", std::move(issues)},
           {"tables", std::move(tables)}};
 }

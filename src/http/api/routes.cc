@@ -78,6 +78,7 @@ constexpr ApiRoute kSlowApiRoutes[] = {
     {"POST", "/api/v1/pipelines", kAllCluster, create_pipeline},
     {"PATCH", "/api/v1/pipelines/{pipeline}", kAllCluster, control_pipeline},
     {"DELETE", "/api/v1/pipelines/{pipeline}", kAllCluster, drop_pipeline},
+    {"POST", "/api/v1/pipelines/{pipeline}/promote", kAllCluster, promote_targets},
     {"POST", "/api/v1/group/reset", kLogin, reset_group},
     {"DELETE", "/api/v1/group", kLogin, delete_group, true},
     {"POST", "/api/v1/users", kAllCluster, create_user},

@@ -31,6 +31,8 @@ ApiTask list_pipelines(ApiCall& call);
 ApiTask create_pipeline(ApiCall& call);
 ApiTask control_pipeline(ApiCall& call);
 ApiTask drop_pipeline(ApiCall& call);
+// mirrors.cc
+ApiTask promote_targets(ApiCall& call);
 // subjects.cc
 ApiTask list_subjects(ApiCall& call);
 ApiTask get_subject(ApiCall& call);
