@@ -6,6 +6,7 @@ import type { Pipeline } from "../api/ingest_types";
 import { href } from "../lib/router";
 import { Action, ActionForm, useAdministration } from "../ui/action";
 import { Select, TextField } from "../ui/form";
+import { PromotionActions } from "./promotion";
 
 interface Props {
   pipeline: Pipeline;
@@ -22,6 +23,8 @@ const MODES: [string, string][] = [
   ["upsert", "Upsert by the record's key"],
   ["debezium", "Apply Debezium's changes"],
 ];
+const MIRROR_MODE: [string, string] = ["mirror", "Mirror the topics, with their offsets"];
+const MIRROR_RESYNC = "This drops the targets that are not promoted, and copies their sources again.";
 const CONTROLS = {
   pause: ["Pause", "Paused", "The source must keep its log until you resume the pipeline."],
   resume: ["Resume", "Resumed", "This continues the pipeline, and retries its stopped tables."],
@@ -36,18 +39,33 @@ const CONTROLS = {
 const readsTopics = (from: string | null) => !from || from.startsWith("kafka:");
 
 function CreateForm({ onClose }: { onClose: () => void }) {
-  const [draft, setDraft] = useState({ name: "", from: "", include: "", database: "", file: "", format: "json", mode: "append" });
+  const [draft, setDraft] = useState({
+    name: "",
+    from: "",
+    include: "",
+    database: "",
+    file: "",
+    format: "json",
+    mode: "append",
+    groups: "",
+    registry: "",
+  });
   const field = (key: keyof typeof draft) => ({
     value: draft[key],
     onChange: (value: string) => setDraft({ ...draft, [key]: value }),
   });
-  const { name, database, include, file, format, mode } = draft;
+  const { name, database, include, file, format, groups, registry } = draft;
   const from = draft.from.trim();
   const topics = readsTopics(from);
+  const mode = draft.mode === "mirror" && !from ? "append" : draft.mode;
+  const mirrorsTopics = topics && mode === "mirror";
   const run = async () => {
     const patterns = (topics ? [include] : include.split(",")).map((pattern) => pattern.trim()).filter(Boolean);
-    const settings = { ...(topics && { format, mode }), ...(from && file && { "password-file": file }) };
-    const body = { name, from, database: database || undefined, include: patterns, settings };
+    const settings = {
+      ...(topics && (mirrorsTopics ? { mode, ...(groups && { groups }), ...(registry && { registry }) } : { format, mode })),
+      ...(from && file && { "password-file": file }),
+    };
+    const body = { name, from, database: (!mirrorsTopics && database) || undefined, include: patterns, settings };
     const { warnings } = await send<Warned>("POST", apiUrl(["pipelines"]), body);
     location.hash = href(["ingest"], { name });
     return { title: `Created the pipeline ${name}`, warnings };
@@ -58,7 +76,7 @@ function CreateForm({ onClose }: { onClose: () => void }) {
       <TextField
         label="Source"
         placeholder="postgres://strom@db/shop"
-        hint="A postgres://, mysql:// or kafka:// URL without a password. Leave it empty for this cluster's topics."
+        hint="A postgres://, mysql://, kafka:// or fluss:// URL without a password. Leave it empty for this cluster's topics."
         {...field("from")}
       />
       {from && <TextField label="Password file" hint="The absolute path of a file on the server." {...field("file")} />}
@@ -67,24 +85,37 @@ function CreateForm({ onClose }: { onClose: () => void }) {
         hint={topics ? "A regular expression." : "Comma-separated, such as public.*. Leave it empty for all."}
         {...field("include")}
       />
-      {topics && <Select label="Format" choices={FORMATS} {...field("format")} />}
-      {topics && <Select label="Mode" choices={MODES} {...field("mode")} />}
-      <TextField label="Target database" placeholder={name} {...field("database")} />
+      {topics && <Select label="Mode" choices={from ? [...MODES, MIRROR_MODE] : MODES} {...field("mode")} value={mode} />}
+      {topics && !mirrorsTopics && <Select label="Format" choices={FORMATS} {...field("format")} />}
+      {mirrorsTopics && (
+        <TextField label="Consumer groups" hint="A regular expression. Their offsets are copied." {...field("groups")} />
+      )}
+      {mirrorsTopics && <TextField label="Schema registry" hint="Its URL. Its subjects are copied." {...field("registry")} />}
+      {!mirrorsTopics && (
+        <TextField
+          label="Target database"
+          placeholder={from.startsWith("fluss:") ? "As in the source" : name}
+          {...field("database")}
+        />
+      )}
     </ActionForm>
   );
 }
 
-function ControlForm({ pipeline: { name, tables }, action, onClose }: Props & { action: keyof typeof CONTROLS }) {
+function ControlForm({ pipeline: { name, tables, mirror }, action, onClose }: Props & { action: keyof typeof CONTROLS }) {
   const [table, setTable] = useState("");
   const [verb, done, effect] = CONTROLS[action];
   const run = async () => {
     const { warnings } = await send<Warned>("PATCH", apiUrl(["pipelines", name]), { action, tables: table ? [table] : [] });
     return { title: `${done} ${name}`, warnings };
   };
-  const choices = tables.map((one): [string, string] => [one.table, one.table]);
+  const choices = tables
+    .filter((one) => !one.mirror?.promotion)
+    .map((one) => (mirror ? one.source : one.table))
+    .map((one): [string, string] => [one, one]);
   return (
     <ActionForm title={`${verb} ${name}`} verb={verb} confirm={action === "resync" && name} run={run} onClose={onClose}>
-      <p>{effect}</p>
+      <p>{mirror && action === "resync" ? MIRROR_RESYNC : effect}</p>
       {(action === "resync" || action === "verify") && (
         <Select label="Table" value={table} choices={[["", "All"], ...choices]} onChange={setTable} />
       )}
@@ -92,7 +123,7 @@ function ControlForm({ pipeline: { name, tables }, action, onClose }: Props & { 
   );
 }
 
-function DropForm({ pipeline: { name }, onClose }: Props) {
+function DropForm({ pipeline: { name, mirror }, onClose }: Props) {
   const run = async () => {
     const { warnings } = await send<Warned>("DELETE", apiUrl(["pipelines", name]));
     location.hash = href(["ingest"]);
@@ -100,7 +131,11 @@ function DropForm({ pipeline: { name }, onClose }: Props) {
   };
   return (
     <ActionForm title="Drop pipeline" verb="Drop" confirm={name} run={run} onClose={onClose}>
-      <p>This removes the pipeline and its replication slot. Its tables remain, and get no further changes.</p>
+      <p>
+        {mirror
+          ? "This removes the pipeline, once all its targets are promoted. They remain, and late records are no longer reported."
+          : "This removes the pipeline and its replication slot. Its tables remain, and get no further changes."}
+      </p>
     </ActionForm>
   );
 }
@@ -124,9 +159,10 @@ export function PipelineActions({ pipeline }: { pipeline: Pipeline }) {
   );
   return (
     <div class="row actions">
+      {pipeline.mirror && <PromotionActions pipeline={pipeline} obstacle={obstacle} />}
       {control("pause", "pause", pipeline.state === "paused" && "The pipeline is paused already.")}
       {control("resume", "play")}
-      {!readsTopics(pipeline.from) && control("verify", "good")}
+      {!readsTopics(pipeline.from) && !pipeline.mirror && control("verify", "good")}
       {control("resync", "refresh")}
       <Action label="Drop pipeline" icon="remove" look="danger" obstacle={obstacle}>
         {(close) => <DropForm pipeline={pipeline} onClose={close} />}

@@ -11,6 +11,46 @@ export interface PassFindings {
   kept: Int64;
 }
 
+export interface OffsetRange {
+  shard: string;
+  from: Int64;
+  to: Int64;
+}
+
+export interface MirrorTarget {
+  lag_records: Int64 | null;
+  lag_ms: number | null;
+  ready: boolean;
+  not_ready: string | null;
+  promotion: { time: number; forced: boolean; final_offsets: Record<string, Int64>; lag_records: Int64 | null } | null;
+  late: OffsetRange[];
+  gaps: OffsetRange[];
+}
+
+export interface MirroredGroup {
+  id: string;
+  state: string;
+  detail: string | null;
+}
+
+export interface Mirror {
+  kind: "topics" | "tables";
+  ready: number;
+  promoted: number;
+  late_records: Int64;
+  gap_records: Int64;
+  groups: {
+    copied: number;
+    behind: number;
+    moved: number;
+    active_on_both: number;
+    failed: number;
+    synced: number | null;
+    groups: MirroredGroup[];
+  } | null;
+  schemas: { subjects: number; versions: number; pending: number; skipped: number; synced: number | null } | null;
+}
+
 export interface PipelineTable extends TablePath {
   source: string;
   state: "waiting" | "copying" | "catching_up" | "streaming" | "stopped";
@@ -26,6 +66,7 @@ export interface PipelineTable extends TablePath {
   repaired_rows: Int64;
   source_gone: boolean;
   notes: string[];
+  mirror: MirrorTarget | null;
 }
 
 export interface Pipeline {
@@ -38,6 +79,7 @@ export interface Pipeline {
   retained_bytes: number | null;
   position: string | null;
   checkpoint: number | null;
+  mirror: Mirror | null;
   issues: { code: string; message: string; remedy: string }[];
   tables: PipelineTable[];
 }

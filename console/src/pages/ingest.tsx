@@ -3,36 +3,29 @@ import { CreatePipelineAction, PipelineActions } from "../actions/pipelines";
 import { apiUrl } from "../api/client";
 import type { Pipeline, Pipelines, PipelineTable } from "../api/ingest_types";
 import { useApi } from "../api/use_api";
-import { bytes, count, duration, latency, plural, sentenceCase, tableName, timestamp } from "../lib/format";
+import { bytes, count, plural, tableName, timestamp } from "../lib/format";
 import { href, tableHref } from "../lib/router";
-import { Badge, Card, Empty, Meter, Notice, PageHeader, Stat, type Tone } from "../ui/basics";
+import { Badge, Card, Empty, Notice, PageHeader, Stat } from "../ui/basics";
 import { Grid, type GridColumn } from "../ui/grid";
 import { Loaded } from "../ui/loaded";
+import { copiedRows, lag, stateBadge } from "./ingest_cells";
 import { Comparisons } from "./ingest_comparisons";
+import { MirrorGroups, MirrorStats, MirrorTargets } from "./ingest_mirror";
 
-type State = Pipeline["state"] | PipelineTable["state"];
-
-const TONES: Record<State, Tone> = {
-  starting: "info",
-  waiting: "neutral",
-  copying: "info",
-  catching_up: "info",
-  streaming: "good",
-  retrying: "warn",
-  stopped: "bad",
-  paused: "neutral",
-};
 const ISSUE_TITLES: Record<string, string> = {
   ingest_failing: "The pipeline does not advance",
+  ingest_groups_failing: "The offsets of groups are not copied",
+  ingest_schemas_failing: "Schemas are not copied",
+  ingest_late_records: "The source is still written after the promotion",
   ingest_lagging: "The pipeline is behind",
   ingest_paused: "The pipeline is paused",
   ingest_table_differs: "A table differs from its source",
   ingest_table_gone: "A source table is gone",
 };
 
-const stateBadge = ({ state }: { state: State }) => <Badge tone={TONES[state]}>{sentenceCase(state)}</Badge>;
-const sourceName = ({ from }: Pipeline) => from ?? "Topics of this cluster";
-const lag = ({ lag_ms }: Pipeline) => ((lag_ms ?? 0) < 60_000 ? latency(lag_ms) : duration(lag_ms));
+const SEVERE_ISSUES = ["ingest_failing", "ingest_late_records"];
+
+const sourceName = ({ from, mirror }: Pipeline) => from ?? `${mirror ? "Tables" : "Topics"} of this cluster`;
 
 const PIPELINE_COLUMNS: GridColumn<Pipeline>[] = [
   {
@@ -49,16 +42,10 @@ const PIPELINE_COLUMNS: GridColumn<Pipeline>[] = [
   { title: "Tables", class: "number", cell: ({ tables }) => count(tables.length) },
   { title: "Lag", hint: "Age of the oldest change that has not arrived", class: "number", cell: lag },
 ];
-
-function copiedRows({ state, copied_rows, estimated_rows }: PipelineTable) {
-  if (state !== "copying" || !Number(estimated_rows)) return count(copied_rows);
-  return (
-    <span>
-      {`${count(copied_rows)} of about ${count(estimated_rows)} `}
-      <Meter value={Number(copied_rows)} max={Number(estimated_rows)} />
-    </span>
-  );
-}
+const PROMOTION_COLUMN: GridColumn<Pipeline> = {
+  title: "Promotion",
+  cell: ({ mirror }) => mirror && `${count(mirror.ready)} ready, ${count(mirror.promoted)} promoted`,
+};
 
 function tableBadge(table: PipelineTable) {
   if (table.state !== "streaming") return stateBadge(table);
@@ -89,33 +76,44 @@ function TableGrid({ tables }: { tables: PipelineTable[] }) {
 }
 
 function PipelineDetails({ pipeline }: { pipeline: Pipeline }) {
-  const stopped = pipeline.tables.filter(({ error }) => error);
+  const { mirror, tables } = pipeline;
+  const stopped = tables.filter(({ error }) => error);
   const issues = pipeline.issues.filter(({ code }) => code !== "ingest_table_stopped" && code !== "ingest_verifying");
   const checkpoint = pipeline.checkpoint === null ? "No checkpoint yet" : `Checkpoint ${timestamp(pipeline.checkpoint)}`;
   return (
     <>
       {stopped.map((table) => (
-        <Notice key={table.source} tone="bad" title={`${tableName(table)} is stopped`}>
+        <Notice key={table.source} tone="bad" title={`${table.table ? tableName(table) : table.source} is stopped`}>
           <p class="text">{table.error}</p>
         </Notice>
       ))}
       {issues.map(({ code, message, remedy }) => (
-        <Notice key={message} tone={code === "ingest_failing" ? "bad" : "warn"} title={ISSUE_TITLES[code] ?? "Check the source"}>
+        <Notice
+          key={message}
+          tone={SEVERE_ISSUES.includes(code) ? "bad" : "warn"}
+          title={ISSUE_TITLES[code] ?? "Check the source"}
+        >
           <p class="text">{message}</p>
           <p class="text muted">{remedy}</p>
         </Notice>
       ))}
       <dl class="stats">
         <Stat label="Lag" value={lag(pipeline)} detail={checkpoint} />
-        <Stat label="Tables" value={count(pipeline.tables.length)} detail={`In the database ${pipeline.database}`} />
+        {mirror ? (
+          <MirrorStats mirror={mirror} targets={tables.length} />
+        ) : (
+          <Stat label="Tables" value={count(tables.length)} detail={`In the database ${pipeline.database}`} />
+        )}
         {pipeline.lag_records !== null && <Stat label="Unread" value={plural(pipeline.lag_records, "record")} />}
         {pipeline.retained_bytes !== null && <Stat label="Retained by the source" value={bytes(pipeline.retained_bytes)} />}
         {pipeline.position && <Stat label="Source position" value={pipeline.position} />}
       </dl>
-      <Card title="Tables">
-        {pipeline.tables.length === 0 ? <Empty title="Nothing matches yet" /> : <TableGrid tables={pipeline.tables} />}
+      <Card title={mirror?.kind === "topics" ? "Topics" : "Tables"}>
+        {tables.length === 0 && <Empty title="Nothing matches yet" />}
+        {tables.length > 0 && (mirror ? <MirrorTargets mirror={mirror} tables={tables} /> : <TableGrid tables={tables} />)}
       </Card>
-      <Comparisons tables={pipeline.tables} />
+      {mirror && <MirrorGroups mirror={mirror} />}
+      <Comparisons tables={tables} />
     </>
   );
 }
@@ -156,10 +154,16 @@ function PipelineList() {
           <Card>
             {pipelines.length === 0 ? (
               <Empty title="No pipelines" command="strom ingest create shop --from postgres://strom@db/shop --password-file FILE">
-                A pipeline mirrors PostgreSQL, MySQL or Kafka topics into tables:
+                A pipeline copies and follows PostgreSQL, MySQL, Kafka, Fluss or another Strom:
               </Empty>
             ) : (
-              <Grid stacks label="Pipelines" rows={pipelines} rowKey={({ name }) => name} columns={PIPELINE_COLUMNS} />
+              <Grid
+                stacks
+                label="Pipelines"
+                rows={pipelines}
+                rowKey={({ name }) => name}
+                columns={[...PIPELINE_COLUMNS, pipelines.some(({ mirror }) => mirror) && PROMOTION_COLUMN]}
+              />
             )}
           </Card>
         )}
