@@ -13,6 +13,11 @@ import urllib.request
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 READY_LINE = "serves Fluss clients"
+# Only a pipeline has the ingest metrics, and only a mirror has all of them.
+SAMPLE_COMMANDS = [
+    ["table", "create", "fluss.sample", "--column", "k INT"],
+    ["ingest", "create", "sample", "--tables", "fluss.sample", "--mode", "mirror", "-o", "json"],
+]
 
 INTRODUCTION = """\
 # Metrics
@@ -31,7 +36,8 @@ Prometheus reporter. [Monitoring](../operations/monitoring.md) suggests alerts.
 - `server_id` is the server's ID, and `directory` is a data directory. `request` is one of {requests}.
 - The `kafka_*` metrics and the `request` values that start with `kafka` exist only with a Kafka listener.
 - The `strom_postgres_*` metrics exist only with the [PostgreSQL port](postgres.md).
-- The `ingest_*` metrics exist for each [pipeline](ingest.md#monitoring), on the active coordinator.
+- The `ingest_*` metrics exist for each [pipeline](ingest.md#monitoring), on the active coordinator, and `ingest_mirror_*` for each
+  [mirror](mirroring.md#monitoring).
 - [Zones](../operations/deployment.md#see-the-cost) describes `strom_rack_bytes_total` and `strom_object_store_requests_total`.
 - The `tls_*` metrics exist only with a [certificate](../operations/tls.md). `certificate` is `server`, or `client` for the one
   that the server presents to other servers.
@@ -74,8 +80,8 @@ def scrape(binary: str) -> str:
             for line in server.stderr or ():
                 log += line
                 if READY_LINE in line:
-                    create = [binary, "ingest", "create", "sample", "--topics", ".*", "--server", fluss, "-o", "json"]
-                    subprocess.run(create, stdout=subprocess.DEVNULL, check=True)  # only a pipeline has the ingest metrics
+                    for words in SAMPLE_COMMANDS:
+                        subprocess.run([binary, *words, "--server", fluss], stdout=subprocess.DEVNULL, check=True)
                     with urllib.request.urlopen(f"http://{http}/metrics", timeout=30) as response:
                         return str(response.read(), "utf-8")
             sys.exit(f"{binary} exited during startup:\n{log}")

@@ -329,3 +329,35 @@ groups:
         annotations:
           summary: "Pipeline {{ $labels.pipeline }} makes its source retain more than 10 GB of log."
           manual: docs/reference/ingest.md#monitoring
+
+      - alert: StromMirrorLateRecords
+        expr: max by (job, pipeline) (fluss_coordinator_ingest_mirror_lateRecords) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Pipeline {{ $labels.pipeline }} has found records in the source of a promoted target."
+          manual: docs/reference/mirroring.md#monitoring
+
+      - alert: StromMirrorGroupActiveOnBoth
+        expr: max by (job, pipeline) (fluss_coordinator_ingest_mirror_groupsActiveOnBoth) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Pipeline {{ $labels.pipeline }} has a consumer group that is active on both sides."
+          manual: docs/reference/mirroring.md#monitoring
+
+      - alert: StromMirrorGroupsFailing
+        expr: max by (job, pipeline) (fluss_coordinator_ingest_mirror_groupsFailing + fluss_coordinator_ingest_mirror_failedGroups) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Pipeline {{ $labels.pipeline }} fails to copy the offsets of consumer groups."
+          manual: docs/reference/mirroring.md#monitoring
+
+      - alert: StromMirrorSchemasFailing
+        expr: max by (job, pipeline) (fluss_coordinator_ingest_mirror_schemasFailing) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Pipeline {{ $labels.pipeline }} fails to copy schemas."
+          manual: docs/reference/mirroring.md#monitoring

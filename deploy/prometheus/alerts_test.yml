@@ -517,6 +517,68 @@ tests:
               summary: "Pipeline shop makes its source retain more than 10 GB of log."
               manual: docs/reference/ingest.md#monitoring
 
+  - name: StromMirrorLateRecords
+    interval: 1m
+    input_series:
+      - series: 'fluss_coordinator_ingest_mirror_lateRecords{job="strom", instance="a:9249", pipeline="move"}'
+        values: 0x29 1x59
+    alert_rule_test:
+      - { alertname: StromMirrorLateRecords, eval_time: 30m, exp_alerts: [] }
+      - alertname: StromMirrorLateRecords
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { job: strom, pipeline: move, severity: critical }
+            exp_annotations:
+              summary: "Pipeline move has found records in the source of a promoted target."
+              manual: docs/reference/mirroring.md#monitoring
+
+  - name: StromMirrorGroupActiveOnBoth
+    interval: 1m
+    input_series:
+      - series: 'fluss_coordinator_ingest_mirror_groupsActiveOnBoth{job="strom", instance="a:9249", pipeline="move"}'
+        values: 0x29 1x59
+    alert_rule_test:
+      - { alertname: StromMirrorGroupActiveOnBoth, eval_time: 34m, exp_alerts: [] }
+      - alertname: StromMirrorGroupActiveOnBoth
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { job: strom, pipeline: move, severity: warning }
+            exp_annotations:
+              summary: "Pipeline move has a consumer group that is active on both sides."
+              manual: docs/reference/mirroring.md#monitoring
+
+  - name: StromMirrorGroupsFailing
+    interval: 1m
+    input_series:
+      - series: 'fluss_coordinator_ingest_mirror_groupsFailing{job="strom", instance="a:9249", pipeline="move"}'
+        values: 0x89
+      - series: 'fluss_coordinator_ingest_mirror_failedGroups{job="strom", instance="a:9249", pipeline="move"}'
+        values: 0x29 1x59
+    alert_rule_test:
+      - { alertname: StromMirrorGroupsFailing, eval_time: 34m, exp_alerts: [] }
+      - alertname: StromMirrorGroupsFailing
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { job: strom, pipeline: move, severity: warning }
+            exp_annotations:
+              summary: "Pipeline move fails to copy the offsets of consumer groups."
+              manual: docs/reference/mirroring.md#monitoring
+
+  - name: StromMirrorSchemasFailing
+    interval: 1m
+    input_series:
+      - series: 'fluss_coordinator_ingest_mirror_schemasFailing{job="strom", instance="a:9249", pipeline="move"}'
+        values: 0x29 1x59
+    alert_rule_test:
+      - { alertname: StromMirrorSchemasFailing, eval_time: 34m, exp_alerts: [] }
+      - alertname: StromMirrorSchemasFailing
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { job: strom, pipeline: move, severity: warning }
+            exp_annotations:
+              summary: "Pipeline move fails to copy schemas."
+              manual: docs/reference/mirroring.md#monitoring
+
   - name: StromHealthRed across a change of coordinator
     interval: 1m
     input_series:

@@ -249,6 +249,7 @@ def test_every_dashboard_query_and_alert_metric_has_data(make_cluster):
     strom(cluster, "table", "create", "events", "--column", "k BIGINT", "--set", "table.replication.factor=3", *lake)
     strom(cluster, "table", "create", "keyed", "--column", "k BIGINT", "--primary-key", "k")
     strom(cluster, "ingest", "create", "typed", "--topics", ".*")
+    strom(cluster, "ingest", "create", "copy", "--tables", "fluss.keyed", "--mode", "mirror")
     pending = {*dashboard_queries(), *re.findall(r"\b(?:fluss|process|strom)_\w+", ALERTS)}
     pending.remove("fluss_tabletserver_tls_certificateExpiryTime")  # only with TLS, whose tests read it
 
