@@ -1,7 +1,9 @@
 #include "tests/fuzz/pipelines.h"
 
+#include "model/mirror.h"
 #include "model/pipeline_rules.h"
 #include "model/pipeline_status.h"
+#include "model/promotion_request.h"
 
 namespace strom::fuzz {
 
@@ -28,6 +30,12 @@ void pipeline_documents(ByteView input) {
       (void)rule->matches({"public", "users"}, "ssn");
     }
   }
+  if (const auto mark = model::MirrorMark::parse(text); mark.ok())
+    STROM_CHECK(mark->writer() != 0 && model::MirrorMark::parse(mark->to_string()).value() == *mark,
+                "a mark changes when it is written");
+  (void)read_pipeline_document<model::MirrorOrders>(text);
+  (void)read_pipeline_document<model::PromotionRequest>(text);
+  (void)read_pipeline_document<model::PromotionResult>(text);
   (void)read_pipeline_document<model::VerifyRequests>(text);
   (void)read_pipeline_document<model::IngestJobResult>(text);
   if (const auto job = read_pipeline_document<model::IngestJob>(text); job.ok())
@@ -52,7 +60,11 @@ std::vector<Buffer> pipeline_document_seeds() {
                  {.unverified = "DDL", .pass = {{"counting"}}, .last_pass = {{.extra = 1}}}},
       .lag = Millis(1),
       .warnings = {{"code", "message"}}};
-  return {seed({}, "postgres://u%40x@h:5432/d?sslmode=require&a=b"),
+  const model::Promotion promotion{.final_offsets = {{"0", 1}}, .late = {{"0", 1, 2}}};
+  return {seed({}, "move/00000000000000ff/sealed"),
+          seed({}, model::MirrorOrders{1, {{"d.s", 1}}, {{"d.t", promotion}}}.to_json()),
+          seed({}, model::PromotionResult{"id", true, {{"t", "d.t", "promoted", "", promotion}}}.to_json()),
+          seed({}, "postgres://u%40x@h:5432/d?sslmode=require&a=b"),
           seed({}, pipeline.from),
           seed({}, R"(p*."a.""b".c=DECIMAL(38,15))"),
           seed({}, "t=a,b"),
