@@ -58,3 +58,24 @@ def test_a_pipeline_is_created_paused_and_dropped(page, make_server):
         submit(page, "Dropped the pipeline shop", confirm="shop")
         expect(heading(page, "No pipelines")).to_be_visible()
         assert sorted(row["id"] for row in scan(server, "shop.orders")) == [1, 2]
+
+
+def test_a_mirror_shows_its_readiness_and_is_promoted(page, make_server):
+    server = make_server({"strom.http.writes": "true", "strom.ingest.promote.quiet-period": "100ms"})
+    strom(server, "table", "create", "fluss.users", "--column", "id INT", "--primary-key", "id")
+    write(server, "upsert", "fluss.users", [{"id": 1}])
+    strom(server, "ingest", "create", "wider", "--tables", "fluss.users", "--mode", "mirror", "--buckets", "4")
+    visit(page, server, "ingest")
+    expect(column(page, "Pipelines", 7)).to_have_text(["1 ready, 0 promoted"])
+    link(page, "wider").click()
+    expect(column(page, "Mirrored targets", 7)).to_have_text(["Ready"])
+    button(page, "Promote").click()
+    submit(page, "Promoted fluss.users", confirm="fluss.users")
+    expect(column(page, "Mirrored targets", 7)).to_have_text(["Promoted"])
+    write(server, "upsert", "wider.users", [{"id": 2}])
+    write(server, "upsert", "fluss.users", [{"id": 3}])
+    expect(column(page, "Mirrored targets", 8)).to_contain_text(["only the source has bucket 0 offset 1"])
+    button(page, "Accept late records").click()
+    submit(page, "Accepted the late records")
+    expect(column(page, "Mirrored targets", 7)).to_have_text(["Promoted"])
+    assert sorted(row["id"] for row in scan(server, "wider.users")) == [1, 2]
