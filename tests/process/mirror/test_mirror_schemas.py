@@ -39,7 +39,7 @@ def findings_of(site, source, registry, *arguments):
     """Returns the exit status of a dry run, and its findings by code."""
     flags = ["--from", f"kafka://{source.address}", "--topics", "none", "--mode", "mirror", "--registry", registry.url]
     done = run(site.server, "ingest", "create", "dry", *flags, *arguments, "--dry-run", "--output", "json")
-    return done.returncode, {finding["code"]: finding for finding in json.loads(done.stdout)["mirror"]["findings"]}
+    return done.returncode, {finding["code"]: finding for finding in json.loads(done.stdout)["findings"]}
 
 
 def test_avro_clients_move_with_their_topic(make_site):
@@ -195,7 +195,7 @@ def test_a_large_unchanged_registry_costs_few_requests(make_site, old_site):
     with ConfluentRegistry() as source:
         for number in range(1, 2001):
             source.add(f"topic{number}-value", 1, number, record(f"f{number}"))
-        mirror = Mirror(new.server, "move").of_topics(old_site, "large", "--registry", source.url, "--check-timeout", "2min")
+        mirror = Mirror(new.server, "move").of_topics(old_site, "large", "--registry", source.url)
         assert mirror.run("sync", "--max-wait", "10min")["mirror"]["schemas"]["versions"] == 2000
         source.requests.clear()
         synced = mirror.status()["mirror"]["schemas"]["synced"]

@@ -70,13 +70,13 @@ def test_a_move_of_topics_shows_in_every_interface(make_site, old_site):
     assert sql_warning(server, "kafka.orders") == ""
     assert "paused" in api.change("POST", "pipelines/move/promote", {"targets": ["payments"]}, 400)
     [late] = [finding for finding in doctor_findings(server) if finding["level"] == "error"]
-    strom(server, *re.search(r"`strom (ingest [^`]*)`", late["advice"])[1].split())
+    strom(server, *re.search(r"`strom (ingest [^`]*)`", late["remedy"])[1].split())
     assert "ingest_late_records" not in issues(server)
 
     assert "by force" in api.change("POST", "pipelines/move/promote", {"all": True, "force": True})["warnings"][0]
     await_metric(api, "promotedTargets", 2, pipeline="move")
     [done] = [finding for finding in doctor_findings(server) if "promoted 2 of 2" in finding["message"]]
-    strom(server, *re.search(r"`strom (ingest [^`]*)`", done["advice"])[1].split())
+    strom(server, *re.search(r"`strom (ingest [^`]*)`", done["remedy"])[1].split())
     poll(lambda: PREFIX not in Metrics(api.port).text, "a dropped mirror has metrics")
 
 
