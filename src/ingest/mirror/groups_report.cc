@@ -134,7 +134,7 @@ class GroupsSummarizer {
     const std::string others =
         facts.not_mirrored.empty()
             ? ""
-            : "; its offsets in " + topics_phrase(facts.not_mirrored) + " are not copied";
+            : "; its offsets in " + topics_phrase(facts.not_mirrored) + " are not copied by this mirror";
     if (facts.behind.empty() && facts.hanging.empty())
       return add(summary_.groups.copied,
                  {name, std::string(state::kCopied), topics_phrase(facts.copied) + others});

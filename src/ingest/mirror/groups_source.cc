@@ -88,7 +88,9 @@ GroupSource::~GroupSource() = default;
 
 Status GroupSource::connect() {
   if (client_ == nullptr) client_ = STROM_TRY(topic::KafkaClient::open(properties_));
-  return client_->learn_brokers();
+  Status learned = client_->learn_brokers();
+  if (!learned.ok()) client_.reset();  // Only a new client returns to the bootstrap servers.
+  return learned;
 }
 
 // This older call is the only one that returns the groups of Kafka Streams' own protocol.

@@ -234,6 +234,34 @@ def test_a_dry_run_lists_the_groups_and_what_would_not_carry_over(old, new, mirr
 
 
 @pytest.mark.full
+def test_two_mirrors_copy_the_offsets_of_one_group(old, new, mirror, topic):
+    other = f"{topic}-other"
+    for name in (topic, other):
+        fill(old, name)
+        set_offset(old, topic, name, 10)
+    mirror.of_topics(old, topic, "--groups", topic).sync()
+    assert read_and_commit(new, topic, topic, 5) == list(range(10, 15))
+    with Mirror(new.server, f"{topic}2").of_topics(old, other, "--groups", topic) as second:
+        assert (group_states(second.sync()), group_states(mirror.sync())) == ({topic: "copied"}, {topic: "moved"})
+        assert committed(new, topic) == {(topic, 0): 15, (other, 0): 10}
+
+
+@pytest.mark.full
+def test_offsets_stay_while_the_source_is_down_and_follow_once_it_is_back(make_site, new, mirror, topic):
+    old = make_site(GROUP_OPTIONS)
+    fill(old, topic)
+    set_offset(old, topic, topic, 10)
+    start(mirror, old, topic).sync()
+    old.server.kill()
+    mirror.wait_for(lambda status: warning_of(status, "group_listing_failed") or status["error"])
+    assert offset_of(new, topic, topic) == 10
+    old.server.start()
+    cli.strom(old.server, "group", "reset", topic, "--to", 20)
+    assert mirror.sync()["worker_failures"] == 0
+    assert offset_of(new, topic, topic) == 20
+
+
+@pytest.mark.full
 def test_a_hanging_transaction_fails_a_sync_but_holds_up_no_other_group(old, new, mirror, topic):
     hangs = f"{topic}-hangs"
     fill(old, topic)
