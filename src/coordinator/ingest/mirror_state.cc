@@ -102,8 +102,8 @@ void MirrorState::complete_target(const model::PipelineStatus& status,
                                   model::IngestTableReport& table) const {
   const bool stopped = table.state == model::IngestTableState::kStopped;
   if (const auto promoted = promotions_.find(table.table); promoted != promotions_.end()) {
-    // Deleting the source is the last step of a move.
-    if (!table.error.empty()) table.notes.push_back("its source is no longer watched: " + table.error);
+    // Deleting the source is the last step of a move. The error may quote a row, which a note must not.
+    if (!table.error.empty()) table.notes.emplace_back("its source cannot be watched for late records");
     table.error.clear();
     table.state = model::IngestTableState::kStreaming;
     table.mirror.set(
