@@ -39,7 +39,16 @@ std::string describe_change(const proto::AlterRegistryRequest& request) {
   return request.has_mode() ? "mode" : "compatibility";
 }
 
-Mirrors mirrors_of(const std::vector<model::PipelineStatus>& statuses) {
+// A pipeline also reports the topics that it has refused, which may be this cluster's own.
+bool is_mirrored(const coordinator::State& state, const model::Pipeline& pipeline,
+                 const model::IngestTableReport& target) {
+  const auto* table = state.find_table(pipeline.target_path(target.table));
+  if (table == nullptr) return target.state != model::IngestTableState::kStopped;
+  const auto mark = model::mirror_of(table->registration.properties);
+  return mark && mark->id == pipeline.id;
+}
+
+Mirrors mirrors_of(const coordinator::State& state, const std::vector<model::PipelineStatus>& statuses) {
   Mirrors mirrors;
   for (const model::PipelineStatus& status : statuses) {
     const model::Pipeline& pipeline = status.pipeline;
@@ -49,13 +58,13 @@ Mirrors mirrors_of(const std::vector<model::PipelineStatus>& statuses) {
     for (const model::IngestTableReport& target : status.report.tables) {
       if (target.mirror->promotion) {
         mirrors.promoted.insert(target.source);
-      } else if (!target.table.empty()) {
+      } else if (is_mirrored(state, pipeline, target)) {
         mirrors.mirrored[target.source] = pipeline.id;
       }
     }
   }
-  // A promoted topic that another pipeline selects is not that pipeline's target.
-  for (const std::string& topic : mirrors.promoted) mirrors.mirrored.erase(topic);
+  // A promoted topic may have been deleted, and mirrored again by another pipeline.
+  for (const auto& [topic, pipeline_id] : mirrors.mirrored) mirrors.promoted.erase(topic);
   return mirrors;
 }
 
@@ -109,7 +118,7 @@ class Registry {
     auth::AuditFields fields{{"request", std::string(rpc::api_name(rpc::ApiKey::kAlterRegistry))},
                              {"subject", request.subject()},
                              {"change", describe_change(request)}};
-    Mirrors mirrors = STROM_CO_TRY(co_await read_mirrors());
+    Mirrors mirrors = STROM_CO_TRY(co_await read_mirrors(*active));
     auto response = co_await store_.alter(std::move(request), *active, copies(), now, std::move(mirrors));
     fields.emplace_back("result", response.ok() ? "OK" : error_name(response.code()));
     facts_.access->audit("admin request", session, std::move(fields));
@@ -124,7 +133,7 @@ class Registry {
     }
     const auto active = home_.coordinator;
     if (active == nullptr) co_return no_coordinator();
-    Mirrors mirrors = STROM_CO_TRY(co_await read_mirrors());
+    Mirrors mirrors = STROM_CO_TRY(co_await read_mirrors(*active));
     if (!request.dry_run() && !mirrors.pipelines.contains(request.pipeline_id())) {
       co_return registry_error(RegistryCode::kNotPermitted, "no pipeline with the ID '{}' mirrors a registry",
                                excerpt(request.pipeline_id()));
@@ -148,14 +157,14 @@ class Registry {
   const Status& copy_status() const { return store_.copy_status(); }
 
  private:
-  Task<Result<Mirrors>> read_mirrors() const {
+  Task<Result<Mirrors>> read_mirrors(const coordinator::Coordinator& active) const {
     const auto pipelines = home_.pipelines;
     const auto feature = STROM_CO_TRY(
         co_await home_.metastore.get(fmt::format("{}/{}", model::kFeaturesNode, model::feature::kMirrors)));
     if (!feature) co_return Mirrors();
     if (pipelines == nullptr) co_return no_coordinator();
     STROM_CO_TRY(co_await pipelines->until_loaded());
-    co_return mirrors_of(STROM_CO_TRY(pipelines->list(std::nullopt)));
+    co_return mirrors_of(active.state(), STROM_CO_TRY(pipelines->list(std::nullopt)));
   }
 
   RemoteCopies copies() const {
