@@ -36,6 +36,16 @@ Result<RestClient> RestClient::open(SchemaSourceOptions options, webclient::Http
   return RestClient(std::move(options), std::move(http));
 }
 
+Result<RestClient> RestClient::open_cancellable(SchemaSourceOptions options,
+                                                std::shared_ptr<const std::atomic<bool>> cancelled) {
+  auto http = [cancelled = std::move(cancelled), perform = webclient::make_http_client()](
+                  const webclient::HttpRequest& request) -> Result<webclient::HttpResponse> {
+    if (*cancelled) return make_error(ErrorCode::kNetwork, "the request was cancelled");
+    return perform(request);
+  };
+  return open(std::move(options), std::move(http));
+}
+
 Result<webclient::HttpResponse> RestClient::send(const std::string& path) const {
   webclient::HttpRequest request{
       .url = options_.url + path,

@@ -1,6 +1,9 @@
 // RestClient: GET requests to a registry with Confluent's REST API. The calls block.
 #pragma once
 
+#include <atomic>
+#include <memory>
+
 #include "model/schema_registry.h"
 #include "registry/schema_json.h"
 #include "registry/schema_source.h"
@@ -12,6 +15,9 @@ class RestClient {
  public:
   // Sends no request. Fails with kInvalidConfig.
   static Result<RestClient> open(SchemaSourceOptions options, webclient::HttpClient http);
+  // The same with a real HTTP client. Requests fail once `cancelled` is set.
+  static Result<RestClient> open_cancellable(SchemaSourceOptions options,
+                                             std::shared_ptr<const std::atomic<bool>> cancelled);
 
   const std::string& url() const { return options_.url; }
   // Fails with kAuthenticate for the statuses 401 and 403, and returns any other response.

@@ -81,15 +81,11 @@ Result<std::unique_ptr<SchemaLink>> SchemaLink::open(Worker& worker) {
   const model::Pipeline& pipeline = worker.pipeline();
   STROM_TRY(read_source_password(pipeline, worker.options()));  // This checks all files of the pipeline.
   auto cancelled = std::make_shared<std::atomic<bool>>(false);
-  auto http = [cancelled, send = webclient::make_http_client()](
-                  const webclient::HttpRequest& request) -> Result<webclient::HttpResponse> {
-    if (*cancelled) return make_error(ErrorCode::kNetwork, "the worker is stopping");
-    return send(request);
-  };
   registry::SchemaSourceOptions options{
       pipeline.setting(setting::kRegistry), pipeline.setting(setting::kRegistryCredentialsFile),
       pipeline.setting(setting::kRegistryCaFile), "--registry-credentials-file"};
-  registry::RestClient client = STROM_TRY(registry::RestClient::open(std::move(options), std::move(http)));
+  registry::RestClient client =
+      STROM_TRY(registry::RestClient::open_cancellable(std::move(options), cancelled));
   return std::make_unique<SchemaLink>(worker, std::move(client), std::move(cancelled));
 }
 
