@@ -2,16 +2,20 @@
 
 #include "ingest/database/driver.h"
 #include "ingest/database/table_plan.h"
+#include "ingest/mirror/topics.h"
 #include "ingest/mysql/source.h"
 #include "ingest/names.h"
 #include "ingest/postgres/source.h"
 #include "ingest/secrets.h"
 #include "ingest/topic/driver.h"
+#include "kafka/config/settings.h"
 #include "model/table_options.h"
 
 namespace strom::ingest {
 
 namespace {
+
+bool mirrors_topics(const model::Pipeline& pipeline) { return pipeline.mirrors() && pipeline.reads_topics(); }
 
 // Blocks. The password is read for each connection, so its file can be replaced while the pipeline runs.
 // `seen` collects the names of the source's tables, selected or not.
@@ -31,6 +35,7 @@ Result<std::unique_ptr<Source>> open_database(const Worker& worker, std::set<Sou
 }
 
 async::Task<Result<model::IngestJobResult>> check_any_source(Worker& worker) {
+  if (mirrors_topics(worker.pipeline())) co_return co_await mirror::check_topics(worker);
   if (worker.pipeline().reads_topics()) co_return co_await topic::check_topics(worker);
   auto checked = co_await worker.blocking([&worker]() -> Result<database::CheckedSource> {
     std::set<SourceName> existing;
@@ -48,7 +53,8 @@ async::Task<Result<model::IngestJobResult>> check_pipeline(Worker& worker) {
   const model::Pipeline& pipeline = worker.pipeline();
   for (const auto& [key, value] : pipeline.table_properties) {
     if (model::is_table_property(key) || key.starts_with("strom.") || key.starts_with("paimon.") ||
-        key.starts_with("iceberg."))
+        key.starts_with("iceberg.") ||
+        (mirrors_topics(pipeline) && kafka::find_topic_setting(key) != nullptr))
       continue;
     result.warnings.push_back({"custom_property", fmt::format("--set {} only stores a custom property", key),
                                "The names of table options begin with `table.`."});
@@ -84,6 +90,7 @@ async::Task<Result<model::IngestJobResult>> tend_paused_pipeline(Worker& worker)
 }
 
 async::Task<Status> run_pipeline(Worker& worker) {
+  if (mirrors_topics(worker.pipeline())) co_return co_await mirror::run_topics(worker);
   if (worker.pipeline().reads_topics()) co_return co_await topic::run_topics(worker);
   auto opened = co_await worker.blocking([&worker] { return open_database(worker); });
   if (!opened.ok()) co_return opened.error();

@@ -131,7 +131,8 @@ void MirrorState::complete(model::PipelineStatus& status) const {
   report.lag = Millis(0);
   report.lag_records = 0;
   status.lagging = false;
-  for (model::SourceWarning& warning : report.warnings) warning.urgent = false;
+  for (model::SourceWarning& warning : report.warnings)
+    warning.urgent = warning.code == "recreated_after_promotion";
   if (report.error.empty()) return;
   report.warnings.push_back(
       {std::string(model::kSourceUnwatched),
