@@ -295,7 +295,11 @@ bool SecurityConfig::requires_login() const {
 
 Result<std::string> change_credentials(std::string_view current, std::string_view change, bool append) {
   const std::string_view key = option_key(option::kSaslCredentials);
+  const auto user_of = [](std::string_view entry) {
+    return std::string(trim(entry.substr(0, entry.find(':'))));
+  };
   Passwords passwords = STROM_TRY(naming_option(key, parse_credentials(current)));
+  std::vector<std::string_view> listed = list_entries(current, ',');  // It keeps the order.
   if (append) {
     const Passwords added = STROM_TRY(naming_option(key, parse_credentials(change)));
     for (const auto& [user, password] : added) {
@@ -303,14 +307,15 @@ Result<std::string> change_credentials(std::string_view current, std::string_vie
       return make_error(ErrorCode::kInvalidConfig, "{}: user {} already exists; subtract it first", key,
                         user);
     }
+    std::ranges::copy(list_entries(change, ','), std::back_inserter(listed));
   } else {
-    for (const std::string_view entry : list_entries(change, ',')) {
-      passwords.erase(std::string(trim(entry.substr(0, entry.find(':')))));
-    }
+    for (const std::string_view entry : list_entries(change, ',')) passwords.erase(user_of(entry));
   }
   std::vector<std::string> entries;
-  entries.reserve(passwords.size());
-  for (const auto& [user, password] : passwords) entries.push_back(fmt::format("{}:{}", user, password));
+  for (const std::string_view entry : listed) {
+    const auto kept = passwords.find(user_of(entry));
+    if (kept != passwords.end()) entries.push_back(fmt::format("{}:{}", kept->first, kept->second));
+  }
   return fmt::format("{}", fmt::join(entries, ","));
 }
 

@@ -43,8 +43,12 @@ Status change_list(Entries& entries, const Settings& settings, const AlterCluste
   const auto dirs = remote_dirs(altered.ok() ? *altered : settings.options);
   std::vector<std::string> paths;
   for (const RemoteDir& dir : dirs.ok() ? *dirs : std::vector<RemoteDir>()) paths.push_back(dir.path);
-  std::erase(paths, *change.value);
-  if (change.kind == AlterClusterConfigs::Change::Kind::kAppend) paths.push_back(*change.value);
+  // A directory that is listed keeps its place, because its weight has the same position.
+  if (change.kind == AlterClusterConfigs::Change::Kind::kSubtract) {
+    std::erase(paths, *change.value);
+  } else if (std::ranges::count(paths, *change.value) == 0) {
+    paths.push_back(*change.value);
+  }
   std::erase_if(entries, [&change](const auto& entry) { return entry.first == change.key; });
   entries.emplace_back(change.key, fmt::format("{}", fmt::join(paths, ",")));
   return {};

@@ -196,6 +196,19 @@ def test_fluss_configuration_with_jaas_and_dynamic_credentials(make_server):
     assert MARKER not in server.text()
 
 
+def test_list_options_keep_their_order(make_server, tmp_path):
+    server = access.secure(make_server())
+    users, directories, append, subtract = "security.sasl.plain.credentials", "remote.data.dirs", 2, 3
+    with log_in(server.port, "root") as root:
+        before = root.configs()[users][0]
+        access.alter_config(root, users, "zed:first,max:second,amy:third", append)
+        access.alter_config(root, users, "max", subtract)
+        assert root.configs()[users][0] == f"{before},zed:******,amy:******"
+        for name in ("b", "a", "b"):
+            access.alter_config(root, directories, str(tmp_path / name), append)
+        assert root.configs()[directories][0] == f"{tmp_path}/b,{tmp_path}/a"
+
+
 def test_dynamic_credentials_cannot_lock_out_servers_or_the_last_super_user(make_server):
     server = access.secure(make_server())
     key, subtract = "security.sasl.plain.credentials", 3
