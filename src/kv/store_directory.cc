@@ -10,6 +10,11 @@ Error store_error(const std::string& directory, const Error& cause) {
 
 Result<FileMarks> StoreDirectory::prepare(model::Offset log_end) {
   if (!disk_.exists(path_)) return make();
+  // Only Fluss lets RocksDB write this file. A mark beside it is from before Fluss changed the store.
+  if (disk_.exists(async::join_path(files(), "LOG"))) {
+    log_info("kv", "rebuilding the KV store of a Fluss server path={}", path_);
+    return start_empty();
+  }
   if (!mark_.exists()) {
     // A mark is written before the first table.
     const auto found = has_tables();
@@ -61,6 +66,10 @@ Status StoreDirectory::remove() {
 
 Result<FileMarks> StoreDirectory::empty(std::string_view reason) {
   log_warn("kv", "discarding and rebuilding KV store path={} reason={}", path_, reason);
+  return start_empty();
+}
+
+Result<FileMarks> StoreDirectory::start_empty() {
   if (const Status kept = set_aside(); !kept.ok())
     log_warn("kv", "failed to keep the discarded KV store path={} reason={}", path_, kept.error().message);
   STROM_TRY(remove_except(discarded()));

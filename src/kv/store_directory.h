@@ -44,6 +44,7 @@ class StoreDirectory {
 
  private:
   Status remove_indexes_after(model::Offset log_end);
+  Result<FileMarks> start_empty();
   Status set_aside();
   Status remove_except(const std::string& kept);
   std::string discarded() const { return async::join_path(path_, "discarded"); }

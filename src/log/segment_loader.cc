@@ -98,15 +98,24 @@ class SegmentLoader {
     auto times = open_time_index(disk_, segment.paths()->time_index, end - base);
     // Each entry of the offset index came with one for the time, unless the time stood still; at the end
     // comes one more.
+    model::Timestamp newest = model::kNoTimestamp;
     const bool usable = offsets && times && times->count() > 0 &&
                         (offsets->count() > 0 || times->count() == 1) &&
-                        is_true(*times->last(), offsets->last(), *file, segment);
-    if (usable) {
+                        is_true(*times->last(), offsets->last(), *file, segment, &newest);
+    if (usable && newest.value <= times->last()->timestamp) {
       segment.restore(piece.file_bytes, *std::move(offsets), *std::move(times));
       return {};
     }
-    log_warn("log", "rebuilding segment indexes file={}", segment.paths()->log);
-    ScanEnd scan = STROM_TRY(scan_from_start(*file, false));
+    // Fluss omits that last entry, so the indexes of its small segments are empty.
+    const bool are_empty = offsets && times && offsets->count() == 0 && times->count() == 0;
+    if (!usable && !are_empty) log_warn("log", "rebuilding segment indexes file={}", segment.paths()->log);
+    const std::optional<BatchPosition> indexed =
+        usable && offsets->last() ? batch_at(*file, static_cast<uint64_t>(offsets->last()->position))
+                                  : std::nullopt;
+    if (indexed) segment.restore(indexed->position, *std::move(offsets), *std::move(times));
+    ScanEnd scan = STROM_TRY(
+        indexed ? scan_batches(*file, *indexed, false, request_.config.index_interval_bytes, segment)
+                : scan_from_start(*file, false));
     if (scan.reason || scan.end.offset != end) {
       return damaged("{} at byte {}: {}", piece.segment->paths()->log, scan.end.position,
                      scan.reason.value_or(fmt::format("it ends at {}, expected {}", scan.end.offset, end)));
@@ -180,7 +189,7 @@ class SegmentLoader {
   // timestamps of later batches, depend on it. So the batch that it names is asked; or a later one of the
   // same time, which the last entry of the offset index leads to.
   static bool is_true(const TimeEntry& time, const std::optional<OffsetEntry>& last, const async::File& file,
-                      const Segment& segment) {
+                      const Segment& segment, model::Timestamp* newest = nullptr) {
     BatchPosition start{segment.base(), 0};
     if (last) {
       auto found = batch_at(file, static_cast<uint64_t>(last->position));
@@ -188,7 +197,8 @@ class SegmentLoader {
       start = *found;
     }
     const Offset named = segment.base() + time.relative_offset;
-    return timestamp_at(file, start, std::max(named, start.offset)) == model::Timestamp(time.timestamp);
+    return timestamp_at(file, start, std::max(named, start.offset), newest) ==
+           model::Timestamp(time.timestamp);
   }
 
   template <class Entry>

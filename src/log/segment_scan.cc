@@ -81,22 +81,25 @@ Result<ScanEnd> scan_batches(const async::File& file, BatchPosition start, bool 
 }
 
 std::optional<model::Timestamp> timestamp_at(const async::File& file, BatchPosition start,
-                                             model::Offset offset) {
+                                             model::Offset offset, model::Timestamp* newest) {
   constexpr size_t kReadAhead = 8 << 10;
   auto size = file.size();
   if (!size.ok()) return std::nullopt;
   Window window(file, *size);
-  for (BatchPosition at = start; at.offset <= offset && at.position < *size;) {
+  std::optional<model::Timestamp> found;
+  for (BatchPosition at = start;
+       (at.offset <= offset || (found && newest != nullptr)) && at.position < *size;) {
     const auto header_size =
         static_cast<size_t>(std::min<uint64_t>(format::kMaxLogBatchHeaderSize, *size - at.position));
     auto bytes = window.bytes(at.position, header_size, kReadAhead);
-    if (!bytes.ok()) return std::nullopt;
+    if (!bytes.ok()) break;
     auto header = LogBatchHeader::parse(*bytes);
-    if (!header.ok() || header->base_offset != at.offset) return std::nullopt;
-    if (at.offset == offset) return header->commit_timestamp;
+    if (!header.ok() || header->base_offset != at.offset) break;
+    if (newest != nullptr) *newest = std::max(*newest, header->commit_timestamp);
+    if (at.offset == offset && !found) found = header->commit_timestamp;
     at = {header->next_offset(), at.position + header->size};
   }
-  return std::nullopt;
+  return found;
 }
 
 Result<ScanEnd> scan_batches(const async::File& file, BatchPosition start, bool check_crc,

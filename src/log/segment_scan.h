@@ -48,8 +48,9 @@ Result<std::vector<Entry>> read_index(async::Disk& disk, const std::string& path
 
 // The commit timestamp of the batch that begins at `offset`, looked for from the batch at `start` on. Nothing
 // when there is none.
+// With `newest`, it goes on to the end of the file, and sets that to the highest time from `start` on.
 std::optional<model::Timestamp> timestamp_at(const async::File& file, BatchPosition start,
-                                             model::Offset offset);
+                                             model::Offset offset, model::Timestamp* newest = nullptr);
 
 // The index of a segment that gets no more batches, if its file is there and its last entry fits: `end` is
 // the relative end offset, `bytes` the size of the log file.
