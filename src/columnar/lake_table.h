@@ -128,6 +128,9 @@ class LakeTable {
   // renamed or retyped a column of the table or a field nested in one, or if the lake table has a newer
   // schema of the table than the server. An older schema passes.
   virtual Status check_columns() = 0;
+  // As of the last refresh(), without I/O: whether it has the bucket, offset and timestamp columns. Fluss 1.0
+  // creates tables without them.
+  virtual bool has_system_columns() const { return true; }
 
   // Sets the stamp of the transactions that begin later.
   virtual void set_owner(std::string owner) = 0;

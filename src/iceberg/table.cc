@@ -3,6 +3,7 @@
 #include "base/strings.h"
 #include "iceberg/evolution.h"
 #include "iceberg/expiry.h"
+#include "iceberg/layout.h"
 #include "iceberg/lineage.h"
 #include "iceberg/scan.h"
 #include "iceberg/transaction.h"
@@ -97,6 +98,11 @@ class IcebergTable final : public columnar::LakeTable {
   }
 
   Status check_columns() override { return lake::check_mapped_columns(lake_columns(*state_->base), info_); }
+
+  bool has_system_columns() const override {
+    const auto has = [this](std::string_view name) { return state_->base->schema.find(name) != nullptr; };
+    return has(kBucketField) && has(kOffsetField) && has(kTimestampField);
+  }
 
   Result<std::unique_ptr<columnar::Transaction>> begin() override {
     return std::unique_ptr<columnar::Transaction>(STROM_TRY(new_transaction(table_.has_primary_key())));

@@ -122,6 +122,12 @@ Status Table::check_columns() {
   return lake::check_mapped_columns(columns, table_);
 }
 
+bool Table::has_system_columns() const {
+  return schema_->find(columnar::kBucketColumn) != nullptr &&
+         schema_->find(columnar::kOffsetColumn) != nullptr &&
+         schema_->find(columnar::kTimestampColumn) != nullptr;
+}
+
 Result<TableVersion> Table::writable_version() {
   STROM_TRY(check_columns());
   STROM_TRY(lake::check_same_schema(lake_columns(*schema_), table_));

@@ -27,6 +27,7 @@ class Table final : public columnar::LakeTable {
   Result<bool> discard_stale_commit() override;
   Result<bool> evolved_since_snapshot() override;
   Status check_columns() override;
+  bool has_system_columns() const override;
   Result<std::unique_ptr<columnar::Transaction>> begin() override;
   Result<std::unique_ptr<columnar::Transaction>> compact(const std::function<bool()>& stop) override;
   Result<columnar::PendingRemoval> remove_rows(const columnar::RowRemoval& removal) override;

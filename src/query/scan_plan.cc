@@ -7,6 +7,7 @@
 #include "query/index_scan.h"
 #include "query/lake_access.h"
 #include "query/lake_snapshot.h"
+#include "query/missing_columns.h"
 #include "query/pruning.h"
 #include "query/scan_prefetch.h"
 #include "tier/bucket_plan.h"
@@ -220,6 +221,8 @@ class Planner {
     if (!splits) return {};
     plan_->snapshot = snapshot_->node.latest()->id;
     STROM_TRY(check_logs_reach_lake());
+    if (lacks_system_columns(*plan_) && !table_.has_primary_key())
+      tiered_rows_.emplace(parts_, *plan_, *snapshot_);
     for (Split& split : *splits) {
       const std::string name = STROM_TRY(tier::partition_name(table_, split.partition));
       if (table_.is_partitioned() && !wants_partition(name)) continue;
@@ -242,7 +245,8 @@ class Planner {
   }
 
   Status plan_current_rows(PartitionContent& partition) {
-    for (const SourceBucket& bucket : partition.buckets) {
+    const bool replays = snapshot_ && replays_whole_changelog(request_, *plan_, *snapshot_);
+    for (SourceBucket& bucket : partition.buckets) {
       std::vector<Split>& splits = partition.splits[bucket.id.bucket.value];
       std::optional<Offset> tiered = lake_end(bucket);
       // The lake keeps the rows of an earlier partition with this name.
@@ -255,6 +259,10 @@ class Planner {
         if (bucket.end > Offset(0) || !splits.empty()) indexed_.push_back(bucket);
         splits.clear();
         continue;
+      }
+      if (replays && tiered && *tiered > bucket.start) {
+        bucket.end = std::max(bucket.end, *tiered);
+        tiered = bucket.start;
       }
       if (tiered && *tiered >= bucket.end) continue;
       if (!tiered || *tiered < bucket.start) {
@@ -347,17 +355,47 @@ class Planner {
     return filter;
   }
 
+  // Returns whether the log replaces a lake table that lacks a column which the scan or the filter needs.
+  Result<bool> reads_log_instead(const std::string& name, const PartitionContent& partition,
+                                 const LakeRowFilter& filter) {
+    if (!tiered_rows_ || (filter.keeps_all_rows() && !returns_missing_column(request_, *plan_))) return false;
+    if (STROM_TRY(tiered_rows_->are_in_log(name, partition.buckets))) return true;
+    if (!tiered_rows_->need_no_lake()) return false;
+    const auto has_expired = [this](const SourceBucket& bucket) {
+      return bucket.start.value > request_.first_offset;
+    };
+    if (!partition.splits.empty() && (std::ranges::any_of(partition.buckets, has_expired) ||
+                                      STROM_TRY(tiered_rows_->include_others(name, partition.buckets))))
+      plan_->omits_older_rows = true;
+    return true;
+  }
+
+  // Returns the steps of the partition's splits by bucket.
+  Result<std::map<int32_t, std::vector<PlanStep>>> lake_steps(PartitionContent& partition,
+                                                              const LakeRowFilter& filter) const {
+    std::map<int32_t, std::vector<PlanStep>> by_bucket;
+    for (auto& [bucket, splits] : partition.splits) {
+      if (request_.ordered) splits = columnar::in_offset_order(std::move(splits));
+    }
+    if (tiered_rows_ && returns_missing_column(request_, *plan_) && filter.keeps_all_rows()) {
+      for (auto& [bucket, made] :
+           STROM_TRY(tiered_rows_->with_log_positions(partition.splits, partition.buckets)))
+        by_bucket[bucket].push_back({[parts = std::move(made)](const ScanParts&) { return parts; }});
+      return by_bucket;
+    }
+    for (auto& [bucket, splits] : partition.splits) {
+      for (Split& split : splits) by_bucket[bucket].push_back(split_step(std::move(split), filter));
+    }
+    return by_bucket;
+  }
+
   Status plan_log(const std::string& name, PartitionContent& partition) {
     const std::map<int32_t, int64_t> firsts = STROM_TRY(first_offsets(name, partition));
-    const auto filter = plan_->snapshot ? lake_row_filter(partition, firsts) : std::nullopt;
+    auto filter = plan_->snapshot ? lake_row_filter(partition, firsts) : std::nullopt;
+    if (filter && STROM_TRY(reads_log_instead(name, partition, *filter))) filter.reset();
     const bool absolute = request_.from.kind == Position::Kind::kOffset && request_.from.value >= 0;
     std::map<int32_t, std::vector<PlanStep>> by_bucket;
-    if (filter) {
-      for (auto& [bucket, splits] : partition.splits) {
-        if (request_.ordered) splits = columnar::in_offset_order(std::move(splits));
-        for (Split& split : splits) by_bucket[bucket].push_back(split_step(std::move(split), *filter));
-      }
-    }
+    if (filter) by_bucket = STROM_TRY(lake_steps(partition, *filter));
     for (const SourceBucket& bucket : partition.buckets) {
       const std::optional<Offset> tiered = filter ? lake_end(bucket) : std::nullopt;
       const Offset first(firsts.at(bucket.id.bucket.value));
@@ -416,6 +454,7 @@ class Planner {
   std::shared_ptr<ScanPlan> plan_ = std::make_shared<ScanPlan>();
   std::optional<model::LakeRecord> snapshot_;
   std::map<std::string, PartitionContent> partitions_;  // by name; "" for an unpartitioned table
+  std::optional<TieredRows> tiered_rows_;               // of a log table whose lake lacks the system columns
   PartitionContent historical_;
   std::optional<IndexMatch> index_;
   std::vector<SourceBucket> indexed_;  // the buckets that are read through it

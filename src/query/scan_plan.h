@@ -29,6 +29,7 @@ struct ScanPlan {
   std::vector<PlanStep> steps;  // instead of `parts`, after plan_steps()
   // The offset after the scan's records, by bucket; final once all parts are read.
   std::map<model::TableBucket, model::Offset> ends;
+  bool omits_older_rows = false;  // They may be wanted, but only a lake without system columns has them.
   std::string index_explanation;  // empty unless the filter fits a secondary index
 };
 

@@ -45,6 +45,12 @@ struct ScanRequest {
   // Of a log or changelog: the wanted values of the timestamp column. Like `filter`, it is only used to skip
   // data, so the caller must still filter the rows.
   TimeRange timestamps = {};
+  // These two also only skip data: the lowest wanted offset, and the system columns that no wanted row has a
+  // null in.
+  int64_t first_offset = 0;
+  std::set<std::string> compared_columns = {};
+  // The system columns that the caller's conditions depend on, without treating a null as a value.
+  std::set<std::string> tested_columns = {};
   // The table as it was at the end of this millisecond since 1970; of a changelog, the changes up to then.
   // UnionScan::open() fails, and names the earliest possible time, if that cannot be reconstructed.
   std::optional<int64_t> as_of_ms = std::nullopt;

@@ -24,7 +24,7 @@ struct Source {
   std::function<void(const std::string&)> warn = {};
   bool delegated = false;  // the warehouse's credentials are not those of the connection's user
   std::shared_ptr<LakePool> lakes = nullptr;  // Without it, each scan opens its lake and caches nothing.
-  // For clients that may hide warnings: a condition that drops rows without a __timestamp is an error.
+  // For clients that may hide warnings: a condition that drops rows without a system column is an error.
   bool refuse_untimed_rows = false;
 
   // Runs the task that `make(admin, arguments..., deadline)` returns on the connection's loop. `make` may be

@@ -5,6 +5,7 @@
 #include "async/thread_worker.h"
 #include "query/history/history_plan.h"
 #include "query/lake_snapshot.h"
+#include "query/missing_columns.h"
 #include "query/scan_plan.h"
 
 namespace strom::query {
@@ -68,8 +69,15 @@ Status UnionScan::plan() {
     plan_ = *std::move(planned);
     next_part_ = finished_parts_ = 0;
     progress_ = plan_->parts.empty() ? 1 : 0;
-    return {};
+    lake_lacks_columns_ = lacks_system_columns(*plan_);
+    return plan_->omits_older_rows ? report_missing_once() : Status();
   }
+}
+
+Status UnionScan::report_missing_once() {
+  if (!reported_missing_) STROM_TRY(report_missing_values(*parts_, *plan_));
+  reported_missing_ = true;
+  return {};
 }
 
 Result<Batch> UnionScan::pull(Cursor& cursor) {
@@ -119,6 +127,8 @@ Result<Batch> UnionScan::next(Cursor& cursor) {
     const std::lock_guard lock(mutex_);
     if (cursor.plan_ == plan_) {
       if (batch.ok()) {
+        if (lake_lacks_columns_ && *batch != nullptr && has_missing_values(parts_->request(), *batch))
+          STROM_TRY(report_missing_once());
         returned_rows_ |= *batch != nullptr;
         return batch;
       }

@@ -38,6 +38,9 @@ class UnionScan {
   // The share of the plan's parts that have been read, from 0 to 1. It does not wait for other calls.
   double progress() const { return progress_; }
 
+  // Whether the scan itself reports rows without system columns, because its lake table lacks them.
+  bool reports_missing_values() const { return lake_lacks_columns_; }
+
   // A batch with rows, or null when nothing is left for this cursor. Together, the cursors return every row.
   // If the snapshot expires before the first row was returned, the scan is planned again.
   Result<columnar::Batch> next(Cursor& cursor);
@@ -54,6 +57,7 @@ class UnionScan {
   Status plan();
   Result<columnar::Batch> pull(Cursor& cursor);
   Status recover(const Error& error);
+  Status report_missing_once();
 
   std::unique_ptr<ScanParts> parts_;
   mutable std::mutex mutex_;
@@ -61,6 +65,8 @@ class UnionScan {
   size_t next_part_ = 0;
   size_t finished_parts_ = 0;
   std::atomic<double> progress_ = 0;
+  std::atomic<bool> lake_lacks_columns_ = false;
+  bool reported_missing_ = false;
   int attempts_ = 0;
   bool returned_rows_ = false;
 };

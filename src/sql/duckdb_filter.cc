@@ -192,4 +192,31 @@ Result<Predicate> implied_predicate(duckdb_v2_table_function_filter_pushdown_inf
   return Predicate::all_of(std::move(parts));
 }
 
+Status add_tested_columns(duckdb_v2_table_function_filter_pushdown_info_handle info,
+                          std::set<size_t>& columns) {
+  idx_t count = 0;
+  STROM_TRY(STROM_DUCKDB_CALL(table_function_filter_pushdown_get_filter_count, info, &count));
+  std::vector<Expression> pending(count);
+  for (idx_t i = 0; i < count; ++i)
+    STROM_TRY(STROM_DUCKDB_CALL(table_function_filter_pushdown_get_filter, info, i, &pending[i]));
+  while (!pending.empty()) {
+    Expression expression = pending.back();
+    pending.pop_back();
+    const DUCKDB_V2_EXPRESSION_TYPE type = STROM_TRY(type_of(expression));
+    if (type == DUCKDB_V2_EXPRESSION_TYPE_BOUND_COLUMN_REF) {
+      idx_t reference = 0;
+      idx_t position = 0;
+      STROM_TRY(STROM_DUCKDB_CALL(expression_column_ref_get_index, expression, &reference));
+      // It fails for a virtual column, such as the row ID.
+      if (STROM_DUCKDB_CALL(table_function_filter_pushdown_get_column_index, info, reference, &position).ok())
+        columns.insert(position);
+    } else if (type != DUCKDB_V2_EXPRESSION_TYPE_OPERATOR_COALESCE &&
+               type != DUCKDB_V2_EXPRESSION_TYPE_OPERATOR_IS_NULL &&
+               type != DUCKDB_V2_EXPRESSION_TYPE_OPERATOR_IS_NOT_NULL) {
+      for (Expression child : STROM_TRY(children_of(expression))) pending.push_back(child);
+    }
+  }
+  return {};
+}
+
 }  // namespace strom::sql

@@ -1,6 +1,7 @@
 #include "sql/duckdb_tables.h"
 
 #include <atomic>
+#include <set>
 
 #include <arrow/array.h>
 #include <arrow/array/util.h>
@@ -25,6 +26,7 @@ struct BoundTable {
   std::shared_ptr<PushedFilters> filters;
   bool only_count = false;
   bool retried = false;
+  std::set<size_t> tested = {};  // the columns that the filters depend on
 };
 
 columnar::SchemaPtr counting_schema() { return arrow::schema({arrow::field("counted", arrow::boolean())}); }
@@ -150,9 +152,9 @@ Status bind_table(TableAccess& access, duckdb_v2_function_bind_info_handle info,
 // No filter is accepted: they only prune, and DuckDB applies them to the rows.
 Status note_filters(duckdb_v2_table_function_filter_pushdown_info_handle info) {
   auto& bound = state_of<BoundTable>(STROM_DUCKDB(table_function_filter_pushdown_get_bind_data), info);
-  if (!bound.only_count)
-    bound.filters->push_back(STROM_TRY(implied_predicate(info, bound.reference.schema())));
-  return {};
+  if (bound.only_count) return {};
+  bound.filters->push_back(STROM_TRY(implied_predicate(info, bound.reference.schema())));
+  return bound.reference.is_plain() ? Status() : add_tested_columns(info, bound.tested);
 }
 
 Result<columnar::Batch> as_counted_rows(const columnar::Batch& rows) {
@@ -161,35 +163,49 @@ Result<columnar::Batch> as_counted_rows(const columnar::Batch& rows) {
   return arrow::RecordBatch::Make(counting_schema(), rows->num_rows(), {column});
 }
 
-// Warns once per scan that a condition on __timestamp drops rows for which it is NULL. Any thread.
+// Warns once per scan that a condition on a system column drops rows for which it is NULL. Any thread.
 class UntimedRowsWarning {
  public:
   UntimedRowsWarning(SqlCatalog& catalog, const query::ScanRequest& request)
       : catalog_(catalog),
         source_(catalog.source()),
         table_(request.table.path),
-        armed_(source_.warn && request.table.has_primary_key() && request.timestamps != query::TimeRange()) {}
+        has_changelog_(request.table.has_primary_key()),
+        columns_(request.tested_columns),
+        armed_(source_.warn && !columns_.empty()) {}
 
   Status check(const columnar::Batch& batch) {
     if (batch == nullptr || !armed_) return {};
-    const auto times = batch->GetColumnByName(columnar::kTimestampColumn);
-    if (times == nullptr || times->null_count() == 0) return {};
-    const std::string text = fmt::format(
-        "some rows of {} have no __timestamp, so the condition on it leaves them out; query "
-        "{}.\"{}$changelog\" for the times of changes",
-        table_, table_.database, table_.table);
+    for (const std::string& name : columns_) {
+      const auto values = batch->GetColumnByName(name);
+      if (values != nullptr && values->null_count() > 0) return report_nulls(name);
+    }
+    return {};
+  }
+
+ private:
+  Status report_nulls(const std::string& column) {
+    const bool is_time = column == columnar::kTimestampColumn;
+    std::string text =
+        fmt::format("some rows of {} have no {}, so the condition on it leaves them out", table_, column);
+    if (has_changelog_) {
+      text += fmt::format("; query {}.\"{}$changelog\" for the {} of changes", table_.database, table_.table,
+                          is_time ? "times" : "positions");
+    }
     if (source_.refuse_untimed_rows) {
-      return catalog_.refuse(make_error(
-          kQueryInvalid, "{}, or leave them out on purpose with coalesce(__timestamp, 'epoch')", text));
+      return catalog_.refuse(make_error(kQueryInvalid, "{}{} leave them out on purpose with coalesce({}, {})",
+                                        text, has_changelog_ ? ", or" : ";", column,
+                                        is_time ? "'epoch'" : "-1"));
     }
     if (armed_.exchange(false)) source_.warn(text);
     return {};
   }
 
- private:
   SqlCatalog& catalog_;
   const query::Source& source_;
   const model::TablePath table_;
+  const bool has_changelog_;
+  const std::set<std::string> columns_;
   std::atomic<bool> armed_;
 };
 
@@ -225,9 +241,10 @@ Status open_scan(duckdb_v2_table_function_init_global_info_handle info, duckdb_v
   if (bound.retried) return scan_retried_rows(info, bound, catalog);
   const std::vector<size_t> columns =
       bound.only_count ? std::vector<size_t>() : STROM_TRY(wanted_columns(info));
-  query::ScanRequest request =
-      bound.reference.request(columns, bound.filters->empty() ? format::Predicate::all_of({})
-                                                              : format::Predicate::any_of(*bound.filters));
+  query::ScanRequest request = bound.reference.request(
+      columns,
+      bound.filters->empty() ? format::Predicate::all_of({}) : format::Predicate::any_of(*bound.filters),
+      bound.tested);
   request.dictionaries = bound.reference.is_plain();
   const auto untimed = std::make_shared<UntimedRowsWarning>(catalog, request);
   const std::shared_ptr<query::UnionScan> scan =
@@ -236,7 +253,7 @@ Status open_scan(duckdb_v2_table_function_init_global_info_handle info, duckdb_v
     return [shared = scan.get(), untimed, only_count,
             cursor = query::UnionScan::Cursor()]() mutable -> Result<columnar::Batch> {
       const columnar::Batch batch = STROM_TRY(shared->next(cursor));
-      STROM_TRY(untimed->check(batch));
+      if (!shared->reports_missing_values()) STROM_TRY(untimed->check(batch));
       return only_count && batch != nullptr ? as_counted_rows(batch) : with_change_names(batch);
     };
   };

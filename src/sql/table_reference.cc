@@ -40,9 +40,12 @@ query::TimeRange range_of_comparison(const format::Comparison& comparison) {
   if (comparison.literals.empty()) return {};
   query::TimeRange hull{.first_ms = INT64_MAX, .last_ms = INT64_MIN};
   for (const format::Value& literal : comparison.literals) {
-    const auto* time = literal.get_if<format::Timestamp>();
-    if (time == nullptr) return {};
-    hull = {std::min(hull.first_ms, time->millis), std::max(hull.last_ms, time->millis)};
+    std::optional<int64_t> value;
+    if (const auto* time = literal.get_if<format::Timestamp>()) value = time->millis;
+    if (const auto* offset = literal.get_if<int64_t>()) value = *offset;
+    if (const auto* bucket = literal.get_if<int32_t>()) value = *bucket;
+    if (!value) return {};
+    hull = {std::min(hull.first_ms, *value), std::max(hull.last_ms, *value)};
   }
   // Strict bounds count as inclusive, which is safe because the range only prunes.
   const Operator op = comparison.op;
@@ -154,23 +157,22 @@ format::Predicate TableReference::table_filter(const format::Predicate& filter) 
   return own;
 }
 
-query::TimeRange TableReference::time_range(const format::Predicate& filter) const {
+query::TimeRange TableReference::value_range(const format::Predicate& filter, std::string_view column) const {
   if (const auto* comparison = std::get_if<format::Comparison>(&filter.node)) {
-    const bool of_time =
-        comparison->column && scanned_name(*comparison->column) == columnar::kTimestampColumn;
-    return of_time ? range_of_comparison(*comparison) : query::TimeRange();
+    const bool of_column = comparison->column && scanned_name(*comparison->column) == column;
+    return of_column ? range_of_comparison(*comparison) : query::TimeRange();
   }
   if (const auto* all = std::get_if<format::AllOf>(&filter.node)) {
     query::TimeRange common;
     for (const format::Predicate& part : all->parts) {
-      const query::TimeRange range = time_range(part);
+      const query::TimeRange range = value_range(part, column);
       common = {std::max(common.first_ms, range.first_ms), std::min(common.last_ms, range.last_ms)};
     }
     return common;
   }
   std::optional<query::TimeRange> hull;
   for (const format::Predicate& part : std::get<format::AnyOf>(filter.node).parts) {
-    const query::TimeRange range = time_range(part);
+    const query::TimeRange range = value_range(part, column);
     hull = hull ? query::TimeRange{std::min(hull->first_ms, range.first_ms),
                                    std::max(hull->last_ms, range.last_ms)}
                 : range;
@@ -179,11 +181,20 @@ query::TimeRange TableReference::time_range(const format::Predicate& filter) con
 }
 
 query::ScanRequest TableReference::request(const std::vector<size_t>& columns,
-                                           const format::Predicate& filter) const {
+                                           const format::Predicate& filter,
+                                           const std::set<size_t>& tested) const {
   query::ScanRequest request = request_;
   for (const size_t column : columns) request.columns.push_back(scanned_name(column));
   request.filter = table_filter(filter);
-  if (table().schema.find(columnar::kTimestampColumn) == nullptr) request.timestamps = time_range(filter);
+  for (const std::string_view name : kMetadataColumns) {
+    if (table().schema.find(name) != nullptr) continue;
+    const query::TimeRange range = value_range(filter, name);
+    if (name == columnar::kTimestampColumn) request.timestamps = range;
+    if (name == columnar::kOffsetColumn) request.first_offset = std::max<int64_t>(range.first_ms, 0);
+    if (range != query::TimeRange()) request.compared_columns.emplace(name);
+    if (std::ranges::any_of(tested, [&](size_t column) { return scanned_name(column) == name; }))
+      request.tested_columns.emplace(name);
+  }
   return request;
 }
 

@@ -4,6 +4,7 @@
 
 #include <array>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -40,15 +41,17 @@ class TableReference {
   bool travels() const { return request_.as_of_ms || request_.lake_snapshot; }
 
   // The scan of these columns. The positions, also those in the filter, refer to schema(). Its batches must
-  // pass through with_change_names().
-  query::ScanRequest request(const std::vector<size_t>& columns, const format::Predicate& filter) const;
+  // pass through with_change_names(). `tested` are the columns that the statement's conditions depend on.
+  query::ScanRequest request(const std::vector<size_t>& columns, const format::Predicate& filter,
+                             const std::set<size_t>& tested = {}) const;
 
  private:
   TableReference(model::TableInfo table, View view);
   Status set_columns(std::vector<model::Column> columns);
   std::string scanned_name(size_t column) const;
   format::Predicate table_filter(const format::Predicate& filter) const;
-  query::TimeRange time_range(const format::Predicate& filter) const;
+  // The values that the filter allows for a system column; a time is in milliseconds.
+  query::TimeRange value_range(const format::Predicate& filter, std::string_view column) const;
 
   query::ScanRequest request_;
   View view_;

@@ -99,7 +99,7 @@ Result<Inheritance> LakeBases::search_earlier_partition(const std::string& parti
     first_ms =
         std::min(first_ms, STROM_TRY(first_commit_time(parts_, bucket, Offset(0))).value_or(INT64_MAX));
   }
-  if (whole.empty()) return Inheritance::kUnknown;
+  if (whole.empty() || !history_.has_system_columns()) return Inheritance::kUnknown;
   if (STROM_TRY(history_.has_row_before(std::nullopt, partition, whole, first_ms))) return Inheritance::kSome;
   if (first_ms == INT64_MAX) return Inheritance::kNone;
   // The new partition may have overwritten every such row. They are then in the last snapshot before its

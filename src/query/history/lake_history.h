@@ -48,6 +48,7 @@ class LakeHistory {
   // out those without a row that matches the scan's filter.
   Result<const PartitionSplits*> splits(std::optional<int64_t> snapshot, bool filtered);
   lake::ExpiredRows expired_rows() const { return lake_.expired_rows(); }
+  bool has_system_columns() const { return lake_.has_system_columns(); }
   // Reads the system columns of the splits.
   Result<LakeRowSurvey> survey(const std::vector<columnar::Split>& splits) const;
   // Whether a snapshot has a row of these buckets that was committed before the time.

@@ -1,6 +1,7 @@
 #include "query/history/log_range.h"
 
 #include <algorithm>
+#include <set>
 
 #include <arrow/array.h>
 #include <arrow/record_batch.h>
@@ -11,6 +12,7 @@
 #include "query/history/wide_scan.h"
 #include "query/lake_access.h"
 #include "query/lake_snapshot.h"
+#include "query/missing_columns.h"
 #include "tier/bucket_plan.h"
 
 namespace strom::query {
@@ -79,6 +81,8 @@ class LogRangePlanner {
     if (times_.first_ms > times_.last_ms) return plan_;
     if (filters_lake_rows()) wide_ = STROM_TRY(WideScan::make(parts_, {columnar::kTimestampColumn}));
     std::map<std::string, std::map<int32_t, std::vector<Part>>> planned;
+    if (lacks_system_columns(*plan_) && (wide_ != nullptr || returns_missing_column(request_, *plan_)))
+      STROM_TRY(supply_missing_columns(splits, planned));
     for (auto& [name, buckets] : splits) {
       for (auto& [bucket, in_bucket] : buckets) {
         for (const Split& split : in_bucket)
@@ -141,6 +145,41 @@ class LogRangePlanner {
                              "--changelog to `strom scan`");
   }
 
+  // Whether rows within the range may be in the lake, but not in these logs.
+  Result<bool> may_have_older_rows(TieredRows& tiered, const std::string& name,
+                                   const std::vector<SourceBucket>& buckets) {
+    const std::optional<model::Timestamp> committed = timeline_.registration()->node.commit_time;
+    if (committed && before_ms_ >= committed->value) return false;
+    for (const SourceBucket& bucket : buckets) {
+      if (bucket.start.value <= request_.first_offset) continue;
+      if (!STROM_TRY(timeline_.retains_all_after(bucket, before_ms_))) return true;
+    }
+    return tiered.include_others(name, buckets);
+  }
+
+  // Takes the splits of each partition for which the log can supply the system columns.
+  Status supply_missing_columns(PartitionSplits& splits,
+                                std::map<std::string, std::map<int32_t, std::vector<Part>>>& planned) {
+    TieredRows tiered(parts_, *plan_, *timeline_.registration());
+    const std::vector<SourceBucket> none;
+    for (auto& [name, in_lake] : splits) {
+      const auto found = timeline_.partitions().find(name);
+      const std::vector<SourceBucket>& buckets = found != timeline_.partitions().end() ? found->second : none;
+      if (STROM_TRY(tiered.are_in_log(name, buckets))) {
+        read_from_log_.insert(name);
+      } else if (tiered.need_no_lake()) {
+        read_from_log_.insert(name);
+        if (STROM_TRY(may_have_older_rows(tiered, name, buckets))) plan_->omits_older_rows = true;
+      } else if (wide_ == nullptr && request_.buckets.empty()) {
+        planned[name] = STROM_TRY(tiered.with_log_positions(in_lake, buckets));
+      } else {
+        continue;
+      }
+      in_lake.clear();
+    }
+    return {};
+  }
+
   std::vector<Part> lake_parts(const Split& split) const {
     const LakeRowFilter filter{.buckets = request_.buckets};
     if (wide_ == nullptr) return parts_.divided_split(split, filter);
@@ -166,7 +205,8 @@ class LogRangePlanner {
   }
 
   Status add_log(std::vector<Part>& to, SourceBucket bucket) {
-    const std::optional<Offset> tiered = timeline_.lake_end(bucket);
+    const std::optional<Offset> tiered =
+        read_from_log_.contains(bucket.partition.value_or("")) ? std::nullopt : timeline_.lake_end(bucket);
     const Offset first = STROM_TRY(timeline_.cut(bucket, before_ms_));
     if (tiered && *tiered < bucket.start && first == bucket.start) {
       return make_error(ErrorCode::kLogOffsetOutOfRange,
@@ -202,6 +242,7 @@ class LogRangePlanner {
   LogRetention retention_;
   std::shared_ptr<ScanPlan> plan_ = std::make_shared<ScanPlan>();
   std::shared_ptr<const WideScan> wide_;
+  std::set<std::string> read_from_log_;  // the partitions whose tiered rows are read from the log too
   bool lake_precedes_time_ = false;
 };
 

@@ -6,6 +6,7 @@
 #include "query/history/replay.h"
 #include "query/lake_access.h"
 #include "query/lake_snapshot.h"
+#include "query/missing_columns.h"
 #include "tier/bucket_plan.h"
 
 namespace strom::query {
@@ -20,6 +21,7 @@ namespace {
 struct RouteChoice {
   std::optional<Route> route = std::nullopt;
   std::string obstacle = {};
+  bool ignores_lake = false;  // The lake may have had further rows, from an earlier partition of that name.
 
   void offer(const Route& other) {
     if (!route || other.records() < route->records()) route = other;
@@ -173,6 +175,12 @@ class AsOfPlanner {
       if (const auto route = STROM_TRY(bases_->nearer_route(bucket, time_ms, records, reversible)))
         choice.offer(*route);
     }
+    // Without commit times, the lake cannot show that it has nothing from an earlier partition.
+    if (!choice.route && inherited == Inheritance::kUnknown && lacks_system_columns(*plan_) &&
+        bucket.start.value == 0 && !logs_removed_rows) {
+      choice.offer({Route::Base::kEmpty, Offset(0), cut, cut});
+      choice.ignores_lake = true;
+    }
     if (choice.obstacle.empty()) choice.obstacle = fmt::format("{} has a gap", tier::describe(bucket));
     return choice;
   }
@@ -195,6 +203,7 @@ class AsOfPlanner {
     // Only a snapshot that expired since the checks can take a route away.
     if (!choice.route) return Error{ErrorCode::kLakeSnapshotNotExist, choice.obstacle};
     const Route& route = *choice.route;
+    if (choice.ignores_lake) plan_->omits_older_rows = true;
     Replay replay{bucket, time_ms_, route.from, route.cut, route.to, route.base == Route::Base::kState};
     if (ttl_ms_ > 0) replay.expired_before_ms = time_ms_ - ttl_ms_ + 1;
     if (route.base == Route::Base::kLake && bucket.is_historical()) {
@@ -202,6 +211,8 @@ class AsOfPlanner {
     } else if (route.base == Route::Base::kLake) {
       replay.splits = splits_of(*STROM_TRY(history_->splits(route.snapshot, true)),
                                 bucket.partition.value_or(""), bucket.id.bucket.value);
+      if (replays_whole_changelog(parts_.request(), *plan_, *timeline_.registration()))
+        replay.from = std::min(replay.from, bucket.start);
     }
     if (replay.from_state || !replay.splits.empty() || route.records() > 0)
       plan_->parts.push_back(replay_part(scan_, std::move(replay)));
