@@ -5,6 +5,7 @@
 #include "base/logging.h"
 #include "coordinator/lake/historical.h"
 #include "coordinator/plan.h"
+#include "model/mirror.h"
 
 namespace strom::coordinator {
 
@@ -48,7 +49,8 @@ std::vector<Event> auto_partition_events(const TableState& table, Timestamp now,
   std::vector<Event> events;
   if (!table.is_partitioned()) return events;
   const model::TableInfo info = table_info(table);
-  if (!info.is_auto_partitioned()) return events;
+  // Until its promotion, the target of a mirror has the partitions that its source has had.
+  if (!info.is_auto_partitioned() || info.properties.contains(model::kMirrorKey)) return events;
   auto zone = info.options.auto_partition.zone();
   if (!zone.ok()) {
     log_warn("coordinator", "auto-partitioning skipped table={} reason={}", table.path, zone.error().message);

@@ -45,6 +45,11 @@ TEST(AutoPartition, MakesPartitionsAhead) {
             (Texts{"create {dt=20240301}", "create {dt=20240303}"}));
 }
 
+TEST(AutoPartition, LeavesTheTargetOfAMirrorAlone) {
+  auto table = day_table({"dt"}, {{"table.mirror", "move/0123456789abcdef"}}, {"20200101"});
+  EXPECT_EQ(described(auto_partition_events(table, kNow, kMaxPartitions)), Texts());
+}
+
 // Days before the oldest that retention keeps are dropped, at the first look after midnight of the table's
 // zone (D-107).
 TEST(AutoPartition, DropsWhatIsPastRetention) {

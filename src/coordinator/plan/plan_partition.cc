@@ -71,7 +71,8 @@ Result<NewPartition> check(const State& state, const Settings& settings, const T
   NewPartition made{resolved.name(), {}};
   if (event.ignore_if_exists && table.partitions.contains(made.name)) return made;
   if (event.historical && !table_info(table).options.lake_historical_partition) return made;  // altered since
-  if (!event.historical) STROM_TRY(check_time(table, resolved, input.now));
+  // A mirror copies every partition of its source, however old.
+  if (!event.historical && event.mirror == 0) STROM_TRY(check_time(table, resolved, input.now));
   STROM_TRY(check_partition_directory(made.name, PartitionId(state.next_partition_id)));
   const int32_t replication_factor = table_info(table).options.replication_factor.value_or(1);
   made.assignment =
