@@ -1,5 +1,6 @@
 #include "ingest/jobs.h"
 
+#include "ingest/cluster/driver.h"
 #include "ingest/database/driver.h"
 #include "ingest/database/table_plan.h"
 #include "ingest/mirror/topics.h"
@@ -37,6 +38,7 @@ Result<std::unique_ptr<Source>> open_database(const Worker& worker, std::set<Sou
 async::Task<Result<model::IngestJobResult>> check_any_source(Worker& worker) {
   if (mirrors_topics(worker.pipeline())) co_return co_await mirror::check_topics(worker);
   if (worker.pipeline().reads_topics()) co_return co_await topic::check_topics(worker);
+  if (worker.pipeline().mirrors()) co_return co_await cluster::check_tables(worker);
   auto checked = co_await worker.blocking([&worker]() -> Result<database::CheckedSource> {
     std::set<SourceName> existing;
     const auto source = STROM_TRY(open_database(worker, &existing));
@@ -92,6 +94,7 @@ async::Task<Result<model::IngestJobResult>> tend_paused_pipeline(Worker& worker)
 async::Task<Status> run_pipeline(Worker& worker) {
   if (mirrors_topics(worker.pipeline())) co_return co_await mirror::run_topics(worker);
   if (worker.pipeline().reads_topics()) co_return co_await topic::run_topics(worker);
+  if (worker.pipeline().mirrors()) co_return co_await cluster::run_tables(worker);
   auto opened = co_await worker.blocking([&worker] { return open_database(worker); });
   if (!opened.ok()) co_return opened.error();
   database::Driver driver(worker, **opened);
