@@ -4,6 +4,7 @@ import contextlib
 import os
 import pathlib
 import platform
+import re
 import socket
 import threading
 import time
@@ -55,6 +56,13 @@ def cpu_s(pids):
     """Returns the CPU time of all threads of these processes since their start, to the nanosecond."""
     # This is the clock that clock_getcpuclockid(3) returns.
     return sum(time.clock_gettime((~pid << 3) | 2) for pid in pids)
+
+
+def take_peak_mib(pid):
+    """Returns the highest resident memory since the last call."""
+    peak = int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text())[1]) / 1024
+    pathlib.Path(f"/proc/{pid}/clear_refs").write_text("5")
+    return peak
 
 
 class JitClock:

@@ -2,15 +2,12 @@
 
 CPU time and peak memory are those of the worker process or of Flink's JVM, without the two servers. The copy includes the start
 of the worker or the job, but not that of the JVM. Takes several minutes, prints Markdown tables, and exits with 1 if a target
-is missed.
+is missed. mirror_peer.py has the part that mirrors topics beside MirrorMaker 2.
 """
 
 import argparse
 import contextlib
-import ctypes
-import pathlib
 import random
-import re
 import statistics
 import sys
 import tempfile
@@ -19,6 +16,8 @@ import time
 import search_path  # noqa: F401
 
 import comparison
+import host
+import mirror_peer
 import page
 import paired
 
@@ -40,20 +39,6 @@ FIGURES = [
     for phase, title in [("copy", "Initial copy"), ("stream", "Change stream")]
     for figure, what, unit in [("cpu", "CPU time", "s"), ("memory", "peak memory", "MiB")]
 ]
-
-
-def cpu_s(pid: int) -> float:
-    """The process's clock includes threads that have ended, and is finer than the ticks of /proc."""
-    clock = ctypes.c_int()
-    assert ctypes.CDLL(None).clock_getcpuclockid(pid, ctypes.byref(clock)) == 0, f"process {pid} has ended"
-    return time.clock_gettime(clock.value)
-
-
-def take_peak_mib(pid: int) -> float:
-    """Returns the highest resident memory since the last call."""
-    peak = int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text())[1]) / 1024
-    pathlib.Path(f"/proc/{pid}/clear_refs").write_text("5")
-    return peak
 
 
 def cdc_options(database: Database, slot: str) -> str:
@@ -117,7 +102,7 @@ class Side:
 
     def costs(self, phase: str, cpu_before: float) -> dict[str, float]:
         self.await_key(self.last)
-        return {f"{phase}_cpu": cpu_s(self.pid) - cpu_before, f"{phase}_memory": take_peak_mib(self.pid)}
+        return {f"{phase}_cpu": host.cpu_s([self.pid]) - cpu_before, f"{phase}_memory": host.take_peak_mib(self.pid)}
 
     def copy(self) -> dict[str, float]:
         before = self.start()
@@ -140,8 +125,8 @@ class Side:
         self.latency_ms()  # Flink starts its stream after a checkpoint.
 
     def stream(self, transaction_rows: int = TRANSACTION_ROWS) -> dict[str, float]:
-        take_peak_mib(self.pid)
-        before = cpu_s(self.pid)
+        host.take_peak_mib(self.pid)
+        before = host.cpu_s([self.pid])
         for done in range(0, self.rows, transaction_rows):
             self.insert(min(transaction_rows, self.rows - done))
         return self.costs("stream", before)
@@ -175,8 +160,8 @@ class FlinkSide(Side):
         name, columns = f"origin{self.jobs}", ", ".join([*COLUMNS, "PRIMARY KEY (id) NOT ENFORCED"])
         sql.create(self.server, TABLE, COLUMNS, "--primary-key", "id")
         self.flink.query(f"CREATE TEMPORARY TABLE {name} ({columns}) WITH ({cdc_options(self.database, name)})")
-        take_peak_mib(self.pid)
-        before = cpu_s(self.pid)
+        host.take_peak_mib(self.pid)
+        before = host.cpu_s([self.pid])
         self.flink.call("execute", f"INSERT INTO orders SELECT * FROM {name}")
         return before
 
@@ -192,9 +177,9 @@ class FlinkSide(Side):
             raise
 
     def is_idle(self) -> bool:
-        before = cpu_s(self.pid)
+        before = host.cpu_s([self.pid])
         time.sleep(0.2)
-        return cpu_s(self.pid) - before < 0.02
+        return host.cpu_s([self.pid]) - before < 0.02
 
 
 def latency_is_met(sides: dict[str, Side], commits: int) -> bool:
@@ -230,11 +215,11 @@ def copy_and_compare(side: Side) -> tuple[float, float, float]:
     side.await_key(side.last)
     copy_s = time.monotonic() - began
     pipeline.sync()
-    take_peak_mib(side.pid)
+    host.take_peak_mib(side.pid)
     began = time.monotonic()
     [table] = pipeline.run("verify", "--full-speed")["tables"]
     assert (table["result"], table["compared"]) == ("equal", side.last)
-    return copy_s, time.monotonic() - began, take_peak_mib(side.pid)
+    return copy_s, time.monotonic() - began, host.take_peak_mib(side.pid)
 
 
 def repair_all_rows(side: Side) -> tuple[float, float, float, float]:
@@ -293,8 +278,12 @@ def main() -> int:
     parser.add_argument("--no-flink", action="store_true", help="measure only Strom's latency and memory")
     parser.add_argument("--repair-rows", type=comparison.positive, default=5_000_000, help="table size (default: %(default)s)")
     parser.add_argument("--only-repair", action="store_true", help="measure only a verification and a repair")
+    parser.add_argument("--only-mirror", nargs="*", choices=mirror_peer.PARTS, help="measure only mirrored topics, or parts of that")
+    parser.add_argument("--mirror-mb", type=comparison.positive, default=50, help="size of a slice (default: %(default)s)")
     comparison.add_options(parser, baseline=None)
     arguments = parser.parse_args()
+    if arguments.only_mirror is not None:
+        return report_misses(mirror_peer.targets(arguments, arguments.only_mirror or mirror_peer.PARTS))
     if arguments.only_repair:
         return report_misses(repair_targets(arguments.repair_rows))
     run, groups, met = comparison.Run("ingest", arguments), {page.INGEST: FIGURES}, {}
@@ -319,6 +308,7 @@ def main() -> int:
     met |= repair_targets(arguments.repair_rows)
     if not arguments.no_flink:
         run.finish("./dev bench ingest", groups, f"with {arguments.rows:,} rows")
+        met |= mirror_peer.targets(arguments, mirror_peer.PARTS)
     return report_misses(met)
 
 

@@ -15,6 +15,7 @@ KAFKA, TOPICS = "Log tables, against Kafka", "Topics with Kafka's clients, again
 TRANSACTIONS = "Transactions of 10 records, against Kafka"
 TLS = "TLS, against a plaintext listener"
 INGEST = "Ingest from PostgreSQL, against Flink CDC"
+MIRROR = "Mirrored topics, against MirrorMaker 2"
 PRODUCTION = "Production: tables, against Fluss"
 PRODUCTION_TOPICS = "Production: topics, against Kafka"
 PRODUCTION_ITSELF = "Production: Strom against itself in the easier case"

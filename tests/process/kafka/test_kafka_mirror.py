@@ -2,7 +2,6 @@
 
 import contextlib
 import re
-import subprocess
 import time
 
 import confluent_kafka as ck
@@ -10,35 +9,17 @@ import pytest
 from confluent_kafka import ConsumerGroupTopicPartitions
 
 from harness import poll
-from kafka_broker import java_command, write_properties
 from kafka_clients import LIMIT_S, result
-from server import ROOT
+from mirror_maker import SECTION, mirror_maker
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
 
-SECTION = (ROOT / "docs/reference/kafka.md").read_text().split("## Copy topics with MirrorMaker 2")[1]
-OWN_TOPICS = ["checkpoints.topic", "heartbeats.topic", "offset-syncs.topic", "offset.storage", "status.storage", "config.storage"]
 SETTINGS = {
     "state": {"cleanup.policy": "compact", "compression.type": "lz4"},
     "ledger": {"retention.ms": "2592000000", "max.message.bytes": "52428800", "flush.ms": "1000"},
     "plain": {},
 }
-
-
-@contextlib.contextmanager
-def mirror_maker(source, target, topics, directory):
-    settings = dict(line.split(" = ") for line in re.search(r"```properties\n(.*?)\n```", SECTION, re.DOTALL)[1].splitlines())
-    settings |= {"old.bootstrap.servers": source.address, "strom.bootstrap.servers": target.address, "topics": topics}
-    settings |= {"replication.factor": 1} | {f"{name}.replication.factor": 1 for name in OWN_TOPICS}
-    settings |= {f"{name}.interval.seconds": 1 for name in ("emit.checkpoints", "sync.group.offsets", "refresh.groups")}
-    settings |= {"plugin.discovery": "service_load", "offset.flush.interval.ms": 1000}
-    config = write_properties(directory / "mirror.properties", settings)
-    command = java_command("org.apache.kafka.connect.mirror.MirrorMaker", config, "--clusters", "strom", pom="mirror")
-    with (directory / "mirror.log").open("wb") as log, subprocess.Popen(command, stdout=log, stderr=log) as process:
-        try:
-            yield
-        finally:
-            process.kill()
+OFTEN = {f"{name}.interval.seconds": 1 for name in ("emit.checkpoints", "sync.group.offsets", "refresh.groups")}
 
 
 def contents(clients, topic):
@@ -60,7 +41,8 @@ def test_mirrored_topics_keep_their_records_settings_and_groups(oracle, make_lis
             positions = [partition.offset for partition in group.topic_partitions]
             return positions == [20] and all(strom.offsets(f"{topic}-{name}") == (0, 20) for name in SETTINGS)
 
-    with mirror_maker(oracle, strom, f"{topic}-.*", tmp_path):
+    further = OFTEN | {"topics": f"{topic}-.*", "offset.flush.interval.ms": 1000}
+    with mirror_maker(oracle.address, strom.address, tmp_path, further):
         poll(has_caught_up, f"MirrorMaker does not catch up; see {tmp_path}/mirror.log", 8 * LIMIT_S, 1)
     for name, settings in SETTINGS.items():
         expected = {"retention.ms": "-1"} | settings
