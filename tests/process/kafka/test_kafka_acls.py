@@ -1,7 +1,6 @@
 """Kafka's ACL requests, and what the rules that they create allow and do not allow."""
 
 import json
-import pathlib
 import random
 import shutil
 import subprocess
@@ -15,7 +14,7 @@ import secured
 import wire
 from harness import poll
 from kafka_acls import CLUSTER, EVERY_RULE, rule
-from kafka_broker import FLINK_OPENS, SMALL_JVM, compiled_command
+from kafka_broker import FLINK_OPENS, POMS, SMALL_JVM, compiled_command
 from kafka_clients import LIMIT_S, alter, delete_records, error_of, refusal, result
 from kafka_messages import Requests
 from restoring import ON_DEMAND, restore, storage
@@ -308,8 +307,8 @@ def test_a_streams_application_runs_under_three_prefix_rules(guarded, topic, tmp
     guarded.grant(*(rule("alice", "all", kind, target, "prefixed") for kind in KINDS))
     guarded.grant(rule("alice", "read", "topic", source))
     arguments = [guarded.kafka_address, source, target, tmp_path, guarded.java_login("alice", tmp_path)]
-    jvm, program = [*SMALL_JVM, *FLINK_OPENS, f"-Djava.io.tmpdir={tmp_path}"], pathlib.Path(__file__).parent / "kafka_java"
-    application = subprocess.Popen(compiled_command(program / "StreamsCount.java", *arguments, jvm=jvm, pom="streams"))
+    jvm = [*SMALL_JVM, *FLINK_OPENS, f"-Djava.io.tmpdir={tmp_path}"]
+    application = subprocess.Popen(compiled_command(POMS / "StreamsCount.java", *arguments, jvm=jvm, pom="streams"))
     try:
         poll(lambda: application.poll() is not None or len(guarded.root.values(target)) >= 3, "no counts", 5 * LIMIT_S, 1)
         assert [(one.key(), one.value()) for one in guarded.root.consume(target)] == [(b"a", b"1"), (b"b", b"1"), (b"a", b"2")]

@@ -6,6 +6,9 @@ import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.util.Collection;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.apache.flink.api.common.eventtime.WatermarkStrategy;
 import org.apache.flink.api.common.serialization.SimpleStringSchema;
 import org.apache.flink.api.common.typeinfo.Types;
@@ -17,11 +20,14 @@ import org.apache.flink.connector.base.DeliveryGuarantee;
 import org.apache.flink.connector.kafka.sink.KafkaRecordSerializationSchema;
 import org.apache.flink.connector.kafka.sink.KafkaSink;
 import org.apache.flink.connector.kafka.source.KafkaSource;
+import org.apache.flink.core.execution.JobClient;
+import org.apache.flink.core.execution.SavepointFormatType;
 import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
 
 /**
  * Usage: FlinkCount ADDRESS SOURCE TARGET DIRECTORY [CHECKPOINT]. Writes each word of SOURCE to TARGET with its count so far.
  * If the file DIRECTORY/halt exists, the process ends between a checkpoint and the commit of its transactions.
+ * If DIRECTORY/stop exists, the job stops with a savepoint in DIRECTORY.
  */
 public class FlinkCount {
     public static void main(String[] arguments) throws Exception {
@@ -47,7 +53,17 @@ public class FlinkCount {
                 .map(word -> Tuple2.of(word, 1L)).returns(Types.TUPLE(Types.STRING, Types.LONG))
                 .keyBy(count -> count.f0).sum(1)
                 .sinkTo(Halting.around(sink, new File(arguments[3], "halt")));
-        job.execute();
+        JobClient running = job.executeAsync();
+        CompletableFuture<?> result = running.getJobExecutionResult();
+        File stop = new File(arguments[3], "stop");
+        while (!stop.delete()) {
+            try {
+                result.get(50, TimeUnit.MILLISECONDS);
+            } catch (TimeoutException stillRuns) {
+                // Any other exception is the job's failure.
+            }
+        }
+        running.stopWithSavepoint(false, "file://" + arguments[3], SavepointFormatType.CANONICAL).get();
     }
 
     /** Passes every call on to the sink, or to its committer. */
