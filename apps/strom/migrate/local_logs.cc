@@ -50,9 +50,9 @@ void check_data_dir(async::Disk& disk, const std::string& directory, model::Serv
     return findings.error("data directory {} not found; check data.dir", directory);
   if (!disk.exists(async::join_path(directory, local_paths::kCleanShutdownMarker))) {
     findings.error(
-        "{} was not shut down cleanly: {} is missing; start Fluss so that it recovers, and stop it with "
+        "{} was not shut down cleanly: {} is missing; start {} so that it recovers, and stop it with "
         "SIGTERM",
-        directory, local_paths::kCleanShutdownMarker);
+        directory, local_paths::kCleanShutdownMarker, findings.product);
   }
   const auto text = disk.read_file(async::join_path(directory, local_paths::kDiskProperties));
   if (!text.ok()) return;  // older versions have none
@@ -73,9 +73,9 @@ void compare_bucket(const Bucket& bucket, const Servers& servers, Findings& find
     const auto log = server->second.logs.find(bucket.id);
     if (log == server->second.logs.end()) {
       findings.error(
-          "{} has no readable log on tablet server {}; check data.dir, or start Fluss so that it replicates "
+          "{} has no readable log on tablet server {}; check data.dir, or start {} so that it replicates "
           "the bucket",
-          bucket.name(), replica);
+          bucket.name(), replica, findings.product);
       continue;
     }
     ends.insert(log->second.end);
@@ -84,14 +84,14 @@ void compare_bucket(const Bucket& bucket, const Servers& servers, Findings& find
   }
   if (ends.size() > 1) {
     findings.error(
-        "the replicas of {} differ: they end at {}; start Fluss without writers until the followers have "
+        "the replicas of {} differ: they end at {}; start {} without writers until the followers have "
         "caught up",
-        bucket.name(), fmt::join(described, ", "));
+        bucket.name(), fmt::join(described, ", "), findings.product);
   } else if (last_crcs.size() > 1) {
     findings.error(
         "the replicas of {} differ: they end at {} with different batches; delete the followers' logs, and "
-        "start Fluss so that it replicates them again",
-        bucket.name(), fmt::join(described, ", "));
+        "start {} so that it replicates them again",
+        bucket.name(), fmt::join(described, ", "), findings.product);
   }
 }
 

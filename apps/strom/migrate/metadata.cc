@@ -47,7 +47,8 @@ void check_table_options(const coordinator::TableState& table, Findings& finding
   if (options.lake_format == model::LakeFormat::kHudi) {
     findings.error("table {} is tiered to Hudi, which is not supported; set {} to false", table.path,
                    model::kLakeEnabledKey);
-  } else {
+  } else if (options.lake_format != model::LakeFormat::kPaimon &&
+             options.lake_format != model::LakeFormat::kIceberg) {
     findings.warning(
         "table {} is tiered to a lake, whose files were not checked; check the datalake.* options",
         table.path);
@@ -74,18 +75,20 @@ std::vector<Bucket> list_buckets(const coordinator::State& state) {
   return buckets;
 }
 
-Task<Result<bool>> check_stopped(metastore::Metastore& store, Findings& findings) {
-  constexpr std::string_view kRemedy =
-      "stop Fluss gracefully, or wait until the ZooKeeper sessions of killed servers have expired";
+Task<Status> check_stopped(metastore::Metastore& store, Findings& findings) {
+  const std::string remedy =
+      fmt::format("stop {} gracefully, or wait until the ZooKeeper sessions of killed servers have expired",
+                  findings.product);
   const auto tablet_servers =
       STROM_CO_TRY(co_await store.children(std::string(node_paths::kTabletServerIds)));
   const auto coordinators = STROM_CO_TRY(co_await store.children(std::string(node_paths::kCoordinatorIds)));
   const auto active = STROM_CO_TRY(co_await store.get(std::string(node_paths::kActiveCoordinator)));
   const bool has_coordinator = active || !coordinators.empty();
-  if (has_coordinator) findings.error("a coordinator is running; {}", kRemedy);
+  if (has_coordinator) findings.error("a coordinator is running; {}", remedy);
   if (!tablet_servers.empty())
-    findings.error("tablet servers {} are running; {}", fmt::join(tablet_servers, ","), kRemedy);
-  co_return !has_coordinator && tablet_servers.empty();
+    findings.error("tablet servers {} are running; {}", fmt::join(tablet_servers, ","), remedy);
+  findings.is_stopped = !has_coordinator && tablet_servers.empty();
+  co_return Status();
 }
 
 Task<Status> check_acls(metastore::Metastore& store, bool authorizer_enabled, Findings& findings) {
@@ -102,15 +105,18 @@ Task<Status> check_acls(metastore::Metastore& store, bool authorizer_enabled, Fi
   co_return Status();
 }
 
+void check_rebalance(const coordinator::State& state, Findings& findings) {
+  if (!state.is_rebalancing()) return;
+  findings.error("rebalance {} has not finished; start {}, and wait for it or cancel it",
+                 state.rebalance->task.id, findings.product);
+}
+
 void check_features(const coordinator::State& state, const Options& options, Findings& findings) {
   if (!options.unknown_keys().empty())
     findings.warning("unknown configuration keys are ignored: {}", fmt::join(options.unknown_keys(), ", "));
   if (const auto altered = options.altered(state.config.entries); !altered.ok())
     findings.warning("part of the dynamic configuration will be ignored: {}", altered.error().message);
-  if (state.rebalance && state.rebalance->task.is_running()) {
-    findings.error("rebalance {} has not finished; start Fluss, and wait for it or cancel it",
-                   state.rebalance->task.id);
-  }
+  check_rebalance(state, findings);
   for (const auto& [path, table] : state.tables) {
     check_table_properties(table, findings);
     check_table_options(table, findings);

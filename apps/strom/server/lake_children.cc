@@ -86,6 +86,14 @@ Result<std::optional<model::LakeSighting>> sighting_response(const process::Mess
   return std::optional(std::move(seen));
 }
 
+Result<LakeInspection> inspection_response(const process::Message& response) {
+  const std::optional<model::LakeSighting> seen = STROM_TRY(sighting_response(response));
+  return LakeInspection{.seen = seen.value_or(model::LakeSighting()),
+                        .unreadable = response.value("unreadable", ""),
+                        .unwritable = response.value("unwritable", ""),
+                        .has_system_columns = response.value("has_system_columns", true)};
+}
+
 // Lines of the form `time level message` keep their level.
 void log_child_line(std::string_view line) {
   const size_t time_end = line.find("Z ");
@@ -162,6 +170,15 @@ Task<Result<std::optional<model::LakeSighting>>> LakeChildren::inspect(model::Ta
   std::string request = lake_table_request({{"files", files}}, table, options);
   const std::string output = STROM_CO_TRY(co_await ask("inspect", std::move(request), table.path, deadline));
   co_return process::read_response(output, sighting_response);
+}
+
+Task<Result<LakeInspection>> LakeChildren::inspect_registered(model::TableInfo table,
+                                                              model::LakeTableNode node,
+                                                              model::Properties options,
+                                                              async::Deadline deadline) {
+  std::string request = lake_table_request({{"files", true}, {"node", node.to_json()}}, table, options);
+  const std::string output = STROM_CO_TRY(co_await ask("inspect", std::move(request), table.path, deadline));
+  co_return process::read_response(output, inspection_response);
 }
 
 Task<std::string> LakeChildren::run_worker(std::string server, model::Properties options,

@@ -13,6 +13,14 @@
 
 namespace strom::app {
 
+struct LakeInspection {
+  model::LakeSighting seen;
+  // These describe a lake table that exists and has no damage.
+  std::string unreadable = {};  // why the registered snapshot cannot be read
+  std::string unwritable = {};  // why Strom's workers cannot tier into it
+  bool has_system_columns = true;
+};
+
 class LakeChildren final : public coordinator::LakePort, public coordinator::IngestPort {
  public:
   // `executable` is strom.lake.executable; empty selects the default.
@@ -30,6 +38,9 @@ class LakeChildren final : public coordinator::LakePort, public coordinator::Ing
   async::Task<Result<std::optional<model::LakeSighting>>> inspect(model::TableInfo table, bool files,
                                                                   model::Properties options,
                                                                   async::Deadline deadline) override;
+  // Like inspect() with `files`, but it also reads rows of the snapshot that `node` registers.
+  async::Task<Result<LakeInspection>> inspect_registered(model::TableInfo table, model::LakeTableNode node,
+                                                         model::Properties options, async::Deadline deadline);
   void set_login(const rpc::ClientSecurity& login) override { login_ = login; }
   async::Task<std::string> run_worker(std::string server, model::Properties options,
                                       async::StopSource& stop) override;

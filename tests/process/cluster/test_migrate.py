@@ -172,7 +172,7 @@ def test_unsupported_features_are_refused(original):
         "/fluss-acls/DATABASE/d": {"version": 1, "acls": []},
         "/cluster/rebalance": {"version": 1, "rebalance_id": "r1", "rebalance_status": 1, "rebalance_plan": []},
         **table_nodes("hudi", 1, lake | {"table.datalake.format": "hudi"}),
-        **table_nodes("paimon", 2, lake | {"table.datalake.format": "paimon", "table.datalake.paimon.warehouse": "/w"}),
+        **table_nodes("lance", 2, lake | {"table.datalake.format": "lance", "table.datalake.lance.warehouse": "/w"}),
         **table_nodes("plain", 3, {"table.kv.value-layout-version": "1", "table.future": "x"}),
         **table_nodes("tagged", 4, {"table.kv.value-layout-version": "2"}),
     }
@@ -182,7 +182,7 @@ def test_unsupported_features_are_refused(original):
     report = original.report(0, "-D", "zookeeper.path.root=/other")
     expected = ["1 resources have ACLs", "rebalance r1 has not", "table d.hudi is tiered", "table d.tagged has"]
     assert [error[: len(start)] for error, start in zip(report["errors"], expected, strict=True)] == expected
-    assert [warning.split()[1] for warning in report["warnings"]] == ["d.paimon", "d.plain"]
+    assert [warning.split()[1] for warning in report["warnings"]] == ["d.lance", "d.plain"]
 
 
 def test_bad_input_names_the_option(original, tmp_path):
