@@ -24,7 +24,9 @@ class CopiedOffsetsTest : public testing::Test {
 
   void SetUp() override { groups_.emplace(limits_, lookup()); }
   static TopicLookup lookup() {
-    return [](const std::string& name) -> std::optional<SubscribedTopic> { return SubscribedTopic{name, kOrders, 2}; };
+    return [](const std::string& name) -> std::optional<SubscribedTopic> {
+      return SubscribedTopic{name, kOrders, 2};
+    };
   }
   static std::string name_of(model::TableId table) { return table == kOrders ? "orders" : "clicks"; }
   static std::vector<OffsetUpdate> updates(model::TableId table, const Offsets& offsets) {
@@ -54,7 +56,9 @@ class CopiedOffsetsTest : public testing::Test {
     codec(version, topics);
     MemberClaim claim;
     groups_->join("g",
-                  {.member = {.session_timeout = 10s, .rebalance_timeout = 60s, .protocols = {{"range", codec.output()}}},
+                  {.member = {.session_timeout = 10s,
+                              .rebalance_timeout = 60s,
+                              .protocols = {{"range", codec.output()}}},
                    .protocol_type = "consumer",
                    .random_id = "1",
                    .confirms_member_id = false},
