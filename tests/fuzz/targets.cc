@@ -119,6 +119,7 @@ constexpr Target kTargets[] = {
     {"topic_json_schema", topic_json_schema, topic_json_schema_seeds},
     {"topic_avro", topic_avro, topic_avro_seeds},
     {"topic_protobuf", topic_protobuf, topic_protobuf_seeds},
+    {"topic_mirror", topic_mirror, topic_mirror_seeds},
     {"settings", settings, setting_seeds},
     {"partition_times", partition_times, partition_time_seeds},
 };

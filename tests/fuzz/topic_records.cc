@@ -2,6 +2,8 @@
 // by `|`. Each value must be refused or become a row of the table's types, after few changes of the table.
 #include "tests/fuzz/topic_records.h"
 
+#include "ingest/mirror/fetch_log.h"
+#include "ingest/mirror/topic_state.h"
 #include "ingest/topic/mapper.h"
 #include "text/json_value.h"
 
@@ -60,6 +62,20 @@ void topic_connect(ByteView input) { map_records(input, "connect-json"); }
 void topic_json_schema(ByteView input) { map_records(input, "registry", SchemaType::kJson); }
 void topic_avro(ByteView input) { map_records(input, "registry", SchemaType::kAvro); }
 void topic_protobuf(ByteView input) { map_records(input, "registry", SchemaType::kProtobuf); }
+
+void topic_mirror(ByteView input) {
+  ingest::mirror::FetchLog().read(as_text(input));
+  const auto topics = ingest::mirror::parse_mirrored_topics(as_text(input));
+  if (!topics.ok()) return;
+  STROM_CHECK(ingest::mirror::parse_mirrored_topics(ingest::mirror::mirrored_topics_to_json(*topics)).ok());
+}
+
+std::vector<Buffer> topic_mirror_seeds() {
+  return {seed({}, R"({"version":1,"mirrored_topics":[{"topic":"a","resync":0,"table_id":7,"topic_id":"t",
+    "cluster_id":"c","copied":true,"complete_ms":5,"gaps":[["0",1,2]],"partitions":[[9,8,77,1,2]]}]})"),
+          seed({}, "1 ops) on a [0] fetch queue (v2, last_offset 4, 0 aborted msgsets, gzip)"),
+          seed({}, R"(b: Topic a [1] MessageSet size 0, error "Unknown")")};
+}
 
 std::vector<Buffer> topic_json_seeds() {
   return {

@@ -15,5 +15,8 @@ void topic_avro(ByteView input);
 std::vector<Buffer> topic_avro_seeds();
 void topic_protobuf(ByteView input);
 std::vector<Buffer> topic_protobuf_seeds();
+// The checkpoint of a mirror of topics, and the lines of librdkafka's log.
+void topic_mirror(ByteView input);
+std::vector<Buffer> topic_mirror_seeds();
 
 }  // namespace strom::fuzz
