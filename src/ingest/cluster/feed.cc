@@ -24,6 +24,7 @@ Feed::Feed(FeedContext& context, const std::string& source)
     : context_(context),
       worker_(context.source.worker()),
       source_(context.source),
+      number_(context.feeds++),
       name_(source),
       path_(model::TablePath::parse(source).value()),
       state_(context.checkpoints.states().at(source)),

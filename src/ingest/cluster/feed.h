@@ -30,6 +30,7 @@ struct FeedContext {
   Slots backlogs{8};
   std::string unreachable = {};  // why the source is not connected
   int64_t sync = 0;              // The source's tables were listed after this sync was requested.
+  size_t feeds = 0;              // that were ever started
   bool stopping = false;
 };
 
@@ -152,6 +153,7 @@ class Feed {
   FeedContext& context_;
   Worker& worker_;
   SourceCluster& source_;
+  const size_t number_;
   const std::string name_;
   const model::TablePath path_;
   TableState state_;  // It may be ahead of what the target has fsynced.

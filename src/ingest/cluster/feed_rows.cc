@@ -141,6 +141,7 @@ Task<Status> Feed::start_following() {
         !state_.partitions.contains(name) || awaits_copy(state_.partitions.at(name)))
       continue;
     STROM_CO_TRY(co_await context_.checkpoints.store());
+    client::Connection& connection = *STROM_CO_TRY(co_await source_.scan_connection(number_));
     if (session.scanner == nullptr) {
       const bool has_backlog = records_behind(false) > kBacklogRecords;
       if (has_backlog && !context_.backlogs.enter(this)) co_return Status();
@@ -151,13 +152,14 @@ Task<Status> Feed::start_following() {
           std::clamp(topic::memory_budget(worker_) / (2 * tables), kMinFetchBytes, kMaxFetchBytes));
       // After any failure the source may have another history, so the scanner itself must not retry.
       session.scanner = STROM_CO_TRY(client::LogScanner::open_empty(
-          source_.connection(), session.source,
+          connection, session.source,
           {.follow = true,
            .max_wait = std::clamp(Millis(10) * static_cast<int64_t>(tables), Millis(500), Millis(3000)),
            .request_bytes = bytes,
            .bucket_bytes = bytes / 2,
            .patience = Millis(-1)}));
     }
+    connection.metadata().forget(partition.source.path);
     for (size_t i = 0; i < partition.buckets.size(); ++i) {
       const model::Offset from(partition.buckets[i].cursor.begin(state_.partitions.at(name).buckets[i],
                                                                  partition.source.offsets[i].start.value));

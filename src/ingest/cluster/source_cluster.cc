@@ -17,6 +17,7 @@ using async::Task;
 namespace {
 
 constexpr std::chrono::seconds kSourceCallTimeout{10};
+constexpr size_t kTablesPerConnection = 60;
 constexpr auto kSourceMechanisms =
     std::to_array<std::string_view>({"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"});
 
@@ -119,7 +120,21 @@ Task<Status> SourceCluster::connect() {
   co_return Status();
 }
 
+Task<Result<client::Connection*>> SourceCluster::scan_connection(size_t table) {
+  const size_t group = table / kTablesPerConnection;
+  if (group == 0) co_return connection_;
+  const auto turn = co_await opening_.next();
+  if (!further_.contains(group)) {
+    auto opened = co_await client::Connection::open(connection_->runtime(), worker_.loop(),
+                                                    connection_->options(), deadline());
+    if (!opened.ok()) co_return source_error(opened.error());
+    further_.emplace(group, *std::move(opened));
+  }
+  co_return further_.at(group).get();
+}
+
 Task<void> SourceCluster::close() {
+  for (const auto& [group, connection] : further_) co_await connection->close();
   if (own_ != nullptr) co_await own_->close();
 }
 

@@ -1,11 +1,13 @@
 // SourceCluster: the cluster whose tables a pipeline mirrors. It is only read. Lives on: the worker's loop.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "async/turns.h"
 #include "client/source_positions.h"
 #include "client/table_offsets.h"
 #include "ingest/topic/topic_source.h"
@@ -42,7 +44,7 @@ Result<rpc::ClientSecurity> source_security(const model::Pipeline& pipeline, con
 // All errors are those of source_error(), except that connect() keeps kInvalidConfig and kAuthenticate.
 class SourceCluster {
  public:
-  explicit SourceCluster(Worker& worker) : worker_(worker), calls_(worker) {}
+  explicit SourceCluster(Worker& worker) : worker_(worker), calls_(worker), opening_(worker.loop()) {}
 
   // Connects unless it has, and asks what the servers support. One call at a time.
   async::Task<Status> connect();
@@ -56,6 +58,9 @@ class SourceCluster {
   // All that follows requires this.
   bool connected() const { return connection_ != nullptr && asked_; }
   client::Connection& connection() const { return *connection_; }
+  // Returns the connection for the scans of the table with this number. Their fetches wait for records, and a
+  // server limits the open requests and fetch sessions of one connection.
+  async::Task<Result<client::Connection*>> scan_connection(size_t table);
   async::Deadline deadline();
   bool is_strom() const { return is_strom_; }
   bool can_scan() const { return can_scan_; }
@@ -81,6 +86,8 @@ class SourceCluster {
   async::StopSource stop_;
   std::unique_ptr<client::Connection> own_;
   client::Connection* connection_ = nullptr;
+  std::map<size_t, std::unique_ptr<client::Connection>> further_;  // for the scans of many tables
+  async::Turns opening_;
   bool asked_ = false;
   bool is_strom_ = false;
   bool can_scan_ = false;
