@@ -23,6 +23,10 @@ constexpr size_t kMinProbedVersions = 200;      // A smaller registry is listed 
 constexpr size_t kSettingsPerRound = 50;
 constexpr size_t kSettingsPerListing = 10;
 constexpr size_t kSettingsPerSync = 1000;
+// A promotion repeats its sync if that takes long. So after a slow sweep of the settings, syncs start none
+// for a while.
+constexpr Millis kSlowSettingsSweep{5000};
+constexpr Millis kSettingsSweepPause{60'000};
 
 constexpr Millis kLongestSchemaWait{5000};
 constexpr size_t kMaxWantedIds = 64;
@@ -148,6 +152,8 @@ class SchemaMirror::Rounds {
     done_.notify_all();
     STROM_CO_TRY(co_await import_settings());
     if (due_.empty()) {
+      if (is_sweep_slow()) next_sweep_ = worker_.loop().now() + kSettingsSweepPause;
+      sweep_started_.reset();
       synced_ = listed_;
       progress_.synced = listing_started_;
     }
@@ -219,13 +225,22 @@ class SchemaMirror::Rounds {
     progress_.pending = std::max<int64_t>(0, std::ssize(listing) - progress_.versions - progress_.skipped);
   }
 
-  // Subjects take turns. Those of a topic that is to be promoted are always read, for the last time.
+  bool is_sweep_slow() const {
+    return sweep_started_ && worker_.loop().now() - *sweep_started_ > kSlowSettingsSweep;
+  }
+
+  // Subjects take turns. Those of a topic that is to be promoted are read out of turn, for the last time.
   void schedule_settings(bool syncs, const std::set<std::string>& topics) {
+    const bool sweeps = syncs && !is_sweep_slow() && worker_.loop().now() >= next_sweep_;
+    if (sweeps) swept_topics_.clear();
+    if (sweeps && !sweep_started_) sweep_started_ = worker_.loop().now();
     due_.insert("");
     for (const std::string& subject : subjects_) {
-      if (!topics.empty() && topics.contains(subject.substr(0, subject.rfind('-')))) due_.insert(subject);
+      const std::string topic = subject.substr(0, subject.rfind('-'));
+      if (topics.contains(topic) && !swept_topics_.contains(topic)) due_.insert(subject);
     }
-    const size_t turns = std::min(subjects_.size(), syncs ? kSettingsPerSync : kSettingsPerListing);
+    swept_topics_.insert(topics.begin(), topics.end());
+    const size_t turns = std::min(subjects_.size(), sweeps ? kSettingsPerSync : kSettingsPerListing);
     for (size_t i = 0; i < turns; ++i) {
       const auto next = subjects_.upper_bound(last_turn_);
       last_turn_ = next == subjects_.end() ? *subjects_.begin() : *next;
@@ -308,6 +323,9 @@ class SchemaMirror::Rounds {
 
   std::set<std::string> due_;  // the subjects whose settings are still to be read
   std::string last_turn_;
+  std::optional<async::Instant> sweep_started_;
+  async::Instant next_sweep_{};
+  std::set<std::string> swept_topics_;             // whose subjects have been due since the last sweep began
   std::pair<std::string, std::string> inherited_;  // the level and the other settings
 
   // Tickets: the last one, the last before the last listing, and the last whose settings are imported too.
