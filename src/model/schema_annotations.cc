@@ -76,7 +76,9 @@ Error unsupported_member(std::string_view name) {
 }
 
 Result<json::Sorted> canonical_setting(const std::string& name, const json::Sorted& value) {
-  const auto is_one_of = [&](std::initializer_list<std::string_view> names) { return contains(names, name); };
+  const auto is_one_of = [&](std::initializer_list<std::string_view> names) {
+    return strom::contains(names, name);
+  };
   const auto invalid = [&](std::string_view expected) {
     return registry_error(RegistryCode::kBadRequest, "expected '{}' to be {}", name, expected);
   };
