@@ -79,7 +79,7 @@ Status report_missing_values(const ScanParts& parts, const ScanPlan& plan) {
   return {};
 }
 
-Result<int64_t> TieredRows::surplus(const std::string& partition, const Buckets& buckets) {
+Result<int64_t> TieredRowSource::surplus(const std::string& partition, const Buckets& buckets) {
   if (!lake_rows_) {
     // The scan's own splits lack the files that its filter rules out.
     std::map<std::string, int64_t> counted;
@@ -96,17 +96,17 @@ Result<int64_t> TieredRows::surplus(const std::string& partition, const Buckets&
   return rows;
 }
 
-Result<bool> TieredRows::are_in_log(const std::string& partition, const Buckets& buckets) {
+Result<bool> TieredRowSource::are_in_log(const std::string& partition, const Buckets& buckets) {
   const auto has_expired = [](const tier::SourceBucket& bucket) { return bucket.start.value > 0; };
   if (record_.node.removal || std::ranges::any_of(buckets, has_expired)) return false;
   return STROM_TRY(surplus(partition, buckets)) == 0;
 }
 
-Result<bool> TieredRows::include_others(const std::string& partition, const Buckets& buckets) {
+Result<bool> TieredRowSource::include_others(const std::string& partition, const Buckets& buckets) {
   return STROM_TRY(surplus(partition, buckets)) > 0;
 }
 
-bool TieredRows::need_no_lake() const {
+bool TieredRowSource::need_no_lake() const {
   const ScanRequest& request = parts_.request();
   // The log may have rows that were removed from the lake.
   if (record_.node.removal && request.timestamps.first_ms <= record_.node.removal->time.value) return false;
@@ -115,8 +115,8 @@ bool TieredRows::need_no_lake() const {
   });
 }
 
-Result<std::map<int32_t, std::vector<Part>>> TieredRows::with_log_positions(const BucketSplits& splits,
-                                                                            const Buckets& buckets) const {
+Result<std::map<int32_t, std::vector<Part>>> TieredRowSource::with_log_positions(
+    const BucketSplits& splits, const Buckets& buckets) const {
   std::vector<std::string> columns{columnar::kBucketColumn, columnar::kOffsetColumn,
                                    columnar::kTimestampColumn};
   for (const model::Column& column : parts_.request().table.schema.columns()) columns.push_back(column.name);

@@ -30,12 +30,12 @@ bool has_missing_values(const ScanRequest& request, const columnar::Batch& batch
 Status report_missing_values(const ScanParts& parts, const ScanPlan& plan);
 
 // Chooses for each partition of a log table where its tiered rows come from. One thread.
-class TieredRows {
+class TieredRowSource {
  public:
   using Buckets = std::vector<tier::SourceBucket>;
 
   // The arguments outlive this object, and `parts` also the parts that it makes.
-  TieredRows(const ScanParts& parts, const ScanPlan& plan, const model::LakeRecord& record)
+  TieredRowSource(const ScanParts& parts, const ScanPlan& plan, const model::LakeRecord& record)
       : parts_(parts), plan_(plan), record_(record) {}
 
   // Whether the logs of these buckets have exactly the partition's rows in the lake.

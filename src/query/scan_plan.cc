@@ -454,7 +454,7 @@ class Planner {
   std::shared_ptr<ScanPlan> plan_ = std::make_shared<ScanPlan>();
   std::optional<model::LakeRecord> snapshot_;
   std::map<std::string, PartitionContent> partitions_;  // by name; "" for an unpartitioned table
-  std::optional<TieredRows> tiered_rows_;               // of a log table whose lake lacks the system columns
+  std::optional<TieredRowSource> tiered_rows_;          // of a log table whose lake lacks the system columns
   PartitionContent historical_;
   std::optional<IndexMatch> index_;
   std::vector<SourceBucket> indexed_;  // the buckets that are read through it

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include "auth/nodes.h"
+#include "coordinator/plan.h"
 #include "model/features.h"
 #include "model/node_paths.h"
 #include "model/pipeline.h"
@@ -85,7 +86,8 @@ Task<Result<size_t>> reset_coordinator_epochs(metastore::Metastore& store, std::
     if (const auto node = STROM_CO_TRY(co_await store.get(path))) {
       model::LeaderAndIsr leadership = STROM_CO_TRY(model::LeaderAndIsr::parse_json(as_text(node->data)));
       if (std::exchange(leadership.coordinator_epoch, model::CoordinatorEpoch(0)).value > 0)
-        operations.push_back(metastore::Operation::set(path, to_buffer(leadership.to_json()), node->version));
+        operations.push_back(
+            metastore::Operation::set(path, coordinator::to_buffer(leadership.to_json()), node->version));
     }
     if (operations.empty() || (operations.size() < kEpochResetsPerCommit && i + 1 < buckets.size())) continue;
     reset += operations.size();

@@ -146,7 +146,7 @@ class LogRangePlanner {
   }
 
   // Whether rows within the range may be in the lake, but not in these logs.
-  Result<bool> may_have_older_rows(TieredRows& tiered, const std::string& name,
+  Result<bool> may_have_older_rows(TieredRowSource& tiered, const std::string& name,
                                    const std::vector<SourceBucket>& buckets) {
     const std::optional<model::Timestamp> committed = timeline_.registration()->node.commit_time;
     if (committed && before_ms_ >= committed->value) return false;
@@ -160,7 +160,7 @@ class LogRangePlanner {
   // Takes the splits of each partition for which the log can supply the system columns.
   Status supply_missing_columns(PartitionSplits& splits,
                                 std::map<std::string, std::map<int32_t, std::vector<Part>>>& planned) {
-    TieredRows tiered(parts_, *plan_, *timeline_.registration());
+    TieredRowSource tiered(parts_, *plan_, *timeline_.registration());
     const std::vector<SourceBucket> none;
     for (auto& [name, in_lake] : splits) {
       const auto found = timeline_.partitions().find(name);
