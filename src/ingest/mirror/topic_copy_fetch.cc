@@ -186,7 +186,7 @@ bool TopicCopy::may_pass_gap(int32_t index, int64_t from, int64_t to) {
   lose_history(
       fmt::format("the mirror was behind for {}, which is longer than the source keeps tombstones "
                   "(delete.retention.ms={}), "
-                  "so it may have missed one in {}",
+                  "so it may have missed one in {}; if that recurs, raise the setting in the source",
                   format_duration(behind), settings_->delete_retention.count(),
                   model::ranges_text({{model::shard_name(index), from, to}}, true)));
   return false;

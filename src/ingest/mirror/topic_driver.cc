@@ -253,7 +253,9 @@ void TopicMirror::report() {
                                  finding.remedy, finding.blocks});
     }
   }
-  std::ranges::stable_partition(report.warnings, &model::SourceWarning::urgent);
+  std::ranges::sort(report.warnings, [](const model::SourceWarning& a, const model::SourceWarning& b) {
+    return a.urgent != b.urgent ? a.urgent : a.message < b.message;
+  });
   if (report.warnings.size() > kMaxTopicWarnings) report.warnings.resize(kMaxTopicWarnings);
   if (listed_ && report.tables.empty())
     report.warnings.push_back(

@@ -74,8 +74,7 @@ bool TopicFilter::matches(const std::string& topic) const {
     return regexec(pattern.get(), topic.c_str(), 1, &match, 0) == 0 &&
            match.rm_eo - match.rm_so == std::ssize(topic);
   };
-  return !(has_internal_names_ && topic.starts_with("__")) && std::ranges::any_of(include_, matches) &&
-         std::ranges::none_of(exclude_, matches);
+  return std::ranges::any_of(include_, fits) && std::ranges::none_of(exclude_, fits);
 }
 
 }  // namespace strom::ingest::topic
