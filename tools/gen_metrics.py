@@ -36,8 +36,8 @@ Prometheus reporter. [Monitoring](../operations/monitoring.md) suggests alerts.
 - `server_id` is the server's ID, and `directory` is a data directory. `request` is one of {requests}.
 - The `kafka_*` metrics and the `request` values that start with `kafka` exist only with a Kafka listener.
 - The `strom_postgres_*` metrics exist only with the [PostgreSQL port](postgres.md).
-- The `ingest_*` metrics exist for each [pipeline](ingest.md#monitoring), on the active coordinator, and `ingest_mirror_*` for each
-  [mirror](mirroring.md#monitoring).
+- The `ingest_*` metrics exist for each [pipeline](ingest.md#monitoring), on the active coordinator, and `ingest_mirror_*`
+  for each [mirror](mirroring.md#monitoring).
 - [Zones](../operations/deployment.md#see-the-cost) describes `strom_rack_bytes_total` and `strom_object_store_requests_total`.
 - The `tls_*` metrics exist only with a [certificate](../operations/tls.md). `certificate` is `server`, or `client` for the one
   that the server presents to other servers.

@@ -53,7 +53,10 @@ def test_avro_clients_move_with_their_topic(make_site):
     source.ok("DELETE", "/subjects/payments-value/versions/1")
     source.ok("PUT", "/config/payments-value", {"compatibility": "NONE", "normalize": True})
     source.register("events.proto", 'syntax = "proto3"; message Event { int32 id = 1; }', schemaType="PROTOBUF")
-    schemas = [Schema(record(*extra, color="shop.Color"), "AVRO", [SchemaReference("shop.Color", "shop.Color", 1)]) for extra in ("", "n", "nm")]
+    schemas = [
+        Schema(record(*extra, color="shop.Color"), "AVRO", [SchemaReference("shop.Color", "shop.Color", 1)])
+        for extra in ("", "n", "nm")
+    ]
     rows = [{"color": "RED"}, {"color": "BLUE", "n": 1}, {"color": "RED", "n": 2, "m": 3}]
     for topic in ("orders", "payments"):
         old.create(topic)
@@ -75,7 +78,10 @@ def test_avro_clients_move_with_their_topic(make_site):
     assert target.refusal("orders-key", record("a")) == READ_ONLY
     assert target.code("DELETE", "/subjects/shop.Color") == READ_ONLY
     assert target.code("PUT", "/mode/orders-value?force=true", {"mode": "IMPORT"}) == READ_ONLY
-    assert "`strom ingest promote move orders`" in target.call("PUT", "/config/orders-value", {"compatibility": "NONE"})[1]["message"]
+    assert (
+        "`strom ingest promote move orders`"
+        in target.call("PUT", "/config/orders-value", {"compatibility": "NONE"})[1]["message"]
+    )
     assert content(target) == content(source)
 
     mirror.promote("orders")

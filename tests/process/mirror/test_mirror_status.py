@@ -15,7 +15,12 @@ PREFIX = "fluss_coordinator_ingest_mirror_"
 
 
 def await_metric(api, name, value, **labels):
-    poll(lambda: [found for _, found in Metrics(api.port).all(PREFIX + name, **labels)] == [value], f"{name} is not {value}", LIMIT_S, 0.1)
+    poll(
+        lambda: [found for _, found in Metrics(api.port).all(PREFIX + name, **labels)] == [value],
+        f"{name} is not {value}",
+        LIMIT_S,
+        0.1,
+    )
 
 
 def doctor_findings(server):
@@ -60,7 +65,11 @@ def test_a_move_of_topics_shows_in_every_interface(make_site, old_site):
     [listed] = json.loads(strom(server, "ingest", "list", "--output", "json"))["pipelines"]
     assert listed["promoted"] == 1
     [shown] = api.get("pipelines")["pipelines"]
-    assert (shown["mirror"]["late_records"], shown["tables"][0]["database"], shown["tables"][0]["table"]) == ("2", "kafka", "orders")
+    assert (shown["mirror"]["late_records"], shown["tables"][0]["database"], shown["tables"][0]["table"]) == (
+        "2",
+        "kafka",
+        "orders",
+    )
     await_metric(api, "lateRecords", 2, pipeline="move")
 
     mirror.run("pause")

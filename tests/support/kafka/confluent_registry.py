@@ -47,7 +47,13 @@ class ConfluentRegistry:
 
     def add(self, subject, version, schema_id, schema, **members):
         with self.lock:
-            self.versions[subject, version] = {"subject": subject, "version": version, "id": schema_id, "schema": schema, **members}
+            self.versions[subject, version] = {
+                "subject": subject,
+                "version": version,
+                "id": schema_id,
+                "schema": schema,
+                **members,
+            }
 
     def answer(self, target, authorization):
         if self.down:
@@ -76,7 +82,9 @@ class ConfluentRegistry:
             case ["subjects", subject, "versions"]:
                 return self.found([one["version"] for one in visible if one["subject"] == subject], 40401)
             case ["subjects", subject, "versions", version]:
-                return self.found(next((one for one in visible if (one["subject"], one["version"]) == (subject, int(version))), None), 40402)
+                return self.found(
+                    next((one for one in visible if (one["subject"], one["version"]) == (subject, int(version))), None), 40402
+                )
         return self.found(None, 404)
 
     @staticmethod
