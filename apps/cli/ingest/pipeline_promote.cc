@@ -1,6 +1,7 @@
 #include "cli/ingest/pipeline_promote.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include <fmt/ranges.h>
 
@@ -144,8 +145,9 @@ Error promotion_refusal(const model::PromotionRequest& request, PromotionResult 
         "timed out before every server had confirmed the promotion; check `strom cluster health`, "
         "and repeat the command");
   }
-  std::ranges::stable_sort(result.targets, {}, [](const TargetOutcome& target) {
-    return target.state == promotion_state::kRefused ? 0 : target.state == promotion_state::kFailing ? 1 : 2;
+  std::ranges::sort(result.targets, {}, [](const TargetOutcome& target) {
+    return std::tuple(target.state != promotion_state::kRefused, target.state != promotion_state::kFailing,
+                      target.source);
   });
   std::vector<std::string> lines;
   for (const TargetOutcome& target : result.targets) {
