@@ -8,6 +8,7 @@ import subprocess
 import pytest
 
 import test_manual  # noqa: F401 (registers its pages)
+import test_mirror_guides  # noqa: F401 (registers its pages)
 import test_security_guide  # noqa: F401 (registers its pages)
 from manual import NOT_RUN, ROOT, blocks, examples, matches, parse
 from manual_site import FOLLOWED
