@@ -14,7 +14,7 @@ from mirror_fixtures import QUIET_PERIOD, Mirror, mirror_mark
 from restoring import ON_DEMAND, restore, storage
 from status_api import await_green, await_issue, health
 
-COLUMNS = ("--column", "k:bigint", "--column", "v:string", "--primary-key", "k")
+COLUMNS = ("--column", "k BIGINT", "--column", "v STRING", "--primary-key", "k")
 
 
 def records(*values, partition=0):

@@ -13,7 +13,7 @@ pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]
 
 def test_an_older_command_line_cannot_change_or_misread_a_mirror(make_server):
     server = make_server(MIRROR_OPTIONS).start()
-    strom(server, "table", "create", "t", "--column", "k:bigint")
+    strom(server, "table", "create", "t", "--column", "k BIGINT")
     Mirror(server, "copy").of_tables(None, "fluss.t").sync()
     for command in (["status", "copy"], ["drop", "copy", "--force"], ["resync", "copy"]):
         assert "is a mirror, which this client does not know" in failure(server, "ingest", *command, binary=format3_binary())
