@@ -34,6 +34,12 @@ std::string pipeline_obstacle(const model::PipelineStatus& status) {
   return status.reported ? "" : "the worker has not reported yet";
 }
 
+// A promotion syncs the schemas and the groups, so it cannot succeed while either fails.
+std::string copier_failure(const model::MirrorReport& report) {
+  if (report.schemas && !report.schemas->error.empty()) return report.schemas->error;
+  return report.groups ? report.groups->error : "";
+}
+
 }  // namespace
 
 model::Promotion with_late_accepted(model::Promotion promotion) {
@@ -111,8 +117,14 @@ void MirrorState::complete_target(const model::PipelineStatus& status,
     return;
   }
   const std::string obstacle = stopped ? "it is stopped" : pipeline_obstacle(status);
-  if (obstacle.empty() && table.mirror && table.mirror->lag_records) return;
+  const std::string failure = table.mirror->ready ? copier_failure(*status.report.mirror) : "";
+  if (obstacle.empty() && failure.empty() && table.mirror && table.mirror->lag_records) return;
   model::MirrorProgress progress = *table.mirror;
+  if (!failure.empty()) {
+    progress.ready = false;
+    progress.failing = true;
+    progress.not_ready = failure;
+  }
   if (const auto known = lags_.targets.find(table.table);
       !progress.lag_records && known != lags_.targets.end())
     progress.lag_records = known->second.records;

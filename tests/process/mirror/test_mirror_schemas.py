@@ -158,7 +158,8 @@ def test_a_source_that_fails_or_is_recreated_deletes_nothing(make_site, old_site
         assert "the store is down" in issues(new.server)["ingest_schemas_failing"]
         old_site.produce(topic, [b"\0\0\0\0\x63"])
         poll(lambda: new.offsets(topic)[1] == 1, "the record has not arrived", LIMIT_S, 0.05)
-        assert "the store is down" in mirror.failure("promote", topic, "--max-wait", "2s")
+        mirror.wait_for(lambda status: "the store is down" in (status["tables"][0]["mirror"]["not_ready"] or ""))
+        assert "Nothing was promoted" in mirror.failure("promote", topic, "--max-wait", "1s")
 
         # The subject was deleted permanently, and starts again at version 1.
         source.versions.clear()
