@@ -8,6 +8,7 @@
 #include "cli/ingest/pipeline_sync.h"
 #include "cli/ingest/pipeline_verify.h"
 #include "client/ingest.h"
+#include "model/mirror_report.h"
 
 namespace strom::app {
 
@@ -165,7 +166,7 @@ Status wait_for_pipeline(const IngestArguments& arguments, Session& session) {
     fmt::print(stderr, "warning: records in dead-letter tables: {}; see `strom ingest status {}`\n", bad,
                arguments.name);
   for (const model::IngestTableReport& table : status.report.tables) {
-    if (table.source_gone || table.differs())
+    if ((table.source_gone && !table.mirror->promotion) || table.differs())
       fmt::print(stderr, "warning: {}\n", status.reader_warning(table));
   }
   return {};

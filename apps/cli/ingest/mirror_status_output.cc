@@ -64,6 +64,7 @@ Json copied_schemas_json(const std::optional<model::MirroredSchemas>& schemas) {
 
 std::string target_state_text(const model::IngestTableReport& target) {
   if (target.mirror->promotion) return "promoted";
+  if (target.source_gone && target.state != model::IngestTableState::kStopped) return "source gone";
   const std::optional<double> share = model::copied_share(target);
   if (target.state != model::IngestTableState::kCopying || !share)
     return std::string(to_string(target.state));

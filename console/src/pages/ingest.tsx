@@ -5,10 +5,10 @@ import type { Pipeline, Pipelines, PipelineTable } from "../api/ingest_types";
 import { useApi } from "../api/use_api";
 import { bytes, count, plural, tableName, timestamp } from "../lib/format";
 import { href, tableHref } from "../lib/router";
-import { Badge, Card, Empty, Notice, PageHeader, Stat } from "../ui/basics";
+import { Card, Empty, Notice, PageHeader, Stat } from "../ui/basics";
 import { Grid, type GridColumn } from "../ui/grid";
 import { Loaded } from "../ui/loaded";
-import { copiedRows, lag, stateBadge } from "./ingest_cells";
+import { copiedRows, lag, stateBadge, tableBadge } from "./ingest_cells";
 import { Comparisons } from "./ingest_comparisons";
 import { MirrorGroups, MirrorStats, MirrorTargets } from "./ingest_mirror";
 
@@ -46,12 +46,6 @@ const PROMOTION_COLUMN: GridColumn<Pipeline> = {
   title: "Promotion",
   cell: ({ mirror }) => mirror && `${count(mirror.ready)} ready, ${count(mirror.promoted)} promoted`,
 };
-
-function tableBadge(table: PipelineTable) {
-  if (table.state !== "streaming") return stateBadge(table);
-  if (table.source_gone) return <Badge tone="neutral">Source gone</Badge>;
-  return table.unverified ? <Badge tone="warn">Unverified</Badge> : stateBadge(table);
-}
 
 function TableGrid({ tables }: { tables: PipelineTable[] }) {
   const ifAny = (title: string, field: "dead_letters" | "nulled_values"): GridColumn<PipelineTable> | false =>

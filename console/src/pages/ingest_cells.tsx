@@ -28,3 +28,9 @@ export function copiedRows({ state, copied_rows, estimated_rows }: PipelineTable
     </span>
   );
 }
+
+export function tableBadge(table: PipelineTable) {
+  if (table.state !== "streaming") return stateBadge(table);
+  if (table.source_gone) return <Badge tone="neutral">Source gone</Badge>;
+  return table.unverified ? <Badge tone="warn">Unverified</Badge> : stateBadge(table);
+}

@@ -4,7 +4,7 @@ import { count, plural, sentenceCase, tableName, timestamp } from "../lib/format
 import { tableHref } from "../lib/router";
 import { Badge, Card, Stat, type Tone } from "../ui/basics";
 import { Grid } from "../ui/grid";
-import { copiedRows, lag, stateBadge } from "./ingest_cells";
+import { copiedRows, lag, tableBadge } from "./ingest_cells";
 
 const MAX_NAMED_RANGES = 5;
 const GROUP_TONES: Record<string, Tone> = { copied: "good", behind: "info", "active-on-both": "warn", failed: "bad" };
@@ -45,7 +45,7 @@ export function MirrorTargets({ mirror: { kind }, tables }: { mirror: Mirror; ta
       columns={[
         { title: "Source", cell: ({ source }) => source },
         { title: "Target", cell: (table) => table.table && <a href={tableHref(table)}>{tableName(table)}</a> },
-        { title: "State", cell: (table) => !table.mirror?.promotion && stateBadge(table) },
+        { title: "State", cell: (table) => !table.mirror?.promotion && tableBadge(table) },
         { title: "First copy", hint: "Records or rows that the first copy has written", class: "number", cell: copiedRows },
         {
           title: "Behind",

@@ -28,6 +28,24 @@ std::optional<PipelineIssue> late_records_issue(const PipelineStatus& status) {
                   topic ? "producers" : "writers", name, first->source)};
 }
 
+std::optional<PipelineIssue> gone_source_issue(const PipelineStatus& status) {
+  const auto is_gone = [](const IngestTableReport& target) {
+    return target.source_gone && !target.mirror->promotion;
+  };
+  const auto first = std::ranges::find_if(status.report.tables, is_gone);
+  if (first == status.report.tables.end()) return std::nullopt;
+  const auto more = std::ranges::count_if(status.report.tables, is_gone) - 1;
+  const std::string& name = status.pipeline.name;
+  return PipelineIssue{
+      "ingest_table_gone",
+      fmt::format("pipeline {} keeps table {}{}, whose source was dropped or renamed", name, first->table,
+                  more > 0 ? fmt::format(" and {} more", more) : ""),
+      fmt::format(
+          "`strom ingest promote {} {} --force` makes it an ordinary table, with the rows that it has.", name,
+          first->table),
+      false};
+}
+
 }  // namespace
 
 int64_t offsets_in(const std::vector<ShardRange>& ranges) {
@@ -91,6 +109,7 @@ std::string to_string(const MirroredSchemas& schemas) {
 std::vector<PipelineIssue> mirror_issues(const PipelineStatus& status) {
   std::vector<PipelineIssue> found;
   if (auto late = late_records_issue(status)) found.push_back(*std::move(late));
+  if (auto gone = gone_source_issue(status)) found.push_back(*std::move(gone));
   // A failing pipeline has one cause, and shutting the source down is the last step of a move.
   const MirrorTotals totals = MirrorTotals::of(status);
   if (!status.reported || !status.report.error.empty() ||

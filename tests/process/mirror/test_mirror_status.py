@@ -103,6 +103,13 @@ def test_a_table_is_not_ready_while_its_source_is_written(make_site):
         assert "fluss.users: " in api.change("POST", "pipelines/wider/promote", {"all": True}, 400)
     assert json.loads(strom(server, "table", "describe", "wider.users", "--output", "json"))["mirror"] == "wider"
     strom(server, "table", "drop", "fluss.users")
+    mirror.wait_for(lambda status: status["tables"][0]["source_gone"])
+    assert "source gone" in strom(server, "ingest", "status", "wider")
+    [gone] = [finding for finding in doctor_findings(server) if "was dropped" in finding["message"]]
+    strom(server, "table", "create", "fluss.users", "--column", "id INT", "--primary-key", "id")
     assert "table wider.users is stopped" in mirror.wait_for(lambda status: status["state"] == "stopped")["error"]
     assert "wider.users" in issues(server)["ingest_table_stopped"]
     assert "its pipeline has stopped it" in sql_warning(server, "wider.users")
+    strom(server, *re.search(r"`strom (ingest [^`]*)`", gone["remedy"])[1].split())
+    write(server, "upsert", "wider.users", [{"id": 2}])
+    assert {0, 2} <= {row["id"] for row in scan(server, "wider.users")}
