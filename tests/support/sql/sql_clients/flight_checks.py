@@ -243,6 +243,16 @@ def time_limits(connection, _):
             print(table, re.search(r"(\d+) rows were acknowledged", error)[1])
 
 
+def mirrored(connection, _):
+    """The table copy.keyed is the target of the mirror `copy`, and has the row (1, 'x')."""
+    data = pyarrow.table({"a": pyarrow.array([3], pyarrow.int32()), "b": ["c"]})
+    for mode in ("append", "create_append", "replace"):
+        refusal = error_of(lambda mode=mode: ingest(connection, "keyed", data, mode, db_schema_name="copy"))
+        contains(refusal, "INVALID_ARGUMENT", "strom ingest promote copy copy.keyed")
+    contains(error_of(rows, connection, "INSERT INTO copy.keyed VALUES (3, 'c')"), "strom ingest promote copy copy.keyed")
+    assert rows(connection, "FROM copy.keyed") == [(1, "x")]
+
+
 def rights(_, client, *passwords):
     """Alice may read and write `users`, and Bob may only read it."""
     logins = dict(zip(["alice", "bob"], passwords, strict=True))
