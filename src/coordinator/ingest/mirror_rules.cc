@@ -7,6 +7,7 @@
 #include <fmt/ranges.h>
 
 #include "base/display_text.h"
+#include "coordinator/wal/rules.h"
 #include "model/mirror_report.h"
 #include "model/problem_list.h"
 
@@ -25,6 +26,11 @@ Status check_new_target(const Coordinator& coordinator, const model::Pipeline& p
                         const model::PlannedTarget& target) {
   model::TableDescriptor descriptor = STROM_TRY(model::TableDescriptor::parse_json(target.descriptor));
   descriptor.properties.set(model::kMirrorKey, model::MirrorMark{pipeline.name, pipeline.id}.to_string());
+  // Only the creation itself probes the store.
+  if (is_diskless(descriptor.properties) && !coordinator.settings().options.is_set(option::kRemoteDataDir)) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "table.storage=object needs the remote log, but remote.data.dir is not set");
+  }
   Status planned = coordinator.check(CreateTable{pipeline.target_path(target.table), descriptor, true});
   return planned.code() == ErrorCode::kDatabaseNotExist ? Status() : planned;
 }

@@ -117,6 +117,11 @@ def test_sql_is_refused(mirrored, table, statement):
     assert refuses(cli.failure(mirrored, "sql", "--write", statement), table)
 
 
+def test_a_diskless_target_without_remote_storage_is_refused_at_once(mirrored):
+    flags = ["--mode", "mirror", "--tables", "shop.log", "--set", "table.storage=object"]
+    assert "remote.data.dir is not set" in cli.failure(mirrored, "ingest", "create", "nowhere", *flags)
+
+
 @pytest.mark.full
 def test_flight_is_refused(mirrored):
     with flight(mirrored, "--write") as endpoint:
