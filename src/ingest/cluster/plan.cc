@@ -209,7 +209,6 @@ class SourceTablePlanner {
     co_return Status();
   }
 
-  // The copy retries any other failure.
   void judge_reading(const Status& read) {
     if (read.code() == ErrorCode::kAuthorization) {
       plan_.add(
@@ -217,6 +216,10 @@ class SourceTablePlanner {
     } else if (read.code() == ErrorCode::kStorage || read.code() == ErrorCode::kInvalidConfig ||
                read.code() == ErrorCode::kSecurityToken) {
       plan_.add(blocking_finding("remote_storage", read.error().message, std::string(kRemoteStorageRemedy)));
+    } else if (!read.ok()) {
+      plan_.add({.code = "unreadable",
+                 .message = source_error(read.error()).message,
+                 .remedy = "The mirror retries that."});
     }
   }
 

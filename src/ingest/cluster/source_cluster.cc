@@ -50,7 +50,11 @@ bool is_missing_table(ErrorCode code) {
 }  // namespace
 
 Error source_error(const Error& error) {
-  return make_error(ErrorCode::kNetwork, "failed to read the source: {}", error.message);
+  // Fluss appends a stack trace.
+  const std::string_view cause =
+      std::string_view(error.message)
+          .substr(0, std::min(error.message.find('\n'), error.message.find("\\n")));
+  return make_error(ErrorCode::kNetwork, "failed to read the source: {}", cause);
 }
 
 Result<rpc::ClientSecurity> source_security(const model::Pipeline& pipeline, const model::SourceUrl& url,

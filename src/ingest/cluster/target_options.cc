@@ -46,8 +46,10 @@ class OptionPlanner {
     add_custom_properties();
     if (!source_.has_primary_key()) keep_log();
     keep_partitions();
-    for (const auto& [key, value] : pipeline_.table_properties)
-      (model::is_table_property(key) ? table_.properties : table_.custom_properties).set(key, value);
+    for (const auto& [key, value] : pipeline_.table_properties) {
+      if (fits(key))
+        (model::is_table_property(key) ? table_.properties : table_.custom_properties).set(key, value);
+    }
     keep_fitting_indexes(table_);
     STROM_TRY(compare_retention());
     return TargetOptions{std::move(table_), std::move(findings_)};
@@ -55,6 +57,14 @@ class OptionPlanner {
 
  private:
   bool is_set(std::string_view key) const { return pipeline_.table_properties.contains(key); }
+  // One --set serves tables of all kinds.
+  bool fits(std::string_view key) const {
+    if (!model::is_known_table_option(key)) return true;
+    if (key.starts_with("table.auto-partition.")) return source_.is_partitioned();
+    const bool needs_key = key.starts_with("table.kv.") || key.starts_with(model::kMergeEngineKey) ||
+                           key == model::kDeleteBehaviorKey || key == model::kChangelogImageKey;
+    return !needs_key || source_.has_primary_key();
+  }
   bool loses_lake() const { return source_.options.lake_enabled && !has_lake_; }
   void note(std::string code, std::string message, std::string remedy = {}) {
     findings_.push_back(
