@@ -29,6 +29,7 @@ from mirrored_groups import (
 from open_transactions import Job
 from restoring import ON_DEMAND, restore, storage
 from server import Server
+from status_api import await_issue
 
 PROTOCOLS = ["classic", "consumer"]
 
@@ -136,7 +137,7 @@ def test_each_local_use_ends_the_copying_in_its_topic_until_the_printed_remedy(o
     assert [offset_of(new, group, topic) for group in groups] == [10, 10, 11, 11, 11, 11]
     assert {offset_of(new, group, other) for group in groups} == {30}
     assert group_states(status) == dict.fromkeys(groups, "active-on-both")
-    assert warning_of(status, "group_active_on_both")["urgent"]
+    await_issue(new.server, "ingest_source", "still commits in the source")
     expect(cli.strom(new.server, "ingest", "status", topic), f"{topic} scan: active-on-both: no longer copied in topic {topic}")
     for entry in status["mirror"]["groups"]["groups"]:
         run_remedy(new.server, entry["detail"])
@@ -294,7 +295,7 @@ def test_groups_that_the_login_may_not_describe_are_reported(request, source, ne
     assert offset_of(new, topic, topic) == 10
     guarded.grant(rule("alice", "describe", "group", topic, permission="deny"))
     expect(mirror.failure("sync"), f"group {topic} is not copied: the login may not describe it", "Grant the login DESCRIBE")
-    assert warning_of(mirror.status(), "group_failed")["urgent"]
+    await_issue(new.server, "ingest_source", f"group {topic} is not copied")
     assert offset_of(new, topic, topic) == 10
 
 
