@@ -5,6 +5,7 @@ import signal
 
 import confluent_kafka as ck
 import pytest
+from confluent_kafka.admin import AclBindingFilter
 
 import cli
 import secured
@@ -86,7 +87,7 @@ def test_commits_resets_and_deletions_are_followed(old, new, mirror, topic):
     for group in (topic, gone, f"other-{topic}"):
         set_offset(old, group, topic, 40, "stream time")
     start(mirror, old, topic).sync()
-    assert (offset_of(new, topic, topic), metadata_of(new, topic)) == (40, "stream time")
+    assert (offset_of(new, topic, topic), metadata_of(new, topic, topic)) == (40, "stream time")
     assert f"other-{topic}" not in group_list(new.server)
     set_offset(old, topic, topic, 60, "later")
     poll(lambda: offset_of(new, topic, topic) == 60, "no round copies the commit", LIMIT_S, 0.1)
@@ -95,7 +96,7 @@ def test_commits_resets_and_deletions_are_followed(old, new, mirror, topic):
     result(old.admin.delete_consumer_groups([gone]))
     mirror.run("resume")
     mirror.sync()
-    assert (offset_of(new, topic, topic), metadata_of(new, topic) or "") == (10, "")
+    assert (offset_of(new, topic, topic), metadata_of(new, topic, topic)) == (10, "")
     assert gone not in group_list(new.server)
 
 
@@ -155,14 +156,14 @@ def test_a_sync_waits_for_a_clamped_offset_and_warns_of_a_group_that_does_not(ol
         set_offset(old, group, topic, offset, "state")
     start(mirror, old, topic).wait_for(lambda status: status["mirror"]["groups"] and status["mirror"]["groups"]["behind"] == 3)
     poll(lambda: offset_of(new, early, topic) == offset_of(new, topic, topic) == 10, "the offset is not clamped", LIMIT_S, 0.1)
-    assert not metadata_of(new, topic)
+    assert not metadata_of(new, topic, topic)
     expect(mirror.failure("sync", "--max-wait", "1s"), "timed out")
     join_and_leave(new, early, topic, "classic")
     job.commit()
     synced = cli.run(new.server, "ingest", "sync", topic)
     assert synced.returncode == 0, synced.stderr
     expect(synced.stderr, f"group {early} moved here 5 offsets before", f"group {invalid} has an offset past the source's end")
-    assert (offset_of(new, topic, topic), metadata_of(new, topic)) == (15, "state")
+    assert (offset_of(new, topic, topic), metadata_of(new, topic, topic)) == (15, "state")
     assert offset_of(new, invalid, topic) == new.offsets(topic)[1]
 
 
@@ -283,8 +284,8 @@ def test_groups_that_the_login_may_not_describe_are_reported(request, source, ne
     guarded = request.getfixturevalue(source)
     fill(guarded.root, topic)
     set_offset(guarded.root, topic, topic, 10)
-    reads, describes = rule("alice", "read", "topic", topic), rule("alice", "describe", "group", topic)
-    guarded.grant(reads, rule("alice", "describe_configs", "topic", topic))
+    describes = rule("alice", "describe", "group", topic)
+    guarded.grant(rule("alice", "read", "topic", topic), rule("alice", "describe_configs", "topic", topic))
     (tmp_path / "password").write_text(secured.password("alice"))
     flags = ["--from", f"kafka://alice@{guarded.kafka_address}", "--password-file", tmp_path / "password"]
     flags += ["--kafka-property", "security.protocol=SASL_PLAINTEXT", "--topics", topic, "--mode", "mirror", "--groups", ".*"]
@@ -293,7 +294,8 @@ def test_groups_that_the_login_may_not_describe_are_reported(request, source, ne
     guarded.grant(describes)
     mirror.sync()
     assert offset_of(new, topic, topic) == 10
-    guarded.grant(rule("alice", "describe", "group", topic, permission="deny"))
+    result(guarded.root.admin.delete_acls([AclBindingFilter("group", topic, "literal", None, None, "any", "any")]))
+    poll(lambda: describes not in guarded.rules(), "the rule remains", LIMIT_S)
     expect(mirror.failure("sync"), f"group {topic} is not copied: the login may not describe it", "Grant the login DESCRIBE")
     await_issue(new.server, "ingest_source", f"group {topic} is not copied")
     assert offset_of(new, topic, topic) == 10

@@ -10,13 +10,12 @@ import pytest
 from group_clients import committed
 from group_wire import GroupWire
 from harness import poll
-from kafka_broker import compiled_command, write_properties
+from kafka_broker import POMS, compiled_command, write_properties
 from kafka_clients import LIMIT_S
 from kafka_programs import java4_command
 from kafka_transactions import array, settled, text
 from mirror_fixtures import Mirror
 from mirrored_groups import GROUP_OPTIONS, group_states, metadata_of, numbered, read_and_commit, set_offset
-from server import ROOT
 
 pytestmark = pytest.mark.full
 
@@ -69,7 +68,7 @@ def test_groups_of_the_streams_protocol_are_copied_and_share_groups_are_reported
     set_offset(oracle, flink, topic, 3)
     join_share_group(oracle, share, topic)
     settings = write_properties(tmp_path / "streams.properties", {"group.protocol": "streams"})
-    program = ROOT / "tests/process/kafka/kafka_java/StreamsCount.java"
+    program = POMS / "StreamsCount.java"
     command = compiled_command(program, oracle.address, topic, streams, tmp_path / "state", settings, pom="streams")
     with subprocess.Popen(command, stdin=subprocess.DEVNULL) as application:
         try:
@@ -92,4 +91,4 @@ def test_groups_of_the_streams_protocol_are_copied_and_share_groups_are_reported
     assert group_states(mirror.sync()) == {flink: "copied", streams: "copied"}
     assert committed(new, flink) == {(topic, 0): 3}
     assert committed(new, streams) == {(topic, 0): 10}
-    assert metadata_of(new, streams)
+    assert metadata_of(new, streams, topic) == metadata_of(oracle, streams, topic) != ""
