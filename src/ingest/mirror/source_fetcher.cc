@@ -17,6 +17,13 @@ std::optional<ByteView> fetched_bytes(const void* data, size_t size) {
   return data == nullptr ? std::nullopt : std::optional(ByteView(static_cast<const uint8_t*>(data), size));
 }
 
+// Asking the library costs an allocation even then. A value points into its batch, where the header count
+// follows it. Only batches of that format have a leader epoch.
+bool surely_lacks_headers(const rd_kafka_message_t& message) {
+  return message.len > 0 && rd_kafka_message_leader_epoch(&message) >= 0 &&
+         static_cast<const uint8_t*>(message.payload)[message.len] == 0;
+}
+
 // The user's properties take precedence.
 void add_fetch_properties(topic::KafkaProperties& properties, SourceFetcher::Pace pace, size_t memory) {
   // The library keeps about this much for each queued record, besides its bytes.
@@ -143,7 +150,8 @@ bool SourceFetcher::add_record(const rd_kafka_message_t& message, int64_t timest
   kafka::Record record{model::Offset(message.offset), timestamp, fetched_bytes(message.key, message.key_len),
                        fetched_bytes(message.payload, message.len)};
   rd_kafka_headers_t* headers = nullptr;
-  const rd_kafka_resp_err_t code = rd_kafka_message_headers(&message, &headers);
+  const rd_kafka_resp_err_t code =
+      surely_lacks_headers(message) ? RD_KAFKA_RESP_ERR__NOENT : rd_kafka_message_headers(&message, &headers);
   if (code == RD_KAFKA_RESP_ERR_NO_ERROR) {
     const char* name = nullptr;
     const void* value = nullptr;
