@@ -24,6 +24,9 @@ struct CopyContext {
   std::shared_ptr<client::SourceMemory> memory;
   // Returns when a checkpoint with the present state of all topics is stored.
   std::function<async::Task<Status>()> store = nullptr;
+  int64_t checkpoints_begun = 0;
+  int64_t checkpoints_stored = 0;
+  bool wants_checkpoint = false;  // The next one should begin soon.
   // Partitions with a backlog have a consumer of their own, so they cannot crowd out the others. Both are
   // null while the source is unreachable.
   std::unique_ptr<SourceFetcher> live = nullptr;
@@ -158,6 +161,7 @@ class TopicCopy {
   async::Task<Status> open();
   async::Task<Status> drop_for_resync();
   async::Task<Result<model::TableInfo>> make_target();
+  async::Task<Status> adopt_target(model::TableInfo target);
   async::Task<Result<model::TableInfo>> find_own_target();
   async::Task<Status> apply_settings();
   async::Task<Status> add_partitions();
@@ -212,6 +216,7 @@ class TopicCopy {
   int64_t groups_request_ = 0;
   int64_t schemas_ticket_ = 0;
   async::Instant next_work_{};
+  int64_t needs_checkpoint_ = 0;  // It has the target's ID, and precedes the first record.
 
   // The errors that are retried, and the causes that stop the topic while they last.
   std::string source_error_;

@@ -73,7 +73,8 @@ bool TopicCopy::lacks_partitions() const { return state_.partitions.size() < par
 
 bool TopicCopy::needs_work() const {
   if (busy_ || must_close()) return !busy_;
-  if (promoted() || worker_.loop().now() < next_work_) return false;
+  if (promoted() || worker_.loop().now() < next_work_ || context_.checkpoints_stored < needs_checkpoint_)
+    return false;
   if (gate_.wants_settling()) return true;
   if (!gate_.may_write()) return false;
   const auto is_new = [](const Partition& partition) { return partition.round == 0; };
@@ -147,10 +148,12 @@ Task<Status> TopicCopy::open() {
   if (state_.table_id < 0) {
     const model::TableInfo made = STROM_CO_TRY(co_await make_target());
     state_.table_id = made.table_id.value;
-    state_.complete_ms = complete_ms_ = worker_.wall_ms();
+    // The next call goes on. Meanwhile, other topics are created, and share that checkpoint.
+    needs_checkpoint_ = context_.checkpoints_begun + 1;
+    context_.wants_checkpoint = true;
+    co_return Status();
   }
   STROM_CO_TRY(co_await apply_settings());
-  STROM_CO_TRY(co_await context_.store());
   const client::TopicWriterOptions options{
       .mirror = own_mark(worker_).writer(), .ages_by_arrival = is_strom_, .memory = context_.memory};
   writer_ = STROM_CO_TRY(co_await client::TopicWriter::open(
@@ -172,7 +175,6 @@ Task<Status> TopicCopy::open() {
   }
   open_ = true;
   target_stop_.clear();
-  context_.wants_round = context_.wants_round || holds_.empty();
   co_return Status();
 }
 
@@ -200,35 +202,44 @@ Task<Status> TopicCopy::drop_for_resync() {
 }
 
 Task<Result<model::TableInfo>> TopicCopy::make_target() {
-  state_.topic_id = topic_id_;
-  state_.cluster_id = cluster_id_;
+  const std::string topic_id = topic_id_;
+  const std::string cluster_id = cluster_id_;
   model::TableDescriptor descriptor = settings_->descriptor;
   std::vector<model::Offset> starts;
   starts.reserve(partitions_.size());
   for (const Partition& partition : partitions_) starts.emplace_back(partition.start);
   descriptor.distribution = model::Distribution{static_cast<int32_t>(starts.size())};
   client::set_start_offsets(descriptor.properties, starts);
-  STROM_CO_TRY(co_await context_.store());
   const Admission admission = STROM_CO_TRY(co_await admit_topic(worker_, name_, starts.size()));
   if (admission.finding) co_return refused_admission(*admission.finding);
   model::TableInfo target =
       STROM_CO_TRY(co_await create_mirror_target(worker_, path_, std::move(descriptor)));
-  if (model::mirror_of(target.properties) == own_mark(worker_) &&
-      admission.action == model::mirror_action::kCreate)
-    co_return target;
-  if (admission.action == model::mirror_action::kCreate)
+  if (admission.action != model::mirror_action::kCreate) {
+    STROM_CO_TRY(co_await adopt_target(target));
+  } else if (model::mirror_of(target.properties) != own_mark(worker_)) {
     co_return make_error(ErrorCode::kNetwork, "a client has created the topic meanwhile");
+  }
+  state_.topic_id = topic_id;
+  state_.cluster_id = cluster_id;
+  co_return target;
+}
+
+// The target is a client's empty topic, or one that an earlier worker made just before it ended.
+Task<Status> TopicCopy::adopt_target(model::TableInfo target) {
   STROM_CO_TRY(co_await claim_mirror_target(worker_, path_, target.table_id));
-  // A client may have written just before the claim, also before one that an earlier worker made.
   client::Admin admin(worker_.connection());
   const auto ends = STROM_CO_TRY(
       co_await admin.offsets({path_, std::nullopt}, client::Position::latest(), worker_.deadline()));
+  bool fits = ends.size() <= partitions_.size();
   for (int32_t i = 0; i < std::ssize(ends); ++i) {
+    fits = fits && ends[i].value <= partitions_[i].start;
     if (ends[i] <= target.options.topic.start_offset(model::BucketId(i))) continue;
     STROM_CO_TRY(co_await release_mirror_target(worker_, path_, target.table_id));
     co_return make_error(ErrorCode::kNetwork, "a client has written to the topic meanwhile");
   }
-  co_return target;
+  if (fits) co_return Status();
+  STROM_CO_TRY(co_await drop_mirror_target(worker_, path_, target.table_id));
+  co_return make_error(ErrorCode::kNetwork, "the source's topic was recreated before its copy began");
 }
 
 Task<Result<model::TableInfo>> TopicCopy::find_own_target() {

@@ -45,8 +45,7 @@ Task<Status> TopicMirror::run() {
 }
 
 Task<Status> TopicMirror::supervise() {
-  async::Instant next_checkpoint{};
-  async::Instant next_report{};
+  async::Instant last_report{};
   while (!stopping()) {
     STROM_CO_TRY(context_.schemas.failure());
     context_.topics = copies_.size();
@@ -57,14 +56,15 @@ Task<Status> TopicMirror::supervise() {
     start_work();
     STROM_CO_TRY(co_await pass_sync());
     const async::Instant now = worker_.loop().now();
-    if (now >= next_report) {
+    const Millis large_step(2 * std::ssize(copies_));
+    if (now - last_report >=
+        std::max(5 * tick, worker_.mirror_orders()->requests.empty() ? large_step : tick)) {
       report();
-      next_report = now + 5 * tick;
+      last_report = now;
     }
-    if (now >= next_checkpoint) {
-      next_checkpoint = now + worker_.options().get(option::kIngestCheckpointInterval);
-      scope_.spawn(store_in_background());
-    }
+    const Millis interval =
+        context_.wants_checkpoint ? Millis(0) : worker_.options().get(option::kIngestCheckpointInterval);
+    if (now - last_checkpoint_ >= std::max(interval, large_step)) scope_.spawn(store_in_background());
     if (checkpoint_failure_) co_return *checkpoint_failure_;
     co_await worker_.pause(tick);
   }
@@ -180,19 +180,22 @@ void TopicMirror::take_turns() {
 // --- Checkpoints and reports.
 
 Task<void> TopicMirror::store_in_background() {
-  if (checkpoints_begun_ > checkpoints_stored_) co_return;
+  if (std::exchange(stores_in_background_, true)) co_return;
   (void)co_await store();  // It notes its failure.
+  stores_in_background_ = false;
 }
 
 // The callers that wait for the same turn share one checkpoint.
 Task<Status> TopicMirror::store() {
-  const int64_t needed = checkpoints_begun_ + 1;
+  const int64_t needed = context_.checkpoints_begun + 1;
   const auto turn = co_await checkpoints_.next();
-  if (checkpoints_stored_ >= needed) co_return Status();
-  const int64_t number = ++checkpoints_begun_;
+  if (context_.checkpoints_stored >= needed) co_return Status();
+  const int64_t number = ++context_.checkpoints_begun;
+  context_.wants_checkpoint = false;
   const auto foreign = co_await send_checkpoint({});
+  last_checkpoint_ = worker_.loop().now();
   if (foreign.ok() && foreign->empty()) {
-    checkpoints_stored_ = number;
+    context_.checkpoints_stored = number;
     co_return Status();
   }
   checkpoint_failure_ = foreign.ok() ? make_error(ErrorCode::kNetwork, "another pipeline owns table {}",

@@ -67,8 +67,8 @@ class TopicMirror {
   async::Instant turn_end_{};
   async::Instant backlog_served_{};
 
-  int64_t checkpoints_begun_ = 0;
-  int64_t checkpoints_stored_ = 0;
+  async::Instant last_checkpoint_{};  // when it ended
+  bool stores_in_background_ = false;
   std::optional<Error> checkpoint_failure_;
   async::Turns checkpoints_;
   async::TaskScope scope_;

@@ -24,7 +24,8 @@ Task<void> TopicMirror::keep_surveying() {
       continue;
     }
     const Status surveyed = co_await survey();
-    earliest = worker_.loop().now() + std::max(kShortestPause, context_.round_interval / 10);
+    earliest = worker_.loop().now() +
+               (context_.round_interval > Millis(1000) ? context_.round_interval / 2 : kShortestPause);
     due = std::max(now + context_.round_interval, earliest);
     if (surveyed.ok()) source_failure_.reset();
     if (surveyed.ok() || stopping()) continue;

@@ -16,10 +16,10 @@ struct MirroredPartition {
 };
 
 struct MirroredTopic {
-  int64_t resync = 0;     // the Pipeline::resync_revision() that this target belongs to
-  int64_t table_id = -1;  // of the target; it is stored before the first record is written
-  // The source's IDs are stored before the target is created. The first is empty if it has no topic IDs.
-  std::string topic_id = {};
+  int64_t resync = 0;  // the Pipeline::resync_revision() that this target belongs to
+  // The IDs of the target and the source are stored before the first record is written.
+  int64_t table_id = -1;
+  std::string topic_id = {};  // empty if the source has no topic IDs
   std::string cluster_id = {};
   bool copied = false;      // The first copy has ended.
   bool compacted = false;   // The source may have compacted the topic at some time.

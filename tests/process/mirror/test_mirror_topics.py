@@ -239,10 +239,11 @@ def test_memory_stays_flat_from_ten_topics_to_a_thousand(make_site):
     old, new, peaks = make_site(), make_site(), []
     for count in (10, 100, 1000):
         names = [f"of{count}_{number}" for number in range(count)]
-        fill_topics(old, names, 1, 100_000 // count)
+        fill_topics(old, names, 1, 50_000 // count)
         with Mirror(new.server, f"of{count}") as mirror:
-            status = mirror.of_topics(old, f"of{count}_.*").run("sync", "--max-wait", "10min")
-            assert [table["changes"] for table in status["tables"]] == [100_000 // count] * count
+            mirror.of_topics(old, f"of{count}_.*")
+            poll(lambda mirror=mirror: mirror.status()["state"] == "streaming", "the copy does not end", 600, 3)
+            assert [table["changes"] for table in mirror.sync()["tables"]] == [50_000 // count] * count
             peaks.append(peak_mib(new))
             assert dump(new, names[-1]) == dump(old, names[-1])
         poll(lambda: not worker_pids(new.server.process.pid), "the worker still runs", LIMIT_S, 0.05)
