@@ -39,7 +39,7 @@ NAMES = (f"leader{number}x" for number in itertools.count())
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
-    with Server(tmp_path_factory.mktemp("site")).with_options(ROUNDS | ANY_PORT) as server:
+    with Server(tmp_path_factory.mktemp("site")).with_options(ROUNDS | ANY_PORT | {"strom.http.writes": "true"}) as server:
         yield start_site(server)
 
 
@@ -148,6 +148,7 @@ def test_only_the_pipeline_writes_until_the_promotion(old_site, site, mirror, na
     for settings in ({}, {"enable.idempotence": True}):
         assert [error.name() for error in site.send(name, ["x"], settings)] == ["POLICY_VIOLATION"]
     with TransactionWire(site.address) as connection:
+        assert settled(lambda: connection.find_coordinator(name))[0] == 0
         producer = settled(lambda: connection.init(name))[1]
         assert connection.write(name, producer, name, [b"x"]).error == POLICY_VIOLATION
         assert connection.add_partitions(name, producer, {name: [0]}) == {(name, 0): 0}

@@ -237,7 +237,7 @@ TEST(MirroredTopics, RecordsKeepTheirOffsetsThroughFaultsAndThePromotion) {
   }
 }
 
-TEST(MirroredTopics, AddedAndUnusedBucketsBeginAtTheSourcesStart) {
+TEST(MirroredTopics, AddedUnusedAndRebuiltBucketsBeginAtTheSourcesStart) {
   SourceWorld w(1, {.servers = 2, .buckets = 2, .keyed = false});
   MirroredTopic topic(w, {Offset(0), Offset(0)});
   TopicWriter& writer = topic.open();
@@ -252,6 +252,19 @@ TEST(MirroredTopics, AddedAndUnusedBucketsBeginAtTheSourcesStart) {
     EXPECT_EQ(writer.end(BucketId(id)), Offset(last.first));
     topic.write(writer, id, {last}).value();
   }
+  EXPECT_EQ(topic.scan(), expected);
+
+  // Each server rebuilds its replicas from the other's, which in the end are rebuilt ones too.
+  for (int32_t id = 0; id < 2; ++id) {
+    SimServer& server = w.cluster.tablet_server(id);
+    server.crash(async::Crash::kProcess);
+    server.machine().boot()->disk().remove_all("data/kafka").value();
+    server.start().value();
+    w.world.run_for(10s);
+    w.settle();
+  }
+  expected[2][starts[2].value + 1] = 6;
+  topic.write(topic.open(), 2, {*expected[2].rbegin()}).value();
   EXPECT_EQ(topic.scan(), expected);
 }
 
