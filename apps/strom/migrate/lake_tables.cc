@@ -57,7 +57,7 @@ class LakeTables {
   Task<Result<LakeInspection>> inspect(model::TableInfo table, model::LakeTableNode node) {
     co_return co_await children_.inspect_registered(
         std::move(table), std::move(node), config_.child_options(),
-        async::Deadline::after(loop_, options_.get(option::kLakeCatalogTimeout)));
+        async::Deadline::after(loop_, options_.get(option::kLakeCatalogTimeout), &never_stopped_));
   }
 
   // Looking for any table shows whether Strom supports the catalog and its store.
@@ -133,6 +133,7 @@ class LakeTables {
   const Options& options_;
   const coordinator::LakeConfig config_;
   const std::string cluster_id_;
+  async::StopSource never_stopped_;  // A child process needs one.
   LakeChildren children_;
   Findings& findings_;
   size_t snapshots_ = 0;
