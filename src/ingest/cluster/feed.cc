@@ -190,6 +190,8 @@ Task<Status> Feed::step() {
     failure_.clear();
   if (session.sync > synced_ && verified && at_goal) {
     STROM_CO_TRY(co_await checkpoint());
+    // The status that follows a sync must not give the readiness from before it.
+    STROM_CO_TRY(co_await survey());
     synced_ = session.sync;
   } else if (now() >= session.next_checkpoint) {
     STROM_CO_TRY(co_await checkpoint());

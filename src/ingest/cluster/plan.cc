@@ -134,7 +134,7 @@ class SourceTablePlanner {
                                         target.buckets)});
     }
     // Counting the rows of a table with a TTL would scan it.
-    const bool counts = table_.has_primary_key() && source_.can_scan() && !table_.options.kv_ttl;
+    const bool counts = table_.has_primary_key() && !table_.options.kv_ttl;
     int64_t records = 0;
     for (const SourcePartition& partition : partitions_) {
       Result<std::vector<int64_t>> rows = Error{ErrorCode::kUnsupportedVersion, ""};
