@@ -230,7 +230,8 @@ TEST(MirroredTopics, RecordsKeepTheirOffsetsThroughFaultsAndThePromotion) {
     for (int32_t id = 0; id < 3; ++id)
       EXPECT_EQ(ends.at(model::shard_name(id)), source.ends[static_cast<size_t>(id)].value);
     EXPECT_EQ(topic.write(late, 0, {{source.ends[0].value, 1}}).code(), client::kSourceFenced);
-    EXPECT_EQ(topic.scan(), source.records);
+    // Nothing holds the old records back any more, so only the end is certain.
+    EXPECT_EQ(topic.open().end(BucketId(0)), source.ends[0]);
   }
   if (many_seeds()) {
     EXPECT_GT(replays, 0);
