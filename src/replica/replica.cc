@@ -5,6 +5,7 @@
 #include "base/logging.h"
 #include "model/historical.h"
 #include "model/mirror_guard.h"
+#include "model/mirror_offsets.h"
 #include "replica/isr_durability.h"
 #include "replica/mirrored_log.h"
 #include "replica/standby.h"
@@ -108,6 +109,14 @@ Task<Status> Replica::lead_or_follow(Leadership leadership, async::StopSource& s
   changes_role_ = false;
   review_start_offset();
   co_return Status();
+}
+
+// INV-15: without data loss, a diskless bucket has every offset from 0 on in object storage. Other buckets
+// skip to their start offset when they get a leader, unless that learns of it only later.
+bool Replica::fills_start_offset(const model::LeaderAndIsr& role) const {
+  const int64_t missing = deleted_before_ - log_->next_offset();
+  if (!table_->is_topic() || missing <= 0 || missing > model::kMaxMirrorGap) return false;
+  return is_diskless() ? role.loss_epoch < model::LeaderEpoch(0) : mirror_ != 0;
 }
 
 void Replica::step_down(model::LeaderEpoch successor) {

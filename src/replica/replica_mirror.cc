@@ -2,7 +2,6 @@
 // what the source has. Format: docs/formats/mirrored-topics.md.
 #include <algorithm>
 
-#include "model/mirror_offsets.h"
 #include "replica/mirrored_log.h"
 #include "replica/replica.h"
 
@@ -13,14 +12,6 @@ using model::Offset;
 
 bool Replica::has_mirror_holes(Offset from) const {
   return table_->is_topic() && MirroredRange::of(log_->sources()).holes_end > from;
-}
-
-// INV-15: without data loss, a diskless bucket has every offset from 0 on in object storage. Other buckets
-// skip to their start offset when they get a leader, unless that learns of it only later.
-bool Replica::fills_start_offset(const model::LeaderAndIsr& role) const {
-  const int64_t missing = deleted_before_ - log_->next_offset();
-  if (!table_->is_topic() || missing <= 0 || missing > model::kMaxMirrorGap) return false;
-  return is_diskless() ? role.loss_epoch < model::LeaderEpoch(0) : mirror_ != 0;
 }
 
 void Replica::review_start_offset() {
