@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/dropped_tables.h"
 #include "client/kv_snapshots.h"
 #include "client/lake.h"
 #include "client/log_scanner.h"
@@ -273,6 +274,11 @@ Task<Status> check_own_lake(SourceCluster& source, const model::TableInfo& table
   LakeAccess& lake = source.worker().lake();
   const model::LakeFormat format = options.lake_format.value_or(lake.default_format());
   const model::TablePath path = target_path_of(source.worker().pipeline(), table.path);
+  // CREATE_TABLE moves the lake table of a dropped table away, such as that of the target before a resync.
+  const auto dropped = STROM_CO_TRY(co_await client::list_dropped_tables(
+      source.worker().connection(), std::nullopt, source.worker().deadline()));
+  const bool is_vacated = std::ranges::any_of(
+      dropped, [&](const client::DroppedTable& one) { return one.has_lake && one.path == path; });
   const auto check = [&]() -> Status {
     // The catalog would adopt an empty table, although that may be the source's.
     const model::TablePath name = model::lake_path(path, target.properties);
@@ -287,7 +293,7 @@ Task<Status> check_own_lake(SourceCluster& source, const model::TableInfo& table
                         "warehouse. If it belongs to a dropped table, `strom table purge {}` deletes it",
                         name, path);
     }
-    return lake.check_new_table(format, path, target);
+    return is_vacated ? Status() : lake.check_new_table(format, path, target);
   };
   if (format != model::LakeFormat::kPaimon && format != model::LakeFormat::kIceberg) co_return Status();
   const Status checked = co_await source.calls().run(check);

@@ -6,6 +6,7 @@ import confluent_kafka as ck
 import pytest
 
 from cli import failure, run, scan, strom, write
+from dropping import dropped
 from group_clients import commit, committed
 from harness import poll
 from ingest_fixtures import LIMIT_S, repeating
@@ -221,6 +222,22 @@ def test_a_resync_recreates_a_named_target_by_a_drop_that_can_be_undone(old_site
         strom(server, "table", "undrop", table, "--id", first_id)
         poll(lambda: mirror_mark(server, table) is None, "the old copy stays locked", LIMIT_S)
         assert [row["value"] for row in scan(server, table)] == [value.hex() for value in (b"a", b"b", b"c")]
+
+
+@pytest.mark.full
+def test_a_resync_gives_a_lake_target_a_new_lake_table(make_site, tmp_path):
+    server = make_site({"remote.data.dir": str(tmp_path / "remote")}).server
+    strom(server, "table", "create", "t", *COLUMNS)
+    write(server, "upsert", "t", [{"k": 1, "v": "old"}])
+    mirror = Mirror(server, "copy").of_tables(None, "fluss.t", "--set", "table.datalake.enabled=true")
+    mirror.sync()
+    strom(server, "lake", "sync", "copy.t")
+    mirror.run("resync", "t")
+    mirror.promote("t")
+    assert is_writable(server, "copy.t")
+    strom(server, "lake", "sync", "copy.t")
+    assert keys(server, "copy.t") == [1, 2]
+    assert len(dropped(server)) == 1
 
 
 def test_the_plan_lists_settings_and_findings_and_creates_nothing(old_site, new_site, topic):
