@@ -306,7 +306,7 @@ void SourceAdmin::read_consumed(TopicSurvey& survey) {
     survey.partitions[i].consumed = lowest->contains(i) ? lowest->at(i) : -1;
 }
 
-Result<size_t> SourceAdmin::count_acls() {
+size_t SourceAdmin::count_acls() {
   const KafkaHandle<rd_kafka_AclBindingFilter_t> filter(
       rd_kafka_AclBindingFilter_new(RD_KAFKA_RESOURCE_ANY, nullptr, RD_KAFKA_RESOURCE_PATTERN_ANY, nullptr,
                                     nullptr, RD_KAFKA_ACL_OPERATION_ANY, RD_KAFKA_ACL_PERMISSION_TYPE_ANY,
@@ -315,13 +315,9 @@ Result<size_t> SourceAdmin::count_acls() {
   const SurveyRequests requests(client_->handle());
   rd_kafka_DescribeAcls(client_->handle(), filter.get(), requests.options(), requests.queue());
   const auto result = requests.next();
-  const rd_kafka_resp_err_t code = SurveyRequests::code(result);
   size_t count = 0;
-  if (code == RD_KAFKA_RESP_ERR_NO_ERROR) {
+  if (SurveyRequests::code(result) == RD_KAFKA_RESP_ERR_NO_ERROR)
     rd_kafka_DescribeAcls_result_acls(rd_kafka_event_DescribeAcls_result(result.get()), &count);
-  } else if (code != RD_KAFKA_RESP_ERR_SECURITY_DISABLED) {
-    return Error{ErrorCode::kNetwork, rd_kafka_err2str(code)};
-  }
   return count;
 }
 

@@ -22,8 +22,8 @@ class SourceAdmin {
   // Completes the surveys, whose names must be distinct and sorted. It fails only if the cluster does not
   // respond at all.
   Status survey(std::span<TopicSurvey> topics, bool with_permissions = false);
-  // Returns 0 if the cluster has no authorizer, and fails if the login may not describe ACLs.
-  Result<size_t> count_acls();
+  // Returns 0 also if the login may not describe them, which librdkafka does not report.
+  size_t count_acls();
 
  private:
   struct OffsetQuery;

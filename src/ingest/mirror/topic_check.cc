@@ -23,7 +23,7 @@ namespace {
 struct CheckedTopics {
   std::vector<TopicSurvey> selected = {};
   std::vector<std::string> internal = {};  // The patterns match these, but they are not mirrored.
-  Result<size_t> acls = size_t{0};
+  size_t acls = 0;
 };
 
 // Blocks.
@@ -169,24 +169,22 @@ class TopicPlanner {
     co_return Status();
   }
 
-  void add_cluster_findings(const Result<size_t>& acls) {
-    const std::string remedy = "Create the users and their ACLs in Strom before the clients move.";
-    if (!acls.ok()) {
+  void add_cluster_findings(size_t acls) {
+    const model::Pipeline& pipeline = worker_.pipeline();
+    const bool logs_in = !pipeline.setting(model::pipeline_setting::kPasswordFile).empty() ||
+                         !pipeline.setting(model::pipeline_setting::kCertificateFile).empty();
+    if (logs_in || acls > 0) {
       plan_.findings.push_back(
           {"acls", "",
            fmt::format(
-               "users and ACLs are not copied, and listing the ACLs failed: {}; topics that the login may "
-               "not describe are left out",
-               acls.error().message),
-           remedy});
-    } else if (*acls > 0) {
-      plan_.findings.push_back(
-          {"acls", "", fmt::format("users and ACLs ({} in the source) are not copied", *acls), remedy});
+               "users and ACLs{} are not copied, and topics that the login may not describe are left out",
+               acls > 0 ? fmt::format(" ({} in the source)", acls) : ""),
+           "Create the users and their ACLs in Strom before the clients move."});
     }
     plan_.findings.push_back(
         {"client_state", "",
          fmt::format("{}quotas, producer IDs and transactional IDs are not copied",
-                     acls.ok() && *acls == 0 ? "users, ACLs, " : ""),
+                     logs_in || acls > 0 ? "" : "users, ACLs, "),
          "Restart each producer when it moves, and let its transactions end in the source first."});
   }
 
