@@ -5,14 +5,19 @@ import shutil
 import signal
 
 import pytest
+from confluent_kafka.admin import NewTopic
 
 from cli import strom
 from harness import poll
-from kafka_clients import LIMIT_S, delete_records, result
-from mirror_fixtures import Mirror
+from kafka_clients import LIMIT_S, Clients, delete_records, result
+from kafka_fetch import Fetcher
+from kafka_fixtures import with_kafka_listener
+from mirror_fixtures import MIRROR_OPTIONS, Mirror
 from mirrored_groups import set_offset
 from mirrored_topics import assert_mirrored, await_markers, delete_topic, dump, run_quoted, stop_of, target_of
 from open_transactions import Job
+from role_cluster import RoleCluster
+from stores import SESSION_TIMEOUT, Store
 
 
 @pytest.fixture(params=["old_site", pytest.param("oracle", marks=pytest.mark.full)])
@@ -213,3 +218,35 @@ def test_kills_of_the_worker_the_target_and_the_source_lose_and_repeat_nothing(m
     old.produce(topic, [{"value": "last", "partition": partition} for partition in range(3)])
     assert mirror.sync()["error"] is None
     assert [len(records) for records in assert_mirrored(old, new, topic).values()] == [71] * 3
+
+
+@pytest.mark.full
+def test_a_topic_whose_leader_hangs_does_not_hold_up_the_others(old_site, tmp_path, topic):
+    """Its backlog is several times the memory that all writers share."""
+    options = MIRROR_OPTIONS | {"strom.ingest.memory": "4mb", "default.replication.factor": 1, SESSION_TIMEOUT: "40s"}
+    (tmp_path / "store").mkdir()
+    with Store(tmp_path / "store") as store, RoleCluster(tmp_path / "cluster", store, options) as cluster:
+        tablets = [with_kafka_listener(cluster.tablet(server_id)) for server_id in range(2)]
+        cluster.start(cluster.coordinator)
+        cluster.start(*tablets)
+        new = Clients(tablets[0].kafka_address)
+        new.await_brokers(2)
+        names = [f"{topic}_{server_id}" for server_id in range(2)]
+        for server_id, name in enumerate(names):
+            old_site.create(name)
+            result(new.admin.create_topics([NewTopic(name, 1, replica_assignment=[[server_id]])]))
+            new.await_partitions(name, 1)
+        mirror = Mirror(cluster.coordinator, topic).of_topics(old_site, f"{topic}.*")
+        mirror.sync()
+        tablets[1].process.send_signal(signal.SIGSTOP)
+        try:
+            old_site.produce(names[1], [bytes(10_000)] * 1000)
+            old_site.produce(names[0], [bytes(10_000)] * 1000)
+            with Fetcher(tablets[0].kafka_address) as fetcher:
+                start = {(names[0], 0): 0}
+                poll(lambda: fetcher.ask(start, partition_bytes=1).only.high_watermark == 1000, "it waits", LIMIT_S, 0.2)
+        finally:
+            tablets[1].process.send_signal(signal.SIGCONT)
+        mirror.sync()
+        for name in names:
+            assert_mirrored(old_site, new, name)

@@ -27,6 +27,7 @@ from mirrored_topics import (
     offset_at,
     run_quoted,
     stop_of,
+    target_of,
 )
 from open_transactions import Job
 
@@ -53,6 +54,9 @@ def apache(tmp_path_factory):
         "offsets.topic.num.partitions": 1,
         "transaction.state.log.num.partitions": 1,
         "log.retention.hours": 720,
+        # A kill undoes the deletions of records since this checkpoint.
+        "log.flush.start.offset.checkpoint.interval.ms": 100,
+        "log.initial.task.delay.ms": 0,
         "log.cleaner.backoff.ms": 200,
         "log.cleaner.dedupe.buffer.size": 8 << 20,
     }
@@ -146,9 +150,9 @@ def test_both_sides_agree_after_kills_of_the_worker_the_leaders_and_the_broker(a
     assert kafka_cluster.configs(load.plain)["retention.ms"].value == str(720 * 3_600_000)
 
 
-def test_a_login_that_may_not_describe_settings_keeps_everything(apache, new_site, topic):
+def test_a_login_that_gets_its_permissions_late_has_a_gap_and_keeps_everything(apache, new_site, topic):
     apache.create(topic, 1, {"retention.ms": "3600000", "segment.ms": "60000"})
-    apache.produce(topic, [b"a"])
+    apache.produce(topic, [b"expires", b"a"])
     allow(apache, topic, "describe")
     with Mirror(new_site.server, topic) as mirror:
         apache.secret.write_text(secured.CANARY + "-wrong")
@@ -159,8 +163,10 @@ def test_a_login_that_may_not_describe_settings_keeps_everything(apache, new_sit
         assert {("unknown_settings", f"topic {topic}"), ("not_readable", f"topic {topic}"), ("acls", "")} <= set(found)
         mirror.wait_for(lambda status: "authorization failed" in (status["error"] or ""))
 
+        result(delete_records(apache, topic, 1))
         allow(apache, topic, "read")
         status = mirror.sync()
+        assert [(gap["from"], gap["to"]) for gap in target_of(status, topic)["mirror"]["gaps"]] == [(0, 1)]
         assert "unknown_settings" in [warning["code"] for warning in status["warnings"]]
         assert (new_site.values(topic), new_site.configs(topic)["retention.ms"].value) == ([b"a"], "-1")
         allow(apache, topic, "describe_configs")

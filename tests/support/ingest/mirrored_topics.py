@@ -1,5 +1,6 @@
 """Compares mirrored topics with their sources, and runs the remedies of those that have stopped."""
 
+import itertools
 import re
 import shlex
 
@@ -47,8 +48,11 @@ def offset_at(clients, topic, partition, timestamp):
 
 def assert_mirrored(source, target, topic):
     """Returns the records, on which both sides agree as they do on the end offsets."""
-    records = dump(source, topic)
-    assert dump(target, topic) == records
+    records, copies = dump(source, topic), dump(target, topic)
+    assert copies.keys() == records.keys(), f"the partitions are {list(copies)}, and {list(records)} in the source"
+    for partition, own in records.items():
+        for record, copy in itertools.zip_longest(own, copies[partition]):
+            assert copy == record, f"partition {partition} has {copy!r:.300} instead of {record!r:.300}"
     assert ends(target, topic) == ends(source, topic)
     return records
 
