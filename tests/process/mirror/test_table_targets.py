@@ -2,6 +2,7 @@
 
 import os
 import random
+import re
 
 import pytest
 
@@ -87,7 +88,8 @@ def test_a_log_without_a_bucket_key_uses_all_new_buckets_and_keeps_its_order_in_
     sql.create(site, "logs.keyed", ["id INT", "part INT"], "--bucket-by", "part")
     cli.write(site, "append", "logs.plain", [{"id": i} for i in range(800)])
     cli.write(site, "append", "logs.keyed", [{"id": i, "part": i % 100} for i in range(800)])
-    start(site, "spread", "logs", "--buckets", "8")
+    [advice] = re.findall("`strom (.*?)`", cli.failure(site, "table", "alter", "logs.plain", "--buckets", "8"))
+    cli.strom(site, *advice.replace("NAME", "spread").split(), "--tables", "logs.keyed")
     finish(site, "spread")
     for table in ("plain", "keyed"):
         rows = by_id(site, f"spread.{table}", "--metadata")
