@@ -55,7 +55,9 @@ Task<Status> ReplicaSet::prepare_role(Replica& replica, const Leadership& order)
   if (next.leader_epoch < replica.leader_epoch()) co_return Status();  // the replica rejects it
   // After an unclean election, a follower may truncate rows that it recorded as committed.
   const bool counted = contains(next.isr, server_) || contains(next.eligible, server_);
-  if (!counted && next.loss_epoch > replica.state().loss_epoch) {
+  // A replica that was just opened knows no loss epoch, but its record shows whether it has served since.
+  if (!counted && next.loss_epoch > replica.state().loss_epoch &&
+      next.loss_epoch > config_.inventory->find(order.bucket).value_or(LogRecord()).served_in) {
     config_.inventory->reset(order.bucket);
     unrecorded_.insert(order.bucket);
   }
