@@ -13,7 +13,7 @@ from ingest_fixtures import LIMIT_S, repeating
 from kafka_clients import alter, refusal
 from mirror_fixtures import QUIET_PERIOD, Mirror, mirror_mark
 from restoring import ON_DEMAND, restore, storage
-from status_api import await_green, await_issue, health
+from status_api import await_green, await_issue, health, wait_for_health
 
 COLUMNS = ("--column", "k BIGINT", "--column", "v STRING", "--primary-key", "k")
 
@@ -125,7 +125,7 @@ def test_late_records_turn_health_yellow_but_a_source_that_is_shut_down_does_not
     await_late(site.server, "partition 0 offsets 2-3")
     assert "accepted the late records" in strom(site.server, "ingest", "promote", "t", "t", "--accept-late")
     mirror.wait_for(lambda status: "source_unwatched" in json.dumps(status["warnings"]))
-    assert health(site.server)["status"] == "green"
+    wait_for_health(site.server, "green")
     assert site.values("t") == [b"a", b"b"]
 
 
