@@ -204,8 +204,8 @@ def test_a_large_unchanged_registry_costs_few_requests(make_site, old_site):
             source.add(f"topic{number}-value", 1, number, record(f"f{number}"))
         mirror = Mirror(new.server, "move").of_topics(old_site, "large", "--registry", source.url)
         assert mirror.run("sync", "--max-wait", "10min")["mirror"]["schemas"]["versions"] == 2000
-        source.requests.clear()
         synced = mirror.status()["mirror"]["schemas"]["synced"]
+        source.requests.clear()
         mirror.wait_for(lambda status: status["mirror"]["schemas"]["synced"] != synced)
         assert len([path for path in source.requests if not path.startswith("/schemas/ids/")]) <= 20
         source.add("topic7-value", 2, 2001, record("f7", "g"))
