@@ -1,17 +1,20 @@
 """`strom migrate check`. The default tests use a stopped Strom cluster, whose files and metadata have Fluss's formats."""
 
 import json
+import pathlib
 import shutil
 import subprocess
+import time
 
 import pytest
 
-from cli import strom, write
+from cli import scan, strom, write
 from cluster import Cluster
 from harness import poll
 from lost_logs import create, fill, flip_bit, log_of, remove_segment, segments
 from server import BINARY
-from tiering import TIERING, local_bases, remote_files
+from tiering import TIERING, append, local_bases, remote_files
+from wire import BY_TIME
 
 DOCUMENT = {"version": 1, "custom_properties": {}, "created_time": 0, "modified_time": 0}
 
@@ -198,3 +201,31 @@ def test_bad_input_names_the_option(original, tmp_path):
         assert done.returncode == 1
         assert message in done.stderr
     assert "belongs to tablet server 0, expected 1" in original.report(1, "-D", f"data.dir={original.data(0)}")["errors"][0]
+
+
+def test_files_as_fluss_leaves_them_load_without_warnings(make_server):
+    """Fluss closes a segment without a final entry in its time index, and lets RocksDB write a file LOG."""
+    server = make_server({"log.segment.file-size": "4kb", "log.index.interval-size": "2kb"}).start()
+    create(server, "keyed", "--primary-key", "k")
+    fill(server, "keyed", 0, 20, "upsert")
+    with server.client() as client:
+        table = client.new_table("fluss.t")
+        for number in range(16):
+            append(client, table, [number])
+            written = time.time()
+            poll(lambda written=written: time.time() > written + 0.002, "the clock stands still")
+        batches = client.read(table)
+    server.stop()
+    data = pathlib.Path(server.options["data.dir"])
+    larger, small, *_ = sorted(log_of(data, "t").glob("*.timeindex"))
+    assert larger.stat().st_size == 24
+    larger.write_bytes(larger.read_bytes()[:12])
+    for index in (small, small.with_suffix(".index")):
+        index.write_bytes(b"")
+    next(data.glob("fluss/keyed-*/kv-0/db")).joinpath("LOG").touch()
+    with server.start().client() as client:
+        client.wait_until_served(table)
+        assert [client.offset(table, BY_TIME, timestamp=batch.timestamp) for batch in batches] == [batch.base for batch in batches]
+    assert len(scan(server, "keyed")) == 20
+    assert "rebuilding the KV store of a Fluss server" in server.text()
+    assert " warning log " not in server.text() and " warning kv " not in server.text()

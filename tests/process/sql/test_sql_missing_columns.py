@@ -17,7 +17,8 @@ from lake import create_lake_table, lake_options, sync, table_location
 from server import Server
 
 WARNING = "because its lake table lacks these columns"
-RETENTION = {"log.retention.check-interval": "50ms", "log.retention.roll-active-segment.enabled": "true"}
+RETENTION = {"log.retention.check-interval": "50ms", "log.retention.roll-active-segment.enabled": "true",
+             "kv.snapshot.interval": "200ms", "kv.snapshot.num-retained": "1"}
 POSITIONS = "SELECT k, p, v, __bucket, __offset, __timestamp FROM {} ORDER BY ALL"
 KEY = ["--primary-key", "k,p", "--bucket-by", "k"]
 KINDS = {"log": [], "bucketed": ["--bucket-by", "k"], "partitioned": ["--partition-by", "p"],
@@ -67,7 +68,7 @@ class BareTable:
     def expire_log(self):
         self.sync()
         cli.strom(self.server, "table", "alter", self.name, "--set", "table.log.ttl=1ms")
-        poll(lambda: not cli.scan(self.server, self.name, "--no-lake", "--changelog"), "the log has not expired", 60, 0.2)
+        poll(lambda: not cli.scan(self.server, self.name, "--no-lake", "--changelog"), "the log has not expired", 30, 0.2)
         cli.strom(self.server, "table", "alter", self.name, "--set", "table.log.ttl=0ms")
 
     def run(self, text, *flags):
