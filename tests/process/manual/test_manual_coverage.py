@@ -7,7 +7,9 @@ import subprocess
 
 import pytest
 
+import test_leave_fluss  # noqa: F401 (registers its pages)
 import test_manual  # noqa: F401 (registers its pages)
+import test_migration_guide  # noqa: F401 (registers its pages)
 import test_mirror_guides  # noqa: F401 (registers its pages)
 import test_security_guide  # noqa: F401 (registers its pages)
 from manual import NOT_RUN, ROOT, blocks, examples, matches, parse

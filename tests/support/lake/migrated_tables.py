@@ -12,7 +12,7 @@ BUCKETS = ["--bucket-by", "id", "--buckets", "2"]
 KEY = ["--primary-key", "region,id", *BUCKETS]
 PARTITIONS = ["--partition-by", "region"]
 KINDS = {"log": BUCKETS, "keyed": KEY, "partitioned_log": PARTITIONS, "partitioned_keyed": [*KEY, *PARTITIONS]}
-REGIONS = ("eu", "us")
+REGIONS, IDS = ("eu", "us"), 30
 
 
 def as_tuples(rows):
@@ -20,14 +20,15 @@ def as_tuples(rows):
 
 
 class ModelTable:
-    """A table of the database `fluss`, named after its kind."""
+    """A table of the database `fluss`, by default named after its kind."""
 
-    def __init__(self, site, kind):
-        self.site, self.name, self.keyed = site, kind, "keyed" in kind
-        self.random, self.model, self.written = random.Random(kind), {}, 0
-        create_lake_table(site, kind, COLUMNS, *KINDS[kind], freshness="1s")
+    def __init__(self, site, kind, name=None):
+        self.site, self.name, self.keyed = site, name or kind, "keyed" in kind
+        self.random, self.model, self.written = random.Random(self.name), {}, 0
+        self.is_tiered = False
+        create_lake_table(site, self.name, COLUMNS, *KINDS[kind], freshness="1s")
         for region in REGIONS if "partitioned" in kind else ():
-            cli.strom(site, "partition", "create", kind, f"region={region}")
+            cli.strom(site, "partition", "create", self.name, f"region={region}")
 
     def write(self):
         """Writes 40 rows; in a primary-key table some are updates, and three keys are deleted."""
@@ -35,7 +36,7 @@ class ModelTable:
         for _ in range(40):
             self.written += 1
             note = f"{self.written} {self.random.randbytes(40).hex()}"
-            rows.append({"region": self.random.choice(REGIONS), "id": self.random.randrange(30), "note": note})
+            rows.append({"region": self.random.choice(REGIONS), "id": self.random.randrange(IDS), "note": note})
             self.model[(rows[-1]["region"], rows[-1]["id"]) if self.keyed else self.written] = rows[-1]
         cli.write(self.site, "upsert" if self.keyed else "append", self.name, rows)
         if self.keyed:
@@ -51,5 +52,17 @@ class ModelTable:
         assert (done.returncode, done.stderr) == (0, ""), self.name
         return as_tuples(map(json.loads, done.stdout.splitlines()))
 
+    def assert_rows(self):
+        """Compares lookups of all possible keys, which Fluss 0.9.1 has instead of scans, or else the union read."""
+        if not self.keyed:
+            assert self.query() == self.rows(), self.name
+            return
+        keys = [f"{region},{number}" for region in REGIONS for number in range(IDS)]
+        done = cli.run(self.site, "lookup", self.name, *keys, "--output", "json")
+        assert as_tuples(map(json.loads, done.stdout.splitlines())) == self.rows(), (self.name, done.stderr)
+        if self.is_tiered:
+            assert self.query() == self.rows(), self.name
+
     def await_lake(self):
         poll(lambda: self.query("$lake") == self.rows(), f"the lake of {self.name} lacks rows", 300, pause_s=2)
+        self.is_tiered = True
