@@ -74,7 +74,7 @@ class Side:
     def __init__(self, stack: contextlib.ExitStack, source: Clients, codec: str, topics: int, partitions: int) -> None:
         self.stack, self.source, self.codec, self.prefix = stack, source, codec, f"t{uuid.uuid4().hex[:8]}"
         self.server = stack.enter_context(with_kafka_listener(Server(stack.enter_context(tempfile.TemporaryDirectory())))).start()
-        self.target = Clients(self.server.kafka_address)
+        self.target = Clients(self.server.kafka_address, settings={"log_level": 0})  # It outlives the server.
         self.topics = [f"{self.prefix}-{number}" for number in range(topics)]
         for created in source.admin.create_topics([NewTopic(topic, partitions) for topic in self.topics]).values():
             created.result(LIMIT_S)
