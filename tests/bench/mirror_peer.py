@@ -63,8 +63,10 @@ def end_offsets(clients: Clients, partitions: list[tuple[str, int]]) -> int:
     """Returns their sum, or -1 while a partition is missing."""
     wanted = {ck.TopicPartition(*partition): OffsetSpec.latest() for partition in partitions}
     try:
+        clients.admin.list_topics(timeout=LIMIT_S)
         return sum(future.result().offset for future in clients.admin.list_offsets(wanted, request_timeout=10).values())
     except ck.KafkaException:
+        clients.reconnect()  # A client remembers that a topic had no leader.
         return -1
 
 
