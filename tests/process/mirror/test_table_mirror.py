@@ -265,7 +265,6 @@ def test_a_target_gets_a_lake_of_its_own_and_history_needs_consent(make_server, 
     sync(new, "copy.t")
     assert rows(new, "copy.t", "--lake-only") == numbered(3, 6, day="b")
     mirror.run("resync", "copy.t")
-    tables.run_remedy(new, tables.stopped(mirror)["copy.t"], "table purge")
     mirror.sync()
     assert rows(new, "copy.t") == numbered(3, 6, day="b") and len(rows(old, "lake.t", "--lake-only")) == 6
 
