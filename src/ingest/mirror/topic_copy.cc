@@ -328,7 +328,8 @@ model::IngestTableReport TopicCopy::report() const {
   using enum model::IngestTableState;
   // A topic that is up to date confirms that more often.
   constexpr Millis kShortestLag{250};
-  model::IngestTableReport report{.source = name_, .table = table_, .changes = written_records_};
+  model::IngestTableReport report{
+      .source = name_, .table = table_, .copied_rows = copied_records_, .changes = later_records_};
   report.state = stopped()                                     ? kStopped
                  : promoted() || (state_.copied && !resyncs()) ? kStreaming
                  : open_                                       ? kCopying
@@ -343,8 +344,11 @@ model::IngestTableReport TopicCopy::report() const {
       offsets += std::max<int64_t>(partition.stable - partition.start, 0);
       missing += std::max<int64_t>(partition.stable - std::max(mirrored(i), partition.start), 0);
     }
-    report.copied_rows = offsets - missing;
-    report.estimated_rows = offsets;
+    // The source tells only offsets, so those measure a copy while it runs.
+    if (!state_.copied) {
+      report.copied_rows = offsets - missing;
+      report.estimated_rows = offsets;
+    }
     progress.lag_records = missing;
     const Millis lag(worker_.wall_ms() - arrived_ms_);
     progress.lag = lag < kShortestLag ? Millis(0) : lag;

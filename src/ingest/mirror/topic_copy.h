@@ -199,10 +199,11 @@ class TopicCopy {
   // Wall-clock times of the source's states.
   int64_t surveyed_ms_ = 0;  // the latest one
   std::optional<int64_t> goal_ms_;
-  int64_t complete_ms_;   // The target has all that the source had then.
-  int64_t arrived_ms_;    // the same, but the present while no record is known to be missing
-  bool overdue_ = false;  // The mirror was away for longer than the source keeps tombstones.
-  int64_t written_records_ = 0;
+  int64_t complete_ms_;         // The target has all that the source had then.
+  int64_t arrived_ms_;          // the same, but the present while no record is known to be missing
+  bool overdue_ = false;        // The mirror was away for longer than the source keeps tombstones.
+  int64_t copied_records_ = 0;  // by this worker, during the first copy
+  int64_t later_records_ = 0;
   int64_t purged_offsets_ = 0;
 
   // The target.

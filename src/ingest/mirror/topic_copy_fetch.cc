@@ -227,7 +227,7 @@ void TopicCopy::write_run(SourceFetcher& from, const FetchedRun& run,
   }
   position.next = next;
   position.last = record_sample(records.back());
-  written_records_ += std::ssize(records);
+  (state_.copied ? later_records_ : copied_records_) += std::ssize(records);
 }
 
 // After a failure, the writer is closed, and the next one tells the positions.

@@ -23,7 +23,6 @@ from mirrored_topics import (
     findings_of,
     run_quoted,
     stop_of,
-    target_of,
 )
 from open_transactions import Job
 
@@ -74,7 +73,8 @@ def test_records_keep_their_partition_offset_timestamp_key_value_and_headers(sou
     source.produce(topic, [record | {"partition": partition} for record in odd for partition in (2, 3)])
     status = mirror.sync()
     assert len(assert_mirrored(source, new_site, topic)[3]) == 5
-    assert (status["state"], status["lag_records"], target_of(status, topic)["changes"]) == ("streaming", 0, 18)
+    [table] = status["tables"]
+    assert (status["state"], status["lag_records"], table["copied_rows"], table["changes"]) == ("streaming", 0, 8, 10)
 
 
 def test_only_committed_records_arrive_and_the_last_marker_counts(source, new_site, mirror, topic):
@@ -243,7 +243,7 @@ def test_memory_stays_flat_from_ten_topics_to_a_thousand(make_site):
         with Mirror(new.server, f"of{count}") as mirror:
             mirror.of_topics(old, f"of{count}_.*")
             poll(lambda mirror=mirror: mirror.status()["state"] == "streaming", "the copy does not end", 600, 3)
-            assert [table["changes"] for table in mirror.sync()["tables"]] == [50_000 // count] * count
+            assert [table["copied_rows"] for table in mirror.sync()["tables"]] == [50_000 // count] * count
             peaks.append(peak_mib(new))
             assert dump(new, names[-1]) == dump(old, names[-1])
         poll(lambda: not worker_pids(new.server.process.pid), "the worker still runs", LIMIT_S, 0.05)
