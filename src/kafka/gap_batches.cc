@@ -1,7 +1,9 @@
 #include "kafka/gap_batches.h"
 
 #include <algorithm>
+#include <array>
 
+#include "base/endian.h"
 #include "kafka/batch_builder.h"
 #include "kafka/sparse_batch.h"
 
@@ -63,6 +65,20 @@ Buffer filled_gap_batch(Offset from, Offset end) {
   BatchBuilder builder({.base_offset = from - 1, .last_offset_delta = offsets});
   builder.add({.offset = from - 1});
   return std::move(builder).finish();
+}
+
+Buffer marker_gap_batch(ByteView prefix, Offset end) {
+  constexpr size_t kEpochAt = 12;
+  STROM_CHECK(prefix.size() >= kBatchPrefixBytes, "{} bytes are no prefix of a batch", prefix.size());
+  const std::array<uint8_t, 4> key{0, 0, 0, 1};
+  const std::array<uint8_t, 6> value{};
+  BatchBuilder builder(
+      {.base_offset = end - 1, .flags = BatchHeader::kTransactional | BatchHeader::kControl});
+  builder.add({.offset = end - 1, .key = ByteView(key), .value = ByteView(value)});
+  Buffer batch = std::move(builder).finish();
+  write_batch_prefix(batch.data(), end - 1, batch.size() - kBatchPrefixBytes,
+                     model::LeaderEpoch(load_be<int32_t>(prefix.data() + kEpochAt)));
+  return batch;
 }
 
 }  // namespace strom::kafka

@@ -26,5 +26,8 @@ Buffer gap_batch(model::Offset end, const model::EpochStart& epochs);
 // The same for a consumer at `from`, which is not 0, that needs a record in each batch. That record is at
 // `from` - 1, so the consumer skips it.
 Buffer filled_gap_batch(model::Offset from, model::Offset end);
+// The same with a commit marker of no producer at the last offset. `prefix` begins with that of the empty
+// batch which it replaces.
+Buffer marker_gap_batch(ByteView prefix, model::Offset end);
 
 }  // namespace strom::kafka

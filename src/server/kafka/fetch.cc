@@ -52,11 +52,25 @@ Result<Topic> fetched_topic(const KafkaCall& call, const Named& named) {
   return has_topic_ids(call) ? call.topic_by_id(named.id) : call.topic(named.name);
 }
 
-// kafka-go goes back to offset 1 after a response that has only an empty batch. Its reader uses no later
-// version than 10, and no leader epochs.
-bool needs_filled_gap(const KafkaCall& call, const FetchPartAnswer& done) {
-  return done.bytes() == kafka::kBatchHeaderBytes && call.header.version <= 10 && !done.part.leader_epoch &&
-         done.part.from > model::Offset(0);
+// After a response that has only an empty batch, kafka-go goes back to offset 1. Its reader uses no later
+// version than 10, and no leader epochs. librdkafka doubles its fetch size, and finally reports an error.
+Buffer replacement_of_empty_batch(const KafkaCall& call, const FetchPartAnswer& done) {
+  if (call.header.version <= 10 && !done.part.leader_epoch) {
+    if (done.part.from > model::Offset(0)) return kafka::filled_gap_batch(done.part.from, done.read_end);
+    return {};
+  }
+  Buffer marker;
+  const auto take_first = [&](const Slice& part) {
+    if (marker.empty()) marker = kafka::marker_gap_batch(part.view(), done.read_end);
+  };
+  done.answer.records->visit(take_first, [](const async::FileRange&) {});
+  return marker;
+}
+
+void replace_empty_batch(const KafkaCall& call, FetchPartAnswer& done) {
+  if (done.bytes() != kafka::kBatchHeaderBytes) return;
+  if (Buffer batch = replacement_of_empty_batch(call, done); !batch.empty())
+    done.answer.records = rpc::Payload(Slice::own(std::move(batch)));
 }
 
 // Whether more data may come soon enough to be worth waiting for.
@@ -331,9 +345,7 @@ class KafkaFetchHandler {
       if (fetch.reads_committed) partition.aborted.emplace();
       partition.log_start_offset = done.answer.log_start_offset.value_or(model::Offset(-1)).value;
       if (done.read_replica) partition.preferred_replica = done.read_replica->value;
-      if (needs_filled_gap(call, done))
-        done.answer.records =
-            rpc::Payload(Slice::own(kafka::filled_gap_batch(done.part.from, done.read_end)));
+      replace_empty_batch(call, done);
       partition.records.external = done.bytes();
       if (done.bytes() == 0) continue;
       for (const replica::AbortedStart& aborted : done.aborted)

@@ -14,6 +14,7 @@ from kafka_fetch import FENCED_EPOCH, SESSION_TOPIC_ID_ERROR, UNKNOWN_EPOCH, UNK
 from tiering import wait_until_tiered
 
 LONG_MS, BATCHES = 600_000, 200
+MARKER = 0x30  # the attributes of a transaction marker
 ROUNDS = {"remote.log.task-interval-duration": "50ms"}
 EAGER = {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0", "max.compaction.lag.ms": "100"}
 SESSIONS = pytest.mark.parametrize("session", [(0, -1), (0, 0)], ids=["alone", "in_session"])
@@ -180,8 +181,9 @@ def test_a_fetch_in_a_gap_returns_the_next_record_of_any_tier(make_listener, top
     survivors, end = compacted_with_gaps(clients, topic)
     wait_until_tiered(clients.server.directory / "data", table=topic)
     with Fetcher(clients.address) as client:
-        # No record follows, so an empty batch takes the consumer to the end.
-        assert [(one.base, one.last, one.count) for one in client.ask({(topic, 0): 44}).only.batches] == [(end - 1, end - 1, 0)]
+        # No record follows, so a marker takes the consumer to the end.
+        [marker] = client.ask({(topic, 0): 44}).only.batches
+        assert (marker.base, marker.last, marker.count, marker.attributes) == (end - 1, end - 1, 1, MARKER)
         [filled] = batches_of(client.fetch(topic, 50)[1])
         assert (filled.base, filled.last, filled.count) == (49, end - 1, 1)
 
@@ -207,5 +209,5 @@ def test_writes_that_change_no_row_of_a_table_are_passed_over(listener):
 
         assert counts(0) == [(0, 1), (3, 1)]
         assert counts(1, limit=1) == [(3, 1)]
-        assert counts(4) == [(4, 0)]
+        assert [(one.base, one.attributes) for one in client.ask({("fluss.t", 0): 4}).only.batches] == [(4, MARKER)]
     assert [json.loads(value) for value in listener.values("fluss.t")] == [{"k": 1}, {"k": 2}]

@@ -129,6 +129,21 @@ def test_every_reader_passes_the_holes(old_site, site, mirror, name):
         assert [(row["n"], row["_kafka_offset"]) for row in typed.rows(name, "n")] == list(enumerate(offsets, 1))
 
 
+def test_a_consumer_that_keeps_up_with_transactions_gets_no_error(old_site, site, mirror, name):
+    """librdkafka doubles its fetch size after each response without a record, and reports an error at 1 GiB."""
+    old_site.create(name)
+    mirror.of_topics(old_site, name).sync()
+    job = Job(old_site, name)
+    with site.consumer(settings={"enable.partition.eof": True, "fetch.wait.max.ms": 10}) as consumer:
+        consumer.assign([ck.TopicPartition(name, 0, 0)])
+        for number in range(1, 13):
+            job.begin(name, "aborted").abort()
+            while (event := consumer.poll(LIMIT_S)).offset() < 2 * number:
+                assert event.error().code() == ck.KafkaError._PARTITION_EOF, event.error()
+        job.begin(name, "committed").commit()
+        assert consumer.poll(LIMIT_S).value() == b"committed"
+
+
 @pytest.mark.full
 @pytest.mark.timeout(600)
 def test_other_client_libraries_pass_the_holes(old_site, site, mirror, name):
