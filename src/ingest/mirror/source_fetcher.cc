@@ -39,6 +39,7 @@ void add_fetch_properties(topic::KafkaProperties& properties, SourceFetcher::Pac
                      {"message.max.bytes", "1000"},  // It is only the lowest fetch.max.bytes.
                      {"queued.max.messages.kbytes", std::to_string(queue >> 10)},
                      {"queued.min.messages", std::to_string(queue / kQueuedRecordBytes)},
+                     {"receive.message.max.bytes", "2147483647"},
                      {"reconnect.backoff.max.ms", "2000"},
                      {"topic.metadata.refresh.interval.ms", "30000"}});
   properties["fetch.queue.backoff.ms"] = "5";
@@ -116,7 +117,8 @@ std::span<const FetchedRun> SourceFetcher::take() {
 }
 
 void SourceFetcher::add_message(const rd_kafka_message_t& message) {
-  if (message.rkt == nullptr) return;
+  // The library reports responses with only empty batches as too large, although it passes them correctly.
+  if (message.rkt == nullptr || message.err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE) return;
   const auto begin_run = [&]() -> FetchedRun& {
     return runs_.emplace_back(FetchedRun{rd_kafka_topic_name(message.rkt), message.partition});
   };

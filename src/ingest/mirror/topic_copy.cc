@@ -193,9 +193,11 @@ void TopicCopy::take_partition(int32_t index, const PartitionSurvey& survey, con
   partition.end = std::max(survey.end, survey.stable);
   partition.consumed = survey.consumed;
   if (promoted() || resyncs() || !state_.lost.empty() || index >= std::ssize(state_.partitions)) return;
-  // A deposed leader may respond once with an old end.
-  const bool was_shorter = std::exchange(partition.shorter, partition.end < survey.mirrored);
-  if (partition.shorter && was_shorter) {
+  // A deposed leader responds with an old end until it hears of that, and so does a new one before Kafka 2.2.
+  constexpr std::chrono::seconds kShorterGrace{10};
+  if (!std::exchange(partition.shorter, partition.end < survey.mirrored))
+    partition.shorter_since = round.asked;
+  if (partition.shorter && round.asked - partition.shorter_since >= kShorterGrace) {
     return lose_history(
         fmt::format("partition {} was truncated in the source: it ends at offset {}, but was "
                     "mirrored up to {}",

@@ -108,6 +108,7 @@ class TopicCopy {
     bool shorter = false;     // It ended before the mirrored records.
     int64_t marked_end = -1;  // its end when the mark was checked
     int64_t newest_ms = -1;   // the highest timestamp read
+    async::Instant shorter_since = {};
 
     int64_t goal = 0;        // its end at `goal_ms_`
     int64_t fresh_goal = 0;  // its end after the last refresh()
