@@ -73,7 +73,7 @@ async::Task<Result<size_t>> reset_coordinator_epochs(metastore::Metastore& store
 // --- local_logs.cc; blocks
 // Reads the data directories of the configured tablet server.
 ServerLogs check_data_dirs(async::Disk& disk, const Options& options, const std::vector<Bucket>& buckets,
-                           Findings& findings);
+                           bool to_fluss, Findings& findings);
 void compare_replicas(const std::vector<Bucket>& buckets, const Servers& servers, Findings& findings);
 
 // --- remote_files.cc

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <set>
 
 #include <fmt/ranges.h>
@@ -6,6 +7,7 @@
 #include "base/data_dirs.h"
 #include "log/disk_properties.h"
 #include "log/segment_scan.h"
+#include "log/writer_snapshot.h"
 #include "model/local_paths.h"
 #include "strom/migrate/checks.h"
 
@@ -42,6 +44,16 @@ Result<LogExtent> read_log_extent(async::Disk& disk, const std::string& director
   if (!log.last_crc && bases.size() > 1)
     STROM_TRY(scan_segment(disk, directory, bases[bases.size() - 2], log.last_crc));
   return log;
+}
+
+// Whether a pipeline has written a batch of the local log. A clean shutdown ends with a writer snapshot.
+bool has_ingested_batches(async::Disk& disk, const std::string& directory, const LogExtent& extent) {
+  const auto text = disk.read_file(async::join_path(
+      directory, local_paths::log_file(local_paths::LogFileKind::kWriterSnapshot, extent.end)));
+  if (!text.ok()) return false;
+  const auto writers = log::parse_writer_snapshot(as_text(*text), extent.end);
+  const auto is_local = [&](const auto& source) { return source.second.last_offset >= extent.start; };
+  return writers.ok() && std::ranges::any_of(writers->sources().entries(), is_local);
 }
 
 void check_data_dir(async::Disk& disk, const std::string& directory, model::ServerId server,
@@ -98,7 +110,8 @@ void compare_bucket(const Bucket& bucket, const Servers& servers, Findings& find
 }  // namespace
 
 ServerLogs check_data_dirs(async::Disk& disk, const Options& options, const std::vector<Bucket>& buckets,
-                           Findings& findings) {
+                           bool to_fluss, Findings& findings) {
+  std::set<model::TablePath> ingested;
   ServerLogs own{model::ServerId(options.get(option::kTabletServerId)), {}};
   const std::vector<std::string> directories = data_dirs(options).value();
   for (const std::string& directory : directories) check_data_dir(disk, directory, own.server, findings);
@@ -113,8 +126,19 @@ ServerLogs check_data_dirs(async::Disk& disk, const Options& options, const std:
       } else if (!own.logs.emplace(bucket.id, *log).second) {
         findings.error("{} has logs in several data directories, such as {}; keep only the current one",
                        bucket.name(), path);
+      } else if (to_fluss && has_ingested_batches(disk, path, *log)) {
+        ingested.insert(bucket.path.path);
       }
     }
+  }
+  // Fluss requires consecutive sequences of a writer also on followers, and when it rebuilds its writer
+  // state.
+  for (const model::TablePath& table : ingested) {
+    findings.warning(
+        "the local log of table {} has batches of an ingest pipeline, which Fluss serves, but may fail to "
+        "copy "
+        "to another replica or to recover after a crash; copy its rows to a new table with SQL, and drop it",
+        table);
   }
   return own;
 }

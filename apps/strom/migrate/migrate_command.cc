@@ -161,7 +161,8 @@ class MigrationCheck {
     migrate::Findings& findings = report_.findings;
     if (options_.is_set(option::kTabletServerId)) {
       const size_t errors = findings.errors.size();
-      const migrate::ServerLogs own = migrate::check_data_dirs(runtime_.disk(), options_, buckets, findings);
+      const migrate::ServerLogs own =
+          migrate::check_data_dirs(runtime_.disk(), options_, buckets, arguments_.to_fluss(), findings);
       // A saved file stands for directories that have passed.
       if (!arguments_.save.empty() && findings.errors.size() == errors)
         STROM_TRY(runtime_.disk().replace_file(arguments_.save, as_bytes(own.to_json())));

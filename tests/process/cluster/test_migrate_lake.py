@@ -180,6 +180,23 @@ def test_going_back_resets_the_coordinator_epochs_only_without_errors(original):
     assert left == [line.replace('coordinator_epoch\\":1', 'coordinator_epoch\\":0') for line in disabled]
 
 
+@pytest.mark.full
+def test_the_way_back_warns_of_a_table_that_a_pipeline_has_written(tmp_path):
+    with Cluster(tmp_path, 1, "zookeeper", **{"strom.ingest.promote.quiet-period": "100ms"}) as cluster:
+        stopped = StoppedLake(cluster, tmp_path / "lake")
+        strom(cluster, "table", "create", "t", "--column", "k INT")
+        write(cluster, "append", "t", [{"k": 1}])
+        strom(cluster, "ingest", "create", "copy", "--mode", "mirror", "--tables", "fluss.t")
+        strom(cluster, "ingest", "sync", "copy")
+        strom(cluster, "ingest", "promote", "copy", "--all")
+        strom(cluster, "ingest", "drop", "copy")
+        for name in ("tablet-0", "coordinator"):
+            cluster.end(name)
+        [warning] = [text for text in stopped.report(command=["back"])["warnings"] if "ingest pipeline" in text]
+        assert "of table copy.t " in warning
+        assert not [text for text in stopped.report()["warnings"] if "ingest pipeline" in text]
+
+
 def table_nodes(name, properties, *schemas, **members):
     """Each schema is a list of column names and types."""
     nodes = {f"/metadata/databases/d/tables/{name}": DOCUMENT | {"bucket_count": 1, "properties": properties} | members}
