@@ -1,6 +1,8 @@
 // The sessions of a feed, with their checkpoints and syncs, and the steps of a promotion.
 #include "ingest/cluster/feed.h"
 
+#include <utility>
+
 #include "async/join.h"
 #include "base/display_text.h"
 #include "base/logging.h"
@@ -128,8 +130,11 @@ void Feed::take_outcome(const Status& outcome, int64_t sync) {
 
 // Returns without a session if the table has nothing to follow.
 Task<Status> Feed::run_session() {
+  // The time for which the source was unreachable does not confirm that its log is shorter.
+  const std::optional<async::Instant> shorter_since = std::exchange(shorter_since_, std::nullopt);
   if (!STROM_CO_TRY(co_await open())) co_return Status();
   STROM_CO_TRY(co_await survey());
+  shorter_since_ = shorter_since;
   STROM_CO_TRY(co_await verify_history());
   STROM_CO_TRY(co_await admit_partitions());
   if (std::exchange(refusals_, 0) > 0) failure_.clear();

@@ -13,7 +13,8 @@ using async::Task;
 
 namespace {
 
-// The high watermark of a new leader may be behind for a moment.
+// The high watermark of a new leader may be behind for a moment. A Fluss server also reports the start of its
+// local log until it leads the bucket and has loaded the list of remote segments.
 constexpr std::chrono::seconds kShorterLogPatience{10};
 constexpr size_t kAdmissionsPerStep = 32;
 constexpr size_t kMaxReportedGaps = 20;
@@ -157,6 +158,12 @@ Task<Status> Feed::verify_partition(Partition& partition) {
     if (session_->source.has_primary_key() && has_no_batches(target) && !session_->copy) {
       state_.partitions.erase(partition.source.name());
       break;
+    }
+    if (!shorter_since_) shorter_since_ = now();
+    if (!source_.is_strom() && now() - *shorter_since_ <= kShorterLogPatience) {
+      co_return make_error(ErrorCode::kNetwork,
+                           "bucket {} of the source's {} starts at offset {}, expected {} or earlier", i,
+                           partition.source.path, facts.start, bucket.next);
     }
     STROM_CO_TRY(take_expiry(partition, i, facts));
   }
