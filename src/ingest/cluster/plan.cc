@@ -74,6 +74,7 @@ class SourceTablePlanner {
     partitions_ = STROM_CO_TRY(co_await source_.partitions(table_));
     STROM_CO_TRY(co_await describe());
     STROM_CO_TRY(co_await check_history());
+    co_await check_removed_rows();
     STROM_CO_TRY(co_await check_reading());
     if (!replaces && plan_.target.action == model::mirror_action::kCreate) {
       const Status own = co_await check_own_lake(source_, table_, plan_.descriptor);
@@ -156,6 +157,8 @@ class SourceTablePlanner {
     client::LakeClient lake(source_.connection());
     auto snapshot = STROM_CO_TRY(from_source(co_await lake.tiered_snapshot(table_.path, source_.deadline())));
     if (!snapshot) co_return false;
+    // The lake keeps the rows that have expired on the servers.
+    if (table_.options.kv_ttl) co_return true;
     for (const SourcePartition& partition : partitions_) {
       for (size_t i = 0; i < partition.offsets.size(); ++i) {
         const bool tiered = snapshot->offsets.erase(partition.bucket(table_.table_id, i)) > 0;
@@ -180,6 +183,16 @@ class SourceTablePlanner {
                              : "Accept that with --without-history, or leave the table out with --exclude.",
                .blocks = !accepted});
     co_return Status();
+  }
+
+  Task<void> check_removed_rows() {
+    if (!table_.options.lake_enabled || table_.has_primary_key() || !source_.is_strom()) co_return;
+    client::LakeClient lake(source_.connection());
+    const auto record = co_await lake.readable_record(table_, source_.deadline());
+    if (!record.ok() || !record->node.removal) co_return;
+    plan_.add({.code = "removed_rows",
+               .message = "rows were deleted from its lake, and the target gets those that its log still has",
+               .remedy = "Repeat each DELETE on the target, with PURGE."});
   }
 
   // Tries what the copy will do, on the longest log and on one snapshot.

@@ -269,6 +269,25 @@ def test_a_target_gets_a_lake_of_its_own_and_history_needs_consent(make_server, 
     assert rows(new, "copy.t") == numbered(3, 6, day="b") and len(rows(old, "lake.t", "--lake-only")) == 6
 
 
+@pytest.mark.full
+def test_a_dry_run_names_expired_rows_that_the_lake_keeps_and_deleted_ones_that_the_log_keeps(make_server, tmp_path):
+    server = make_server(lake_options("paimon", tmp_path / "warehouse") | MIRROR_OPTIONS).start()
+    create(server, "lake.ttl", *KEY, *LAKE, "--set", "table.kv.ttl=1d")
+    create(server, "lake.log", *LAKE)
+    for verb, table in (("upsert", "lake.ttl"), ("append", "lake.log")):
+        cli.write(server, verb, table, numbered(0, 3))
+        sync(server, table)
+    cli.strom(server, "sql", "--write", "DELETE FROM lake.log WHERE id = 2")
+    mirror = Mirror(server, "copy")
+    found = tables.findings(mirror, "--mode", "mirror", "--tables", "lake.*")[2]
+    assert found["table lake.ttl", "lake_history"]["blocks"] and not found["table lake.log", "removed_rows"]["blocks"]
+    mirror.of_tables(None, "lake.log").sync()
+    sync(server, "copy.log")
+    assert rows(server, "copy.log", "--lake-only") == numbered(0, 3)
+    cli.strom(server, "sql", "--write", 'DELETE FROM "copy".log WHERE id = 2 PURGE')
+    assert rows(server, "copy.log", "--lake-only") == numbered(0, 2)
+
+
 @pytest.mark.parametrize("mechanism", ["SCRAM-SHA-256", pytest.param("PLAIN", marks=pytest.mark.full)])
 def test_a_user_who_may_only_read_logs_in_over_tls(make_server, new_site, tmp_path, mechanism):
     authority, new = Authority(tmp_path), new_site.server
