@@ -37,6 +37,12 @@ const model::IngestTableReport* report_of(const model::PipelineReport& report, c
   return found == report.tables.end() ? nullptr : &*found;
 }
 
+// A source that the worker has refused is only in its report. A table of that name is not the pipeline's.
+bool is_refused_source(const State& state, const PipelineRunner& runner, const std::string& table) {
+  return !runner.mirror().is_promoted(table) && marked_table(state, runner.pipeline(), table) == nullptr &&
+         std::ranges::count(runner.checkpoint().tables, table, &model::PipelineTable::table) == 0;
+}
+
 }  // namespace
 
 Result<Promoter::Targets> Promoter::chosen_targets(const model::PromotionRequest& request) const {
@@ -51,9 +57,18 @@ Result<Promoter::Targets> Promoter::chosen_targets(const model::PromotionRequest
   if (request.all != request.targets.empty())
     return make_error(ErrorCode::kInvalidConfig, "expected either the targets to promote, or --all");
   const Targets known = mirror_targets(state(), runner_);
+  const auto has_no_copy = [&](const model::PipelineTable& target) {
+    return request.force && is_refused_source(state(), runner_, target.table);
+  };
   Targets chosen = request.all ? known : Targets();
+  std::erase_if(chosen, has_no_copy);
   for (const std::string& given : request.targets) {
     model::PipelineTable target = STROM_TRY(named_target(pipeline(), known, given));
+    if (has_no_copy(target)) {
+      return make_error(ErrorCode::kInvalidConfig,
+                        "pipeline {0} has no copy of {1} to promote; `strom ingest status {0}` says why",
+                        name, target.source);
+    }
     if (request.accept_late && !mirror().is_promoted(target.table))
       return make_error(ErrorCode::kInvalidConfig, "{} is not promoted, so it has no late records", given);
     if (!contains(chosen, target)) chosen.push_back(std::move(target));

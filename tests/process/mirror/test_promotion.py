@@ -148,6 +148,19 @@ def test_a_forced_promotion_needs_no_source_or_worker_and_reports_what_stayed_be
     assert site.values("t") == [b"a", b"b", b"new"]
 
 
+def test_a_forced_promotion_leaves_out_a_topic_that_the_mirror_has_refused(old_site, new_site, topic):
+    taken = f"{topic}taken"
+    old_site.create(topic)
+    with Mirror(new_site.server, topic).of_topics(old_site, f"{topic}.*") as mirror:
+        for site in (new_site, old_site):
+            site.create(taken)
+            site.produce(taken, [b"own"])
+        assert f"table kafka.{taken} is stopped" in mirror.failure("sync")
+        assert f"has no copy of {taken}" in mirror.failure("promote", taken, "--force")
+        assert list(mirror.promote("--all", "--force")) == [topic]
+        assert f"table kafka.{taken} is stopped" in mirror.failure("sync")
+
+
 def test_a_worker_that_missed_a_forced_promotion_writes_nothing(old_site, new_site, topic):
     with mirrored_topic(old_site, new_site, topic) as mirror:
         with mirror.frozen_worker():
