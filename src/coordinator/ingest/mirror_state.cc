@@ -143,8 +143,11 @@ void MirrorState::complete(model::PipelineStatus& status) const {
   report.lag = Millis(0);
   report.lag_records = 0;
   status.lagging = false;
-  for (model::SourceWarning& warning : report.warnings)
-    warning.urgent = warning.code == "recreated_after_promotion";
+  // Only a client that has stayed behind still needs a person.
+  for (model::SourceWarning& warning : report.warnings) {
+    warning.urgent = warning.urgent &&
+                     (warning.code == "recreated_after_promotion" || warning.code == "group_active_on_both");
+  }
   if (report.error.empty()) return;
   report.warnings.push_back(
       {std::string(model::kSourceUnwatched),

@@ -147,6 +147,17 @@ def test_each_local_use_ends_the_copying_in_its_topic_until_the_printed_remedy(o
     assert (group_states(status), status["warnings"]) == (dict.fromkeys(groups, "copied"), [])
 
 
+def test_a_group_that_commits_on_both_sides_turns_health_yellow_after_the_last_promotion(old, new, mirror, topic):
+    fill(old, topic)
+    set_offset(old, topic, topic, 10)
+    start(mirror, old, topic).promote(topic)
+    cli.strom(new.server, "group", "reset", topic, "--table", f"kafka.{topic}", "--to", 11)
+    assert group_states(mirror.sync()) == {topic: "moved"}
+    set_offset(old, topic, topic, 30)
+    mirror.sync()
+    await_issue(new.server, "ingest_source", f"group {topic} has moved", "still commits in the source")
+
+
 def test_a_sync_waits_for_a_clamped_offset_and_warns_of_a_group_that_does_not(old, new, mirror, topic):
     early, invalid = f"{topic}-early", f"{topic}-invalid"
     fill(old, topic, 10)
