@@ -105,14 +105,14 @@ function CreateForm({ onClose }: { onClose: () => void }) {
 function ControlForm({ pipeline: { name, tables, mirror }, action, onClose }: Props & { action: keyof typeof CONTROLS }) {
   const [table, setTable] = useState("");
   const [verb, done, effect] = CONTROLS[action];
+  const names = tables.filter((one) => !one.mirror?.promotion).map((one) => (mirror ? one.source : one.table));
+  const choices = names.map((one): [string, string] => [one, one]);
+  // A mirror resyncs only the targets that are named.
+  const all = mirror && action === "resync" ? names : [];
   const run = async () => {
-    const { warnings } = await send<Warned>("PATCH", apiUrl(["pipelines", name]), { action, tables: table ? [table] : [] });
+    const { warnings } = await send<Warned>("PATCH", apiUrl(["pipelines", name]), { action, tables: table ? [table] : all });
     return { title: `${done} ${name}`, warnings };
   };
-  const choices = tables
-    .filter((one) => !one.mirror?.promotion)
-    .map((one) => (mirror ? one.source : one.table))
-    .map((one): [string, string] => [one, one]);
   return (
     <ActionForm title={`${verb} ${name}`} verb={verb} confirm={action === "resync" && name} run={run} onClose={onClose}>
       <p>{mirror && action === "resync" ? MIRROR_RESYNC : effect}</p>
