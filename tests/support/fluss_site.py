@@ -79,7 +79,8 @@ class FlussSite:
 
     def launch(self, name, command):
         with open(self.home / name / "log", "wb") as log:
-            self.processes[name] = subprocess.Popen(command, cwd=self.home / name, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            streams = {"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log}
+            self.processes[name] = subprocess.Popen(command, cwd=self.home / name, **streams)
 
     def command(self, product, name):
         if product == "strom":

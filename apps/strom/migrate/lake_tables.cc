@@ -81,7 +81,10 @@ class LakeTables {
         .owner = model::lake_owner(cluster_id_, table.id(), table.registration.created),
         .node = table.lake.value_or(model::LakeTableNode())};
     const LakeInspection found = STROM_CO_TRY(co_await inspect(coordinator::table_info(table), record.node));
-    const model::LakeLineage lineage = model::judge_lineage(record, record, found.seen);
+    model::LakeLineage lineage = model::judge_lineage(record, record, found.seen);
+    // Running servers may have committed since the metadata was read.
+    if (lineage == model::LakeLineage::kAhead && !findings_.is_stopped)
+      lineage = model::LakeLineage::kInterrupted;
     std::string fault = found.seen.damage;
     if (fault.empty()) fault = model::describe_lineage(lineage, record, found.seen);
     if (fault.empty()) fault = found.unreadable;

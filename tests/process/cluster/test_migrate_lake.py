@@ -123,7 +123,8 @@ def test_a_catalog_is_checked_before_any_table_uses_it(original):
 
 
 @pytest.mark.parametrize(("lake_format", "pattern"), [
-    ("paimon", "snapshot/snapshot-[2-9]"), ("paimon", "**/*.parquet"), ("iceberg", "metadata/snap-*"), ("iceberg", "**/*.parquet"),
+    ("paimon", "snapshot/snapshot-[2-9]"), ("paimon", "**/*.parquet"),
+    ("iceberg", "metadata/snap-*"), ("iceberg", "**/*.parquet"),
 ])
 def test_a_missing_snapshot_or_file_is_refused(stopped, lake_format, pattern):
     for file in list(stopped.location(lake_format).glob(pattern)):
@@ -170,8 +171,9 @@ def test_going_back_resets_the_coordinator_epochs_only_without_errors(original):
     [error] = original.report(options, ["back"])["errors"]
     assert "table fluss.iceberg is tiered to iceberg, but Fluss needs that format in datalake.format" in error
     assert epochs() == [1, 1]
-    text = original.metadata("export", "/fluss").splitlines(keepends=True)
-    disabled = [line.replace('enabled\\":\\"true', 'enabled\\":\\"false') if '/tables/iceberg"' in line else line for line in text]
+    lines = original.metadata("export", "/fluss").splitlines(keepends=True)
+    disabled = [line.replace('enabled\\":\\"true', 'enabled\\":\\"false') if '/tables/iceberg"' in line else line
+                for line in lines]
     original.metadata("import", "/disabled", "".join(disabled))
     options = {"zookeeper.path.root": "/disabled"}
     assert original.report(options, ["check", "--to", "fluss"])["errors"] == []

@@ -104,7 +104,8 @@ def use_strom(site):
 @pytest.mark.parametrize("lake_format", FORMATS)
 def test_lake_tables_move_to_strom_and_back(reader, tmp_path, lake_format):
     options = OPTIONS | {"strom.ingest.promote.quiet-period": "200ms"}
-    with FlussSite(tmp_path / "site", 2, lake_format, options) as site, FlinkLake(tmp_path, [lake_format], parallelism=1) as flink:
+    site = FlussSite(tmp_path / "site", 2, lake_format, options)
+    with site, FlinkLake(tmp_path, [lake_format], parallelism=1) as flink:
         connect(reader, site.start("fluss"))
         tables = [ModelTable(site, kind) for kind in KINDS]
         for _ in range(2):
@@ -134,7 +135,7 @@ def test_lake_tables_move_to_strom_and_back(reader, tmp_path, lake_format):
                 sync(site, table.name)
             assert table.query("$lake") == table.rows()
         logged = [line for name in site.names for line in site.log(name).splitlines() if line.split()[1] in ("warning", "error")]
-        assert not [line for line in logged if line.split()[2] in ("log", "kv", "strom-lake") or " error " in line], logged
+        assert not [line for line in logged if line.split()[2] in ("log", "kv") or " error " in line], logged
 
         site.stop()  # The next coordinator has an epoch above 0.
         start_strom(site)

@@ -125,7 +125,8 @@ def test_rows_that_are_older_than_the_log_are_reported(server, lake_format, kind
         assert table.run(text) == (table.from_log(text), True), condition
     assert table.run(f"SELECT count(*) FROM {{}} WHERE __timestamp > {tiered}") == ([(6,)], False)
     assert table.run("SELECT count(*) FROM {} WHERE __offset >= 1000") == ([(0,)], False)
-    assert table.run("SELECT count(*) FROM {} WHERE __bucket >= 0") == (([(30,)], False) if kind == "bucketed" else ([(18,)], True))
+    in_buckets = ([(30,)], False) if kind == "bucketed" else ([(18,)], True)
+    assert table.run("SELECT count(*) FROM {} WHERE __bucket >= 0") == in_buckets
     assert table.run("SELECT count(*) FROM {}") == ([(30,)], False)
     assert "earliest possible time" in cli.failure(server, "sql", f"FROM {table.name} AT (TIMESTAMP => {old})")
 
