@@ -278,7 +278,7 @@ def main() -> int:
     parser.add_argument("--no-flink", action="store_true", help="measure only Strom's latency and memory")
     parser.add_argument("--repair-rows", type=comparison.positive, default=5_000_000, help="table size (default: %(default)s)")
     parser.add_argument("--only-repair", action="store_true", help="measure only a verification and a repair")
-    parser.add_argument("--only-mirror", nargs="*", choices=mirror_peer.PARTS, help="measure only mirrored topics, or parts of that")
+    parser.add_argument("--only-mirror", nargs="*", choices=mirror_peer.PARTS, help="measure only mirrored topics")
     parser.add_argument("--mirror-mb", type=comparison.positive, default=50, help="size of a slice (default: %(default)s)")
     comparison.add_options(parser, baseline=None)
     arguments = parser.parse_args()

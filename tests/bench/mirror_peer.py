@@ -14,14 +14,13 @@ import tempfile
 import time
 import uuid
 
-import confluent_kafka as ck
-from confluent_kafka.admin import NewTopic, OffsetSpec
-
 import comparison
+import confluent_kafka as ck
 import host
 import page
 import paired
 import servers
+from confluent_kafka.admin import NewTopic, OffsetSpec
 
 from harness import poll
 from ingest_fixtures import Pipeline, worker_pids
@@ -54,7 +53,8 @@ def values_of(size: int) -> list[bytes]:
     chance = random.Random(1)
 
     def event() -> dict[str, object]:
-        return {"user": chance.randrange(10**6), "url": f"/items/{chance.randrange(999)}", "status": chance.choice(["paid", "open"])}
+        status = chance.choice(["paid", "open"])
+        return {"user": chance.randrange(10**6), "url": f"/items/{chance.randrange(999)}", "status": status}
 
     return [json.dumps([event() for _ in range(size // 40)]).encode()[:size] for _ in range(4096)]
 
