@@ -136,8 +136,7 @@ ServerLogs check_data_dirs(async::Disk& disk, const Options& options, const std:
   for (const model::TablePath& table : ingested) {
     findings.warning(
         "the local log of table {} has batches of an ingest pipeline, which Fluss serves, but may fail to "
-        "copy "
-        "to another replica or to recover after a crash; copy its rows to a new table with SQL, and drop it",
+        "replicate or to recover after a crash; copy its rows to a new table with SQL, and drop it",
         table);
   }
   return own;
