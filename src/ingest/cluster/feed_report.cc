@@ -78,6 +78,7 @@ model::IngestTableReport Feed::report() const {
   report.source_gone = gone_;
   model::MirrorProgress progress{.gaps = state_.gaps, .released_partitions = released_};
   gate_.describe(progress);
+  if (gone_ && !gate_.promoted() && progress.request != 0) progress.refused = true;
   if (refusals_ > 1) {
     report.state = State::kStopped;
     report.error = failure_;
@@ -93,7 +94,6 @@ model::IngestTableReport Feed::report() const {
     progress.lag = lag < kFeedLagResolution ? Millis(0) : lag;
     progress.lag_records = lag_records_;
   }
-  if (gone_) report.notes.emplace_back("the source table was dropped, and the target stays");
   if (!released_.empty() && !gate_.promoted()) {
     report.notes.push_back(fmt::format("the source has dropped partitions that the target keeps: {}",
                                        text::abridged_list(released_)));

@@ -141,11 +141,7 @@ Task<Result<model::TableInfo>> Feed::create(const model::TableInfo& source) {
 
 Status Feed::check_source(const model::TableInfo& source) {
   if (source.table_id.value != state_.source_id || source.created.value != state_.source_created) {
-    return needs_resync(
-        fmt::format("the source table was dropped and recreated, or --from leads to another cluster: it has "
-                    "ID {} and was "
-                    "created at {}, expected ID {} and {}",
-                    source.table_id, source.created, state_.source_id, state_.source_created));
+    return needs_resync("the source table was dropped and recreated, or --from leads to another cluster");
   }
   if (model::setting_or(source.properties, model::kStartOffsetsKey) != state_.truncations)
     return broken("the source table was truncated, and the target still has its earlier rows");

@@ -162,7 +162,9 @@ def test_partitions_of_any_age_arrive_and_outlive_their_source(old_site, make_se
     tables.run_remedy(new, errors["days.t"], "partition drop")
     mirror.sync()
     assert rows(new, "days.t", "--partition", "day=20200102") == rows(old, "days.t", "--partition", "day=20200102")
-    assert rows(new, "days.later") == numbered(0, 2) and "dropped" in mirror.tables()["days.later"]["notes"][0]
+    assert rows(new, "days.later") == numbered(0, 2) and mirror.tables()["days.later"]["source_gone"]
+    refusal = cli.run(new, "ingest", "promote", "days", "days.later").stderr
+    assert "the source table was dropped" in refusal and "If the source is gone" not in refusal
     mirror.promote("days.t")
     poll(lambda: min(partitions(new, "days.t")) == today, "the promoted table keeps its old partitions", LIMIT_S)
 
