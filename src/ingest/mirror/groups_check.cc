@@ -69,7 +69,8 @@ class GroupPlanner {
       : plan_(plan), topics_(topics.begin(), topics.end()) {
     for (const client::GroupInfo& group : local) {
       for (const client::GroupTable& table : group.tables) {
-        if (table.moved.value_or(true)) own_[{group.id, table.topic}] = table.path.to_string();
+        if (!table.moved.has_value()) own_[{group.id, table.topic}] = table.path.to_string();
+        if (table.moved.value_or(false)) moved_.emplace(group.id, table.topic);
       }
       if (std::ranges::none_of(group.tables, [](const auto& table) { return table.moved.has_value(); }))
         existing_.insert(group.id);
@@ -131,12 +132,15 @@ class GroupPlanner {
 
   void add_offsets(const ListedGroup& listed, const GroupReading& reading, model::PlannedGroup& group) {
     std::vector<std::string> others;
+    std::vector<std::string> moved;
     std::vector<std::string> used;
     std::vector<std::string> used_tables;
     bool has_large_metadata = false;
     for (const auto& [name, offsets] : reading.topics) {
       if (!topics_.contains(name)) {
         others.push_back(name);
+      } else if (moved_.contains({listed.id, name})) {
+        moved.push_back(name);
       } else if (const auto own = own_.find({listed.id, name}); own != own_.end()) {
         used.push_back(name);
         used_tables.push_back(own->second);
@@ -147,6 +151,8 @@ class GroupPlanner {
               has_large_metadata || committed.metadata.size() > client::kMaxCopiedMetadataBytes;
       }
     }
+    // This is no finding, since copying its offsets again would rewind a running group.
+    if (!moved.empty()) group.note = "it has moved here in " + first_few_names(moved);
     if (listed.type == group_type::kStreamsOrShare) {
       group.type = "streams";
       note(group, "streams_protocol", "it uses group.protocol=streams, which Strom does not support",
@@ -185,6 +191,7 @@ class GroupPlanner {
   model::MirrorPlan& plan_;
   const std::set<std::string> topics_;
   std::map<std::pair<std::string, std::string>, std::string> own_;  // tables, by local group and topic
+  std::set<std::pair<std::string, std::string>> moved_;             // local groups and topics
   std::set<std::string> existing_;                                  // local groups without copied offsets
   std::map<std::string, size_t> counts_;                            // of findings, by code
 };

@@ -246,8 +246,9 @@ Task<Result<model::TableInfo>> TopicCopy::find_own_target() {
   auto target = STROM_CO_TRY(co_await find_mirror_target(worker_, path_));
   if (!target || target->table_id.value != state_.table_id) {
     co_return make_error(ErrorCode::kInvalidTable,
-                         "the copy was dropped; `strom table undrop {}` continues it, and {} makes a new one",
-                         path_, resync_command(worker_.pipeline(), name_));
+                         "the copy was dropped; {} makes a new one, and `strom table undrop {}` continues it "
+                         "unless it was purged or deleted by a Kafka client",
+                         resync_command(worker_.pipeline(), name_), path_);
   }
   if (model::mirror_of(target->properties) != own_mark(worker_))
     co_return make_error(client::kSourceFenced, "the topic is being promoted");

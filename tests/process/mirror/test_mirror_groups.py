@@ -244,6 +244,8 @@ def test_a_dry_run_lists_the_groups_and_what_would_not_carry_over(old, new, mirr
     run_remedy(new.server, findings["group_exists"]["remedy"])
     mirror.sync()
     assert offset_of(new, exists, topic) == 5
+    set_offset(new, exists, topic, 7)
+    assert "group delete" not in cli.run(new.server, "ingest", "alter", topic, "--groups", f"{topic}.*|other").stderr
 
 
 @pytest.mark.full
