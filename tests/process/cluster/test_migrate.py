@@ -225,7 +225,8 @@ def test_files_as_fluss_leaves_them_load_without_warnings(make_server):
     next(data.glob("fluss/keyed-*/kv-0/db")).joinpath("LOG").touch()
     with server.start().client() as client:
         client.wait_until_served(table)
-        assert [client.offset(table, BY_TIME, timestamp=batch.timestamp) for batch in batches] == [batch.base for batch in batches]
+        found = [client.offset(table, BY_TIME, timestamp=batch.timestamp) for batch in batches]
+    assert found == [batch.base for batch in batches]
     assert len(scan(server, "keyed")) == 20
     assert "rebuilding the KV store of a Fluss server" in server.text()
     assert " warning log " not in server.text() and " warning kv " not in server.text()
