@@ -315,7 +315,8 @@ void TopicCopy::note_progress() {
   }
   if (!goal_ms_ || !has_goal) return;
   complete_ms_ = std::max(complete_ms_, *std::exchange(goal_ms_, std::nullopt));
-  state_.copied = true;
+  // Until the next survey, the status would otherwise say that records are missing.
+  if (!std::exchange(state_.copied, true)) inform_gate();
   overdue_ = cautious_ = false;
   const bool is_recent = Millis(worker_.wall_ms() - surveyed_ms_) < 3 * context_.round_interval;
   arrived_ms_ = std::max(arrived_ms_, has_all && is_recent ? worker_.wall_ms() : complete_ms_);

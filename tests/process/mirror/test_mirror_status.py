@@ -44,6 +44,7 @@ def test_a_move_of_topics_shows_in_every_interface(make_site, old_site):
     api.change("POST", "pipelines", body | {"settings": {"mode": "mirror", "groups": ".*"}})
     mirror = Mirror(server, "move")
     assert strom(server, "ingest", "sync", "move") == "pipeline move is in sync: 2 topics\n"
+    assert not re.search("is mirrored up to|not been read", strom(server, "ingest", "status", "move"))
     status = mirror.wait_for(lambda status: status["mirror"]["ready"] == 2)
     assert [(one["mirror"]["lag_records"], one["mirror"]["copied_ratio"]) for one in status["tables"]] == [(0, 1)] * 2
     assert re.search(r"^orders +kafka.orders +streaming .* yes$", strom(server, "ingest", "status", "move"), re.M)
