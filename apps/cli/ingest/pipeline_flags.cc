@@ -145,7 +145,8 @@ void add_pipeline_flags(CLI::App& command, PipelineFlags& flags, LoginArguments&
       ->type_name("URL");
   add_repeated_flag(command, "--tables", flags.tables,
                     creates
-                        ? "Comma-separated source tables, such as 'public.*'. Default: all tables."
+                        ? "Comma-separated source tables, such as 'public.*'. Default: all tables of a "
+                          "database; a mirror needs it."
                         : "Comma-separated source tables, such as 'public.*', in place of the current ones.");
   add_repeated_flag(
       command, "--exclude", flags.exclude,

@@ -114,10 +114,16 @@ class SourceTablePlanner {
     if (!present) co_return Status();
     if (site.same_cluster && path_ == table_.path) {
       plan_.add(blocking_finding("own_target", "it would be its own target", "Give another --database."));
-    } else if (model::mirror_of(present->properties) != mirror::own_mark(source_.worker())) {
-      plan_.add(
-          blocking_finding("target_exists", fmt::format("its target {} already exists", path_),
-                           "Drop that table, give another --database, or leave it out with --exclude."));
+    } else if (const auto mark = model::mirror_of(present->properties); !mark) {
+      plan_.add(blocking_finding(
+          "target_exists", fmt::format("its target {} already exists", path_),
+          "Check that --from is the source and this cluster the destination. Then give another --database, "
+          "leave it out with --exclude, or drop that table if it is not needed here."));
+    } else if (mark != mirror::own_mark(source_.worker())) {
+      plan_.add(blocking_finding(
+          "target_exists",
+          fmt::format("its target {} already exists, and pipeline {} mirrors it", path_, mark->pipeline),
+          "Give another --database, or leave it out with --exclude."));
     } else if (!refused()) {
       plan_.target.action = model::mirror_action::kKeep;
     }

@@ -53,8 +53,10 @@ Task<Result<Admission>> admit_existing_topic(Worker& worker, model::TableInfo ta
                              fmt::format("pipeline {} mirrors it already", mark->pipeline),
                              "Leave it out with --exclude.");
   }
-  const std::string remedy =
-      fmt::format("Leave it out with --exclude, or run `strom table drop {}` first.", target.path);
+  const std::string remedy = fmt::format(
+      "Check that --from is the source and this cluster the destination. Then leave it out with "
+      "--exclude, or run `strom table drop {}` if it is not needed here.",
+      target.path);
   client::Admin admin(worker.connection());
   const auto ends = STROM_CO_TRY(
       co_await admin.offsets({target.path, std::nullopt}, client::Position::latest(), worker.deadline()));
