@@ -75,9 +75,13 @@ def start_strom(site):
 
 
 def tier_with_flink(flink, site, tables):
-    flink.start_tiering(site.port, site.lake_format, site.warehouse, "1s")
-    for table in tables:
-        table.await_lake()
+    """Gives each table at least two more snapshots."""
+    flink.start_tiering(site.port, site.lake_format, site.warehouse, "200ms")
+    for _ in range(2):
+        for table in tables:
+            table.write()
+        for table in tables:
+            table.await_lake()
     flink.stop_tiering()
 
 
@@ -92,7 +96,7 @@ def use_strom(site):
     added = [ModelTable(site, "keyed", "new_keyed"), ModelTable(site, "log", "new_log")]
     write_and_compare(added)
     cli.strom(site, "sql", "--write", "CREATE VIEW v AS FROM log; CREATE TABLE gone (k INT); DROP TABLE gone")
-    cli.strom(site, "scan", "new_log", "--group", "report")
+    cli.strom(site, "scan", "new_log", "--no-lake", "--group", "report")
     cli.strom(site, "ingest", "create", "copy", "--mode", "mirror", "--tables", "fluss.new_log",
               "--set", "table.datalake.enabled=false")
     cli.strom(site, "ingest", "promote", "copy", "--all")
@@ -108,10 +112,9 @@ def test_lake_tables_move_to_strom_and_back(reader, tmp_path, lake_format):
     with site, FlinkLake(tmp_path, [lake_format], parallelism=1) as flink:
         connect(reader, site.start("fluss"))
         tables = [ModelTable(site, kind) for kind in KINDS]
-        for _ in range(2):
-            for table in tables * 2:
-                table.write()
-            tier_with_flink(flink, site, tables)
+        for table in tables * 2:
+            table.write()
+        tier_with_flink(flink, site, tables)
         write_and_compare(tables)
         positions = cli.scan(site, "log", "--no-lake", "--metadata")
         assert_only_servers_are_in_the_way(reader, site, "check")
