@@ -81,6 +81,7 @@ class Feed {
     bool copied = false;                               // A bucket's copy has ended since the last checkpoint.
     std::optional<async::Instant> backlog_since = {};  // It has one of FeedContext::backlogs.
     async::Instant opened{};
+    async::Instant surveyed{};
     async::Instant next_survey{};
     async::Instant next_checkpoint{};
     int64_t sync = 0;  // for which the buckets have their goals

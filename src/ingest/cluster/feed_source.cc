@@ -53,6 +53,7 @@ Task<Status> Feed::survey() {
     partition.buckets.resize(found.offsets.size());
     partition.source = std::move(found);
   }
+  session.surveyed = began;
   STROM_CO_TRY(co_await acknowledge());
   if (!gate_.wants_settling()) report_ends(asked);
   // Many tables or partitions make the surveys rarer, so that their share of the time stays small.
@@ -202,6 +203,12 @@ Task<Status> Feed::admit_partitions() {
 Task<Result<bool>> Feed::admit(Partition& partition) {
   const model::TableInfo& source = session_->source;
   client::PartitionOffsets& offsets = partition.source.offsets;
+  // A Fluss server that has just started leaves out its remote segments, whose rows would be skipped.
+  const auto starts_late = [](const auto& bucket) { return bucket.start.value > 0; };
+  if (!source_.is_strom() && !source.has_primary_key() && !state_.listed &&
+      std::ranges::any_of(offsets, starts_late) &&
+      session_->surveyed - session_->opened < kShorterLogPatience)
+    co_return false;
   PartitionState state{.id = partition_number(partition.source),
                        .buckets = std::vector<BucketState>(offsets.size())};
   for (size_t i = 0; i < offsets.size(); ++i) {
