@@ -183,6 +183,7 @@ Task<void> TopicSender::deliver(Request request) {
 Task<TopicSender::Refusals> TopicSender::send(Request& request) {
   const Deadline deadline = connection_.attempt(scope_.until_stopped());
   std::vector<BucketId> sent;
+  sent.reserve(request.message.buckets.size());
   for (const rpc::ProduceLogRequest::Bucket& part : request.message.buckets) sent.push_back(part.bucket);
   request.message.acks = -1;
   request.message.table = table_.table_id;
