@@ -9,6 +9,7 @@
 #include "ingest/mirror/groups_source.h"
 #include "ingest/mirror/topic_settings.h"
 #include "kafka/topic_id.h"
+#include "model/mirror.h"
 #include "model/topic.h"
 
 namespace strom::ingest::mirror {
@@ -105,6 +106,7 @@ void take_settings(const rd_kafka_ConfigResource_t* resource, TopicSurvey& surve
     const char* value = rd_kafka_ConfigEntry_value(entry);
     const bool overridden = rd_kafka_ConfigEntry_source(entry) == RD_KAFKA_CONFIG_SOURCE_DYNAMIC_TOPIC_CONFIG;
     const char* name = rd_kafka_ConfigEntry_name(entry);
+    if (name == model::kMirrorKey) survey.settings->is_mirror = true;
     if (value != nullptr && (overridden || needs_default_of(name)))
       survey.settings->entries.push_back({name, value, overridden});
   }

@@ -45,13 +45,20 @@ std::optional<std::string> unmet_table_option(const model::Pipeline& pipeline,
   return std::nullopt;
 }
 
-Task<Result<Admission>> admit_existing_topic(Worker& worker, model::TableInfo target, size_t partitions) {
-  const std::string name = target.options.topic.name;
+Task<Result<Admission>> admit_existing_topic(Worker& worker, model::TableInfo target, CandidateTopic source) {
+  const auto& [name, partitions, is_mirror] = source;
   if (const auto mark = model::mirror_of(target.properties)) {
     if (mark->id == worker.pipeline().id) co_return Admission{model::mirror_action::kKeep};
     co_return refused_target(name, "target_mirrored",
                              fmt::format("pipeline {} mirrors it already", mark->pipeline),
                              "Leave it out with --exclude.");
+  }
+  // Two mirrors in a circle would leave a topic that no client can write.
+  if (is_mirror) {
+    co_return refused_target(
+        name, "source_is_mirror",
+        "the source only has a mirror of it, and this cluster may have the original",
+        "Check --from, or leave it out with --exclude. To move back, first promote it in the source.");
   }
   const std::string remedy = fmt::format(
       "Check that --from is the source and this cluster the destination. Then leave it out with "
@@ -117,10 +124,11 @@ std::optional<model::MirrorFinding> internal_topic_finding(const std::string& na
   return finding;
 }
 
-Task<Result<Admission>> admit_topic(Worker& worker, std::string name, size_t partitions) {
+Task<Result<Admission>> admit_topic(Worker& worker, CandidateTopic source) {
+  const std::string& name = source.name;
   auto target = STROM_CO_TRY(co_await find_mirror_target(worker, topic_target(worker, name)));
   if (target && target->options.topic.name == name)
-    co_return co_await admit_existing_topic(worker, *std::move(target), partitions);
+    co_return co_await admit_existing_topic(worker, *std::move(target), source);
   if (target) {
     co_return skipped_for_name(
         name,
@@ -135,8 +143,9 @@ Task<Result<Admission>> admit_topic(Worker& worker, std::string name, size_t par
   co_return Admission();
 }
 
-Task<Result<Admission>> admit_new_topic(Worker& worker, std::string name, size_t partitions,
+Task<Result<Admission>> admit_new_topic(Worker& worker, CandidateTopic source,
                                         std::map<std::string, std::string>& owners) {
+  const std::string& name = source.name;
   const std::string table = topic_target(worker, name).to_string();
   if (const auto owner = owners.find(table); owner != owners.end())
     co_return skipped_for_name(name,
@@ -146,7 +155,7 @@ Task<Result<Admission>> admit_new_topic(Worker& worker, std::string name, size_t
                              fmt::format("a pipeline can have {} topics", model::kMaxPipelineTables),
                              "Split --topics among several pipelines.");
   }
-  Admission admission = STROM_CO_TRY(co_await admit_topic(worker, name, partitions));
+  Admission admission = STROM_CO_TRY(co_await admit_topic(worker, source));
   if (!admission.finding) owners[table] = name;
   co_return admission;
 }

@@ -24,11 +24,17 @@ struct Admission {
   std::optional<model::MirrorFinding> finding = std::nullopt;  // why it is skipped or refused
 };
 
+struct CandidateTopic {
+  std::string name;
+  size_t partitions = 0;
+  bool is_mirror = false;  // as in SourceSettings
+};
+
 // Compares a topic with what this cluster has under its name.
-async::Task<Result<Admission>> admit_topic(Worker& worker, std::string name, size_t partitions);
+async::Task<Result<Admission>> admit_topic(Worker& worker, CandidateTopic source);
 // The same for a topic that the pipeline does not have. `owners` has those that it has, by target, and gets
 // this one if it is admitted.
-async::Task<Result<Admission>> admit_new_topic(Worker& worker, std::string name, size_t partitions,
+async::Task<Result<Admission>> admit_new_topic(Worker& worker, CandidateTopic source,
                                                std::map<std::string, std::string>& owners);
 
 }  // namespace strom::ingest::mirror

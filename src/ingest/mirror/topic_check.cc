@@ -90,8 +90,9 @@ class TopicPlanner {
     Admission admission{model::mirror_action::kKeep};
     // The partitions of a topic that was not described are no reason to refuse it yet.
     const size_t partitions = survey.partitions.empty() ? SIZE_MAX : survey.partitions.size();
+    const CandidateTopic source{survey.name, partitions, survey.settings && survey.settings->is_mirror};
     if (const auto owner = owners_.find(table); owner == owners_.end() || owner->second != survey.name)
-      admission = STROM_CO_TRY(co_await admit_new_topic(worker_, survey.name, partitions, owners_));
+      admission = STROM_CO_TRY(co_await admit_new_topic(worker_, source, owners_));
     const auto count = static_cast<int32_t>(survey.partitions.size());
     model::PlannedTarget target{.source = survey.name,
                                 .table = admission.action == model::mirror_action::kSkip ? "" : table,

@@ -167,6 +167,7 @@ void TopicCopy::note_absence() {
 }
 
 void TopicCopy::take_settings(const SourceSettings& source) {
+  source_is_mirror_ = source.is_mirror;
   // The last settings that could be read stay in force.
   if (promoted() || (settings_ && !source.refusal.empty())) return;
   std::string text = source.refusal;

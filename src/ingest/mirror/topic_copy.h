@@ -184,6 +184,7 @@ class TopicCopy {
   std::string topic_id_;
   std::string cluster_id_;
   bool is_strom_ = false;
+  bool source_is_mirror_ = false;
   size_t source_settings_hash_ = 0;
   std::optional<TargetSettings> settings_;
   bool settings_changed_ = false;

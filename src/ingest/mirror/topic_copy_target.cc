@@ -210,7 +210,8 @@ Task<Result<model::TableInfo>> TopicCopy::make_target() {
   for (const Partition& partition : partitions_) starts.emplace_back(partition.start);
   descriptor.distribution = model::Distribution{static_cast<int32_t>(starts.size())};
   client::set_start_offsets(descriptor.properties, starts);
-  const Admission admission = STROM_CO_TRY(co_await admit_topic(worker_, name_, starts.size()));
+  const CandidateTopic source{name_, starts.size(), source_is_mirror_};
+  const Admission admission = STROM_CO_TRY(co_await admit_topic(worker_, source));
   if (admission.finding) co_return refused_admission(*admission.finding);
   model::TableInfo target =
       STROM_CO_TRY(co_await create_mirror_target(worker_, path_, std::move(descriptor)));

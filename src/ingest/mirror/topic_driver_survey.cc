@@ -159,7 +159,8 @@ Task<Status> TopicMirror::admit(std::vector<TopicSurvey> found, SurveyRound roun
   std::vector<std::string> admitted;
   for (const TopicSurvey& one : found) {
     const size_t partitions = one.partitions.empty() ? SIZE_MAX : one.partitions.size();
-    const auto admission = co_await admit_new_topic(worker_, one.name, partitions, owners);
+    const CandidateTopic source{one.name, partitions, one.settings && one.settings->is_mirror};
+    const auto admission = co_await admit_new_topic(worker_, source, owners);
     if (!admission.ok())
       co_return make_error(ErrorCode::kNetwork, "failed to look up topic {}: {}", one.name,
                            admission.error().message);

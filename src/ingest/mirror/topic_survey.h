@@ -18,6 +18,7 @@ struct SourceSetting {
 struct SourceSettings {
   std::vector<SourceSetting> entries = {};
   std::string refusal = {};  // why the source does not describe them
+  bool is_mirror = false;    // The source is a Strom that mirrors this topic, and has not promoted it.
   friend bool operator==(const SourceSettings&, const SourceSettings&) = default;
 };
 

@@ -89,6 +89,9 @@ Result<std::unique_ptr<KafkaClient>> KafkaClient::open(const KafkaProperties& pr
 Error KafkaClient::failure(int code) {
   rd_kafka_poll(handle(), 0);
   const char* text = rd_kafka_err2str(static_cast<rd_kafka_resp_err_t>(code));
+  if (!connection_error_ && code == RD_KAFKA_RESP_ERR__TRANSPORT)
+    return make_error(ErrorCode::kNetwork,
+                      "a request to Kafka failed: {}; check that --from names a Kafka listener", text);
   if (!connection_error_) return make_error(ErrorCode::kNetwork, "a request to Kafka failed: {}", text);
   return reword(*connection_error_,
                 "failed to reach Kafka: {}; check --from, the credentials and security.protocol",

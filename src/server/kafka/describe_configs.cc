@@ -3,6 +3,7 @@
 #include <set>
 
 #include "kafka/messages/configs.h"
+#include "model/mirror.h"
 #include "rpc/yield.h"
 #include "server/kafka/kafka_shard.h"
 #include "server/kafka/requests.h"
@@ -51,6 +52,13 @@ Result<std::vector<DescribeConfigsResponse::Config>> describe_resource_settings(
   for (DescribedSetting& setting : kafka::describe_settings(properties, defaults.broker)) {
     setting.read_only = setting.read_only || topic.is_table();
     configs.push_back(config_entry(std::move(setting), defaults.broker));
+  }
+  if (const std::string* mark = topic.table->properties.find(model::kMirrorKey)) {
+    configs.push_back({.name = std::string(model::kMirrorKey),
+                       .value = *mark,
+                       .read_only = true,
+                       .source = kafka::kDefaultConfigSource,
+                       .type = static_cast<int8_t>(kafka::ConfigType::kString)});
   }
   return configs;
 }

@@ -249,3 +249,13 @@ def test_memory_stays_flat_from_ten_topics_to_a_thousand(make_site):
         poll(lambda: not worker_pids(new.server.process.pid), "the worker still runs", LIMIT_S, 0.05)
     print(f"the worker peaked at {peaks} MiB")
     assert max(peaks) < peaks[0] + 40
+
+
+@pytest.mark.parametrize("values", [[], ["a"]])
+def test_a_mirror_back_to_the_original_is_refused(old_site, new_site, mirror, topic, values):
+    old_site.create(topic)
+    old_site.produce(topic, values)
+    mirror.of_topics(old_site, topic).sync()
+    refusal = Mirror(old_site.server, "circle").failure("create", *flags(new_site, topic))
+    assert "may have the original" in refusal and "table drop" not in refusal
+    assert old_site.produce(topic, ["b"]) == [len(values)]
