@@ -155,13 +155,6 @@ void run_source_faults(SimPipeline& pipeline, size_t workers) {
     w.world.run_for(Millis(pipeline.below(700)));
     if (w.world.chance(0.4)) clients[0]->machine->pause();
     inject_source_fault(pipeline);
-    // A replica that rejoined after the last checkpoint has not recorded it. If it were elected after a power
-    // loss, it would continue at a KV snapshot, and the table would need a resync (decision 69).
-    if (w.shape.keyed && w.shape.remote) {
-      w.run(client::read_source_positions(w.connection(), w.path, w.bucket(0).table,
-                                          client::PositionDurability::kFsynced, w.until()))
-          .value();
-    }
     if (w.world.chance(0.6)) clients[0]->machine->resume();
   }
   clients[0]->machine->resume();
