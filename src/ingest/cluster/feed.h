@@ -121,7 +121,8 @@ class Feed {
 
   // --- feed_source.cc
   async::Task<Status> survey();
-  async::Task<Status> release_partitions(const std::vector<SourcePartition>& listed);
+  async::Task<Status> release_partitions(const std::vector<SourcePartition>& listed,
+                                         const model::TableInfo& target);
   async::Task<Status> verify_history();
   async::Task<Status> verify_partition(Partition& partition);
   Status take_expiry(Partition& partition, size_t bucket, const BucketFacts& facts);

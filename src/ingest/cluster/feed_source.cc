@@ -6,6 +6,7 @@
 #include "ingest/cluster/plan.h"
 #include "ingest/mirror/targets.h"
 #include "ingest/names.h"
+#include "model/auto_partition.h"
 
 namespace strom::ingest::cluster {
 
@@ -25,6 +26,16 @@ bool has_no_batches(const client::TablePositions& target) {
   return std::ranges::all_of(target.buckets, [](const auto& bucket) { return bucket.log_end.value == 0; });
 }
 
+bool is_past_retention(const model::TableInfo& table, const model::ResolvedPartition& partition,
+                       model::Timestamp now) {
+  const model::AutoPartitionOptions& options = table.options.auto_partition;
+  const auto zone = options.zone();
+  if (!table.is_auto_partitioned() || options.num_retention < 0 || !zone.ok()) return false;
+  const std::string* value = partition.find(options.time_key(partition.keys));
+  return value != nullptr && model::is_partition_time(options, *value) &&
+         *value < model::auto_partition_value(options, *zone, now, -options.num_retention);
+}
+
 }  // namespace
 
 // Reads both descriptors and the source's offsets.
@@ -41,7 +52,7 @@ Task<Status> Feed::survey() {
   session.source = *std::move(source);
   if (gate_.may_write() || gate_.wants_settling()) STROM_CO_TRY(co_await follow_options(*target));
   std::vector<SourcePartition> listed = STROM_CO_TRY(co_await source_.partitions(session.source));
-  STROM_CO_TRY(co_await release_partitions(listed));
+  STROM_CO_TRY(co_await release_partitions(listed, *target));
   for (SourcePartition& found : listed) {
     Partition& partition = session.partitions[found.name()];
     const auto known = state_.partitions.find(found.name());
@@ -64,8 +75,10 @@ Task<Status> Feed::survey() {
   co_return Status();
 }
 
-// A partition that the source has dropped stays in the state as long as the target has it.
-Task<Status> Feed::release_partitions(const std::vector<SourcePartition>& listed) {
+// A partition that the source has dropped stays in the state as long as the target has it. It goes by itself
+// only if the retention of both tables has passed, and no lake may lack its rows.
+Task<Status> Feed::release_partitions(const std::vector<SourcePartition>& listed,
+                                      const model::TableInfo& target) {
   std::map<std::string, int64_t> ids;
   for (const SourcePartition& partition : listed) ids[partition.name()] = partition_number(partition);
   const auto has = [&](const std::string& name, int64_t id) {
@@ -81,9 +94,19 @@ Task<Status> Feed::release_partitions(const std::vector<SourcePartition>& listed
   }
   std::vector<std::string> present;
   if (!released.empty()) {
+    const model::Timestamp time(worker_.wall_ms());
     for (const auto& info :
-         STROM_CO_TRY(co_await admin().list_partitions(target_path_, {}, worker_.deadline())))
-      present.push_back(info.partition.name());
+         STROM_CO_TRY(co_await admin().list_partitions(target_path_, {}, worker_.deadline()))) {
+      const std::string name = info.partition.name();
+      if (!ids.contains(name) && state_.partitions.contains(name) && !target.options.lake_enabled &&
+          gate_.may_write() && is_past_retention(session_->source, info.partition, time) &&
+          is_past_retention(target, info.partition, time)) {
+        STROM_CO_TRY(co_await admin().drop_partition(target_path_, info.partition.spec(),
+                                                     client::IfMissing::kIgnore, worker_.deadline()));
+      } else {
+        present.push_back(name);
+      }
+    }
   }
   released_.clear();
   std::optional<std::string> recreated;

@@ -169,6 +169,27 @@ def test_partitions_of_any_age_arrive_and_outlive_their_source(old_site, make_se
     poll(lambda: min(partitions(new, "days.t")) == today, "the promoted table keeps its old partitions", LIMIT_S)
 
 
+def test_a_partition_that_has_expired_on_both_sides_is_dropped(make_server, new_site):
+    old, new = make_server({"auto-partition.check.interval": "50ms"}).start(), new_site.server
+    today = datetime.datetime.now(datetime.UTC)
+    expiring, recent = ((today - datetime.timedelta(days=age)).strftime("%Y%m%d") for age in (5, 1))
+    automatic = "--partition-by", "day", "--set", "table.auto-partition.enabled=true"
+    create(old, "aging.t", *automatic, columns="id INT, v STRING, day STRING")
+    cli.write(old, "append", "aging.t", numbered(0, 3, day=expiring) + numbered(3, 6, day=recent))
+    longer = "--database", "kept", "--set", "table.auto-partition.num-retention=30"
+    with Mirror(new, "aging").of_tables(old, "aging.t") as same, Mirror(new, "kept").of_tables(old, "aging.t", *longer) as kept:
+        same.sync()
+        kept.sync()
+        cli.strom(old, "table", "alter", "aging.t", "--set", "table.auto-partition.num-retention=3")
+        cli.strom(old, "partition", "drop", "aging.t", f"day={recent}")
+        poll(lambda: expiring not in partitions(old, "aging.t"), "the source keeps the partition", LIMIT_S)
+        poll(lambda: expiring not in partitions(new, "aging.t"), "the target keeps the partition", LIMIT_S)
+        same.sync()
+        kept.sync()
+        assert sorted(row["id"] for row in rows(new, "aging.t")) == [3, 4, 5]
+        assert sorted(row["id"] for row in rows(new, "kept.t")) == list(range(6))
+
+
 def test_a_dry_run_lists_what_does_not_carry_over(make_server, new_site, tmp_path):
     old, new = make_server({"remote.data.dir": tmp_path / "remote"}).start(), new_site.server
     create(old, "plan.counted", *KEY, "--auto-increment", "n", columns="id INT, n INT")
