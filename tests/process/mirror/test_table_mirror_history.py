@@ -29,6 +29,8 @@ def test_a_recreated_or_truncated_table_stops_alone(old_site, new_site):
         cli.strom(old, "table", "drop", "lost.recreated")
         create(old, "lost.recreated")
         cli.strom(old, "sql", "--write", "TRUNCATE lost.truncated")
+        # The log goes on after a TRUNCATE, so its new rows arrive until the mirror has read the table's options again.
+        poll(lambda: mirror.tables()["lost.truncated"]["state"] == "stopped", "the truncated table does not stop", LIMIT_S, 0.05)
         for name in ("recreated", "truncated", "other"):
             cli.write(old, "append", f"lost.{name}", numbered(3, 8, "new"))
         errors = tables.stopped(mirror)
