@@ -23,13 +23,13 @@ TEST(Api, RowsAreFoundByKey) {
   }
 }
 
-// The versions of Fluss 1.0.0.
+// The versions of Fluss 1.0.0, and of Strom's own requests.
 TEST(Api, Versions) {
   for (const ApiRow& row : api_table()) {
     ApiVersion expected = 0;
     if (row.key == ApiKey::kPutKv) expected = 3;
     for (const ApiKey key : {ApiKey::kLookup, ApiKey::kPrefixLookup, ApiKey::kProduceLog, ApiKey::kAlterTable,
-                             ApiKey::kGetKvSnapshotMetadata}) {
+                             ApiKey::kGetKvSnapshotMetadata, ApiKey::kSourcePositions}) {
       if (row.key == key) expected = 1;
     }
     EXPECT_EQ(row.min_version, 0) << row.name;
