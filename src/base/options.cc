@@ -23,6 +23,7 @@ const OptionRow kRows[] = {
 #include "base/options_connections.inc"
 // The order is that of option_names.inc.
 #include "base/options.inc"
+#include "base/options_stores.inc"
 #undef STROM_OPTION
 };
 

@@ -1,7 +1,8 @@
 // STROM_OPTION(constant, key, type, default as text, scope, constraint, description)
 // Included by options.cc. An option is here when code reads it; docs/reference/config.md and the sample
 // configuration are made from these rows (./dev gen). The scope is who reads it in a cluster of several
-// processes: `strom server` plays all roles and reads them all. options_connections.inc has the first rows.
+// processes: `strom server` plays all roles and reads them all. options_connections.inc has the first rows,
+// and options_stores.inc the last.
 
 // Data.
 STROM_OPTION(kDataDir, "data.dir", std::string, "./strom-data", kTablet, {},
@@ -10,8 +11,8 @@ STROM_OPTION(kDataDirs, "data.dirs", std::string, "", kTablet, {},
              "Comma-separated list of local data directories, one per disk, across which buckets are "
              "distributed. Takes precedence over data.dir.")
 STROM_OPTION(kRemoteDataDir, "remote.data.dir", std::string, "", kServer, {},
-             "Root directory of remote storage: a path or s3://bucket/prefix. Defaults to `remote.data` "
-             "under data.dir.")
+             "Root directory of remote storage: a path, or the URI of a prefix in an object store, such as "
+             "s3://bucket/prefix. Defaults to `remote.data` under data.dir.")
 STROM_OPTION(
     kRemoteDataDirs, "remote.data.dirs", std::string, "", kServer, {},
     "Comma-separated list of remote storage roots. Each new table or partition is assigned one of them.")
@@ -54,15 +55,16 @@ STROM_OPTION(kS3SessionPolicies, "strom.s3.session-policies", bool, "true", kSer
              "Whether the store's STS enforces session policies. If false and authorizer.enabled is true, "
              "only principals with READ on the cluster get S3 tokens.")
 STROM_OPTION(kS3CaFile, "strom.s3.ca-file", std::string, "", kServer, {},
-             "PEM file with the CA certificates that S3 and STS are verified against. Defaults to "
-             "AWS_CA_BUNDLE, or the system's certificates.")
+             "PEM file with the CA certificates that object stores and their token services are verified "
+             "against. Defaults to AWS_CA_BUNDLE, or the system's certificates.")
 STROM_OPTION(kS3MaxConnections, "strom.s3.max-connections", int32_t, "32", kServer, between(2, 1024),
-             "Maximum number of concurrent S3 requests. File transfers and read-ahead use at most three "
-             "quarters of them, and fewer while the store throttles.")
+             "Maximum number of concurrent requests to an object store. File transfers and read-ahead use at "
+             "most three quarters of them, and fewer while the store throttles.")
 STROM_OPTION(kS3ClientTokens, "strom.s3.client-tokens", bool, "true", kServer, {},
-             "Whether clients get S3 tokens. Set it to false for a store without a security token service.")
+             "Whether clients get tokens for the object store. Set it to false for an S3-compatible store "
+             "without a security token service.")
 STROM_OPTION(kS3RequestTimeout, "strom.s3.request-timeout", Duration, "30 s", kServer, between(1, 3600000),
-             "Timeout for one attempt of an S3 or STS request.")
+             "Timeout for one attempt of a request to an object store or its token service.")
 
 // Identity.
 STROM_OPTION(kTabletServerId, "tablet-server.id", int32_t, "0", kTablet, at_least(0),

@@ -20,8 +20,9 @@ constexpr auto kDynamic = std::to_array<std::string_view>(
      "server.data-disk.write-recover-ratio", "strom.logging.level", "strom.quota.read-rate",
      "strom.quota.write-rate"});
 
-constexpr std::array<std::string_view, 8> kSecretParts = {"password", "passwd", "secret",     "credential",
-                                                          "jaas",     "token",  "access-key", "access.key"};
+constexpr auto kSecretParts =
+    std::to_array<std::string_view>({"password", "passwd", "secret", "credential", "jaas", "token",
+                                     "access-key", "access.key", "accesskey", "account.key"});
 
 // Catalog options are passed on to many libraries, so their secrets go by many more names. Any header may be
 // one, and Fluss hides every catalog option whose name contains "key".
@@ -77,8 +78,8 @@ bool is_secret_option(std::string_view key) {
 
 bool is_secret_setting(std::string_view key, std::string_view value) {
   // Credentials of catalogs and object stores that Strom only passes on.
-  constexpr std::array<std::string_view, 7> kForeignSecrets = {
-      "authorization", "account.key", "accesskey", "api-key", "api.key", "sse.key", "encryption.key"};
+  constexpr std::array<std::string_view, 5> kForeignSecrets = {"authorization", "api-key", "api.key",
+                                                               "sse.key", "encryption.key"};
   const std::string lower = to_lower(key);
   if (std::ranges::any_of(kForeignSecrets, [&](std::string_view part) { return lower.contains(part); }))
     return true;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/object_stores.h"
+#include "base/options.h"
 #include "base/options_value.h"
 
 namespace strom {
@@ -45,6 +47,8 @@ constexpr Alias kAliases[] = {
     {"fs.s3a.path.style.access", "s3.path-style-access"},
     {"fs.s3a.assumed.role.arn", "s3.assumed.role.arn"},
     {"fs.s3a.assumed.role.sts.endpoint", "s3.assumed.role.sts.endpoint"},
+    {"fs.cosn.bucket.region", "fs.cosn.userinfo.region"},
+    {"google.cloud.auth.service.account.json.keyfile", "fs.gs.auth.service.account.json.keyfile"},
 };
 
 // Stops the start, unless the value is `unless`.
@@ -86,6 +90,16 @@ constexpr std::string_view kUnused[] = {
     "remote.log.*",
     "remote.log-manager.thread-pool-size",
     "server.io.tmpdir",
+    // Hadoop's tuning of other stores. Module s3 reads Azure's keys for single accounts by name.
+    "azure.*",
+    "fs.azure.*",
+    "fs.cosn.*",
+    "fs.gs.*",
+    "fs.obs.*",
+    "fs.oss.*",
+    "gs.*",
+    "obs.*",
+    "oss.*",
     // Security: the keys of single listeners and the authorizer type are read by name in module auth.
     "acl.notification.expiration-time",
     "authorizer.type",
@@ -117,7 +131,16 @@ bool matches(std::string_view pattern, std::string_view key) {
 
 std::string_view current_option_key(std::string_view key) {
   const auto found = std::ranges::find(kAliases, key, &Alias::old_key);
-  return found == std::end(kAliases) ? key : found->key;
+  if (found != std::end(kAliases)) return found->key;
+  // Fluss also takes the options of a store without their `fs.`.
+  const auto is_of = [key](const ObjectStore& store) {
+    return key.starts_with(store.fluss_prefix.substr(3));
+  };
+  if (std::none_of(kObjectStores.begin() + 1, kObjectStores.end(), is_of)) return key;
+  for (const OptionRow& row : option_rows()) {
+    if (row.key.starts_with("fs.") && row.key.substr(3) == key) return row.key;
+  }
+  return key;
 }
 
 Status check_supported(std::string_view key, std::string_view value) {

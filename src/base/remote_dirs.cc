@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/object_stores.h"
 #include "base/options_value.h"
 
 namespace strom {
@@ -16,11 +17,24 @@ std::vector<std::string> words_of(std::string_view text) {
   return words;
 }
 
+// A client gets the token of one store.
+Status check_one_store(std::string_view first, const std::vector<RemoteDir>& dirs) {
+  for (const RemoteDir& dir : dirs) {
+    if (!is_object_uri(first)) first = dir.path;
+    if (!is_object_uri(dir.path) || store_kind_of(dir.path) == store_kind_of(first)) continue;
+    return make_error(ErrorCode::kInvalidConfig,
+                      "remote.data.dirs: {} and {} are in different kinds of object store; expected one kind",
+                      first, dir.path);
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<std::vector<RemoteDir>> remote_dirs(const Options& options) {
   std::vector<RemoteDir> dirs;
   for (std::string& path : words_of(options.get(option::kRemoteDataDirs))) dirs.push_back({std::move(path)});
+  STROM_TRY(check_one_store(options.get(option::kRemoteDataDir), dirs));
   if (dirs.empty() || options.get(option::kRemoteDataDirsStrategy) != "weighted_round_robin") return dirs;
   const std::vector<std::string> weights = words_of(options.get(option::kRemoteDataDirsWeights));
   if (weights.size() != dirs.size()) {
