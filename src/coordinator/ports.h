@@ -59,6 +59,9 @@ struct Receiver {
 struct LogEnd {
   model::Offset offset;
   bool incomplete = false;  // the replica is offline because its log lacks committed rows
+  // The log is known to be committed below this offset. Incomplete and diskless logs report none, nor do
+  // earlier releases.
+  std::optional<model::Offset> committed = std::nullopt;
 };
 using LogEnds = std::map<TableBucket, LogEnd>;
 

@@ -2,19 +2,17 @@
 
 #include <algorithm>
 
+#include "coordinator/best_log.h"
+
 namespace strom::coordinator {
 
 namespace {
 
 // Ties go to the preferred replica.
-ServerId longest_log(const std::vector<ServerId>& among, const std::map<ServerId, LogEnd>& ends) {
-  ServerId longest = model::kNoServer;
-  for (const ServerId server : among) {
-    const auto end = ends.find(server);
-    if (end == ends.end() || end->second.incomplete) continue;
-    if (longest == model::kNoServer || end->second.offset > ends.at(longest).offset) longest = server;
-  }
-  return longest;
+ServerId best_intact_log(const BucketState& bucket, std::vector<ServerId> among,
+                         const std::map<ServerId, LogEnd>& ends) {
+  std::erase_if(among, [&](ServerId server) { return ends.contains(server) && ends.at(server).incomplete; });
+  return best_log(bucket, among, ends);
 }
 
 }  // namespace
@@ -26,13 +24,13 @@ ServerId elect_after_restore(const BucketState& bucket, const std::map<ServerId,
     return std::ranges::all_of(servers, [&](ServerId server) { return ends.contains(server); });
   };
   const std::vector<ServerId>& in_sync = bucket.leadership.unclean;
-  const ServerId best = longest_log(in_sync, ends);
+  const ServerId best = best_intact_log(bucket, in_sync, ends);
   if (best != model::kNoServer && ends.at(best).offset > model::Offset(0))
     return waited || have_reported(in_sync) ? best : model::kNoServer;
   // An incomplete log may be the only copy, which an empty leader would replace.
   const bool has_incomplete =
       std::ranges::any_of(ends, [](const auto& end) { return end.second.incomplete; });
-  return have_reported(bucket.replicas) && !has_incomplete ? longest_log(bucket.replicas, ends)
+  return have_reported(bucket.replicas) && !has_incomplete ? best_intact_log(bucket, bucket.replicas, ends)
                                                            : model::kNoServer;
 }
 

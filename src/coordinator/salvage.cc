@@ -4,6 +4,7 @@
 
 #include "async/join.h"
 #include "base/logging.h"
+#include "coordinator/best_log.h"
 #include "coordinator/restore_election.h"
 #include "coordinator/restored_ends.h"
 
@@ -90,9 +91,10 @@ Task<bool> Salvage::elect_longest(std::vector<TableBucket> buckets, bool automat
     }
     const bool all_told = of_servers.size() >= count_alive(coordinator_.state(), bucket);
     if (automatic && !all_told && ++rounds_[bucket] < kMaxRounds) continue;
-    event.leaders[bucket] = std::ranges::max_element(of_servers, {}, [](const auto& entry) {
-                              return entry.second.offset;
-                            })->first;
+    std::vector<ServerId> reported;
+    for (const auto& entry : of_servers) reported.push_back(entry.first);
+    // The election reports a bucket that was dropped meanwhile.
+    event.leaders[bucket] = place ? best_log(*place->bucket, reported, of_servers) : reported.front();
   }
   if (event.leaders.empty()) co_return false;
   Status elected = co_await settle_restored_ends(coordinator_.store(), loop_, std::move(restored));

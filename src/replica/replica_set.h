@@ -115,6 +115,8 @@ class ReplicaSet {
   Result<std::shared_ptr<Replica>> find_existing(const model::TableBucket& bucket) const;
   // Where the log ends, if the replica is offline because its log is incomplete.
   std::optional<model::Offset> incomplete_end(const model::TableBucket& bucket) const;
+  // The offset below which the replica's high watermark or inventory record shows its log to be committed.
+  model::Offset known_committed(const Replica& replica) const;
   // Where the log ended, if it was sealed at a graceful shutdown and has not been opened since.
   std::optional<model::Offset> sealed_end(const model::TableBucket& bucket) const;
   // The last epoch in which such a log failed to open as leader. It will never lead in that epoch.

@@ -87,12 +87,13 @@ Task<Result<std::vector<TableBucket>>> RpcControlClient::stop_replicas(
   co_return stopped;
 }
 
-// One request for each table or partition. It asks as the server itself would ask its leader: for the end of
-// the log, not for the watermark.
+// Sends two requests for each table or partition, as a follower would: for the end of the log, and for the
+// offset up to which it is known to be committed.
 Task<Result<coordinator::LogEnds>> RpcControlClient::log_ends(coordinator::Receiver to,
                                                               std::vector<TableBucket> buckets,
                                                               async::Deadline deadline) {
   constexpr int32_t kLatest = 1;
+  constexpr int32_t kKnownCommitted = 1000;
   rpc::Channel* server = STROM_CO_TRY(channel(to.server));
   std::map<std::pair<model::TableId, std::optional<model::PartitionId>>, proto::ListOffsetsRequest> requests;
   for (const TableBucket& bucket : buckets)
@@ -104,12 +105,20 @@ Task<Result<coordinator::LogEnds>> RpcControlClient::log_ends(coordinator::Recei
     request.set_offset_type(kLatest);
     request.set_table_id(table.value);
     if (partition) request.set_partition_id(partition->value);
+    proto::ListOffsetsRequest second = request;
+    second.set_offset_type(kKnownCommitted);
     const auto response =
         STROM_CO_TRY(co_await rpc::call<rpc::ApiKey::kListOffsets>(*server, std::move(request), deadline));
     for (const auto& answer : response.buckets_resp()) {
       if (!answer.has_offset()) continue;
       ends[{table, partition, model::BucketId(answer.bucket_id())}] = {model::Offset(answer.offset()),
                                                                        answer.has_error_code()};
+    }
+    const auto committed =
+        STROM_CO_TRY(co_await rpc::call<rpc::ApiKey::kListOffsets>(*server, std::move(second), deadline));
+    for (const auto& answer : committed.buckets_resp()) {
+      const auto end = ends.find(TableBucket{table, partition, model::BucketId(answer.bucket_id())});
+      if (answer.has_offset() && end != ends.end()) end->second.committed = model::Offset(answer.offset());
     }
   }
   co_return ends;

@@ -13,7 +13,13 @@ using model::Offset;
 
 namespace {
 
-enum OffsetType : int32_t { kEarliest = 0, kLatest = 1, kByTimestamp = 2, kLeaderStart = 3 };
+enum OffsetType : int32_t {
+  kEarliest = 0,
+  kLatest = 1,
+  kByTimestamp = 2,
+  kLeaderStart = 3,
+  kKnownCommitted = 1000,  // only for servers
+};
 
 struct Question {
   model::TableBucket bucket;
@@ -54,6 +60,8 @@ Task<Result<Offset>> offset_at_record_time(std::shared_ptr<replica::Replica> rep
 
 Task<Result<Offset>> find_offset(TabletShard& shard, Question question) {
   auto replica = STROM_CO_TRY(shard.replicas.find(question.bucket));
+  if (question.follower && question.type == kKnownCommitted && !replica->is_diskless())
+    co_return shard.replicas.known_committed(*replica);
   // The end of its log every replica tells: the longest may have to lead.
   const bool own_end = question.follower && question.type == kLatest;
   if (!own_end && !replica->is_leader()) {

@@ -1,0 +1,18 @@
+// Chooses the log that loses the fewest rows in an unclean election. Pure. Rationale:
+// docs/decisions/0010-replication.md. Fluss has no counterpart.
+#pragma once
+
+#include <map>
+#include <vector>
+
+#include "coordinator/ports.h"
+#include "coordinator/state.h"
+
+namespace strom::coordinator {
+
+// Returns the candidate that would keep the most rows as leader, or kNoServer if none has reported its log
+// end. Ties go to the earlier candidate.
+ServerId best_log(const BucketState& bucket, const std::vector<ServerId>& candidates,
+                  const std::map<ServerId, LogEnd>& ends);
+
+}  // namespace strom::coordinator
