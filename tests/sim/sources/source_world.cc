@@ -45,7 +45,8 @@ SourceWorld::SourceWorld(uint64_t seed, Shape wanted)
                .replication_factor = shape.servers,
                .max_lag = "2 s",
                .flush_interval = "1 h",
-               .object_store = shape.remote ? &store : nullptr}) {
+               .object_store = shape.remote ? &store : nullptr,
+               .options = shape.options}) {
   set_up_logging();
   cluster.start().value();
   add_client();

@@ -19,6 +19,7 @@ class SourceWorld {
     bool keyed = true;
     bool remote = false;  // whether log segments and KV snapshots are uploaded
     std::string segment_bytes = "1024m";
+    std::map<std::string, std::string> options = {};  // of the servers
   };
   struct Client {
     async::SimMachine* machine;

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "client/kv_snapshots.h"
 #include "tests/sim/sources/source_world.h"
 
 namespace strom::sim {
@@ -194,6 +195,34 @@ TEST(SourceWrites, PositionsReturnWithAKvSnapshotOrTheRemoteLog) {
     EXPECT_GT(found.loss_epoch, checkpoint.buckets[0].loss_epoch);
     EXPECT_EQ(found.position(point(0).source).value, keyed ? 20 : found.log_end.value);
   }
+}
+
+// All logs survive the power loss whole, but that of server 0 is not known to be committed up to the KV
+// snapshot, which would replace it.
+TEST(SourceWrites, ACheckpointSurvivesAPowerLossAfterAReplicaRejoined) {
+  SourceWorld w(1, {.servers = 3,
+                    .remote = true,
+                    .options = {{"kv.snapshot.interval", "1 min"},
+                                {"log.flush.offset.checkpoint-interval", "500 ms"},
+                                {"log.replica.high-watermark.checkpoint-interval", "1 h"}}});
+  const auto snapshot_offset = [&] {
+    const auto latest =
+        w.run(client::latest_kv_snapshots(w.connection(), {w.path, std::nullopt}, w.until())).value();
+    return latest.empty() ? model::Offset(0) : latest.begin()->second.log_offset;
+  };
+  w.cluster.tablet_server(0).crash(async::Crash::kProcess);
+  SourceWriter& writer = *w.open().value();
+  write_positions(w, writer, 1, 1).value();
+  for (int second = 0; second < 130 && snapshot_offset() == model::Offset(0); ++second) w.world.run_for(1s);
+  write_positions(w, writer, 2, 3).value();
+  const TablePositions checkpoint = w.run(writer.checkpoint(w.until())).value();
+  w.cluster.tablet_server(0).start().value();
+  w.settle();
+  w.world.run_for(2s);
+  ASSERT_EQ(snapshot_offset(), model::Offset(1));
+  w.lose_power();
+  EXPECT_TRUE(w.open({.checkpoint = checkpoint}).ok());
+  EXPECT_EQ(w.histories(), (Histories{{1, {1, 2, 3}}}));
 }
 
 TEST(SourceWrites, ReportsALossBelowTheCheckpoint) {
