@@ -61,4 +61,12 @@ std::vector<std::string> new_table_warnings(const model::TableDescriptor& stored
   return warnings;
 }
 
+std::string rescale_warning(const model::TablePath& path) {
+  return fmt::format(
+      "{} is rescaled, so the Python and Rust clients, Java clients before 1.0.0, Flink connector 0.9.1 and "
+      "Fluss's Spark connector can no longer use it, even with its old bucket count. Their readers may miss "
+      "rows instead of failing",
+      path);
+}
+
 }  // namespace strom::admin

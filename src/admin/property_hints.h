@@ -1,4 +1,5 @@
-// Warnings about properties that were probably meant to have an effect, but have none.
+// Warnings about a new or changed table: of the clients that cannot use it, and of properties that were
+// probably meant to have an effect, but have none.
 #pragma once
 
 #include <optional>
@@ -6,6 +7,7 @@
 #include <vector>
 
 #include "model/table_descriptor.h"
+#include "model/table_path.h"
 
 namespace strom::admin {
 
@@ -17,5 +19,8 @@ std::optional<std::string> mistaken_property_warning(const model::TableDescripto
 // properties.
 std::vector<std::string> new_table_warnings(const model::TableDescriptor& stored,
                                             const model::TableDescriptor& requested);
+
+// Names the clients that cannot use a table whose bucket count has changed.
+std::string rescale_warning(const model::TablePath& path);
 
 }  // namespace strom::admin

@@ -76,10 +76,7 @@ class AlterSteps {
     applied_.emplace_back("the bucket count");
     const auto table = co_await admin_.table(path_, deadline_);
     if (table.ok() && !table->is_rescaled()) co_return Status();
-    warnings_.push_back(fmt::format(
-        "{} is rescaled, so the Python and Rust clients and Java clients before 1.0.0 can no longer use it, "
-        "even with its old bucket count. Their readers may return no rows instead of an error",
-        path_));
+    warnings_.push_back(rescale_warning(path_));
     co_return Status();
   }
 

@@ -202,8 +202,8 @@ std::optional<std::string> lake_layout_warning(std::string_view key, std::string
                                                bool has_primary_key) {
   if (key == kLakePartitionByKey) {
     return fmt::format(
-        "with {}, union reads with Flink fail, and only Strom's workers tier the table; use Strom's SQL or "
-        "the table's $lake view",
+        "with {}, union reads with Fluss's Flink and Spark connectors fail, and only Strom's workers tier "
+        "the table; use Strom's SQL, or read the lake alone",
         key);
   }
   if (key == kLakePartitionRetentionKey) {
@@ -219,8 +219,8 @@ std::optional<std::string> lake_layout_warning(std::string_view key, std::string
   }
   if (has_primary_key && has_paimon_vectors({{std::string(key), std::string(value)}})) {
     return fmt::format(
-        "with {}, batch union reads with Flink connector 0.9.1 return old rows next to new ones; use "
-        "streaming mode or the table's $lake view",
+        "with {}, batch union reads with Fluss's Flink and Spark connectors can return deleted rows, and "
+        "old rows next to new ones, without an error; use Flink's streaming mode, or read the lake alone",
         key);
   }
   return std::nullopt;

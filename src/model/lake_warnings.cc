@@ -34,16 +34,17 @@ std::vector<std::string> connector_warnings(const TableDescriptor& table) {
     const Column* column = table.schema.find(key);
     if (column == nullptr || column->type.root == TypeRoot::kString || column->type.root == TypeRoot::kChar)
       continue;
-    warnings.push_back(fmt::format(
-        "partition key '{}' has type {}, so union reads with Flink connector 0.9.1 {}; use STRING partition "
-        "keys, or read the table's $lake view",
-        key, column->type, iceberg ? "fail" : "return tiered rows twice"));
+    warnings.push_back(
+        fmt::format("partition key '{}' has type {}, so union reads with {}; use STRING partition keys, or "
+                    "read the lake alone",
+                    key, column->type,
+                    iceberg ? "Fluss's Flink and Spark connectors fail"
+                            : "Flink connector 0.9.1 return tiered rows twice"));
   }
   if (iceberg && table.has_primary_key()) {
     warnings.emplace_back(
-        "batch union reads of Iceberg primary-key tables fail with Flink connector 0.9.1; use streaming "
-        "mode, "
-        "the table's $lake view, or Paimon");
+        "batch union reads of Iceberg primary-key tables fail with Fluss's Flink and Spark connectors; use "
+        "Paimon or Flink's streaming mode, or read the lake alone");
   }
   for (const Column& column : table.schema.columns()) {
     if (auto warning = lake_precision_warning(*options, column.name, column.type))

@@ -1,5 +1,5 @@
-// Faults of Fluss's Flink connector 0.9.1 that a lake table is exposed to, and limits of its format. Pure.
-// Listed in docs/reference/compat.md.
+// Faults of Fluss's Flink and Spark connectors that a lake table is exposed to, and limits of its format.
+// Pure. Listed in docs/reference/compat.md.
 #pragma once
 
 #include <optional>

@@ -160,7 +160,8 @@ constexpr auto kDocumentedLakeOptions = std::to_array<DocumentedOption>({
      "Time after reaching the lake at which log segments are deleted, whatever their TTL."},
     {kLakePartitionByKey, no_member,
      "[Time partitioning](lakehouse.md#time-partitions) of a log table's Iceberg table: `year`, `month`, "
-     "`day` or `hour` of a column or of `__timestamp`, as in `day(ts)`. Union reads with Flink then fail."},
+     "`day` or `hour` of a column or of `__timestamp`, as in `day(ts)`. Union reads with Flink and Spark "
+     "then fail."},
     {kLakePartitionRetentionKey, no_member,
      "Time after its end at which a time partition is **deleted** from the Iceberg table, in hours or days."},
     {kLakeSortByKey, no_member,

@@ -1,5 +1,6 @@
 #include "sql/write/schema_statements.h"
 
+#include "admin/property_hints.h"
 #include "base/display_text.h"
 #include "model/lake_ready.h"
 #include "model/sequence_groups.h"
@@ -136,10 +137,7 @@ class TableAlteration {
     const int32_t count = STROM_TRY(parse_bucket_count(*alter_.set.find(kBucketCountOption)));
     STROM_TRY(request_change(source_, &Admin::set_bucket_count, table_.path, count));
     if (table_.is_topic() || count == table_.bucket_count) return {};
-    print_warning(source_,
-                  fmt::format("{} is rescaled, so the Python and Rust clients and Java clients before "
-                              "1.0.0 can no longer use it",
-                              table_.path));
+    print_warning(source_, admin::rescale_warning(table_.path));
     return {};
   }
 

@@ -14,20 +14,18 @@ void pass_warning(const query::Source& source, const std::optional<std::string>&
   if (warning && source.warn) source.warn(*warning);
 }
 
-// SQL also warns of a plain label, since a WITH clause is meant for options.
+// SQL also warns of a plain label, since a WITH clause is meant for options. A statement that `enables_lake`
+// exposes the whole table to the faults of connectors, and any other only the options that it sets.
 void warn_of_options(const query::Source& source, const model::TableInfo& table,
-                     const model::Properties& options) {
+                     const model::Properties& options, bool enables_lake) {
   const model::TableDescriptor stored = table.descriptor();
   for (const auto& [key, value] : options) {
     const auto mistake = admin::mistaken_property_warning(stored, key);
     pass_warning(source, mistake ? mistake : custom_option_warning(key));
-    pass_warning(source, model::lake_layout_warning(key, value, table.has_primary_key()));
+    if (!enables_lake) pass_warning(source, model::lake_layout_warning(key, value, table.has_primary_key()));
   }
-}
-
-void warn_of_lake_precision(const query::Source& source, const model::TableInfo& table) {
-  for (const model::Column& column : table.schema.columns())
-    pass_warning(source, model::lake_precision_warning(table.options, column.name, column.type));
+  if (!enables_lake) return;
+  for (const std::string& warning : model::connector_warnings(stored)) pass_warning(source, warning);
 }
 
 }  // namespace
@@ -37,9 +35,9 @@ void warn_of_new_table(const query::Source& source, const model::TablePath& path
   if (requested.properties.empty() && requested.custom_properties.empty()) return;
   const auto table = source.ask(&client::Admin::table, path);  // The server has chosen the lake format.
   if (!table.ok()) return;
-  warn_of_options(source, *table, requested.properties);
-  warn_of_options(source, *table, requested.custom_properties);
-  warn_of_lake_precision(source, *table);
+  model::Properties options = requested.properties;
+  for (const auto& [key, value] : requested.custom_properties) options.set(key, value);
+  warn_of_options(source, *table, options, table->options.lake_enabled);
 }
 
 void warn_of_filled_table(const query::Source& source, const model::TableInfo& table, int64_t written) {
@@ -52,8 +50,8 @@ void warn_of_set_options(const query::Source& source, const model::TablePath& pa
   if (options.empty()) return;
   const auto table = source.ask(&client::Admin::table, path);
   if (!table.ok()) return;
-  warn_of_options(source, *table, options);
-  if (options.contains(model::kLakeEnabledKey)) warn_of_lake_precision(source, *table);
+  warn_of_options(source, *table, options,
+                  table->options.lake_enabled && options.contains(model::kLakeEnabledKey));
 }
 
 void warn_of_added_columns(const query::Source& source, const model::TableInfo& table,

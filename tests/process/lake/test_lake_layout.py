@@ -62,7 +62,7 @@ def test_a_day_is_one_file_and_scans_keep_the_offset_order(site):
     create_lake_table(site.server, "t", COLUMNS, properties=EVERY_FILE_IS_LARGE)
     site.round([0])
     done = cli.run(site.server, "table", "alter", "t", "--set", f"{PARTITION_BY}=day(ts)", "--set", f"{SORT_BY}=k DESC")
-    assert "union reads with Flink fail" in done.stderr
+    assert "union reads with Fluss's Flink and Spark connectors fail" in done.stderr
     scatter(site, range(1, 16))
     assert len(site.other("files")) == 8
     (day,) = site.other("files", where=LEAP_DAY)

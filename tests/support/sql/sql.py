@@ -16,6 +16,8 @@ NOTICES = re.compile("|".join([
     r"^warning: dropped tables? .* can undo this for .*\n",
     r"^warning: the lake keeps the tiered rows of .* until `strom table purge`\n",
     r"^warning: database \S+ was undropped too\n",
+    r"^warning: (partition key .*, so|batch) union reads .*\n",
+    r"^warning: Flink connector 0.9.1 and its tiering job look for .*\n",
 ]), re.MULTILINE)
 ENDLESS = "SELECT count(*) FROM range(1_000_000_000_000_000) WHERE range % 7 = 8"
 
