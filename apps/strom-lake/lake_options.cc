@@ -8,8 +8,9 @@
 namespace strom::app {
 
 void add_lake_options(CLI::App& command, LakeArguments& arguments) {
-  command.add_option("--config", arguments.config,
-                     "A server.yaml with the s3.* and datalake.* keys that give access to the warehouse.");
+  command.add_option(
+      "--config", arguments.config,
+      "A server.yaml with the keys for the warehouse: datalake.* and its store's, such as s3.*.");
   add_repeated(command, "-D,--set", arguments.settings, "One such key, as key=value. Overrides --config.");
 }
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "admin/store_logins.h"
+#include "base/object_stores.h"
 #include "model/lake_layout.h"
 #include "model/lake_path.h"
 #include "model/lake_vectors.h"
@@ -46,15 +48,16 @@ EngineSnippet spark_snippet(const model::TablePath& path, Properties settings, c
                       python_dictionary(settings), path.database, path.table)};
 }
 
-EngineSnippet duckdb_snippet(const model::TablePath& path, const CatalogEndpoint& catalog) {
+EngineSnippet duckdb_snippet(const model::TablePath& path, const CatalogEndpoint& catalog,
+                             const std::string& login) {
   return {"DuckDB", "sql",
-          fmt::format("INSTALL iceberg;\n"
-                      "ATTACH 'strom' AS strom (TYPE iceberg, ENDPOINT '{}',\n    {});\n"
+          fmt::format("INSTALL iceberg;\n{}"
+                      "ATTACH 'strom' AS strom (TYPE iceberg, ENDPOINT '{}',\n    {}{});\n"
                       "SELECT * FROM strom.\"{}\".\"{}\" LIMIT 10;\n",
-                      catalog.url,
+                      login, catalog.url,
                       catalog.needs_login ? "CLIENT_ID '<user>', CLIENT_SECRET '<password>'"
                                           : "AUTHORIZATION_TYPE 'none'",
-                      path.database, path.table)};
+                      login.empty() ? "" : ", ACCESS_DELEGATION_MODE 'none'", path.database, path.table)};
 }
 
 EngineSnippet pyiceberg_snippet(const model::TablePath& path, const Properties& options) {
@@ -92,6 +95,7 @@ struct ReportedWarehouse {
   }
 
   bool on_s3() const { return location.starts_with("s3://"); }
+  bool is_in_other_store() const { return !on_s3() && is_object_uri(location); }
   std::string region() const { return setting_or(store, "s3.region", "us-east-1"); }
   std::string endpoint() const {
     std::string url = setting_or(store, "s3.endpoint", fmt::format("s3.{}.amazonaws.com", region()));
@@ -101,7 +105,39 @@ struct ReportedWarehouse {
   std::string local_note() const {
     return fmt::format("The engine must be able to open {} under that path.", location);
   }
+  std::string other_store_note() const {
+    return fmt::format("Other engines are left out: Strom has no settings for them on {}.",
+                       object_store(store_kind_of(location).value_or(StoreKind::kS3)).name);
+  }
 };
+
+Properties with_settings(Properties options, const Properties& more) {
+  for (const auto& [key, value] : more) options.set(key, value);
+  return options;
+}
+
+// `bundle` has the client of the object store, if there is one.
+Properties iceberg_spark_settings(std::string_view bundle) {
+  std::string packages = "org.apache.iceberg:iceberg-spark-runtime-4.0_2.13:1.10.1";
+  if (!bundle.empty()) packages += fmt::format(",org.apache.iceberg:{}:1.10.1", bundle);
+  return {{"spark.jars.packages", packages},
+          {"spark.sql.catalog.strom", "org.apache.iceberg.spark.SparkCatalog"}};
+}
+
+void add_other_store_snippets(LakeEngines& engines, const model::TablePath& path,
+                              const CatalogEndpoint& catalog, const Properties& options,
+                              const ReportedWarehouse& warehouse) {
+  const StoreLogins logins = store_logins(warehouse.location, warehouse.store);
+  if (!logins.duckdb.empty()) engines.snippets.push_back(duckdb_snippet(path, catalog, logins.duckdb));
+  if (!logins.pyiceberg.empty())
+    engines.snippets.push_back(pyiceberg_snippet(path, with_settings(options, logins.pyiceberg)));
+  engines.snippets.push_back(spark_snippet(path, iceberg_spark_settings(logins.iceberg_package),
+                                           with_settings(options, logins.spark_iceberg)));
+  engines.notes.push_back(logins.note);
+  if (store_kind_of(warehouse.location) == StoreKind::kAzure)
+    engines.notes.emplace_back("pyiceberg needs the package adlfs.");
+  engines.notes.push_back(warehouse.other_store_note());
+}
 
 LakeEngines iceberg_engines(const model::TableInfo& table, const CatalogEndpoint& catalog) {
   if (const Status served = check_in_catalog(table); !served.ok())
@@ -118,12 +154,13 @@ LakeEngines iceberg_engines(const model::TableInfo& table, const CatalogEndpoint
     options.set("credential", kLoginPlaceholder);
     engines.notes.emplace_back("Replace <user> and <password> with a Strom login that may READ the table.");
   }
+  if (warehouse.is_in_other_store()) {
+    add_other_store_snippets(engines, table.path, catalog, options, warehouse);
+    return engines;
+  }
   if (!warehouse.on_s3()) engines.notes.push_back(warehouse.local_note());
-  std::string packages = "org.apache.iceberg:iceberg-spark-runtime-4.0_2.13:1.10.1";
-  if (warehouse.on_s3()) packages += ",org.apache.iceberg:iceberg-aws-bundle:1.10.1";
-  const Properties spark{{"spark.jars.packages", packages},
-                         {"spark.sql.catalog.strom", "org.apache.iceberg.spark.SparkCatalog"}};
-  engines.snippets = {duckdb_snippet(table.path, catalog), pyiceberg_snippet(table.path, options),
+  const Properties spark = iceberg_spark_settings(warehouse.on_s3() ? "iceberg-aws-bundle" : "");
+  engines.snippets = {duckdb_snippet(table.path, catalog, ""), pyiceberg_snippet(table.path, options),
                       spark_snippet(table.path, spark, options)};
   if (table.has_primary_key() && model::wants_iceberg_version_3(table.custom_properties)) {
     engines.notes.emplace_back("ClickHouse is left out: it cannot read deletion vectors.");
@@ -134,7 +171,8 @@ LakeEngines iceberg_engines(const model::TableInfo& table, const CatalogEndpoint
 }
 
 EngineSnippet pypaimon_snippet(const model::TablePath& path, const ReportedWarehouse& warehouse) {
-  Properties options{{"warehouse", warehouse.location}};
+  Properties options = with_settings({{"warehouse", warehouse.location}},
+                                     store_logins(warehouse.location, warehouse.store).pypaimon);
   if (warehouse.on_s3()) {
     options.set("fs.s3.endpoint", warehouse.endpoint());
     options.set("fs.s3.region", warehouse.region());
@@ -152,8 +190,11 @@ EngineSnippet pypaimon_snippet(const model::TablePath& path, const ReportedWareh
 }
 
 EngineSnippet paimon_spark_snippet(const model::TablePath& path, const ReportedWarehouse& warehouse) {
-  Properties options{{"warehouse", warehouse.location}};
+  const StoreLogins logins = store_logins(warehouse.location, warehouse.store);
+  Properties options = with_settings({{"warehouse", warehouse.location}}, logins.spark_paimon);
   std::string packages = "org.apache.paimon:paimon-spark-4.0_2.13:1.4.2";
+  if (warehouse.is_in_other_store())
+    packages += fmt::format(",org.apache.paimon:{}:1.4.2", logins.paimon_package);
   if (warehouse.on_s3()) {
     packages += ",org.apache.paimon:paimon-s3:1.4.2";
     options.set("s3.endpoint", warehouse.endpoint());
@@ -190,6 +231,12 @@ LakeEngines paimon_engines(const model::TableInfo& table) {
     return {.notes = {"There are no snippets for a lake table whose name has special characters."}};
   const auto warehouse = ReportedWarehouse::of(table);
   LakeEngines engines{{pypaimon_snippet(path, warehouse), paimon_spark_snippet(path, warehouse)}};
+  if (warehouse.is_in_other_store()) {
+    const StoreLogins logins = store_logins(warehouse.location, warehouse.store);
+    if (logins.pypaimon.empty()) engines.snippets.erase(engines.snippets.begin());
+    engines.notes = {logins.note, warehouse.other_store_note()};
+    return engines;
+  }
   engines.notes.push_back(
       warehouse.on_s3() ? "Replace <access-key> and <secret-key> with S3 keys that can read the warehouse."
                         : warehouse.local_note());

@@ -137,6 +137,15 @@ Result<ManifestSet> retained_manifests(TableHandle& table, const Metadata& metad
   return manifests;
 }
 
+// The path without its scheme and authority, which engines spell in many ways: `abfs://container/key` and
+// `oss://bucket.endpoint/key` occur too. To take two files for one only keeps a file.
+std::string key_in_bucket(const std::string& path) {
+  std::string normal = lake::normalize_path(path);
+  const size_t authority = normal.find("://");
+  if (authority == std::string::npos) return normal;
+  return normal.substr(std::min(normal.find('/', authority + 3), normal.size()));
+}
+
 // The files that only the expired snapshots reference, in the order in which to delete them.
 Result<std::vector<std::string>> unreferenced_files(TableHandle& table, const Metadata& metadata,
                                                     const std::vector<Snapshot>& expired) {
@@ -147,18 +156,23 @@ Result<std::vector<std::string>> unreferenced_files(TableHandle& table, const Me
     last_sequence = std::max(last_sequence, snapshot.sequence);
   }
   const ManifestSet retained = STROM_TRY(retained_manifests(table, metadata, last_sequence));
-  std::erase_if(candidates, [&](const auto& candidate) { return retained.contains(candidate.first); });
-  std::set<std::string> content;
+  std::set<std::string> kept;
+  for (const auto& [path, manifest] : retained) kept.insert(key_in_bucket(path));
+  std::erase_if(candidates,
+                [&](const auto& candidate) { return kept.contains(key_in_bucket(candidate.first)); });
+  std::map<std::string, std::string> content;  // paths by key
   for (const auto& [path, manifest] : candidates) {
     const TableHandle::Files files = STROM_TRY(table.live_files(manifest));
-    for (const FilePtr& file : *files) content.insert(lake::normalize_path(file->path));
+    for (const FilePtr& file : *files) content.emplace(key_in_bucket(file->path), file->path);
   }
   for (const auto& [path, manifest] : retained) {
     if (content.empty()) break;
     const TableHandle::Files files = STROM_TRY(table.live_files(manifest));
-    for (const FilePtr& file : *files) content.erase(lake::normalize_path(file->path));
+    for (const FilePtr& file : *files) content.erase(key_in_bucket(file->path));
   }
-  std::vector<std::string> paths(content.begin(), content.end());
+  std::vector<std::string> paths;
+  paths.reserve(content.size() + candidates.size() + expired.size());
+  for (const auto& [key, path] : content) paths.push_back(lake::normalize_path(path));
   for (const auto& [path, manifest] : candidates) paths.push_back(path);
   for (const Snapshot& snapshot : expired) paths.push_back(snapshot.manifest_list);
   std::erase_if(paths, [&](const std::string& path) { return !belongs_to_table(metadata, path); });

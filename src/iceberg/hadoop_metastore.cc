@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/logging.h"
+#include "base/object_stores.h"
 #include "base/strings.h"
 #include "iceberg/files.h"
 #include "iceberg/metastore.h"
@@ -321,8 +322,8 @@ Result<std::unique_ptr<Metastore>> open_hadoop_metastore(const model::Properties
   const std::string warehouse = without_final_slashes(setting_or(options, "warehouse"));
   if (!warehouse.starts_with('/') && !warehouse.contains(":/")) {
     return make_error(ErrorCode::kInvalidConfig,
-                      "datalake.iceberg.warehouse is '{}'; expected an absolute path or an s3:// URI",
-                      warehouse);
+                      "datalake.iceberg.warehouse is '{}'; expected an absolute path or a URI with {}",
+                      warehouse, kObjectStoreSchemes);
   }
   return std::unique_ptr<Metastore>(std::make_unique<HadoopMetastore>(warehouse, store));
 }

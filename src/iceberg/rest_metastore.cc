@@ -269,7 +269,7 @@ class RestMetastore final : public Metastore {
                                             "grant this principal access to all rows and columns"});
     }
     const bool vends_separately = access.config.contains(kRefreshEndpointOption) &&
-                                  access.credentials.empty() && !access.config.contains(kAccessKeyOption);
+                                  access.credentials.empty() && !has_store_keys(access.config);
     if (!vends_separately || !STROM_TRY(load_credentials(path, catalog, access.config)))
       session_of(path).store.grant(catalog.options, access);
     return body;
@@ -290,7 +290,7 @@ class RestMetastore final : public Metastore {
     auto access = body.ok() ? parse_table_access(*body) : body.error();
     if (!access.ok() || access->credentials.empty()) return false;
     // The keys in `config` serve the paths that no prefix covers, and expire too.
-    if (config.contains(kAccessKeyOption)) config = overlay(config, access->credentials.begin()->second);
+    if (has_store_keys(config)) config = overlay(config, access->credentials.begin()->second);
     access->config = std::move(config);
     session_of(path).store.grant(catalog.options, *access);
     return true;

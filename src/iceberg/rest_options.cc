@@ -6,6 +6,7 @@
 
 #include "base/strings.h"
 #include "iceberg/options.h"
+#include "model/store_option_names.h"
 #include "model/store_settings.h"
 
 namespace strom::iceberg {
@@ -30,11 +31,9 @@ constexpr auto kRemoteOptions = std::to_array<std::string_view>({"uri",
                                                                  "s3.region",
                                                                  "s3.endpoint",
                                                                  "s3.path-style-access",
-                                                                 kAccessKeyOption,
-                                                                 "s3.secret-access-key",
-                                                                 "s3.session-token",
-                                                                 kKeyExpiryOption,
                                                                  "s3.remote-signing-enabled",
+                                                                 "gcs.service.host",
+                                                                 "oss.endpoint",
                                                                  "nessie.is-nessie-catalog"});
 
 bool is_header_name(std::string_view name) {
@@ -48,7 +47,20 @@ bool is_same_option(const std::string& one, const std::string& other) {
   return one == other || (one.starts_with(kHeaderPrefix) && to_lower(one) == to_lower(other));
 }
 
+// Whether the option belongs to temporary credentials.
+bool is_vended_part(std::string_view key) {
+  constexpr auto kParts = std::to_array<std::string_view>(
+      {kAccessKeyOption, "s3.secret-access-key", "s3.session-token", "gcs.oauth2.token",
+       "client.access-key-id", "client.access-key-secret", "client.security-token"});
+  return is_expiry_option(key) || key.starts_with("adls.sas-token") || std::ranges::count(kParts, key) > 0;
+}
+
 }  // namespace
+
+bool is_expiry_option(std::string_view key) {
+  return key == kKeyExpiryOption || key == "gcs.oauth2.token-expires-at" ||
+         key == "client.security-token-expires-at-ms" || key.starts_with("adls.sas-token-expires-at-ms");
+}
 
 bool is_enabled(const model::Properties& options, std::string_view key) {
   return to_lower(setting_or(options, key)) == "true";
@@ -60,7 +72,11 @@ bool uses_sigv4(const model::Properties& options) {
 }
 
 bool has_store_keys(const model::Properties& options) {
-  return !setting_or(model::own_store_settings(options), "s3.access-key").empty();
+  const model::Properties own = model::own_store_settings(options);
+  return !setting_or(own, "s3.access-key").empty() ||
+         std::ranges::any_of(kObjectStores, [&](const ObjectStore& store) {
+           return model::has_store_login(own, store.kind);
+         });
 }
 
 const std::string* delegation_header(const model::Properties& options) {
@@ -75,9 +91,11 @@ bool declines_delegation(const model::Properties& options) {
 }
 
 model::Properties without_store_options(const model::Properties& options) {
+  constexpr auto kPrefixes = std::to_array<std::string_view>({"s3.", "client.", "adls.", "gcs.", "oss."});
   model::Properties rest;
   for (const auto& [key, value] : options) {
-    if (!key.starts_with("s3.") && !key.starts_with("client.")) rest.set(key, value);
+    const auto is_prefix = [&name = key](std::string_view prefix) { return name.starts_with(prefix); };
+    if (std::ranges::none_of(kPrefixes, is_prefix)) rest.set(key, value);
   }
   return rest;
 }
@@ -102,7 +120,7 @@ std::string_view unmet_expectation(std::string_view key, const std::string& valu
     return "a URI such as s3://bucket/prefix";
   if (key == kMaxRetriesOption && (parse_integer(value) < 0 || parse_integer(value) > kMostRetries))
     return "an integer from 0 to 100";
-  if (key == kKeyExpiryOption && parse_integer(value) < 0) return "milliseconds since the epoch";
+  if (is_expiry_option(key) && parse_integer(value) < 0) return "milliseconds since the epoch";
   return "";
 }
 
@@ -123,19 +141,17 @@ Status check_rest_options(const model::Properties& options) {
 }
 
 bool is_remote_option(std::string_view key) {
-  return key.starts_with(kHeaderPrefix) || key.starts_with(kTokenTypePrefix) ||
+  return key.starts_with(kHeaderPrefix) || key.starts_with(kTokenTypePrefix) || is_vended_part(key) ||
          std::ranges::count(kRemoteOptions, key) > 0;
 }
 
 model::Properties overlay(const model::Properties& lower, const model::Properties& upper) {
   model::Properties merged;
+  const bool has_keys = has_store_keys(upper);
   for (const auto& entry : lower) {
+    if (has_keys && is_vended_part(entry.first)) continue;
     const auto replaces = [&](const auto& other) { return is_same_option(entry.first, other.first); };
     if (std::ranges::none_of(upper, replaces)) merged.set(entry.first, entry.second);
-  }
-  if (has_store_keys(upper)) {
-    for (const char* key : {kAccessKeyOption, "s3.secret-access-key", "s3.session-token", kKeyExpiryOption})
-      merged.erase(key);
   }
   for (const auto& [key, value] : upper) merged.set(key, value);
   return merged;

@@ -24,7 +24,9 @@ inline constexpr const char* kTagOption = "strom.tag-enabled";
 
 bool is_enabled(const model::Properties& options, std::string_view key);
 bool uses_sigv4(const model::Properties& options);
-// Whether the options have S3 keys, in any spelling.
+// Whether the option says when temporary credentials expire, in milliseconds since the epoch.
+bool is_expiry_option(std::string_view key);
+// Whether the options have keys or a token for a store, in any spelling.
 bool has_store_keys(const model::Properties& options);
 
 // The value of kDelegationOption in any case of letters, or null.
@@ -40,8 +42,8 @@ Status check_rest_options(const model::Properties& options);
 // Whether a catalog may set the option. It can neither name local files nor choose the process's identity.
 bool is_remote_option(std::string_view key);
 
-// `upper` takes precedence, and comes last in the result. Header names ignore case, and S3 keys replace the
-// session token of other keys.
+// `upper` takes precedence, and comes last in the result. Header names ignore case, and a store's keys
+// replace all parts of other keys.
 model::Properties overlay(const model::Properties& lower, const model::Properties& upper);
 
 }  // namespace strom::iceberg

@@ -97,8 +97,7 @@ Result<TableAccess> parse_table_access(const Json& body) {
       throw_malformed("storage-credentials", "at most 100 entries");
     for (const Json& credential : credentials) {
       model::Properties config = remote_options(Object(credential), "config");
-      if (config.contains(kAccessKeyOption))
-        access.credentials[Object(credential).text("prefix")] = std::move(config);
+      if (has_store_keys(config)) access.credentials[Object(credential).text("prefix")] = std::move(config);
     }
     return access;
   });

@@ -23,7 +23,7 @@ Result<CatalogConfig> parse_catalog_config(std::string_view body);
 
 struct TableAccess {
   model::Properties config;
-  std::map<std::string, model::Properties> credentials;  // by prefix; only those for S3
+  std::map<std::string, model::Properties> credentials;  // by prefix; only those that Strom can use
 };
 // Reads a response with a table or with its credentials.
 Result<TableAccess> parse_table_access(const Json& body);

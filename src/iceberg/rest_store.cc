@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/object_stores.h"
 #include "iceberg/options.h"
 #include "iceberg/rest_options.h"
 
@@ -14,8 +15,12 @@ constexpr int64_t kUndatedRenewalMs = 600'000;
 constexpr int64_t kEarlyRenewalIntervalMs = 10'000;
 
 // Unlike normalize_path(), this keeps a final slash, and a prefix that is only a scheme.
-std::string with_s3_scheme(const std::string& prefix) {
-  return prefix.starts_with("s3a") || prefix.starts_with("s3n") ? "s3" + prefix.substr(3) : prefix;
+std::string with_first_scheme(const std::string& prefix) {
+  if (prefix.starts_with("s3n")) return "s3" + prefix.substr(3);
+  if (prefix.contains(':')) return canonical_uri(prefix);
+  std::string scheme = canonical_uri(prefix + ":");
+  scheme.pop_back();
+  return scheme;
 }
 
 // S3 returns 400 for an expired token, and other stores 403.
@@ -32,7 +37,9 @@ TableStore::Route TableStore::new_route(const model::Properties& options, bool i
               .wants_remote_signing = is_enabled(options, "s3.remote-signing-enabled")};
   if (!is_vended) return route;
   route.renew_at_ms = now_ms() + kUndatedRenewalMs;
-  if (const std::optional<int64_t> expiry = parse_integer(setting_or(options, kKeyExpiryOption))) {
+  for (const auto& [key, value] : options) {
+    const std::optional<int64_t> expiry = is_expiry_option(key) ? parse_integer(value) : std::nullopt;
+    if (!expiry || *expiry > route.expires_at_ms) continue;
     route.expires_at_ms = *expiry;
     route.renew_at_ms = *expiry - std::clamp<int64_t>((*expiry - now_ms()) / 2, 0, kRenewalMarginMs);
   }
@@ -42,9 +49,9 @@ TableStore::Route TableStore::new_route(const model::Properties& options, bool i
 void TableStore::grant(const model::Properties& catalog, const TableAccess& access) {
   const model::Properties options = overlay(catalog, access.config);
   std::map<std::string, Route> routes;
-  routes[""] = new_route(options, access.config.contains(kAccessKeyOption));
+  routes[""] = new_route(options, has_store_keys(access.config));
   for (const auto& [prefix, credential] : access.credentials)
-    routes[with_s3_scheme(prefix)] = new_route(overlay(options, credential), true);
+    routes[with_first_scheme(prefix)] = new_route(overlay(options, credential), true);
   const std::scoped_lock lock(mutex_);
   config_ = access.config;
   // One response without credentials does not take away those that are still good.
@@ -64,7 +71,7 @@ model::Properties TableStore::table_config() const {
 }
 
 TableStore::Route TableStore::route_of(const std::string& path) const {
-  const std::string name = with_s3_scheme(path) + "/";
+  const std::string name = with_first_scheme(path) + "/";
   const std::scoped_lock lock(mutex_);
   // Of the prefixes of one name, the longest sorts last.
   const auto found = std::find_if(routes_.rbegin(), routes_.rend(),
@@ -86,13 +93,13 @@ Status TableStore::renew(const Route& used, bool is_usable) {
   next_early_renewal_ms_ = now_ms() + kEarlyRenewalIntervalMs;
   if (renewed.ok() || is_usable) return {};
   // The catalog's own code could make a file or the table look lost.
-  return make_error(ErrorCode::kRequestTimeOut, "failed to renew the vended S3 credentials: {}",
+  return make_error(ErrorCode::kRequestTimeOut, "failed to renew the vended credentials: {}",
                     renewed.error().message);
 }
 
 template <class T>
 Result<T> TableStore::call(const std::string& path, const std::function<Result<T>(lake::Store&)>& operation) {
-  if (!path.starts_with("s3")) return operation(plain_);
+  if (!is_object_uri(with_first_scheme(path))) return operation(plain_);
   Route route = route_of(path);
   if (now_ms() >= route.renew_at_ms) {
     STROM_TRY(renew(route, now_ms() < route.expires_at_ms));

@@ -311,6 +311,35 @@ TEST(IcebergRest, ACatalogReplacesNeitherTheUsersKeysNorTls) {
   EXPECT_THAT(catalog.requests[1].url, ::testing::StartsWith("https:"));
 }
 
+TEST(IcebergRest, RenewsTheTokensOfAzureAndGoogleUnderEverySpellingOfTheirPrefix) {
+  struct Vended {
+    const char* prefix;
+    const char* path;
+    const char* token;
+    const char* expiry;
+  };
+  for (const Vended& vended :
+       {Vended{"abfs://c@a.dfs.core.windows.net/t", "abfss://c@a.dfs.core.windows.net/t/f",
+               "adls.sas-token.a.dfs.core.windows.net",
+               "adls.sas-token-expires-at-ms.a.dfs.core.windows.net"},
+        Vended{"gs", "gs://b/t/f", "gcs.oauth2.token", "gcs.oauth2.token-expires-at"}}) {
+    ScriptedCatalog catalog;
+    const auto vend = [&](const char* token) {
+      const Json config{{vended.token, token},
+                        {vended.expiry, std::to_string(catalog.store.clock_ms + 60'000)}};
+      const Json credential{{"prefix", vended.prefix}, {"config", config}};
+      return table_response({{"storage-credentials", Json::array({credential})}});
+    };
+    catalog.responses = {{200, "{}"}, vend("first")};
+    catalog.load().value();
+    EXPECT_EQ(setting_or(catalog.cloud->last_options, vended.token), "first");
+    catalog.store.clock_ms += 61'000;
+    catalog.responses = {vend("second")};
+    EXPECT_TRUE(catalog.metastore->store_of(kServedPath)->write(vended.path, {}).ok());
+    EXPECT_EQ(setting_or(catalog.cloud->last_options, vended.token), "second");
+  }
+}
+
 TEST(IcebergRest, AFailureToVendKeepsTheCredentialsInUse) {
   ScriptedCatalog catalog;
   catalog.responses = {{200, "{}"},

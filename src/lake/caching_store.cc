@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/object_stores.h"
+
 namespace strom::lake {
 namespace {
 
@@ -62,6 +64,8 @@ std::optional<Blob> CachingStore::listed(const std::string& path) {
   return Blob{
       .path = path, .bytes = static_cast<int64_t>(entry->size), .version = std::max<uint64_t>(version, 1)};
 }
+
+bool CachingStore::is_remote(std::string_view path) { return is_object_uri(normalize_path(path)); }
 
 Result<std::optional<Buffer>> CachingStore::read(const std::string& path) {
   const std::optional<Blob> blob = listed(path);

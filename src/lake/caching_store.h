@@ -1,5 +1,5 @@
 // CachingStore: the view of a warehouse that queries of one table have. It serves one statement at a time.
-// Files on S3 are cached if they are immutable (immutable_reads.h), or if a listing of this statement shows
+// Objects are cached if they are immutable (immutable_reads.h), or if a listing of this statement shows
 // their ETag. Listings and all other reads reach the store. Any thread except an event loop.
 #pragma once
 
@@ -18,7 +18,7 @@ class CachingStore final : public Store {
   CachingStore(const CachingStore&) = delete;
   ~CachingStore() override { stop_prefetching(); }
 
-  static bool is_remote(std::string_view path) { return path.starts_with("s3"); }
+  static bool is_remote(std::string_view path);
 
   Result<std::optional<Buffer>> read(const std::string& path) override;
   Result<Buffer> read_range(const std::string& path, uint64_t offset, uint64_t length) override {

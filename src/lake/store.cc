@@ -1,5 +1,6 @@
 #include "lake/store.h"
 
+#include "base/object_stores.h"
 #include "base/uuid.h"
 #include "fs/uri.h"
 
@@ -32,16 +33,22 @@ std::string normalize_path(std::string_view path) {
   const std::string_view scheme = fs::scheme_of(path);
   std::string normal;
   if (!scheme.empty()) path.remove_prefix(scheme.size() + 1);
-  if (scheme == "s3a" || scheme == "s3n") {
+  if (scheme == "s3n") {
     normal = "s3:/";
   } else if (!scheme.empty() && scheme != "file") {
-    normal = std::string(scheme) + ":/";
+    normal = canonical_uri(std::string(scheme) + ":/");
   }
   const size_t prefix = normal.size();
   for (const char c : path) {
     if (c != '/' || normal.size() == prefix || normal.back() != '/') normal += c;
   }
   if (normal.size() > prefix + 1 && normal.back() == '/') normal.pop_back();
+  // An Azure account has a Blob and a Data Lake endpoint for the same files.
+  if (store_kind_of(normal) == StoreKind::kAzure) {
+    constexpr std::string_view kBlob = ".blob.";
+    if (const size_t at = normal.find(kBlob); at < normal.find('/', prefix + 1))
+      normal.replace(at, kBlob.size(), ".dfs.");
+  }
   return normal;
 }
 

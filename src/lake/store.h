@@ -1,5 +1,5 @@
-// Store: the files of a warehouse, local or on S3, through blocking calls. Paths are URIs or absolute paths;
-// `s3a:` and `s3n:` mean `s3:`. Errors are those of fs::FileSystem: after a failed change, its outcome is
+// Store: the files of a warehouse, local or in an object store, through blocking calls. Paths are URIs or
+// absolute paths. Errors are those of fs::FileSystem: after a failed change, its outcome is
 // unknown. Any thread except an event loop.
 #pragma once
 
@@ -56,8 +56,8 @@ class Store {
 // Removes all files below a directory. `last` is the path of one of them, which goes after the others.
 Status remove_all(Store& store, const std::string& directory, const std::string& last);
 
-// One spelling per file, for comparing paths: `s3://bucket/key` or `/path`, without repeated or trailing
-// slashes.
+// One spelling per file, for comparing paths: `/path`, or a URI with its store's first scheme, without
+// repeated or trailing slashes.
 std::string normalize_path(std::string_view path);
 
 }  // namespace strom::lake

@@ -1,35 +1,25 @@
 #include "model/store_settings.h"
 
-#include <algorithm>
-#include <array>
-
 #include "base/options_known.h"
+#include "model/store_option_names.h"
 
 namespace strom::model {
 
 namespace {
 
-// Names that only catalogs have. They also accept the server's spellings.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 4> kCatalogStoreKeys{{
-    {"client.region", "s3.region"},
-    {"s3.access-key-id", "s3.access-key"},
-    {"s3.secret-access-key", "s3.secret-key"},
-    {"s3.ca-file", "strom.s3.ca-file"},
-}};
+// The name under which a server's option concerns a store; empty if it does not.
+std::string general_store_option(std::string_view given) {
+  const std::string_view key = current_option_key(given);
+  if (store_kind_of_option(key)) return std::string(key);
+  return key.starts_with("azure.") ? store_option_of(key) : std::string();
+}
 
-bool is_store_option(std::string_view key) { return key.starts_with("s3.") || key.starts_with("strom.s3."); }
-
-// The server's name for an option of a catalog; empty if it does not concern the store.
-std::string_view store_option_of(std::string_view key) {
-  for (const std::string_view prefix : {"iceberg.hadoop.", "hadoop."}) {
-    if (key.starts_with(prefix)) key.remove_prefix(prefix.size());
-  }
-  for (const auto& [theirs, ours] : kCatalogStoreKeys) {
-    if (key == theirs) return ours;
-  }
-  key = current_option_key(key);
-  const bool known = std::ranges::find(option_rows(), key, &OptionRow::key) != option_rows().end();
-  return known && is_store_option(key) ? key : std::string_view();
+// A client must not send its secrets to an identity provider that the server has named, nor log in as the
+// server's principal.
+bool is_about_server_login(std::string_view key, std::string_view value) {
+  const std::string option = store_option_of(key);
+  return store_kind_of_option(option).value_or(StoreKind::kS3) != StoreKind::kS3 &&
+         !is_store_address(option, value);
 }
 
 }  // namespace
@@ -43,7 +33,7 @@ Properties lake_settings(const Options& options) {
   Properties settings;
   for (const auto& [given, setting] : options.settings()) {
     const std::string_view key = current_option_key(given);
-    if (is_store_option(key) || key.starts_with("datalake.") || key.starts_with("strom.lake."))
+    if (!general_store_option(key).empty() || key.starts_with("datalake.") || key.starts_with("strom.lake."))
       settings.set(key, setting.value);
   }
   return settings;
@@ -59,21 +49,34 @@ Properties catalog_settings(const Properties& options, LakeFormat format) {
 }
 
 Properties own_store_settings(const Properties& catalog) {
-  Properties settings;
+  Properties settings = options_of_connection_string(setting_or(catalog, "adls.connection-string"));
+  if (setting_or(catalog, "gcs.no-auth") == "true") settings.set("fs.gs.auth.type", "UNAUTHENTICATED");
+  // pyiceberg, and Iceberg's S3FileIO, reach OSS with the options of S3.
+  if (store_kind_of(setting_or(catalog, "warehouse")) == StoreKind::kOss) {
+    for (const auto& [theirs, ours] : Properties{{"s3.endpoint", "fs.oss.endpoint"},
+                                                 {"s3.access-key-id", "fs.oss.accessKeyId"},
+                                                 {"s3.secret-access-key", "fs.oss.accessKeySecret"},
+                                                 {"s3.session-token", "fs.oss.securityToken"}}) {
+      if (const std::string* value = catalog.find(theirs)) settings.set(ours, *value);
+    }
+  }
   for (const auto& [given, value] : catalog) {
-    if (const std::string_view key = store_option_of(given); !key.empty()) settings.set(key, value);
+    if (const std::string key = store_option_of(given); !key.empty()) settings.set(key, value);
+  }
+  return settings;
+}
+
+Properties general_store_settings(const Properties& options) {
+  Properties settings;
+  for (const auto& [given, value] : options) {
+    if (const std::string key = general_store_option(given); !key.empty()) settings.set(key, value);
   }
   return settings;
 }
 
 Properties store_settings(const Properties& options, LakeFormat format) {
-  Properties settings;
-  for (const auto& [given, value] : options) {
-    if (const std::string_view key = current_option_key(given); is_store_option(key))
-      settings.set(key, value);
-  }
-  for (const auto& [key, value] : own_store_settings(catalog_settings(options, format)))
-    settings.set(key, value);
+  Properties settings = general_store_settings(options);
+  override_store_settings(settings, own_store_settings(catalog_settings(options, format)));
   return settings;
 }
 
@@ -86,7 +89,7 @@ Properties with_reported_catalog(const Properties& reported, LakeFormat format, 
   for (const auto& [property, value] : reported) {
     if (!property.starts_with(property_prefix)) continue;
     const std::string key = property.substr(property_prefix.size());
-    if (key != kInheritedStoreKeys)
+    if (key != kInheritedStoreKeys && !is_about_server_login(key, value))
       merged.set(inherited.contains("," + key + ",") ? key : prefix + key, value);
   }
   for (const auto& [key, value] : options) {

@@ -10,7 +10,7 @@
 
 namespace strom::model {
 
-// A catalog option that lists the options which the server has filled in from its general s3.* settings.
+// A catalog option that lists the options which the server has filled in from its general settings.
 // A client's general settings override those, but not the catalog's own.
 inline constexpr std::string_view kInheritedStoreKeys = "strom.inherited";
 
@@ -18,13 +18,16 @@ inline constexpr std::string_view kInheritedStoreKeys = "strom.inherited";
 std::string setting_or(const Properties& settings, std::string_view key, std::string_view absent = "");
 
 // The settings that a process needs to reach the lake of a server with these options, secrets included:
-// datalake.*, s3.*, strom.s3.* and strom.lake.*, in their current spellings.
+// datalake.*, strom.lake.* and the options of object stores, in their current spellings.
 Properties lake_settings(const Options& options);
 
 // The `datalake.FORMAT.*` entries of `options`, without that prefix.
 Properties catalog_settings(const Properties& options, LakeFormat format);
 
-// The s3.* and strom.s3.* options for the warehouse of `format`, from `options` in any spelling. The
+// The options of object stores among a server's, such as s3.* and fs.azure.*, in their current spellings.
+Properties general_store_settings(const Properties& options);
+
+// The options of object stores for the warehouse of `format`, from `options` in any spelling. The
 // catalog's own options take precedence over the general ones.
 Properties store_settings(const Properties& options, LakeFormat format);
 

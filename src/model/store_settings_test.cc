@@ -55,6 +55,45 @@ TEST(StoreSettings, AClientOverridesWhatTheCatalogInheritedButNotItsOwnOptions) 
   EXPECT_EQ(*merged.find("datalake.iceberg.warehouse"), "s3://lake");
 }
 
+TEST(StoreSettings, TheLibrariesNamesForOtherStoresAreUnderstoodAndTheirSecretsHidden) {
+  for (const auto& [given, name] : Properties{
+           {"fs.oss.accessKeySecret", "fs.oss.accessKeySecret"},
+           {"client.access-key-secret", "fs.oss.accessKeySecret"},
+           {"iceberg.hadoop.fs.obs.secret.key", "fs.obs.secret.key"},
+           {"hadoop.fs.cosn.userinfo.secretKey", "fs.cosn.userinfo.secretKey"},
+           {"azure.account.key.a.dfs.core.windows.net", "fs.azure.account.key.a.dfs.core.windows.net"},
+           {"adls.auth.shared-key.account.key", "fs.azure.account.key"},
+           {"adls.sas-token.a", "fs.azure.sas.fixed.token.a.dfs.core.windows.net"},
+           {"adls.sas-token.a.dfs.core.windows.net", "fs.azure.sas.fixed.token.a.dfs.core.windows.net"},
+           {"gcs.oauth2.token", "strom.gs.access-token"}}) {
+    EXPECT_EQ(store_settings({{"datalake.iceberg." + given, "x"}}, kStoreFormat), (Properties{{name, "x"}}));
+    EXPECT_TRUE(is_secret_setting("datalake.iceberg." + given, "x")) << given;
+  }
+  EXPECT_EQ(own_store_settings({{"adls.connection-string", "AccountKey=k/==;BlobEndpoint=http://h:1/a/;"}}),
+            (Properties{{"fs.azure.account.key", "k/=="}, {"strom.azure.endpoint", "http://h:1"}}));
+  EXPECT_TRUE(own_store_settings({{"adls.connection-string", "BlobEndpoint=https://a.blob.net/"}}).empty());
+}
+
+TEST(StoreSettings, ACatalogsLoginReplacesTheWholeGeneralLoginOfThatStore) {
+  const Properties options{{"fs.azure.account.key.a.dfs.core.windows.net", "general"},
+                           {"strom.azure.endpoint", "http://h"},
+                           {"fs.obs.access.key", "general"},
+                           {"datalake.iceberg.adls.sas-token", "own"}};
+  EXPECT_EQ(store_settings(options, kStoreFormat), (Properties{{"strom.azure.endpoint", "http://h"},
+                                                               {"fs.obs.access.key", "general"},
+                                                               {"fs.azure.sas.fixed.token", "own"}}));
+}
+
+TEST(StoreSettings, AClientTakesTheServersAddressButNotItsWayToLogIn) {
+  const Properties reported{
+      {"table.datalake.iceberg.gcs.service.host", "http://h"},
+      {"table.datalake.iceberg.fs.gs.auth.type", "COMPUTE_ENGINE"},
+      {"table.datalake.iceberg.fs.azure.account.oauth2.client.endpoint", "http://other"},
+      {"table.datalake.iceberg.adls.client-id", "server"}};
+  EXPECT_EQ(store_settings(with_reported_catalog(reported, kStoreFormat, {}), kStoreFormat),
+            (Properties{{"fs.gs.storage.root.url", "http://h"}}));
+}
+
 TEST(StoreSettings, OnlyTheSecretsOfACatalogAreHidden) {
   for (const char* url : {"https://t0ken@catalog/v1", "https://catalog/v1?sig=abc", "jdbc:x://db;pwd=abc"})
     EXPECT_TRUE(is_secret_setting("datalake.iceberg.uri", url)) << url;

@@ -233,7 +233,7 @@ Result<std::unique_ptr<columnar::Catalog>> open_catalog(const model::Properties&
   const std::string* warehouse = options.find("warehouse");
   if (warehouse == nullptr || warehouse->empty())
     return Error{ErrorCode::kInvalidConfig,
-                 "datalake.paimon.warehouse is not set; set it to a directory or an s3:// URI"};
+                 "datalake.paimon.warehouse is not set; set it to a directory or the URI of an object store"};
   constexpr std::string_view kDefaultPrefix = "table-default.";
   OptionMap defaults;
   for (const auto& [key, value] : options) {

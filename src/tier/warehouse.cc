@@ -4,6 +4,7 @@
 #include "client/lake.h"
 #include "client/remote_storage.h"
 #include "iceberg/catalog.h"
+#include "model/store_option_names.h"
 #include "model/store_settings.h"
 #include "paimon/catalog.h"
 #include "s3/config.h"
@@ -22,7 +23,12 @@ std::string endpoint_of(model::LakeFormat format, const model::Properties& optio
   const model::Properties store = model::store_settings(options, format);
   const auto config = s3::Config::of_warehouse(store);
   const std::string uri = model::setting_or(catalog, "uri");
-  return fmt::format("{} {}", config.ok() ? config->endpoint.url() : "", uri.substr(uri.rfind('@') + 1));
+  std::string endpoint =
+      fmt::format("{} {}", config.ok() ? config->endpoint.url() : "", uri.substr(uri.rfind('@') + 1));
+  for (const auto& [key, value] : store) {
+    if (model::is_store_address(key, value)) endpoint += " " + value.substr(value.rfind('@') + 1);
+  }
+  return endpoint;
 }
 
 // With `request_token`, the store reads with the cluster's temporary credentials.

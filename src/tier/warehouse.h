@@ -20,7 +20,8 @@ struct Warehouse {
   std::optional<model::TableId> only_table = std::nullopt;  // Its credentials reach no other table.
 };
 
-// `options` are server configuration keys: `datalake.FORMAT.*` and `s3.*`. kInvalidConfig names the key.
+// `options` are server configuration keys: `datalake.FORMAT.*` and those of stores. kInvalidConfig names the
+// key.
 Result<Warehouse> open_warehouse(async::Runtime& runtime, model::LakeFormat format,
                                  const model::Properties& options);
 // The warehouse of a lake table: its catalog options as the server reports them, overridden by `options`,
@@ -32,7 +33,7 @@ Result<Warehouse> open_warehouse(async::Runtime& runtime, const model::TableInfo
 // table. kLakeStorageNotConfigured if the table has no lake format.
 Result<Warehouse> open_warehouse(async::Runtime& runtime, client::Connection& connection,
                                  const model::TableInfo& table, const model::Properties& options);
-// The same for reading. Without keys for a warehouse on S3, it uses temporary credentials for this table,
+// The same for reading. Without keys for the warehouse, it uses temporary credentials for this table,
 // which the server issues to the connection's user. The connection outlives the warehouse's use.
 Result<Warehouse> open_warehouse_as_user(async::Runtime& runtime, client::Connection& connection,
                                          const model::TableInfo& table, const model::Properties& options);

@@ -72,8 +72,9 @@ void add_history_options(CLI::App& command, ScanArguments& arguments) {
 
 void add_warehouse_options(CLI::App& command, ScanArguments& arguments) {
   command.add_flag("--no-lake", arguments.no_lake, "Read only the rows that the servers hold.");
-  command.add_option("--config", arguments.config,
-                     "A server.yaml with the s3.* and datalake.* keys that give access to the warehouse.");
+  command.add_option(
+      "--config", arguments.config,
+      "A server.yaml with the keys for the warehouse: datalake.* and its store's, such as s3.*.");
   add_repeated(command, "-D,--set", arguments.settings, "One such key, as key=value. Overrides --config.");
 }
 

@@ -56,7 +56,7 @@ class StateCapture {
       STROM_TRY(context_.hold.renew());
       return make_error(ErrorCode::kStorage,
                         "{} not found; run the command where the cluster's directories are mounted, and with "
-                        "its s3.* options",
+                        "the options of its object store",
                         taken.checkpoint_path);
     }
     auto tables = STROM_TRY(vault::tables_of(*nodes));

@@ -1,6 +1,8 @@
 #include "copy.h"
 
+#include "base/object_stores.h"
 #include "capture.h"
+#include "model/store_settings.h"
 #include "text/progress.h"
 
 namespace strom::app {
@@ -14,10 +16,8 @@ constexpr int kTransferAttempts = 10;
 // The other keys of a server's file may be invalid on this machine.
 Result<Options> store_options_of(const model::Properties& given) {
   std::vector<OptionSetting> settings;
-  for (const auto& [key, value] : given) {
-    if (key.starts_with("s3.") || key.starts_with("strom.s3."))
-      settings.push_back({key, value, "configuration"});
-  }
+  for (const auto& [key, value] : model::general_store_settings(given))
+    settings.push_back({key, value, "configuration"});
   return Options::from_settings(settings);
 }
 
@@ -68,7 +68,7 @@ class BackupCopy {
                                                         const Options& options) {
     std::string directory = cluster.backup_dir;
     for (const std::string& root : cluster.roots) {
-      if (root.starts_with("s3:")) directory = root;
+      if (is_object_uri(root)) directory = root;
     }
     return vault::open_store(runtime_, directory, options);
   }

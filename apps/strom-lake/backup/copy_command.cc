@@ -106,8 +106,8 @@ Command add_backup_copy_command(CLI::App& app) {
                            "Add the cluster's current state to a copy that needs nothing of the original.");
   command
       ->add_option("DEST", arguments->destination,
-                   "An empty directory or an earlier copy: a path, s3://BUCKET/PREFIX, or "
-                   "s3://BUCKET/PREFIX?config=FILE with a file of s3.* options for another store or account.")
+                   "An empty directory or an earlier copy: a path, a URI such as s3://BUCKET/PREFIX, or "
+                   "URI?config=FILE with a file of options for another store or account.")
       ->required();
   command
       ->add_option(

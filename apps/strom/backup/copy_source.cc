@@ -23,7 +23,8 @@ CLI::Option* add_copy_options(CLI::App& command, CopyArguments& arguments) {
   CLI::Option* from =
       command
           .add_option("--from", arguments.from,
-                      "Location that `strom backup copy` has filled: a directory or s3://BUCKET/PREFIX.")
+                      "Location that `strom backup copy` has filled: a directory, or a URI such as "
+                      "s3://BUCKET/PREFIX.")
           ->option_text("COPY")
           ->check([](const std::string& value) { return value.empty() ? "the location is empty" : ""; });
   command

@@ -109,7 +109,7 @@ std::pair<CLI::App*, Command> add_copy_inspection(CLI::App* command, CopyInspect
   command->add_option("COPY", arguments->copy, "The destination of `strom backup copy`.")->required();
   command->add_flag("--newest", arguments->only_newest, "Only the newest checkpoint.");
   add_repeated(*command, "--config", arguments->configs,
-               "A server's configuration file, for its s3.* options; may be repeated.")
+               "A server's configuration file, for its object store's options; may be repeated.")
       ->check(CLI::ExistingFile);
   add_repeated(*command, "-D", arguments->overrides,
                "Set an option (key=value), taking precedence over the configuration file; may be repeated.");

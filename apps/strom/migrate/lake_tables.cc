@@ -116,8 +116,8 @@ class LakeTables {
     const auto read = co_await offsets.read(file);
     if (read.ok() && read->has_value()) co_return;
     findings_.error(
-        "failed to read the offsets of the lake snapshot of {}: {}; check remote.data.dir and the s3.* "
-        "options",
+        "failed to read the offsets of the lake snapshot of {}: {}; check remote.data.dir and the options "
+        "of its store",
         table.path, read.ok() ? fmt::format("{} not found", file) : read.error().message);
   }
 

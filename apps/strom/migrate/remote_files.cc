@@ -142,8 +142,9 @@ Task<RemoteTotals> check_remote_files(fs::FileSystem& files, async::EventLoop& l
       totals.snapshots += checked.ok() ? 1 : 0;
     }
     if (checked.ok()) continue;
-    findings.error("failed to read the remote files of {}: {}; check remote.data.dir and the s3.* options",
-                   bucket.name(), checked.error().message);
+    findings.error(
+        "failed to read the remote files of {}: {}; check remote.data.dir and the options of its store",
+        bucket.name(), checked.error().message);
     if (fs::is_transient(checked.error())) break;  // every other bucket would wait for the same store
   }
   co_return totals;

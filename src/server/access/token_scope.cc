@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/object_stores.h"
 #include "model/lake_path.h"
 #include "model/local_paths.h"
 #include "s3/address.h"
@@ -15,7 +16,8 @@ namespace {
 bool is_within(const std::string& inner, const std::string& outer) {
   const auto a = s3::parse_location(inner);
   const auto b = s3::parse_location(outer);
-  return a.ok() && b.ok() && a->bucket == b->bucket && a->prefix().starts_with(b->prefix());
+  return a.ok() && b.ok() && store_kind_of(inner) == store_kind_of(outer) && a->bucket == b->bucket &&
+         a->prefix().starts_with(b->prefix());
 }
 
 // If a warehouse is remote.data.dir itself, the Iceberg database `log` has the directory of all remote logs.

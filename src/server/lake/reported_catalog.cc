@@ -4,7 +4,9 @@
 
 #include <fmt/ranges.h>
 
+#include "base/options_dynamic.h"
 #include "fs/uri.h"
+#include "model/store_option_names.h"
 #include "model/store_settings.h"
 #include "s3/config.h"
 
@@ -19,7 +21,7 @@ bool may_be_on_s3(const model::Properties& catalog) {
 }
 
 // Only what the options or the environment say is reported. Amazon's defaults are left to the client.
-model::Properties store_address(const model::Properties& store) {
+model::Properties s3_address(const model::Properties& store) {
   std::vector<OptionSetting> settings;
   for (const char* key : {"s3.endpoint", "s3.region", "s3.path-style-access"}) {
     if (const std::string* value = store.find(key)) settings.push_back({key, *value, "configuration"});
@@ -41,6 +43,17 @@ model::Properties store_address(const model::Properties& store) {
   return address;
 }
 
+model::Properties store_address(const model::Properties& catalog, const model::Properties& store) {
+  model::Properties address = may_be_on_s3(catalog) ? s3_address(store) : model::Properties();
+  const std::optional<StoreKind> kind = store_kind_of(setting_or(catalog, "warehouse"));
+  for (const auto& [key, value] : store) {
+    if (model::is_store_address(key, value) && !value.contains('@') &&
+        (catalog.contains("uri") || store_kind_of_option(key) == kind))
+      address.set(key, value);
+  }
+  return address;
+}
+
 }  // namespace
 
 void report_lake_catalog(const coordinator::LakeConfig& config, model::LakeFormat format,
@@ -48,11 +61,17 @@ void report_lake_catalog(const coordinator::LakeConfig& config, model::LakeForma
   config.add_catalog_properties(format, properties);
   const model::Properties catalog = config.catalog(format);
   // Lance passes its options to a library that has other names for them.
-  if (format == model::LakeFormat::kLance || !may_be_on_s3(catalog)) return;
+  if (format == model::LakeFormat::kLance) return;
   const std::string prefix = fmt::format("table.datalake.{}.", to_string(format));
-  const model::Properties own = model::own_store_settings(catalog);
+  // An endpoint may be part of a secret connection string.
+  model::Properties visible;
+  for (const auto& [key, value] : catalog) {
+    if (!is_secret_setting(prefix + key, value)) visible.set(key, value);
+  }
+  const model::Properties own = model::own_store_settings(visible);
+  const model::Properties store = model::store_settings(config.child_options(), format);
   std::vector<std::string> inherited;
-  for (const auto& [key, value] : store_address(model::store_settings(config.child_options(), format))) {
+  for (const auto& [key, value] : store_address(catalog, store)) {
     if (own.contains(key)) continue;
     properties.set(prefix + key, value);
     inherited.push_back(key);
