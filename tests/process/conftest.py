@@ -79,6 +79,13 @@ def cluster(make_cluster):
     return make_cluster()
 
 
+def pytest_collection_modifyitems(items):
+    """A long test without a limit of its own may take as long as a long job, since the rotation shares a busy machine."""
+    for item in items:
+        if item.get_closest_marker("full") and not item.get_closest_marker("timeout"):
+            item.add_marker(pytest.mark.timeout(600))
+
+
 def pytest_runtest_setup(item):
     if (marker := item.get_closest_marker("needs_minio")) and (reason := why_no_minio()):
         pytest.skip(f"MinIO is needed for {marker.args[0]}; {reason}")
