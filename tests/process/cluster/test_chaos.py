@@ -24,6 +24,7 @@ from secured import password
 from stores import Store
 
 SEED = int(os.environ.get("STROM_SEED", "1"))
+PARTS = 3  # A fault and its recovery take over half a minute, and a job has ten minutes.
 
 
 class Run(contextlib.ExitStack):
@@ -159,10 +160,13 @@ def plant_loss(run):
 @pytest.mark.full
 @pytest.mark.timeout(1800)
 @pytest.mark.parametrize("seed", range(SEED, SEED + 4))
-def test_every_fault_loses_nothing(tmp_path, minio, seed):
+@pytest.mark.parametrize("part", range(PARTS))
+def test_every_fault_loses_nothing(tmp_path, minio, part, seed):
+    """The parts of a seed inject every fault twice between them."""
     with Run(tmp_path, minio, seed) as run:
         run.start(backup_lag="3s")
-        for fault in run.random.sample(faults.ALL * 2, 2 * len(faults.ALL)):
+        order = run.random.sample(faults.ALL * 2, 2 * len(faults.ALL))
+        for fault in order[part * len(order) // PARTS:(part + 1) * len(order) // PARTS]:
             run.inject(fault)
             if run.random.random() < 0.25:
                 run.verify()
