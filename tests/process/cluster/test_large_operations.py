@@ -7,6 +7,7 @@ import rows
 import wire
 from cli import scan, write
 from cluster import poll
+from stores import SESSION_TIMEOUT
 
 TOO_LARGE = 13
 DATABASE = "d" * 200  # long paths reach ZooKeeper's transaction limit with fewer nodes
@@ -63,7 +64,8 @@ def test_metadata_larger_than_one_request_reaches_a_restarted_server(make_cluste
 @pytest.mark.full
 @pytest.mark.parametrize("log_format", ["COMPACTED", "ARROW"])
 def test_oversized_changelog_is_rejected_and_the_bucket_stays_writable(make_cluster, log_format):
-    cluster = make_cluster({"log.replica.min-in-sync-replicas-number": 2}, servers=2)
+    # A shard builds the changelog up to the limit in one step, which can outlast the tests' short sessions.
+    cluster = make_cluster({"log.replica.min-in-sync-replicas-number": 2, SESSION_TIMEOUT: "30s"}, servers=2)
     properties = {"table.replication.factor": "2", "table.log.format": log_format, "table.log.arrow.compression.type": "NONE"}
     with cluster.client() as client:
         table = rows.Table(client, "fluss.t", {"k": "INTEGER", "v": "STRING", "n": "INTEGER"}, ["k"], properties=properties,
