@@ -5,6 +5,10 @@
 #include "server/transactions/transaction_calls.h"
 #include "server/transactions/transaction_coordinator.h"
 
+namespace strom::rpc {
+class Dispatcher;
+}
+
 namespace strom::server {
 
 // Returns what the request's `release`, which this sets, gets, or kRequestTimeOut. The operation may run
