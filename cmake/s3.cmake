@@ -1,17 +1,19 @@
-# The AWS Common Runtime's HTTP, TLS and signing libraries, as the target AWS::aws-c-auth: installed ones if there are any, else
-# built from the source that tools/fetch_awscrt downloads, which the presets name. Without either, Strom has no S3 support.
+# The AWS Common Runtime's HTTP, TLS, signing and checksum libraries, as the target AWS::aws-c-auth: installed ones if there are any,
+# else built from the source that tools/fetch_awscrt downloads, which the presets name. Without either, Strom has no object stores.
 strom_source_option(STROM_AWSCRT_SOURCE awscrt "Source directory of the AWS Common Runtime, used if aws-c-auth is not installed")
 if(NOT STROM_AWSCRT_SOURCE AND EXISTS ${STROM_AWSCRT_SOURCE_PINNED})
   set(STROM_AWSCRT_SOURCE ${STROM_AWSCRT_SOURCE_PINNED})
 endif()
 find_package(aws-c-auth CONFIG QUIET)
 if(aws-c-auth_FOUND)
+  find_package(aws-checksums CONFIG REQUIRED)
+  target_link_libraries(AWS::aws-c-auth INTERFACE AWS::aws-checksums)
   return()
 elseif(NOT STROM_AWSCRT_SOURCE)
   message(STATUS "aws-c-auth not found and STROM_AWSCRT_SOURCE not set: building without S3 support")
   return()
-elseif(NOT EXISTS ${STROM_AWSCRT_SOURCE}/aws-c-auth/CMakeLists.txt)
-  message(FATAL_ERROR "aws-c-auth's source not found in ${STROM_AWSCRT_SOURCE} (STROM_AWSCRT_SOURCE): run tools/fetch_awscrt")
+elseif(NOT EXISTS ${STROM_AWSCRT_SOURCE}/aws-checksums/CMakeLists.txt)
+  message(FATAL_ERROR "the AWS Common Runtime's source not found in ${STROM_AWSCRT_SOURCE} (STROM_AWSCRT_SOURCE): run tools/fetch_awscrt")
 endif()
 
 include(ExternalProject)
@@ -22,7 +24,7 @@ block()
   set(includes ${binary}/aws-c-common/generated/include)
   file(MAKE_DIRECTORY ${includes})
   # In link order.
-  foreach(library IN ITEMS aws-c-auth aws-c-http aws-c-compression aws-c-io aws-c-cal aws-c-sdkutils aws-c-common)
+  foreach(library IN ITEMS aws-c-auth aws-c-http aws-c-compression aws-c-io aws-c-cal aws-c-sdkutils aws-checksums aws-c-common)
     list(APPEND archives ${binary}/lib/lib${library}.a)
     list(APPEND includes ${STROM_AWSCRT_SOURCE}/${library}/include)
   endforeach()

@@ -1,5 +1,5 @@
-# aws-c-auth and its dependencies as static libraries, on the system's libcrypto. cmake/s3.cmake builds this as a separate
-# project, so that its feature probes run once and its flags are the same in all presets.
+# aws-c-auth, aws-checksums and their dependencies as static libraries, on the system's libcrypto. cmake/s3.cmake builds this as a
+# separate project, so that its feature probes run once and its flags are the same in all presets.
 cmake_minimum_required(VERSION 3.25)
 project(strom_awscrt C)
 
@@ -22,7 +22,7 @@ add_library(crypto UNKNOWN IMPORTED GLOBAL)
 set_target_properties(crypto PROPERTIES IMPORTED_LOCATION ${OPENSSL_CRYPTO_LIBRARY}
                       INTERFACE_INCLUDE_DIRECTORIES ${OPENSSL_INCLUDE_DIR})
 
-foreach(library IN ITEMS s2n aws-c-common aws-c-sdkutils aws-c-cal aws-c-io aws-c-compression aws-c-http aws-c-auth)
+foreach(library IN ITEMS s2n aws-c-common aws-c-sdkutils aws-c-cal aws-c-io aws-c-compression aws-c-http aws-c-auth aws-checksums)
   add_subdirectory(${AWSCRT_SOURCE}/${library} ${library} EXCLUDE_FROM_ALL)
 endforeach()
-add_custom_target(libraries ALL DEPENDS aws-c-auth)
+add_custom_target(libraries ALL DEPENDS aws-c-auth aws-checksums)

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include "auth/loopback.h"
+#include "base/object_stores.h"
 #include "base/options_value.h"
 #include "doctor/rules.h"
 #include "model/endpoint.h"
@@ -98,6 +99,9 @@ constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
     {"cluster_fenced",
      "Stop these servers, and point their clients to the restored cluster. Only if that cluster is gone, or "
      "its restore has failed, run `strom cluster restore` here."},
+    {"conditional_writes_missing",
+     "Upgrade the store; on OSS, COS and OBS, use a bucket that never had versioning. `strom doctor --store` "
+     "checks a bucket."},
     {"deletions_failing", "Allow the servers to delete in remote storage. Deletions resume by themselves."},
     {"lake_tiering_failing",
      "Correct the cause; tiering resumes by itself. `strom lake status` shows each table."},
@@ -109,24 +113,28 @@ std::string remote_storage_remedy(const client::RemoteStorageStatus& remote) {
   if (remote.state == "misconfigured")
     return fmt::format("Check {} against the store, and restart the server if you change it.",
                        remote.config_key);
-  if (remote.state == "unshared") return "Mount the same storage at this path on all servers, or use S3.";
+  if (remote.state == "unshared")
+    return "Mount the same storage at this path on all servers, or use an object store.";
+  if (store_kind_of(remote.root).value_or(StoreKind::kS3) != StoreKind::kS3)
+    return "Restore access to the store, which `strom doctor --store` checks. Uploads resume by themselves.";
   return "Restore access to the store, and check s3.endpoint if it is up. Uploads resume by themselves.";
 }
 
 void check_s3_settings(const client::ClusterMember& server, Findings& findings) {
   const client::RemoteStorageStatus& remote = server.status->remote;
   const std::string endpoint = option_of(server, "s3.endpoint");
-  const bool on_s3 = remote.root.starts_with("s3");
+  const bool on_s3 = store_kind_of(remote.root) == StoreKind::kS3;
   const bool has_other_use = std::ranges::any_of(server.status->config, [](const auto& option) {
     return option.second.value.contains("s3://") || option.second.value.contains("s3a://");
   });
-  if (!on_s3 && !has_other_use && !(endpoint + option_of(server, "s3.access-key")).empty()) {
+  if (!is_object_uri(remote.root) && !has_other_use &&
+      !(endpoint + option_of(server, "s3.access-key")).empty()) {
     findings.push_back({Level::kWarning, "remote-storage",
                         fmt::format("{} has S3 settings, but its remote storage is the directory {}",
                                     member_name(server), remote.root),
                         "Set remote.data.dir to s3://bucket/prefix, or remove the s3.* options."});
   }
-  if (on_s3 && remote.state == "disabled") {
+  if (is_object_uri(remote.root) && remote.state == "disabled") {
     findings.push_back(
         {Level::kWarning, "remote-storage",
          fmt::format("{} does not upload log segments to {}", member_name(server), remote.root),

@@ -1,6 +1,7 @@
 #include "fs/local_file_system.h"
 
 #include "base/crc32c.h"
+#include "base/object_stores.h"
 #include "fs/limits.h"
 #include "fs/local_parts.h"
 #include "fs/pending.h"
@@ -153,9 +154,9 @@ Result<std::string> absolute_root(Disk& disk, const std::string& root) {
   if (!scheme.empty() && scheme != "file") {
     return make_error(
         ErrorCode::kInvalidConfig,
-        "remote.data.dir: {}:// is not supported; use s3://, or a directory that all servers and clients "
+        "remote.data.dir: {}:// is not supported; use {}, or a directory that all servers and clients "
         "mount at the same path",
-        scheme);
+        scheme, kObjectStoreSchemes);
   }
   auto path = local_path(root);
   if (path.ok()) path = disk.absolute(*path);

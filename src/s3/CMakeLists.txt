@@ -1,11 +1,15 @@
-strom_module(s3 DEPS base json async fs APART aws_transport.cc)
+strom_module(s3 DEPS base json async auth fs LIBS OpenSSL::Crypto APART aws_transport.cc)
 if(TARGET AWS::aws-c-auth)
   target_link_libraries(strom_s3 PRIVATE AWS::aws-c-auth)
   target_compile_definitions(strom_s3 PRIVATE STROM_WITH_S3)
 endif()
 
-# The contract suite again, against MinIO or its stand-in. The sanitizers do not see into the AWS libraries.
+# The contract suite again, against MinIO or its stand-in and the emulators. The sanitizers do not see into the AWS libraries.
 if(STROM_WITH_TESTS AND TARGET AWS::aws-c-auth AND NOT STROM_SANITIZE)
   add_test(NAME s3.minio COMMAND python3 -B ${PROJECT_SOURCE_DIR}/tests/support/s3/minio_server.py $<TARGET_FILE:strom_s3_test>
                                  --gtest_filter=*/minio)
+  foreach(emulator IN ITEMS azurite fake_gcs)
+    add_test(NAME s3.${emulator} COMMAND python3 -B ${PROJECT_SOURCE_DIR}/tests/support/stores/${emulator}.py
+                                         $<TARGET_FILE:strom_s3_test> --gtest_filter=*/emulator)
+  endforeach()
 endif()

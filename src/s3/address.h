@@ -3,9 +3,11 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
+#include "base/object_stores.h"
 #include "base/result.h"
 
 namespace strom::s3 {
@@ -28,11 +30,21 @@ struct Endpoint {
 // `[http[s]://]host[:port][/]`. kInvalidConfig.
 Result<Endpoint> parse_endpoint(std::string_view text);
 
-struct Location {
-  std::string scheme;  // "s3" or "s3a"
-  std::string bucket;
-  std::string key;  // without leading, trailing or repeated slashes; empty for the bucket itself
+struct Url {
+  Endpoint endpoint;
+  std::string target = "/";  // path and query
 
+  std::string text() const { return endpoint.url() + target; }
+};
+// `[http[s]://]host[:port][/path]`. kInvalidConfig.
+Result<Url> parse_url(std::string_view text);
+
+struct Location {
+  std::string scheme;  // one of those in kObjectStores
+  std::string bucket;  // on Azure, CONTAINER@ACCOUNT.dfs.DOMAIN
+  std::string key;     // without leading, trailing or repeated slashes; empty for the bucket itself
+
+  StoreKind kind() const;
   std::string uri() const;
   // What the keys below it begin with.
   std::string prefix() const { return key.empty() ? key : key + "/"; }
@@ -40,9 +52,20 @@ struct Location {
   friend bool operator==(const Location&, const Location&) = default;
 };
 
+// Whether it names S3 proper; see also is_object_uri().
 bool is_s3_uri(std::string_view uri);
-// `s3://bucket/key`, in which nothing is escaped. kStorage.
+// `SCHEME://bucket/key`, in which nothing is escaped. kStorage.
 Result<Location> parse_location(std::string_view uri);
+
+// The parts of Location::bucket on Azure.
+struct Container {
+  std::string name;
+  std::string account;
+  std::string domain;  // such as core.windows.net
+};
+// Nothing unless the domain is one of Azure's, because a path in a lake's metadata must not be able to send
+// the server's token elsewhere.
+std::optional<Container> parse_container(std::string_view bucket);
 
 // Percent-encodes a path as Signature Version 4 requires.
 std::string encode_path(std::string_view path);

@@ -25,6 +25,7 @@
 #include <aws/io/tls_channel_handler.h>
 
 #include "async/resource_limits.h"
+#include "s3/aws_body.h"
 
 // When s2n starts, it parses the system's CA certificates into a default configuration that the AWS libraries
 // never use, which takes about 100 ms of CPU time. cmake/s3.cmake routes its call here, so that only a TLS
@@ -79,10 +80,8 @@ Message message_of(const Request& request) {
   aws_http_message_set_request_path(message.get(), cursor(request.target));
   for (const auto& [name, value] : request.headers)
     aws_http_message_add_header(message.get(), {.name = cursor(name), .value = cursor(value)});
-  if (request.body.empty()) return message;
-  const aws_byte_cursor body = cursor(as_text(request.body.view()));
-  const Owned<aws_input_stream, aws_input_stream_release> stream(
-      aws_input_stream_new_from_cursor(aws_default_allocator(), &body));
+  if (request.body_size() == 0) return message;
+  const Owned<aws_input_stream, aws_input_stream_release> stream(new_body_stream(request));
   aws_http_message_set_body_stream(message.get(), stream.get());
   return message;
 }
@@ -118,7 +117,7 @@ class Exchange {
     build_message();
     if (!request_.credentials) {
       on_signed(nullptr, 0, this);
-    } else if (sign(region) != AWS_OP_SUCCESS) {
+    } else if (sign(request_.region.empty() ? region : request_.region) != AWS_OP_SUCCESS) {
       finish(aws_last_error());
     }
   }
@@ -146,13 +145,13 @@ class Exchange {
     request_.headers["host"] = request_.endpoint.authority();
     request_.headers["user-agent"] = "strom";
     if (request_.method == "PUT" || request_.method == "POST")
-      request_.headers["content-length"] = std::to_string(request_.body.size());
+      request_.headers["content-length"] = std::to_string(request_.body_size());
     message_ = message_of(request_);
   }
 
   int sign(const std::string& region) {
     aws_signing_config_aws config{.config_type = AWS_SIGNING_CONFIG_AWS, .region = cursor(region)};
-    // The signed CRC32C header covers the body, at a fraction of the cost of SHA-256.
+    // The signed checksum header covers the body, at a fraction of the cost of SHA-256.
     if (request_.service == "s3") {
       config.signed_body_value = g_aws_signed_body_value_unsigned_payload;
       config.signed_body_header = AWS_SBHT_X_AMZ_CONTENT_SHA256;
@@ -370,6 +369,10 @@ class AwsTransport final : public Transport {
   Cancel send(Request request, Done<Response> done) override {
     PoolKind kind = request.background ? PoolKind::kBackground : PoolKind::kForeground;
     if (request.new_connection) kind = PoolKind::kSingleUse;
+    if (const Status secured = request.endpoint.tls ? open_tls() : Status(); !secured.ok()) {
+      done(secured.error());
+      return [] {};
+    }
     const Pool* pool = pool_for(request.endpoint, kind);
     if (pool == nullptr) {
       done(library_error(aws_last_error()));
@@ -383,6 +386,7 @@ class AwsTransport final : public Transport {
 
   void find_credentials(Done<Credentials> done) override {
     std::call_once(chain_created_, [this] {
+      const std::scoped_lock lock(mutex_);
       // Pinned: once a source has supplied credentials, its failure must not switch to another identity.
       const aws_credentials_provider_chain_default_options options{
           .bootstrap = bootstrap_.get(), .tls_ctx = tls_.get(), .pin_credential_provider = true};
@@ -395,7 +399,10 @@ class AwsTransport final : public Transport {
   }
 
  private:
+  // Blocks the first time, to read the CA certificates.
   Status open_tls() {
+    const std::scoped_lock lock(mutex_);
+    if (tls_ != nullptr) return {};
     aws_tls_ctx_options options{};
     aws_tls_ctx_options_init_default_client(&options, aws_default_allocator());
     aws_tls_ctx_options_set_minimum_tls_version(&options, AWS_IO_TLSv1_2);
@@ -530,8 +537,8 @@ namespace strom::s3 {
 
 Result<std::shared_ptr<Transport>> make_aws_transport(const Config& /*config*/) {
   return make_error(ErrorCode::kInvalidConfig,
-                    "remote.data.dir: this build has no S3 support; build it with ./dev setup and ./dev "
-                    "build, or install aws-c-auth");
+                    "remote.data.dir: this build has no support for object stores; build it with ./dev setup "
+                    "and ./dev build, or install aws-c-auth");
 }
 
 Result<Headers> signed_headers(const Request& /*request*/, const std::string& /*region*/) {

@@ -17,17 +17,17 @@ constexpr async::Duration kVerifyTime = std::chrono::seconds(10);
 }  // namespace
 
 Task<Status> S3FileSystem::verify(EventLoop& loop) {
-  for (const Location& root : config_.roots) STROM_CO_TRY(co_await verify_root(loop, root));
+  for (const Location& root : config().roots) STROM_CO_TRY(co_await verify_root(loop, root));
   co_return co_await verify_tokens(loop);
 }
 
 Task<Status> S3FileSystem::probe_root(EventLoop& loop, Location root, Deadline deadline, bool at_startup) {
-  Objects store = objects(loop, deadline);
-  const Location probe = root.with_key(fmt::format("{}.strom-probe-{:016x}", root.prefix(), probe_id_));
+  Objects store = main_.objects(loop, deadline);
+  const Location probe = root.with_key(fmt::format("{}{}{:016x}", root.prefix(), kProbePrefix, probe_id_));
   const auto listed = co_await store.list(probe, false, "");
   // The rest of the startup would wait for the same store again.
   if (at_startup && !listed.ok() && fs::is_transient(listed.error()))
-    client_.fail_fast(listed.error(), loop.now() + kVerifyTime / 2);
+    main_.client.fail_fast(listed.error(), loop.now() + kVerifyTime / 2);
   if (!listed.ok()) co_return listed.error();
   STROM_CO_TRY(co_await store.put(probe, Slice(), crc32c(ByteView())));
   const auto read = co_await store.get(probe, 0, 1, "");
@@ -46,7 +46,7 @@ void S3FileSystem::record_probe(const Location& root, const Status& outcome) {
   const size_t had_failed = std::erase_if(failed_roots_, [&](const auto& one) { return one.first == root; });
   if (!outcome.ok()) failed_roots_.emplace_back(root, outcome.error());
   if (outcome.ok() && had_failed > 0) log_info("s3", "remote storage is available again root={}", root.uri());
-  client_.set_verified(failed_roots_.empty());
+  main_.client.set_verified(failed_roots_.empty());
 }
 
 Status S3FileSystem::root_status() const {
@@ -55,12 +55,29 @@ Status S3FileSystem::root_status() const {
 }
 
 Task<Status> S3FileSystem::verify_tokens(EventLoop& loop) {
-  if (config_.roots.empty() || !config_.client_tokens) co_return Status();
-  const Status probed = co_await identity_.probe_token(loop, Deadline::after(loop, kVerifyTime));
-  co_return config_.role_arn.empty() ? Status() : probed;
+  if (config().roots.empty() || !config().client_tokens) co_return Status();
+  const Status probed = co_await main_.identity.probe_token(loop, Deadline::after(loop, kVerifyTime));
+  co_return config().role_arn.empty() && !config().azure_reader ? Status() : probed;
+}
+
+Task<Status> S3FileSystem::try_conditional_writes(EventLoop& loop, std::string directory, Deadline deadline) {
+  if (!is_object_uri(directory)) co_return Status();
+  const auto [store, parent] = STROM_CO_TRY(locate(directory));
+  co_return co_await store.probes.require_conditional_writes(
+      store.objects(loop, deadline), parent.with_key(parent.prefix() + "trial"), Probes::Use::kTrial);
+}
+
+std::vector<std::string> S3FileSystem::weaknesses() const {
+  std::vector<std::string> all;
+  for (const Store* store : open_stores()) {
+    for (std::string& weakness : store->probes.weaknesses()) all.push_back(std::move(weakness));
+  }
+  return all;
 }
 
 Task<void> S3FileSystem::recheck(EventLoop& loop, async::StopSource& stop) {
+  for (Store* store : open_stores())
+    co_await store->probes.refresh(store->objects(loop, Deadline::after(loop, kVerifyTime, &stop)));
   std::vector<std::pair<Location, Error>> failed;
   {
     const std::scoped_lock lock(roots_mutex_);
@@ -73,10 +90,10 @@ Task<void> S3FileSystem::recheck(EventLoop& loop, async::StopSource& stop) {
     record_probe(entry.first, probed);
   }
   // An outage at startup has kept the tokens from being checked.
-  if (!failed.empty() && root_status().ok() && config_.client_tokens) {
-    (void)co_await identity_.probe_token(loop, Deadline::after(loop, kVerifyTime, &stop));
+  if (!failed.empty() && root_status().ok() && config().client_tokens) {
+    (void)co_await main_.identity.probe_token(loop, Deadline::after(loop, kVerifyTime, &stop));
   } else {
-    co_await identity_.retry_token(loop, Deadline::after(loop, kVerifyTime, &stop));
+    co_await main_.identity.retry_token(loop, Deadline::after(loop, kVerifyTime, &stop));
   }
 }
 

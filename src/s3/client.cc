@@ -20,7 +20,8 @@ Error shutting_down() { return make_error(ErrorCode::kStorage, "the server is sh
 
 // CompleteMultipartUpload sends its status before it knows the outcome.
 bool failed_after_status(const Request& request, const Response& response) {
-  return request.method == "POST" && response.succeeded() && as_text(response.body).contains("<Error>");
+  return request.method == "POST" && request.target.contains("?uploadId=") && response.succeeded() &&
+         as_text(response.body).contains("<Error>");
 }
 
 // SlowDown has the status 503.
@@ -83,7 +84,7 @@ Task<std::optional<Result<Response>>> Client::attempt(EventLoop& loop, const Req
   const bool timed_out = !result && request.background && !deadline.passed(loop) && !deadline.stopped();
   if (timed_out || (responded && request.service == "s3" && is_throttled(**result))) {
     background_.on_overload(epoch);
-  } else if (responded && request.background && (*result)->succeeded()) {
+  } else if (responded && request.background && (*result)->status < 400) {
     background_.on_success();
   }
   if (!responded || hedge.was_sent()) {
@@ -116,11 +117,12 @@ Task<Result<Response>> Client::send(EventLoop& loop, Request request, Deadline d
         co_return fs::interrupted(request.endpoint.url(), deadline);
     }
     STROM_CO_TRY(admit(request, loop.now()));
+    if (request.sign) request.sign(request);
     auto result = co_await attempt(loop, request, deadline);
     const bool responded = result && result->ok();
     if (responded && !should_retry(**result)) co_return *std::move(result);
     if (result) {
-      reason = responded ? describe_failure(**result) : result->error().message;
+      reason = responded ? describe_failure(**result, config_.kind) : result->error().message;
     } else if (!deadline.passed(loop)) {
       reason =
           fmt::format("no response within {} ms (strom.s3.request-timeout)", config_.request_timeout.count());

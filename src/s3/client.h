@@ -28,7 +28,7 @@ class Client {
   // several times. Errors: transient if the attempts or the deadline ran out, kStorage if it was cancelled.
   async::Task<Result<Response>> send(async::EventLoop& loop, Request request, async::Deadline deadline);
   async::Task<Result<Credentials>> find_credentials(async::EventLoop& loop, async::Deadline deadline);
-  // Until then, requests to S3 fail at once with `outage`.
+  // Until then, requests to the store fail at once with `outage`.
   void fail_fast(Error outage, async::Instant until);
   // Cancels the running and all later calls. Any thread.
   void shutdown();

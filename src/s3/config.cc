@@ -3,16 +3,13 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "base/options_known.h"
 #include "base/remote_dirs.h"
 #include "base/strings.h"
+#include "s3/config_clouds.h"
 
 namespace strom::s3 {
 namespace {
-
-std::string first_set(std::initializer_list<std::string> values) {
-  const auto* found = std::ranges::find_if(values, [](const std::string& value) { return !value.empty(); });
-  return found == values.end() ? std::string() : *found;
-}
 
 // With the option that names each.
 std::vector<std::pair<std::string_view, std::string>> root_uris(const Options& options) {
@@ -20,14 +17,8 @@ std::vector<std::pair<std::string_view, std::string>> root_uris(const Options& o
       {"remote.data.dir", options.get(option::kRemoteDataDir)}};
   for (RemoteDir& dir : remote_dirs(options).value())
     uris.emplace_back("remote.data.dirs", std::move(dir.path));
-  std::erase_if(uris, [](const auto& uri) { return !is_s3_uri(uri.second); });
+  std::erase_if(uris, [](const auto& uri) { return !is_object_uri(uri.second); });
   return uris;
-}
-
-template <class T>
-Result<T> of_option(std::string_view key, Result<T> result) {
-  if (result.ok()) return result;
-  return make_error(ErrorCode::kInvalidConfig, "{}: {}", key, result.error().message);
 }
 
 Status set_endpoints(Config& config, const Options& options, const Environment& environment) {
@@ -77,34 +68,62 @@ std::string process_environment(const char* name) {
   return value == nullptr ? "" : value;
 }
 
-bool Config::is_enabled(const Options& options) {
-  return !root_uris(options).empty() || is_s3_uri(options.get(option::kBackupDir)) ||
-         options.is_set(option::kS3Endpoint) || options.is_set(option::kS3Region) ||
-         options.is_set(option::kS3AccessKey);
+std::optional<StoreKind> Config::kind_in_use(const Options& options) {
+  if (const auto roots = root_uris(options); !roots.empty()) return store_kind_of(roots.front().second);
+  if (options.is_set(option::kS3Endpoint) || options.is_set(option::kS3Region) ||
+      options.is_set(option::kS3AccessKey))
+    return StoreKind::kS3;
+  if (const auto kind = store_kind_of(options.get(option::kBackupDir))) return kind;
+  // A former root may still have files. Incomplete options of a store that no directory uses are ignored.
+  for (const auto& [key, setting] : options.settings()) {
+    const StoreKind kind = store_kind_of_option(current_option_key(key)).value_or(StoreKind::kS3);
+    if (kind != StoreKind::kS3 && from(options, process_environment, kind).ok()) return kind;
+  }
+  return std::nullopt;
 }
 
-Result<Config> Config::from(const Options& options, const Environment& environment) {
-  Config config;
+Result<Config> Config::from(const Options& options, const Environment& environment, StoreKind kind) {
+  Config config{.kind = kind};
   for (const auto& [key, uri] : root_uris(options)) {
+    if (store_kind_of(uri) != kind) continue;
     Location root = STROM_TRY(of_option(key, parse_location(uri)));
     if (std::ranges::find(config.roots, root) == config.roots.end()) config.roots.push_back(std::move(root));
+  }
+  config.client_tokens = options.get(option::kS3ClientTokens);
+  config.session_policies = options.get(option::kS3SessionPolicies);
+  config.scoped_tokens = options.get(option::kAuthorizerEnabled);
+  config.ca_file = options.get(option::kS3CaFile);
+  config.max_connections = static_cast<size_t>(options.get(option::kS3MaxConnections));
+  config.request_timeout = options.get(option::kS3RequestTimeout);
+  if (kind != StoreKind::kS3) {
+    STROM_TRY(configure_cloud(config, options, environment));
+    return config;
   }
   STROM_TRY(set_endpoints(config, options, environment));
   STROM_TRY(set_identity(config, options, environment));
   config.role_arn = options.get(option::kS3RoleArn);
-  config.client_tokens = options.get(option::kS3ClientTokens);
-  config.session_policies = options.get(option::kS3SessionPolicies);
-  config.scoped_tokens = options.get(option::kAuthorizerEnabled);
-  config.ca_file = first_set({options.get(option::kS3CaFile), environment("AWS_CA_BUNDLE")});
-  config.max_connections = static_cast<size_t>(options.get(option::kS3MaxConnections));
-  config.request_timeout = options.get(option::kS3RequestTimeout);
+  config.ca_file = first_set({config.ca_file, environment("AWS_CA_BUNDLE")});
   return config;
 }
 
-Result<Config> Config::of_warehouse(std::span<const std::pair<std::string, std::string>> store) {
+Result<Config> Config::of_warehouse(std::span<const std::pair<std::string, std::string>> store,
+                                    StoreKind kind) {
   std::vector<OptionSetting> settings;
   for (const auto& [key, value] : store) settings.push_back({key, value, "the warehouse's store"});
-  return from(STROM_TRY(Options::from_settings(settings)), process_environment);
+  return from(STROM_TRY(Options::from_settings(settings)), process_environment, kind);
+}
+
+Endpoint Config::endpoint_of(const Location& location) const {
+  const auto container = kind == StoreKind::kAzure ? parse_container(location.bucket) : std::nullopt;
+  if (!container || path_style) return endpoint;
+  return {.host = fmt::format("{}.blob.{}", container->account, container->domain)};
+}
+
+const AzureLogin& Config::azure_login(const std::string& account) const {
+  static const AzureLogin kNone;
+  auto found = azure_logins.find(account);
+  if (found == azure_logins.end()) found = azure_logins.find("");
+  return found == azure_logins.end() ? kNone : found->second;
 }
 
 }  // namespace strom::s3

@@ -1,10 +1,11 @@
-// The contract of fs::FileSystem, for every implementation. MinIO takes part when
-// tests/support/s3/minio_server.py runs this program.
+// The contract of fs::FileSystem, for every implementation and protocol. MinIO and the emulators take part
+// when tests/support/s3/minio_server.py or a script of tests/support/stores runs this program.
 #include <gmock/gmock.h>
 
 #include "async/join.h"
 #include "base/crc32c.h"
 #include "s3/aws_transport.h"
+#include "s3/examination.h"
 #include "s3/fixture_testing.h"
 
 namespace strom::s3 {
@@ -18,22 +19,54 @@ using ::testing::IsEmpty;
 
 std::string minio_endpoint() { return process_environment("STROM_TEST_S3_ENDPOINT"); }
 
+std::string emulator_options() { return process_environment("STROM_TEST_STORE_OPTIONS"); }
+
+// A simulated store's name ends in its scheme. A faulty one is stingy too.
 std::vector<std::string> implementations() {
-  std::vector<std::string> names = {"local", "simulated_disk", "simulated_s3", "faulty_s3"};
+  std::vector<std::string> names = {"local", "simulated_disk"};
+  for (const ObjectStore& store : kObjectStores) {
+    for (const char* variant : {"simulated", "faulty"})
+      names.push_back(fmt::format("{}_{}", variant, store.schemes[0]));
+  }
   if (!minio_endpoint().empty()) names.emplace_back("minio");
+  if (!emulator_options().empty()) names.emplace_back("emulator");
   return names;
 }
 
 class Contract : public FileSystemFixture, public ::testing::WithParamInterface<std::string> {
  protected:
   Contract() {
-    if (GetParam().ends_with("_s3")) {
-      open_simulated();
-      if (GetParam() == "faulty_s3") store_->inject_random_faults(15);
+    const std::string& name = GetParam();
+    if (const auto kind = store_kind_of(name.substr(name.find('_') + 1) + ":")) {
+      open_simulated(SimulatedStore::config(*kind));
+      store_->is_stingy = name.starts_with("faulty");
+      if (store_->is_stingy) store_->inject_random_faults(15);
       return;
     }
-    test_ = async::make_test_runtime(GetParam() == "simulated_disk" ? "simulated" : "system", 1);
-    files_ = GetParam() == "minio" ? open_minio() : fs::open_file_system(runtime(), local("remote")).value();
+    test_ = async::make_test_runtime(name == "simulated_disk" ? "simulated" : "system", 1);
+    if (is_real()) {
+      files_ = name == "minio" ? open_minio() : open_emulator();
+    } else {
+      files_ = fs::open_file_system(runtime(), local("remote")).value();
+    }
+  }
+
+  static bool is_real() { return GetParam() == "minio" || GetParam() == "emulator"; }
+
+  std::unique_ptr<fs::FileSystem> open_real(const std::vector<OptionSetting>& settings) {
+    const Options options = Options::from_settings(settings).value();
+    const Config config =
+        Config::from(options, process_environment, Config::kind_in_use(options).value()).value();
+    return S3FileSystem::open(runtime(), options.get(option::kRemoteDataDir), config,
+                              make_aws_transport(config).value())
+        .value();
+  }
+
+  std::unique_ptr<fs::FileSystem> open_emulator() {
+    std::vector<OptionSetting> settings = parse_option_lines(emulator_options(), "emulator").value();
+    std::ranges::find(settings, "remote.data.dir", &OptionSetting::key)->value +=
+        fmt::format("/{:x}", runtime().random());
+    return open_real(settings);
   }
 
   std::unique_ptr<fs::FileSystem> open_minio() {
@@ -44,13 +77,11 @@ class Contract : public FileSystemFixture, public ::testing::WithParamInterface<
         {"s3.assumed.role.sts.endpoint", minio_endpoint()},
         {"s3.access-key", process_environment("STROM_TEST_S3_ACCESS_KEY")},
         {"s3.secret-key", process_environment("STROM_TEST_S3_SECRET_KEY")}};
-    const Config config = Config::from(Options::from_settings(settings).value(), process_environment).value();
-    return S3FileSystem::open(runtime(), settings[0].value, config, make_aws_transport(config).value())
-        .value();
+    return open_real(settings);
   }
 
   // Two and a half parts.
-  size_t large() const { return GetParam() == "minio" ? 20 << 20 : 5 << 19; }
+  size_t large() const { return is_real() ? 20 << 20 : 5 << 19; }
   Buffer range(uint64_t offset, uint64_t length) {
     return run(files_->read_range(loop(), path("f"), offset, length)).value();
   }
@@ -75,7 +106,7 @@ TEST_P(Contract, ReportsTheFreeSpaceOfTheGivenDirectory) {
   EXPECT_LT(on_disk, UINT64_MAX);
   EXPECT_GT(on_disk, 0U);
   EXPECT_FALSE(runtime().disk().exists(local("other")));
-  if (is_s3_uri(files_->root()))
+  if (is_object_uri(files_->root()))
     EXPECT_EQ(run(files_->free_bytes(loop(), path("table"))).value(), UINT64_MAX);
 }
 
@@ -170,6 +201,17 @@ TEST_P(Contract, ExactlyOneCreatorWins) {
     EXPECT_FALSE(run(create(2)).value());
   }
   EXPECT_EQ(list("locks").size(), 10U);
+}
+
+TEST_P(Contract, PassesTheExaminationAndKeepsNothingOfIt) {
+  const std::vector<StoreCheck> checks = run(examine_store(runtime(), *files_, loop(), files_->root()));
+  EXPECT_GE(checks.size(), 5U);
+  for (const StoreCheck& check : checks) {
+    // The stand-in for MinIO verifies no checksum.
+    if (GetParam() != "minio" || check.name != "checksums")
+      EXPECT_EQ(check.outcome, StoreCheck::Outcome::kPassed) << check.name << ": " << check.message;
+  }
+  EXPECT_THAT(list(""), IsEmpty());
 }
 
 TEST_P(Contract, StartsNothingAfterTheDeadline) {

@@ -23,7 +23,7 @@ class CountingTransport final : public Transport {
 
   Cancel send(Request request, Done<Response> done) override {
     if (request.service == "s3") {
-      const auto counter = counters_.find(request.target.contains("?list-type=") ? "LIST" : request.method);
+      const auto counter = counters_.find(request.is_listing ? "LIST" : request.method);
       STROM_CHECK(counter != counters_.end(), "no counter for the method {}", request.method);
       counter->second.add();
     }

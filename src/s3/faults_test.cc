@@ -15,15 +15,12 @@ using ::testing::Not;
 using Fault = SimulatedStore::Fault;
 using namespace std::chrono_literals;
 
-// Advances virtual time.
-Task<bool> pause(async::EventLoop& loop, async::Duration duration) {
-  co_await async::sleep_until(loop, async::Deadline::after(loop, duration));
-  co_return true;
-}
-
 class Faults : public FileSystemFixture {
  protected:
-  Faults() { open_simulated(); }
+  Faults() {
+    open_simulated();
+    settle_probes();
+  }
   void always(Fault fault) {
     store_->faults = [fault](const Request&) { return fault; };
   }
@@ -61,7 +58,7 @@ TEST_F(Faults, AnOutageDoesNotTimeOutEachQueuedRequest) {
     EXPECT_EQ(result.code(), ErrorCode::kRequestTimeOut);
   EXPECT_LE(store_->requests.size(), 2 * SimulatedStore::config().max_connections);
   always(Fault::kNone);
-  run(pause(loop(), 2s));
+  advance(2s);
   EXPECT_TRUE(write("f", "x").ok());
 }
 
@@ -72,6 +69,7 @@ class SlowRequests : public Faults {
     config.request_timeout = 30s;
     config.max_connections = 16;
     open_simulated(config);
+    settle_probes();
   }
   async::Deadline soon() { return async::Deadline::after(loop(), 3s); }
   auto hedges() const { return std::ranges::count_if(store_->requests, &Request::new_connection); }
@@ -192,10 +190,10 @@ TEST_F(Faults, TokensAreTemporaryReadOnlyAndOutliveAnOutageOfSts) {
   EXPECT_EQ(store_->requests.size(), 1U);
   always(Fault::kRefused);
   for (int i = 0; i < 2; ++i) {
-    run(pause(loop(), 20s));
+    advance(20s);
     EXPECT_EQ(token().value().token, first.token);
   }
-  run(pause(loop(), 20s));
+  advance(20s);
   EXPECT_THAT(token().error().message, HasSubstr("s3.assumed.role.sts.endpoint"));
 }
 
@@ -226,10 +224,10 @@ TEST_F(Faults, AWebIdentityIsRenewedAndNeverReplacedByAnother) {
   for (int step = 0; step < 10; ++step) {  // credentials last one minute
     EXPECT_TRUE(write("f", "x").ok());
     EXPECT_GT(token().value().expires_ms, runtime().clock().wall_ms());
-    run(pause(loop(), 20s));
+    advance(20s);
   }
   runtime().disk().replace_file("data/token", as_bytes("revoked-token")).value();
-  for (int step = 0; step < 3; ++step) run(pause(loop(), 20s));
+  for (int step = 0; step < 3; ++step) advance(20s);
   EXPECT_THAT(write("f", "x").error().message,
               AllOf(HasSubstr("AWS_WEB_IDENTITY_TOKEN_FILE"), Not(HasSubstr("revoked-token"))));
   for (const Request& request : store_->requests)

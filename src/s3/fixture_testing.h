@@ -21,8 +21,20 @@ class FileSystemFixture : public ::testing::Test {
   void open_simulated(Config config = SimulatedStore::config(), uint64_t seed = 1) {
     files_.reset();
     test_ = async::make_test_runtime("simulated", 1, seed);
-    store_ = std::make_shared<SimulatedStore>(runtime());
-    files_ = S3FileSystem::open(runtime(), "s3://bucket/root/", std::move(config), store_).value();
+    store_ = std::make_shared<SimulatedStore>(runtime(), config.kind);
+    const std::string root = config.roots.at(0).uri() + "/";
+    files_ = S3FileSystem::open(runtime(), root, std::move(config), store_).value();
+  }
+  // Gets the probes of the first write and the first create out of the way of a test that counts requests.
+  void settle_probes() {
+    run(files_->create(loop(), path("first"), {})).value();
+    run(files_->remove(loop(), path("first"))).value();
+    store_->requests.clear();
+  }
+  S3FileSystem& object_files() { return dynamic_cast<S3FileSystem&>(*files_); }
+  // Advances virtual time.
+  void advance(async::Duration duration) {
+    test_->run([&] { return sleep(loop(), duration); });
   }
 
   template <class T>
@@ -52,6 +64,9 @@ class FileSystemFixture : public ::testing::Test {
   std::unique_ptr<fs::FileSystem> files_;
 
  private:
+  static async::Task<void> sleep(async::EventLoop& loop, async::Duration duration) {
+    co_await async::sleep_until(loop, async::Deadline::after(loop, duration));
+  }
   template <class T>
   static async::Task<void> keep(async::Task<T> task, std::optional<T>& result) {
     result.emplace(co_await std::move(task));

@@ -3,6 +3,8 @@
 #include "base/logging.h"
 #include "base/strings.h"
 #include "json/json.h"
+#include "s3/alibaba_sts.h"
+#include "s3/oauth.h"
 #include "s3/responses.h"
 #include "s3/session_policy.h"
 
@@ -32,6 +34,35 @@ std::string form_field(std::string_view name, std::string_view value) {
   return value.empty() ? "" : fmt::format("&{}={}", name, percent_encode(value));
 }
 
+// The keys are those that the plug-ins of Fluss's clients read.
+std::vector<std::pair<std::string, std::string>> token_settings(const Config& config) {
+  const Endpoint& endpoint = config.endpoint;
+  if (config.kind == StoreKind::kOss) {
+    return {{"fs.oss.endpoint", endpoint.tls ? endpoint.authority() : endpoint.url()},
+            {"fs.oss.region", config.region}};
+  }
+  if (config.azure_reader) {
+    std::vector<std::pair<std::string, std::string>> settings{
+        {"fs.azure.account.oauth2.client.endpoint", config.azure_reader->token_url.text()}};
+    if (config.path_style) settings.emplace_back("strom.azure.endpoint", endpoint.url());
+    return settings;
+  }
+  // Java clients read the first spelling of the region; Hadoop, Rust and Python the second.
+  return {{"fs.s3a.region", config.region},
+          {"fs.s3a.endpoint.region", config.region},
+          {"fs.s3a.endpoint", endpoint.url()},
+          {"fs.s3a.path.style.access", config.path_style ? "true" : "false"}};
+}
+
+Error no_client_token(const Config& config, const Error& reason) {
+  if (config.azure_reader) return in_context(reason, "failed to get an Azure token for clients");
+  const bool is_oss = config.kind == StoreKind::kOss;
+  return reword(reason, "failed to get an {} token for clients: {}; check {}", object_store(config.kind).name,
+                reason.message,
+                is_oss ? "fs.oss.roleArn and fs.oss.sts.endpoint"
+                       : "s3.assumed.role.arn and s3.assumed.role.sts.endpoint");
+}
+
 }  // namespace
 
 Task<Result<Credentials>> Identity::call_sts(EventLoop& loop, std::string form,
@@ -42,14 +73,18 @@ Task<Result<Credentials>> Identity::call_sts(EventLoop& loop, std::string form,
                   .target = "/",
                   .headers = {{"content-type", "application/x-www-form-urlencoded"}},
                   .body = Slice::own(form + "&Version=2011-06-15&DurationSeconds=3600"),
-                  .credentials = std::move(signer)};
+                  .credentials = signer,
+                  .region = config_.region};
+  if (config_.kind == StoreKind::kOss && signer)
+    request = alibaba_sts_request(runtime_, config_.sts_endpoint, std::move(form), *std::move(signer));
   const Response response = STROM_CO_TRY(co_await client_.send(loop, std::move(request), deadline));
   if (response.succeeded()) co_return parse_credentials(as_text(response.body));
   const std::string code = error_code_of(response);
   // AWS limits the compressed size of policy and session tags, which no client can compute.
-  co_return make_error(code.contains("PolicyTooLarge") ? ErrorCode::kRecordTooLarge : ErrorCode::kStorage,
-                       cause_of(response), "{} returned HTTP {}{}{}", config_.sts_endpoint.url(),
-                       response.status, code.empty() ? "" : " ", code);
+  const bool is_too_large = code.contains("PolicyTooLarge") || code.ends_with(".PolicySize");
+  co_return make_error(is_too_large ? ErrorCode::kRecordTooLarge : ErrorCode::kStorage, cause_of(response),
+                       "{} returned HTTP {}{}{}", config_.sts_endpoint.url(), response.status,
+                       code.empty() ? "" : " ", code);
 }
 
 // The file is read each time, because it is rotated. A failure never falls back to another identity.
@@ -74,11 +109,34 @@ Task<Result<Credentials>> Identity::assume_web_identity(EventLoop& loop, WebIden
       assumed.error().message);
 }
 
-Task<Result<Credentials>> Identity::server_credentials(EventLoop& loop, Deadline deadline) {
+Task<Result<Credentials>> Identity::azure_credentials(EventLoop& loop, Deadline deadline,
+                                                      std::string bucket) {
+  const AzureLogin& login = config_.azure_login(parse_container(bucket).value_or(Container()).account);
+  if (!login.principal) co_return Credentials();
+  const ServicePrincipal& principal = *login.principal;
+  CredentialCache* cache = nullptr;
+  {
+    const std::scoped_lock lock(clients_mutex_);
+    cache = &of_principals_.try_emplace(principal.client_id + principal.token_url.text(), kOwnCredentialsMs)
+                 .first->second;
+  }
+  if (auto cached = cache->get("", now_ms())) co_return *std::move(cached);
+  auto fetched = co_await request_azure_token({runtime_, client_, loop, deadline}, principal,
+                                              "fs.azure.account.oauth2.client.id");
+  co_return cache->update("", std::move(fetched), now_ms());
+}
+
+Task<Result<Credentials>> Identity::server_credentials(EventLoop& loop, Deadline deadline,
+                                                       std::string bucket) {
   if (config_.credentials) co_return *config_.credentials;
+  if (config_.kind == StoreKind::kAzure)
+    co_return co_await azure_credentials(loop, deadline, std::move(bucket));
+  const bool is_gcs = config_.kind == StoreKind::kGcs;
+  if (is_gcs && config_.gcs.key_file.empty() && !config_.gcs.metadata_server) co_return Credentials();
   if (auto cached = own_.get("", now_ms())) co_return *std::move(cached);
-  auto fetch = config_.web_identity ? assume_web_identity(loop, *config_.web_identity, deadline)
-                                    : client_.find_credentials(loop, deadline);
+  auto fetch = is_gcs                 ? request_gcs_token({runtime_, client_, loop, deadline}, config_.gcs)
+               : config_.web_identity ? assume_web_identity(loop, *config_.web_identity, deadline)
+                                      : client_.find_credentials(loop, deadline);
   auto fetched = co_await std::move(fetch);
   co_return own_.update("", std::move(fetched), now_ms());
 }
@@ -114,7 +172,9 @@ Task<Result<fs::AccessToken>> Identity::scoped_token(EventLoop& loop, fs::TokenS
   }
   TokenRequest request{scoped_token_form(scope.principal, policy), policy};
   co_return co_await issue(loop, std::move(request),
-                           config_.roots.empty() ? "s3" : config_.roots.front().scheme, deadline);
+                           config_.roots.empty() ? std::string(object_store(config_.kind).schemes[0])
+                                                 : config_.roots.front().scheme,
+                           deadline);
 }
 
 bool Identity::is_too_large(const std::string& policy) const {
@@ -147,14 +207,15 @@ Task<void> Identity::retry_token(EventLoop& loop, Deadline deadline) {
 }
 
 Task<Result<Credentials>> Identity::request_token(EventLoop& loop, TokenRequest request, Deadline deadline) {
-  auto fetched = co_await server_credentials(loop, deadline);
-  if (fetched.ok()) fetched = co_await call_sts(loop, request.form, *std::move(fetched), deadline);
-  if (!fetched.ok()) {
-    fetched = reword(fetched.error(),
-                     "failed to get an S3 token for clients: {}; check s3.assumed.role.arn and "
-                     "s3.assumed.role.sts.endpoint",
-                     fetched.error().message);
+  Result<Credentials> fetched = Credentials();
+  if (config_.azure_reader) {
+    fetched = co_await request_azure_token({runtime_, client_, loop, deadline}, *config_.azure_reader,
+                                           "strom.azure.reader.client-id");
+  } else {
+    fetched = co_await server_credentials(loop, deadline);
+    if (fetched.ok()) fetched = co_await call_sts(loop, request.form, *std::move(fetched), deadline);
   }
+  if (!fetched.ok()) fetched = no_client_token(config_, fetched.error());
   if (!deadline.stopped()) record_outcome(std::move(request), fetched.ok() ? Status() : fetched.error());
   co_return fetched;
 }
@@ -170,12 +231,13 @@ void Identity::record_outcome(TokenRequest request, Status outcome) {
     if (request.form != failed_request_.form) return;
     outcome = Status();  // STS responds again
   }
-  if (outcome.ok() && !token_status_.ok()) log_info("s3", "clients can download from S3 again");
+  const std::string_view store = object_store(config_.kind).name;
+  if (outcome.ok() && !token_status_.ok()) log_info("s3", "clients can download from {} again", store);
   if (!outcome.ok() && (token_status_.ok() || token_status_.error().message != outcome.error().message)) {
     log_warn("s3",
-             "clients cannot download from S3; the server reads remote logs for them unless "
+             "clients cannot download from {}; the server reads remote logs for them unless "
              "strom.remote.read-through is false reason={}",
-             outcome.error().message);
+             store, outcome.error().message);
   }
   failed_request_ = outcome.ok() ? TokenRequest() : std::move(request);
   token_status_ = std::move(outcome);
@@ -195,25 +257,23 @@ std::shared_ptr<CredentialCache> Identity::client_cache(const std::string& form)
 
 Task<Result<fs::AccessToken>> Identity::issue(EventLoop& loop, TokenRequest request, std::string scheme,
                                               Deadline deadline) {
-  if (!config_.client_tokens)
-    co_return make_error(ErrorCode::kStorage, "clients get no S3 token: strom.s3.client-tokens is false");
+  if (!config_.client_tokens) {
+    co_return make_error(ErrorCode::kStorage, "clients get no {} token: {}", object_store(config_.kind).name,
+                         config_.without_tokens);
+  }
   const std::shared_ptr<CredentialCache> cache = client_cache(request.form);
   std::optional<Credentials> credentials = cache->get("", now_ms());
   if (!credentials) {
     auto fetched = co_await request_token(loop, std::move(request), deadline);
     credentials = STROM_CO_TRY(cache->update("", std::move(fetched), now_ms()));
   }
-  // Java clients read the first spelling of the region; Hadoop, Rust and Python the second.
   fs::AccessToken token{.scheme = std::move(scheme),
                         .token = json::print(json::Sorted{{"version", 1},
                                                           {"access_key_id", credentials->access_key},
                                                           {"access_key_secret", credentials->secret_key},
                                                           {"security_token", credentials->session_token}}),
                         .expires_ms = credentials->expires_ms,
-                        .settings = {{"fs.s3a.region", config_.region},
-                                     {"fs.s3a.endpoint.region", config_.region},
-                                     {"fs.s3a.endpoint", config_.endpoint.url()},
-                                     {"fs.s3a.path.style.access", config_.path_style ? "true" : "false"}}};
+                        .settings = token_settings(config_)};
   co_return token;
 }
 

@@ -1,6 +1,7 @@
 // Identity: the server's own credentials, and temporary ones for clients from the security token service
-// (STS). The server's credentials are never given to a client. Any loop. Written down in
-// docs/operations/remote-storage.md. Upstream counterpart: fs/s3/token/S3DelegationTokenProvider.
+// (STS) or, on Azure, of a reader principal. The server's credentials are never given to a client. Any loop.
+// Written down in docs/operations/object-stores.md. Upstream counterpart:
+// fs/s3/token/S3DelegationTokenProvider.
 #pragma once
 
 #include <map>
@@ -17,7 +18,9 @@ class Identity {
   Identity(async::Runtime& runtime, const Config& config, Client& client)
       : runtime_(runtime), config_(config), client_(client) {}
 
-  async::Task<Result<Credentials>> server_credentials(async::EventLoop& loop, async::Deadline deadline);
+  // They are empty for a login that needs no token. On Azure they depend on the account of `bucket`.
+  async::Task<Result<Credentials>> server_credentials(async::EventLoop& loop, async::Deadline deadline,
+                                                      std::string bucket = {});
   // For reading below `roots`, of which there is at least one.
   async::Task<Result<fs::AccessToken>> client_token(async::EventLoop& loop, std::vector<Location> roots,
                                                     async::Deadline deadline);
@@ -35,6 +38,8 @@ class Identity {
   async::Task<void> retry_token(async::EventLoop& loop, async::Deadline deadline);
 
  private:
+  static constexpr int64_t kOwnCredentialsMs = 300'000;
+
   struct TokenRequest {
     std::string form;
     std::string narrowable_policy = {};  // the policy in the form, if the caller can do with a smaller one
@@ -45,6 +50,8 @@ class Identity {
   };
 
   bool can_assume_role() const { return !config_.role_arn.empty() || !config_.sts_endpoint.is_aws(); }
+  async::Task<Result<Credentials>> azure_credentials(async::EventLoop& loop, async::Deadline deadline,
+                                                     std::string bucket);
   std::shared_ptr<CredentialCache> client_cache(const std::string& form);
   async::Task<Result<Credentials>> assume_web_identity(async::EventLoop& loop, WebIdentity identity,
                                                        async::Deadline deadline);
@@ -62,10 +69,11 @@ class Identity {
   async::Runtime& runtime_;
   const Config& config_;
   Client& client_;
-  CredentialCache own_{300'000};
-  mutable std::mutex clients_mutex_;                // guards the members below
-  std::map<std::string, CachedToken> for_clients_;  // by STS request
-  std::map<std::string, int64_t> too_large_;        // when each policy was rejected
+  CredentialCache own_{kOwnCredentialsMs};
+  mutable std::mutex clients_mutex_;                      // guards the members below
+  std::map<std::string, CachedToken> for_clients_;        // by STS request
+  std::map<std::string, CredentialCache> of_principals_;  // the server's on Azure, by client ID and URL
+  std::map<std::string, int64_t> too_large_;              // when each policy was rejected
   Status token_status_;
   TokenRequest failed_request_;
 };

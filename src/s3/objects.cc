@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/strings.h"
+#include "s3/probes.h"
 
 namespace strom::s3 {
 
@@ -10,27 +10,15 @@ using async::Task;
 
 namespace {
 
-constexpr std::string_view kBase64 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-constexpr const char* kChecksumHeader = "x-amz-checksum-crc32c";
-constexpr const char* kWriterHeader = "x-amz-meta-strom-writer";
-constexpr async::Duration kAbortTime = std::chrono::seconds(2);
+constexpr size_t kMaxInlineDigestBytes = size_t{128} << 10;
 
 Error failed(std::string_view verb, const Location& object, const Error& reason) {
   return in_context(reason, "failed to {} {}", verb, object.uri());
 }
 
-Error rejected(std::string_view verb, const Location& object, const Response& response) {
-  return failed(verb, object, {ErrorCode::kStorage, describe_failure(response), cause_of(response)});
-}
-
-// A missing bucket, or a server that is no object store, also returns 404.
-bool is_missing(const Response& response) {
-  return response.status == 404 && error_code_of(response) == "NoSuchKey";
-}
-
-Result<ObjectPart> part_of(Response response, uint64_t offset, uint64_t length) {
+Result<ObjectPart> part_of(Response response, std::string etag, uint64_t offset, uint64_t length) {
   const uint64_t size = response.body.size() + response.bytes_in_place;
-  ObjectPart part{.bytes = std::move(response.body), .size = size, .etag = response.header("etag")};
+  ObjectPart part{.bytes = std::move(response.body), .size = size, .etag = std::move(etag)};
   // Some stores ignore a range that covers the whole object.
   if (response.status == 200 && !part.etag.empty() && offset == 0 && size <= length) {
     part.object_size = size;
@@ -46,13 +34,6 @@ Result<ObjectPart> part_of(Response response, uint64_t offset, uint64_t length) 
 }
 
 }  // namespace
-
-std::string checksum_header(uint32_t crc32c) {
-  const uint64_t bits = uint64_t{crc32c} << 4;  // padded to six digits
-  std::string text;
-  for (int shift = 30; shift >= 0; shift -= 6) text += kBase64[(bits >> shift) & 63];
-  return text + "==";
-}
 
 Objects Objects::until(async::Deadline deadline) const {
   Objects copy = *this;
@@ -70,76 +51,97 @@ std::string Objects::new_writer_id() const {
   return fmt::format("{:016x}{:016x}", context_.runtime.random(), context_.runtime.random());
 }
 
-Task<Result<Response>> Objects::send(const Location& object, Call call) {
-  if (!call.on_bucket && object.key.empty())
-    co_return failed(call.verb, object, {ErrorCode::kStorage, "it is a bucket, expected an object"});
-  auto credentials = co_await context_.identity.server_credentials(loop_, deadline_);
-  if (!credentials.ok()) co_return failed(call.verb, object, credentials.error());
-  Request request{.endpoint = context_.config.endpoint,
-                  .method = std::move(call.method),
-                  .target = call.on_bucket ? "/" : "/" + encode_path(object.key),
-                  .headers = std::move(call.headers),
-                  .body = std::move(call.body),
-                  .credentials = *std::move(credentials),
-                  .may_hedge = call.hedging == Hedging::kOn,
-                  .background = background_,
-                  .is_cleanup = call.is_cleanup,
-                  .into = std::move(call.into)};
-  // A wildcard certificate does not cover a bucket name with dots.
-  if (context_.config.path_style || object.bucket.contains('.')) {
-    request.target = "/" + object.bucket + request.target;
-  } else {
-    request.endpoint.host = object.bucket + "." + request.endpoint.host;
-  }
-  if (!call.query.empty()) request.target += "?" + call.query;
+Error Objects::rejected(std::string_view verb, const Location& object, const Response& response) const {
+  return failed(verb, object,
+                {ErrorCode::kStorage, describe_failure(response, context_.config.kind), cause_of(response)});
+}
+
+Task<Result<Response>> Objects::send(std::string_view verb, const Location& object, Request request) {
+  if (!request.is_listing && object.key.empty())
+    co_return failed(verb, object, {ErrorCode::kStorage, "it is a bucket, expected an object"});
+  auto credentials = co_await context_.identity.server_credentials(loop_, deadline_, object.bucket);
+  const Status authorized = credentials.ok()
+                                ? context_.protocol.authorize(request, object, *std::move(credentials))
+                                : Status(credentials.error());
+  if (!authorized.ok()) co_return failed(verb, object, authorized.error());
+  request.background = background_;
   auto response = co_await context_.client.send(loop_, std::move(request), deadline_);
-  if (!response.ok()) co_return failed(call.verb, object, response.error());
+  if (!response.ok()) co_return failed(verb, object, response.error());
   co_return response;
 }
 
+Task<Result<Checksum>> Objects::checksum_for(std::string_view verb, const Location& object) {
+  auto checksum = co_await context_.probes.checksum(in_foreground(), object);
+  if (!checksum.ok()) co_return failed(verb, object, checksum.error());
+  co_return checksum;
+}
+
+Task<Payload> Objects::payload(Checksum checksum, Slice bytes, uint32_t crc32c) {
+  const auto compute = [checksum, bytes, crc32c] {
+    return Payload{bytes, checksum, checksum_header(checksum, bytes.view(), crc32c)};
+  };
+  if (checksum == Checksum::kCrc32c || bytes.size() <= kMaxInlineDigestBytes) co_return compute();
+  co_return co_await async::run_on(context_.runtime.remote_pool(), loop_, compute);
+}
+
 Task<Status> Objects::put(Location object, Slice body, uint32_t crc32c, Hedging hedging) {
-  Call call{.verb = "write",
-            .method = "PUT",
-            .headers = {{kChecksumHeader, checksum_header(crc32c)}},
-            .body = std::move(body),
-            .hedging = hedging};
-  const Response response = STROM_CO_TRY(co_await send(object, std::move(call)));
+  const Checksum checksum = STROM_CO_TRY(co_await checksum_for("write", object));
+  Request request = context_.protocol.put(object, co_await payload(checksum, std::move(body), crc32c), "");
+  request.may_hedge = hedging == Hedging::kOn;
+  const Response response = STROM_CO_TRY(co_await send("write", object, std::move(request)));
   if (!response.succeeded()) co_return rejected("write", object, response);
   co_return Status();
 }
 
 Task<Result<bool>> Objects::put_if_absent(Location object, Slice body, uint32_t crc32c) {
   const std::string writer = new_writer_id();
-  Call call{.verb = "create",
-            .method = "PUT",
-            .headers = {{kChecksumHeader, checksum_header(crc32c)},
-                        {kWriterHeader, writer},
-                        {"if-none-match", "*"}},
-            .body = std::move(body)};
-  const Response response = STROM_CO_TRY(co_await send(object, std::move(call)));
-  if (response.status == 412) co_return co_await is_written_by(object, writer);
+  const Checksum checksum = STROM_CO_TRY(co_await checksum_for("create", object));
+  Request request =
+      context_.protocol.put(object, co_await payload(checksum, std::move(body), crc32c), writer);
+  const Response response = STROM_CO_TRY(co_await send("create", object, std::move(request)));
+  if (context_.protocol.is_conflict(response)) co_return co_await is_written_by(object, writer);
   if (!response.succeeded()) co_return rejected("create", object, response);
   co_return true;
 }
 
 Task<Result<bool>> Objects::is_written_by(const Location& object, std::string writer) {
-  const Response response =
-      STROM_CO_TRY(co_await send(object, {.verb = "inspect", .method = "HEAD", .hedging = Hedging::kOn}));
+  Request request = context_.protocol.inspect(object);
+  request.may_hedge = true;
+  const Response response = STROM_CO_TRY(co_await send("inspect", object, std::move(request)));
   if (!response.succeeded() && response.status != 404) co_return rejected("inspect", object, response);
-  co_return response.header(kWriterHeader) == writer;
+  co_return response.succeeded() && context_.protocol.writer_of(response) == writer;
+}
+
+Task<Result<bool>> Objects::is_missing(std::string_view verb, const Location& object,
+                                       const Response& response) {
+  const Absence absence = context_.protocol.absence(response);
+  if (absence == Absence::kNone || absence == Absence::kObject) co_return absence == Absence::kObject;
+  Error outage = rejected(verb, object, response);
+  if (absence == Absence::kObjectOrBucket) {
+    // A listing needs no permission on the bucket itself, and only one that parses proves a store.
+    const auto listed = co_await list(object, false, "");
+    if (listed.ok()) co_return true;
+    outage = in_context(listed.error(), "failed to {} {}", verb, object.uri());
+    if (deadline_.stopped()) co_return outage;
+  }
+  outage.code = ErrorCode::kRequestTimeOut;
+  co_return outage;
 }
 
 Task<Result<std::optional<ObjectPart>>> Objects::get(Location object, uint64_t offset, uint64_t length,
                                                      std::string etag, Hedging hedging) {
-  return get_range(std::move(object), offset, length, std::move(etag), {.hedging = hedging});
+  Request request = context_.protocol.get(object, etag);
+  request.may_hedge = hedging == Hedging::kOn;
+  return get_range(std::move(object), offset, length, std::move(etag), std::move(request));
 }
 
 // It is never hedged, because two attempts would write to the same buffer.
 Task<Result<std::optional<ObjectPart>>> Objects::get_into(Location object, uint64_t offset, SharedBuffer into,
                                                           std::string etag) {
-  Call call{.into = into};
+  Request request = context_.protocol.get(object, etag);
+  request.into = into;
   auto part = STROM_CO_TRY(
-      co_await get_range(std::move(object), offset, into.size(), std::move(etag), std::move(call)));
+      co_await get_range(std::move(object), offset, into.size(), std::move(etag), std::move(request)));
   if (part) {
     const Buffer body = std::exchange(part->bytes, {});
     std::ranges::copy(body, into.data());
@@ -148,48 +150,70 @@ Task<Result<std::optional<ObjectPart>>> Objects::get_into(Location object, uint6
 }
 
 Task<Result<std::optional<ObjectPart>>> Objects::get_range(Location object, uint64_t offset, uint64_t length,
-                                                           std::string etag, Call call) {
+                                                           std::string etag, Request request) {
   // Stores parse the range as signed numbers.
   offset = std::min<uint64_t>(offset, INT64_MAX - length);
-  call.verb = "read";
-  call.method = "GET";
-  call.headers["range"] = fmt::format("bytes={}-{}", offset, offset + length - 1);
-  if (!etag.empty()) call.headers["if-match"] = etag;
-  Response response = STROM_CO_TRY(co_await send(object, std::move(call)));
-  if (is_missing(response)) co_return std::optional<ObjectPart>();
+  request.headers["range"] = fmt::format("bytes={}-{}", offset, offset + length - 1);
+  auto sent = co_await send("read", object, std::move(request));
+  if (!sent.ok()) {
+    // A refused login says nothing about the file, and must not make a snapshot look lost.
+    Error error = sent.error();
+    if (error.cause == Cause::kCredentials && error.code == ErrorCode::kStorage && !deadline_.stopped())
+      error.code = ErrorCode::kRequestTimeOut;
+    co_return error;
+  }
+  Response response = *std::move(sent);
+  if (STROM_CO_TRY(co_await is_missing("read", object, response))) co_return std::optional<ObjectPart>();
   if (response.status == 416) co_return std::optional(ObjectPart());
-  if (response.status == 412)
+  std::string version = context_.protocol.version_of(response);
+  if (response.status == 412 ||
+      (response.succeeded() && !etag.empty() && !version.empty() && version != etag))
     co_return failed("read", object, {ErrorCode::kStorage, "it was replaced meanwhile"});
   if (!response.succeeded()) {
     Error error = rejected("read", object, response);
-    // A wrong clock or key must not make a snapshot look lost.
+    // Neither must a wrong clock or key.
     if (!context_.client.verified()) error.code = ErrorCode::kRequestTimeOut;
     co_return error;
   }
-  auto part = part_of(std::move(response), offset, length);
+  auto part = part_of(std::move(response), std::move(version), offset, length);
   if (!part.ok()) co_return failed("read", object, part.error());
   co_return std::optional(*std::move(part));
 }
 
 Task<Status> Objects::remove(Location object) {
-  const Response response = STROM_CO_TRY(co_await send(object, {.verb = "delete", .method = "DELETE"}));
-  if (!response.succeeded() && !is_missing(response)) co_return rejected("delete", object, response);
-  co_return Status();
+  const Response response = STROM_CO_TRY(co_await send("delete", object, context_.protocol.remove(object)));
+  if (response.succeeded() || STROM_CO_TRY(co_await is_missing("delete", object, response)))
+    co_return Status();
+  co_return rejected("delete", object, response);
+}
+
+Task<Status> Objects::remove_directory(Location directory) {
+  if (!context_.protocol.has_directories() || directory.key.empty()) co_return Status();
+  const Response response =
+      STROM_CO_TRY(co_await send("delete", directory, context_.protocol.remove(directory)));
+  if (response.succeeded() || response.status == 409 ||
+      context_.protocol.absence(response) == Absence::kObject)
+    co_return Status();
+  co_return rejected("delete", directory, response);
 }
 
 Task<Result<Listing>> Objects::list(Location directory, bool recursive, std::string token,
                                     std::string after) {
-  std::string query = "list-type=2&encoding-type=url&prefix=" + percent_encode(directory.prefix());
-  if (!recursive) query += "&delimiter=%2F";
-  if (!token.empty()) query += "&continuation-token=" + percent_encode(token);
-  if (token.empty() && !after.empty()) query += "&start-after=" + percent_encode(directory.prefix() + after);
-  const Response response = STROM_CO_TRY(co_await send(
-      directory,
-      {.verb = "list", .method = "GET", .query = query, .on_bucket = true, .hedging = Hedging::kOn}));
-  if (!response.succeeded()) co_return rejected("list", directory, response);
-  auto listing = parse_listing(as_text(response.body));
-  if (!listing.ok()) co_return failed("list", directory, listing.error());
   const std::string prefix = directory.prefix();
+  Request request = context_.protocol.list(
+      directory, {recursive, token, token.empty() && !after.empty() ? prefix + after : std::string()});
+  request.is_listing = true;
+  request.may_hedge = true;
+  const Response response = STROM_CO_TRY(co_await send("list", directory, std::move(request)));
+  if (!response.succeeded()) co_return rejected("list", directory, response);
+  auto listing = context_.protocol.listing_of(response);
+  if (!listing.ok()) {
+    const StoreKind kind = context_.config.kind;
+    co_return failed(
+        "list", directory,
+        reword(listing.error(), "{}; check {}{}", listing.error().message, option_names(kind).endpoint,
+               kind == StoreKind::kS3 ? " and s3.path-style-access" : ""));
+  }
   const auto is_below = [&](const std::string& key) { return key.starts_with(prefix); };
   if (!std::ranges::all_of(listing->objects, is_below, &ListedObject::key) ||
       !std::ranges::all_of(listing->prefixes, is_below) || (!token.empty() && listing->next_token == token)) {
@@ -197,57 +221,6 @@ Task<Result<Listing>> Objects::list(Location directory, bool recursive, std::str
                      {ErrorCode::kStorage, "the store returned other keys or repeated a page"});
   }
   co_return listing;
-}
-
-Task<Result<MultipartUpload>> Objects::begin_upload(Location object) {
-  MultipartUpload upload{.object = object, .writer = new_writer_id()};
-  Call call{.verb = "upload",
-            .method = "POST",
-            .query = "uploads=",
-            .headers = {{"x-amz-checksum-algorithm", "CRC32C"}, {kWriterHeader, upload.writer}}};
-  const Response response = STROM_CO_TRY(co_await send(object, std::move(call)));
-  upload.id = xml_text(as_text(response.body), "UploadId");
-  if (!response.succeeded() || upload.id.empty()) co_return rejected("upload", object, response);
-  co_return upload;
-}
-
-Task<Status> Objects::upload_part(MultipartUpload& upload, size_t number, Slice body, uint32_t crc32c) {
-  const std::string checksum = checksum_header(crc32c);
-  Call call{.verb = "upload",
-            .method = "PUT",
-            .query = fmt::format("partNumber={}&uploadId={}", number, percent_encode(upload.id)),
-            .headers = {{kChecksumHeader, checksum}},
-            .body = std::move(body)};
-  const Response response = STROM_CO_TRY(co_await send(upload.object, std::move(call)));
-  if (!response.succeeded()) co_return rejected("upload", upload.object, response);
-  upload.parts[number] = fmt::format(
-      "<Part><ChecksumCRC32C>{}</ChecksumCRC32C><ETag>{}</ETag><PartNumber>{}</PartNumber></Part>", checksum,
-      xml_escape(response.header("etag")), number);
-  co_return Status();
-}
-
-Task<Status> Objects::complete_upload(const MultipartUpload& upload) {
-  std::string manifest;
-  for (const auto& [number, element] : upload.parts) manifest += element;
-  Call call{.verb = "upload",
-            .method = "POST",
-            .query = "uploadId=" + percent_encode(upload.id),
-            .headers = {{"content-type", "application/xml"}},
-            .body = Slice::own("<CompleteMultipartUpload>" + manifest + "</CompleteMultipartUpload>")};
-  const Response response = STROM_CO_TRY(co_await send(upload.object, std::move(call)));
-  if (response.succeeded() && as_text(response.body).contains("</CompleteMultipartUploadResult>"))
-    co_return Status();
-  // An earlier attempt may have completed it.
-  if (STROM_CO_TRY(co_await is_written_by(upload.object, upload.writer))) co_return Status();
-  co_return rejected("upload", upload.object, response);
-}
-
-Task<void> Objects::abort_upload(const MultipartUpload& upload) {
-  Objects briefly(context_, loop_, async::Deadline::after(loop_, kAbortTime));
-  (void)co_await briefly.send(upload.object, {.verb = "abort",
-                                              .method = "DELETE",
-                                              .query = "uploadId=" + percent_encode(upload.id),
-                                              .is_cleanup = true});
 }
 
 }  // namespace strom::s3

@@ -12,7 +12,6 @@ namespace {
 
 using Pair = std::pair<std::string_view, std::string_view>;
 
-constexpr size_t kMaxWordBytes = 64;
 constexpr std::string_view kRangeUnit = "bytes ";
 
 constexpr std::array<Pair, 7> kEntities = {{{"&amp;", "&"},
@@ -22,29 +21,6 @@ constexpr std::array<Pair, 7> kEntities = {{{"&amp;", "&"},
                                             {"&apos;", "'"},
                                             {"&#34;", "\""},
                                             {"&#39;", "'"}}};
-
-constexpr std::array<std::string_view, 7> kRetriedCodes = {"SlowDown",
-                                                           "Throttling",
-                                                           "RequestTimeout",
-                                                           "OperationAborted",
-                                                           "ConditionalRequestConflict",
-                                                           "InternalError",
-                                                           "IDPCommunicationError"};
-
-constexpr std::array<Pair, 12> kAdvice = {{
-    {"InvalidAccessKeyId", "check s3.access-key"},
-    {"InvalidClientTokenId", "check s3.access-key"},
-    {"SignatureDoesNotMatch", "check s3.secret-key"},
-    {"AccessDenied", "check the permissions of s3.access-key or of the server's role"},
-    {"ExpiredToken", "renew the server's temporary credentials"},
-    {"NoSuchBucket", "create the bucket, or check remote.data.dir and remote.data.dirs"},
-    {"InvalidBucketName", "check remote.data.dir and remote.data.dirs"},
-    {"AuthorizationHeaderMalformed", "check s3.region"},
-    {"InvalidRegion", "check s3.region"},
-    {"IllegalLocationConstraintException", "check s3.region"},
-    {"PermanentRedirect", "check s3.region and s3.endpoint"},
-    {"RequestTimeTooSkewed", "check this machine's clock"},
-}};
 
 // Removes the next element of that name from `xml`, with all before it, and returns its content.
 std::optional<std::string_view> take_element(std::string_view& xml, std::string_view name) {
@@ -68,11 +44,6 @@ bool take_number(std::string_view& text, T& number, std::string_view after) {
   return true;
 }
 
-// Only short, plain words of a response are quoted.
-std::string word_or_empty(const std::string& text) {
-  return text.size() <= kMaxWordBytes && percent_encode(text) == text ? text : std::string();
-}
-
 Error malformed(std::string_view what) {
   return make_error(ErrorCode::kStorage, "the response is not a valid {}", what);
 }
@@ -91,6 +62,12 @@ std::string xml_text(std::string_view xml, std::string_view name) {
     content.remove_prefix(entity == kEntities.end() ? 1 : entity->first.size());
   }
   return text;
+}
+
+std::vector<std::string_view> xml_elements(std::string_view xml, std::string_view name) {
+  std::vector<std::string_view> elements;
+  while (const auto element = take_element(xml, name)) elements.push_back(*element);
+  return elements;
 }
 
 std::string xml_escape(std::string_view text) {
@@ -131,8 +108,8 @@ std::optional<int64_t> parse_timestamp(std::string_view text) {
   return time.time_since_epoch().count();
 }
 
-Result<Listing> parse_listing(std::string_view xml) {
-  Error invalid = malformed("bucket listing; check s3.endpoint and s3.path-style-access");
+Result<Listing> parse_listing(std::string_view xml, Paging paging) {
+  Error invalid = malformed("bucket listing");
   // Anything else that is returned with status 200 must not pass for an empty directory.
   if (!xml.contains("</ListBucketResult>")) return invalid;
   const bool encoded = xml_text(xml, "EncodingType") == "url";
@@ -156,21 +133,30 @@ Result<Listing> parse_listing(std::string_view xml) {
   rest = xml;
   while (const auto element = take_element(rest, "CommonPrefixes"))
     listing.prefixes.push_back(key_of(*element, "Prefix"));
-  if (xml_text(xml, "IsTruncated") == "true") {
-    listing.next_token = xml_text(xml, "NextContinuationToken");
-    if (listing.next_token.empty()) return invalid;
+  if (xml_text(xml, "IsTruncated") != "true") return listing;
+  listing.next_token =
+      paging == Paging::kTokens ? xml_text(xml, "NextContinuationToken") : key_of(xml, "NextMarker");
+  // Without a delimiter, a store may leave it to the client to continue at the last key.
+  if (listing.next_token.empty() && paging == Paging::kMarkers) {
+    if (!listing.objects.empty()) listing.next_token = listing.objects.back().key;
+    if (!listing.prefixes.empty()) listing.next_token = std::max(listing.next_token, listing.prefixes.back());
   }
+  if (listing.next_token.empty()) return invalid;
   return listing;
 }
 
+bool is_token_text(std::string_view text) {
+  return !text.empty() && std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
+}
+
 Result<Credentials> parse_credentials(std::string_view xml) {
-  Credentials credentials{xml_text(xml, "AccessKeyId"), xml_text(xml, "SecretAccessKey"),
-                          xml_text(xml, "SessionToken"), parse_timestamp(xml_text(xml, "Expiration"))};
-  const auto is_valid = [](const std::string& text) {
-    return !text.empty() && std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
-  };
-  if (!is_valid(credentials.access_key) || !is_valid(credentials.secret_key) ||
-      !is_valid(credentials.session_token) || !credentials.expires_ms)
+  const bool is_alibaba = xml.contains("<AccessKeySecret>");
+  Credentials credentials{xml_text(xml, "AccessKeyId"),
+                          xml_text(xml, is_alibaba ? "AccessKeySecret" : "SecretAccessKey"),
+                          xml_text(xml, is_alibaba ? "SecurityToken" : "SessionToken"),
+                          parse_timestamp(xml_text(xml, "Expiration"))};
+  if (!is_token_text(credentials.access_key) || !is_token_text(credentials.secret_key) ||
+      !is_token_text(credentials.session_token) || !credentials.expires_ms)
     return malformed("set of temporary credentials");
   return credentials;
 }
@@ -185,46 +171,6 @@ std::optional<ContentRange> parse_content_range(std::string_view text) {
     return std::nullopt;
   }
   return range;
-}
-
-std::string error_code_of(const Response& response) {
-  return word_or_empty(xml_text(as_text(response.body), "Code"));
-}
-
-bool should_retry(const Response& response) {
-  if (response.succeeded()) return false;
-  if (response.status == 408 || response.status == 429 || (response.status >= 500 && response.status != 501))
-    return true;
-  return std::ranges::find(kRetriedCodes, error_code_of(response)) != kRetriedCodes.end();
-}
-
-std::string describe_failure(const Response& response) {
-  const std::string code = error_code_of(response);
-  std::string text = fmt::format("HTTP {}{}{}", response.status, code.empty() ? "" : " ", code);
-  const auto* advice = std::ranges::find(kAdvice, code, &Pair::first);
-  if (advice == kAdvice.end())
-    return code.empty() ? text + "; check s3.endpoint and s3.path-style-access" : text;
-  text += fmt::format("; {}", advice->second);
-  std::string region = word_or_empty(response.header("x-amz-bucket-region"));
-  if (region.empty()) region = word_or_empty(xml_text(as_text(response.body), "Region"));
-  if (advice->second.contains("s3.region") && !region.empty())
-    text += fmt::format(" (the store expects {})", region);
-  return text;
-}
-
-Cause cause_of(const Response& response) {
-  // S3 returns 400 for an expired token.
-  if (response.status == 400 || response.status == 401) return Cause::kCredentials;
-  if (response.status == 403) return Cause::kDenied;
-  return response.status == 405 ? Cause::kUnsupported : Cause::kNone;
-}
-
-std::optional<std::string> option_to_check(std::string_view error) {
-  const size_t advice = error.rfind("check ");
-  if (advice == std::string_view::npos) return std::nullopt;
-  const size_t begin = std::min(error.find("s3.", advice), error.find("remote.data.dir", advice));
-  if (begin == std::string_view::npos) return std::nullopt;
-  return std::string(error.substr(begin, error.find_first_of(" ,;", begin) - begin));
 }
 
 }  // namespace strom::s3

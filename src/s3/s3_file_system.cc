@@ -1,11 +1,12 @@
 #include "s3/s3_file_system.h"
 
+#include <algorithm>
+
 #include "async/join.h"
 #include "base/crc32c.h"
 #include "fs/concurrent.h"
 #include "fs/limits.h"
 #include "fs/parts.h"
-#include "s3/session_policy.h"
 
 namespace strom::s3 {
 
@@ -17,10 +18,9 @@ namespace {
 
 constexpr uint64_t kMaxHedgedRangeBytes = uint64_t{4} << 20;
 constexpr size_t kConcurrentDeletes = 4;
-constexpr async::Duration kTokenTime = std::chrono::seconds(20);
 
 Result<std::string> normalize_root(const fs::FileSystem& local, const std::string& uri) {
-  if (!is_s3_uri(uri)) return local.resolve_root(uri);
+  if (!is_object_uri(uri)) return local.resolve_root(uri);
   const auto location = parse_location(uri);
   if (!location.ok())
     return make_error(ErrorCode::kInvalidConfig, "remote.data.dir: {}", location.error().message);
@@ -61,8 +61,13 @@ struct ObjectRead {
   }
 };
 
-Task<Result<Buffer>> read_object_range(ObjectRead read, std::string path, uint64_t offset, uint64_t length) {
-  const Location object = STROM_CO_TRY(parse_location(path));
+Task<Result<Buffer>> read_object_range(const S3FileSystem& files, EventLoop& loop, fs::Range range,
+                                       bool background, Deadline deadline) {
+  const auto& [path, offset, length] = range;
+  const auto [store, object] = STROM_CO_TRY(files.locate(path));
+  const Objects objects = store.objects(loop, deadline);
+  ObjectRead read{background ? objects.in_background(deadline) : objects, loop, deadline,
+                  store.config.part_bytes};
   auto first = STROM_CO_TRY(
       co_await read.objects.get(object, offset, std::clamp<uint64_t>(length, 1, read.part_bytes), "",
                                 length <= kMaxHedgedRangeBytes ? Hedging::kOn : Hedging::kOff));
@@ -71,14 +76,14 @@ Task<Result<Buffer>> read_object_range(ObjectRead read, std::string path, uint64
   co_return co_await read.rest(object, *std::move(first), offset, length);
 }
 
-Task<Result<std::vector<fs::FileEntry>>> list_entries(Objects store, std::string directory, bool recursive,
+Task<Result<std::vector<fs::FileEntry>>> list_entries(Objects store, Location parent, bool recursive,
                                                       std::string after) {
-  const Location parent = STROM_CO_TRY(parse_location(directory));
   const size_t skipped = parent.prefix().size();
   std::vector<fs::FileEntry> entries;
   Listing page;
   do {
     page = STROM_CO_TRY(co_await store.list(parent, recursive, page.next_token, after));
+    std::erase_if(page.objects, [](const ListedObject& object) { return object.is_directory; });
     for (const ListedObject& object : page.objects)
       entries.push_back({.name = object.key.substr(skipped),
                          .size = object.size,
@@ -92,6 +97,9 @@ Task<Result<std::vector<fs::FileEntry>>> list_entries(Objects store, std::string
   std::erase_if(entries,
                 [](const fs::FileEntry& entry) { return entry.name.empty() || entry.name.ends_with('/'); });
   std::ranges::sort(entries, {}, &fs::FileEntry::name);
+  // A store that continues at a marker may repeat the prefix that a page ended in.
+  const auto repeated = std::ranges::unique(entries);
+  entries.erase(repeated.begin(), repeated.end());
   co_return entries;
 }
 
@@ -109,15 +117,15 @@ Task<Status> remove_objects(Objects& store, EventLoop& loop, std::vector<Locatio
 }  // namespace
 
 S3FileSystem::S3FileSystem(async::Runtime& runtime, std::string root, Config config,
-                           std::shared_ptr<Transport> transport)
+                           std::shared_ptr<Transport> transport, Configure others)
     : runtime_(runtime),
       root_(std::move(root)),
-      config_(std::move(config)),
       local_(runtime, root_),
-      client_(runtime, config_, std::move(transport)),
-      identity_(runtime, config_, client_),
-      uploads_(config_.max_background_requests()),
-      downloads_(config_.max_background_requests()),
+      transport_(std::move(transport)),
+      configure_(std::move(others)),
+      main_(runtime, std::move(config), transport_),
+      uploads_(main_.config.max_background_requests()),
+      downloads_(main_.config.max_background_requests()),
       probe_id_(runtime.random()) {
   local_.use_budget(budget());
 }
@@ -129,92 +137,98 @@ void S3FileSystem::use_budget(std::shared_ptr<fs::TransferBudget> budget) {
 
 Result<std::unique_ptr<fs::FileSystem>> S3FileSystem::open(async::Runtime& runtime, const std::string& root,
                                                            Config config,
-                                                           std::shared_ptr<Transport> transport) {
+                                                           std::shared_ptr<Transport> transport,
+                                                           Configure others) {
   std::string normalized = STROM_TRY(normalize_root(fs::LocalFileSystem(runtime, "/"), root));
-  return std::unique_ptr<fs::FileSystem>(
-      new S3FileSystem(runtime, std::move(normalized), std::move(config), std::move(transport)));
+  return std::unique_ptr<fs::FileSystem>(new S3FileSystem(runtime, std::move(normalized), std::move(config),
+                                                          std::move(transport), std::move(others)));
 }
 
 Result<std::string> S3FileSystem::resolve_root(const std::string& uri) const {
   return normalize_root(local_, uri);
 }
 
+Task<Status> S3FileSystem::put(EventLoop& loop, std::string path, Slice content, uint32_t crc32c,
+                               Hedging hedging, Deadline deadline) {
+  const auto [store, object] = STROM_CO_TRY(locate(path));
+  co_return co_await store.objects(loop, deadline).put(object, std::move(content), crc32c, hedging);
+}
+
 Task<Status> S3FileSystem::write(EventLoop& loop, std::string path, Buffer content, Deadline deadline) {
-  if (!is_s3_uri(path)) co_return co_await local_.write(loop, std::move(path), std::move(content), deadline);
-  Location object = STROM_CO_TRY(parse_location(path));
+  if (!is_object_uri(path)) return local_.write(loop, std::move(path), std::move(content), deadline);
   const uint32_t checksum = crc32c(content);
-  co_return co_await objects(loop, deadline).put(std::move(object), Slice::own(std::move(content)), checksum);
+  return put(loop, std::move(path), Slice::own(std::move(content)), checksum, Hedging::kOff, deadline);
 }
 
 Task<Status> S3FileSystem::write_immutable(EventLoop& loop, std::string path, Buffer content,
                                            Deadline deadline) {
-  if (!is_s3_uri(path)) co_return co_await local_.write(loop, std::move(path), std::move(content), deadline);
-  Location object = STROM_CO_TRY(parse_location(path));
+  if (!is_object_uri(path)) return local_.write(loop, std::move(path), std::move(content), deadline);
   const uint32_t checksum = crc32c(content);
-  co_return co_await objects(loop, deadline)
-      .put(std::move(object), Slice::own(std::move(content)), checksum, Hedging::kOn);
+  return put(loop, std::move(path), Slice::own(std::move(content)), checksum, Hedging::kOn, deadline);
 }
 
 Task<Status> S3FileSystem::write_shared(EventLoop& loop, std::string path, Slice content, uint32_t crc32c,
                                         Deadline deadline) {
-  if (!is_s3_uri(path))
-    co_return co_await local_.write_shared(loop, std::move(path), std::move(content), crc32c, deadline);
-  Location object = STROM_CO_TRY(parse_location(path));
-  co_return co_await objects(loop, deadline).put(std::move(object), std::move(content), crc32c, Hedging::kOn);
+  if (!is_object_uri(path))
+    return local_.write_shared(loop, std::move(path), std::move(content), crc32c, deadline);
+  return put(loop, std::move(path), std::move(content), crc32c, Hedging::kOn, deadline);
 }
 
 Task<Result<bool>> S3FileSystem::create(EventLoop& loop, std::string path, Buffer content,
                                         Deadline deadline) {
-  if (!is_s3_uri(path)) co_return co_await local_.create(loop, std::move(path), std::move(content), deadline);
-  Location object = STROM_CO_TRY(parse_location(path));
+  if (!is_object_uri(path))
+    co_return co_await local_.create(loop, std::move(path), std::move(content), deadline);
+  const auto [store, object] = STROM_CO_TRY(locate(path));
+  Objects objects = store.objects(loop, deadline);
+  const Status usable =
+      co_await store.probes.require_conditional_writes(objects, object, Probes::Use::kCreate);
+  if (usable.code() == ErrorCode::kInvalidConfig) co_return usable.error();
+  if (!usable.ok()) co_return in_context(usable.error(), "failed to create {}", path);
   const uint32_t checksum = crc32c(content);
-  co_return co_await objects(loop, deadline)
-      .put_if_absent(std::move(object), Slice::own(std::move(content)), checksum);
+  co_return co_await objects.put_if_absent(object, Slice::own(std::move(content)), checksum);
 }
 
 Task<Result<std::optional<Buffer>>> S3FileSystem::read(EventLoop& loop, std::string path, Deadline deadline) {
-  if (!is_s3_uri(path)) co_return co_await local_.read(loop, std::move(path), deadline);
-  const Location object = STROM_CO_TRY(parse_location(path));
-  Objects store = objects(loop, deadline);
-  auto first = STROM_CO_TRY(co_await store.get(object, 0, config_.part_bytes, "", Hedging::kOn));
+  if (!is_object_uri(path)) co_return co_await local_.read(loop, std::move(path), deadline);
+  const auto [store, object] = STROM_CO_TRY(locate(path));
+  Objects objects = store.objects(loop, deadline);
+  auto first = STROM_CO_TRY(co_await objects.get(object, 0, store.config.part_bytes, "", Hedging::kOn));
   if (!first) co_return std::optional<Buffer>();
   if (first->object_size > fs::kMaxWholeReadBytes) {
     co_return make_error(ErrorCode::kStorage, "{} has {} bytes, expected at most {}", path,
                          first->object_size, fs::kMaxWholeReadBytes);
   }
-  const ObjectRead whole{store, loop, deadline, config_.part_bytes};
+  const ObjectRead whole{objects, loop, deadline, store.config.part_bytes};
   Buffer bytes = STROM_CO_TRY(co_await whole.rest(object, *std::move(first), 0, UINT64_MAX));
   co_return std::optional(std::move(bytes));
 }
 
 Task<Result<Buffer>> S3FileSystem::read_range(EventLoop& loop, std::string path, uint64_t offset,
                                               uint64_t length, Deadline deadline) {
-  if (!is_s3_uri(path)) return local_.read_range(loop, std::move(path), offset, length, deadline);
-  return read_object_range({objects(loop, deadline), loop, deadline, config_.part_bytes}, std::move(path),
-                           offset, length);
+  if (!is_object_uri(path)) return local_.read_range(loop, std::move(path), offset, length, deadline);
+  return read_object_range(*this, loop, {std::move(path), offset, length}, false, deadline);
 }
 
 Task<Result<Buffer>> S3FileSystem::prefetch_range(EventLoop& loop, std::string path, uint64_t offset,
                                                   uint64_t length, Deadline deadline) {
-  if (!is_s3_uri(path)) return local_.prefetch_range(loop, std::move(path), offset, length, deadline);
-  return read_object_range(
-      {objects(loop, deadline).in_background(deadline), loop, deadline, config_.part_bytes}, std::move(path),
-      offset, length);
+  if (!is_object_uri(path)) return local_.prefetch_range(loop, std::move(path), offset, length, deadline);
+  return read_object_range(*this, loop, {std::move(path), offset, length}, true, deadline);
 }
 
 Task<Result<std::vector<fs::FileEntry>>> S3FileSystem::list(EventLoop& loop, std::string directory,
                                                             Deadline deadline) {
-  if (!is_s3_uri(directory)) co_return co_await local_.list(loop, std::move(directory), deadline);
-  co_return co_await list_entries(objects(loop, deadline), std::move(directory), false, "");
+  if (!is_object_uri(directory)) co_return co_await local_.list(loop, std::move(directory), deadline);
+  const auto [store, parent] = STROM_CO_TRY(locate(directory));
+  co_return co_await list_entries(store.objects(loop, deadline), parent, false, "");
 }
 
 Task<Result<std::vector<fs::FileEntry>>> S3FileSystem::list_after(EventLoop& loop, std::string directory,
                                                                   std::string name, Deadline deadline) {
-  if (!is_s3_uri(directory))
+  if (!is_object_uri(directory))
     co_return co_await local_.list_after(loop, std::move(directory), std::move(name), deadline);
-  auto entries =
-      STROM_CO_TRY(co_await list_entries(objects(loop, deadline), std::move(directory), false, name));
-  // A store may ignore `start-after`.
+  const auto [store, parent] = STROM_CO_TRY(locate(directory));
+  auto entries = STROM_CO_TRY(co_await list_entries(store.objects(loop, deadline), parent, false, name));
+  // A store may start earlier.
   std::erase_if(entries,
                 [&](const fs::FileEntry& entry) { return entry.is_directory || entry.name <= name; });
   co_return entries;
@@ -222,68 +236,59 @@ Task<Result<std::vector<fs::FileEntry>>> S3FileSystem::list_after(EventLoop& loo
 
 Task<Result<std::vector<fs::FileEntry>>> S3FileSystem::list_tree(EventLoop& loop, std::string directory,
                                                                  Deadline deadline) {
-  if (!is_s3_uri(directory)) co_return co_await local_.list_tree(loop, std::move(directory), deadline);
-  co_return co_await list_entries(objects(loop, deadline), std::move(directory), true, "");
+  if (!is_object_uri(directory)) co_return co_await local_.list_tree(loop, std::move(directory), deadline);
+  const auto [store, parent] = STROM_CO_TRY(locate(directory));
+  co_return co_await list_entries(store.objects(loop, deadline), parent, true, "");
 }
 
 Task<Status> S3FileSystem::remove(EventLoop& loop, std::string path, Deadline deadline) {
-  if (!is_s3_uri(path)) co_return co_await local_.remove(loop, std::move(path), deadline);
-  Location object = STROM_CO_TRY(parse_location(path));
-  co_return co_await objects(loop, deadline).remove(std::move(object));
+  if (!is_object_uri(path)) co_return co_await local_.remove(loop, std::move(path), deadline);
+  const auto [store, object] = STROM_CO_TRY(locate(path));
+  co_return co_await store.objects(loop, deadline).remove(object);
 }
 
 Task<Status> S3FileSystem::remove_all(EventLoop& loop, std::string directory, Deadline deadline) {
-  if (!is_s3_uri(directory)) co_return co_await local_.remove_all(loop, std::move(directory), deadline);
-  const Location parent = STROM_CO_TRY(parse_location(directory));
+  if (!is_object_uri(directory)) co_return co_await local_.remove_all(loop, std::move(directory), deadline);
+  const auto [store, parent] = STROM_CO_TRY(locate(directory));
   if (parent.key.empty())
     co_return make_error(ErrorCode::kStorage, "refusing to delete all objects of {}", parent.uri());
-  Objects store = objects(loop, deadline);
+  Objects objects = store.objects(loop, deadline);
+  std::vector<std::string> directories{parent.key};
   Listing page;
   do {
-    page = STROM_CO_TRY(co_await store.list(parent, true, page.next_token));
+    page = STROM_CO_TRY(co_await objects.list(parent, true, page.next_token));
     std::vector<Location> listed;
-    listed.reserve(page.objects.size());
-    for (const ListedObject& object : page.objects) listed.push_back(parent.with_key(object.key));
-    STROM_CO_TRY(co_await remove_objects(store, loop, std::move(listed)));
+    for (const ListedObject& object : page.objects) {
+      if (object.is_directory) {
+        directories.push_back(object.key);
+      } else {
+        listed.push_back(parent.with_key(object.key));
+      }
+    }
+    STROM_CO_TRY(co_await remove_objects(objects, loop, std::move(listed)));
   } while (!page.next_token.empty());
+  // A directory can be deleted only after those below it.
+  std::ranges::sort(directories, std::greater());
+  for (std::string& key : directories)
+    STROM_CO_TRY(co_await objects.remove_directory(parent.with_key(std::move(key))));
   co_return Status();
 }
 
 Task<Status> S3FileSystem::remove_known(EventLoop& loop, std::string directory,
                                         std::vector<std::string> names, Deadline deadline) {
-  if (!is_s3_uri(directory)) co_return co_await local_.remove_all(loop, std::move(directory), deadline);
-  const Location parent = STROM_CO_TRY(parse_location(directory));
+  if (!is_object_uri(directory)) co_return co_await local_.remove_all(loop, std::move(directory), deadline);
+  const auto [store, parent] = STROM_CO_TRY(locate(directory));
   std::vector<Location> known;
   known.reserve(names.size());
   for (const std::string& name : names) known.push_back(parent.with_key(parent.prefix() + name));
-  Objects store = objects(loop, deadline);
-  co_return co_await remove_objects(store, loop, std::move(known));
+  Objects objects = store.objects(loop, deadline);
+  STROM_CO_TRY(co_await remove_objects(objects, loop, std::move(known)));
+  co_return co_await objects.remove_directory(parent);
 }
 
 Task<Result<uint64_t>> S3FileSystem::free_bytes(EventLoop& loop, std::string directory) {
-  if (!is_s3_uri(directory)) co_return co_await local_.free_bytes(loop, std::move(directory));
+  if (!is_object_uri(directory)) co_return co_await local_.free_bytes(loop, std::move(directory));
   co_return uint64_t{UINT64_MAX};
-}
-
-Task<Result<fs::AccessToken>> S3FileSystem::access_token(EventLoop& loop,
-                                                         std::vector<std::string> more_roots) {
-  std::vector<Location> roots = config_.roots;
-  for (const std::string& uri : more_roots) {
-    auto root = parse_location(uri);
-    if (root.ok() && std::ranges::find(roots, *root) == roots.end()) roots.push_back(*std::move(root));
-  }
-  if (roots.empty()) co_return fs::AccessToken();
-  co_return co_await identity_.client_token(loop, std::move(roots), Deadline::after(loop, kTokenTime));
-}
-
-bool S3FileSystem::can_scope(const fs::TokenScope& scope) const {
-  const std::string policy = scoped_policy(scope, config_);
-  return policy.empty() ||
-         (config_.session_policies && policy.size() <= kMaxPolicyBytes && !identity_.is_too_large(policy));
-}
-
-Task<Result<fs::AccessToken>> S3FileSystem::scoped_token(EventLoop& loop, fs::TokenScope scope) {
-  return identity_.scoped_token(loop, std::move(scope), Deadline::after(loop, kTokenTime));
 }
 
 }  // namespace strom::s3

@@ -1,18 +1,28 @@
-// S3FileSystem: files as objects, in any bucket of one store. Other paths go to a local file system, so that
-// remote.data.dirs can mix both, and files written before a move to S3 stay readable. Any loop. Written down
-// in docs/operations/remote-storage.md. Upstream counterpart: fs/s3/S3FileSystem.
+// S3FileSystem: files as objects, in any bucket of S3 or of another object store. Other paths go to a local
+// file system, so that remote.data.dirs can mix both, and files written before a move stay readable. Any
+// loop. Written down in docs/operations/remote-storage.md. Upstream counterpart: fs/s3/S3FileSystem.
 #pragma once
 
+#include <array>
+#include <functional>
+
 #include "fs/local_file_system.h"
-#include "s3/objects.h"
+#include "s3/store.h"
 
 namespace strom::s3 {
 
 class S3FileSystem final : public fs::FileSystem {
  public:
-  // `root` is an S3 URI or a local directory. kInvalidConfig. `runtime` outlives it.
+  // Returns the configuration of another kind of store, when a path first needs it.
+  using Configure = std::function<Result<Config>(StoreKind)>;
+  // Takes it from `options` and the environment.
+  static Configure configured_by(Options options);
+
+  // `root` is the URI of an object store or a local directory. Without `others`, only the store of `config`
+  // is reached. kInvalidConfig. `runtime` outlives it.
   static Result<std::unique_ptr<fs::FileSystem>> open(async::Runtime& runtime, const std::string& root,
-                                                      Config config, std::shared_ptr<Transport> transport);
+                                                      Config config, std::shared_ptr<Transport> transport,
+                                                      Configure others = nullptr);
 
   void use_budget(std::shared_ptr<fs::TransferBudget> budget) override;
   const std::string& root() const override { return root_; }
@@ -23,6 +33,7 @@ class S3FileSystem final : public fs::FileSystem {
                                       async::Deadline deadline) override;
   async::Task<Status> write_shared(async::EventLoop& loop, std::string path, Slice content, uint32_t crc32c,
                                    async::Deadline deadline) override;
+  // kInvalidConfig, with the reason, if the store ignores or rejects conditional writes.
   async::Task<Result<bool>> create(async::EventLoop& loop, std::string path, Buffer content,
                                    async::Deadline deadline) override;
   async::Task<Result<std::optional<Buffer>>> read(async::EventLoop& loop, std::string path,
@@ -48,7 +59,14 @@ class S3FileSystem final : public fs::FileSystem {
                                                     std::vector<std::string> more_roots) override;
   bool can_scope(const fs::TokenScope& scope) const override;
   async::Task<Result<fs::AccessToken>> scoped_token(async::EventLoop& loop, fs::TokenScope scope) override;
-  void shutdown() override { client_.shutdown(); }
+  void shutdown() override;
+  // The store of a URI, and the object or directory that it names.
+  struct Place {
+    Store& store;
+    Location location;
+  };
+  Result<Place> locate(std::string_view uri) const;
+
   // transfers.cc
   async::Task<Result<fs::Content>> upload(async::EventLoop& loop, fs::Copy copy,
                                           async::Deadline deadline) override;
@@ -60,36 +78,48 @@ class S3FileSystem final : public fs::FileSystem {
 
   // checks.cc
   async::Task<Status> verify(async::EventLoop& loop) override;
-  const Config& config() const { return config_; }
+  const Config& config() const { return main_.config; }
   // Lists, writes, reads and deletes a probe object. After a failure, and until recheck() succeeds, rejected
   // reads are transient errors, because they say nothing about the file.
   async::Task<Status> verify_root(async::EventLoop& loop, Location root);
-  // Fails only if s3.assumed.role.arn is set: a store without STS is still of use to the server itself.
+  // Fails only if a role or reader for clients is set: a store without STS is still of use to the server
+  // itself.
   async::Task<Status> verify_tokens(async::EventLoop& loop);
-  // Repeats the checks and the token request that have failed.
+  // Repeats the checks and the token request that have failed, and the probes that are due.
   async::Task<void> recheck(async::EventLoop& loop, async::StopSource& stop);
   // Of a root that has not passed its check yet.
   Status root_status() const;
   // Of the last request for a client's token.
-  Status token_status() const { return identity_.token_status(); }
-  bool issues_tokens() const { return config_.client_tokens && token_status().ok(); }
+  Status token_status() const { return main_.identity.token_status(); }
+  bool issues_tokens() const { return config().client_tokens && token_status().ok(); }
+  // Probes anew whether create() would work below `directory`, for a feature that is not in use yet.
+  async::Task<Status> try_conditional_writes(async::EventLoop& loop, std::string directory,
+                                             async::Deadline deadline);
+  // Why create() fails, for each bucket in which it does.
+  std::vector<std::string> weaknesses() const;
 
  private:
   async::Task<Status> probe_root(async::EventLoop& loop, Location root, async::Deadline deadline,
                                  bool at_startup);
   void record_probe(const Location& root, const Status& outcome);
-  S3FileSystem(async::Runtime& runtime, std::string root, Config config,
-               std::shared_ptr<Transport> transport);
-  Objects objects(async::EventLoop& loop, async::Deadline deadline) {
-    return {{runtime_, config_, client_, identity_}, loop, deadline};
-  }
+  S3FileSystem(async::Runtime& runtime, std::string root, Config config, std::shared_ptr<Transport> transport,
+               Configure others);
+  async::Task<Status> put(async::EventLoop& loop, std::string path, Slice content, uint32_t crc32c,
+                          Hedging hedging, async::Deadline deadline);
+  Result<Store*> store_of(StoreKind kind) const;
+  // The store whose token a client needs for these directories.
+  Result<Store*> store_for_token(const std::vector<std::string>& directories) const;
+  std::vector<Store*> open_stores() const;
 
   async::Runtime& runtime_;
   const std::string root_;
-  const Config config_;
   fs::LocalFileSystem local_;
-  Client client_;
-  Identity identity_;
+  const std::shared_ptr<Transport> transport_;
+  const Configure configure_;
+  mutable Store main_;
+  mutable std::mutex others_mutex_;  // guards the next two members
+  mutable std::array<std::unique_ptr<Store>, kObjectStores.size()> others_;
+  bool is_shut_down_ = false;
   // These bound the open files. They are separate, so that a restore does not wait behind a backlog of
   // uploads.
   fs::Semaphore uploads_;

@@ -11,6 +11,7 @@ namespace {
 using Statements = std::vector<nlohmann::json>;
 
 std::string bucket_arn(const std::string& bucket, const Config& config) {
+  if (config.kind == StoreKind::kOss) return "acs:oss:*:*:" + bucket;
   std::string_view partition = "aws";
   if (config.region.starts_with("cn-")) partition = "aws-cn";
   if (config.region.starts_with("us-gov-")) partition = "aws-us-gov";
@@ -18,11 +19,13 @@ std::string bucket_arn(const std::string& bucket, const Config& config) {
 }
 
 // Matches the keys below a directory. The slash keeps `t` from matching `t2`, and the escapes keep characters
-// of the name from acting as wildcards or variables.
-std::string key_pattern(const Location& directory) {
+// of the name from acting as wildcards or variables. OSS has no variables, so there an escaped name matches
+// no key.
+std::string key_pattern(const Location& directory, const Config& config) {
+  const std::string_view special = config.kind == StoreKind::kOss ? "*?" : "*?$";
   std::string pattern;
   for (const char c : directory.prefix())
-    pattern += c == '*' || c == '?' || c == '$' ? fmt::format("${{{}}}", c) : std::string(1, c);
+    pattern += special.contains(c) ? fmt::format("${{{}}}", c) : std::string(1, c);
   return pattern + "*";
 }
 
@@ -35,14 +38,16 @@ nlohmann::json allow_reading(const std::vector<Location>& directories, const Con
   std::vector<std::string> objects;
   objects.reserve(directories.size());
   for (const Location& directory : directories)
-    objects.push_back(fmt::format("{}/{}", bucket_arn(directory.bucket, config), key_pattern(directory)));
-  return allow_statement({"s3:GetObject"}, objects);
+    objects.push_back(
+        fmt::format("{}/{}", bucket_arn(directory.bucket, config), key_pattern(directory, config)));
+  return allow_statement({config.kind == StoreKind::kOss ? "oss:GetObject" : "s3:GetObject"}, objects);
 }
 
 // STS accepts only Latin-1, so other characters are escaped.
 std::string policy_document(Statements statements, const Config& config) {
   if (config.sts_endpoint.is_aws()) statements.push_back(allow_statement({"kms:Decrypt"}, {"*"}));
-  const nlohmann::json document{{"Version", "2012-10-17"}, {"Statement", statements}};
+  const nlohmann::json document{{"Version", config.kind == StoreKind::kOss ? "1" : "2012-10-17"},
+                                {"Statement", statements}};
   return json::print(document, {.ascii = true});
 }
 
@@ -53,15 +58,15 @@ std::string read_only_policy(const std::vector<Location>& roots, const Config& c
   buckets.reserve(roots.size());
   for (const Location& root : roots) buckets.push_back(bucket_arn(root.bucket, config));
   // Hadoop's S3A probes the bucket, and lists to tell files from directories.
-  return policy_document(
-      {allow_reading(roots, config), allow_statement({"s3:ListBucket", "s3:GetBucketLocation"}, buckets)},
-      config);
+  std::vector<std::string> actions{"s3:ListBucket", "s3:GetBucketLocation"};
+  if (config.kind == StoreKind::kOss) actions = {"oss:ListObjects"};
+  return policy_document({allow_reading(roots, config), allow_statement(actions, buckets)}, config);
 }
 
-std::vector<Location> outermost_locations(const std::vector<std::string>& directories) {
+std::vector<Location> outermost_locations(const std::vector<std::string>& directories, StoreKind kind) {
   std::map<std::string, Location> sorted;
   for (const std::string& uri : directories) {
-    if (!is_s3_uri(uri)) continue;
+    if (store_kind_of(uri) != kind) continue;
     if (const auto parsed = parse_location(uri); parsed.ok())
       sorted.emplace(parsed->bucket + "/" + parsed->prefix(), *parsed);
   }
@@ -78,15 +83,17 @@ std::vector<Location> outermost_locations(const std::vector<std::string>& direct
 std::string scoped_policy(const fs::TokenScope& scope, const Config& config) {
   std::vector<std::string> all = scope.readable;
   all.insert(all.end(), scope.listable.begin(), scope.listable.end());
-  const std::vector<Location> readable = outermost_locations(all);
+  const std::vector<Location> readable = outermost_locations(all, config.kind);
   if (readable.empty()) return "";
   Statements statements{allow_reading(readable, config)};
   std::map<std::string, std::vector<std::string>> prefixes;  // by bucket
-  for (const Location& directory : outermost_locations(scope.listable))
-    prefixes[directory.bucket].push_back(key_pattern(directory));
+  for (const Location& directory : outermost_locations(scope.listable, config.kind))
+    prefixes[directory.bucket].push_back(key_pattern(directory, config));
+  const bool is_oss = config.kind == StoreKind::kOss;
   for (const auto& [bucket, patterns] : prefixes) {
-    statements.push_back(allow_statement({"s3:ListBucket"}, {bucket_arn(bucket, config)}));
-    statements.back()["Condition"]["StringLike"]["s3:prefix"] = patterns;
+    statements.push_back(
+        allow_statement({is_oss ? "oss:ListObjects" : "s3:ListBucket"}, {bucket_arn(bucket, config)}));
+    statements.back()["Condition"]["StringLike"][is_oss ? "oss:Prefix" : "s3:prefix"] = patterns;
   }
   return policy_document(std::move(statements), config);
 }

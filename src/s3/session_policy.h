@@ -1,5 +1,6 @@
-// The IAM session policies that restrict client tokens. A session policy only takes permissions away: the
-// session has those that the role or user has too. Pure. Written down in docs/operations/security.md.
+// The session policies that restrict client tokens, on S3 and on OSS. A session policy only takes permissions
+// away: the session has those that the role or user has too. Pure. Written down in
+// docs/operations/security.md.
 #pragma once
 
 #include <string>
@@ -10,16 +11,17 @@
 
 namespace strom::s3 {
 
-// STS rejects a longer one, on AWS and on MinIO.
+// STS rejects a longer one, on AWS, MinIO and Alibaba Cloud.
 inline constexpr size_t kMaxPolicyBytes = 2048;
 
 // Reading below `roots`, and listing their whole buckets.
 std::string read_only_policy(const std::vector<Location>& roots, const Config& config);
 
-// The directories that are on S3, sorted, except those that lie within another.
-std::vector<Location> outermost_locations(const std::vector<std::string>& directories);
+// The directories that are in that store, sorted, except those that lie within another.
+std::vector<Location> outermost_locations(const std::vector<std::string>& directories,
+                                          StoreKind kind = StoreKind::kS3);
 
-// Reading and listing within `scope` only. Empty if none of its directories is on S3.
+// Reading and listing within `scope` only. Empty if none of its directories is in the store.
 std::string scoped_policy(const fs::TokenScope& scope, const Config& config);
 
 }  // namespace strom::s3

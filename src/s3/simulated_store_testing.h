@@ -1,17 +1,19 @@
-// SimulatedStore: S3 and STS in memory, behind the Transport interface, with seeded faults: failed,
-// throttled, slow and ambiguous requests. For a simulated runtime, which has one thread.
+// SimulatedStore: an object store and its token service in memory, behind the Transport interface, with
+// seeded faults: failed, throttled, slow and ambiguous requests. It checks no signature. For a simulated
+// runtime, which has one thread.
 #pragma once
 
 #include "async/runtime.h"
 #include "s3/config.h"
+#include "s3/digests.h"
 
 namespace strom::s3 {
 
 class SimulatedStore final : public Transport {
  public:
-  explicit SimulatedStore(async::Runtime& runtime) : runtime_(runtime) {}
-  // Matches this store, with the root s3://bucket/root and parts of 1 MiB.
-  static Config config();
+  explicit SimulatedStore(async::Runtime& runtime, StoreKind kind = StoreKind::kS3);
+  // Matches this store, with the directory `root` of the bucket `bucket` as its root, and parts of 1 MiB.
+  static Config config(StoreKind kind = StoreKind::kS3);
 
   Cancel send(Request request, Done<Response> done) override;
   void find_credentials(Done<Credentials> done) override;
@@ -22,6 +24,13 @@ class SimulatedStore final : public Transport {
   // Faults for this share of the requests, but never so many in a row that a client gives up.
   void inject_random_faults(int percent);
 
+  // How the store behaves. The defaults are those of its kind.
+  enum class Condition : uint8_t { kHonoured, kIgnored, kRejected };
+  Condition condition = Condition::kHonoured;
+  std::vector<Checksum> verified;  // It ignores the other checksums.
+  bool has_bucket = true;
+  bool has_namespace = false;  // Directories are objects, as on Azure with a hierarchical namespace.
+  bool is_stingy = false;      // Listings begin with an empty page, and GCS keeps only half of a chunk.
   int64_t credential_lifetime_ms = 60'000;
   std::vector<Request> requests;  // all that were sent; background requests without their bodies
   size_t open_uploads() const { return uploads_.size(); }
@@ -32,25 +41,54 @@ class SimulatedStore final : public Transport {
  private:
   struct Object {
     Buffer bytes;
-    Headers headers;
+    std::string version;
+    std::string writer;
     int64_t modified_ms = 0;
+    bool is_directory = false;
   };
   struct Upload {
+    std::string key;
     std::string writer;
     std::map<int, Buffer> parts;
   };
   using Query = std::map<std::string, std::string>;
+  struct Page {
+    std::vector<std::string> keys;
+    std::vector<std::string> prefixes;
+    std::string last;  // the key or prefix after which the next page starts; empty on the last page
+  };
 
+  static Response text(int status, std::string_view body);
+  static std::string header(const Request& request, const std::string& name);
+  static std::string timestamp(int64_t ms);
+  Response error(int status, std::string_view code) const;
   Response handle(const Request& request);
   Response issue_credentials(const Request& request);
-  Response list(Query query) const;
-  Response get(const std::string& key, const Request& request) const;
-  Response multipart(const std::string& key, const Request& request, Query query);
+  bool is_corrupt(Checksum checksum, std::string_view digest, ByteView bytes) const;
+  // The response to a conditional write that must not take effect.
+  std::optional<Response> refuse_create(const std::string& key) const;
+  Page page(const std::string& prefix, bool grouped, const std::string& after, std::string_view limit) const;
+  Response get(const Object& object, const Request& request, std::string_view version) const;
   void store(const std::string& key, Buffer bytes, std::string writer);
 
+  Response handle_s3(const Request& request, const std::string& path, Query query);
+  Response list_s3(Query query) const;
+  Response multipart(const std::string& key, const Request& request, Query query);
+  // simulated_clouds_testing.cc
+  Response handle_azure(const Request& request, const std::string& path, Query query);
+  Response list_azure(Query query) const;
+  Response put_azure(const std::string& key, const Request& request, Query query);
+  Response handle_gcs(const Request& request, const std::string& path, Query query);
+  Response list_gcs(Query query) const;
+  Response put_gcs(const Request& request, Query query);
+  Response resume_gcs(const Request& request, const std::string& id);
+  std::string gcs_resource(const std::string& key) const;
+
   async::Runtime& runtime_;
+  const StoreKind kind_;
   std::map<std::string, Object> objects_;
   std::map<std::string, Upload> uploads_;
+  std::map<std::string, std::map<std::string, Buffer>> blocks_;  // uncommitted, by key and ID
   std::map<std::string, int64_t> expiry_of_key_ = {{"server-key", INT64_MAX}};
   std::map<std::string, int> faults_in_a_row_;
   int next_id_ = 0;

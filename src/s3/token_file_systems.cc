@@ -9,9 +9,10 @@ namespace strom::s3 {
 Result<std::unique_ptr<fs::FileSystem>> TokenFileSystems::operator()(async::Runtime& runtime,
                                                                      const std::string& directory,
                                                                      const fs::AccessToken& token) const {
-  if (!is_s3_uri(directory)) {
+  if (!is_object_uri(directory)) {
     return make_error(ErrorCode::kInvalidConfig,
-                      "remote storage at {} is not supported; expected S3 or a file path", directory);
+                      "remote storage at {} is not supported; expected an object store or a file path",
+                      directory);
   }
   Config config = STROM_TRY(config_of_token(token, process_environment));
   const std::scoped_lock lock(transports_->mutex);

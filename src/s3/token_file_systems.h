@@ -1,4 +1,4 @@
-// TokenFileSystems: opens S3 with the tokens that a client gets from the server. It is a
+// TokenFileSystems: opens an object store with the tokens that a client gets from the server. It is a
 // client::FileSystemFactory; copies share their connections. Any thread.
 #pragma once
 
@@ -13,7 +13,8 @@ namespace strom::s3 {
 
 class TokenFileSystems {
  public:
-  // Contacts nothing. kSecurityToken; kInvalidConfig if `directory` is not on S3, or this build lacks S3.
+  // Contacts nothing. kSecurityToken; kInvalidConfig if `directory` is not in an object store, or this build
+  // has none.
   Result<std::unique_ptr<fs::FileSystem>> operator()(async::Runtime& runtime, const std::string& directory,
                                                      const fs::AccessToken& token) const;
 

@@ -10,45 +10,40 @@ using async::Task;
 
 namespace {
 
-constexpr uint64_t kMaxParts = 10'000;
+constexpr async::Duration kAbortTime = std::chrono::seconds(2);
 
 class ObjectSink final : public fs::PartSink {
  public:
-  ObjectSink(Objects objects, Location object, uint64_t part_bytes)
-      : objects_(objects), object_(std::move(object)), part_bytes_(part_bytes) {}
+  ObjectSink(Objects objects, Location object)
+      : objects_(objects),
+        object_(std::move(object)),
+        upload_(objects.context().protocol.upload(object_, objects.loop())) {}
 
-  uint64_t part_bytes(uint64_t size) const override { return std::max(part_bytes_, size / kMaxParts + 1); }
+  uint64_t part_bytes(uint64_t size) const override { return objects_.context().protocol.part_bytes(size); }
 
   Task<Status> put_whole(fs::Part content, Deadline deadline) override {
     Objects store = objects_.in_background(deadline);
     co_return co_await store.put(object_, std::move(content.bytes), content.crc32c);
   }
 
-  Task<Status> begin(Deadline deadline) override {
-    Objects store = objects_.in_background(deadline);
-    upload_ = STROM_CO_TRY(co_await store.begin_upload(object_));
-    co_return Status();
-  }
+  Task<Status> begin(Deadline deadline) override { return upload_->begin(objects_.in_background(deadline)); }
 
   Task<Status> put(fs::PartPosition position, fs::Part part, Deadline deadline) override {
-    Objects store = objects_.in_background(deadline);
-    co_return co_await store.upload_part(upload_, position.index + 1, std::move(part.bytes), part.crc32c);
+    return upload_->put(objects_.in_background(deadline), position.index, std::move(part.bytes), part.crc32c);
   }
 
   Task<Status> complete(Deadline deadline) override {
-    Objects store = objects_.in_background(deadline);
-    co_return co_await store.complete_upload(upload_);
+    return upload_->complete(objects_.in_background(deadline));
   }
 
   Task<void> abort() override {
-    if (!upload_.id.empty()) co_await objects_.abort_upload(upload_);
+    return upload_->abort(objects_.until(Deadline::after(objects_.loop(), kAbortTime)));
   }
 
  private:
-  Objects objects_;
+  const Objects objects_;
   const Location object_;
-  const uint64_t part_bytes_;
-  MultipartUpload upload_;
+  const std::unique_ptr<PartUpload> upload_;
 };
 
 // All parts come from the version of the object that the first one has.
@@ -95,7 +90,7 @@ class ObjectSource {
 }  // namespace
 
 Task<Result<fs::Content>> S3FileSystem::upload(async::EventLoop& loop, fs::Copy copy, Deadline deadline) {
-  if (!is_s3_uri(copy.to)) co_return co_await local_.upload(loop, std::move(copy), deadline);
+  if (!is_object_uri(copy.to)) co_return co_await local_.upload(loop, std::move(copy), deadline);
   const auto sink = STROM_CO_TRY(open_sink(loop, copy.to));
   std::string path = STROM_CO_TRY(fs::local_path(copy.from));
   const fs::Semaphore::Permit permit = co_await uploads_.acquire(loop, deadline);
@@ -106,35 +101,34 @@ Task<Result<fs::Content>> S3FileSystem::upload(async::EventLoop& loop, fs::Copy 
 }
 
 Task<Result<fs::Content>> S3FileSystem::download(async::EventLoop& loop, fs::Copy copy, Deadline deadline) {
-  if (!is_s3_uri(copy.from)) co_return co_await local_.download(loop, std::move(copy), deadline);
-  Location location = STROM_CO_TRY(parse_location(copy.from));
+  if (!is_object_uri(copy.from)) co_return co_await local_.download(loop, std::move(copy), deadline);
+  const auto [store, location] = STROM_CO_TRY(locate(copy.from));
   std::string path = STROM_CO_TRY(fs::local_path(copy.to));
   const fs::Semaphore::Permit permit = co_await downloads_.acquire(loop, deadline);
   if (permit == nullptr) co_return fs::interrupted(copy.from, deadline);
   const fs::BulkIo io{runtime_, loop, *budget()};
-  ObjectSource object(io, objects(loop, deadline), std::move(location));
-  fs::PartSource source = STROM_CO_TRY(co_await object.open(config_.part_bytes, deadline));
-  const auto sink = fs::make_local_sink(io, std::move(path), config_.part_bytes);
+  ObjectSource object(io, store.objects(loop, deadline), location);
+  fs::PartSource source = STROM_CO_TRY(co_await object.open(store.config.part_bytes, deadline));
+  const auto sink = fs::make_local_sink(io, std::move(path), store.config.part_bytes);
   co_return co_await fs::copy_parts(loop, io.budget, std::move(source), *sink, deadline);
 }
 
 Result<std::unique_ptr<fs::PartSink>> S3FileSystem::open_sink(async::EventLoop& loop,
                                                               const std::string& path) {
-  if (!is_s3_uri(path)) return local_.open_sink(loop, path);
-  Location object = STROM_TRY(parse_location(path));
-  return std::unique_ptr<fs::PartSink>(
-      std::make_unique<ObjectSink>(objects(loop, {}), std::move(object), config_.part_bytes));
+  if (!is_object_uri(path)) return local_.open_sink(loop, path);
+  const auto [store, object] = STROM_TRY(locate(path));
+  return std::unique_ptr<fs::PartSink>(std::make_unique<ObjectSink>(store.objects(loop, {}), object));
 }
 
 Task<Result<Slice>> S3FileSystem::read_into(async::EventLoop& loop, std::string path, uint64_t offset,
                                             SharedBuffer into, Deadline deadline) {
-  if (!is_s3_uri(path))
+  if (!is_object_uri(path))
     co_return co_await local_.read_into(loop, std::move(path), offset, std::move(into), deadline);
   if (into.size() == 0)
     co_return co_await FileSystem::read_into(loop, std::move(path), offset, std::move(into), deadline);
-  Location object = STROM_CO_TRY(parse_location(path));
-  Objects store = objects(loop, deadline).in_background(deadline);
-  const auto part = STROM_CO_TRY(co_await store.get_into(std::move(object), offset, into, ""));
+  const auto [store, object] = STROM_CO_TRY(locate(path));
+  Objects objects = store.objects(loop, deadline).in_background(deadline);
+  const auto part = STROM_CO_TRY(co_await objects.get_into(object, offset, into, ""));
   if (!part)
     co_return make_error(ErrorCode::kStorage, Cause::kNotFound, "failed to read {}: not found", path);
   co_return Slice(into).sub(0, part->size);

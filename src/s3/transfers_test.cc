@@ -44,11 +44,6 @@ class DistantStore final : public Transport {
   const std::shared_ptr<SimulatedStore> store_;
 };
 
-Task<bool> let_time_pass(async::EventLoop& loop, async::Duration duration) {
-  co_await async::sleep_until(loop, async::Deadline::after(loop, duration));
-  co_return true;
-}
-
 class Transfers : public FileSystemFixture {
  protected:
   void open_distant(uint64_t budget_parts, uint64_t seed = 1, async::Duration timeout = 10s) {
@@ -59,6 +54,7 @@ class Transfers : public FileSystemFixture {
     distant_ = std::make_shared<DistantStore>(loop(), store_);
     files_ = S3FileSystem::open(runtime(), "s3://bucket/root/", config, distant_).value();
     files_->use_budget(fs::TransferBudget::create(budget_parts * kTestPartBytes, 4));
+    settle_probes();
   }
   fs::Content make_source(uint64_t size) {
     const Buffer content = pattern(size);
@@ -79,7 +75,7 @@ class Transfers : public FileSystemFixture {
   }
   fs::TransferBudget::Usage usage() { return files_->budget()->usage(); }
   void expect_nothing_left() {
-    run(let_time_pass(loop(), 5s));
+    advance(5s);
     EXPECT_EQ(store_->open_uploads(), 0U);
     EXPECT_EQ(usage().leased_bytes, 0U);
     EXPECT_TRUE(!runtime().disk().exists(local("to")) || runtime().disk().list(local("to")).value().empty());
@@ -110,7 +106,7 @@ TEST_F(Transfers, TenTimesTheBudgetPassesThroughReusedBuffersThatAreThenReleased
   EXPECT_EQ(distant_->most_in_flight, 6U);
   EXPECT_LE(usage().peak_bytes, 8 * kTestPartBytes);
   EXPECT_LE(usage().allocated_bytes, 8 * kTestPartBytes);
-  run(let_time_pass(loop(), 5s));
+  advance(5s);
   EXPECT_EQ(usage().leased_bytes + usage().idle_bytes, 0U);
 }
 
@@ -122,7 +118,7 @@ TEST_F(Transfers, AFailedPartLeavesNoObjectAndNoFile) {
   };
   EXPECT_EQ(run(upload()).code(), ErrorCode::kRequestTimeOut);
   EXPECT_TRUE(store_->keys().empty());
-  run(let_time_pass(loop(), 2s));
+  advance(2s);
   store_->faults = [](const Request& request) {
     const std::string range = fmt::format("bytes={}-", 11 * kTestPartBytes);
     const bool is_hit = request.method == "GET" && request.headers.at("range").starts_with(range);
@@ -240,7 +236,7 @@ TEST_F(Transfers, AnOutageDoesNotTimeOutEachQueuedFile) {
     const async::Instant begin = loop().now();
     for (const auto& uploaded : upload_all(50)) EXPECT_EQ(uploaded.code(), ErrorCode::kRequestTimeOut);
     EXPECT_LT(loop().now() - begin, 2s);
-    run(let_time_pass(loop(), 2s));
+    advance(2s);
   }
 }
 

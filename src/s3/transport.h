@@ -12,6 +12,7 @@
 
 namespace strom::s3 {
 
+// An OAuth 2.0 token has only `session_token`.
 struct Credentials {
   std::string access_key;
   std::string secret_key;
@@ -23,13 +24,13 @@ struct Credentials {
 using Headers = std::map<std::string, std::string>;
 
 struct Request {
-  std::string service = "s3";  // or "sts"
+  std::string service = "s3";  // for every object store, and "sts" for every token service
   Endpoint endpoint;
   std::string method;
   std::string target;  // path and query, percent-encoded
   Headers headers;
   Slice body;
-  std::optional<Credentials> credentials;  // without them the request is not signed
+  std::optional<Credentials> credentials;  // for Signature Version 4, which is left out without them
   // It is small, and two attempts at once do no harm. That rules out conditional writes and overwrites.
   bool may_hedge = false;
   // Idle connections may share the fault of a slow one. At most kMaxHedges such requests run at once.
@@ -40,6 +41,15 @@ struct Request {
   bool is_cleanup = false;
   // A transport may write the body of a response with status 206 here, until it is done or cancelled.
   SharedBuffer into = {};
+  bool is_listing = false;
+  std::string region = {};  // of the signature; by default the one that the transport was made for
+  // These enclose `body`, which therefore need not be copied.
+  std::string body_prefix = {};
+  std::string body_suffix = {};
+  // Client calls it before each attempt, for a signature that has a time or a nonce.
+  std::function<void(Request&)> sign = nullptr;
+
+  size_t body_size() const { return body_prefix.size() + body.size() + body_suffix.size(); }
 };
 
 inline constexpr size_t kMaxHedges = 4;

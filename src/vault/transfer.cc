@@ -4,8 +4,8 @@
 
 #include "async/join.h"
 #include "base/crc32c.h"
+#include "base/object_stores.h"
 #include "fs/parts.h"
-#include "s3/address.h"
 
 namespace strom::vault {
 
@@ -107,7 +107,7 @@ class Mover {
 Task<Result<Slice>> read_or_miss(fs::FileSystem& files, async::EventLoop& loop, std::string path,
                                  uint64_t offset, SharedBuffer into, async::Deadline deadline) {
   Result<Slice> bytes = co_await files.read_into(loop, path, offset, std::move(into), deadline);
-  if (bytes.ok() || s3::is_s3_uri(path)) co_return bytes;
+  if (bytes.ok() || is_object_uri(path)) co_return bytes;
   const auto entries = co_await files.list(loop, async::parent_path(path), deadline);
   if (entries.ok() &&
       std::ranges::count(*entries, path.substr(path.rfind('/') + 1), &fs::FileEntry::name) == 0)

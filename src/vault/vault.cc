@@ -6,6 +6,7 @@
 #include <fmt/chrono.h>
 #include <sys/stat.h>
 
+#include "base/object_stores.h"
 #include "fs/transfer_budget.h"
 #include "fs/uri.h"
 #include "model/cluster_marker.h"
@@ -30,7 +31,8 @@ std::string utc_text(Timestamp time) {
 
 // A new file system has lost+found, and a killed claim leaves its temporary file.
 bool is_foreign(const fs::FileEntry& entry) {
-  return entry.name != "lost+found" && !entry.name.starts_with(kMarkerFile);
+  return entry.name != "lost+found" && !entry.name.starts_with(kMarkerFile) &&
+         !entry.name.starts_with(s3::kProbePrefix);
 }
 
 }  // namespace
@@ -45,13 +47,13 @@ Address Address::parse(std::string_view text) {
 
 // The error leaves out the query, in which somebody may have put a secret.
 Status Address::validate() const {
-  const bool is_valid = s3::is_s3_uri(directory)
+  const bool is_valid = is_object_uri(directory)
                             ? s3::parse_location(directory).ok()
                             : fs::local_path(directory).ok() && !directory.empty() && config_file.empty();
   if (is_valid && !directory.contains('?')) return {};
   return make_error(ErrorCode::kInvalidConfig,
                     "invalid location of a copy '{}'; expected a directory, s3://BUCKET/PREFIX or "
-                    "s3://BUCKET/PREFIX?config=FILE",
+                    "s3://BUCKET/PREFIX?config=FILE, or the same in another object store",
                     directory.substr(0, directory.find('?')));
 }
 
@@ -59,9 +61,12 @@ namespace {
 
 Result<std::unique_ptr<fs::FileSystem>> open_s3_store(async::Runtime& runtime, const std::string& directory,
                                                       const Options& options) {
-  s3::Config config = STROM_TRY(s3::Config::from(options, s3::process_environment));
+  const auto configure = s3::S3FileSystem::configured_by(options);
+  const std::optional<StoreKind> kind =
+      is_object_uri(directory) ? store_kind_of(directory) : s3::Config::kind_in_use(options);
+  s3::Config config = STROM_TRY(configure(kind.value_or(StoreKind::kS3)));
   auto transport = STROM_TRY(s3::make_aws_transport(config));
-  return s3::S3FileSystem::open(runtime, directory, std::move(config), std::move(transport));
+  return s3::S3FileSystem::open(runtime, directory, std::move(config), std::move(transport), configure);
 }
 
 Result<std::unique_ptr<fs::FileSystem>> with_budget(Result<std::unique_ptr<fs::FileSystem>> files,
@@ -75,7 +80,7 @@ Result<std::unique_ptr<fs::FileSystem>> with_budget(Result<std::unique_ptr<fs::F
 
 Result<std::unique_ptr<fs::FileSystem>> open_store(async::Runtime& runtime, const std::string& directory,
                                                    const Options& options) {
-  const bool is_local = !s3::is_s3_uri(directory) && !s3::Config::is_enabled(options);
+  const bool is_local = !is_object_uri(directory) && !s3::Config::is_enabled(options);
   return with_budget(
       is_local ? fs::open_file_system(runtime, directory) : open_s3_store(runtime, directory, options),
       options);
@@ -84,12 +89,13 @@ Result<std::unique_ptr<fs::FileSystem>> open_store(async::Runtime& runtime, cons
 Result<Vault> Vault::open(async::Runtime& runtime, std::string_view address, const Options& options) {
   const Address parsed = Address::parse(address);
   STROM_TRY(parsed.validate());
-  if (!s3::is_s3_uri(parsed.directory))
+  if (!is_object_uri(parsed.directory))
     return Vault(STROM_TRY(with_budget(fs::open_file_system(runtime, parsed.directory), options)));
   if (parsed.config_file.empty()) return Vault(STROM_TRY(open_store(runtime, parsed.directory, options)));
   const Options own = STROM_TRY(Options::from_settings(STROM_TRY(read_option_file(parsed.config_file))));
   if (!own.unknown_keys().empty()) {
-    return make_error(ErrorCode::kInvalidConfig, "{} has the unknown key {}; expected s3.* options",
+    return make_error(ErrorCode::kInvalidConfig,
+                      "{} has the unknown key {}; expected s3.* options, or those of another object store",
                       parsed.config_file, own.unknown_keys().front());
   }
   return Vault(STROM_TRY(with_budget(open_s3_store(runtime, parsed.directory, own), options)));
@@ -124,8 +130,15 @@ Task<Status> Vault::claim(async::EventLoop& loop, std::string cluster) const {
                            other->name);
     }
     const std::string marker = model::ClusterMarker{found.value_or(cluster)}.to_json();
-    STROM_CO_TRY(co_await files_->create(loop, async::join_path(root(), kMarkerFile),
-                                         Buffer(marker.begin(), marker.end())));
+    const std::string path = async::join_path(root(), kMarkerFile);
+    const Buffer content(marker.begin(), marker.end());
+    const Result<bool> created = co_await files_->create(loop, path, content);
+    // Without conditional writes, only two first copies at the same moment could claim one directory.
+    if (created.code() == ErrorCode::kInvalidConfig) {
+      STROM_CO_TRY(co_await files_->write(loop, path, content));
+    } else {
+      STROM_CO_TRY(created);
+    }
     found = STROM_CO_TRY(co_await owner(loop));
   }
   if (found != cluster) {

@@ -1,6 +1,8 @@
 #include "tests/fuzz/s3_responses.h"
 
 #include "base/strings.h"
+#include "s3/oauth.h"
+#include "s3/protocol.h"
 #include "s3/responses.h"
 #include "s3/token.h"
 
@@ -9,6 +11,14 @@ namespace strom::fuzz {
 void s3_responses(ByteView input) {
   const std::string_view text = as_text(input);
   (void)s3::parse_listing(text);
+  (void)s3::parse_listing(text, s3::Paging::kMarkers);
+  (void)s3::parse_blob_listing(text);
+  (void)s3::parse_gcs_listing(text);
+  (void)s3::google_token_request(text, std::nullopt, 0);
+  if (const auto token = s3::parse_oauth_token(text, 0); token.ok())
+    STROM_CHECK(token->expires_ms > 0 && !token->session_token.contains('\n'), "'{}' is accepted", text);
+  if (const auto url = s3::parse_url(text); url.ok())
+    STROM_CHECK(s3::parse_url(url->text()).value().text() == url->text(), "'{}' does not round-trip", text);
   (void)s3::parse_credentials(text);
   (void)s3::parse_timestamp(text);
   (void)form_decode(text);
@@ -36,11 +46,24 @@ std::vector<Buffer> s3_response_seeds() {
   const std::string_view credentials =
       "<AccessKeyId>a</AccessKeyId><SecretAccessKey>b</SecretAccessKey><SessionToken>c</SessionToken>"
       "<Expiration>2024-03-01T12:00:00Z</Expiration>";
+  const std::string_view blobs =
+      "<EnumerationResults><Blobs><Blob><Name Encoded=\"true\">a%EF%BF%BF</Name><Last-Modified>Fri, 01 Mar "
+      "2024 "
+      "12:00:00 GMT</Last-Modified><Content-Length>5</Content-Length></Blob><BlobPrefix><Name>c/</Name>"
+      "</BlobPrefix></Blobs><NextMarker>m</NextMarker></EnumerationResults>";
+  const std::string_view objects =
+      R"({"kind":"storage#objects","prefixes":["c/"],"nextPageToken":"t",)"
+      R"("items":[{"name":"a","size":"5","generation":"7","updated":"2024-03-01T12:00:00.123Z"}]})";
   std::vector<Buffer> seeds;
-  for (const std::string_view text : std::initializer_list<std::string_view>{
-           listing, credentials, "<Error><Code>InvalidRegion</Code><Region>eu</Region></Error>",
-           "bytes 0-4/10", "http://[::1]:9000/", "s3://bucket/a//b/",
-           R"({"access_key_id":"a","access_key_secret":"b","security_token":null}http://store:9000)"}) {
+  for (
+      const std::string_view text : std::initializer_list<std::string_view>{
+          listing, credentials, blobs, objects, R"({"access_token":"t","expires_in":"3599"})",
+          R"({"error":{"errors":[{"reason":"notFound"}]}})", "abfss://c@a.dfs.core.windows.net/k",
+          "https://host/t/token?a=b",
+          R"({"type":"service_account","client_email":"a@b","private_key":"k","token_uri":"http://host/token"})",
+          "<Error><Code>InvalidRegion</Code><Region>eu</Region></Error>", "bytes 0-4/10",
+          "http://[::1]:9000/", "s3://bucket/a//b/",
+          R"({"access_key_id":"a","access_key_secret":"b","security_token":null}http://store:9000)"}) {
     seeds.emplace_back(text.begin(), text.end());
   }
   return seeds;

@@ -71,6 +71,7 @@ Task<Status> Store::check_guarantees(uint64_t random) const {
   if (!lack.ok() && fs::is_transient(lack.error())) co_return lack.error();
   (void)co_await files.remove_all(loop, probes, deadline);  // A leftover probe does no harm.
   if (lack.ok() && lack->empty()) co_return Status();
+  if (lack.code() == ErrorCode::kInvalidConfig) co_return lack.error();
   co_return make_error(ErrorCode::kInvalidConfig, "the store of {} {}", files.root(),
                        lack.ok() ? *lack : "failed the check of conditional writes: " + lack.error().message);
 }

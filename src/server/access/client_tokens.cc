@@ -1,7 +1,7 @@
 #include "server/access/client_tokens.h"
 
 #include "auth/access_control.h"
-#include "s3/address.h"
+#include "base/object_stores.h"
 #include "s3/s3_file_system.h"
 #include "server/access/token_scope.h"
 #include "server/metadata/dynamic_options.h"
@@ -97,7 +97,7 @@ Task<Result<fs::AccessToken>> client_token(const Services& services, rpc::Sessio
   Result<fs::AccessToken> token = fs::AccessToken();
   if (services.facts().access->authorizes()) {
     const StorageLayout layout = STROM_CO_TRY(co_await storage_layout(services));
-    if (std::ranges::none_of(layout.roots, s3::is_s3_uri)) co_return token;
+    if (std::ranges::none_of(layout.roots, is_object_uri)) co_return token;
     // can_scope() learns each policy that STS rejects as too large, so scope_of() goes on to the next choice.
     for (int attempt = 0; attempt < kScopeChoices; ++attempt) {
       fs::TokenScope scope = STROM_CO_TRY(co_await scope_of(services, session, layout));

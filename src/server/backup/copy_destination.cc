@@ -4,6 +4,7 @@
 
 #include "base/contains.h"
 #include "base/data_dirs.h"
+#include "base/object_stores.h"
 #include "coordinator/lake/config.h"
 #include "fs/uri.h"
 #include "s3/address.h"
@@ -14,9 +15,9 @@ namespace strom::server::backup {
 
 namespace {
 
-// A server without S3 can still have its copy there.
+// A server without an object store can still have its copy in one.
 Result<std::string> normal_directory(const std::string& uri, const fs::FileSystem& files) {
-  if (s3::is_s3_uri(uri)) return STROM_TRY(s3::parse_location(uri)).uri();
+  if (is_object_uri(uri)) return STROM_TRY(s3::parse_location(uri)).uri();
   if (uri.empty()) return Error{ErrorCode::kInvalidConfig, "the directory is empty"};
   return files.resolve_root(uri);
 }
@@ -31,7 +32,9 @@ std::string without_links(const std::string& uri) {
 }
 
 bool is_nested(std::string_view one, std::string_view other) {
-  return vault::is_within(one, other) || vault::is_within(other, one);
+  const std::string first = canonical_uri(one);
+  const std::string second = canonical_uri(other);
+  return vault::is_within(first, second) || vault::is_within(second, first);
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 
 #include "base/contains.h"
 #include "base/data_dirs.h"
+#include "base/object_stores.h"
 #include "base/remote_dirs.h"
 #include "coordinator/lake/config.h"
 #include "fs/uri.h"
@@ -72,7 +73,10 @@ Result<std::string> backup_root(const Options& options, const fs::FileSystem& fi
   if (given.empty()) return std::string();
   auto root = files.resolve_root(given);
   if (!root.ok())
-    return make_error(kCode, "invalid strom.backup.dir '{}'; expected a path or s3://bucket/prefix", given);
+    return make_error(kCode,
+                      "invalid strom.backup.dir '{}'; expected a path or s3://bucket/prefix, or the URI of "
+                      "another object store",
+                      given);
   if (!options.is_set(option::kRemoteDataDir) && options.get(option::kRemoteDataDirs).empty()) {
     return make_error(kCode,
                       "strom.backup.dir needs remote.data.dir, which holds the rows of a backup; set it to "
@@ -88,7 +92,7 @@ Result<std::string> backup_root(const Options& options, const fs::FileSystem& fi
       readable.push_back(*found);
   }
   for (const std::string& remote : readable) {
-    if (!is_within(*root, remote)) continue;
+    if (!is_within(canonical_uri(*root), canonical_uri(remote))) continue;
     return make_error(kCode,
                       "strom.backup.dir {} is inside the remote directory {}, which clients can read; "
                       "checkpoints hold password verifiers, so choose a directory outside it",

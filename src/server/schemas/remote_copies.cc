@@ -3,6 +3,7 @@
 #include <set>
 
 #include "base/logging.h"
+#include "base/object_stores.h"
 #include "model/schema_registry.h"
 
 namespace strom::server::schemas {
@@ -33,7 +34,14 @@ Task<Result<bool>> RemoteCopies::claim(Schema schema) const {
   const std::string digest = digest_of(schema);
   const Buffer content =
       backup::encode_archive({{kDigestNode, digest}, {schema_node(schema.id()), encode_node(schema)}});
-  if (STROM_CO_TRY(co_await files_.create(loop_, path, content, deadline_))) co_return true;
+  const Result<bool> created = co_await files_.create(loop_, path, content, deadline_);
+  // Released versions served the registry on any S3 store. Health warns of one that lacks the condition.
+  if (created.code() == ErrorCode::kInvalidConfig && store_kind_of(path) == StoreKind::kS3) {
+    if (!STROM_CO_TRY(co_await can_claim(schema))) co_return false;
+    STROM_CO_TRY(co_await files_.write(loop_, path, content, deadline_));
+    co_return true;
+  }
+  if (STROM_CO_TRY(created)) co_return true;
   auto read = co_await backup::read_archive(files_, loop_, path, deadline_);
   if (read.code() == ErrorCode::kCorruptRecord) co_return false;
   const auto known = STROM_CO_TRY(std::move(read));

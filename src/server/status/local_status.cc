@@ -108,6 +108,12 @@ void write_remote_status(const LogTiering::RootHealth& roots, const LeaderTotals
 
 // A failed startup check explains the failures of uploads, so it replaces their error.
 void write_s3_checks(const s3::S3FileSystem& store, proto::PbServerStatus& status) {
+  for (const std::string& weakness : store.weaknesses()) {
+    proto::PbHealthIssue& issue = *status.add_identity_issues();
+    issue.set_code("conditional_writes_missing");
+    issue.set_severity("yellow");
+    issue.set_message(weakness + "; diskless tables and the schema registry rely on them");
+  }
   const Status root = store.root_status();
   const Status tokens = store.token_status();
   if (root.ok() && tokens.ok()) return;

@@ -2,6 +2,7 @@
 
 #include <sstream>
 
+#include "base/object_stores.h"
 #include "fs/uri.h"
 #include "model/node_paths.h"
 #include "server/storage/archive.h"
@@ -43,10 +44,7 @@ async::Task<Result<bool>> looks_like_original(fs::FileSystem& files, async::Even
 
 std::string canonical_location(const fs::FileSystem& files, const std::string& uri) {
   const Result<std::string> resolved = files.resolve_root(uri);
-  std::string location = resolved.ok() ? *resolved : uri;
-  if (const std::string_view scheme = fs::scheme_of(location); scheme.starts_with("s3"))
-    location.replace(0, scheme.size(), "s3");
-  return location;
+  return canonical_uri(resolved.ok() ? *resolved : uri);
 }
 
 std::vector<std::string> split_locations(std::string_view lines) {

@@ -4,6 +4,7 @@
 
 #include "base/contains.h"
 #include "base/logging.h"
+#include "base/object_stores.h"
 #include "base/remote_dirs.h"
 #include "base/strings.h"
 #include "fs/transfer_budget.h"
@@ -47,9 +48,11 @@ Task<Status> excuse_s3_failure(metastore::Metastore& store, const s3::Config& co
   const bool reached = STROM_CO_TRY(co_await store.get(s3_usage_node(config.endpoint.url()))).has_value();
   if (fs::is_transient(failure)) {
     if (reached) co_return Status();
-    co_return make_error(ErrorCode::kInvalidConfig,
-                         "{}; this cluster has never used {}, so check s3.endpoint", failure.message,
-                         config.endpoint.url());
+    co_return make_error(ErrorCode::kInvalidConfig, "{}; this cluster has never used {}, so check {}",
+                         failure.message, config.endpoint.url(),
+                         config.kind == StoreKind::kAzure && !config.path_style
+                             ? "remote.data.dir"
+                             : s3::option_names(config.kind).endpoint);
   }
   if (STROM_CO_TRY(co_await store.get(s3_usage_node(s3_root_url(config, root))))) co_return Status();
   // The first release recorded only the endpoint, and roots that were added at run time were never checked.
@@ -75,13 +78,15 @@ bool uses_s3(const Options& options) { return s3::Config::is_enabled(options); }
 Result<std::unique_ptr<fs::FileSystem>> open_s3(async::Runtime& runtime, const Options& options,
                                                 const std::optional<MetricScope>& metrics,
                                                 std::optional<size_t> connections) {
-  s3::Config config = STROM_TRY(s3::Config::from(options, s3::process_environment));
+  const auto configure = s3::S3FileSystem::configured_by(options);
+  s3::Config config = STROM_TRY(configure(s3::Config::kind_in_use(options).value_or(StoreKind::kS3)));
+  if (const auto kind = store_kind_of(options.get(option::kBackupDir))) STROM_TRY(configure(*kind));
   config.max_connections = connections.value_or(config.max_connections);
   auto transport = s3::make_aws_transport(config);
   if (!transport.ok()) return Error{ErrorCode::kInvalidConfig, transport.error().message};
   if (metrics) *transport = s3::count_requests(*transport, *metrics);
   return s3::S3FileSystem::open(runtime, options.get(option::kRemoteDataDir), std::move(config),
-                                *std::move(transport));
+                                *std::move(transport), configure);
 }
 
 std::shared_ptr<fs::TransferBudget> transfer_budget(const Options& options) {

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "base/object_stores.h"
 #include "rpc/typed.h"
 #include "server/access/client_tokens.h"
 #include "server/core/client_errors.h"
@@ -40,9 +41,9 @@ class FetchLogHandler {
       : services_(services), filters_(services), layouts_(services), reader_(services), sessions_(services) {}
 
   Task<Result<FetchLogResponse>> fetch(rpc::RequestContext context, FetchLogRequest request) {
-    // The Rust and Python clients drop the session token, so their downloads from S3 would never succeed.
+    // The Rust and Python clients drop the session token, so their downloads from a store would fail.
     if (context.connection->client_software == "fluss-rust" &&
-        services_.facts().remote_data_dir.starts_with("s3"))
+        is_object_uri(services_.facts().remote_data_dir))
       request.read_through = true;
     if (auto session = FetchSession::join(services_, context, request))
       return fetch_in_session(std::move(context), std::move(request), std::move(session));

@@ -10,6 +10,7 @@
 #include "remote/wal/stream.h"
 #include "rpc/proto/wal.pb.h"
 #include "rpc/typed.h"
+#include "s3/s3_file_system.h"
 #include "server/backup/backup.h"
 #include "server/backup/deferred_deletions.h"
 #include "server/convert/names.h"
@@ -75,7 +76,7 @@ Status WalKeeper::check_one_host() const {
   if (hosts.size() <= 1) return {};
   return make_error(ErrorCode::kInvalidConfig,
                     "remote.data.dir is the directory {}, in which one host may not see another's files at "
-                    "once; use an s3:// URI",
+                    "once; use an s3:// URI, or that of another object store",
                     files_.root());
 }
 
@@ -89,10 +90,12 @@ Task<Status> WalKeeper::admit(coordinator::CreateTable event) {
   Status usable = check_one_host();
   if (!options.is_set(option::kRemoteDataDir) || !uploads_log_segments(options)) {
     usable = Error{ErrorCode::kInvalidConfig,
-                   "the remote log is off; set remote.data.dir to an s3:// URI on all servers, and keep "
+                   "the remote log is off; set remote.data.dir to an object store on all servers, and keep "
                    "remote.log.task-interval-duration above 0"};
   }
   const Store store{files_, scope_.loop(), scope_.deadline_after(kKeeperTimeout)};
+  if (s3::S3FileSystem* objects = home_.facts().s3; usable.ok() && objects != nullptr)
+    usable = co_await objects->try_conditional_writes(store.loop, files_.root(), store.deadline);
   if (usable.ok()) usable = co_await store.check_guarantees(home_.runtime().random());
   if (scope_.stopping()) co_return no_coordinator();  // A cancelled probe says nothing about the store.
   if (!usable.ok()) {
