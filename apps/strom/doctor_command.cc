@@ -1,4 +1,4 @@
-// strom doctor: examines a running cluster and prints the findings.
+// strom doctor: examines a running cluster and prints the findings. doctor_store.cc has `--store`.
 #include "base/quantity.h"
 #include "cli/output/listing.h"
 #include "cli/output/row_sink.h"
@@ -6,6 +6,7 @@
 #include "doctor/examine.h"
 #include "json/json.h"
 #include "strom/commands.h"
+#include "strom/doctor_store.h"
 
 namespace strom::app {
 
@@ -15,6 +16,7 @@ struct DoctorArguments {
   ServerArguments server;
   Output output = Output::kTable;
   bool strict = false;
+  StoreToCheck store;
   std::string max_bucket_size = format_memory_size(doctor::Thresholds().bucket_bytes);
   int32_t max_replicas = doctor::Thresholds().replicas_per_server;
   std::string max_upload_backlog = format_memory_size(doctor::Thresholds().upload_backlog_bytes);
@@ -72,8 +74,9 @@ Status run_doctor(const DoctorArguments& arguments, Session& session) {
 
 Command add_doctor_command(CLI::App& app) {
   auto arguments = std::make_shared<DoctorArguments>();
-  CLI::App* command = app.add_subcommand(
-      "doctor", "Check a running cluster for faults and risky settings, and print a remedy for each.");
+  CLI::App* command = app.add_subcommand("doctor",
+                                         "Check a running cluster for faults and risky settings, and print a "
+                                         "remedy for each. With --store, check an object store instead.");
   add_server_options(*command, arguments->server);
   add_output_option(*command, arguments->output);
   command->add_flag("--strict", arguments->strict, "Exit with status 1 for warnings, not only for errors.");
@@ -94,7 +97,12 @@ Command add_doctor_command(CLI::App& app) {
       ->add_option("--max-lake-lag", arguments->max_lake_lag,
                    "Time by which a lake table may miss its freshness before it is reported.")
       ->capture_default_str();
-  return with_session(command, arguments, run_doctor).second;
+  const CLI::Option* store = add_store_to_check(*command, arguments->store);
+  return [=, of_cluster = with_session(command, arguments, run_doctor).second] {
+    if (store->count() == 0) return of_cluster();
+    return run_command(*command,
+                       [&] { return check_store(arguments->store, arguments->output, arguments->strict); });
+  };
 }
 
 }  // namespace strom::app
