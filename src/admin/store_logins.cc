@@ -29,7 +29,7 @@ StoreLogins azure_logins(const std::string& warehouse, const model::Properties& 
     const size_t domain = host.find('.', account.size() + 1) + 1;
     connection += "DefaultEndpointsProtocol=https;EndpointSuffix=" + host.substr(domain);
   } else {
-    connection += fmt::format("BlobEndpoint={}/{}", endpoint, account);
+    connection += fmt::format("BlobEndpoint={0}/{1};DfsEndpoint={0}/{1}", endpoint, account);
   }
   return {.duckdb = fmt::format("INSTALL azure;\nCREATE SECRET (TYPE azure, CONNECTION_STRING {});\n",
                                 duckdb_literal(connection)),

@@ -16,7 +16,13 @@ std::optional<StoreKind> store_kind_of(std::string_view uri) {
 std::string canonical_uri(std::string_view uri) {
   const std::optional<StoreKind> kind = store_kind_of(uri);
   if (!kind) return std::string(uri);
-  return std::string(object_store(*kind).schemes[0]).append(uri.substr(uri.find(':')));
+  std::string canonical = std::string(object_store(*kind).schemes[0]).append(uri.substr(uri.find(':')));
+  // An Azure account has a Blob and a Data Lake endpoint for the same files.
+  constexpr std::string_view kBlob = ".blob.";
+  const size_t at = canonical.find(kBlob);
+  if (kind == StoreKind::kAzure && at < canonical.find('/', canonical.find('@')) && canonical.find('@') < at)
+    canonical.replace(at, kBlob.size(), ".dfs.");
+  return canonical;
 }
 
 std::optional<StoreKind> store_kind_of_option(std::string_view key) {

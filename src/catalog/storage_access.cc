@@ -1,6 +1,8 @@
 #include "catalog/storage_access.h"
 
 #include "base/display_text.h"
+#include "base/object_stores.h"
+#include "model/store_settings.h"
 #include "s3/s3_file_system.h"
 #include "s3/token.h"
 
@@ -24,17 +26,51 @@ Status check_confined(const TableSite& site, const TableMetadata& table) {
   return {};
 }
 
+std::string configured_url(const TableSite& site, std::string_view key) {
+  const auto endpoint = s3::parse_endpoint(setting_or(site.store, key));
+  return endpoint.ok() ? endpoint->url() : "";
+}
+
+model::Properties azure_address(const TableSite& site) {
+  const size_t start = site.directory.find('@') + 1;
+  const std::string host = site.directory.substr(start, site.directory.find('/', start) - start);
+  const std::string account = host.substr(0, host.find('.'));
+  model::Properties address{{"adls.account-name", account}};
+  const std::string url = configured_url(site, "strom.azure.endpoint");
+  if (url.empty()) return address;
+  const std::string scheme = url.substr(0, url.find(':'));
+  const std::string authority = url.substr(scheme.size() + 3);
+  // These are for the Java library, for adlfs and for PyArrow.
+  address.set("adls.connection-string." + host, fmt::format("{}/{}", url, account));
+  address.set("adls.account-host", fmt::format("{}/{}", authority, account));
+  for (const char* api : {"blob", "dfs"}) {
+    address.set(fmt::format("adls.{}-storage-authority", api), authority);
+    address.set(fmt::format("adls.{}-storage-scheme", api), scheme);
+  }
+  return address;
+}
+
 }  // namespace
 
-model::Properties store_address(const fs::FileSystem& files) {
+model::Properties store_address(const fs::FileSystem& files, const TableSite& site) {
   const auto* store = dynamic_cast<const s3::S3FileSystem*>(&files);
   if (store == nullptr) return {};
   const s3::Config& config = store->config();
+  if (config.kind == StoreKind::kAzure) return azure_address(site);
+  if (config.kind == StoreKind::kGcs) {
+    const std::string url = configured_url(site, "fs.gs.storage.root.url");
+    return url.empty() ? model::Properties() : model::Properties{{"gcs.service.host", url}};
+  }
   // Without the final slash, ClickHouse 26.9 derives a wrong path for the metadata file.
-  return {{"s3.endpoint", config.endpoint.url() + "/"},
-          {"s3.path-style-access", config.path_style ? "true" : "false"},
-          {"s3.region", config.region},
-          {"client.region", config.region}};
+  model::Properties address{{"s3.endpoint", config.endpoint.url() + "/"},
+                            {"s3.path-style-access", config.path_style ? "true" : "false"},
+                            {"s3.region", config.region},
+                            {"client.region", config.region}};
+  if (config.kind == StoreKind::kOss) {
+    address.set("oss.endpoint", config.endpoint.url());
+    address.set("s3.force-virtual-addressing", config.path_style ? "false" : "true");
+  }
+  return address;
 }
 
 Status sts_status(const fs::FileSystem& files) {

@@ -8,11 +8,12 @@
 
 namespace strom::catalog {
 
-// Returns the endpoint, region and addressing style of an object store; nothing for local files.
-model::Properties store_address(const fs::FileSystem& files);
+// Returns where the site's object store is, as far as engines cannot tell by themselves; nothing for local
+// files.
+model::Properties store_address(const fs::FileSystem& files, const TableSite& site);
 
-// Returns temporary credentials that read and list the table's directory and nothing else; nothing for local
-// files. Fails with kRequestTimeOut while STS is unavailable, and with another code if there can be none.
+// Returns temporary credentials that read and list the table's directory and nothing else; nothing except
+// on S3. Fails with kRequestTimeOut while STS is unavailable, and with another code if there can be none.
 // The references outlive the task.
 async::Task<Result<model::Properties>> vend_credentials(async::EventLoop& loop, fs::FileSystem& files,
                                                         const TableSite& site, const TableMetadata& table,

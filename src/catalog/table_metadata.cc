@@ -4,6 +4,7 @@
 #include <set>
 
 #include "auth/crypto.h"
+#include "base/object_stores.h"
 #include "base/options_dynamic.h"
 #include "json/object.h"
 
@@ -83,9 +84,11 @@ void keep_referenced_snapshots(Document& document, std::optional<int64_t> curren
   });
 }
 
-std::string comparable_directory(std::string_view path) {
+std::string comparable_directory(std::string_view given) {
+  const std::string canonical = canonical_uri(given);
+  std::string_view path = canonical;
   std::string normal;
-  if (path.starts_with("s3a:") || path.starts_with("s3n:")) normal = "s3:";
+  if (path.starts_with("s3n:")) normal = "s3:";
   if (!normal.empty() || path.starts_with("file:")) path.remove_prefix(path.find(':') + 1);
   for (const char c : path) {
     if (c != '/' || !normal.ends_with('/')) normal += c;

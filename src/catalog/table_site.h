@@ -11,7 +11,7 @@ struct TableSite {
   std::string directory;
   // False if the directory overlaps remote logs, snapshots or backups, so that no credentials may cover it.
   bool exclusive = false;
-  model::Properties store = {};  // The s3.* options of the warehouse, secrets included.
+  model::Properties store = {};  // The options of the warehouse's store, secrets included.
 };
 
 }  // namespace strom::catalog

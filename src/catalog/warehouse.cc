@@ -127,12 +127,13 @@ Status check_table(const std::optional<LoadedTable>& table, const TableSite& sit
 }
 
 // Blocks to read CA certificates.
-Result<std::unique_ptr<fs::FileSystem>> open_store(async::Runtime& runtime, model::Properties store) {
+Result<std::unique_ptr<fs::FileSystem>> open_store(async::Runtime& runtime, StoreKind kind,
+                                                   model::Properties store) {
   // Only a catalog has this option.
   const std::string token = setting_or(store, "s3.session-token");
   store.erase("s3.session-token");
-  s3::Config config = STROM_TRY(s3::Config::of_warehouse(store));
-  if (config.credentials) config.credentials->session_token = token;
+  s3::Config config = STROM_TRY(s3::Config::of_warehouse(store, kind));
+  if (kind == StoreKind::kS3 && config.credentials) config.credentials->session_token = token;
   auto transport = STROM_TRY(s3::make_aws_transport(config));
   return s3::S3FileSystem::open(runtime, "/", std::move(config), std::move(transport));
 }
@@ -154,15 +155,19 @@ Task<Result<LoadedTable>> Warehouse::load(const TableSite& site, Snapshots snaps
 }
 
 Task<Result<std::shared_ptr<fs::FileSystem>>> Warehouse::files(const TableSite& site) {
-  if (!s3::is_s3_uri(site.directory))
-    co_return std::shared_ptr<fs::FileSystem>(std::make_shared<fs::LocalFileSystem>(runtime_, "/"));
-  const auto is_open = [&] { return store_ != nullptr && store_options_ == site.store; };
+  const std::optional<StoreKind> kind = store_kind_of(site.directory);
+  if (!kind) co_return std::shared_ptr<fs::FileSystem>(std::make_shared<fs::LocalFileSystem>(runtime_, "/"));
+  const auto is_open = [&] {
+    return store_ != nullptr && store_kind_ == kind && store_options_ == site.store;
+  };
   if (is_open()) co_return store_;
-  auto opened = co_await async::run_on(
-      worker(), loop_, [&runtime = runtime_, options = site.store] { return open_store(runtime, options); });
+  auto opened = co_await async::run_on(worker(), loop_, [&runtime = runtime_, kind, options = site.store] {
+    return open_store(runtime, *kind, options);
+  });
   if (!opened.ok()) co_return Error{ErrorCode::kStorage, opened.error().message};
   if (!is_open()) {
     store_ = *std::move(opened);
+    store_kind_ = *kind;
     store_options_ = site.store;
   }
   co_return store_;

@@ -1,10 +1,11 @@
-// Warehouse: reads the current metadata of tables in a Hadoop catalog, local or on S3. Lives on: the loop
-// that it is given. Written down in docs/formats/iceberg.md.
+// Warehouse: reads the current metadata of tables in a Hadoop catalog, local or in an object store. Lives
+// on: the loop that it is given. Written down in docs/formats/iceberg.md.
 #pragma once
 
 #include <functional>
 #include <memory>
 
+#include "base/object_stores.h"
 #include "catalog/table_metadata.h"
 #include "catalog/table_site.h"
 #include "fs/file_system.h"
@@ -41,6 +42,7 @@ class Warehouse {
   async::Runtime& runtime_;
   async::EventLoop& loop_;
   std::unique_ptr<async::Worker> worker_;  // It parses, so that large files do not delay the loop.
+  StoreKind store_kind_ = StoreKind::kS3;
   model::Properties store_options_;
   std::shared_ptr<fs::FileSystem> store_;
 };

@@ -6,20 +6,22 @@
 
 namespace strom::lake {
 
-FileStore::FileStore(async::Runtime& runtime, OpenS3 open_s3)
-    : runtime_(runtime), open_s3_(std::move(open_s3)), local_(runtime, "/") {}
+FileStore::FileStore(async::Runtime& runtime, OpenObjects open_objects)
+    : runtime_(runtime), open_objects_(std::move(open_objects)), local_(runtime, "/") {}
 
 Result<fs::FileSystem*> FileStore::files_of(const std::string& path) {
   const std::string_view scheme = fs::scheme_of(path);
   if (scheme.empty() || scheme == "file") return &local_;
-  if (scheme != "s3") {
+  const std::optional<StoreKind> kind = store_kind_of(normalize_path(path));
+  if (!kind) {
     return make_error(ErrorCode::kInvalidConfig,
-                      "{}: {}:// is not supported; use s3:// or a directory that all machines mount", path,
-                      scheme);
+                      "{}: {}:// is not supported; use {}, or a directory that all machines mount", path,
+                      scheme, kObjectStoreSchemes);
   }
   const std::scoped_lock lock(mutex_);
-  if (s3_ == nullptr) s3_ = STROM_TRY(open_s3_());
-  return s3_.get();
+  std::unique_ptr<fs::FileSystem>& files = objects_.at(static_cast<size_t>(*kind));
+  if (files == nullptr) files = STROM_TRY(open_objects_(*kind));
+  return files.get();
 }
 
 template <class T, class F>
@@ -49,39 +51,21 @@ Status FileStore::write(const std::string& path, Buffer content) {
   });
 }
 
-Result<bool> FileStore::create_unchecked(const std::string& path, Buffer content) {
+Result<bool> FileStore::create(const std::string& path, Buffer content) {
   if (content.size() > fs::kMaxWholeReadBytes) {
     return make_error(ErrorCode::kStorage, "{} would have {} bytes, the limit is {}", path, content.size(),
                       fs::kMaxWholeReadBytes);
   }
-  return call<bool>(path, [&](fs::FileSystem& files, auto& loop, const std::string& file) {
+  STROM_TRY(files_of(path));  // Invalid options have the same code as a failed probe.
+  Result<bool> created = call<bool>(path, [&](fs::FileSystem& files, auto& loop, const std::string& file) {
     return files.create(loop, file, std::move(content));
   });
-}
-
-// LAKE-3: some S3-compatible stores ignore or reject If-None-Match.
-Status FileStore::check_conditional_writes(const std::string& path) {
-  if (probed_ || !normalize_path(path).starts_with("s3:")) return {};
-  const std::string probe = fmt::format("{}/.strom-probe-{}", path.substr(0, path.rfind('/')), uuid());
-  STROM_TRY(write(probe, {1}));
-  const Result<bool> overwritten = create_unchecked(probe, {2});
-  (void)remove(probe);
-  // The plain write has just succeeded, so a rejection is about the header, unless it is about permissions.
-  const bool rejected = overwritten.code() == ErrorCode::kStorage && overwritten.cause() != Cause::kDenied;
-  if (rejected || STROM_TRY(Result<bool>(overwritten))) {
-    return make_error(ErrorCode::kLakeStorageNotConfigured,
-                      "the store of {} {} conditional writes (If-None-Match), so concurrent commits could "
-                      "overwrite each other; upgrade the store or use an Iceberg REST catalog{}",
-                      path, rejected ? "rejects" : "ignores",
-                      rejected ? fmt::format(" ({})", overwritten.error().message) : "");
-  }
-  probed_ = true;
-  return {};
-}
-
-Result<bool> FileStore::create(const std::string& path, Buffer content) {
-  STROM_TRY(check_conditional_writes(path));
-  return create_unchecked(path, std::move(content));
+  if (created.code() != ErrorCode::kInvalidConfig) return created;
+  // LAKE-3: the store ignores or rejects the condition.
+  return make_error(ErrorCode::kLakeStorageNotConfigured,
+                    "{}, so concurrent commits could overwrite each other; upgrade the store or use an "
+                    "Iceberg REST catalog",
+                    created.error().message);
 }
 
 Status FileStore::upload(const std::string& local_path, const std::string& path) {

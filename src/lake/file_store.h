@@ -1,11 +1,12 @@
 // FileStore: a Store over fs::FileSystem, whose calls it runs on the runtime's first loop. Any other thread.
 #pragma once
 
-#include <atomic>
+#include <array>
 #include <functional>
 #include <memory>
 #include <mutex>
 
+#include "base/object_stores.h"
 #include "fs/local_file_system.h"
 #include "lake/store.h"
 
@@ -13,9 +14,9 @@ namespace strom::lake {
 
 class FileStore final : public Store {
  public:
-  using OpenS3 = std::function<Result<std::unique_ptr<fs::FileSystem>>()>;
-  // `open_s3` is called at the first use of an S3 path.
-  FileStore(async::Runtime& runtime, OpenS3 open_s3);
+  using OpenObjects = std::function<Result<std::unique_ptr<fs::FileSystem>>(StoreKind)>;
+  // `open_objects` is called at the first use of each kind of object store.
+  FileStore(async::Runtime& runtime, OpenObjects open_objects);
 
   Result<std::optional<Buffer>> read(const std::string& path) override;
   Result<Buffer> read_range(const std::string& path, uint64_t offset, uint64_t length) override;
@@ -33,15 +34,12 @@ class FileStore final : public Store {
   Result<fs::FileSystem*> files_of(const std::string& path);
   template <class T, class F>
   Result<T> call(const std::string& path, F make_task);
-  Result<bool> create_unchecked(const std::string& path, Buffer content);
-  Status check_conditional_writes(const std::string& path);
 
   async::Runtime& runtime_;
-  OpenS3 open_s3_;
+  OpenObjects open_objects_;
   fs::LocalFileSystem local_;
   std::mutex mutex_;
-  std::unique_ptr<fs::FileSystem> s3_;
-  std::atomic<bool> probed_ = false;
+  std::array<std::unique_ptr<fs::FileSystem>, kObjectStores.size()> objects_;  // by StoreKind
 };
 
 }  // namespace strom::lake

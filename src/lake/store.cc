@@ -36,20 +36,14 @@ std::string normalize_path(std::string_view path) {
   if (scheme == "s3n") {
     normal = "s3:/";
   } else if (!scheme.empty() && scheme != "file") {
-    normal = canonical_uri(std::string(scheme) + ":/");
+    normal = std::string(scheme) + ":/";
   }
   const size_t prefix = normal.size();
   for (const char c : path) {
     if (c != '/' || normal.size() == prefix || normal.back() != '/') normal += c;
   }
   if (normal.size() > prefix + 1 && normal.back() == '/') normal.pop_back();
-  // An Azure account has a Blob and a Data Lake endpoint for the same files.
-  if (store_kind_of(normal) == StoreKind::kAzure) {
-    constexpr std::string_view kBlob = ".blob.";
-    if (const size_t at = normal.find(kBlob); at < normal.find('/', prefix + 1))
-      normal.replace(at, kBlob.size(), ".dfs.");
-  }
-  return normal;
+  return canonical_uri(normal);
 }
 
 }  // namespace strom::lake

@@ -39,14 +39,14 @@ constexpr auto kStoreAddressKeys = std::to_array<std::string_view>(
 
 // Each of these starts a login. Azure's may be followed by an account.
 constexpr auto kStoreLoginKeys = std::to_array<std::string_view>(
-    {"fs.azure.account.key", "fs.azure.sas.fixed.token", "fs.azure.account.oauth2.client.secret",
-     "fs.azure.account.oauth2.token.file", "strom.azure.access-token",
-     "fs.gs.auth.service.account.json.keyfile", "strom.gs.access-token", "fs.oss.accessKeyId",
-     "fs.cosn.userinfo.secretId", "fs.obs.access.key"});
+    {"fs.azure.account.key", "fs.azure.sas.fixed.token", "fs.azure.account.oauth2.client.id",
+     "strom.azure.access-token", "fs.gs.auth.service.account.json.keyfile", "strom.gs.access-token",
+     "fs.oss.accessKeyId", "fs.cosn.userinfo.secretId", "fs.obs.access.key"});
 // These complete one.
 constexpr auto kStoreLoginParts = std::to_array<std::string_view>(
-    {"fs.azure.account.auth.type", "fs.gs.auth.type", "fs.oss.accessKeySecret", "fs.oss.securityToken",
-     "fs.cosn.userinfo.secretKey", "fs.obs.secret.key"});
+    {"fs.azure.account.auth.type", "fs.azure.account.oauth2.client.secret",
+     "fs.azure.account.oauth2.token.file", "strom.azure.reader.", "fs.gs.auth.type", "fs.oss.accessKeySecret",
+     "fs.oss.securityToken", "fs.cosn.userinfo.secretKey", "fs.obs.secret.key"});
 
 template <size_t N>
 bool starts_with_one_of(std::string_view key, const std::array<std::string_view, N>& names) {

@@ -9,6 +9,7 @@
 #include "async/run_blocking.h"
 #include "fs/transfer_budget.h"
 #include "lake/file_store.h"
+#include "model/store_option_names.h"
 #include "model/store_settings.h"
 #include "s3/aws_transport.h"
 #include "s3/s3_file_system.h"
@@ -48,8 +49,9 @@ class AwsCloud final : public lake::Cloud, public std::enable_shared_from_this<A
       : runtime_(runtime), store_(std::move(store)), catalog_(std::move(catalog)) {}
 
   std::unique_ptr<lake::Store> new_store(const model::Properties& options) {
-    return std::make_unique<lake::FileStore>(
-        runtime_, [self = shared_from_this(), options] { return self->open_s3(options); });
+    return std::make_unique<lake::FileStore>(runtime_, [self = shared_from_this(), options](StoreKind kind) {
+      return self->open_objects(kind, options);
+    });
   }
 
   // Tables with the same settings share a store, and so the credentials that it finds.
@@ -96,10 +98,31 @@ class AwsCloud final : public lake::Cloud, public std::enable_shared_from_this<A
     return config;
   }
 
+  // What `options` add to the configured settings comes from a REST catalog or from the cluster. It counts
+  // only with a login of its own, because an endpoint would otherwise get the process's bearer tokens.
+  Result<s3::Config> config_with(StoreKind kind, const model::Properties& options) const {
+    if (kind == StoreKind::kS3) return config_with(options);
+    const model::Properties configured = model::own_store_settings(catalog_);
+    const model::Properties given = model::own_store_settings(options);
+    model::Properties added;
+    for (const auto& [key, value] : given) {
+      if (setting_or(configured, key) != value) added.set(key, value);
+    }
+    if (!model::has_store_login(added, kind)) return s3::Config::of_warehouse(store_, kind);
+    model::Properties settings = store_;
+    model::override_store_settings(settings, added);
+    std::vector<OptionSetting> all;
+    for (const auto& [key, value] : settings) all.push_back({key, value, "the vended credentials"});
+    const auto without_logins = [](const char* name) {
+      return std::string_view(name) == "AWS_CA_BUNDLE" ? s3::process_environment(name) : std::string();
+    };
+    return s3::Config::from(STROM_TRY(Options::from_settings(all)), without_logins, kind);
+  }
+
   Result<std::shared_ptr<s3::Transport>> transport_for(const s3::Config& config) {
     const std::scoped_lock lock(mutex_);
-    const std::string key =
-        fmt::format("{} {} {}", config.endpoint.url(), config.sts_endpoint.url(), config.region);
+    const std::string key = fmt::format("{} {} {} {}", object_store(config.kind).name, config.endpoint.url(),
+                                        config.sts_endpoint.url(), config.region);
     if (const auto known = transports_.find(key); known != transports_.end()) return known->second;
     std::shared_ptr<s3::Transport> transport = STROM_TRY(s3::make_aws_transport(config));
     if (transports_.size() == kMaxKeptTransports) transports_.erase(transports_.begin());
@@ -107,8 +130,8 @@ class AwsCloud final : public lake::Cloud, public std::enable_shared_from_this<A
     return transport;
   }
 
-  Result<std::unique_ptr<fs::FileSystem>> open_s3(const model::Properties& options) {
-    s3::Config config = STROM_TRY(config_with(options));
+  Result<std::unique_ptr<fs::FileSystem>> open_objects(StoreKind kind, const model::Properties& options) {
+    s3::Config config = STROM_TRY(config_with(kind, options));
     auto transport = STROM_TRY(transport_for(config));
     auto files = s3::S3FileSystem::open(runtime_, "/", std::move(config), std::move(transport));
     if (files.ok()) (*files)->use_budget(process_transfer_budget());

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <mutex>
 
+#include "model/store_option_names.h"
 #include "model/store_settings.h"
-#include "s3/address.h"
 #include "s3/token.h"
 
 namespace strom::tier {
@@ -92,9 +92,17 @@ class VendedStore final : public lake::Store {
         STROM_TRY(s3::config_of_token(token, [](const char*) { return std::string(); }));
     const s3::Credentials keys = issued.credentials.value_or(s3::Credentials());
     model::Properties options = catalog_;
-    options.set("s3.access-key-id", keys.access_key);
-    options.set("s3.secret-access-key", keys.secret_key);
-    options.set("s3.session-token", keys.session_token);
+    if (issued.kind == StoreKind::kAzure) {
+      options.set("adls.token", keys.session_token);
+    } else if (issued.kind == StoreKind::kOss) {
+      options.set("fs.oss.accessKeyId", keys.access_key);
+      options.set("fs.oss.accessKeySecret", keys.secret_key);
+      options.set("fs.oss.securityToken", keys.session_token);
+    } else {
+      options.set("s3.access-key-id", keys.access_key);
+      options.set("s3.secret-access-key", keys.secret_key);
+      options.set("s3.session-token", keys.session_token);
+    }
     return cloud_->open_store(options);
   }
 
@@ -112,11 +120,19 @@ class VendedStore final : public lake::Store {
 
 bool lacks_store_keys(model::LakeFormat format, const model::Properties& options) {
   const model::Properties catalog = model::catalog_settings(options, format);
-  if (catalog.contains("uri") || !s3::is_s3_uri(model::setting_or(catalog, "warehouse"))) return false;
+  const std::optional<StoreKind> kind = store_kind_of(model::setting_or(catalog, "warehouse"));
+  if (catalog.contains("uri") || !kind) return false;
   const model::Properties store = model::store_settings(options, format);
-  if (store.contains("s3.access-key") || store.contains("s3.secret-key")) return false;
-  return s3::process_environment("AWS_ACCESS_KEY_ID").empty() &&
-         s3::process_environment("AWS_WEB_IDENTITY_TOKEN_FILE").empty();
+  const auto are_unset = [](std::initializer_list<const char*> variables) {
+    return std::ranges::all_of(variables, [](auto name) { return s3::process_environment(name).empty(); });
+  };
+  if (model::has_store_login(store, *kind)) return false;
+  if (kind == StoreKind::kOss) return are_unset({"OSS_ACCESS_KEY_ID"});
+  if (kind == StoreKind::kAzure) {
+    return are_unset({"AZURE_STORAGE_KEY", "AZURE_STORAGE_SAS_TOKEN", "AZURE_CLIENT_ID"});
+  }
+  return kind == StoreKind::kS3 && !store.contains("s3.access-key") && !store.contains("s3.secret-key") &&
+         are_unset({"AWS_ACCESS_KEY_ID", "AWS_WEB_IDENTITY_TOKEN_FILE"});
 }
 
 std::unique_ptr<lake::Store> open_vended_store(std::unique_ptr<lake::Store> own,

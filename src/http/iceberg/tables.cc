@@ -71,7 +71,7 @@ Task<Result<Json>> storage_credentials(ApiCall& call, const OpenTable& table) {
   }
   Json list = Json::array();
   if (keys->empty()) co_return list;
-  Json config = model::json_of(catalog::store_address(*table.files));
+  Json config = model::json_of(catalog::store_address(*table.files, table.site));
   config.update(model::json_of(*keys));
   list.push_back({{"prefix", table.loaded.metadata.location}, {"config", std::move(config)}});
   co_return list;
@@ -108,7 +108,7 @@ Reply load_table(ApiCall& call, const Context& context) {
   const bool all = STROM_CO_TRY(call.choice("snapshots", {"all", "refs"})) == "all";
   const OpenTable table = STROM_CO_TRY(co_await open_table(call, context, all ? kAll : kReferenced));
   Json envelope{{"metadata-location", table.loaded.file},
-                {"config", model::json_of(catalog::store_address(*table.files))}};
+                {"config", model::json_of(catalog::store_address(*table.files, table.site))}};
   if (header_lists(call.request, "x-iceberg-access-delegation", "vended-credentials")) {
     const auto vended = co_await storage_credentials(call, table);
     if (vended.code() == ErrorCode::kSecurityToken) {

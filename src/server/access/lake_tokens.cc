@@ -1,9 +1,10 @@
 #include "server/access/lake_tokens.h"
 
 #include "auth/access_control.h"
+#include "base/object_stores.h"
 #include "catalog/warehouse.h"
 #include "model/store_settings.h"
-#include "s3/address.h"
+#include "s3/s3_file_system.h"
 #include "server/access/client_tokens.h"
 #include "server/metadata/dynamic_options.h"
 #include "server/metadata/metadata_reader.h"
@@ -42,26 +43,36 @@ async::Task<Result<fs::AccessToken>> LakeTokens::issue(rpc::Session session, mod
   const fs::TokenScope scope{
       session.principal_name, {}, token_scope(data, layout, RemoteLogs::kExcluded).listable};
   const std::optional<model::LakeFormat> format = data.tables.front()->options.lake_format;
-  if (!format || scope.listable.empty() || !s3::is_s3_uri(scope.listable.front())) {
-    co_return make_error(ErrorCode::kSecurityToken, "table {} has no lake directory of its own on S3", path);
+  if (!format || scope.listable.empty() || !is_object_uri(scope.listable.front())) {
+    co_return make_error(ErrorCode::kSecurityToken,
+                         "table {} has no lake directory of its own in an object store", path);
   }
   LakeStoreSettings store = STROM_CO_TRY(co_await lake_store_settings(services_, *format));
   std::shared_ptr<fs::FileSystem> own;
-  if (store.has_own || facts.s3 == nullptr) {
+  if (store.has_own || facts.s3 == nullptr ||
+      store_kind_of(scope.listable.front()) != facts.s3->config().kind) {
     if (own_store_ == nullptr)
       own_store_ = std::make_shared<catalog::Warehouse>(services_.runtime(), services_.loop());
     const catalog::TableSite site{scope.listable.front(), true, std::move(store.all)};
     own = STROM_CO_TRY(co_await own_store_->files(site));
   }
   fs::FileSystem& files = own != nullptr ? *own : *facts.remote;
+  if (store_kind_of(scope.listable.front()) == StoreKind::kAzure) {
+    if (facts.access->authorizes()) {
+      co_return make_error(ErrorCode::kSecurityToken, "Azure's tokens cannot be restricted to table {}",
+                           path);
+    }
+    auto token = co_await files.access_token(services_.loop(), scope.listable);
+    if (!token.ok()) co_return Error{ErrorCode::kSecurityToken, token.error().message};
+    co_return token;
+  }
   if (!files.can_scope(scope)) {
     // A session that may read everything gets a token without a policy there.
     if (own == nullptr) co_return co_await client_token(services_, std::move(session));
-    co_return make_error(
-        ErrorCode::kSecurityToken,
-        "no S3 token can be restricted to table {}: strom.s3.session-policies is false, or its "
-        "path is too long for a session policy",
-        path);
+    co_return make_error(ErrorCode::kSecurityToken,
+                         "no token can be restricted to table {}: strom.s3.session-policies is false, or its "
+                         "path is too long for a session policy",
+                         path);
   }
   auto token = co_await files.scoped_token(services_.loop(), scope);
   if (!token.ok()) co_return Error{ErrorCode::kSecurityToken, token.error().message};
