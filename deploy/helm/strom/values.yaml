@@ -27,14 +27,15 @@ zookeeper:
   address: ""
 
 remoteStorage:
-  # Storage that all servers share. Set exactly one: s3://bucket/prefix, or a claim with the access mode ReadWriteMany.
+  # Storage that all servers share. Set exactly one: a URI such as s3://bucket/prefix, or a ReadWriteMany claim.
   url: ""
   existingClaim: ""
-  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Omit it if the service account has an IAM role.
+  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or another store's variables, such as AZURE_STORAGE_KEY.
+  # Omit it if the service account has an identity in the cloud.
   credentialsSecret: ""
 
 backup:
-  # Turns on backups; see docs/operations/backup.md. Set one: s3://bucket/prefix, or a claim with the access mode ReadWriteMany.
+  # Turns on backups; see docs/operations/backup.md. Set one: a URI such as s3://bucket/prefix, or a ReadWriteMany claim.
   # It holds secrets, so it must be outside remoteStorage.
   url: ""
   existingClaim: ""

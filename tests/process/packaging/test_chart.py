@@ -55,6 +55,8 @@ def test_nested_options_are_flattened():
     [
         (r"config.a.b=1,config.a\.b=2", "two values for a.b"),
         ("backup.url=s3://bucket/data/backup", "outside remoteStorage"),
+        ("remoteStorage.url=abfs://c@a.dfs.core.windows.net/d,backup.url=abfss://c@a.dfs.core.windows.net/d/b", "outside remote"),
+        ("remoteStorage.url=hdfs://namenode/data", "invalid remoteStorage.url"),
         ("backup.url=/backup", "invalid backup.url"),
         ("backup.url=s3://b,backup.existingClaim=b", "at most one"),
         ("lake.tiering=true", "invalid lake.tiering"),

@@ -114,15 +114,22 @@ builtin
 {{- end -}}
 {{- end -}}
 
+{{- define "strom.storeUri" -}}^(s3a?|abfss?|gs|oss|cosn?|obs)://.{{- end -}}
+
+{{/* One spelling for each scheme, with a final slash. */}}
+{{- define "strom.comparableUri" -}}
+{{- print (trimSuffix "/" .) "/" | replace "s3a://" "s3://" | replace "abfs://" "abfss://" | replace "cos://" "cosn://" -}}
+{{- end -}}
+
 {{- define "strom.backupDir" -}}
 {{- $backup := .Values.backup | default dict -}}
 {{- $remote := .Values.remoteStorage -}}
 {{- if and $backup.url $backup.existingClaim -}}
 {{- fail "set at most one of backup.url and backup.existingClaim" -}}
-{{- else if and $backup.url (not (regexMatch "^s3a?://." $backup.url)) -}}
-{{- fail "invalid backup.url; expected s3://bucket/prefix" -}}
-{{- else if or (and $backup.url $remote.url (hasPrefix (print (trimSuffix "/" $remote.url) "/" | replace "s3a://" "s3://")
-                                                       (print $backup.url "/" | replace "s3a://" "s3://")))
+{{- else if and $backup.url (not (regexMatch (include "strom.storeUri" .) $backup.url)) -}}
+{{- fail "invalid backup.url; expected a URI with s3://, abfss://, gs://, oss://, cosn:// or obs://" -}}
+{{- else if or (and $backup.url $remote.url (hasPrefix (include "strom.comparableUri" (toString $remote.url))
+                                                       (include "strom.comparableUri" (toString $backup.url))))
                (and $backup.existingClaim (eq $backup.existingClaim (toString $remote.existingClaim))) -}}
 {{- fail "the backup holds secrets, so it must be outside remoteStorage, which clients can read" -}}
 {{- end -}}
@@ -133,8 +140,8 @@ builtin
 {{- $remote := .Values.remoteStorage -}}
 {{- if eq (empty $remote.url) (empty $remote.existingClaim) -}}
 {{- fail "set exactly one of remoteStorage.url and remoteStorage.existingClaim" -}}
-{{- else if and $remote.url (not (regexMatch "^s3a?://." $remote.url)) -}}
-{{- fail "invalid remoteStorage.url; expected s3://bucket/prefix, or set remoteStorage.existingClaim instead" -}}
+{{- else if and $remote.url (not (regexMatch (include "strom.storeUri" .) $remote.url)) -}}
+{{- fail "invalid remoteStorage.url; expected a URI with s3://, abfss://, gs://, oss://, cosn:// or obs://, or set remoteStorage.existingClaim instead" -}}
 {{- end -}}
 {{- $service := include "strom.name" . -}}
 {{- $qualified := printf "%s.%s" $service .Release.Namespace -}}
