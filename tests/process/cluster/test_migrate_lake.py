@@ -4,6 +4,7 @@ test_migration_guide.py in tests/process/manual has the real Fluss.
 """
 
 import json
+import pathlib
 import shutil
 import subprocess
 
@@ -100,7 +101,7 @@ def test_the_lake_is_checked_while_the_servers_run(original):
     ("paimon.metastore", "hive", "'hive' is not supported"),
     ("iceberg.type", "glue", "'glue'"),
     ("paimon.warehouse", "hdfs:///wh", "hdfs:// is not supported"),
-    ("iceberg.warehouse", "oss://bucket/wh", "oss:// is not supported"),
+    ("iceberg.warehouse", "wasb://c@a.blob.core.windows.net/wh", "wasb:// is not supported"),
     ("paimon.warehouse", "{}/absent", "does not exist"),
     ("iceberg.warehouse", "{}/absent", "does not exist"),
 ])
@@ -108,6 +109,18 @@ def test_a_wrong_catalog_or_warehouse_is_refused(original, tmp_path, key, value,
     [error] = original.report({f"datalake.{key}": value.format(tmp_path)})["errors"]
     assert f"failed to open the lake of table fluss.{key.partition('.')[0]} " in error and reason in error
     assert not (tmp_path / "absent").exists()
+
+
+@pytest.mark.full
+def test_a_lake_in_another_clouds_store_is_checked(original, make_store):
+    """Paimon's paths are relative, so a copy of its files is the same table."""
+    store = make_store("oss")
+    options = {f"datalake.paimon.{key}": value for key, value in (store.access_options() | {"warehouse": store.root("wh")}).items()}
+    assert "does not exist" in original.report(options)["errors"][0]
+    for file in filter(pathlib.Path.is_file, original.location("paimon").rglob("*")):
+        store.write(f"wh/{file.relative_to(original.warehouse)}", file.read_bytes())
+    report = original.report(options)
+    assert (report["errors"], report["lake_snapshots"]) == ([], 2)
 
 
 def test_an_unreadable_lake_is_only_a_warning_without_verification(original):

@@ -90,6 +90,7 @@ class MockCatalog(http.server.ThreadingHTTPServer):
         self.tokens, self.secrets = ["personal-token"], []
         self.tag_status = {"unity": 400, "nessie": 500}.get(flavor)
         self.commit_faults = []  # the statuses of the next snapshots; with a server error, the commit takes effect
+        self.vended = None  # the options for a store other than MinIO
         self.vended_endpoint = store["s3.endpoint"]
         self.sts = botocore.session.Session().create_client(
             "sts", "us-east-1", endpoint_url=store["s3.endpoint"], aws_access_key_id=store["s3.access-key-id"],
@@ -218,6 +219,8 @@ class MockCatalog(http.server.ThreadingHTTPServer):
     def access(self, name):
         """The credentials reach only this table."""
         location = self.tables[name].location
+        if self.vended:
+            return {"config": self.vended, "storage-credentials": [{"prefix": location, "config": self.vended}]}
         bucket, prefix = location.removeprefix("s3://").split("/", 1)
         statements = [{"Effect": "Allow", "Action": "s3:*", "Resource": f"arn:aws:s3:::{bucket}/{prefix}/*"},
                       {"Effect": "Allow", "Action": "s3:ListBucket", "Resource": f"arn:aws:s3:::{bucket}",
