@@ -14,7 +14,7 @@ from kafka_fixtures import broker, kafka_cluster, kafka_process, listener, make_
 from minio_fixture import make_minio, minio  # noqa: F401 (registers the fixtures)
 from minio_server import why_no_minio
 from server import Server
-from store_fixtures import azurite, emulator, fake_gcs, make_store  # noqa: F401 (registers the fixtures)
+from store_fixtures import azurite, emulator, entra_id, fake_gcs, google_identity, make_store, shared_emulator  # noqa: F401
 
 LAKE_CACHES = itertools.count()
 

@@ -5,6 +5,7 @@ import contextlib
 import http.client
 import os
 import pathlib
+import socket
 import ssl
 import subprocess
 import sys
@@ -131,7 +132,7 @@ class Emulator(Store):
                 command, env=variables, cwd=self.directory, stdin=subprocess.DEVNULL, stdout=output, stderr=output
             )
         end = time.monotonic() + START_LIMIT_S
-        while not self._responds():
+        while not self._listens():
             assert self.process.poll() is None, f"{self.name} exited:\n{log.read_text()}"
             assert time.monotonic() < end, f"{self.name} did not start:\n{log.read_text()}"
             time.sleep(0.05)
@@ -139,10 +140,18 @@ class Emulator(Store):
             self.create_bucket()
         return self
 
-    def _responds(self):
-        with contextlib.suppress(OSError):
-            return bool(self.send("GET", "/"))
-        return False
+    def _listens(self):
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", self.port)) == 0
+
+    def reset(self):
+        """Makes it serve an empty bucket, whatever a test has done to it."""
+        if self.process.poll() is not None:
+            self.start()
+        self.create_bucket()
+        self.delete_bucket()
+        self.create_bucket()
+        return self
 
     def send(self, method, target, headers=None, body=b""):
         return send(self.port, method, target, headers, body)
