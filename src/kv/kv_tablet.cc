@@ -17,6 +17,7 @@ Task<Result<std::shared_ptr<KvTablet>>> KvTablet::open(TabletSurroundings surrou
                                                        log::Log& log, Offset watermark,
                                                        async::StopSource& stop, RecoveredState* standby) {
   auto state = STROM_CO_TRY(co_await recover_state(surroundings, spec, log, watermark, stop, standby));
+  spec.changelog = nullptr;  // It need not outlive the recovery.
   co_return std::shared_ptr<KvTablet>(new KvTablet(surroundings, std::move(spec), log, std::move(state)));
 }
 

@@ -72,6 +72,8 @@ class Prefetcher {
       : store_(store), readers_(std::move(readers)), scope_(store.loop()) {}
   // Must have finished before it is destroyed. Later reads get no read-ahead.
   async::Task<void> stop();
+  // Owns the shard's remote reads that no caller waits for.
+  async::TaskScope& scope() { return scope_; }
 
   // Returns the cursor that a read of the log in `directory` continues, or else a new one.
   std::shared_ptr<Cursor> cursor_for(const std::string& directory, model::Offset from);

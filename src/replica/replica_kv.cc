@@ -5,6 +5,7 @@
 #include "format/kv_batch.h"
 #include "replica/replica.h"
 #include "replica/standby.h"
+#include "replica/stoppable_changelog.h"
 #include "replica/wal_port.h"
 
 namespace strom::replica {
@@ -68,8 +69,9 @@ Task<Status> Replica::open_state(const model::LeaderAndIsr& role, async::StopSou
   } else if (decides_alone(role)) {
     high_watermark_ = log_->end_offset();
   }
+  StoppableChangelog changelog(shared_from_this(), config_.remote_logs, stop);
   kv_ = STROM_CO_TRY(co_await kv::KvTablet::open(
-      *config_.states, {path_, config_.state_directory, std::move(table), &tiers_}, *log_, high_watermark_,
+      *config_.states, {path_, config_.state_directory, std::move(table), &changelog}, *log_, high_watermark_,
       stop, standby != nullptr ? &standby->state() : nullptr));
   standby_ = nullptr;
   if (role.loss_epoch >= model::LeaderEpoch(0)) kv_->discard_reserved_ids();

@@ -140,7 +140,8 @@ def test_a_query_waits_for_a_leaderless_bucket_no_longer_than_its_timeout(make_c
 @pytest.mark.parametrize("standby", ["true", "false"])
 def test_crashes_during_an_s3_outage_leave_every_bucket_served(make_cluster, minio, standby):
     quick = dict.fromkeys(("kv.snapshot.interval", "remote.log.task-interval-duration", "log.retention.check-interval"), "500 ms")
-    cluster = make_cluster({**SAFE, **SMALL_SEGMENTS, **minio.options(), **quick, SESSION_TIMEOUT: "20s"})
+    patient = {SESSION_TIMEOUT: "20s", "strom.s3.request-timeout": "10 min"}  # No replica may wait for a request to time out.
+    cluster = make_cluster({**SAFE, **SMALL_SEGMENTS, **minio.options(), **quick, **patient})
     options = ("--set", "table.log.tiered.local-segments=1", "--set", f"table.kv.standby-replica.enabled={standby}")
     create(cluster, "t", *REPLICATED, *KEYED, "--buckets", "3", *options)
     create(cluster, "log", *REPLICATED, "--buckets", "6")
