@@ -92,7 +92,7 @@ Result<Config> Config::from(const Options& options, const Environment& environme
   config.client_tokens = options.get(option::kS3ClientTokens);
   config.session_policies = options.get(option::kS3SessionPolicies);
   config.scoped_tokens = options.get(option::kAuthorizerEnabled);
-  config.ca_file = options.get(option::kS3CaFile);
+  config.ca_file = first_set({options.get(option::kS3CaFile), environment("AWS_CA_BUNDLE")});
   config.max_connections = static_cast<size_t>(options.get(option::kS3MaxConnections));
   config.request_timeout = options.get(option::kS3RequestTimeout);
   if (kind != StoreKind::kS3) {
@@ -102,7 +102,6 @@ Result<Config> Config::from(const Options& options, const Environment& environme
   STROM_TRY(set_endpoints(config, options, environment));
   STROM_TRY(set_identity(config, options, environment));
   config.role_arn = options.get(option::kS3RoleArn);
-  config.ca_file = first_set({config.ca_file, environment("AWS_CA_BUNDLE")});
   return config;
 }
 

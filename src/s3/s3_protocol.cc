@@ -134,6 +134,8 @@ class S3Protocol final : public Protocol {
   Request get(const Location& object, const std::string& version) const override {
     Request request = s3_request(config_, "GET", object);
     if (!version.empty()) request.headers["if-match"] = version;
+    // Otherwise OSS returns the whole object for a range that reaches past its end.
+    if (config_.kind == StoreKind::kOss) request.headers["x-oss-range-behavior"] = "standard";
     return request;
   }
 

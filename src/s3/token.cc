@@ -60,8 +60,10 @@ Result<Config> config_of_token(const fs::AccessToken& token, const Environment& 
   const auto options = Options::from_settings(settings);
   if (!options.ok()) return invalid_token(options.error().message);
   // An incomplete login in the variables of another store would be an error.
-  const Environment nothing = [](const char*) { return std::string(); };
-  auto config = Config::from(*options, kind == StoreKind::kS3 ? environment : nothing, kind);
+  const Environment only_ca = [&environment](const char* name) {
+    return std::string_view(name) == "AWS_CA_BUNDLE" ? environment(name) : std::string();
+  };
+  auto config = Config::from(*options, kind == StoreKind::kS3 ? environment : only_ca, kind);
   if (!config.ok()) return invalid_token(config.error().message);
   config->credentials = std::move(credentials);
   config->web_identity.reset();
