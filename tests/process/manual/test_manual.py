@@ -99,6 +99,12 @@ def test_psql_reads_the_port(reader, standalone):
     reader.run()
 
 
+@follows("operations/object-stores")
+def test_the_doctor_checks_a_directory_and_leaves_it_empty(reader):
+    reader.run()
+    assert list((reader.directory / "remote").iterdir()) == []
+
+
 @follows("guides/build-a-dashboard")
 def test_the_dashboard_has_its_view(reader, standalone):
     reader.replacements[":5433"] = f":{(port := free_port())}"
