@@ -100,6 +100,8 @@ constexpr std::string_view kUnused[] = {
     "gs.*",
     "obs.*",
     "oss.*",
+    // The token that a lake's catalog vends, which module s3 also reads by name.
+    "strom.azure.access-token",
     // Security: the keys of single listeners and the authorizer type are read by name in module auth.
     "acl.notification.expiration-time",
     "authorizer.type",

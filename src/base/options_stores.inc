@@ -25,9 +25,6 @@ STROM_OPTION(kAzureAuthority, "fs.azure.account.oauth2.msi.authority", std::stri
              "URL of Microsoft Entra ID. Defaults to AZURE_AUTHORITY_HOST, or "
              "https://login.microsoftonline.com.")
 STROM_OPTION(
-    kAzureAccessToken, "strom.azure.access-token", std::string, "", kServer, {},
-    "OAuth 2.0 access token, instead of any other login. It is never renewed, so it suits only commands.")
-STROM_OPTION(
     kAzureEndpoint, "strom.azure.endpoint", std::string, "", kServer, {},
     "URL of an emulator or gateway, which takes the account's name as the first segment of the path. "
     "Defaults to the Blob endpoint of the account in the URI.")

@@ -149,7 +149,10 @@ Status configure_azure(Config& config, const Options& options, const Environment
     config.path_style = true;
   }
   config.sts_endpoint = config.endpoint;
-  if (const std::string& token = options.get(option::kAzureAccessToken); !token.empty()) {
+  // A lake's catalog may vend a token, which replaces every other login.
+  if (const auto vended = options.settings().find("strom.azure.access-token");
+      vended != options.settings().end()) {
+    const std::string& token = vended->second.value;
     if (!is_token_text(token))
       return Error{ErrorCode::kInvalidConfig, "strom.azure.access-token is not a token"};
     config.credentials = Credentials{.session_token = token};
