@@ -95,7 +95,7 @@ Properties options_of_connection_string(std::string_view text) {
 }
 
 bool is_store_address(std::string_view key, std::string_view value) {
-  return contains(kStoreAddressKeys, key) ||
+  return strom::contains(kStoreAddressKeys, key) ||
          (key == "fs.gs.auth.type" && equal_ignoring_case(value, "UNAUTHENTICATED"));
 }
 
