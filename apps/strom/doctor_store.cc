@@ -29,10 +29,11 @@ Result<Options> options_with_store(const StoreToCheck& store) {
   return Error{ErrorCode::kInvalidConfig, "--store needs a URI, or a --config file with remote.data.dir"};
 }
 
-Result<std::unique_ptr<fs::FileSystem>> open_store_to_check(async::Runtime& runtime, const Options& options) {
+Result<std::unique_ptr<strom::fs::FileSystem>> open_store_to_check(async::Runtime& runtime,
+                                                                   const Options& options) {
   const std::string& root = options.get(option::kRemoteDataDir);
   const std::optional<StoreKind> kind = store_kind_of(root);
-  if (!kind) return fs::open_file_system(runtime, root);
+  if (!kind) return strom::fs::open_file_system(runtime, root);
   s3::Config config = STROM_TRY(s3::Config::from(options, s3::process_environment, *kind));
   config.page_files = s3::kExaminedPageFiles;
   auto transport = STROM_TRY(s3::make_aws_transport(config));
