@@ -80,7 +80,7 @@ class Http:
         return self.api.change("POST", "tables", table)["warnings"]
 
     def alter(self, name, options):
-        return self.api.change("PATCH", f"tables/fluss/{name}", {"set": options})["warnings"]
+        return self.api.change("PATCH", f"tables/fluss/{name}", {"options": options})["warnings"]
 
     def rescale(self, name):
         return self.api.change("PATCH", f"tables/fluss/{name}", {"bucket_count": 3})["warnings"]

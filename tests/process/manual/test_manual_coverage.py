@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 
+import test_large_queries  # noqa: F401 (registers its pages)
 import test_leave_fluss  # noqa: F401 (registers its pages)
 import test_manual  # noqa: F401 (registers its pages)
 import test_migration_guide  # noqa: F401 (registers its pages)
