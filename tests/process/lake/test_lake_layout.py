@@ -152,7 +152,7 @@ def test_a_layout_that_cannot_work_is_refused(make_server):
                    f"'table.datalake.format' = 'iceberg', '{PARTITION_BY}' = ' MONTH( `d` )'); "
                    f"ALTER TABLE t SET ('{SORT_BY}' = 'd desc nulls first')")
     assert done.returncode == 0, done.stderr
-    assert "with Flink fail" in done.stderr
+    assert "Flink and Spark connectors fail" in done.stderr
     assert "out of offset order" in done.stderr
 
 
