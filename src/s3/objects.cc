@@ -24,7 +24,12 @@ Result<ObjectPart> part_of(Response response, std::string etag, uint64_t offset,
     part.object_size = size;
     return part;
   }
-  const auto range = parse_content_range(response.header("content-range"));
+  const std::string content_range = response.header("content-range");
+  // Azurite returns no bytes, instead of status 416, for a range that begins at the object's end.
+  if (size == 0 &&
+      content_range == fmt::format("bytes {0}-{1}/{0}", offset, static_cast<int64_t>(offset) - 1))
+    return ObjectPart();
+  const auto range = parse_content_range(content_range);
   if (!range || range->first != offset || size != std::min(length, range->size - offset)) {
     return make_error(ErrorCode::kStorage, "the response does not hold the {} bytes requested at offset {}",
                       length, offset);
