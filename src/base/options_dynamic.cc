@@ -78,8 +78,8 @@ bool is_secret_option(std::string_view key) {
 
 bool is_secret_setting(std::string_view key, std::string_view value) {
   // Credentials of catalogs and object stores that Strom only passes on.
-  constexpr std::array<std::string_view, 5> kForeignSecrets = {"authorization", "api-key", "api.key",
-                                                               "sse.key", "encryption.key"};
+  constexpr auto kForeignSecrets = std::to_array<std::string_view>(
+      {"authorization", "api-key", "api.key", "sse.key", "encryption.key", "private.key"});
   const std::string lower = to_lower(key);
   if (std::ranges::any_of(kForeignSecrets, [&](std::string_view part) { return lower.contains(part); }))
     return true;
