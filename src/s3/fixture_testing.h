@@ -32,9 +32,11 @@ class FileSystemFixture : public ::testing::Test {
     store_->requests.clear();
   }
   S3FileSystem& object_files() { return dynamic_cast<S3FileSystem&>(*files_); }
-  // Advances virtual time.
+  // Advances virtual time, of which one run may take only 30 s.
   void advance(async::Duration duration) {
-    test_->run([&] { return sleep(loop(), duration); });
+    constexpr async::Duration kStep = std::chrono::seconds(20);
+    for (; duration.count() > 0; duration -= kStep)
+      test_->run([&] { return sleep(loop(), std::min(duration, kStep)); });
   }
 
   template <class T>
