@@ -84,8 +84,11 @@ std::string Stream::pack_path(uint64_t number) const { return path(kPackPrefix, 
 
 std::string Stream::seal_path(uint64_t number) const { return path(kSealPrefix, number); }
 
+// Nobody else writes this name. The condition makes the file system probe the store, now and while the server
+// runs, rather than only when a failover needs a seal.
 Task<Status> Stream::create() const {
-  return store_.files.write(store_.loop, seal_path(0), Seal().encode(), store_.deadline);
+  STROM_CO_TRY(co_await store_.files.create(store_.loop, seal_path(0), Seal().encode(), store_.deadline));
+  co_return Status();
 }
 
 Task<Result<StreamListing>> Stream::list(uint64_t from) const {
