@@ -115,7 +115,8 @@ def test_a_wrong_catalog_or_warehouse_is_refused(original, tmp_path, key, value,
 def test_a_lake_in_another_clouds_store_is_checked(original, make_store):
     """Paimon's paths are relative, so a copy of its files is the same table."""
     store = make_store("oss")
-    options = {f"datalake.paimon.{key}": value for key, value in (store.access_options() | {"warehouse": store.root("wh")}).items()}
+    catalog = store.access_options() | {"warehouse": store.root("wh")}
+    options = {f"datalake.paimon.{key}": value for key, value in catalog.items()}
     assert "does not exist" in original.report(options)["errors"][0]
     for file in filter(pathlib.Path.is_file, original.location("paimon").rglob("*")):
         store.write(f"wh/{file.relative_to(original.warehouse)}", file.read_bytes())

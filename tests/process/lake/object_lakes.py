@@ -45,7 +45,8 @@ def engines():
 class ObjectLake:
     def __init__(self, make_server, store, options=None):
         self.store, self.login = store, flags(secrets_of(store))
-        self.server = make_server(store.options() | {"strom.backup.dir": store.root("backup")} | ON_DEMAND | ANY_PORT | (options or {}))
+        backup = {"strom.backup.dir": store.root("backup")}
+        self.server = make_server(store.options() | backup | ON_DEMAND | ANY_PORT | (options or {}))
 
     def lose_server(self):
         self.server.kill()
@@ -55,7 +56,8 @@ class ObjectLake:
         """The catalog must name the store, or an engine would turn to the real cloud."""
         config = Catalog(self.server).get(table_route(f"fluss.{table}"))["config"]
         assert self.store.endpoint in json.dumps(config)
-        secrets = {"account-key": getattr(self.store, "key", ""), "token": "any", "access-key": ACCESS_KEY, "secret-key": SECRET_KEY}
+        secrets = {"account-key": getattr(self.store, "key", ""), "token": "any"}
+        secrets |= {"access-key": ACCESS_KEY, "secret-key": SECRET_KEY}
         code = strom(self.server, "lake", "status", table, "--engine", engine)
         return re.sub(r"<([a-z-]+)>", lambda found: secrets[found[1]], code)
 
@@ -100,7 +102,8 @@ class ObjectTable:
         return self.change()
 
     def expect(self, found):
-        assert by_key({name: row[name] for name in ("k", "v", PARTITION)} for row in found) == by_key(self.rows.values()), self.name
+        found = by_key({name: row[name] for name in ("k", "v", PARTITION)} for row in found)
+        assert found == by_key(self.rows.values()), self.name
 
     def check(self, *arguments):
         self.expect(sql.rows(self.site.server, f"FROM {self.name}", *(arguments or self.site.login)))

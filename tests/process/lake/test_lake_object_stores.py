@@ -1,17 +1,21 @@
 """Both lakes on Azurite and fake-gcs-server, and on simulated OSS, COS and OBS."""
 
 import json
+import subprocess
 
+import psycopg
 import pytest
 
 import partitioned
 import sql
 from cli import failure, strom, write
+from flight_endpoint import FLIGHT_CLIENT, flight
 from http_api import Api
 from identity_mocks import AlibabaSts
 from json_tool import JsonTool, tool_output
 from lake import FORMATS, TierWorker, create_lake_table, sync
 from object_lakes import ObjectLake, ObjectTable, engines, flags, secrets_of  # noqa: F401 (registers the fixture)
+from ports import free_port
 from rest_catalogs import TOOLS, store_at
 from restoring import restore
 from server import ROOT
@@ -29,7 +33,8 @@ def read_by_path(site, table):
     store = site.store
     options = {
         "azurite": lambda: {"adls.connection-string": store.connection_string()},
-        "fake-gcs": lambda: {"gcs.service.host": store.endpoint, "gcs.oauth2.token": "any", "gcs.oauth2.token-expires-at": "4102444800000"},
+        "fake-gcs": lambda: {"gcs.service.host": store.endpoint, "gcs.oauth2.token": "any",
+                             "gcs.oauth2.token-expires-at": "4102444800000"},
         "oss": lambda: {"s3.endpoint": store.endpoint, "s3.region": store.dialect.region, "s3.force-virtual-addressing": "false",
                         "s3.access-key-id": ACCESS_KEY, "s3.secret-access-key": SECRET_KEY},
     }[store.name]()
@@ -77,7 +82,9 @@ def test_every_reader_and_worker_reaches_the_store_and_nobody_learns_its_key(mak
     """The warehouse alone is on Azure, under pyiceberg's name for the login."""
     login = {f"datalake.{name}.adls.connection-string": azurite.connection_string() for name in FORMATS}
     warehouses = {f"datalake.{name}.warehouse": azurite.root("root/warehouse") for name in FORMATS}
-    site = ObjectLake(make_server, azurite, {"strom.lake.tiering": "external"} | login | warehouses)
+    port = free_port()
+    options = {"strom.lake.tiering": "external", "strom.postgres.listen": f"127.0.0.1:{port}"}
+    site = ObjectLake(make_server, azurite, options | login | warehouses)
     for key in (*azurite.options(), "strom.backup.dir"):
         del site.server.options[key]
     site.server.start()
@@ -85,7 +92,12 @@ def test_every_reader_and_worker_reaches_the_store_and_nobody_learns_its_key(mak
         tables = [ObjectTable(site, lake_format, True).populate() for lake_format in FORMATS]
     for table in tables:
         table.check()
-        assert Api(site.server).sql(f"SELECT count(*) FROM {table.name}")[1]["rows"] == [["3"]]
+        query = f"SELECT count(DISTINCT k) FROM {table.name}"
+        assert Api(site.server).sql(query)[1]["rows"] == [["3"]]
+        with psycopg.connect(host="127.0.0.1", port=port, user="strom", dbname="fluss") as connection:
+            assert connection.execute(query).fetchall() == [(3,)]
+        with flight(site.server, *site.login) as endpoint:
+            assert json.loads(subprocess.check_output([sql.client_python(), "-c", FLIGHT_CLIENT, endpoint.uri, query])) == [[3]]
         assert "fs.azure.account.key" in failure(site.server, "scan", table.name)
         assert "needs no repair" in strom(site.server, "lake", "repair", table.name, *site.login)
         shown = strom(site.server, "table", "info", table.name) + strom(site.server, "lake", "status", table.name)

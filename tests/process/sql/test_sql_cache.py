@@ -12,7 +12,7 @@ import pytest
 
 import cli
 import sql
-from flight_endpoint import flight
+from flight_endpoint import FLIGHT_CLIENT, flight
 from harness import poll
 from http_api import ANY_PORT, Api
 from lake import FORMATS, TierWorker, lake_options, sync
@@ -24,10 +24,6 @@ from server import BINARY, Server
 LAKE = "'table.datalake.enabled' = 'true', 'table.datalake.freshness' = '1h'"
 QUERY = "SELECT count(*)::INT, sum(n)::INT, count(DISTINCT text)::INT FROM t"
 ONE_FORMAT = ["paimon", pytest.param("iceberg", marks=pytest.mark.full)]
-FLIGHT_CLIENT = """import json, sys, adbc_driver_flightsql.dbapi as flight_sql
-with flight_sql.connect(sys.argv[1], autocommit=True) as connection, connection.cursor() as cursor:
-    cursor.execute(sys.argv[2])
-    print(json.dumps(cursor.fetchall()))"""
 
 
 class Site(NamedTuple):

@@ -5,6 +5,12 @@ import subprocess
 
 from server import BINARY
 
+# A program for sql.client_python(). It takes the endpoint's URI and a query, and prints the rows as JSON.
+FLIGHT_CLIENT = """import json, sys, adbc_driver_flightsql.dbapi as flight_sql
+with flight_sql.connect(sys.argv[1], autocommit=True) as connection, connection.cursor() as cursor:
+    cursor.execute(sys.argv[2])
+    print(json.dumps(cursor.fetchall()))"""
+
 
 @contextlib.contextmanager
 def flight(server, *flags):
