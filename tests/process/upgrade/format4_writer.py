@@ -1,7 +1,7 @@
 """Writes fixtures/format-4-NAME.tar.xz for each NAME in the arguments.
 
-STROM_BIN must be a build of commit c58d66a4, with its strom-lake beside it. RocksDB stores the host name, so run this in
-`unshare --uts`, after `hostname localhost`:
+STROM_BIN must be a build of commit c58d66a4, or for `azure`, `gcs` and `oss` of commit ec9da28c, with its strom-lake beside it.
+RocksDB stores the host name, so run this in `unshare --uts`, after `hostname localhost`:
 
 "$(tools/python_env tools/requirements.txt)/bin/python" tests/process/upgrade/format4_writer.py NAME...
 """
@@ -22,6 +22,7 @@ import format4_databases
 import format4_kafka
 import format4_mirrors
 import format4_storage
+import format4_stores
 import format4_tables
 from backup_copies import checkpoints
 from dropping import dropped
@@ -90,6 +91,7 @@ WRITERS = {
     "s3": write_s3,
     "outage": lambda directory: ({}, format4_storage.write_outage(directory)),
     "copied": lambda directory: ({}, format4_storage.write_copied(directory)),
+    **{name: functools.partial(format4_stores.write, name) for name in format4_stores.STORES},
 }
 
 
