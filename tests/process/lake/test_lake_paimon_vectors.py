@@ -191,7 +191,7 @@ def test_java_deletes_from_a_log_table(table, java, pypaimon, arguments, options
     assert any('"COMPACT"' in path.read_text() for path in table.location.glob("snapshot/snapshot-*"))
 
 
-def test_create_warns_of_flinks_batch_read(make_server):
+def test_create_warns_of_batch_union_reads(make_server):
     server = make_server().start()
     table = ["--column", "id INT", "--set", "table.datalake.enabled=true", "--set", f"{VECTORS}=true"]
     keyed, log = cli.run(server, "table", "create", "keyed", *KEY, *table), cli.run(server, "table", "create", "log", *table)
