@@ -67,6 +67,12 @@ def assert_records(site, ledger):
         assert [(row["__offset"], bytes.fromhex(row["value"])) for row in scanned] == ledger.visible(topic)
 
 
+def await_state(wire, name, state):
+    """Returns the transaction's description."""
+    poll(lambda: wire.describe(name).state == state, f"{name} is not in the state {state}", LIMIT_S, 0.05)
+    return kt.settled(lambda: wire.describe(name))
+
+
 def stable_offsets(wire):
     return {name: wire.fetch_offset(name, PAYMENTS, stable=True)[:2] for name in OPEN}
 
@@ -84,9 +90,9 @@ def test_open_transactions_are_continued_and_ended(site):
         ledger = Ledger(wire, site.facts["transactions"])
         assert_records(site, ledger)
         for name, own in ledger.producers.items():
-            found = kt.settled(lambda name=name: wire.describe(name))
             state = "Ongoing" if name in OPEN else "CompleteCommit" if name == "short-2" else "CompleteAbort"
-            assert (found.state, found.timeout_ms, list(found.producer)) == (state, HOUR_MS, own["identity"]), name
+            found = await_state(wire, name, state)
+            assert (found.timeout_ms, list(found.producer)) == (HOUR_MS, own["identity"]), name
             assert found.partitions == ({PAYMENTS: [0], DISKLESS: [0]} if name in OPEN else {})
         assert {error for error, _ in stable_offsets(wire).values()} == {gw.UNSTABLE}
         assert {wire.fetch_offset(name, PAYMENTS).offset for name in OPEN} == {STABLE_OFFSET}
@@ -171,11 +177,12 @@ def test_open_transactions_are_aborted_by_their_timeout_or_a_restore(kind, tmp_p
         with Brokers(site) as wire:
             ledger = Ledger(wire, state)
             for name in OPEN:
-                poll(lambda name=name: wire.describe(name).state == "CompleteAbort", f"{name} stays open", LIMIT_S, 0.05)
+                await_state(wire, name, "CompleteAbort")
                 assert wire.end(name, ledger.producers[name]["identity"], commits=True, version=4)[0] == kt.FENCED
                 ledger.decide(name, "aborted")
                 ledger.init(name, 2)
                 ledger.run(name, commits=True)
+                await_state(wire, name, "CompleteCommit")
             assert open_transactions(site) == []
             assert stable_offsets(wire) == dict.fromkeys(OPEN, (0, STABLE_OFFSET))
         assert_records(site, ledger)

@@ -49,8 +49,8 @@ def test_indexes_find_old_and_new_rows(site):
     keep_writing(site, [orders])
     for column in ("title", "amount"):
         assert_lookups(site, orders, column, range(110))
-    if site.kind != "copy":  # A copy has no indexes.
-        assert not any("rebuilding secondary index" in server.text() for server in tablets(site))
+    if site.kind == "standalone":  # A copy has no indexes, and a cluster may elect a replica whose index lags.
+        assert "rebuilding secondary index" not in site.coordinator.text()
 
 
 @on(*KINDS, full=["cluster", "copy"])
