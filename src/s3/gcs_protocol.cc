@@ -99,6 +99,7 @@ class ResumableUpload final : public PartUpload {
     last_ = {};
     if (session_.empty()) co_return;
     Request request = gcs_request(config_, "DELETE", session_);
+    request.headers["content-length"] = "0";  // The API demands it for this DELETE.
     request.is_cleanup = true;
     (void)co_await objects.send("abort", object_, std::move(request));
   }

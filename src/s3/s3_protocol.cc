@@ -27,7 +27,8 @@ struct Dialect {
 Dialect dialect_of(StoreKind kind) {
   if (kind == StoreKind::kOss) return {"oss", "x-oss-forbid-overwrite", Paging::kTokens};
   if (kind == StoreKind::kCos) return {"cos", "x-cos-forbid-overwrite", Paging::kMarkers};
-  if (kind == StoreKind::kObs) return {"obs", "x-obs-forbid-overwrite", Paging::kMarkers, false};
+  // The headers of OBS have the prefix of the signature's protocol.
+  if (kind == StoreKind::kObs) return {"obs", "x-amz-forbid-overwrite", Paging::kMarkers, false};
   return {"amz", "If-None-Match", Paging::kTokens};
 }
 
@@ -152,7 +153,11 @@ class S3Protocol final : public Protocol {
       text += (has_tokens ? "&continuation-token=" : "&marker=") + percent_encode(query.token);
     if (!query.after.empty())
       text += (has_tokens ? "&start-after=" : "&marker=") + percent_encode(query.after);
-    if (config_.page_files > 0) text += fmt::format("&max-keys={}", config_.page_files);
+    if (config_.page_files > 0) {
+      text += fmt::format("&max-keys={}", config_.page_files);
+    } else if (config_.kind == StoreKind::kOss) {
+      text += "&max-keys=1000";  // Its default is 100.
+    }
     return s3_request(config_, "GET", directory.with_key(""), text);
   }
 

@@ -231,7 +231,9 @@ Response SimulatedStore::handle_s3(const Request& request, const std::string& pa
   }
   const bool has_own_header = kind_ != StoreKind::kS3;
   if (has_own_header && request.headers.contains("if-none-match")) return error(400, "NotImplemented");
-  const std::string forbid = fmt::format("x-{}-forbid-overwrite", to_lower(object_store(kind_).name));
+  const std::string forbid =
+      fmt::format("x-{}-forbid-overwrite",
+                  kind_ == StoreKind::kObs ? std::string("amz") : to_lower(object_store(kind_).name));
   if (has_own_header ? header(request, forbid) == "true" : header(request, "if-none-match") == "*") {
     if (auto refusal = refuse_create(key)) return *std::move(refusal);
   }
