@@ -176,8 +176,11 @@ Task<Result<std::optional<ObjectPart>>> Objects::get_range(Location object, uint
     co_return failed("read", object, {ErrorCode::kStorage, "it was replaced meanwhile"});
   if (!response.succeeded()) {
     Error error = rejected("read", object, response);
-    // Neither must a wrong clock or key.
-    if (!context_.client.verified()) error.code = ErrorCode::kRequestTimeOut;
+    // Neither must a wrong clock or key, or a signature or role that ends while the server runs. S3 also
+    // denies single objects, and a lake's store, which has no roots, renews its credentials after kStorage.
+    const bool is_locked_out = (error.cause == Cause::kCredentials || error.cause == Cause::kDenied) &&
+                               context_.config.kind != StoreKind::kS3 && !context_.config.roots.empty();
+    if (is_locked_out || !context_.client.verified()) error.code = ErrorCode::kRequestTimeOut;
     co_return error;
   }
   auto part = part_of(std::move(response), std::move(version), offset, length);
@@ -196,7 +199,8 @@ Task<Status> Objects::remove_directory(Location directory) {
   if (!context_.protocol.has_directories() || directory.key.empty()) co_return Status();
   const Response response =
       STROM_CO_TRY(co_await send("delete", directory, context_.protocol.remove(directory)));
-  if (response.succeeded() || response.status == 409 ||
+  // A directory that stays does no harm. It may have new files, or Azure may refuse to delete it as a blob.
+  if (response.succeeded() || response.status == 409 || response.status == 400 ||
       context_.protocol.absence(response) == Absence::kObject)
     co_return Status();
   co_return rejected("delete", directory, response);

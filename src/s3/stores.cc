@@ -40,6 +40,7 @@ Result<Store*> S3FileSystem::store_of(StoreKind kind) const {
   Config config = STROM_TRY(configure_(kind));
   config.max_connections = main_.config.max_connections;
   store = std::make_unique<Store>(runtime_, std::move(config), transport_);
+  store->client.set_verified(false);  // Only the roots' store is checked at startup.
   if (is_shut_down_) store->client.shutdown();
   return store.get();
 }
