@@ -96,6 +96,12 @@ TEST(CloudConfig, AzureClientsNeverGetTheServersPrincipal) {
   EXPECT_EQ(with({{"fs.azure.account.key", "a2V5"}}).value().azure_reader.value().client_id, "one");
   EXPECT_FALSE(
       with({{"fs.azure.account.key", "a2V5"}, {"authorizer.enabled", "true"}}).value().client_tokens);
+  // The server is that principal in every other account, such as that of its backups.
+  EXPECT_FALSE(with({{"fs.azure.account.key.account.dfs.core.windows.net", "a2V5"}}).value().client_tokens);
+  const Config as_principal =
+      with({{"fs.azure.account.key", "unused!"}, {"azure.account.auth.type", "OAuth"}}).value();
+  EXPECT_TRUE(as_principal.azure_login("account").principal);
+  EXPECT_FALSE(as_principal.client_tokens);
 }
 
 // These are the check values of CRC-64/NVME and of MD5's specification.
@@ -180,6 +186,29 @@ TEST_F(CloudLogins, AClientReadsWithATokenOfOssOrAzure) {
                             .value();
     EXPECT_EQ(run(client->read(loop(), path("f"))).value(), buffer_of("x"));
   }
+}
+
+TEST_F(CloudLogins, AKeyThatTheStoreRejectsIsAnOutage) {
+  const auto with_revoked_key = [](StoreKind kind) {
+    Config config = SimulatedStore::config(kind);
+    config.credentials = Credentials{"revoked", "secret", "revoked"};
+    return config;
+  };
+  for (const StoreKind kind : {StoreKind::kOss, StoreKind::kAzure, StoreKind::kGcs}) {
+    open_simulated(with_revoked_key(kind));
+    EXPECT_EQ(read("f").code(), ErrorCode::kRequestTimeOut);
+  }
+  // A former root is in that store.
+  open_simulated();
+  const auto former = [&](StoreKind kind) -> Result<Config> {
+    Config config = with_revoked_key(kind);
+    config.roots.clear();
+    return config;
+  };
+  files_ =
+      S3FileSystem::open(runtime(), "s3://bucket/root", SimulatedStore::config(), store_, former).value();
+  EXPECT_EQ(run(files_->read(loop(), "oss://bucket/f")).code(), ErrorCode::kRequestTimeOut);
+  files_.reset();
 }
 
 TEST_F(CloudLogins, AnotherStoreWithoutOptionsIsAnOutage) {

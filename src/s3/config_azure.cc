@@ -1,5 +1,6 @@
 // The options of Azure Blob Storage. As in Hadoop, a key that ends in an account's host applies to that
 // account.
+#include <algorithm>
 #include <set>
 
 #include "auth/crypto.h"
@@ -9,6 +10,8 @@
 
 namespace strom::s3 {
 namespace {
+
+constexpr std::string_view kAzureAuthType = "fs.azure.account.auth.type";
 
 // The account that follows the name of an option in `key`, which may lack its `fs.`. Empty if there is none.
 std::string account_after(std::string_view key, std::string_view option) {
@@ -27,6 +30,9 @@ class AccountSettings {
 
   // The most specific source that has any credentials decides the kind of login.
   Result<AzureLogin> login() const {
+    // Fluss needs some account key also when Hadoop is told to log in as a principal.
+    if (auth_type() == "oauth" && !configured(option::kAzureClientId).empty())
+      return AzureLogin{.principal = STROM_TRY(principal())};
     for (const Source source : {Source::kAccount, Source::kOptions, Source::kEnvironment}) {
       if (const std::string key = value(source, option::kAzureAccountKey, "AZURE_STORAGE_KEY");
           !key.empty()) {
@@ -84,6 +90,15 @@ class AccountSettings {
  private:
   enum class Source : uint8_t { kAccount, kOptions, kEnvironment };
 
+  std::string auth_type() const {
+    std::string general;
+    for (const auto& [key, setting] : options_.settings()) {
+      if (!account_.empty() && account_after(key, kAzureAuthType) == account_) return to_lower(setting.value);
+      if (key == kAzureAuthType || key == kAzureAuthType.substr(3)) general = to_lower(setting.value);
+    }
+    return general;
+  }
+
   std::string value(Source source, Option<std::string> option, const char* variable) const {
     if (source == Source::kOptions) return options_.get(option);
     if (source == Source::kEnvironment) return variable == nullptr ? std::string() : environment_(variable);
@@ -102,6 +117,7 @@ class AccountSettings {
 std::set<std::string> configured_accounts(const Options& options) {
   std::set<std::string> accounts{""};
   for (const auto& [key, setting] : options.settings()) {
+    accounts.insert(account_after(key, kAzureAuthType));
     for (const auto option : {option::kAzureAccountKey, option::kAzureSasToken, option::kAzureClientId,
                               option::kAzureClientSecret, option::kAzureTokenUrl, option::kAzureTenant})
       accounts.insert(account_after(key, option_rows()[option.row].key));
@@ -109,14 +125,22 @@ std::set<std::string> configured_accounts(const Options& options) {
   return accounts;
 }
 
-// Clients never get a token of the principal that the server writes as.
-Status configure_reader(Config& config, const Options& options, const AccountSettings& settings,
-                        const AzureLogin& login) {
+// A token is valid for every account in which its principal has a role.
+bool logs_in_as(const Config& config, std::string_view client_id) {
+  return std::ranges::any_of(config.azure_logins, [client_id](const auto& entry) {
+    const auto& principal = entry.second.principal;
+    return principal && equal_ignoring_case(principal->client_id, client_id);
+  });
+}
+
+// Clients never get a token of a principal that the server writes as.
+Status configure_reader(Config& config, const Options& options, const AccountSettings& settings) {
   const std::string& reader_id = options.get(option::kAzureReaderId);
   if (config.scoped_tokens)
     withhold_tokens(config, "Azure's tokens cannot be restricted to tables, and authorizer.enabled is true");
   // Beside an account key, Fluss's options name the principal of its clients.
-  const bool has_spare_principal = !login.principal && !settings.configured(option::kAzureClientId).empty();
+  const std::string spare_id = settings.configured(option::kAzureClientId);
+  const bool has_spare_principal = !spare_id.empty() && !logs_in_as(config, spare_id);
   if (reader_id.empty() && !has_spare_principal)
     withhold_tokens(config, "strom.azure.reader.client-id is not set");
   if (!config.client_tokens) return {};
@@ -124,8 +148,7 @@ Status configure_reader(Config& config, const Options& options, const AccountSet
     config.azure_reader = STROM_TRY(settings.principal());
     return {};
   }
-  for (const auto& [account, other] : config.azure_logins) {
-    if (!other.principal || !equal_ignoring_case(other.principal->client_id, reader_id)) continue;
+  if (logs_in_as(config, reader_id)) {
     return Error{
         ErrorCode::kInvalidConfig,
         "strom.azure.reader.client-id is the server's own principal; expected one that can only read"};
@@ -175,8 +198,7 @@ Status configure_azure(Config& config, const Options& options, const Environment
       return no_azure_login(account);
   }
   if (!config.roots.empty()) config.endpoint = config.endpoint_of(config.roots.front());
-  return configure_reader(config, options, AccountSettings(options, environment, first_account),
-                          config.azure_login(first_account));
+  return configure_reader(config, options, AccountSettings(options, environment, first_account));
 }
 
 Error no_azure_login(std::string_view account) {
