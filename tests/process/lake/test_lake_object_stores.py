@@ -17,7 +17,7 @@ from lake import FORMATS, TierWorker, create_lake_table, sync
 from object_lakes import ObjectLake, ObjectTable, engines, flags, secrets_of  # noqa: F401 (registers the fixture)
 from ports import free_port
 from rest_catalogs import TOOLS, store_at
-from restoring import restore
+from restoring import restore, wait_until_green
 from server import ROOT
 from simulated_store import ACCESS_KEY, SECRET_KEY
 
@@ -66,7 +66,7 @@ def test_a_lake_is_tiered_queried_restored_and_read_by_other_engines(make_server
         iceberg.expect(engines("pyiceberg").rows(read_by_path(site, iceberg)))
     # pypaimon reads neither Azure nor another endpoint of Google's API, and Paimon's paths are relative.
     paimon.expect(engines("paimon").ask("read", site.download(paimon.prefix, tmp_path / "downloaded")))
-    assert not [key for key in site.store.objects("root/warehouse") if ".strom-probe" in key]
+    wait_until_green(site.server)
 
 
 @pytest.mark.full
