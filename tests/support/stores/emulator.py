@@ -33,7 +33,9 @@ class Response(NamedTuple):
 def send(port, method, target, headers=None, body=b"", ca_file=None):
     """Sends one request to a loopback port, over TLS if there is a CA file."""
     if ca_file:
-        connection = http.client.HTTPSConnection("127.0.0.1", port, timeout=60, context=ssl.create_default_context(cafile=ca_file))
+        connection = http.client.HTTPSConnection(
+            "127.0.0.1", port, timeout=60, context=ssl.create_default_context(cafile=ca_file)
+        )
     else:
         connection = http.client.HTTPConnection("127.0.0.1", port, timeout=60)
     with contextlib.closing(connection):
@@ -109,7 +111,7 @@ class Emulator(Store):
 
     def __init__(self, directory):
         self.directory, self.port, self.process = pathlib.Path(directory), free_port(), None
-        self.endpoint = f"http://127.0.0.1:{self.port}"
+        self.endpoint, self.log = f"http://127.0.0.1:{self.port}", self.directory / "log"
         (self.directory / "data").mkdir(parents=True)
 
     @staticmethod
@@ -125,7 +127,7 @@ class Emulator(Store):
         return {}
 
     def start(self):
-        is_first, command, log = self.process is None, self.command(), self.directory / "log"
+        is_first, command, log = self.process is None, self.command(), self.log
         variables = {"HOME": str(self.directory), **self.variables()}
         with log.open("ab") as output:
             self.process = subprocess.Popen(

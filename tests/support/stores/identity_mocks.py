@@ -87,13 +87,19 @@ class GoogleIdentity(Service):
     account = "strom@test.iam.gserviceaccount.com"
     METADATA_PATH = "/computeMetadata/v1/instance/service-accounts/default/token"
     SCOPES = frozenset(
-        f"https://www.googleapis.com/auth/{name}" for name in ("cloud-platform", "devstorage.read_write", "devstorage.full_control")
+        f"https://www.googleapis.com/auth/{name}"
+        for name in ("cloud-platform", "devstorage.read_write", "devstorage.full_control")
     )
 
     def __init__(self, directory):
         super().__init__()
-        self.directory, self.token_url, self.lifetime_s, self.issued = pathlib.Path(directory), f"{self.endpoint}/token", HOUR_S, {}
-        self.private_key = self.new_key()
+        self.directory, self.token_url, self.lifetime_s, self.issued = (
+            pathlib.Path(directory),
+            f"{self.endpoint}/token",
+            HOUR_S,
+            {},
+        )
+        self.private_key, self.audiences = self.new_key(), [self.token_url]
         self.public_key = subprocess.check_output(["openssl", "pkey", "-pubout"], input=self.private_key, text=True)
         signatures.install()
 
@@ -119,8 +125,7 @@ class GoogleIdentity(Service):
         form = form_of(request)
         if form.get("grant_type") != "urn:ietf:params:oauth:grant-type:jwt-bearer":
             return oauth_error(400, "unsupported_grant_type", "Invalid grant_type.")
-        audiences = [self.token_url, "https://oauth2.googleapis.com/token"]
-        claims = signatures.jwt_claims(form.get("assertion", ""), self.public_key, audiences)
+        claims = signatures.jwt_claims(form.get("assertion", ""), self.public_key, self.audiences)
         if not claims or claims["iss"] != self.account or claims["exp"] - claims["iat"] > HOUR_S:
             return oauth_error(400, "invalid_grant", "Invalid JWT Signature.")
         if not self.SCOPES & set(claims.get("scope", "").split()):
@@ -156,7 +161,10 @@ class AlibabaSts(Service):
             return json_reply(status, RequestId="1", Code=code, Message=f"The mock reports {code}.")
         everything = {"Statement": [{"Effect": "Allow", "Action": "*", "Resource": "*"}]}
         policy = json.loads(parameters["Policy"]) if "Policy" in parameters else everything
-        access, key = f"STS.{secrets.token_hex(8)}", TemporaryKey(secrets.token_hex(16), f"CAIS+/{secrets.token_hex(32)}=", policy)
+        access, key = (
+            f"STS.{secrets.token_hex(8)}",
+            TemporaryKey(secrets.token_hex(16), f"CAIS+/{secrets.token_hex(32)}=", policy),
+        )
         self.store.temporary_keys[access] = key
         end = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + int(parameters.get("DurationSeconds", HOUR_S))))
         fields = {"AccessKeyId": access, "AccessKeySecret": key.secret, "SecurityToken": key.token, "Expiration": end}

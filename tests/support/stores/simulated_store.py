@@ -22,7 +22,9 @@ from loopback_service import Reply, Service
 
 ACCESS_KEY, SECRET_KEY = "simulated-access", "simulated-s3cr3t"
 SMALLEST_PART = 1 << 20
-AUTHORIZATION = re.compile(r"AWS4-HMAC-SHA256 Credential=(.+?)/\d{8}/(.+?)/s3/aws4_request, ?SignedHeaders=(.+), ?Signature=(\w+)")
+AUTHORIZATION = re.compile(
+    r"AWS4-HMAC-SHA256 Credential=(.+?)/\d{8}/(.+?)/s3/aws4_request, ?SignedHeaders=(.+), ?Signature=(\w+)"
+)
 
 
 class Dialect(NamedTuple):
@@ -31,6 +33,7 @@ class Dialect(NamedTuple):
     options: tuple  # the names of the endpoint, the region, the access key and the secret key
     condition: str  # the header that forbids overwriting
     has_list_v2: bool
+    conflict: str = "FileAlreadyExists"
 
 
 DIALECTS = {
@@ -40,7 +43,7 @@ DIALECTS = {
                                             "fs.cosn.userinfo.secretId", "fs.cosn.userinfo.secretKey"),
                    "x-cos-forbid-overwrite", False),
     "obs": Dialect("obs", "cn-north-4", ("fs.obs.endpoint", "fs.obs.region", "fs.obs.access.key", "fs.obs.secret.key"),
-                   "x-obs-forbid-overwrite", False),
+                   "x-amz-forbid-overwrite", False, "ObjectAlreadyExists"),
     # A store that calls itself S3, and knows no CRC32C.
     "old-s3": Dialect("s3", "us-east-1", ("s3.endpoint", "s3.region", "s3.access-key", "s3.secret-key"), "if-none-match", True),
 }  # fmt: skip
@@ -68,7 +71,9 @@ def elements(**children):
 
 
 def document(name, content, status=200):
-    return Reply(status, f'<?xml version="1.0" encoding="UTF-8"?>\n<{name}>{content}</{name}>', {"Content-Type": "application/xml"})
+    return Reply(
+        status, f'<?xml version="1.0" encoding="UTF-8"?>\n<{name}>{content}</{name}>', {"Content-Type": "application/xml"}
+    )
 
 
 def error(status, code):
@@ -183,7 +188,7 @@ class SimulatedStore(Service, Store):
         if "if-none-match" in request.headers and not is_s3:
             raise error(400, "NotImplemented")
         if request.headers[self.dialect.condition] in ("true", "*") and key in self.content and not self.versioning:
-            raise error(412, "PreconditionFailed") if is_s3 else error(409, "FileAlreadyExists")
+            raise error(412, "PreconditionFailed") if is_s3 else error(409, self.dialect.conflict)
         self.content[key] = value
         return Reply(200, headers={"ETag": value.etag})
 
@@ -202,7 +207,9 @@ class SimulatedStore(Service, Store):
             return Reply(200, found.data, headers)
         if first >= size:
             return error(416, "InvalidRange")
-        return Reply(206, found.data[first : last + 1], headers | {"Content-Range": f"bytes {first}-{min(last, size - 1)}/{size}"})
+        return Reply(
+            206, found.data[first : last + 1], headers | {"Content-Range": f"bytes {first}-{min(last, size - 1)}/{size}"}
+        )
 
     def _multipart(self, request, key):
         if "uploads" in request.query:
@@ -244,6 +251,7 @@ class SimulatedStore(Service, Store):
         page = list(entries)[: min(self.page_size, int(query.get("max-keys", 1000)))]
         is_truncated = len(page) < len(entries)
         content = elements(Name=self.bucket, Prefix=encode(prefix), IsTruncated=str(is_truncated).lower())
+        content += elements(MaxKeys=self.page_size, KeyCount=len(page))
         content += elements(EncodingType="url") if "encoding-type" in query else ""
         if is_truncated and is_v2:
             content += elements(NextContinuationToken=page[-1].encode().hex())
@@ -253,6 +261,8 @@ class SimulatedStore(Service, Store):
             if found := entries[name]:
                 modified = time.strftime("%Y-%m-%dT%H:%M:%S.000Z", time.gmtime(found.modified))
                 fields = elements(Key=encode(name), LastModified=modified, ETag=found.etag, Size=len(found.data))
-                content += f"<Contents>{fields}</Contents>"
-        content += "".join(f"<CommonPrefixes>{elements(Prefix=encode(name))}</CommonPrefixes>" for name in page if not entries[name])
+                content += f"<Contents>{fields}<Owner><ID>1</ID></Owner></Contents>"
+        content += "".join(
+            f"<CommonPrefixes>{elements(Prefix=encode(name))}</CommonPrefixes>" for name in page if not entries[name]
+        )
         return document("ListBucketResult", content)

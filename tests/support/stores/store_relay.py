@@ -7,7 +7,9 @@ from relay import HttpConnection, Relay
 # Each field is disabled by changing its first letter, which keeps the length of the body.
 FIELDS = {
     "conditions": re.compile(rb"(?i)(?<=\n)i(?=f-none-match:)|(?<=[?&])i(?=fGenerationMatch=)"),
-    "checksums": re.compile(rb'(?i)(?<=\n)(x(?=-ms-content-crc64:|-goog-hash:)|c(?=ontent-md5:))|(?<=")(c(?=rc32c")|m(?=d5Hash"))'),
+    "checksums": re.compile(
+        rb'(?i)(?<=\n)(x(?=-ms-content-crc64:|-goog-hash:)|c(?=ontent-md5:))|(?<=")(c(?=rc32c")|m(?=d5Hash"))'
+    ),
 }
 
 
