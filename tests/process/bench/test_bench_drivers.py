@@ -155,3 +155,12 @@ def test_serving_benchmark_prints_a_row_per_target(drive, capsys):
     head, _, *rows = [line.split("|") for line in capsys.readouterr().out.splitlines() if line.startswith("|")]
     assert [len(row) for row in rows] == [len(head)] * 6
     assert all(float(row[2].split()[0].replace(",", "")) > 0 for row in rows[1:])
+
+
+@pytest.mark.full
+@pytest.mark.needs_minio("the benchmark")
+def test_stores_benchmark_prints_a_row_per_store_and_two_against_a_baseline(drive, capsys):
+    drive("other_stores.py", "--mb", 8, "--only", "oss", "--rounds", 1)
+    assert "| Upload to OSS (simulated), CPU time per GB |" in capsys.readouterr().out
+    drive("other_stores.py", "--baseline", BINARY, "--rounds", 1)
+    assert capsys.readouterr().out.count("without a store |") == 2
