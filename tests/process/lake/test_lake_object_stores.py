@@ -118,9 +118,9 @@ def test_queries_cache_the_files(make_server, make_store):
         assert ".parquet" in failure(site.server, "scan", table.name, *site.login)
 
 
-@pytest.mark.parametrize("spelling", [full("abfs://{}@{}.dfs.core.windows.net"), "abfs://{}@{}.blob.core.windows.net"])
+@pytest.mark.parametrize("spelling", [full("abfs://{}@{}.dfs.core.windows.net/{}"), "abfs://{}@{}.blob.core.windows.net/{}"])
 def test_another_spelling_of_the_warehouse_loses_no_file(make_server, azurite, engines, spelling):  # noqa: F811
-    warehouse = spelling.format(azurite.bucket, azurite.account) + "/root/warehouse"
+    warehouse = spelling.format(azurite.bucket, azurite.account, "root/warehouse")
     site = ObjectLake(make_server, azurite, {"datalake.iceberg.warehouse": warehouse})
     site.server.start()
     table = ObjectTable(site, "iceberg", False).populate()
