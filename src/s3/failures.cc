@@ -40,7 +40,9 @@ constexpr auto kAdvice = std::to_array<Advice>({
     // Azure.
     {"AuthenticationFailed", "check {3} or the other login, and this machine's clock"},
     {"AuthorizationFailure", "check {3} or the other login, and the account's network rules"},
-    {"AuthorizationPermissionMismatch", "check that {2} has the role Storage Blob Data Contributor"},
+    {"AuthorizationPermissionMismatch",
+     "check that {2} has the role Storage Blob Data Contributor, or that fs.azure.sas.fixed.token has the "
+     "permissions rcwdl"},
     {"InvalidAuthenticationInfo", "check that {2} is of the account's tenant"},
     {"KeyBasedAuthenticationNotPermitted", "check {3}, which this account does not accept"},
     {"ContainerNotFound", "create the container, or check remote.data.dir and remote.data.dirs"},
