@@ -111,11 +111,9 @@ def test_diskless_tables_stop_writing_to_a_bucket_that_has_lost_the_condition(ma
     server.start()
     await_issue(server, "conditional_writes_missing")
     failure(server, "append", tables.log, "--format", "json", "--timeout", "2s", stdin='{"k": -1, "v": ""}\n')
-    server.kill()
     weakened.ignore()
-    server.start()
-    tables.check_and_continue()
     await_green(server)
+    tables.check_and_continue()
 
 
 @pytest.mark.parametrize("name", ["old-s3", *slow(*SIMULATED)])

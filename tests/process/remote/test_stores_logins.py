@@ -26,6 +26,10 @@ def principal(entra_id, client="server", version=1):
     return {f"{OAUTH}.client.id": client, f"{OAUTH}.client.secret": entra_id.secret_of(client), f"{OAUTH}.client.endpoint": url}
 
 
+def with_own_root(server):
+    return server.with_options({"remote.data.dir": f"{server.options['remote.data.dir']}/{server.directory.name}"})
+
+
 @pytest.fixture
 def logs_in(make_server, monkeypatch):
     """Returns a function that starts a server, which writes and reads an object at startup or else exits."""
@@ -34,7 +38,7 @@ def logs_in(make_server, monkeypatch):
         with monkeypatch.context() as environment:
             for name, value in dict(variables).items():
                 environment.setenv(name, str(value))
-            server = make_server(options).start()
+            server = with_own_root(make_server(options)).start()
         server.stop()
         assert "remote storage is unavailable" not in server.text() and "s3cr3t" not in server.text()
 
@@ -44,7 +48,7 @@ def logs_in(make_server, monkeypatch):
 @pytest.fixture
 def refuses(make_server):
     def check(options, *advice):
-        message = make_server(options).refusal()
+        message = with_own_root(make_server(options)).refusal()
         assert all(words in message for words in advice), message
         assert "s3cr3t" not in message and WRONG_KEY not in message
 
@@ -75,7 +79,7 @@ def test_azure_keys_and_signatures(azurite, entra_id, logs_in, refuses):
     refuses(base | {"fs.azure.account.key": WRONG_KEY}, "check fs.azure.account.key")
     refuses(base | {"fs.azure.account.key": "s3cr3t?"}, "fs.azure.account.key", "base64")
     refuses(base | {"fs.azure.sas.fixed.token": azurite.sas_token("rl")}, "fs.azure.sas.fixed.token")
-    refuses(base | {"fs.azure.sas.fixed.token": azurite.sas_token(expiry="2020-01-01T00:00:00Z")}, "fs.azure.sas.fixed.token")
+    refuses(base | {"fs.azure.sas.fixed.token": azurite.sas_token(expiry="2020-01-01T00:00:00Z")}, "or the other login")
     refuses(azurite.options() | {"remote.data.dir": azurite.root().replace("//strom@", "//missing@")}, "create the container")
     refuses(azurite.options() | {"strom.azure.endpoint": f"http://127.0.0.1:{free_port()}"}, "check strom.azure.endpoint")
     assert entra_id.requests == []

@@ -93,7 +93,7 @@ class Azurite(Emulator):
     def _sign(self, lines):
         return base64.b64encode(hmac.digest(base64.b64decode(self.key), "\n".join(lines).encode(), "sha256")).decode()
 
-    def sas_token(self, permissions="racwdl", expiry="2099-01-01T00:00:00Z"):
+    def sas_token(self, permissions="rcwdl", expiry="2099-01-01T00:00:00Z"):
         """Returns a shared access signature for the container."""
         resource = f"/blob/{self.account}/{self.bucket}"
         signature = self._sign([permissions, "", expiry, resource, "", "", "", API_VERSION, "c", *[""] * 7])
