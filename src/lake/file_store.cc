@@ -99,15 +99,25 @@ Result<bool> FileStore::rename_directory(const std::string& from, const std::str
 }
 
 Status FileStore::remove_empty_directories(const std::string& directory) {
-  if (!fs::local_path(directory).ok()) return {};
+  // Of the object stores, only Azure may have directories that outlive their files.
+  const bool on_azure = store_kind_of(directory) == StoreKind::kAzure;
+  if (!on_azure && !fs::local_path(directory).ok()) return {};
   std::vector<std::string> found{directory};
   for (size_t i = 0; i < found.size(); ++i) {
     for (const fs::FileEntry& entry : STROM_TRY(list(found[i]))) {
       if (entry.is_directory) found.push_back(found[i] + "/" + entry.name);
     }
   }
-  for (; !found.empty(); found.pop_back())
-    STROM_TRY(runtime_.disk().remove_if_empty(STROM_TRY(fs::local_path(found.back()))));
+  for (; !found.empty(); found.pop_back()) {
+    if (on_azure) {
+      // An object store deletes no file that is not named here.
+      STROM_TRY(call<void>(found.back(), [](fs::FileSystem& files, auto& loop, const std::string& name) {
+        return files.remove_known(loop, name, {});
+      }));
+    } else {
+      STROM_TRY(runtime_.disk().remove_if_empty(STROM_TRY(fs::local_path(found.back()))));
+    }
+  }
   return {};
 }
 
