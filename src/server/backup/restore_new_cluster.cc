@@ -7,6 +7,7 @@
 #include "model/node_paths.h"
 #include "model/store_generation.h"
 #include "model/wal_tail.h"
+#include "s3/probes.h"
 #include "server/backup/restore_copy.h"
 #include "server/storage/original_roots.h"
 
@@ -27,7 +28,7 @@ Error occupied_target(std::string_view what, std::string_view content) {
                     what, content);
 }
 
-// A new file system has lost+found, and a killed write leaves its temporary file.
+// A new file system has lost+found, and a killed write leaves its temporary file or its probe.
 Task<Status> check_empty_root(fs::FileSystem& files, async::EventLoop& loop, std::string root,
                               std::string cluster) {
   const auto marked = STROM_CO_TRY(co_await read_marker(files, loop, root));
@@ -35,7 +36,7 @@ Task<Status> check_empty_root(fs::FileSystem& files, async::EventLoop& loop, std
   if (marked) co_return occupied_target(root, fmt::format("belongs to cluster {}", *marked));
   for (const fs::FileEntry& entry : STROM_CO_TRY(co_await files.list(loop, root))) {
     if (entry.name != "lost+found" && !entry.name.starts_with(kAttemptFile) &&
-        !entry.name.starts_with(ClusterMarker::kFile))
+        !entry.name.starts_with(ClusterMarker::kFile) && !entry.name.starts_with(s3::kProbePrefix))
       co_return occupied_target(root, fmt::format("contains {}", entry.name));
   }
   co_return Status();

@@ -10,6 +10,7 @@ import partitioned
 import sql
 from cli import failure, strom, write
 from flight_endpoint import FLIGHT_CLIENT, flight
+from harness import poll
 from http_api import Api
 from identity_mocks import AlibabaSts
 from json_tool import JsonTool, tool_output
@@ -102,6 +103,7 @@ def test_every_reader_and_worker_reaches_the_store_and_nobody_learns_its_key(mak
         assert "needs no repair" in strom(site.server, "lake", "repair", table.name, *site.login)
         shown = strom(site.server, "table", "info", table.name) + strom(site.server, "lake", "status", table.name)
         assert azurite.endpoint in shown and azurite.key not in shown + site.server.text()
+    site.server.stop()
     assert not [key for key in azurite.objects() if azurite.key.encode() in azurite.read(key)]
 
 
@@ -142,6 +144,7 @@ def test_a_backup_copy_takes_the_lakes_to_another_cloud(make_server, azurite, fa
     strom(old.server, "backup", "copy", fake_gcs.root("vault"), *flags(azurite.access_options() | fake_gcs.access_options()))
     old.lose_server()
     azurite.delete_bucket()
+    fake_gcs.write("root/.strom-probe-0123456789abcdef", b"left by a restore that was killed")
     restore(new.server, "--from", fake_gcs.root("vault"))
     new.server.start()
     for table in tables:
@@ -162,6 +165,19 @@ def test_a_lost_lake_file_is_repaired_and_a_dropped_table_makes_room(make_server
         table.change().sync().check()
         strom(site.server, "table", "drop", table.name)
         ObjectTable(site, lake_format, True).change("b").sync().check()
+
+
+@pytest.mark.full
+def test_a_purge_deletes_the_directories_on_azure(make_server, azurite):
+    """Azurite has no hierarchical namespace, so Hadoop's markers stand in for its directories."""
+    site = ObjectLake(make_server, azurite)
+    site.server.start()
+    for lake_format in FORMATS:
+        table = ObjectTable(site, lake_format, False).change().sync()
+        directory = table.prefix.removesuffix("/")
+        azurite.request("PUT", directory, headers={"x-ms-blob-type": "BlockBlob", "x-ms-meta-hdi_isfolder": "true"}).expect(201)
+        strom(site.server, "table", "drop", table.name, "--purge")
+        poll(lambda directory=directory: not azurite.objects(directory), "objects are left", 90, 0.2)
 
 
 @pytest.mark.full
