@@ -55,6 +55,8 @@ TEST(CloudConfig, TakesFlussOptions) {
                   .error()
                   .message,
               AllOf(HasSubstr("fs.obs.access.key is not set"), Not(HasSubstr("hunter2"))));
+  EXPECT_THAT(cloud_config("gs://b", {{"gs.encryption.key", "hunter2"}}).error().message,
+              AllOf(HasSubstr("gs.encryption.key is not supported"), Not(HasSubstr("hunter2"))));
   EXPECT_THAT(cloud_config("oss://b", {{"remote.data.dirs", "/local,gs://b"}}).error().message,
               HasSubstr("different kinds"));
 }
@@ -104,9 +106,10 @@ TEST(CloudConfig, AzureClientsNeverGetTheServersPrincipal) {
   EXPECT_FALSE(as_principal.client_tokens);
 }
 
-// These are the check values of CRC-64/NVME and of MD5's specification.
+// These are the check values of CRC-64/NVME, of CRC-64/XZ and of MD5's specification.
 TEST(Digests, HaveTheStandardValues) {
   EXPECT_EQ(crc64(as_bytes("123456789")), 0xAE8B14860A799888);
+  EXPECT_EQ(crc64_xz(as_bytes("123456789")), 0x995DC9BBDF1939FA);
   EXPECT_EQ(checksum_header(Checksum::kMd5, as_bytes("abc"), 0), "kAFQmDzST7DWlj99KOF/cg==");
 }
 

@@ -2,6 +2,7 @@
 
 #include <memory>
 
+#include <isa-l/crc64.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
@@ -46,6 +47,8 @@ std::string checksum_header(Checksum checksum, ByteView bytes, uint32_t crc32c) 
   for (int shift = 0; shift < 64; shift += 8) little_endian += static_cast<char>(crc >> shift);
   return auth::to_base64(little_endian);
 }
+
+uint64_t crc64_xz(ByteView bytes) { return crc64_ecma_refl(0, bytes.data(), bytes.size()); }
 
 std::string hmac_sha1(std::string_view key, std::string_view data) {
   std::string digest(20, '\0');

@@ -19,6 +19,8 @@ std::string checksum_header(uint32_t crc32c);
 
 // CRC-64/NVME, which Azure uses. It is defined in aws_checksum.cc.
 uint64_t crc64(ByteView bytes);
+// CRC-64/XZ, which OSS and COS report.
+uint64_t crc64_xz(ByteView bytes);
 
 // The results are binary.
 std::string hmac_sha1(std::string_view key, std::string_view data);

@@ -186,6 +186,23 @@ TEST_P(EveryStore, ListsAcrossSmallAndEmptyPages) {
   EXPECT_THAT(store_->keys(), IsEmpty());
 }
 
+using ReportedCrc = FileSystemFixture;
+
+TEST_F(ReportedCrc, ReplacesMd5ForPartsUnlessTheStoreReportsNone) {
+  for (const bool reports : {true, false}) {
+    open_simulated(SimulatedStore::config(StoreKind::kOss));
+    store_->is_stingy = !reports;
+    runtime().disk().replace_file(local("source"), pattern(5 << 19)).value();
+    run(files_->upload(loop(), {local("source"), path("first")})).value();
+    store_->requests.clear();
+    run(files_->upload(loop(), {local("source"), path("f")})).value();
+    const auto has_md5 = [](const Request& request) { return request.headers.contains("content-md5"); };
+    EXPECT_EQ(std::ranges::count_if(store_->requests, has_md5), reports ? 0 : 3);
+    EXPECT_EQ(store_->requests.size(), 5U);
+    EXPECT_TRUE(*store_->find("root/f") == pattern(5 << 19));
+  }
+}
+
 using HierarchicalNamespace = FileSystemFixture;
 
 TEST_F(HierarchicalNamespace, DirectoriesAreNoFilesAndAreDeletedLast) {

@@ -1,5 +1,5 @@
 // Protocol: the requests of one kind of object store, and the meaning of its responses. Objects sends them.
-// An implementation has no state but the store's configuration, so any thread may use it.
+// Any thread.
 #pragma once
 
 #include <memory>

@@ -1,6 +1,7 @@
 // The protocol of S3, and of OSS, COS and OBS, which differ from it in their conditions and listings.
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <map>
 
 #include "base/contains.h"
@@ -22,13 +23,13 @@ struct Dialect {
   std::string_view condition;
   Paging paging;
   bool encodes_keys = true;
+  bool reports_crc = false;  // Its response to an upload has the CRC-64/XZ of the bytes that it has received.
 };
 
 Dialect dialect_of(StoreKind kind) {
-  if (kind == StoreKind::kOss) return {"oss", "x-oss-forbid-overwrite", Paging::kTokens};
-  if (kind == StoreKind::kCos) return {"cos", "x-cos-forbid-overwrite", Paging::kMarkers};
-  // The headers of OBS have the prefix of the signature's protocol.
-  if (kind == StoreKind::kObs) return {"obs", "x-amz-forbid-overwrite", Paging::kMarkers, false};
+  if (kind == StoreKind::kOss) return {"oss", "x-oss-forbid-overwrite", Paging::kTokens, true, true};
+  if (kind == StoreKind::kCos) return {"cos", "x-cos-forbid-overwrite", Paging::kMarkers, true, true};
+  if (kind == StoreKind::kObs) return {"obs", "x-obs-forbid-overwrite", Paging::kMarkers, false};
   return {"amz", "If-None-Match", Paging::kTokens};
 }
 
@@ -56,7 +57,8 @@ Request s3_put(const Config& config, const Location& object, Payload payload, st
 
 class MultipartUpload final : public PartUpload {
  public:
-  MultipartUpload(const Config& config, Location object) : config_(config), object_(std::move(object)) {}
+  MultipartUpload(const Config& config, Location object, std::atomic<bool>& reports_crc)
+      : config_(config), object_(std::move(object)), reports_crc_(reports_crc) {}
 
   Task<Status> begin(Objects objects) override {
     checksum_ = STROM_CO_TRY(co_await objects.checksum_for("upload", object_));
@@ -71,9 +73,16 @@ class MultipartUpload final : public PartUpload {
   }
 
   Task<Status> put(Objects objects, size_t index, Slice bytes, uint32_t crc32c) override {
-    Request request = s3_put(config_, object_, co_await objects.payload(checksum_, std::move(bytes), crc32c),
-                             fmt::format("partNumber={}&uploadId={}", index + 1, id_));
-    const Response response = STROM_CO_TRY(co_await objects.send("upload", object_, std::move(request)));
+    const std::string query = fmt::format("partNumber={}&uploadId={}", index + 1, id_);
+    std::optional<Response> confirmed;
+    if (checksum_ == Checksum::kMd5 && reports_crc_)
+      confirmed = STROM_CO_TRY(co_await put_and_compare(objects, query, bytes));
+    if (!confirmed) {
+      Request request =
+          s3_put(config_, object_, co_await objects.payload(checksum_, std::move(bytes), crc32c), query);
+      confirmed = STROM_CO_TRY(co_await objects.send("upload", object_, std::move(request)));
+    }
+    const Response& response = *confirmed;
     if (!response.succeeded()) co_return objects.rejected("upload", object_, response);
     const std::string checksum =
         checksum_ == Checksum::kCrc32c
@@ -106,8 +115,26 @@ class MultipartUpload final : public PartUpload {
   }
 
  private:
+  // Nobody sees a part before the upload is complete, so the CRC that the store reports protects it as well
+  // as MD5 does, for a fraction of the CPU time. Nothing if the part must be sent again with MD5.
+  Task<Result<std::optional<Response>>> put_and_compare(Objects& objects, const std::string& query,
+                                                        const Slice& bytes) {
+    const uint64_t crc = co_await async::run_on(objects.context().runtime.remote_pool(), objects.loop(),
+                                                [bytes] { return crc64_xz(bytes.view()); });
+    Request request = s3_request(config_, "PUT", object_, query);
+    request.body = bytes;
+    Response response = STROM_CO_TRY(co_await objects.send("upload", object_, std::move(request)));
+    const std::string reported =
+        response.header(fmt::format("x-{}-hash-crc64ecma", dialect_of(config_.kind).vendor));
+    if (response.succeeded() && reported == std::to_string(crc)) co_return std::optional(std::move(response));
+    // This store reports none, or insists on MD5.
+    if (response.succeeded() ? reported.empty() : response.status == 400) reports_crc_ = false;
+    co_return std::optional<Response>();
+  }
+
   const Config& config_;
   const Location object_;
+  std::atomic<bool>& reports_crc_;
   Checksum checksum_ = Checksum::kCrc32c;
   std::string writer_;
   std::string id_;                       // percent-encoded
@@ -116,7 +143,8 @@ class MultipartUpload final : public PartUpload {
 
 class S3Protocol final : public Protocol {
  public:
-  explicit S3Protocol(const Config& config) : config_(config), dialect_(dialect_of(config.kind)) {}
+  explicit S3Protocol(const Config& config)
+      : config_(config), dialect_(dialect_of(config.kind)), reports_crc_(dialect_.reports_crc) {}
 
   std::span<const Checksum> checksums() const override { return kS3Checksums; }
   std::string_view condition() const override { return dialect_.condition; }
@@ -129,6 +157,8 @@ class S3Protocol final : public Protocol {
     if (writer.empty()) return request;
     request.headers[kS3WriterHeader] = writer;
     request.headers[to_lower(dialect_.condition)] = config_.kind == StoreKind::kS3 ? "*" : "true";
+    // OBS may expect the prefix of the signature's protocol.
+    if (config_.kind == StoreKind::kObs) request.headers["x-amz-forbid-overwrite"] = "true";
     return request;
   }
 
@@ -162,7 +192,7 @@ class S3Protocol final : public Protocol {
   }
 
   std::unique_ptr<PartUpload> upload(Location object, async::EventLoop& /*loop*/) const override {
-    return std::make_unique<MultipartUpload>(config_, std::move(object));
+    return std::make_unique<MultipartUpload>(config_, std::move(object), reports_crc_);
   }
 
   Status authorize(Request& request, const Location& /*bucket*/, Credentials credentials) const override {
@@ -195,6 +225,7 @@ class S3Protocol final : public Protocol {
  private:
   const Config& config_;
   const Dialect dialect_;
+  mutable std::atomic<bool> reports_crc_;
 };
 
 }  // namespace

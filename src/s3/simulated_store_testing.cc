@@ -49,6 +49,10 @@ std::string SimulatedStore::header(const Request& request, const std::string& na
   return request.headers.contains(name) ? request.headers.at(name) : "";
 }
 
+std::string SimulatedStore::vendor_header(std::string_view name) const {
+  return fmt::format("x-{}-{}", to_lower(object_store(kind_).name), name);
+}
+
 std::string SimulatedStore::timestamp(int64_t ms) {
   return fmt::format("{:%Y-%m-%dT%H:%M:%S}.{:03}Z", fmt::gmtime(ms / 1000), ms % 1000);
 }
@@ -215,9 +219,9 @@ Response SimulatedStore::handle_s3(const Request& request, const std::string& pa
   const std::string key = path.substr(kBucket.size());
   const std::string md5 = header(request, "content-md5");
   const std::string crc = header(request, "x-amz-checksum-crc32c");
-  if (request.method == "PUT" &&
-      ((md5 + crc).empty() || is_corrupt(Checksum::kMd5, md5, request.body.view()) ||
-       is_corrupt(Checksum::kCrc32c, crc, request.body.view())))
+  const bool is_unchecked = (md5 + crc).empty() && (kind_ == StoreKind::kS3 || !query.contains("partNumber"));
+  if (request.method == "PUT" && (is_unchecked || is_corrupt(Checksum::kMd5, md5, request.body.view()) ||
+                                  is_corrupt(Checksum::kCrc32c, crc, request.body.view())))
     return error(400, "BadDigest");
   if (key.empty()) return list_s3(std::move(query));
   if (!query.empty()) return multipart(key, request, std::move(query));
@@ -231,10 +235,8 @@ Response SimulatedStore::handle_s3(const Request& request, const std::string& pa
   }
   const bool has_own_header = kind_ != StoreKind::kS3;
   if (has_own_header && request.headers.contains("if-none-match")) return error(400, "NotImplemented");
-  const std::string forbid =
-      fmt::format("x-{}-forbid-overwrite",
-                  kind_ == StoreKind::kObs ? std::string("amz") : to_lower(object_store(kind_).name));
-  if (has_own_header ? header(request, forbid) == "true" : header(request, "if-none-match") == "*") {
+  if (has_own_header ? header(request, vendor_header("forbid-overwrite")) == "true"
+                     : header(request, "if-none-match") == "*") {
     if (auto refusal = refuse_create(key)) return *std::move(refusal);
   }
   store(key, Buffer(request.body.view().begin(), request.body.view().end()), header(request, kWriter));
@@ -277,7 +279,10 @@ Response SimulatedStore::multipart(const std::string& key, const Request& reques
   if (request.method == "PUT") {
     upload->second.parts[std::stoi(query["partNumber"])].assign(request.body.view().begin(),
                                                                 request.body.view().end());
-    return {.status = 200, .headers = {{"etag", "\"part\""}}};
+    Response response{.status = 200, .headers = {{"etag", "\"part\""}}};
+    if (!is_stingy)
+      response.headers[vendor_header("hash-crc64ecma")] = std::to_string(crc64_xz(request.body.view()));
+    return response;
   }
   Buffer bytes;
   for (const auto& [number, part] : upload->second.parts) append(bytes, part);

@@ -30,7 +30,9 @@ class SimulatedStore final : public Transport {
   std::vector<Checksum> verified;  // It ignores the other checksums.
   bool has_bucket = true;
   bool has_namespace = false;  // Directories are objects, as on Azure with a hierarchical namespace.
-  bool is_stingy = false;      // Listings begin with an empty page, and GCS keeps only half of a chunk.
+  // Listings begin with an empty page, GCS keeps only half of a chunk, and the others report no CRC of a
+  // part.
+  bool is_stingy = false;
   int64_t credential_lifetime_ms = 60'000;
   std::vector<Request> requests;  // all that were sent; background requests without their bodies
   size_t open_uploads() const { return uploads_.size(); }
@@ -61,6 +63,7 @@ class SimulatedStore final : public Transport {
   static Response text(int status, std::string_view body);
   static std::string header(const Request& request, const std::string& name);
   static std::string timestamp(int64_t ms);
+  std::string vendor_header(std::string_view name) const;
   Response error(int status, std::string_view code) const;
   Response handle(const Request& request);
   Response issue_credentials(const Request& request);

@@ -4,6 +4,7 @@ All of them ignore CRC32C headers, verify Content-MD5, and have a header of thei
 """
 
 import base64
+import ctypes
 import email.utils
 import fnmatch
 import hashlib
@@ -64,6 +65,13 @@ class TemporaryKey(NamedTuple):
 
 def stored(data, metadata=()):
     return Stored(data, f'"{hashlib.md5(data).hexdigest().upper()}"', time.time(), dict(metadata))
+
+
+def crc64(data):
+    """CRC-64/XZ, from the library behind Python's lzma module."""
+    function = ctypes.CDLL("liblzma.so.5").lzma_crc64
+    function.argtypes, function.restype = (ctypes.c_char_p, ctypes.c_size_t, ctypes.c_uint64), ctypes.c_uint64
+    return function(data, len(data), 0)
 
 
 def elements(**children):
@@ -220,7 +228,8 @@ class SimulatedStore(Service, Store):
         metadata, parts = self.uploads[upload]
         if request.method == "PUT":
             parts[request.query["partNumber"]] = part = stored(request.body)
-            return Reply(200, headers={"ETag": part.etag})
+            reported = {f"x-{self.name}-hash-crc64ecma": str(crc64(part.data))} if self.name in ("oss", "cos") else {}
+            return Reply(200, headers={"ETag": part.etag} | reported)
         if request.method == "DELETE":
             del self.uploads[upload]
             return Reply(204)
