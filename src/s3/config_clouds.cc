@@ -151,6 +151,20 @@ Status configure_gcs(Config& config, const Options& options, const Environment& 
   return {};
 }
 
+// Ignoring such an option would store data with less protection than the user has asked for.
+Status check_no_encryption(StoreKind kind, const Options& options) {
+  const std::string_view prefix = object_store(kind).fluss_prefix;
+  for (const auto& [key, setting] : options.settings()) {
+    if (!key.contains("encryption") || setting.value.empty() ||
+        (!key.starts_with(prefix) && !key.starts_with(prefix.substr(3))))
+      continue;
+    return make_error(ErrorCode::kInvalidConfig,
+                      "{} is not supported; make that encryption the bucket's default, and remove the option",
+                      key);
+  }
+  return {};
+}
+
 }  // namespace
 
 const OptionNames& option_names(StoreKind kind) {
@@ -167,6 +181,7 @@ const OptionNames& option_names(StoreKind kind) {
 }
 
 Status configure_cloud(Config& config, const Options& options, const Environment& environment) {
+  STROM_TRY(check_no_encryption(config.kind, options));
   if (config.kind == StoreKind::kAzure) return configure_azure(config, options, environment);
   if (config.kind != StoreKind::kOss) withhold_tokens(config, "Strom issues none for this kind of store");
   if (config.kind == StoreKind::kGcs) return configure_gcs(config, options, environment);

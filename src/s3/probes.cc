@@ -101,11 +101,17 @@ Task<Result<std::string>> Probes::find_conditional_fault(Objects objects, Locati
              objects.deadline().stopped()) {
     fault = second.error();
   } else {
-    // Only if a plain write succeeds was the rejection about the condition.
+    // The rejection was about the condition only if a plain write succeeds, and another create fails again.
     const Status plain = co_await objects.put(probe, Slice(), crc32c(ByteView()));
-    fault = plain.ok() ? Result<std::string>(fmt::format("rejects conditional writes ({}): {}", condition,
-                                                         second.error().message))
-                       : plain.error();
+    const Result<bool> again =
+        plain.ok() ? co_await create_probe(objects, probe) : Result<bool>(plain.error());
+    if (plain.ok() && again.code() == ErrorCode::kStorage && !objects.deadline().stopped()) {
+      fault = fmt::format("rejects conditional writes ({}): {}", condition, again.error().message);
+    } else if (!again.ok()) {
+      fault = again.error();
+    } else if (*again) {
+      fault = fmt::format("ignores conditional writes ({})", condition);
+    }
   }
   if (fault.ok() || first.ok()) (void)co_await objects.remove(probe);
   co_return fault;
