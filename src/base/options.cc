@@ -55,7 +55,9 @@ std::span<const OptionRow> option_rows() { return kRows; }
 Result<OptionSetting> parse_option_override(std::string_view text) {
   const size_t equals = text.find('=');
   const std::string_view key = trim(text.substr(0, equals));
-  if (key.empty() || equals == std::string_view::npos) {
+  // In `key:SECRET==`, the padding of a secret in base64 would pass for the separator.
+  if (key.empty() || equals == std::string_view::npos ||
+      (key.find_first_of(": ") != std::string_view::npos && is_secret_setting(key, key))) {
     return make_error(ErrorCode::kInvalidConfig, "-D: expected key=value, found '{}'", without_secret(text));
   }
   return OptionSetting{std::string(key), std::string(trim(text.substr(equals + 1))), "-D"};
@@ -101,6 +103,13 @@ Status Options::apply(const OptionSetting& setting) {
     const bool seen = std::ranges::find(unknown_keys_, setting.key) != unknown_keys_.end();
     if (!seen && !is_unused_option(setting.key)) unknown_keys_.push_back(setting.key);
     return {};
+  }
+  const bool is_directory = key.starts_with("remote.data.dir") || key == "strom.backup.dir";
+  if (is_directory && setting.value.contains('=') && is_secret_setting("", setting.value)) {
+    return refuse(
+        setting,
+        "it contains credentials; expected a path or a URI such as "
+        "abfss://CONTAINER@ACCOUNT.dfs.core.windows.net/PREFIX, with the login in the store's options");
   }
   auto value = parse_option_value(setting.value, row->kind, row->constraint);
   if (!value) return refuse(setting, value.error().message);

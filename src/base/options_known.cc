@@ -90,16 +90,16 @@ constexpr std::string_view kUnused[] = {
     "remote.log.*",
     "remote.log-manager.thread-pool-size",
     "server.io.tmpdir",
-    // Hadoop's tuning of other stores. Module s3 reads Azure's keys for single accounts by name.
-    "azure.*",
-    "fs.azure.*",
-    "fs.cosn.*",
-    "fs.gs.*",
-    "fs.obs.*",
-    "fs.oss.*",
-    "gs.*",
-    "obs.*",
-    "oss.*",
+    // Hadoop's classes for logins, which follow from the other options here.
+    "fs.cosn.credentials.provider",
+    "fs.obs.security.provider",
+    "fs.oss.credentials.provider",
+    // Module s3 reads Azure's keys for single accounts by name.
+    "fs.azure.account.auth.type*",
+    "fs.azure.account.key.*",
+    "fs.azure.account.oauth.provider.type*",
+    "fs.azure.account.oauth2.*",
+    "fs.azure.sas.fixed.token.*",
     // The token that a lake's catalog vends, which module s3 also reads by name.
     "strom.azure.access-token",
     // Security: the keys of single listeners and the authorizer type are read by name in module auth.
@@ -153,8 +153,9 @@ Status check_supported(std::string_view key, std::string_view value) {
 
 bool is_unused_option(std::string_view key) {
   const bool refused_elsewhere = std::ranges::find(kRefused, key, &Refused::key) != std::end(kRefused);
-  return refused_elsewhere ||
-         std::ranges::any_of(kUnused, [&](std::string_view pattern) { return matches(pattern, key); });
+  return refused_elsewhere || std::ranges::any_of(kUnused, [&](std::string_view pattern) {
+           return matches(pattern, key) || (pattern.starts_with("fs.") && matches(pattern.substr(3), key));
+         });
 }
 
 }  // namespace strom

@@ -2,6 +2,7 @@
 // resolved or contacted.
 #include <gmock/gmock.h>
 
+#include "base/options_dynamic.h"
 #include "base/strings.h"
 #include "s3/fixture_testing.h"
 #include "s3/oauth.h"
@@ -59,6 +60,22 @@ TEST(CloudConfig, TakesFlussOptions) {
               AllOf(HasSubstr("gs.encryption.key is not supported"), Not(HasSubstr("hunter2"))));
   EXPECT_THAT(cloud_config("oss://b", {{"remote.data.dirs", "/local,gs://b"}}).error().message,
               HasSubstr("different kinds"));
+}
+
+TEST(CloudConfig, AMisplacedSecretIsRefusedOrMasked) {
+  for (const char* value : {"DefaultEndpointsProtocol=https;AccountName=a;AccountKey=hunter2",
+                            "abfss://c@a.dfs.core.windows.net/p?sv=1&sig=hunter2"}) {
+    EXPECT_THAT(Options::from_settings({{{"remote.data.dir", value}}}).error().message,
+                AllOf(HasSubstr("contains credentials"), Not(HasSubstr("hunter2"))));
+    EXPECT_EQ(redacted_value("strom.backup.copy.dir", value), "******");
+  }
+  EXPECT_THAT(parse_option_override("fs.azure.account.key:hunter2==").error().message,
+              Not(HasSubstr("hunter2")));
+  EXPECT_EQ(redacted_value("fs.azure.acount.key", "hunter2"), "******");
+  const std::vector<OptionSetting> settings{{"fs.azure.acount.key", "k"},
+                                            {"azure.account.key.a.dfs.core.windows.net", "k"}};
+  EXPECT_EQ(Options::from_settings(settings).value().unknown_keys(),
+            std::vector<std::string>{"fs.azure.acount.key"});
 }
 
 TEST(CloudConfig, ContactsTheMetadataServerOnlyIfChosen) {
