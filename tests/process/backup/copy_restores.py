@@ -126,7 +126,9 @@ class InterruptedConnection(RejectingConnection):
     is_fatal = False
 
     def on_http_request(self, head, body):
-        self.is_fatal = self.server.is_fatal(*head.decode().split()[:2])
+        # Each process tests the store's guarantees before its own first write. Only the probe of access is empty.
+        tests_store = b"/.strom-probe-" in head and not re.search(rb"(?im)^content-length: 0\r", head)
+        self.is_fatal = not tests_store and self.server.is_fatal(*head.decode().split()[:2])
         yield from super().on_http_request(head, body)
 
     def on_response(self, data):
