@@ -34,7 +34,7 @@ STORES = {
 TARGET = 1.5
 SEGMENTS, MAX_UPLOAD_S, POLL_S, IDLE_S = 4, 900, 0.02, 2
 APPEND = "append bench.rows --bytes {mb}mb --set table.log.arrow.compression.type=none --set table.log.tiered.local-segments=1"
-IDLE_FIGURES = [("start_s", "Startup without a store", "s", False), ("idle_mb", "Idle memory without a store", "MB", False)]
+IDLE_FIGURES = [("start_s", "Startup without a store", "s", False), ("idle_mb", "Resident memory without a store", "MB", False)]
 
 
 def upload_cost(store, mb):
@@ -84,7 +84,9 @@ def measure_uploads(options):
 def idle_cost(kind):
     with servers.running(kind) as server:
         time.sleep(IDLE_S)
-        return {"start_s": server.start_s, "idle_mb": server.memory_mb()}
+        # Unlike memory_mb(), this does not depend on how many other processes run the same executable.
+        status = pathlib.Path(f"/proc/{server.pids[0]}/status").read_text()
+        return {"start_s": server.start_s, "idle_mb": int(status.split("VmRSS:")[1].split()[0]) * 1024 / 1e6}
 
 
 def measure_idle_server(options):
