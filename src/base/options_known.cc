@@ -90,14 +90,8 @@ constexpr std::string_view kUnused[] = {
     "remote.log.*",
     "remote.log-manager.thread-pool-size",
     "server.io.tmpdir",
-    // Hadoop's classes for logins, which follow from the other options here.
-    "fs.cosn.credentials.provider",
-    "fs.obs.security.provider",
-    "fs.oss.credentials.provider",
     // Module s3 reads Azure's keys for single accounts by name.
-    "fs.azure.account.auth.type*",
     "fs.azure.account.key.*",
-    "fs.azure.account.oauth.provider.type*",
     "fs.azure.account.oauth2.*",
     "fs.azure.sas.fixed.token.*",
     // The token that a lake's catalog vends, which module s3 also reads by name.
@@ -129,6 +123,12 @@ bool matches(std::string_view pattern, std::string_view key) {
   return key.starts_with(pattern.substr(0, pattern.size() - 1));
 }
 
+// Hadoop has many options for each store. One that may be a mistyped login gets the warning for unknown keys.
+bool is_store_tuning(std::string_view key) {
+  const std::string lower = to_lower(key.starts_with("fs.") ? std::string(key) : fmt::format("fs.{}", key));
+  return store_kind_of_option(lower) && !lower.contains("key") && !lower.contains("secret");
+}
+
 }  // namespace
 
 std::string_view current_option_key(std::string_view key) {
@@ -153,7 +153,8 @@ Status check_supported(std::string_view key, std::string_view value) {
 
 bool is_unused_option(std::string_view key) {
   const bool refused_elsewhere = std::ranges::find(kRefused, key, &Refused::key) != std::end(kRefused);
-  return refused_elsewhere || std::ranges::any_of(kUnused, [&](std::string_view pattern) {
+  return refused_elsewhere || is_store_tuning(key) ||
+         std::ranges::any_of(kUnused, [&](std::string_view pattern) {
            return matches(pattern, key) || (pattern.starts_with("fs.") && matches(pattern.substr(3), key));
          });
 }
