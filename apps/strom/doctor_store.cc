@@ -1,6 +1,9 @@
 #include "strom/doctor_store.h"
 
 #include <algorithm>
+#include <atomic>
+#include <csignal>
+#include <cstdlib>
 
 #include "async/run_blocking.h"
 #include "async/system_runtime.h"
@@ -8,6 +11,7 @@
 #include "cli/commands.h"
 #include "cli/option_sources.h"
 #include "cli/output/row_sink.h"
+#include "fs/uri.h"
 #include "json/json.h"
 #include "s3/aws_transport.h"
 #include "s3/examination.h"
@@ -19,10 +23,24 @@ namespace {
 
 using StoreOutcome = s3::StoreCheck::Outcome;
 
+std::atomic<bool> is_check_interrupted = false;
+
+// The first signal lets the check delete its files, and the second ends the process.
+void interrupt_check(int number) {
+  if (is_check_interrupted.exchange(true)) std::_Exit(128 + number);
+}
+
 // The given directory replaces the roots of the configuration, which may be in another store.
 Result<Options> options_with_store(const StoreToCheck& store) {
   const Options given = STROM_TRY(read_options(store.configs, store.overrides));
   for (const std::string& key : given.unknown_keys()) fmt::print(stderr, "warning: unknown option {}\n", key);
+  if (const std::string_view scheme = strom::fs::scheme_of(store.uri);
+      !scheme.empty() && scheme != "file" && !is_object_uri(store.uri) &&
+      store.uri.substr(scheme.size()).starts_with("://") && !scheme.contains('=')) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "--store: {}:// is not supported; expected {}, or a directory", scheme,
+                      kObjectStoreSchemes);
+  }
   if (!store.uri.empty())
     return given.altered({{"remote.data.dir", store.uri}, {"remote.data.dirs", std::nullopt}});
   if (given.is_set(option::kRemoteDataDir)) return given;
@@ -67,7 +85,8 @@ CLI::Option* add_store_to_check(CLI::App& command, StoreToCheck& store) {
               "--store", store.uri,
               "Check this bucket's prefix or directory, such as s3://bucket/prefix, with temporary files "
               "below it. Without a value, check remote.data.dir of --config.")
-          ->expected(0, 1);
+          ->expected(0, 1)
+          ->excludes("--server");
   add_repeated(command, "--config", store.configs,
                "With --store, a server's configuration file with the store's options; may be repeated.")
       ->check(CLI::ExistingFile)
@@ -83,9 +102,12 @@ Status check_store(const StoreToCheck& store, Output output, bool strict) {
   async::SystemRuntime runtime({.shards = 1, .pool_threads = 1});
   async::EventLoop& loop = runtime.loop(0);
   const auto files = STROM_TRY(open_store_to_check(runtime, options));
-  const std::vector<s3::StoreCheck> checks =
-      async::run_blocking(loop, [&] { return s3::examine_store(runtime, *files, loop, files->root()); });
+  std::signal(SIGINT, interrupt_check);
+  std::signal(SIGTERM, interrupt_check);
+  const std::vector<s3::StoreCheck> checks = async::run_blocking(
+      loop, [&] { return s3::examine_store(runtime, *files, loop, files->root(), &is_check_interrupted); });
   STROM_TRY(print_store_checks(output, files->root(), checks));
+  if (is_check_interrupted) return Error{ErrorCode::kStorage, "the check was interrupted"};
   const auto errors = std::ranges::count(checks, StoreOutcome::kFailed, &s3::StoreCheck::outcome);
   const auto warnings = std::ranges::count(checks, StoreOutcome::kWarning, &s3::StoreCheck::outcome);
   if (errors == 0 && (warnings == 0 || !strict)) return {};

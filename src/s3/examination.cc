@@ -40,13 +40,22 @@ class Examination {
     if (!is_object_uri(directory_)) objects_ = nullptr;
   }
 
-  Task<std::vector<StoreCheck>> run() {
-    if (!record("access", co_await access(), kUnusable)) {
-      if (has_written_) co_await clean_up();
-      co_return std::move(checks_);
-    }
+  Task<std::vector<StoreCheck>> run(const std::atomic<bool>* interrupted) {
+    const bool is_usable = record("access", co_await access(), kUnusable);
+    if (is_usable) co_await run_other_checks(interrupted);
+    if (has_written_) co_await clean_up();
+    co_return std::move(checks_);
+  }
+
+ private:
+  using Finding = Result<std::string>;
+
+  Task<void> run_other_checks(const std::atomic<bool>* interrupted) {
+    const auto must_stop = [interrupted] { return interrupted != nullptr && *interrupted; };
     record("listings", co_await listings(), kUnusable);
+    if (must_stop()) co_return;
     record("large-files", co_await large_files(), kUnusable);
+    if (must_stop()) co_return;
     if (objects_ != nullptr) {
       record("checksums", co_await checksums(),
              "Strom works, but finds a damaged upload only when it reads the file. Upgrade the store.",
@@ -60,18 +69,13 @@ class Examination {
         fmt::format("The remote log, snapshots, backups and Iceberg REST catalogs work without them. For "
                     "diskless tables, other lakes and the schema registry, {}.",
                     versioning_breaks_it ? "use a bucket that never had versioning" : "upgrade the store"));
-    if (objects_ != nullptr && !objects_->config().roots.empty()) {
+    if (!must_stop() && objects_ != nullptr && !objects_->config().roots.empty()) {
       record(
           "client-tokens", co_await client_tokens(),
           "Correct the cause, or set strom.s3.client-tokens to false; the server then reads for its clients.",
           Outcome::kWarning);
     }
-    co_await clean_up();
-    co_return std::move(checks_);
   }
-
- private:
-  using Finding = Result<std::string>;
 
   std::string path(std::string_view name) const { return fmt::format("{}/{}", directory_, name); }
 
@@ -200,9 +204,10 @@ class Examination {
 }  // namespace
 
 Task<std::vector<StoreCheck>> examine_store(async::Runtime& runtime, fs::FileSystem& files,
-                                            async::EventLoop& loop, std::string root) {
+                                            async::EventLoop& loop, std::string root,
+                                            const std::atomic<bool>* interrupted) {
   Examination examination(files, loop, fmt::format("{}/.strom-doctor-{:016x}", root, runtime.random()));
-  co_return co_await examination.run();
+  co_return co_await examination.run(interrupted);
 }
 
 }  // namespace strom::s3

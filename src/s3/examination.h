@@ -2,6 +2,7 @@
 // --store`. Written down in docs/operations/object-stores.md.
 #pragma once
 
+#include <atomic>
 #include <string>
 #include <vector>
 
@@ -21,7 +22,8 @@ struct StoreCheck {
 // Works in a new directory below `root`, which it then deletes. It ends early if nothing can be written
 // there.
 async::Task<std::vector<StoreCheck>> examine_store(async::Runtime& runtime, fs::FileSystem& files,
-                                                   async::EventLoop& loop, std::string root);
+                                                   async::EventLoop& loop, std::string root,
+                                                   const std::atomic<bool>* interrupted = nullptr);
 
 // With pages of this size (Config::page_files), a few files show whether a listing continues correctly.
 inline constexpr size_t kExaminedPageFiles = 3;

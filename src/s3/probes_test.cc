@@ -177,6 +177,14 @@ TEST_P(EveryStore, SurvivesTheLossOfEachResponse) {
   }
 }
 
+TEST_P(EveryStore, AnInterruptedExaminationDeletesItsFiles) {
+  const std::atomic<bool> interrupted = true;
+  const auto checks = run(examine_store(runtime(), *files_, loop(), files_->root(), &interrupted));
+  ASSERT_EQ(checks.size(), 3U);
+  EXPECT_EQ(checks.back().name, "deletion");
+  EXPECT_THAT(store_->keys(), IsEmpty());
+}
+
 TEST_P(EveryStore, ListsAcrossSmallAndEmptyPages) {
   Config config = SimulatedStore::config(GetParam().kind);
   config.page_files = kExaminedPageFiles;
