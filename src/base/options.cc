@@ -111,6 +111,9 @@ Status Options::apply(const OptionSetting& setting) {
         "it contains credentials; expected a path or a URI such as "
         "abfss://CONTAINER@ACCOUNT.dfs.core.windows.net/PREFIX, with the login in the store's options");
   }
+  if (is_directory && setting.value.contains(".dfs.core.") &&
+      setting.value.find('@') < setting.value.find('/'))
+    return refuse(setting, "it lacks the scheme abfss://, and would name a local directory");
   auto value = parse_option_value(setting.value, row->kind, row->constraint);
   if (!value) return refuse(setting, value.error().message);
   values_[row - kRows] = *std::move(value);

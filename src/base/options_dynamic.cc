@@ -54,10 +54,12 @@ bool is_secret_catalog_url(std::string_view url) {
          parameters.contains("sig") || has_catalog_secret_part(parameters);
 }
 
-// Azure's portal offers connection strings, and URLs with a shared access signature.
-bool has_azure_secret(std::string_view value) {
+// Azure's portal offers connection strings and URLs with a shared access signature, and Google's a key in
+// JSON.
+bool has_pasted_secret(std::string_view value) {
   const std::string lower = to_lower(value);
-  return lower.contains("accountkey=") || lower.contains("?sig=") || lower.contains("&sig=");
+  return lower.contains("accountkey=") || lower.contains("?sig=") || lower.contains("&sig=") ||
+         lower.contains("\"private_key\"");
 }
 
 }  // namespace
@@ -91,7 +93,7 @@ bool is_secret_setting(std::string_view key, std::string_view value) {
   if (std::ranges::any_of(kForeignSecrets, [&](std::string_view part) { return lower.contains(part); }))
     return true;
   if (!catalog_option_name(lower).empty() && is_secret_catalog_url(to_lower(value))) return true;
-  if (has_azure_secret(value)) return true;
+  if (has_pasted_secret(value)) return true;
   // The name of a store's key may be mistyped.
   if ((store_kind_of_option(lower) || store_kind_of_option("fs." + lower)) && lower.contains("key") &&
       !lower.ends_with("keyfile"))

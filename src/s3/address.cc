@@ -35,7 +35,8 @@ Status check_bucket(const Location& location, std::string_view uri) {
   const ObjectStore& store = object_store(location.kind());
   if (store.kind == StoreKind::kAzure) {
     if (parse_container(location.bucket)) return {};
-    return make_error(ErrorCode::kStorage, "invalid container in {}; expected {}",
+    return make_error(ErrorCode::kStorage,
+                      "invalid container in {}; expected {}, with the names in lower case",
                       location.bucket.contains(':') ? "the URI" : uri, store.example_uri);
   }
   if (location.bucket.contains(':') || location.bucket.contains('@')) {

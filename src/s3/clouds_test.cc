@@ -71,6 +71,13 @@ TEST(CloudConfig, AMisplacedSecretIsRefusedOrMasked) {
   }
   EXPECT_THAT(parse_option_override("fs.azure.account.key:hunter2==").error().message,
               Not(HasSubstr("hunter2")));
+  EXPECT_THAT(Options::from_settings({{{"remote.data.dir", "c@a.dfs.core.windows.net/p"}}}).error().message,
+              HasSubstr("lacks the scheme"));
+  EXPECT_THAT(
+      cloud_config("gs://b", {{"gs.auth.service.account.json.keyfile", R"({"private_key":"hunter2"})"}})
+          .error()
+          .message,
+      AllOf(HasSubstr("has the key itself"), Not(HasSubstr("hunter2"))));
   EXPECT_EQ(redacted_value("fs.azure.acount.key", "hunter2"), "******");
   const std::vector<OptionSetting> settings{{"fs.azure.acount.key", "k"},
                                             {"azure.account.key.a.dfs.core.windows.net", "k"}};

@@ -30,6 +30,11 @@ class AccountSettings {
 
   // The most specific source that has any credentials decides the kind of login.
   Result<AzureLogin> login() const {
+    if (const std::string type = auth_type();
+        !type.empty() && type != "sharedkey" && type != "oauth" && type != "sas" && type != "custom") {
+      return make_error(ErrorCode::kInvalidConfig, "{}: invalid value '{}'; expected SharedKey, OAuth or SAS",
+                        kAzureAuthType, type);
+    }
     // Fluss needs some account key also when Hadoop is told to log in as a principal.
     if (auth_type() == "oauth" && !configured(option::kAzureClientId).empty())
       return AzureLogin{.principal = STROM_TRY(principal())};

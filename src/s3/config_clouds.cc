@@ -145,6 +145,10 @@ Status configure_gcs(Config& config, const Options& options, const Environment& 
                       "fs.gs.auth.service.account.json.keyfile is not set; set it, or set fs.gs.auth.type to "
                       "COMPUTE_ENGINE to use the instance's identity");
   }
+  if (key_file.starts_with('{')) {
+    return Error{ErrorCode::kInvalidConfig,
+                 "fs.gs.auth.service.account.json.keyfile has the key itself; expected the path of its file"};
+  }
   config.gcs.key_file = key_file;
   if (const std::string& token_url = options.get(option::kGcsTokenUrl); !token_url.empty())
     config.gcs.token_url = STROM_TRY(of_option("fs.gs.token.server.url", parse_url(token_url)));

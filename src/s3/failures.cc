@@ -46,6 +46,7 @@ constexpr auto kAdvice = std::to_array<Advice>({
     {"InvalidAuthenticationInfo", "check that {2} is of the account's tenant"},
     {"KeyBasedAuthenticationNotPermitted", "check {3}, which this account does not accept"},
     {"ContainerNotFound", "create the container, or check remote.data.dir and remote.data.dirs"},
+    {"ResourceNotFound", "check the account and the container in remote.data.dir"},
     {"InvalidResourceName", "check remote.data.dir and remote.data.dirs"},
 });
 
