@@ -20,7 +20,7 @@ struct StoreCheck {
 };
 
 // Works in a new directory below `root`, which it then deletes. It ends early if nothing can be written
-// there.
+// there, and after the current check once `interrupted` is set.
 async::Task<std::vector<StoreCheck>> examine_store(async::Runtime& runtime, fs::FileSystem& files,
                                                    async::EventLoop& loop, std::string root,
                                                    const std::atomic<bool>* interrupted = nullptr);
