@@ -21,6 +21,7 @@
 #include "server/storage/failed_deletions.h"
 #include "server/storage/log_tiering.h"
 #include "server/storage/remote_storage.h"
+#include "server/storage/stored_logs.h"
 #include "server/transactions/transaction_report.h"
 #include "server/wal/service.h"
 #include "tls/context.h"
