@@ -137,7 +137,10 @@ def test_lost_local_files_come_back_and_dropped_tables_are_deleted(make_server, 
     """The prefix has characters that URLs, XML and JSON escape."""
     store, prefix = make_store(name), "a+b=ü&c/d e"
     server = make_server(store.options(prefix) | QUICK | TIERING | CALM).start()
-    log, keyed = tiered_log(server), fill(server)
+    log = tiered_log(server)
+    server.stop()
+    # A kill between the write and the commit of a table's first manifest leaves that empty file, which no drop knows of.
+    keyed = fill(server.with_options({"remote.log.task-interval-duration": "0s"}).start())
     lose_store(server)
     expect_rows(server.start(), keyed)
     assert "restored a snapshot" in server.text()
