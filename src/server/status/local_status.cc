@@ -95,8 +95,11 @@ void write_remote_status(const LogTiering::RootHealth& roots, const LeaderTotals
   }
   remote.set_error(error);
   if (root_failed) remote.set_failing_since_ms(roots.failing_since.value);
-  const bool outage = root_failed && fs::is_transient(roots.status.error());
-  const auto key = outage ? std::nullopt : s3::option_to_check(remote.error());
+  auto key = s3::option_to_check(remote.error());
+  // Reads take a missing bucket and a denied login for an outage, but neither ends by itself.
+  if (root_failed && fs::is_transient(roots.status.error()) && cause != Cause::kDenied &&
+      key != "remote.data.dir")
+    key.reset();
   if (root_failed ? roots.status.code() == ErrorCode::kInvalidConfig : totals.unshared) {
     remote.set_state("unshared");
   } else if (key) {
