@@ -30,9 +30,11 @@ def table_of(client):
     return Table(client, "db.t", PAIR, key=["k"], properties={"table.log.ttl": "1 ms"})
 
 
-def wait_for_gap(client, table):
+def wait_for_gap(server, client, table):
     """The beginning of the changelog is gone."""
     poll(lambda: client.offset(table.id, wire.EARLIEST) > 0, "nothing of the changelog was deleted")
+    # The log's start moves before its files are deleted, and a kill in between brings them back.
+    poll(lambda: not find(server.options["data.dir"], f"db/t-*/log-0/{0:020}.log"), "the first segment is left")
 
 
 def wait_for_snapshot(server, offset):
@@ -76,7 +78,7 @@ def a_lost_state_comes_back(directory):
             end = table.put([(key, f"row {key}") for key in range(500)])
             table.put([(key, f"row {key}") for key in range(500)])
             wait_for_snapshot(server, 3 * end)
-            wait_for_gap(client, table)
+            wait_for_gap(server, client, table)
             server.options["kv.snapshot.interval"] = "0 s"
             server.stop()
             server.start()
@@ -103,7 +105,7 @@ def d56_d57_a_damaged_snapshot(directory):
             for text in ("zero", "first"):
                 wait_for_snapshot(server, table.put([(key, text + "x" * 100) for key in range(100)]))
             wait_for_snapshot(server, table.put([(key, "second") for key in range(50)]))
-            wait_for_gap(client, table)
+            wait_for_gap(server, client, table)
         rows = [(key, "second" if key < 50 else "first" + "x" * 100) for key in range(100)]
         lose_state(server)
         older, newest = descriptions(server)[-2:]
@@ -139,7 +141,7 @@ def d8_no_room_for_a_state(directory):
             for row in rows:
                 end = table.put([row])
             wait_for_snapshot(server, end)
-            wait_for_gap(client, table)
+            wait_for_gap(server, client, table)
             log = client.new_table("db.log")
             client.produce(log, wire.indexed_batch([(1, "x")]))
         lose_state(server)
@@ -179,7 +181,7 @@ def old_segments_go_with_a_snapshot(directory):
         poll(lambda: client.offset(log, wire.EARLIEST) > 0, "no segment of a log table was deleted")
         assert client.offset(table.id, wire.EARLIEST) == 0
         client.alter_configs(kv_snapshot_interval="100 ms")
-        wait_for_gap(client, table)
+        wait_for_gap(server, client, table)
         lose_state(server)
         server.start()
         expect_rows(server, table, [(key, "9 " + "x" * 100) for key in range(20)])
@@ -227,7 +229,7 @@ def a_million_rows_are_back_soon(directory):
         expect_soon(server, table, count, "kill")
         with server.client() as client:
             wait_for_snapshot(server, end)
-            wait_for_gap(client, table)
+            wait_for_gap(server, client, table)
         lose_state(server)
         expect_soon(server, table, count, "loss")
         assert "restored a snapshot" in server.text(), server.tail()
