@@ -187,7 +187,7 @@ def test_a_missing_bucket_is_an_outage_and_no_loss(make_server, make_store, name
         client.wait_until_served(log)
         append(client, log, range(20, 40))
         assert "create the" in error_of(lambda: client.fetch(log, 0)).message
-    await_issue(server, "remote_storage_failing", "create the")
+    await_issue(server, "remote_storage_misconfigured", "create the")
     assert not [code for code in health_issues(server.port) if "lost" in code]
 
     lose_store(server)
