@@ -92,7 +92,7 @@ class S3FileSystem final : public fs::FileSystem {
   // Of the last request for a client's token.
   Status token_status() const { return main_.identity.token_status(); }
   bool issues_tokens() const { return config().client_tokens && token_status().ok(); }
-  // Probes anew whether create() would work below `directory`, for a feature that is not in use yet.
+  // Probes again whether create() would work below `directory`, for a feature that is not in use yet.
   async::Task<Status> try_conditional_writes(async::EventLoop& loop, std::string directory,
                                              async::Deadline deadline);
   // Why create() fails, for each bucket in which it does.

@@ -229,7 +229,7 @@ class SchemaMirror::Rounds {
     return sweep_started_ && worker_.loop().now() - *sweep_started_ > kSlowSettingsSweep;
   }
 
-  // Settings are read round-robin. Those of a topic that is to be promoted are read at once, a last time.
+  // Settings are read round-robin. Those of a topic that is to be promoted are read once more, at once.
   void schedule_settings(bool syncs, const std::set<std::string>& topics) {
     const bool sweeps = syncs && !is_sweep_slow() && worker_.loop().now() >= next_sweep_;
     if (sweeps) swept_topics_.clear();
