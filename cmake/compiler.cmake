@@ -31,11 +31,13 @@ find_program(STROM_CCACHE ccache)
 if(STROM_CCACHE)
   # A clone in another folder hits the same cache: paths are taken relative to the source directory, and the working
   # directory is not part of the hash (debug information gets relative paths by -ffile-prefix-map). The depend mode saves
-  # a run of the preprocessor on each miss. C++ cannot use it, because unity files contain absolute paths.
+  # a run of the preprocessor on each miss. C++ cannot use it, because unity files contain absolute paths. The locale is
+  # part of the hash, so it is fixed.
+  set(_environment env -u LANG -u LC_ALL -u LC_MESSAGES LC_CTYPE=C.UTF-8)
   set(_ccache CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${STROM_CCACHE})
-  set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_DEPEND=1 ${_ccache})
-  set(CMAKE_CXX_COMPILER_LAUNCHER env ${STROM_COMPILER_ENVIRONMENT} CCACHE_IGNOREOPTIONS=-Werror CCACHE_PCH_EXTSUM=1
-                                  CCACHE_SLOPPINESS=pch_defines,time_macros ${_ccache})
+  set(CMAKE_C_COMPILER_LAUNCHER ${_environment} CCACHE_DEPEND=1 ${_ccache})
+  set(CMAKE_CXX_COMPILER_LAUNCHER ${_environment} ${STROM_COMPILER_ENVIRONMENT} CCACHE_IGNOREOPTIONS=-Werror
+                                  CCACHE_PCH_EXTSUM=1 CCACHE_SLOPPINESS=pch_defines,time_macros ${_ccache})
 endif()
 
 add_compile_options(-Wall -Wextra -Wno-missing-field-initializers -Wno-gnu-statement-expression
