@@ -119,8 +119,9 @@ Coordinator::Coordinator(async::Runtime& runtime, async::EventLoop& loop, metast
       scope_(loop),
       sender_(
           loop, control_,
-          [this](Event answer) {
+          [this](Event answer, std::function<void()> on_reply) {
             queue_.push_back(std::make_shared<Pending>(loop_, std::move(answer)));
+            queue_.back()->on_reply = std::move(on_reply);
             queued_.notify_all();
           },
           [this](const BucketLeadership& told) {
@@ -265,6 +266,7 @@ Status Coordinator::check(const Event& event) const {
 void Coordinator::reply(Pending& pending, Status status) {
   pending.reply = std::move(status);
   pending.answered.notify_all();
+  if (pending.on_reply) pending.on_reply();
 }
 
 Task<void> Coordinator::run() {

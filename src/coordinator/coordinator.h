@@ -107,6 +107,7 @@ class Coordinator {
     std::shared_ptr<Delivery> told;  // likewise: to the servers
     bool awaits_copies = false;
     async::WaitList answered;
+    std::function<void()> on_reply;
   };
 
   Result<std::shared_ptr<Pending>> enqueue(Event event);

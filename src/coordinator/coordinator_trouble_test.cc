@@ -128,6 +128,34 @@ TEST_F(CoordinatorTest, DeletionsDontWaitForServersThatAreGone) {
   stop(one);
 }
 
+// Each partition of a dropped table is deleted separately, by servers that are faster than the store.
+TEST_F(CoordinatorTest, ReportsOfALargeDropDoNotFillTheEventQueue) {
+  server_up(0);
+  server_up(1);
+  Instance one = start();
+  CreateTable parted = table("parted", 2);
+  parted.descriptor.schema = model::SchemaBuilder()
+                                 .column("id", model::DataType::integer())
+                                 .column("k", model::DataType::string())
+                                 .build()
+                                 .value();
+  parted.descriptor.partition_keys = {"k"};
+  run(one.coordinator->submit(parted)).value();
+  for (int partition = 0; partition < 200; ++partition)
+    run(one.coordinator->submit(CreatePartition{parted.path, {{{"k", fmt::to_string(partition)}}}})).value();
+  std::optional<Status> dropped;
+  begin(one.coordinator->submit(DropTable{parted.path}), dropped);
+  size_t longest = 0;
+  const auto is_deleted = [&] {
+    longest = std::max(longest, one.coordinator->waiting_events());
+    return dropped.has_value() && one.coordinator->state().deletions.empty();
+  };
+  ASSERT_TRUE(world_.run_until(is_deleted, 1min));
+  EXPECT_TRUE(dropped->ok());
+  EXPECT_LE(longest, 2U);
+  stop(one);
+}
+
 // D-34: Fluss's servers have brought a table to a lake, and the file that says how far is lost. Nobody needs
 // it to elect a leader, to begin as coordinator, or to drop the table.
 TEST_F(CoordinatorTest, D34ALostLakeSnapshotHoldsNothingUp) {

@@ -95,7 +95,7 @@ async::Task<void> Delivery::wait(async::Deadline deadline) {
   }
 }
 
-Sender::Sender(async::EventLoop& loop, ControlClient& control, std::function<void(Event)> report,
+Sender::Sender(async::EventLoop& loop, ControlClient& control, Report report,
                std::function<void(const BucketLeadership&)> leads)
     : loop_(loop), control_(control), report_(std::move(report)), leads_(std::move(leads)), scope_(loop) {}
 
@@ -169,8 +169,9 @@ void Sender::keep_only(const std::map<ServerId, model::TabletServerRegistration>
 
 async::Task<void> Sender::run(std::shared_ptr<Queue> queue) {
   while (!queue->gone && !scope_.stopping()) {
-    // A notice that comes after a stop would bring the replica back.
-    const bool may_stop = queue->orders.empty() && queue->notices == 0;
+    // A notice that comes after a stop would bring the replica back. Stops also wait for the last one's
+    // report, or the reports of a large drop would fill the event queue and displace requests.
+    const bool may_stop = queue->orders.empty() && queue->notices == 0 && !queue->reporting;
     std::deque<Order>& next = may_stop ? queue->stops : queue->orders;
     if (next.empty()) {
       co_await queue->changed.wait(scope_.until_stopped());
@@ -180,7 +181,7 @@ async::Task<void> Sender::run(std::shared_ptr<Queue> queue) {
       co_await send_notice(queue);
       continue;
     }
-    const Progress progress = co_await deliver(queue->to, next.front());
+    const Progress progress = co_await deliver(queue, next.front());
     if (progress == Progress::kDone) {
       next.front().delivery->finish();
       next.pop_front();
@@ -208,7 +209,7 @@ async::Task<void> Sender::send_notice(std::shared_ptr<Queue> queue) {
 
 async::Task<void> Sender::insist(std::shared_ptr<Queue> queue, std::shared_ptr<Order> notice) {
   while (!queue->gone && !scope_.stopping()) {
-    if (co_await deliver(queue->to, *notice) == Progress::kDone) break;
+    if (co_await deliver(queue, *notice) == Progress::kDone) break;
     co_await async::sleep_for(loop_, kRetryPause, &scope_.stop_source());
   }
   notice->delivery->finish();
@@ -217,9 +218,10 @@ async::Task<void> Sender::insist(std::shared_ptr<Queue> queue, std::shared_ptr<O
   queue->changed.notify_all();
 }
 
-async::Task<Sender::Progress> Sender::deliver(Receiver to, Order& order) {
+async::Task<Sender::Progress> Sender::deliver(std::shared_ptr<Queue> queue, Order& order) {
+  const Receiver to = queue->to;
   if (auto* stop = std::get_if<StopReplicas>(&order.send))
-    co_return co_await deliver_stop(to, order.epoch, *stop);
+    co_return co_await deliver_stop(std::move(queue), order.epoch, *stop);
   if (auto* snapshot = std::get_if<NotifySnapshot>(&order.send)) {
     co_await deliver_snapshot(to, *snapshot, order.epoch);
     co_return Progress::kDone;
@@ -256,7 +258,7 @@ async::Task<Status> Sender::deliver_notice(Receiver to, const NotifyLeaders& not
     if (!is_outdated(error->second.code)) failed.replicas[told.bucket] = told.leadership.leader_epoch;
     if (error->second.code == ErrorCode::kIneligibleReplica) failed.incomplete.insert(told.bucket);
   }
-  if (!failed.replicas.empty()) report_(std::move(failed));
+  if (!failed.replicas.empty()) report_(std::move(failed), nullptr);
   co_return Status();
 }
 
@@ -269,7 +271,9 @@ async::Task<void> Sender::deliver_snapshot(Receiver to, const NotifySnapshot& ne
            news.bucket, told.error().message);
 }
 
-async::Task<Sender::Progress> Sender::deliver_stop(Receiver to, CoordinatorEpoch epoch, StopReplicas& stop) {
+async::Task<Sender::Progress> Sender::deliver_stop(std::shared_ptr<Queue> queue, CoordinatorEpoch epoch,
+                                                   StopReplicas& stop) {
+  const Receiver to = queue->to;
   const size_t count = std::min(stop.replicas.size(), kStopsAtOnce);
   std::vector<ReplicaStop> some(stop.replicas.begin(), stop.replicas.begin() + static_cast<ptrdiff_t>(count));
   auto stopped =
@@ -290,7 +294,13 @@ async::Task<Sender::Progress> Sender::deliver_stop(Receiver to, CoordinatorEpoch
   }
   stop.replicas.erase(std::remove_if(first, stop.replicas.end(), is_stopped), stop.replicas.end());
   const Progress progress = stopped->empty() ? Progress::kNone : Progress::kSome;
-  if (!deleted.empty()) report_(ReplicasStopped{to.server, std::move(deleted)});
+  if (!deleted.empty()) {
+    queue->reporting = true;
+    report_(ReplicasStopped{to.server, std::move(deleted)}, [queue] {
+      queue->reporting = false;
+      queue->changed.notify_all();
+    });
+  }
   co_return stop.replicas.empty() ? Progress::kDone : progress;
 }
 

@@ -36,9 +36,12 @@ class Delivery {
 
 class Sender {
  public:
+  // Queues an event. The callback may be null, and is called when the event has been handled or refused.
+  using Report = std::function<void(Event, std::function<void()>)>;
+
   // `report` hears what servers answer: ReplicasStopped, ReplicasFailed; `leads` of the buckets that their
   // leader has taken.
-  Sender(async::EventLoop& loop, ControlClient& control, std::function<void(Event)> report,
+  Sender(async::EventLoop& loop, ControlClient& control, Report report,
          std::function<void(const BucketLeadership&)> leads);
 
   // Queues the sends with the live servers and the epoch as they are in `state` now.
@@ -64,6 +67,7 @@ class Sender {
     std::deque<Order> orders;
     std::deque<Order> stops;  // StopReplicas, when there are no other orders
     size_t notices = 0;       // NotifyLeaders that the server has not answered yet
+    bool reporting = false;   // Its last ReplicasStopped is still in the event queue.
     bool gone = false;
     async::WaitList changed;
   };
@@ -73,14 +77,15 @@ class Sender {
   async::Task<void> send_notice(std::shared_ptr<Queue> queue);
   async::Task<void> insist(std::shared_ptr<Queue> queue, std::shared_ptr<Order> notice);
   enum class Progress { kDone, kSome, kNone };
-  async::Task<Progress> deliver(Receiver to, Order& order);
+  async::Task<Progress> deliver(std::shared_ptr<Queue> queue, Order& order);
   async::Task<Status> deliver_notice(Receiver to, const NotifyLeaders& notice, CoordinatorEpoch epoch);
   async::Task<void> deliver_snapshot(Receiver to, const NotifySnapshot& news, CoordinatorEpoch epoch);
-  async::Task<Progress> deliver_stop(Receiver to, CoordinatorEpoch epoch, StopReplicas& stop);
+  async::Task<Progress> deliver_stop(std::shared_ptr<Queue> queue, CoordinatorEpoch epoch,
+                                     StopReplicas& stop);
 
   async::EventLoop& loop_;
   ControlClient& control_;
-  std::function<void(Event)> report_;
+  Report report_;
   std::function<void(const BucketLeadership&)> leads_;
   std::map<ServerId, std::shared_ptr<Queue>> queues_;
   async::TaskScope scope_;
