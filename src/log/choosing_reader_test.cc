@@ -237,5 +237,35 @@ TEST(ChoosingReader, ChecksWhatItHasNotWritten) {
   site.close(std::move(log));
 }
 
+// Loading reads only the headers of the batches after the last index entry, or of all if the indexes are
+// lost.
+TEST(ChoosingReader, ChecksEveryBatchAfterARestart) {
+  constexpr int64_t kBatches = 5;
+  const size_t size = arrow_batch(5).size();
+  for (int64_t corrupt = 0; corrupt < kBatches; ++corrupt) {
+    for (const bool loses_indexes : {false, true}) {
+      for (const bool projects : {false, true}) {
+        SCOPED_TRACE(fmt::format("batch {} loses_indexes={} projects={}", corrupt, loses_indexes, projects));
+        SimSite site(7, {.segment_bytes = 3 * size});
+        auto log = site.log();
+        for (int64_t i = 0; i < kBatches; ++i) append_to(site, *log, Slice::own(arrow_batch(5)));
+        site.close(std::move(log));
+        site.restart(true);
+        const std::string segment = site.path_of(fmt::format("{:020}.log", corrupt < 3 ? 0 : 15));
+        site.disk().flip_bit(segment, (static_cast<size_t>(corrupt % 3) * size) + (size / 2), 0);
+        for (const std::string& file : site.disk().files()) {
+          if (loses_indexes && file.ends_with("index")) ASSERT_TRUE(site.runtime->disk().remove(file).ok());
+        }
+        log = site.log();
+        const auto read = site.run(log->read({.from = Offset(corrupt * 5),
+                                              .upper_bound = kNoBound,
+                                              .projection = projects ? columns({0}) : nullptr}));
+        EXPECT_EQ(read.code(), ErrorCode::kLogStorage);
+        site.close(std::move(log));
+      }
+    }
+  }
+}
+
 }  // namespace
 }  // namespace strom::log

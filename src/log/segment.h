@@ -105,6 +105,8 @@ class Segment {
 
   // For loading: the state of a file that holds `bytes` of whole batches, with these index entries.
   void restore(uint64_t bytes, SparseIndex<OffsetEntry> offsets, SparseIndex<TimeEntry> times);
+  // For loading: the batches so far were added by their headers alone, so readers must check their CRCs.
+  void note_unchecked() { written_from_ = uniform_from_ = assigned_bytes_; }
 
  private:
   const model::Offset base_;

@@ -104,8 +104,10 @@ std::optional<model::Timestamp> timestamp_at(const async::File& file, BatchPosit
 
 Result<ScanEnd> scan_batches(const async::File& file, BatchPosition start, bool check_crc,
                              uint64_t index_interval, Segment& segment) {
-  return scan_batches(file, start, check_crc,
-                      [&](const ScannedBatch& batch) { segment.add(batch.header, index_interval); });
+  auto scan = scan_batches(file, start, check_crc,
+                           [&](const ScannedBatch& batch) { segment.add(batch.header, index_interval); });
+  if (!check_crc) segment.note_unchecked();
+  return scan;
 }
 
 std::optional<SparseIndex<OffsetEntry>> open_offset_index(async::Disk& disk, const std::string& path,
