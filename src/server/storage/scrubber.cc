@@ -13,6 +13,7 @@ using model::TableBucket;
 namespace {
 
 constexpr size_t kBytesPerStep = 1 << 20;
+constexpr async::Duration kRolesPoll = std::chrono::milliseconds(200);
 
 std::vector<TableBucket> buckets_of(TabletShard& shard) {
   std::vector<TableBucket> buckets;
@@ -74,6 +75,9 @@ Task<kv::StoreScrubStep> scrub_store_file(TabletShard& shard, TableBucket bucket
 Task<void> Scrubber::run(async::StopSource& stop) {
   if (interval_.count() == 0) co_return;
   async::EventLoop& loop = services_.loop();
+  // A server has no replicas until a coordinator has sent their roles, so an earlier round would be empty.
+  while (!services_.tablet().has_roles && !stop.stop_requested())
+    co_await async::sleep_for(loop, kRolesPoll, &stop);
   while (!stop.stop_requested()) {
     const async::Instant next = loop.now() + interval_;
     co_await round(stop);

@@ -101,6 +101,19 @@ def test_corrupt_replicas_are_replicated_again(make_cluster):
         wait_until_repaired(cluster, "t", 100)
 
 
+def test_a_restarted_server_scrubs_without_waiting_for_the_interval(make_cluster):
+    cluster = make_cluster({**SAFE, **SMALL_SEGMENTS})
+    create(cluster, "t", *REPLICATED)
+    fill(cluster, "t", 0, 100, batches=5)
+    leader = leader_of(cluster, "t")
+    follower = next(name for name in cluster.tablet_servers() if name != leader)
+    wait_until_repaired(cluster, "t", 100)
+    cluster.end(follower)
+    flip_bit(segments(log_of(data_of(cluster, follower)))[1])
+    cluster.revive(follower)
+    wait_until_repaired(cluster, "t", 100)
+
+
 def test_the_only_server_loses_its_disk(make_cluster, tmp_path):
     """The primary-key table returns from its snapshot; the log table waits for the disk or the operator."""
     cluster = make_cluster({"kv.snapshot.interval": "200 ms"}, servers=1)
