@@ -143,11 +143,25 @@ Status upsert_file(const InputSet& input, const model::TableInfo& table,
   return upsert_with(*writer, input, columns, session);
 }
 
-std::string kept_row_warning(const model::TablePath& path) {
+std::optional<std::string> kept_row_warning(const model::TableInfo& table) {
+  using enum model::DeleteBehavior;
+  const auto behavior = table.options.delete_behavior.value_or(table.options.merge_engine ? kIgnore : kAllow);
+  if (behavior == kDisable) return std::nullopt;  // The server returns an error.
+  if (behavior == kIgnore)
+    return fmt::format("no row of {} is deleted, because its {} is ignore", table.path,
+                       model::kDeleteBehaviorKey);
+  // The protocol allows only partial writes to such a table, and a partial delete keeps a row that has a
+  // value.
+  if (!table.schema.auto_increment_columns().empty()) {
+    return fmt::format(
+        "{} has an auto-increment column, so a deleted row stays, with its key and that column; "
+        "its other columns become null",
+        table.path);
+  }
+  if (!table.options.kv_ttl || !table.options.lake_enabled) return std::nullopt;
   return fmt::format(
-      "{} has an auto-increment column, so a deleted row stays, with its key and that column; "
-      "its other columns become null",
-      path);
+      "{} has a row TTL, and a row that has expired stays in its lake; SQL's DELETE removes that too",
+      table.path);
 }
 
 Status delete_file(const InputSet& input, const model::TableInfo& table, admin::Session& session) {

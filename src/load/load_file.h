@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 
 #include "admin/session.h"
 #include "client/writer_options.h"
@@ -16,8 +17,8 @@ Status append_file(const InputSet& input, const model::TableInfo& table,
 Status upsert_file(const InputSet& input, const model::TableInfo& table,
                    const std::vector<std::string>& columns, admin::Session& session);
 Status delete_file(const InputSet& input, const model::TableInfo& table, admin::Session& session);
-// Returns the warning for deletes from a table with an auto-increment column.
-std::string kept_row_warning(const model::TablePath& path);
+// Returns a warning if a row of the table can remain after a successful delete of its key.
+std::optional<std::string> kept_row_warning(const model::TableInfo& table);
 
 // The columns for `table create --from`. Those in `given` replace inferred ones of the same name, or are
 // added.

@@ -68,11 +68,9 @@ Status delete_keys(const Arguments& arguments, const model::TableInfo& table, Se
   return session.run([&](Deadline until) { return remove_all(writer.get(), std::move(rows), until); });
 }
 
-// The protocol allows only partial writes to such a table, and a partial delete keeps a row that has a value.
 Result<model::TableInfo> table_to_delete_from(Session& session, const std::string& name) {
   auto table = STROM_TRY(keyed_table_of(session, name));
-  if (table.schema.auto_increment_columns().empty()) return table;
-  fmt::print(stderr, "warning: {}\n", load::kept_row_warning(table.path));
+  if (const auto warning = load::kept_row_warning(table)) fmt::print(stderr, "warning: {}\n", *warning);
   return table;
 }
 

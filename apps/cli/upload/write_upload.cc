@@ -184,8 +184,8 @@ Result<std::string> load_upload(const UploadJob& job, load::LoadHook& hook,
   const auto session = STROM_TRY(open_upload_session(job, false));
   const model::TablePath path = STROM_TRY(parse_table(job.table));
   const model::TableInfo table = STROM_TRY(table_of(*session, path));
-  if (job.action == "delete" && !table.schema.auto_increment_columns().empty())
-    hook.warnings.push_back(load::kept_row_warning(path));
+  if (const auto warning = load::kept_row_warning(table); warning && job.action == "delete")
+    hook.warnings.push_back(*warning);
   if (job.if_absent || job.if_exists || job.file.dry_run) STROM_TRY(check_upload_names(job, file, table));
   if (job.if_absent || job.if_exists) {
     const auto conflict = STROM_TRY(load_one_row(job, file, table, *session, hook));

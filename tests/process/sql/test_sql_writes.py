@@ -186,6 +186,20 @@ def test_merge_engines_and_auto_increment(server):
     }.items():
         assert reason in refused(server, statement), statement
     assert "a deleted row stays" in cli.run(server, "delete", "numbered", "7").stderr
+    for table in ("sums", "versions", "firsts"):
+        ignored = cli.run(server, "delete", table, "1")
+        assert (ignored.returncode, f"no row of fluss.{table} is deleted" in ignored.stderr) == (0, True), ignored.stderr
+    assert "no row of" in cli.run(server, "delete", "sums", "--file", "-", "--format", "csv", stdin="k\n1\n").stderr
+    assert run(server, "FROM sums") == [(1, 50, "a+b")]
+
+
+def test_a_delete_by_key_warns_that_the_lake_keeps_expired_rows(server):
+    run(server, """
+        CREATE TABLE expiring (k INT PRIMARY KEY, seen TIMESTAMP) WITH ('table.datalake.enabled' = 'true', 'table.kv.ttl' = '1h',
+            'table.kv.ttl.time-column' = 'seen');
+        CREATE TABLE lasting (k INT PRIMARY KEY) WITH ('table.datalake.enabled' = 'true')""")
+    assert "SQL's DELETE removes that too" in cli.run(server, "delete", "expiring", "1").stderr
+    assert cli.run(server, "delete", "lasting", "1").stderr == ""
 
 
 def test_a_misrouted_key_is_not_reported_as_changed(server):
