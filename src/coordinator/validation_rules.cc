@@ -5,6 +5,7 @@
 
 #include <fmt/ranges.h>
 
+#include "coordinator/lake/rules.h"
 #include "format/key/key_encoder.h"
 #include "model/aggregate_function.h"
 #include "model/auto_partition.h"
@@ -258,8 +259,10 @@ Status check_key_encoding(const TableOptions& options, const TableDescriptor& ta
   const format::PrimaryKeyRule rule{.lake = options.lake_format,
                                     .kv_format_version = options.kv_format_version.value_or(1),
                                     .default_bucket_key = table.bucket_keys() == columns};
-  STROM_TRY(format::KeyEncoder::make(STROM_TRY(format::primary_key_encoding(rule)), table.schema.row_type(),
-                                     columns));
+  const format::KeyEncoding encoding = STROM_TRY(format::primary_key_encoding(rule));
+  if (encoding == format::KeyEncoding::kIceberg && rule.default_bucket_key && columns.size() > 1)
+    return iceberg_bucket_key_error(columns.size());
+  STROM_TRY(format::KeyEncoder::make(encoding, table.schema.row_type(), columns));
   return {};
 }
 

@@ -148,11 +148,10 @@ Status check_partition_bucket_count(const LiveFiles& files, const DataTarget& ta
     if (at->second.empty()) continue;
     const int32_t found = at->second.front()->total_buckets;
     if (found <= 0 || found == target.total_buckets) return {};
-    return make_error(
-        ErrorCode::kInvalidTable,
-        "the Paimon partition has {} bucket{}, but the server's has {}; drop the partition from "
-        "the Paimon table, or rewrite it there with the server's count",
-        found, found == 1 ? "" : "s", target.total_buckets);
+    return make_error(ErrorCode::kInvalidTable,
+                      "the Paimon partition has {} bucket{}, but the server's has {}; export its rows with "
+                      "--no-lake, and replace the partition with INSERT OVERWRITE",
+                      found, found == 1 ? "" : "s", target.total_buckets);
   }
   return {};
 }

@@ -31,7 +31,9 @@ std::vector<model::SourceWarning> creation_notices(const Pipeline& pipeline) {
   if (pipeline.setting(setting::kOnTruncate) != "delete") return {};
   return {{"truncate_deletes",
            "a TRUNCATE or a removed partition in the source deletes its rows in Strom too",
-           fmt::format("To keep them, run `strom ingest alter {} --on-truncate keep`.", pipeline.name)}};
+           fmt::format("To keep them, create it with --on-truncate keep, or later run `strom ingest alter {} "
+                       "--on-truncate keep`.",
+                       pipeline.name)}};
 }
 
 Result<model::Properties> altered_settings(const Pipeline& current, const model::PipelineChange& change) {

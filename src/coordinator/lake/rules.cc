@@ -56,6 +56,13 @@ Status check_same_layout(const model::TableInfo& table, LakeFormat format) {
 
 }  // namespace
 
+Error iceberg_bucket_key_error(size_t columns) {
+  return make_error(ErrorCode::kInvalidTable,
+                    "Iceberg buckets by exactly one column, but the bucket key has {}; choose one with "
+                    "--bucket-by or 'bucket.key'",
+                    columns);
+}
+
 LakeConfig lake_config(const State& state, const Settings& settings) {
   const auto altered = settings.options.altered(state.config.entries);
   return {altered.ok() ? *altered : settings.options, settings.remote_data_dir, settings.standalone};
@@ -142,12 +149,8 @@ Status check_lake_table(const TableOptions& options, const TableDescriptor& tabl
                       "Lance supports only log tables; use paimon or iceberg for a primary-key table");
   }
   if (table.bucket_keys().empty()) return {};
-  if (options.lake_format == LakeFormat::kIceberg && table.bucket_keys().size() > 1) {
-    return make_error(ErrorCode::kInvalidTable,
-                      "Iceberg buckets by exactly one column, but the bucket key has {}; choose one with "
-                      "--bucket-by or 'bucket.key'",
-                      table.bucket_keys().size());
-  }
+  if (options.lake_format == LakeFormat::kIceberg && table.bucket_keys().size() > 1)
+    return iceberg_bucket_key_error(table.bucket_keys().size());
   STROM_TRY(format::KeyEncoder::make(format::bucket_key_encoding(options.lake_format),
                                      table.schema.row_type(), table.bucket_keys()));
   return {};

@@ -25,6 +25,8 @@ Status complete_lake_alteration(const LakeConfig& config, const TableState& tabl
                                 std::span<const std::string> keys, model::Properties& properties);
 // What the lake's format demands of a table that has the lake enabled.
 Status check_lake_table(const model::TableOptions& options, const model::TableDescriptor& table);
+// Returns the error for a bucket key of several columns in a table whose lake format is Iceberg.
+Error iceberg_bucket_key_error(size_t columns);
 
 // kLakeTableAlreadyExist if another table tiers into the lake table that `ddl` creates.
 Status check_lake_path_is_free(const State& state, const LakeDdl& ddl);

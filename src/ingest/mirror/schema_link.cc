@@ -63,7 +63,7 @@ std::vector<model::MirrorFinding> SchemaFindings::findings() const {
       "Adjust clients that name a version by its number.");
   add("schema_local_subject", local_,
       "meets another history in this cluster, and is imported as soft-deleted",
-      "Its ID decodes, and the subject's latest version stays.");
+      "Its ID decodes. If it is soft-deleted, the subject's latest version stays.");
   add("schema_undecodable", undecodable_, "is imported.", "Kafka clients are not affected.");
   if (!settings_.empty()) {
     const auto& [subject, problem] = *settings_.begin();

@@ -294,7 +294,8 @@ def test_union_scan_of_a_rescaled_paimon_table_equals_a_model(server, seed):
     assert sql.values(server, f"SELECT count(*) FROM t WHERE id = {number}") == [(sum(key[0] == number for key in model),)]
 
 
-def test_a_partition_that_returns_with_another_count_is_not_mixed_with_the_lakes(server):
+@pytest.mark.parametrize("remedy", ["overwrite", "old count"])
+def test_a_partition_that_returns_with_another_count_is_not_mixed_with_the_lakes(server, tmp_path, remedy):
     create(server, "t", *KEYED, properties=LAKE)
     write(server, "upsert", "t", rows_of("mon", range(20)))
     lake.sync(server, "t")
@@ -305,9 +306,15 @@ def test_a_partition_that_returns_with_another_count_is_not_mixed_with_the_lakes
     expect(failure(server, "scan", "t"), "has 5 buckets, but 2 in the lake")
     assert scan(server, "t", "--no-lake") == ordered(rows_of("mon", range(20), a=2))
     untiered = scan(server, "t", "--no-lake", "--partition", "day=mon")
-    rescale(server, "t", 2)
-    strom(server, "partition", "drop", "t", "day=mon")
-    write(server, "upsert", "t", untiered)
+    if remedy == "overwrite":
+        expect(failure(server, "lake", "sync", "t"), "--no-lake, and replace the partition with INSERT OVERWRITE")
+        exported = tmp_path / "mon.csv"
+        exported.write_text(strom(server, "scan", "t", "--no-lake", "--partition", "day=mon", "--output", "csv"))
+        sql.values(server, "--write", f"INSERT OVERWRITE t PARTITION (day = 'mon') SELECT id, a, b FROM '{exported}'")
+    else:
+        rescale(server, "t", 2)
+        strom(server, "partition", "drop", "t", "day=mon")
+        write(server, "upsert", "t", untiered)
     lake.sync(server, "t")
     assert scan(server, "t") == untiered
 

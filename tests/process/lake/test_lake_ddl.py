@@ -107,6 +107,8 @@ def test_what_cannot_be_a_lake_table_is_refused_with_the_reason(make_server, lak
             ("at least 1 ms", {"table.datalake.freshness": "0s"}, {}),
         ):
             assert reason in error_of(client.create_table, "fluss.t", properties={**ENABLE, **more}, **options).message
+        only_format = {"table.datalake.format": "iceberg", **KEYED}
+        assert "--bucket-by" in error_of(client.create_table, "fluss.t", properties=only_format, primary_key=["a", "b"]).message
         assert lake.calls() == []
 
         # Lance buckets rows as a table without a lake does.
