@@ -14,6 +14,7 @@ namespace {
 
 constexpr size_t kBytesPerStep = 1 << 20;
 constexpr async::Duration kRolesPoll = std::chrono::milliseconds(200);
+constexpr async::Duration kLateReplicasPause = std::chrono::minutes(1);
 
 std::vector<TableBucket> buckets_of(TabletShard& shard) {
   std::vector<TableBucket> buckets;
@@ -78,28 +79,35 @@ Task<void> Scrubber::run(async::StopSource& stop) {
   // A server has no replicas until a coordinator has sent their roles, so an earlier round would be empty.
   while (!services_.tablet().has_roles && !stop.stop_requested())
     co_await async::sleep_for(loop, kRolesPoll, &stop);
-  while (!stop.stop_requested()) {
+  for (bool is_first = true; !stop.stop_requested(); is_first = false) {
     const async::Instant next = loop.now() + interval_;
-    co_await round(stop);
+    std::set<TableBucket> seen;
+    co_await round(seen, stop);
+    // Logs that take long to load become replicas only after the first round has begun.
+    while (is_first && loop.now() + kLateReplicasPause < next && !stop.stop_requested()) {
+      co_await async::sleep_for(loop, kLateReplicasPause, &stop);
+      if (stop.stop_requested() || !co_await round(seen, stop)) break;
+    }
     co_await async::sleep_until(loop, {next, &stop});
   }
 }
 
-Task<void> Scrubber::round(async::StopSource& stop) {
+Task<bool> Scrubber::round(std::set<TableBucket>& seen, async::StopSource& stop) {
   std::vector<std::pair<size_t, TableBucket>> all;
   for (size_t shard = 0; shard < services_.tablet_shards(); ++shard) {
     for (const TableBucket& bucket : co_await services_.tablet(shard, buckets_of, std::vector<TableBucket>()))
-      all.emplace_back(shard, bucket);
+      if (seen.insert(bucket).second) all.emplace_back(shard, bucket);
   }
   std::ranges::shuffle(all, std::mt19937_64(services_.runtime().random()));
   round_bytes_ = 0;
   for (const auto& [shard, bucket] : all) {
-    if (stop.stop_requested()) co_return;
+    if (stop.stop_requested()) co_return false;
     co_await check(shard, bucket, stop);
     co_await check_active_segment(shard, bucket, stop);
     co_await check_store(shard, bucket, stop);
   }
   if (round_bytes_ > 0) log_info("server", "log scrub completed logs={} bytes={}", all.size(), round_bytes_);
+  co_return !all.empty();
 }
 
 Task<void> Scrubber::check(size_t shard, TableBucket bucket, async::StopSource& stop) {

@@ -4,6 +4,8 @@
 // the logs' shards do the reading. Upstream has no counterpart.
 #pragma once
 
+#include <set>
+
 #include "base/metrics.h"
 #include "base/options.h"
 #include "server/core/context.h"
@@ -23,7 +25,8 @@ class Scrubber {
   async::Task<void> run(async::StopSource& stop);
 
  private:
-  async::Task<void> round(async::StopSource& stop);
+  // Scrubs the buckets that are not in `seen`, and adds them. Returns false if there is none.
+  async::Task<bool> round(std::set<model::TableBucket>& seen, async::StopSource& stop);
   async::Task<void> check(size_t shard, model::TableBucket bucket, async::StopSource& stop);
   async::Task<void> check_active_segment(size_t shard, model::TableBucket bucket, async::StopSource& stop);
   async::Task<void> check_store(size_t shard, model::TableBucket bucket, async::StopSource& stop);

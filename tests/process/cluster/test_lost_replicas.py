@@ -109,8 +109,11 @@ def test_a_restarted_server_scrubs_without_waiting_for_the_interval(make_cluster
     follower = next(name for name in cluster.tablet_servers() if name != leader)
     wait_until_repaired(cluster, "t", 100)
     cluster.end(follower)
+    cluster.end("coordinator")  # The follower starts long before it gets its roles.
     flip_bit(segments(log_of(data_of(cluster, follower)))[1])
     cluster.revive(follower)
+    cluster.revive("coordinator")
+    poll(lambda: "is corrupt at" in cluster.log(follower), "the corruption goes unnoticed", 30)
     wait_until_repaired(cluster, "t", 100)
 
 
