@@ -25,13 +25,13 @@ using WriteRows = async::Task<Status> (Writer::*)(std::vector<format::RowValue>,
 
 template <class Writer>
 Status load_into(Writer& writer, WriteRows<Writer> write, const InputSet& input, const ColumnMatcher& columns,
-                 std::string done, std::string_view preposition, admin::Session& session) {
+                 std::string_view done, std::string_view preposition, admin::Session& session) {
   RowWriter rows{.write = [&](std::vector<format::RowValue> some,
                               Deadline until) { return (writer.*write)(std::move(some), until); },
                  .flush = [&](Deadline until) { return writer.flush(until); },
                  .close = [&] { return writer.close(); },
                  .totals = [&] { return writer.totals(); },
-                 .done = std::move(done),
+                 .done = std::string(done),
                  .where = fmt::format("{} {}", preposition, writer.table().path)};
   if constexpr (std::is_same_v<Writer, client::AppendWriter>) {
     rows.write_block = [&](format::ColumnBlock block, Deadline until) {
