@@ -128,7 +128,7 @@ TEST_F(CoordinatorTest, DeletionsDontWaitForServersThatAreGone) {
   stop(one);
 }
 
-// Each partition of a dropped table is deleted separately, by servers that are faster than the store.
+// Each dropped partition has its own StopReplica, whose response arrives faster than a metadata commit.
 TEST_F(CoordinatorTest, ReportsOfALargeDropDoNotFillTheEventQueue) {
   server_up(0);
   server_up(1);
