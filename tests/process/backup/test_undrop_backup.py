@@ -13,7 +13,7 @@ from restoring import BUSY, ON_DEMAND, restore, storage, wait_until_green
 @pytest.mark.parametrize("base", ["checkpoint", pytest.param("old metadata", marks=pytest.mark.full)])
 def test_a_restore_follows_the_drops_and_undrops_after_its_base(make_server, tmp_path, base):
     server = make_server({**storage(tmp_path, backup=base == "checkpoint"), **BUSY, **ON_DEMAND}).start()
-    store = server.directory / "data/metadata.store"
+    store, backup = server.directory / "data/metadata.store", tmp_path / "backup"
     kinds = ["log", "keyed", "partitioned", "partitioned_keyed"]
     for kind in kinds:
         create_filled(server, kind)
@@ -24,6 +24,9 @@ def test_a_restore_follows_the_drops_and_undrops_after_its_base(make_server, tmp
     create_filled(server, "partitioned")
     if base == "checkpoint":
         strom(server, "backup", "now")
+        # DDL brings the next checkpoint forward. A file in the directory's place makes that fail.
+        backup.rename(tmp_path / "old")
+        backup.touch()
     else:
         server.stop()
         shutil.copytree(store, tmp_path / "old")
@@ -34,8 +37,8 @@ def test_a_restore_follows_the_drops_and_undrops_after_its_base(make_server, tmp
     strom(server, "table", "drop", "log")
     server.kill()
     shutil.rmtree(store)
-    if base == "old metadata":
-        shutil.copytree(tmp_path / "old", store)
+    backup.unlink(missing_ok=True)
+    shutil.copytree(tmp_path / "old", backup if base == "checkpoint" else store)
 
     assert [table["table"] for table in restore(server)["tables"]] == ["fluss.partitioned", "fluss.partitioned_keyed"]
     server.start()
