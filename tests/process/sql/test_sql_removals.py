@@ -357,4 +357,5 @@ def test_a_statement_that_is_killed_at_any_request_can_be_repeated(site, make_se
             if process.returncode == 0:
                 break
             assert process.returncode == -9
-        assert step > 2
+        # One request may hold all the deletes of a primary-key table's TRUNCATE.
+        assert step > (1 if keyed and statement.startswith("TRUNCATE") else 2)
