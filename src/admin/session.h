@@ -22,6 +22,7 @@ class Session {
 
   client::Connection& connection() { return *connection_; }
   async::Runtime& runtime() { return *runtime_; }
+  Millis timeout() const { return timeout_; }
   // On the loop: one more, to the same servers. Must be closed before the session goes away.
   async::Task<Result<std::unique_ptr<client::Connection>>> connect(async::Deadline deadline) {
     return client::Connection::open(*runtime_, loop(), connection_->options(), deadline);

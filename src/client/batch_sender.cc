@@ -71,10 +71,14 @@ BatchSender::Target* BatchSender::ready_target(const std::string& partition) {
   return found != targets_.end() ? found->second.get() : nullptr;
 }
 
+Deadline BatchSender::step_deadline(Deadline deadline) const {
+  return {std::max(deadline.at, connection_.loop().now() + options_.step_timeout), deadline.stop};
+}
+
 Task<Result<BatchSender::Target*>> BatchSender::target(std::string partition, Deadline deadline) {
-  STROM_CO_TRY(co_await room(deadline));
+  STROM_CO_TRY(co_await room(step_deadline(deadline)));
   if (auto found = targets_.find(partition); found != targets_.end()) co_return found->second.get();
-  auto result = co_await make_target(partition, deadline);
+  auto result = co_await make_target(partition, step_deadline(deadline));
   // A flush at this point would end batches where a repetition does not.
   if (!result.ok() && options_.repeatable) fail(result.error());
   auto made = STROM_CO_TRY(std::move(result));
@@ -160,8 +164,10 @@ Task<Result<std::shared_ptr<const Placement>>> BatchSender::place(model::Physica
     } else if (!may_pass(placement.code())) {
       co_return placement;
     }
-    if (!co_await connection_.pause(pause_after(placement.code(), backoff, connection_.random()), deadline))
-      co_return placement;
+    if (co_await connection_.pause(pause_after(placement.code(), backoff, connection_.random()), deadline))
+      continue;
+    if (!create || placement.code() != ErrorCode::kPartitionNotExists) co_return placement;
+    co_return make_error(ErrorCode::kRequestTimeOut, "timed out waiting for the new partition {}", path);
   }
 }
 
@@ -251,8 +257,9 @@ Task<Status> BatchSender::flush(Deadline deadline) {
     }
   }
   for (const auto& [queue, end] : wanted) {
+    const Deadline until = step_deadline(deadline);
     while (!failed_ && queue->first_open() < end) {
-      if (co_await settled_.wait(deadline) != async::WaitResult::kReady) {
+      if (co_await settled_.wait(until) != async::WaitResult::kReady) {
         co_return make_error(ErrorCode::kRequestTimeOut,
                              "timed out waiting for rows of {} to be acknowledged{}", table_.path,
                              trouble_note());

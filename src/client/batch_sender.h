@@ -97,6 +97,7 @@ class BatchSender {
                                                               async::Deadline deadline);
   async::Task<Result<model::WriterId>> new_writer_id(async::Deadline deadline);
   async::Task<Result<std::unique_ptr<Target>>> make_target(std::string partition, async::Deadline deadline);
+  async::Deadline step_deadline(async::Deadline deadline) const;
   bool is_full() const;
   async::Task<Status> room(async::Deadline deadline);
   BatchQueue& queue(Target& target, model::BucketId bucket);

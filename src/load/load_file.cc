@@ -58,9 +58,11 @@ std::vector<std::string> writable_columns(const model::Schema& schema) {
   return names;
 }
 
-client::WriterOptions writer_options_of(const InputSet& input) {
+client::WriterOptions writer_options_of(const InputSet& input, const admin::Session& session) {
   const LoadHook* hook = input.arguments().hook;
-  return hook != nullptr ? hook->writer : client::WriterOptions();
+  client::WriterOptions options = hook != nullptr ? hook->writer : client::WriterOptions();
+  options.step_timeout = session.timeout();
+  return options;
 }
 
 Result<std::unique_ptr<client::UpsertWriter>> open_upsert_writer(const InputSet& input,
@@ -69,7 +71,8 @@ Result<std::unique_ptr<client::UpsertWriter>> open_upsert_writer(const InputSet&
                                                                  admin::Session& session) {
   return session.run([&](Deadline until) {
     return client::UpsertWriter::open(session.connection(), table.path,
-                                      {.columns = columns, .writer = writer_options_of(input)}, until);
+                                      {.columns = columns, .writer = writer_options_of(input, session)},
+                                      until);
   });
 }
 
@@ -128,7 +131,8 @@ Status append_file(const InputSet& input, const model::TableInfo& table,
                       column.name);
   }
   const auto writer = STROM_TRY(session.run([&](Deadline until) {
-    return client::AppendWriter::open(session.connection(), table.path, writer_options_of(input), until);
+    return client::AppendWriter::open(session.connection(), table.path, writer_options_of(input, session),
+                                      until);
   }));
   const model::Schema& schema = writer->table().schema;
   const ColumnMatcher matcher =
