@@ -309,10 +309,7 @@ def test_the_printed_steps_replace_a_target_whose_key_changed(make_server, share
         error = errors(mirror)["t"]
         expect(error, "key", "strom table drop")
         assert logged(mirror, "t") == (10, 0, 0)
-        before, directory, after = re.split(r"directory ([\w./]+)", error)
-        run_remedy(mirror, before)
-        (tmp_path / "lake" / directory).rename(tmp_path / "lake" / f"{directory}_old")
-        run_remedy(mirror, after)
+        run_remedy(mirror, error)
         mirror.assert_equal()
         lake.sync(server, f"{mirror.name}.t")
         assert sql.rows(server, f"SELECT v FROM {mirror.name}.t WHERE id > '8' ORDER BY v") == [{"v": 9}, {"v": 100}]
