@@ -3,6 +3,7 @@
 import fcntl
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 
@@ -48,11 +49,27 @@ def debian_prefix(*packages):
 
 def maven_prefix(name, *arguments):
     """Returns the output directory of a goal of Maven's dependency plugin."""
-    command = ["mvn", "-q", "-B", *arguments]
-    return installed(f"java/{name}", lambda prefix: subprocess.run([*command, f"-DoutputDirectory={prefix}"], check=True))
+
+    def fill(prefix):
+        command = ["mvn", "-q", "-B", *arguments, f"-DoutputDirectory={prefix}"]
+        done = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)
+        print(done.stdout, end="")
+        done.check_returncode()
+
+    return installed(f"java/{name}", fill)
 
 
 def maven_jar(artifact):
     """Returns the jar GROUP:NAME:VERSION, without its dependencies."""
     goal = "org.apache.maven.plugins:maven-dependency-plugin:2.8:copy"
     return next(maven_prefix(artifact.replace(":", "-"), goal, f"-Dartifact={artifact}").glob("*.jar"))
+
+
+def optional_maven_jar(artifact):
+    """It is like maven_jar(), but returns None if the repository lacks the artifact, as a mirror may."""
+    try:
+        return maven_jar(artifact)
+    except subprocess.CalledProcessError as failure:
+        if re.search("Could not find artifact|was not found in", failure.stdout):
+            return None
+        raise
