@@ -240,10 +240,10 @@ def start_prometheus(cluster):
 
 
 @pytest.mark.full
-def test_every_dashboard_query_and_alert_metric_has_data(make_cluster):
+def test_every_dashboard_query_and_alert_metric_has_data(make_cluster, tmp_path):
     tiering = {"log.segment.file-size": "4kb", "remote.log.task-interval-duration": "200ms"}
     tiering |= {"datalake.format": "iceberg", "strom.lake.tiering": "builtin"}
-    cluster = make_cluster({**tiering, "strom.http.listen": "localhost:0"})
+    cluster = make_cluster({**tiering, "strom.http.listen": "localhost:0", "strom.backup.dir": str(tmp_path / "backup")})
     port = start_prometheus(cluster)
     lake = ["--set", "table.datalake.enabled=true", "--set", "table.datalake.freshness=1s"]
     strom(cluster, "table", "create", "events", "--column", "k BIGINT", "--set", "table.replication.factor=3", *lake)
