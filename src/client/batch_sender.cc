@@ -72,7 +72,8 @@ BatchSender::Target* BatchSender::ready_target(const std::string& partition) {
 }
 
 Deadline BatchSender::step_deadline(Deadline deadline) const {
-  return {std::max(deadline.at, connection_.loop().now() + options_.step_timeout), deadline.stop};
+  if (!options_.step_timeout) return deadline;
+  return {std::max(deadline.at, connection_.loop().now() + options_.step_timeout()), deadline.stop};
 }
 
 Task<Result<BatchSender::Target*>> BatchSender::target(std::string partition, Deadline deadline) {
@@ -257,9 +258,8 @@ Task<Status> BatchSender::flush(Deadline deadline) {
     }
   }
   for (const auto& [queue, end] : wanted) {
-    const Deadline until = step_deadline(deadline);
     while (!failed_ && queue->first_open() < end) {
-      if (co_await settled_.wait(until) != async::WaitResult::kReady) {
+      if (co_await settled_.wait(deadline) != async::WaitResult::kReady) {
         co_return make_error(ErrorCode::kRequestTimeOut,
                              "timed out waiting for rows of {} to be acknowledged{}", table_.path,
                              trouble_note());

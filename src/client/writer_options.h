@@ -45,9 +45,9 @@ struct WriterOptions {
   // that a writer of the same identity has stored. A batch that differs fails with kOutOfOrderSequence.
   // `linger`, `max_in_flight` and `delivery_timeout` are unused. One task may write, but no encoded batches.
   std::optional<RepeatableWrite> repeatable = std::nullopt;
-  // Each wait for memory, for a partition or for a bucket's acknowledgements may last this long, even beyond
-  // the call's deadline. A call with rows for many new partitions then fails only if it makes no progress.
-  async::Duration step_timeout{};
+  // If this is set, it returns how long the next wait for memory or a partition may last, even beyond the
+  // call's deadline. A call with rows for many new partitions then fails only if it makes no progress.
+  std::function<async::Duration()> step_timeout = nullptr;
 
   // kInvalidConfig: they contradict each other.
   Status validate() const;

@@ -13,6 +13,8 @@
 #include "load/file_check.h"
 #include "load/load_hook.h"
 #include "load/loader.h"
+#include "model/writer_ranges.h"
+#include "text/byte_stream.h"
 
 namespace strom::load {
 
@@ -58,10 +60,19 @@ std::vector<std::string> writable_columns(const model::Schema& schema) {
   return names;
 }
 
-client::WriterOptions writer_options_of(const InputSet& input, const admin::Session& session) {
+// It runs on the session's loop.
+client::WriterOptions writer_options_of(const InputSet& input, admin::Session& session) {
   const LoadHook* hook = input.arguments().hook;
   client::WriterOptions options = hook != nullptr ? hook->writer : client::WriterOptions();
-  options.step_timeout = session.timeout();
+  async::EventLoop& loop = session.connection().loop();
+  const async::Duration timeout = session.timeout();
+  // The last partition and the flush must end before the logs may forget the writer.
+  const async::Instant last_step = options.short_lived
+                                       ? loop.now() + (model::kShortLivedWriters.lifetime - 2 * timeout)
+                                       : async::Instant::never();
+  options.step_timeout = [&loop, timeout, last_step] {
+    return text::interrupted() || loop.now() >= last_step ? async::Duration::zero() : timeout;
+  };
   return options;
 }
 

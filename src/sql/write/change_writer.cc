@@ -38,7 +38,7 @@ Task<Status> ChangeWriter::connect(Deadline deadline) {
                                      .allow_unchecked = true,
                                      .writer = {.memory_bytes = kWriteBufferBytes,
                                                 .create_partitions = false,
-                                                .step_timeout = control_.source.timeout}};
+                                                .step_timeout = [this] { return control_.source.timeout; }}};
   for (const size_t position : plan_.read) options.checked.push_back(table.schema.columns()[position].name);
   for (const size_t position : looked_up_) options.checked.push_back(table.schema.columns()[position].name);
   options.writer.on_batch = [this](const client::WrittenBatch&) {

@@ -60,9 +60,9 @@ CompletingWriter::~CompletingWriter() {
 
 Task<Status> CompletingWriter::connect(Deadline deadline) {
   const model::TableInfo& table = plan_.table;
-  client::ConditionalOptions options{
-      .allow_unchecked = true,
-      .writer = {.memory_bytes = kWriteBufferBytes, .step_timeout = control_.source.timeout}};
+  client::ConditionalOptions options{.allow_unchecked = true,
+                                     .writer = {.memory_bytes = kWriteBufferBytes,
+                                                .step_timeout = [this] { return control_.source.timeout; }}};
   for (const size_t position : plan_.copied) options.checked.push_back(table.schema.columns()[position].name);
   writer_ = STROM_CO_TRY(co_await client::ConditionalWriter::open(control_.source.connection, table.path,
                                                                   std::move(options), deadline));

@@ -34,7 +34,8 @@ TableWriter::~TableWriter() {
 Task<Status> TableWriter::connect(Deadline deadline) {
   const model::TableInfo& table = plan_.table;
   client::Connection& connection = control_.source.connection;
-  client::WriterOptions options{.memory_bytes = kWriteBufferBytes, .step_timeout = control_.source.timeout};
+  client::WriterOptions options{.memory_bytes = kWriteBufferBytes,
+                                .step_timeout = [this] { return control_.source.timeout; }};
   options.on_batch = [counter = control_.acknowledged](const client::WrittenBatch& batch) {
     if (counter != nullptr) *counter += batch.rows;
   };

@@ -1,7 +1,10 @@
 """--timeout limits the wait for each new partition, not that for all the partitions of a write."""
 
 import json
+import re
+import signal
 import struct
+import subprocess
 import threading
 
 import pytest
@@ -10,6 +13,8 @@ import cli
 import sql
 import wire
 from counting_relay import CountedConnection, CountingRelay
+from harness import poll
+from server import BINARY
 
 ROWS = [{"k": 1, "p": p} for p in range(25)]
 CSV = "k,p\n" + "".join(f"1,{row['p']}\n" for row in ROWS)
@@ -19,7 +24,7 @@ class SlowCoordinator(CountedConnection):
     def on_request(self, frame):
         if struct.unpack_from(">h", frame, 4)[0] == wire.CREATE_PARTITION:
             self.server.released.wait(self.server.delay_s)
-        return frame
+        return super().on_request(frame)
 
 
 @pytest.fixture
@@ -53,3 +58,18 @@ def test_a_partition_that_is_never_created_ends_the_write(relay):
     message = cli.failure(relay, "append", "t", "--format", "csv", "--timeout", "2s", stdin=CSV)
     assert "timed out" in message
     assert "The 0 rows before it were appended" in message
+
+
+@pytest.mark.full
+def test_an_interrupted_load_gets_no_more_time(relay, tmp_path):
+    sql.create(relay, "t", ["k INT", "p INT"], "--partition-by", "p")
+    (tmp_path / "rows.csv").write_text(CSV)
+    command = [BINARY, "append", "t", tmp_path / "rows.csv", "--timeout", "3s", "--server", relay.address]
+    with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as process:
+        poll(lambda: relay.counts[wire.CREATE_PARTITION] >= 2, "the load has not started")
+        process.send_signal(signal.SIGINT)
+        stored = int(re.search(r"resume with --skip-rows (\d+)", process.stderr.read())[1])
+    assert 0 < stored < len(ROWS)
+    assert sql.rows(relay, "FROM t ORDER BY p") == ROWS[:stored]
+    cli.strom(relay, "append", "t", tmp_path / "rows.csv", "--skip-rows", stored)
+    assert sql.rows(relay, "FROM t ORDER BY p") == ROWS
