@@ -65,11 +65,16 @@ def maven_jar(artifact):
     return next(maven_prefix(artifact.replace(":", "-"), goal, f"-Dartifact={artifact}").glob("*.jar"))
 
 
+def is_missing_artifact(failure):
+    """Returns whether a failure of maven_jar() means that the repository lacks the artifact."""
+    return re.search("Could not find artifact|was not found in", failure.stdout) is not None
+
+
 def optional_maven_jar(artifact):
     """It is like maven_jar(), but returns None if the repository lacks the artifact, as a mirror may."""
     try:
         return maven_jar(artifact)
     except subprocess.CalledProcessError as failure:
-        if re.search("Could not find artifact|was not found in", failure.stdout):
+        if is_missing_artifact(failure):
             return None
         raise

@@ -7,6 +7,7 @@ import types
 import pytest
 
 from catalog_site import ICEBERG, LAKE, VENDED, Catalog, bearer, filled_in, keys_in, pairs, start_engine, table_route
+from installs import is_missing_artifact
 from minio_server import ROOT_KEYS, Minio
 from s3_access import listable, readable
 from s3_relay import RejectingRelay
@@ -68,7 +69,7 @@ def test_paimon_tables_are_read_by_path(site, name):
     try:
         log = snippet(site, PAIMON_LOG, name)
     except subprocess.CalledProcessError as failure:
-        if "Unable to find artifact" not in failure.stdout:
+        if not is_missing_artifact(failure):
             raise
         pytest.skip("the Maven repository lacks Paimon's Spark connector")
     with start_engine(name, site.minio.environment()) as engine:
