@@ -1,6 +1,7 @@
 #include "server/tablet/fetch_reader.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "async/join.h"
 #include "server/core/fetch_session_pool.h"
@@ -101,7 +102,7 @@ Task<FetchPartAnswer> read_remote_info(replica::Replica& replica, FetchPartAnswe
 }
 
 // `is_rationed`: the bucket got less of the whole answer than its own limit.
-FetchPartAnswer answer_with(FetchPartAnswer done, replica::FetchAnswer read, bool is_rationed) {
+void answer_with(FetchPartAnswer& done, replica::FetchAnswer&& read, bool is_rationed) {
   done.answer.high_watermark = done.part.read != nullptr ? read.high_watermark : read.last_stable;
   done.answer.log_start_offset = read.log_start;
   done.too_large = read.too_large;
@@ -122,11 +123,11 @@ FetchPartAnswer answer_with(FetchPartAnswer done, replica::FetchAnswer read, boo
   }
   // Present even when empty: Java clients fail on a bucket without records, and lose those of the others.
   done.answer.records = std::move(read.records);
-  return done;
 }
 
 // A first batch above the budget is read if it is no larger than `largest_first`.
-Task<FetchPartAnswer> read_part(TabletShard& shard, FetchPart part, size_t budget, size_t largest_first) {
+Task<FetchPartAnswer> read_part(TabletShard& shard, const FetchPart& part, size_t budget,
+                                size_t largest_first) {
   FetchPartAnswer done{
       part, {.partition = part.key.partition, .bucket = part.key.bucket}, part.position(), true};
   if (part.count_from) largest_first = 0;
@@ -169,7 +170,8 @@ Task<FetchPartAnswer> read_part(TabletShard& shard, FetchPart part, size_t budge
       part.read != nullptr ? part.read(shard, *replica, std::move(spec)) : (*replica)->fetch(std::move(spec));
   auto read = co_await std::move(reading);
   if (!read.ok()) co_return failed(std::move(done), std::move(read).error());
-  co_return answer_with(std::move(done), *std::move(read), budget < part.max_bytes);
+  answer_with(done, *std::move(read), budget < part.max_bytes);
+  co_return done;
 }
 
 size_t bytes_of(const FetchPartAnswers& parts) {
@@ -179,16 +181,17 @@ size_t bytes_of(const FetchPartAnswers& parts) {
 }
 
 // The first batch of a shard may exceed its bucket's limit, if the quota has room for it.
-Task<FetchPartAnswer> read_within(TabletShard& shard, FetchPart part, const FetchLimits& limits, bool first) {
+Task<FetchPartAnswer> read_within(TabletShard& shard, const FetchPart& part, const FetchLimits& limits,
+                                  bool first) {
   const bool leads = part.turn == limits.lead;
   size_t claim = leads ? limits.lead_claim : limits.quota->claim(0, part.max_bytes);
   const size_t largest = leads ? limits.lead_largest : first ? std::max<size_t>(claim, 1) : 0;
-  FetchPartAnswer done = co_await read_part(shard, std::move(part), claim, largest);
+  FetchPartAnswer done = co_await read_part(shard, part, claim, largest);
   if (const size_t size = done.too_large; size > claim && !leads) {
     if (limits.quota->claim(size - claim, size - claim) > 0) {
       const bool can_wait = done.can_wait;  // a follower is told of a new high watermark only once
       claim = size;
-      done = co_await read_part(shard, std::move(done.part), size, size);
+      done = co_await read_part(shard, part, size, size);
       done.can_wait = done.can_wait && can_wait;
     }
   }
@@ -200,8 +203,8 @@ Task<FetchPartAnswers> read_parts(TabletShard& shard, std::vector<FetchPart> par
   FetchPartAnswers answers;
   answers.reserve(parts.size());
   bool first = true;
-  for (FetchPart& part : parts) {
-    answers.push_back(co_await read_within(shard, std::move(part), limits, first));
+  for (const FetchPart& part : parts) {
+    answers.push_back(co_await read_within(shard, part, limits, first));
     first = first && answers.back().bytes() == 0 && answers.back().too_large == 0;
   }
   if (!limits.watcher) co_return answers;
@@ -216,7 +219,7 @@ Task<FetchPartAnswers> read_parts(TabletShard& shard, std::vector<FetchPart> par
 }
 
 // What read_part() returns at the high watermark.
-FetchPartAnswer idle_answer(FetchPart part) {
+FetchPartAnswer idle_answer(const FetchPart& part) {
   const model::Offset end = part.position();
   FetchPartAnswer done{part, {.partition = part.key.partition, .bucket = part.key.bucket}, end, true};
   done.answer.high_watermark = done.high_watermark = done.last_stable = done.read_end = end;
@@ -233,7 +236,9 @@ std::vector<FetchPart> parts_in_turn(const rpc::RequestContext& context, const F
   std::vector<FetchPart> parts;
   for (size_t t = 0; t < request.tables.size(); ++t) {
     const auto& table = request.tables[t];
-    auto projection = std::make_shared<const std::vector<int32_t>>(table.projected_fields);
+    std::shared_ptr<const std::vector<int32_t>> projection;
+    if (!table.projected_fields.empty())
+      projection = std::make_shared<const std::vector<int32_t>>(table.projected_fields);
     for (size_t b = 0; b < table.buckets.size(); ++b) {
       const auto& bucket = table.buckets[b];
       parts.push_back({t,
@@ -307,10 +312,11 @@ Task<Result<FetchPartAnswers>> FetchReader::read(
   std::optional<FetchPart> lead;
   size_t batch = 0;
   while (true) {
-    std::vector<FetchPart> parts;
+    std::vector<FetchPart> parts = parts_in_turn(context, request, filters, first);
     FetchPartAnswers idle;
     size_t asked = 0;
-    for (FetchPart& part : parts_in_turn(context, request, filters, first)) {
+    size_t kept = 0;
+    for (FetchPart& part : parts) {
       part.read = read_;
       part.rack_reader = rack_reader;
       if (!subscriptions.empty())
@@ -318,12 +324,14 @@ Task<Result<FetchPartAnswers>> FetchReader::read(
       if (tally != nullptr) tally->prepare(part);
       // A follower's fetch is also its heartbeat for each bucket.
       if (may_wait && !part.follower && waits.is_idle_at(part.key, part.position(), part.leader_epoch)) {
-        idle.push_back(idle_answer(std::move(part)));
+        idle.push_back(idle_answer(part));
       } else {
         asked += part.max_bytes;
-        parts.push_back(std::move(part));
+        if (!idle.empty()) parts[kept] = std::move(part);
+        ++kept;
       }
     }
+    parts.resize(kept);
     services_.facts().fetch_sessions->bucket_reads.add(static_cast<double>(parts.size() + idle.size()));
     if (parts.empty()) co_return idle;
     const size_t least = std::max(kLeastAnswer, batch);
@@ -347,11 +355,17 @@ Task<Result<FetchPartAnswers>> FetchReader::read(
 Task<FetchPartAnswers> FetchReader::read_on_owners(const rpc::RequestContext& context,
                                                    std::vector<FetchPart> parts, FetchLimits limits) {
   std::vector<std::pair<size_t, std::vector<FetchPart>>> shards;  // in the order of their first turns
-  for (FetchPart& part : parts) {
-    const size_t owner = services_.owner(part.key);
-    auto found = std::ranges::find(shards, owner, [](const auto& one) { return one.first; });
-    if (found == shards.end()) found = shards.emplace(found, owner, std::vector<FetchPart>());
-    found->second.push_back(std::move(part));
+  const auto owner_of = [this](const FetchPart& part) -> size_t { return services_.owner(part.key); };
+  if (const size_t first = owner_of(parts.front()); std::ranges::all_of(
+          parts | std::views::drop(1), [&](const FetchPart& part) { return owner_of(part) == first; })) {
+    shards.emplace_back(first, std::move(parts));
+  } else {
+    for (FetchPart& part : parts) {
+      const size_t owner = owner_of(part);
+      auto found = std::ranges::find(shards, owner, [](const auto& one) { return one.first; });
+      if (found == shards.end()) found = shards.emplace(found, owner, std::vector<FetchPart>());
+      found->second.push_back(std::move(part));
+    }
   }
   std::vector<Task<FetchPartAnswers>> reads;
   for (auto& [shard, own] : shards) {

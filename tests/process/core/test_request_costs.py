@@ -20,10 +20,10 @@ pytestmark = pytest.mark.skipif(platform.machine() != "x86_64", reason="the coun
 
 RECORDED = {
     "append": Costs(instructions=20_300, io_calls=3.1, wait_calls=7, allocations=24.5),
-    "fetch": Costs(instructions=22_500, io_calls=3.1, wait_calls=1, allocations=30.4),
+    "fetch": Costs(instructions=22_500, io_calls=3.1, wait_calls=1, allocations=26.4),
     "put": Costs(instructions=34_000, io_calls=3.1, wait_calls=7, allocations=61.2),
     "lookup": Costs(instructions=13_900, io_calls=2.1, wait_calls=1, allocations=21.4),
-    "produce": Costs(instructions=28_200, io_calls=3.1, wait_calls=7, allocations=29.5),
+    "produce": Costs(instructions=28_200, io_calls=3.1, wait_calls=7, allocations=26.7),
 }
 
 
