@@ -93,6 +93,8 @@ Status parse_own_lake_members(const JsonObject& own, LakeTableNode& node) {
     PreparedOffsets file{STROM_TRY(entry.text("name"))};
     file.losses = STROM_TRY(entry.optional_int64("losses")).value_or(0);
     file.is_repair = entry.find("repair") != nullptr;
+    file.removal_id = STROM_TRY(entry.optional_int64("removal")).value_or(0);
+    file.removed_rows = STROM_TRY(entry.optional_int64("removed_rows")).value_or(0);
     node.prepared.push_back(std::move(file));
   }
   return {};
@@ -116,6 +118,10 @@ Json own_lake_members(const LakeTableNode& node) {
     Json entry{{"name", file.name}};
     if (file.losses != 0) entry["losses"] = file.losses;
     if (file.is_repair) entry["repair"] = true;
+    if (file.removed_rows != 0) {
+      entry["removal"] = file.removal_id;
+      entry["removed_rows"] = file.removed_rows;
+    }
     own["prepared"].push_back(std::move(entry));
   }
   return own;

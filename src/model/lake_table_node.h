@@ -26,6 +26,9 @@ struct PreparedOffsets {
   // Grows whenever a bucket of the table accepts a loss. The offsets are of the logs as they were then.
   int64_t losses = 0;
   bool is_repair = false;  // it replaces the registration, whatever that says
+  // Of a snapshot that removes rows. Two rounds can prepare one removal, and either may win.
+  int64_t removal_id = 0;
+  int64_t removed_rows = 0;
   friend bool operator==(const PreparedOffsets&, const PreparedOffsets&) = default;
 };
 
@@ -33,7 +36,7 @@ struct PreparedOffsets {
 struct PreparedRemoval {
   int64_t id = 0;  // chosen by its client
   int64_t rows = 0;
-  int64_t number = 0;  // of its offsets file
+  int64_t number = 0;  // of the latest offsets file that was prepared for a removal
   Timestamp time = kNoTimestamp;
   bool is_registered = false;
   friend bool operator==(const PreparedRemoval&, const PreparedRemoval&) = default;

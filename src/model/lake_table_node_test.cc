@@ -23,6 +23,14 @@ TEST(LakeTableNode, ReadsAndWritesTheLayoutOfFluss) {
   EXPECT_FALSE(LakeTableNode::parse_json(R"({"version":2,"lake_snapshots":[{"snapshot_id":9}]})").ok());
 }
 
+TEST(LakeTableNode, KeepsTheCountOfEachPreparedRemoval) {
+  LakeTableNode node;
+  node.add_prepared({.name = "a", .removal_id = 7, .removed_rows = 2});
+  node.add_prepared({.name = "b", .removal_id = 7, .removed_rows = 3});
+  node.add_prepared({.name = "c"});
+  EXPECT_EQ(LakeTableNode::parse_json(node.to_json()).value(), node);
+}
+
 TEST(LakeTableNode, ACommitReplacesTheInlineOffsetsOfVersion1) {
   const LakeTableNode node =
       LakeTableNode::parse_json(R"({"version":1,"snapshot_id":3,"table_id":7,"buckets":[)"

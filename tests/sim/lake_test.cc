@@ -285,8 +285,7 @@ class LakeScenario {
       expected_.erase(id);
       if (!outcome.value().ok()) doubtful_.insert(id);
     }
-    // The PREPARE of a worker that was paused can replace the count of its successor.
-    if (outcome->ok() && fault != "worker paused") EXPECT_EQ((*outcome)->rows, 2) << fault;
+    if (outcome->ok()) EXPECT_EQ((*outcome)->rows, 2) << fault;
   }
 
   void create_table() {

@@ -186,12 +186,16 @@ Task<Result<std::string>> LakeRegistry::note_prepared(TableId table, bool lake_o
   const auto turn = co_await changing_.next();
   const TableState& found = *STROM_CO_TRY(find(table));
   const model::LakeTableNode before = found.lake.value_or(model::LakeTableNode());
+  if (how.removed && before.removal && before.removal->id == how.removed->removal &&
+      before.removal->is_registered)
+    co_return make_error(ErrorCode::kFencedTieringEpoch, "another round has completed the removal");
   model::LakeTableNode after = before;
   const uint64_t high = runtime_.random();
   std::string stem = model::offsets_file_stem(registered_id(before), before.prepared_count + 1,
                                               make_uuid(high, runtime_.random()));
   const int64_t losses = how.losses.value_or(lake_losses(found));
-  after.add_prepared({stem + ".offsets", losses, how.is_repair});
+  const model::RemovedRows removed = how.removed.value_or(model::RemovedRows());
+  after.add_prepared({stem + ".offsets", losses, how.is_repair, removed.removal, removed.rows});
   STROM_CHECK(after.find_prepared(stem + ".offsets") != nullptr, "the lake node does not name {}", stem);
   if (lake_only || (before.lake_only_since == 0 && model::has_lake_only_rows(before, found.is_partitioned())))
     after.lake_only_since = after.prepared_count;
@@ -306,8 +310,11 @@ Task<Status> LakeRegistry::commit(TableId table, model::LakeSnapshotEntry entry,
   const model::PreparedOffsets* prepared = before.find_prepared(model::offsets_file_name(entry.tiered_file));
   STROM_CHECK(after.latest() != nullptr, "a commit leaves table {} without a lake snapshot", table);
   if (prepared != nullptr && prepared->is_repair) after.holds_writes = false;
-  if (after.removal && after.removal->number == model::offsets_file_number(entry.tiered_file))
+  if (after.removal && prepared != nullptr && prepared->removed_rows > 0) {
+    after.removal->id = prepared->removal_id;
+    after.removal->rows = prepared->removed_rows;
     after.removal->is_registered = true;
+  }
   STROM_CO_TRY(co_await coordinator_.submit(CommitLakeSnapshot{
       table, before, after, prepared != nullptr ? std::optional(prepared->losses) : std::nullopt}));
   turn.end();
