@@ -221,7 +221,7 @@ TEST_F(CloudLogins, AKeyThatTheStoreRejectsIsAnOutage) {
     config.credentials = Credentials{"revoked", "secret", "revoked"};
     return config;
   };
-  for (const StoreKind kind : {StoreKind::kOss, StoreKind::kAzure, StoreKind::kGcs}) {
+  for (const StoreKind kind : {StoreKind::kS3, StoreKind::kOss, StoreKind::kAzure, StoreKind::kGcs}) {
     open_simulated(with_revoked_key(kind));
     EXPECT_EQ(read("f").code(), ErrorCode::kRequestTimeOut);
   }

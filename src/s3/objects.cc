@@ -1,6 +1,7 @@
 #include "s3/objects.h"
 
 #include <algorithm>
+#include <array>
 
 #include "s3/probes.h"
 
@@ -11,6 +12,10 @@ using async::Task;
 namespace {
 
 constexpr size_t kMaxInlineDigestBytes = size_t{128} << 10;
+
+// S3's codes for a request that no object would be served to.
+constexpr auto kLoginRejections = std::to_array<std::string_view>(
+    {"InvalidAccessKeyId", "SignatureDoesNotMatch", "RequestTimeTooSkewed", "ExpiredToken", "InvalidToken"});
 
 Error failed(std::string_view verb, const Location& object, const Error& reason) {
   return in_context(reason, "failed to {} {}", verb, object.uri());
@@ -179,7 +184,9 @@ Task<Result<std::optional<ObjectPart>>> Objects::get_range(Location object, uint
     // Neither must a wrong clock or key, or a signature or role that ends while the server runs. S3 also
     // denies single objects, and a lake's store, which has no roots, renews its credentials after kStorage.
     const bool is_locked_out = (error.cause == Cause::kCredentials || error.cause == Cause::kDenied) &&
-                               context_.config.kind != StoreKind::kS3 && !context_.config.roots.empty();
+                               !context_.config.roots.empty() &&
+                               (context_.config.kind != StoreKind::kS3 ||
+                                std::ranges::count(kLoginRejections, error_code_of(response)) > 0);
     if (is_locked_out || !context_.client.verified()) error.code = ErrorCode::kRequestTimeOut;
     co_return error;
   }
