@@ -43,7 +43,7 @@ Task<Result<Leases::Current>> Leases::current(std::string id) {
   LeaseState& lease = now.lease;
   for (TableId table : std::exchange(lease.unread, {})) {
     auto numbers = co_await files_.read(NumbersKind::kLease, lease.node.files.at(table));
-    if (numbers.code() == ErrorCode::kStorage) co_return numbers.error();
+    if (!numbers.ok() && numbers.code() != ErrorCode::kUnknownServerError) co_return numbers.error();
     if (numbers.ok()) {
       lease.snapshots.merge(*numbers);
     } else {

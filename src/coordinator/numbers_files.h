@@ -15,7 +15,7 @@
 
 namespace strom::coordinator {
 
-// kStorage: the file can't be read now. kUnknownServerError: it is lost or damaged.
+// kUnknownServerError means that the file is lost or damaged, and any other error that it can't be read now.
 async::Task<Result<model::BucketNumbers>> read_numbers(fs::FileSystem& files, async::EventLoop& loop,
                                                        model::NumbersKind kind, std::string path);
 

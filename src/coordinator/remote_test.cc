@@ -8,6 +8,7 @@
 #include "async/sim.h"
 #include "coordinator/control_testing.h"
 #include "coordinator/coordinator_testing.h"
+#include "fs/distant_files_testing.h"
 #include "metastore/simulated.h"
 #include "model/features.h"
 #include "model/node_paths.h"
@@ -112,7 +113,7 @@ class RemoteTest : public ::testing::Test {
   async::SimWorld world_{1};
   std::unique_ptr<async::SimRuntime> runtime_ = world_.add_machine("coordinator").boot();
   metastore::SimMetastoreService service_{world_};
-  std::unique_ptr<fs::FileSystem> files_ = fs::open_file_system(*runtime_, "/remote").value();
+  std::unique_ptr<fs::FileSystem> files_ = std::make_unique<fs::DistantFiles>(*runtime_);
   testing::RecordingControl control_{loop()};
   std::unique_ptr<metastore::Metastore> store_, server_;
   async::TaskScope scope_{loop()};
@@ -261,6 +262,24 @@ TEST_F(RemoteTest, ALeaseForgetsALostFile) {
   world_.run_for(5s);
   EXPECT_THAT(names(bucket_dir()), ElementsAre("snap-3", "snap-4"));
   EXPECT_THAT(names(bucket_dir(kOther)), ElementsAre("snap-1", "snap-3", "snap-4"));
+}
+
+TEST_F(RemoteTest, ALeaseOutlastsAnOutageOfTheStore) {
+  create_table();
+  create_table("u");
+  ASSERT_TRUE(take(1, {}).ok());
+  ASSERT_TRUE(take(kOther, 1, {}).ok());
+  ASSERT_THAT(run(remote_->leases().acquire("reader", 1h, {{kBucket, 1}, {kOther, 1}})).value(), IsEmpty());
+  stop();
+  bool& is_up = static_cast<fs::DistantFiles&>(*files_).serves_whole_files;
+  is_up = false;
+  start();
+  EXPECT_EQ(run(remote_->leases().release("reader", {kOther})).code(), ErrorCode::kRequestTimeOut);
+  is_up = true;
+  EXPECT_TRUE(run(remote_->leases().release("reader", {kOther})).ok());
+  for (int64_t id = 2; id <= 4; ++id) ASSERT_TRUE(take(id, {}).ok());
+  world_.run_for(5s);
+  EXPECT_THAT(names(bucket_dir()), ElementsAre("snap-1", "snap-3", "snap-4"));
 }
 
 // All remote files of a dropped table go, but not before its replicas, which may still write some.

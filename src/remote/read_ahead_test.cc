@@ -8,9 +8,9 @@
 #include <gtest/gtest.h>
 
 #include "async/join.h"
+#include "fs/distant_files_testing.h"
 #include "fs/transfer_budget.h"
 #include "log/log_testing.h"
-#include "remote/distant_files_testing.h"
 #include "remote/index_builder.h"
 #include "remote/segment_reader.h"
 
@@ -35,7 +35,7 @@ class DistantLog final : public LogStore {
   }
   DistantLog(const DistantLog&) = delete;
   DistantLog& operator=(const DistantLog&) = delete;
-  ~DistantLog() override { site.run(finished(prefetcher_.stop())); }
+  ~DistantLog() override { site.run(fs::finished(prefetcher_.stop())); }
 
   async::EventLoop& loop() const override { return site.runtime->loop(0); }
   fs::FileSystem& files() const override { return store; }
@@ -77,7 +77,7 @@ class DistantLog final : public LogStore {
   fs::TransferBudget::Usage usage() const { return store.budget()->usage(); }
 
   log::testing::SimSite site{1};
-  mutable DistantFiles store{*site.runtime};
+  mutable fs::DistantFiles store{*site.runtime};
   const std::shared_ptr<ReaderCount> readers = std::make_shared<ReaderCount>(0);
   const int64_t end;
   size_t blocks = 0;

@@ -6,8 +6,8 @@
 
 #include <gtest/gtest.h>
 
+#include "fs/distant_files_testing.h"
 #include "log/log_testing.h"
-#include "remote/distant_files_testing.h"
 #include "remote/wal/replay.h"
 
 namespace strom::remote::wal {
@@ -23,7 +23,7 @@ class DistantWriter final : public Source {
   }
   DistantWriter(const DistantWriter&) = delete;
   DistantWriter& operator=(const DistantWriter&) = delete;
-  ~DistantWriter() override { site.run(finished(writer_->stop())); }
+  ~DistantWriter() override { site.run(fs::finished(writer_->stop())); }
 
   void begin(int64_t objects) {
     appended_ = objects;
@@ -81,7 +81,7 @@ class DistantWriter final : public Source {
   }
 
   log::testing::SimSite site;
-  DistantFiles files{*site.runtime};
+  fs::DistantFiles files{*site.runtime};
   const Stream stream{{files, site.loop()}, "0-0000000000000001"};
   const Term term{log::testing::bucket(0), model::LeaderEpoch(2)};
   int64_t sent = 0;

@@ -9,16 +9,16 @@
 #include "base/crc32c.h"
 #include "fs/file_system.h"
 
-namespace strom::remote {
+namespace strom::fs {
 
-class DistantFiles final : public fs::FileSystem {
+class DistantFiles final : public FileSystem {
  public:
   using EventLoop = async::EventLoop;
   using Deadline = async::Deadline;
   template <class T>
   using Task = async::Task<T>;
 
-  explicit DistantFiles(async::Runtime& runtime) : direct(fs::open_file_system(runtime, "/remote").value()) {}
+  explicit DistantFiles(async::Runtime& runtime) : direct(open_file_system(runtime, "/remote").value()) {}
 
   // These two calls are delayed and counted.
   Task<Result<Buffer>> read_range(EventLoop& loop, std::string path, uint64_t offset, uint64_t length,
@@ -43,16 +43,17 @@ class DistantFiles final : public fs::FileSystem {
   Task<Result<bool>> create(EventLoop& loop, std::string path, Buffer content, Deadline) override {
     return direct->create(loop, std::move(path), std::move(content));
   }
-  Task<Result<fs::Content>> upload(EventLoop& loop, fs::Copy copy, Deadline) override {
+  Task<Result<Content>> upload(EventLoop& loop, Copy copy, Deadline) override {
     return direct->upload(loop, std::move(copy));
   }
-  Task<Result<fs::Content>> download(EventLoop& loop, fs::Copy copy, Deadline) override {
+  Task<Result<Content>> download(EventLoop& loop, Copy copy, Deadline) override {
     return direct->download(loop, std::move(copy));
   }
   Task<Result<std::optional<Buffer>>> read(EventLoop& loop, std::string path, Deadline) override {
-    return direct->read(loop, std::move(path));
+    if (!serves_whole_files) co_return Error{ErrorCode::kRequestTimeOut, "no response"};
+    co_return co_await direct->read(loop, std::move(path));
   }
-  Task<Result<std::vector<fs::FileEntry>>> list(EventLoop& loop, std::string path, Deadline) override {
+  Task<Result<std::vector<FileEntry>>> list(EventLoop& loop, std::string path, Deadline) override {
     return direct->list(loop, std::move(path));
   }
   Task<Status> remove(EventLoop& loop, std::string path, Deadline) override {
@@ -65,11 +66,12 @@ class DistantFiles final : public fs::FileSystem {
     return direct->free_bytes(loop, std::move(path));
   }
 
-  const std::unique_ptr<fs::FileSystem> direct;
+  const std::unique_ptr<FileSystem> direct;
   std::function<async::Duration(const std::string& path)> delay = [](const std::string&) {
     return std::chrono::milliseconds(30);
   };
   std::function<bool(const std::string& path)> fails = [](const std::string&) { return false; };
+  bool serves_whole_files = true;
   std::vector<std::string> requests;  // their paths
   size_t in_flight = 0;
   size_t most_in_flight = 0;
@@ -96,4 +98,4 @@ inline async::Task<bool> finished(async::Task<void> task) {
   co_return true;
 }
 
-}  // namespace strom::remote
+}  // namespace strom::fs
