@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "model/json.h"
+#include "model/lake_lineage.h"
 
 namespace strom::model {
 namespace {
@@ -95,6 +96,7 @@ Status parse_own_lake_members(const JsonObject& own, LakeTableNode& node) {
     file.is_repair = entry.find("repair") != nullptr;
     file.removal_id = STROM_TRY(entry.optional_int64("removal")).value_or(0);
     file.removed_rows = STROM_TRY(entry.optional_int64("removed_rows")).value_or(0);
+    file.completes_removal = entry.find("registered") != nullptr;
     node.prepared.push_back(std::move(file));
   }
   return {};
@@ -121,6 +123,7 @@ Json own_lake_members(const LakeTableNode& node) {
     if (file.removed_rows != 0) {
       entry["removal"] = file.removal_id;
       entry["removed_rows"] = file.removed_rows;
+      if (file.completes_removal) entry["registered"] = true;
     }
     own["prepared"].push_back(std::move(entry));
   }
@@ -132,6 +135,22 @@ Json own_lake_members(const LakeTableNode& node) {
 const PreparedOffsets* LakeTableNode::find_prepared(std::string_view name) const {
   const auto found = std::ranges::find(prepared, name, &PreparedOffsets::name);
   return found == prepared.end() ? nullptr : &*found;
+}
+
+std::optional<int64_t> LakeTableNode::removed_rows(int64_t removal_id) const {
+  if (removal && removal->id == removal_id && removal->is_registered) return removal->rows;
+  for (const PreparedOffsets& file : prepared) {
+    if (file.removal_id == removal_id && file.completes_removal) return file.removed_rows;
+  }
+  return std::nullopt;
+}
+
+void LakeTableNode::complete_removal(std::string_view name) {
+  const auto file = std::ranges::find(prepared, name, &PreparedOffsets::name);
+  if (!removal || file == prepared.end() || file->removed_rows == 0) return;
+  file->completes_removal = true;
+  removal =
+      PreparedRemoval{file->removal_id, file->removed_rows, offsets_file_number(name), removal->time, true};
 }
 
 void LakeTableNode::add_prepared(PreparedOffsets file) {

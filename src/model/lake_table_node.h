@@ -26,9 +26,10 @@ struct PreparedOffsets {
   // Grows whenever a bucket of the table accepts a loss. The offsets are of the logs as they were then.
   int64_t losses = 0;
   bool is_repair = false;  // it replaces the registration, whatever that says
-  // Of a snapshot that removes rows. Two rounds can prepare one removal, and either may win.
+  // These are set if the snapshot removes rows. Two rounds can prepare one removal, and either may win.
   int64_t removal_id = 0;
   int64_t removed_rows = 0;
+  bool completes_removal = false;  // The snapshot has been registered.
   friend bool operator==(const PreparedOffsets&, const PreparedOffsets&) = default;
 };
 
@@ -36,7 +37,7 @@ struct PreparedOffsets {
 struct PreparedRemoval {
   int64_t id = 0;  // chosen by its client
   int64_t rows = 0;
-  int64_t number = 0;  // of the latest offsets file that was prepared for a removal
+  int64_t number = 0;  // of its offsets file
   Timestamp time = kNoTimestamp;
   bool is_registered = false;
   friend bool operator==(const PreparedRemoval&, const PreparedRemoval&) = default;
@@ -67,7 +68,12 @@ struct LakeTableNode {
   const LakeSnapshotEntry* find(int64_t id) const;
   const PreparedOffsets* find_prepared(std::string_view name) const;
 
+  // The count of a recent removal whose snapshot has been registered.
+  std::optional<int64_t> removed_rows(int64_t removal_id) const;
+
   void add_prepared(PreparedOffsets file);
+  // Completes the removal that the offsets file was prepared for, if any.
+  void complete_removal(std::string_view name);
 
   // This node after a commit. Snapshots before `earliest_to_keep` are dropped: all if it is absent, none if
   // it is unknown. The limits drop the oldest. The latest readable snapshot always stays.

@@ -6,6 +6,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "model/lake_lineage.h"
+
 namespace strom::model {
 namespace {
 
@@ -23,11 +25,23 @@ TEST(LakeTableNode, ReadsAndWritesTheLayoutOfFluss) {
   EXPECT_FALSE(LakeTableNode::parse_json(R"({"version":2,"lake_snapshots":[{"snapshot_id":9}]})").ok());
 }
 
-TEST(LakeTableNode, KeepsTheCountOfEachPreparedRemoval) {
+TEST(LakeTableNode, ARemovalHasTheCountOfItsRegisteredRound) {
   LakeTableNode node;
-  node.add_prepared({.name = "a", .removal_id = 7, .removed_rows = 2});
-  node.add_prepared({.name = "b", .removal_id = 7, .removed_rows = 3});
-  node.add_prepared({.name = "c"});
+  const auto prepare = [&node](int64_t id, int64_t rows) {
+    const std::string name =
+        offsets_file_stem(1, node.prepared_count + 1, "00000000-0000-4000-8000-000000000000") + ".offsets";
+    node.add_prepared({.name = name, .removal_id = id, .removed_rows = rows});
+    node.removal = PreparedRemoval{id, rows, node.prepared_count, Timestamp(1)};
+    return name;
+  };
+  const std::string winner = prepare(7, 2);
+  prepare(7, 3);
+  EXPECT_EQ(node.removed_rows(7), std::nullopt);
+  node.complete_removal(winner);
+  EXPECT_EQ(node.removal, (PreparedRemoval{7, 2, 1, Timestamp(1), true}));
+  prepare(8, 5);
+  EXPECT_EQ(node.removed_rows(7), 2);
+  EXPECT_EQ(node.removed_rows(8), std::nullopt);
   EXPECT_EQ(LakeTableNode::parse_json(node.to_json()).value(), node);
 }
 

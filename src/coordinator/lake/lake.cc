@@ -289,7 +289,13 @@ Task<Result<std::string>> Lake::prepare(TableId table, model::LakeOffsets offset
     if (!verified.ok() && doubt != nullptr && doubt->has_diverged) co_return verified.error();
   }
   if (how.removed) STROM_CO_TRY(co_await confirm_removal({table, how.removed->removal}));
-  co_return co_await registry_.prepare(table, std::move(offsets), how);
+  std::string path = STROM_CO_TRY(co_await registry_.prepare(table, std::move(offsets), how));
+  if (how.removed) {
+    const RemovalQueue::Removal* removal = removals_.find({table, how.removed->removal});
+    if (removal == nullptr || removal->is_empty)
+      co_return make_error(ErrorCode::kFencedTieringEpoch, "the removal has ended meanwhile");
+  }
+  co_return path;
 }
 
 Task<Status> Lake::verify(TablePath path, TableId table) {

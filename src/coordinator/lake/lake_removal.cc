@@ -3,6 +3,7 @@
 
 #include "coordinator/feature_gate.h"
 #include "coordinator/lake/lake.h"
+#include "model/lake_lineage.h"
 #include "model/lake_rebase.h"
 #include "model/mirror_guard.h"
 
@@ -27,9 +28,17 @@ Error altered_during_removal(const TablePath& path) {
 
 // The node outlives the queue, so a client also gets its count after a failover.
 std::optional<int64_t> registered_removal_rows(const TableState& table, int64_t id) {
-  if (!table.lake || !table.lake->removal) return std::nullopt;
-  const model::PreparedRemoval& removal = *table.lake->removal;
-  return removal.id == id && removal.is_registered ? std::optional(removal.rows) : std::nullopt;
+  return table.lake ? table.lake->removed_rows(id) : std::nullopt;
+}
+
+// Whether a round has prepared a snapshot for the removal that may still be registered.
+bool may_yet_remove_rows(const TableState& table, int64_t id) {
+  if (!table.lake || table.lake->latest() == nullptr) return false;
+  const int64_t registered = model::offsets_file_number(table.lake->latest()->tiered_file);
+  return std::ranges::any_of(table.lake->prepared, [&](const model::PreparedOffsets& file) {
+    return file.removed_rows > 0 && file.removal_id == id &&
+           model::offsets_file_number(file.name) > registered;
+  });
 }
 
 }  // namespace
@@ -96,9 +105,10 @@ Status Lake::start_removal(TableId table, model::RemovalOrder order) {
 }
 
 Status Lake::end_removal(const TablePath& path, RemovalKey key, bool is_empty) {
-  STROM_TRY(find_removal_table(path, key.table));
+  const TableState& table = *STROM_TRY(find_removal_table(path, key.table));
   if (RemovalQueue::Removal* removal = removals_.find(key); removal != nullptr && is_empty) {
-    removal->is_empty = true;
+    // The report of a worker that was paused can arrive after its successor has found rows.
+    if (!may_yet_remove_rows(table, key.id)) removal->is_empty = true;
   } else {
     removals_.abandon(key);
   }

@@ -186,9 +186,10 @@ Task<Result<std::string>> LakeRegistry::note_prepared(TableId table, bool lake_o
   const auto turn = co_await changing_.next();
   const TableState& found = *STROM_CO_TRY(find(table));
   const model::LakeTableNode before = found.lake.value_or(model::LakeTableNode());
-  if (how.removed && before.removal && before.removal->id == how.removed->removal &&
-      before.removal->is_registered)
-    co_return make_error(ErrorCode::kFencedTieringEpoch, "another round has completed the removal");
+  if (how.removed && before.removed_rows(how.removed->removal)) {
+    co_return make_error(ErrorCode::kFencedTieringEpoch, "another round has completed the removal from {}",
+                         found.path);
+  }
   model::LakeTableNode after = before;
   const uint64_t high = runtime_.random();
   std::string stem = model::offsets_file_stem(registered_id(before), before.prepared_count + 1,
@@ -310,11 +311,7 @@ Task<Status> LakeRegistry::commit(TableId table, model::LakeSnapshotEntry entry,
   const model::PreparedOffsets* prepared = before.find_prepared(model::offsets_file_name(entry.tiered_file));
   STROM_CHECK(after.latest() != nullptr, "a commit leaves table {} without a lake snapshot", table);
   if (prepared != nullptr && prepared->is_repair) after.holds_writes = false;
-  if (after.removal && prepared != nullptr && prepared->removed_rows > 0) {
-    after.removal->id = prepared->removal_id;
-    after.removal->rows = prepared->removed_rows;
-    after.removal->is_registered = true;
-  }
+  if (prepared != nullptr) after.complete_removal(prepared->name);
   STROM_CO_TRY(co_await coordinator_.submit(CommitLakeSnapshot{
       table, before, after, prepared != nullptr ? std::optional(prepared->losses) : std::nullopt}));
   turn.end();
