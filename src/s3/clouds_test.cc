@@ -225,6 +225,11 @@ TEST_F(CloudLogins, AKeyThatTheStoreRejectsIsAnOutage) {
     open_simulated(with_revoked_key(kind));
     EXPECT_EQ(read("f").code(), ErrorCode::kRequestTimeOut);
   }
+  // A lake's store has no roots, and renews its credentials after this error.
+  Config of_lake = with_revoked_key(StoreKind::kS3);
+  of_lake.roots.clear();
+  files_ = S3FileSystem::open(runtime(), "s3://bucket/root", of_lake, store_).value();
+  EXPECT_EQ(read("f").code(), ErrorCode::kStorage);
   // A former root is in that store.
   open_simulated();
   const auto former = [&](StoreKind kind) -> Result<Config> {

@@ -13,9 +13,13 @@ namespace {
 
 constexpr size_t kMaxInlineDigestBytes = size_t{128} << 10;
 
-// S3's codes for a request that no object would be served to.
-constexpr auto kLoginRejections = std::to_array<std::string_view>(
-    {"InvalidAccessKeyId", "SignatureDoesNotMatch", "RequestTimeTooSkewed", "ExpiredToken", "InvalidToken"});
+// These responses of S3 reject the credentials or the clock, whatever the object.
+bool rejects_login(const Response& response) {
+  constexpr auto kCodes = std::to_array<std::string_view>(
+      {"InvalidAccessKeyId", "SignatureDoesNotMatch", "RequestTimeTooSkewed", "ExpiredToken", "InvalidToken",
+       "InvalidTokenId", "TokenRefreshRequired"});
+  return response.status == 401 || std::ranges::count(kCodes, error_code_of(response)) > 0;
+}
 
 Error failed(std::string_view verb, const Location& object, const Error& reason) {
   return in_context(reason, "failed to {} {}", verb, object.uri());
@@ -185,8 +189,7 @@ Task<Result<std::optional<ObjectPart>>> Objects::get_range(Location object, uint
     // denies single objects, and a lake's store, which has no roots, renews its credentials after kStorage.
     const bool is_locked_out = (error.cause == Cause::kCredentials || error.cause == Cause::kDenied) &&
                                !context_.config.roots.empty() &&
-                               (context_.config.kind != StoreKind::kS3 ||
-                                std::ranges::count(kLoginRejections, error_code_of(response)) > 0);
+                               (context_.config.kind != StoreKind::kS3 || rejects_login(response));
     if (is_locked_out || !context_.client.verified()) error.code = ErrorCode::kRequestTimeOut;
     co_return error;
   }
