@@ -2,7 +2,8 @@
 
 For rows that nobody deleted on purpose: a read returns every row or an error; Strom never deletes the last copy; sync succeeds
 and health is green only if the lake has the rows; and a repair brings back every row that still exists. Rows that SQL has
-deleted return only with older servers' data, or through a repair that warns of it.
+deleted return only with older servers' data, through a repair that warns of it, or if the second engine rolls the lake back and then
+expires the history that shows it.
 """
 
 import contextlib
@@ -36,6 +37,7 @@ class Model:
         self.expected = {}  # by key: the lowest version that a read may return
         self.deleted = set()  # through Strom
         self.removed = set()  # by a statement that also rewrote the lake
+        self.rolled_back = set()  # the removed keys of a log table that a rollback has put into the lake again
         self.backup = None
 
     # What exists, and what must hold.
@@ -105,6 +107,7 @@ class Model:
         self.expected = {key: version for key, version in self.expected.items() if key not in keys}
         if done.returncode == 0:
             self.removed |= keys
+            self.rolled_back -= keys
 
     def remove(self):
         keys = set(self.random.sample(sorted(self.expected), min(len(self.expected), 2)))
@@ -181,6 +184,7 @@ class Model:
     def expire(self):
         if self.history():
             self.site.other("expire", pins=self.random.random() < 0.5)
+            self.removed -= self.rolled_back
 
     def branch(self):
         if self.history():
@@ -190,6 +194,7 @@ class Model:
         if older := self.history()[:-1]:
             self.site.other("rollback", snapshot=self.random.choice(older[-3:]))
             self.give_up_destroyed_rows()
+            self.rolled_back = set() if self.site.keyed else self.removed & self.in_lake().keys()
             if self.site.log_start() > 0:
                 self.deleted.clear()  # the deletes may be gone with the snapshots
                 self.removed = set() if self.site.keyed else self.removed
