@@ -117,8 +117,10 @@ std::vector<SegmentInfo> Log::segments() const {
   std::vector<SegmentInfo> infos;
   for (size_t i = 0; i < segments_.size(); ++i) {
     const Segment& segment = *segments_[i];
-    infos.push_back({segment.base(), end_of(i), segment.bytes(), segment.max_timestamp(),
-                     i + 1 == segments_.size(), segment.max_record_time()});
+    // A segment that has rolled still grows until its last appends are written.
+    const bool is_active = i + 1 == segments_.size() || end_ < segments_[i + 1]->base();
+    infos.push_back({segment.base(), end_of(i), segment.bytes(), segment.max_timestamp(), is_active,
+                     segment.max_record_time()});
   }
   return infos;
 }

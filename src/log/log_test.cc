@@ -180,6 +180,11 @@ TEST(Log, AppendsInFlight) {
       [&] {
         EXPECT_GE(log->end_offset(), Offset(end));
         end = log->end_offset().value;
+        const std::vector<SegmentInfo> segments = log->segments();
+        for (size_t i = 0; i + 1 < segments.size(); ++i) {
+          EXPECT_TRUE(segments[i].active || segments[i].end_offset == segments[i + 1].base_offset)
+              << "a segment counts as closed before its last write";
+        }
         return end == 100;
       },
       std::chrono::seconds(10)));
