@@ -105,6 +105,13 @@ class RemoteTest : public ::testing::Test {
   BucketNumbers missing_of_lease(int64_t snapshot) {
     return run(remote_->leases().acquire("reader", 1h, {{kBucket, snapshot}})).value();
   }
+  void lease_snapshots_of_two_tables() {
+    create_table();
+    create_table("u");
+    ASSERT_TRUE(take(1, {}).ok());
+    ASSERT_TRUE(take(kOther, 1, {}).ok());
+    ASSERT_THAT(run(remote_->leases().acquire("reader", 1h, {{kBucket, 1}, {kOther, 1}})).value(), IsEmpty());
+  }
   std::string lease_dir() const { return files_->root() + "/" + model::remote_paths::kv_lease_dir("reader"); }
   async::EventLoop& loop() { return runtime_->loop(0); }
 
@@ -244,11 +251,7 @@ TEST_F(RemoteTest, ALostLeaseKeepsEverything) {
 
 // The next change of a lease forgets a file that is lost, so that later coordinators don't look for it.
 TEST_F(RemoteTest, ALeaseForgetsALostFile) {
-  create_table();
-  create_table("u");
-  ASSERT_TRUE(take(1, {}).ok());
-  ASSERT_TRUE(take(kOther, 1, {}).ok());
-  ASSERT_THAT(run(remote_->leases().acquire("reader", 1h, {{kBucket, 1}, {kOther, 1}})).value(), IsEmpty());
+  lease_snapshots_of_two_tables();
   stop();
   run(files_->remove_all(loop(), lease_dir() + "/0")).value();
   start();
@@ -265,11 +268,7 @@ TEST_F(RemoteTest, ALeaseForgetsALostFile) {
 }
 
 TEST_F(RemoteTest, ALeaseOutlastsAnOutageOfTheStore) {
-  create_table();
-  create_table("u");
-  ASSERT_TRUE(take(1, {}).ok());
-  ASSERT_TRUE(take(kOther, 1, {}).ok());
-  ASSERT_THAT(run(remote_->leases().acquire("reader", 1h, {{kBucket, 1}, {kOther, 1}})).value(), IsEmpty());
+  lease_snapshots_of_two_tables();
   stop();
   bool& is_up = static_cast<fs::DistantFiles&>(*files_).serves_whole_files;
   is_up = false;
