@@ -2,8 +2,8 @@
 
 For rows that nobody deleted on purpose: a read returns every row or an error; Strom never deletes the last copy; sync succeeds
 and health is green only if the lake has the rows; and a repair brings back every row that still exists. Rows that SQL has
-deleted return only with older servers' data, through a repair that warns of it, or if the second engine rolls the lake back and then
-expires the history that shows it.
+deleted return only with older servers' data, through a repair that warns of it, or if the second engine rolls the lake back
+and then expires the history that shows it.
 """
 
 import contextlib
