@@ -13,13 +13,15 @@ namespace {
 // The end of the rows that count, whether the log stays in use, and its end. Greater is better.
 using LogRank = std::tuple<model::Offset, bool, model::Offset>;
 
-LogRank rank_log(const BucketState& bucket, ServerId server, const std::map<ServerId, LogEnd>& ends) {
+LogRank rank_log(const BucketState& bucket, ServerId server, const std::map<ServerId, LogEnd>& ends,
+                 Elector elector) {
   const LogEnd& log = ends.at(server);
   if (!log.committed) return {log.offset, true, log.offset};
   const model::Offset committed = *log.committed;
   model::Offset kept = log.offset;
-  // Unless a log is known to be committed up to the newest KV snapshot, the leader replaces it with that.
-  const bool stays = bucket.snapshots.empty() || committed >= bucket.snapshots.back().log_offset;
+  // The newest KV snapshot replaces a log that is not trusted that far; see LogOpener::is_behind_snapshot().
+  const model::Offset trusted = elector == Elector::kOperator ? committed : log.offset;
+  const bool stays = bucket.snapshots.empty() || trusted >= bucket.snapshots.back().log_offset;
   if (!stays) kept = std::min(kept, bucket.snapshots.back().log_offset);
   // A replica outside the last ISR may be a deposed leader, with other rows where the ISR has committed some.
   const std::vector<ServerId>& last_isr = bucket.leadership.unclean;
@@ -35,12 +37,12 @@ LogRank rank_log(const BucketState& bucket, ServerId server, const std::map<Serv
 }  // namespace
 
 ServerId best_log(const BucketState& bucket, const std::vector<ServerId>& candidates,
-                  const std::map<ServerId, LogEnd>& ends) {
+                  const std::map<ServerId, LogEnd>& ends, Elector elector) {
+  const auto rank = [&](ServerId server) { return rank_log(bucket, server, ends, elector); };
   ServerId best = model::kNoServer;
   for (const ServerId server : candidates) {
     if (!ends.contains(server)) continue;
-    if (best == model::kNoServer || rank_log(bucket, server, ends) > rank_log(bucket, best, ends))
-      best = server;
+    if (best == model::kNoServer || rank(server) > rank(best)) best = server;
   }
   return best;
 }

@@ -10,9 +10,12 @@
 
 namespace strom::coordinator {
 
+// Who decides on an election. A leader checks its log more strictly if the operator has accepted a loss.
+enum class Elector : uint8_t { kCoordinator, kOperator };
+
 // Returns the candidate that would keep the most rows as leader, or kNoServer if none has reported its log
 // end. Ties go to the earlier candidate.
 ServerId best_log(const BucketState& bucket, const std::vector<ServerId>& candidates,
-                  const std::map<ServerId, LogEnd>& ends);
+                  const std::map<ServerId, LogEnd>& ends, Elector elector);
 
 }  // namespace strom::coordinator

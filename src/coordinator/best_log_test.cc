@@ -11,9 +11,10 @@ LogEnd committed_log(int64_t committed, int64_t end) {
 }
 
 // Servers 0 and 1 have these logs. Server 1 was in the last ISR.
-int32_t best_of_two(BucketState bucket, LogEnd first, LogEnd second) {
+int32_t best_of_two(BucketState bucket, LogEnd first, LogEnd second, Elector elector = Elector::kOperator) {
   bucket.leadership.unclean.emplace_back(1);
-  return best_log(bucket, {ServerId(0), ServerId(1)}, {{ServerId(0), first}, {ServerId(1), second}}).value;
+  return best_log(bucket, {ServerId(0), ServerId(1)}, {{ServerId(0), first}, {ServerId(1), second}}, elector)
+      .value;
 }
 
 TEST(BestLog, ALogThatASnapshotWouldReplaceCountsUpToThatSnapshot) {
@@ -27,6 +28,13 @@ TEST(BestLog, ALogThatASnapshotWouldReplaceCountsUpToThatSnapshot) {
   EXPECT_EQ(best_of_two(bucket, committed_log(70, 180), committed_log(70, 190)), 1);
 }
 
+TEST(BestLog, AnAutomaticElectionCountsALogPastTheSnapshotWhole) {
+  BucketState bucket;
+  bucket.snapshots.emplace_back().log_offset = model::Offset(160);
+  EXPECT_EQ(best_of_two(bucket, committed_log(160, 160), committed_log(70, 162), Elector::kCoordinator), 1);
+  EXPECT_EQ(best_of_two(bucket, committed_log(160, 160), committed_log(70, 150), Elector::kCoordinator), 0);
+}
+
 TEST(BestLog, ADeposedLeaderDoesNotReplaceCommittedRows) {
   EXPECT_EQ(best_of_two({}, committed_log(150, 200), committed_log(170, 170)), 1);
   EXPECT_EQ(best_of_two({}, committed_log(150, 200), committed_log(150, 170)), 0);
@@ -37,7 +45,7 @@ TEST(BestLog, ALogWithoutACommittedOffsetCountsWhole) {
   bucket.snapshots.emplace_back().log_offset = model::Offset(160);
   EXPECT_EQ(best_of_two(bucket, {.offset = model::Offset(190)}, committed_log(170, 180)), 0);
   EXPECT_EQ(best_of_two(bucket, committed_log(170, 190), {.offset = model::Offset(180)}), 0);
-  EXPECT_EQ(best_log(bucket, {ServerId(0)}, {}), model::kNoServer);
+  EXPECT_EQ(best_log(bucket, {ServerId(0)}, {}, Elector::kOperator), model::kNoServer);
 }
 
 }  // namespace

@@ -12,7 +12,7 @@ namespace {
 ServerId best_intact_log(const BucketState& bucket, std::vector<ServerId> among,
                          const std::map<ServerId, LogEnd>& ends) {
   std::erase_if(among, [&](ServerId server) { return ends.contains(server) && ends.at(server).incomplete; });
-  return best_log(bucket, among, ends);
+  return best_log(bucket, among, ends, Elector::kCoordinator);
 }
 
 }  // namespace

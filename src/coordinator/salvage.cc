@@ -72,6 +72,7 @@ Task<void> Salvage::run() {
 Task<bool> Salvage::elect_longest(std::vector<TableBucket> buckets, bool automatic) {
   Ends ends = co_await ask_ends(std::move(buckets));
   ElectLeaders event{.accept_loss = true, .automatic = automatic};
+  const Elector elector = automatic ? Elector::kCoordinator : Elector::kOperator;
   std::vector<std::pair<TableBucket, model::Offset>> restored;
   for (auto& [bucket, of_servers] : ends) {
     const auto place = coordinator_.state().find_bucket(bucket);
@@ -94,7 +95,8 @@ Task<bool> Salvage::elect_longest(std::vector<TableBucket> buckets, bool automat
     std::vector<ServerId> reported;
     for (const auto& entry : of_servers) reported.push_back(entry.first);
     // The election reports a bucket that was dropped meanwhile.
-    event.leaders[bucket] = place ? best_log(*place->bucket, reported, of_servers) : reported.front();
+    event.leaders[bucket] =
+        place ? best_log(*place->bucket, reported, of_servers, elector) : reported.front();
   }
   if (event.leaders.empty()) co_return false;
   Status elected = co_await settle_restored_ends(coordinator_.store(), loop_, std::move(restored));

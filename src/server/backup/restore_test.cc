@@ -74,18 +74,21 @@ TEST(RestoreElection, ElectsAnIntactIsrMemberIfOneExists) {
   for (uint32_t seed = 0; seed < 2000; ++seed) {
     SCOPED_TRACE(seed);
     std::mt19937 random(seed);
+    const auto below = [&](uint32_t limit) { return static_cast<int64_t>(random() % limit); };
     coordinator::BucketState bucket{.replicas = some_servers(random)};
+    if (seed % 2 == 0) bucket.snapshots.emplace_back().log_offset = model::Offset(below(100));
     std::map<ServerId, coordinator::LogEnd> all;
     std::map<ServerId, coordinator::LogEnd> reported;
     std::set<ServerId> intact;
     for (const ServerId server : bucket.replicas) {
-      auto end = static_cast<int64_t>(random() % 200);
+      int64_t end = below(200);
       if (server == bucket.replicas.back() || random() % 2 == 0) {
         bucket.leadership.unclean.push_back(server);
         end = random() % 3 == 0 ? 0 : 100 + end;
         if (end > 0) intact.insert(server);
       }
-      all[server] = {model::Offset(end)};
+      // A crash leaves an old high watermark.
+      all[server] = {.offset = model::Offset(end), .committed = model::Offset(std::min(end, below(100)))};
       if (random() % 3 != 0) reported[server] = all[server];
     }
     const ServerId early = coordinator::elect_after_restore(bucket, reported, random() % 2 == 0);
@@ -96,6 +99,7 @@ TEST(RestoreElection, ElectsAnIntactIsrMemberIfOneExists) {
       EXPECT_TRUE(early == model::kNoServer || early == late);
     } else {
       EXPECT_TRUE(intact.contains(late));
+      for (const ServerId server : intact) EXPECT_GE(all[late].offset, all[server].offset);
       EXPECT_TRUE(early == model::kNoServer || intact.contains(early));
     }
   }

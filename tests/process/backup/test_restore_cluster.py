@@ -111,16 +111,22 @@ def fill_remote_storage(tables, remote):
     poll(lambda: set(find(remote, "log/**/*.manifest")) - manifests and find(remote, "kv/**/_METADATA"), "nothing was uploaded")
 
 
-def test_empty_store_loses_no_row(deployment, tmp_path):
-    """One server has missed the last rows, and another has lost its disk. Those two start first."""
-    deployment.configure({**storage(tmp_path, backup=False), **BUSY, **SAFE})
+@pytest.mark.parametrize("outage", [True, pytest.param(False, marks=pytest.mark.full)])
+def test_empty_store_loses_no_row(deployment, tmp_path, outage):
+    """One server has missed the last rows, and another has lost its disk. Those two start first.
+
+    The third has stored no high watermark. After an outage of remote storage, no snapshot has the last rows either.
+    """
+    no_checkpoint = {"log.replica.high-watermark.checkpoint-interval": "1h"}
+    deployment.configure({**storage(tmp_path, backup=False), **BUSY, **SAFE, **no_checkpoint})
     deployment.start(0, 1, 2)
     tables = Tables(deployment, *REPLICATED)
     fill_remote_storage(tables, tmp_path / "remote")
     expect(refused_restore(deployment.coordinator), "has running servers")
-    deployment.tablets[0].stop()
-    tables.fill(2)
-    deployment.kill()
+    with unmounted(tmp_path / "remote") if outage else contextlib.nullcontext():
+        deployment.tablets[0].stop()
+        tables.fill(2)
+        deployment.kill()
     shutil.rmtree(deployment.tablets[1].directory / "data")
     deployment.start_store()
     expect(deployment.tablets[0].refusal(), "strom cluster restore")
