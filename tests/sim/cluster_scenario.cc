@@ -1,5 +1,8 @@
 #include "tests/sim/cluster_scenario.h"
 
+#include <algorithm>
+#include <array>
+
 namespace strom::sim {
 
 using async::Duration;
@@ -38,6 +41,13 @@ ServerSettings server_settings(const ClusterSettings& settings, SimObjectStore* 
           .preferred_leader_delay = settings.seed % 2 == 0 ? "1 s" : "0 s",
           .options = {{"strom.stall.timeout", stall_timeout_for(settings.faults)},
                       {"strom.memory.fetch-sessions", fetch_session_memory(settings.seed)}}};
+}
+
+// A verdict takes a server out of an ISR only once others are healthy, which may be after the last fault.
+bool has_stall_verdict(SimCluster& cluster) {
+  return std::ranges::any_of(std::array{&cluster.coordinator(), &cluster.standby()}, [](SimServer* one) {
+    return one->responds() && one->server().leads() && !one->server().coordinator().state().stalls.empty();
+  });
 }
 
 }  // namespace
@@ -113,8 +123,11 @@ void ClusterScenario::storm() {
 void ClusterScenario::recover() {
   faults_.finish();
   const Instant end = world_.now() + kInSyncWithin;
-  for (std::string reason = auditor_.out_of_sync(); history_.ok() && !reason.empty();
-       reason = auditor_.out_of_sync()) {
+  const auto unsettled = [this] {
+    const std::string reason = auditor_.out_of_sync();
+    return reason.empty() && has_stall_verdict(cluster_) ? "a server is still under a stall verdict" : reason;
+  };
+  for (std::string reason = unsettled(); history_.ok() && !reason.empty(); reason = unsettled()) {
     if (world_.now() > end) return history_.violated("too long after the last fault {}", reason);
     faults_.end_stall_verdicts();
     world_.run_for(100ms);
