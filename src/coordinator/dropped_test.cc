@@ -142,6 +142,9 @@ TEST_F(KeptDrops, AnAttachedTableGetsReplicasAndAwaitsItsElection) {
   EXPECT_EQ(attached.leadership.leader_epoch, LeaderEpoch(8));
   EXPECT_EQ(attached.remote_log->end, model::Offset(9));
   EXPECT_TRUE(state.garbage.empty());
+  run(instance.coordinator->submit(kept_drop())).value();
+  run(instance.coordinator->submit(UndropTable{TableId(1)})).value();
+  EXPECT_TRUE(awaits_restore_election(state.find_bucket(bucket(1))->bucket->leadership));
   stop(instance);
 }
 

@@ -7,6 +7,7 @@
 #include "coordinator/dropped/plan.h"
 #include "coordinator/lake/rules.h"
 #include "coordinator/leader_rack.h"
+#include "coordinator/restore_election.h"
 #include "coordinator/settlement.h"
 #include "coordinator/views.h"
 #include "coordinator/wal/rules.h"
@@ -202,12 +203,13 @@ Result<TableState> undropped_table(const State& state, const Settings& settings,
   });
   STROM_TRY(place_table(state, settings, table, random));
   each_bucket_of(table, [&](const TableBucket& name, BucketState& bucket) {
+    const bool awaited_election = awaits_restore_election(bucket.leadership);
     depose_leader(bucket.leadership, state.epoch);
     if (diskless) {
       const std::vector<model::WalSpan>& spans = bucket.leadership.wal.spans;
       close_tail(bucket, spans.empty() ? "" : std::string(spans.back().stream));
       if (!trusted) bucket.leadership.loss_epoch = bucket.leadership.leader_epoch;
-    } else if (!trusted || stranded.contains(name)) {
+    } else if (!trusted || awaited_election || stranded.contains(name)) {
       distrust_replicas(bucket);
     } else {
       drop_unclean_replicas(state, dropped.entry, bucket);
