@@ -10,7 +10,7 @@
 
 namespace strom::coordinator {
 
-// Who decides on an election. A leader checks its log more strictly if the operator has accepted a loss.
+// Whether an election is automatic or the operator's, after which the leader checks its log more strictly.
 enum class Elector : uint8_t { kCoordinator, kOperator };
 
 // Returns the candidate that would keep the most rows as leader, or kNoServer if none has reported its log

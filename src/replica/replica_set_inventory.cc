@@ -128,7 +128,7 @@ Task<void> ReplicaSet::recover_kept_log(TableBucket bucket) {
   if (log.ok()) (void)co_await (*log)->close();
 }
 
-// LogOpener::is_behind_snapshot() trusts the log this far after an unclean election.
+// LogOpener::is_behind_snapshot() trusts the log this far after the operator has accepted a loss.
 model::Offset ReplicaSet::known_committed(const Replica& replica) const {
   const LogRecord recorded = config_.inventory->find(replica.bucket()).value_or(LogRecord());
   return std::min(replica.log().end_offset(), std::max(replica.high_watermark(), recorded.committed));

@@ -50,7 +50,7 @@ Task<Result<proto::PbBucketPositions>> read_positions(TabletShard& shard, Positi
 Task<Status> fsync_positions(TabletShard& shard, FsyncPart part) {
   auto found = STROM_CO_TRY(shard.replicas.find_existing(part.bucket));
   STROM_CO_TRY(co_await replica::fsync_in_epoch(std::move(found), part.epoch, part.end));
-  // An unclean election trusts a log only as far as its inventory record, and else prefers a KV snapshot.
+  // After an accepted loss, a KV snapshot replaces a log whose inventory record does not reach it.
   co_return co_await shard.replicas.persist_records({part.bucket});
 }
 
