@@ -3,10 +3,14 @@
 #include <algorithm>
 
 #include "kv/indexes.h"
+#include "rpc/yield.h"
 
 namespace strom::server {
 
 namespace {
+
+// A shard serves requests between so many replicas, which take a few milliseconds.
+constexpr size_t kReplicasPerTurn = 256;
 
 struct ShardSample {
   std::vector<ReplicaSample> replicas;
@@ -23,26 +27,37 @@ bool needs_sample(replica::Replica& replica) {
   return uploads.uploaded_segments > 0 || uploads.errors > 0;
 }
 
-Result<ShardSample> sample_shard(TabletShard& shard, model::Timestamp now) {
+void add_to_sample(TabletShard& shard, replica::Replica& replica, model::Timestamp now, ShardSample& sample) {
+  if (needs_sample(replica)) sample.replicas.push_back(sample_replica(replica, now));
+  sample.log_bytes += static_cast<int64_t>(replica.log().size_bytes());
+  const model::TableId id = replica.bucket().table;
+  if (sample.tables.contains(id)) return;
+  const MetadataCache::Table* cached = shard.metadata.find(id);
+  const model::TableInfo& table = cached != nullptr ? *cached->info : replica.table();
+  sample.tables[id] = {table.path, table.has_primary_key(), table.options.lake_enabled, {}, {}};
+}
+
+async::Task<Result<ShardSample>> sample_shard(TabletShard& shard, model::Timestamp now) {
+  const auto& replicas = shard.replicas.replicas();
+  std::vector<model::TableBucket> buckets;
+  buckets.reserve(replicas.size());
+  for (const auto& entry : replicas) buckets.push_back(entry.first);
   ShardSample sample;
-  std::vector<replica::Replica*> sampled;
-  for (const auto& [bucket, replica] : shard.replicas.replicas()) {
-    if (needs_sample(*replica)) sampled.push_back(replica.get());
-    sample.log_bytes += static_cast<int64_t>(replica->log().size_bytes());
-    if (sample.tables.contains(bucket.table)) continue;
-    const MetadataCache::Table* cached = shard.metadata.find(bucket.table);
-    const model::TableInfo& table = cached != nullptr ? *cached->info : replica->table();
-    sample.tables[bucket.table] = {table.path, table.has_primary_key(), table.options.lake_enabled, {}, {}};
+  sample.replicas.reserve(buckets.size());
+  size_t visited = 0;
+  for (const model::TableBucket& bucket : buckets) {
+    const auto open = replicas.find(bucket);
+    if (open == replicas.end()) continue;  // It has closed during an earlier turn.
+    add_to_sample(shard, *open->second, now, sample);
+    if (++visited % kReplicasPerTurn == 0) co_await rpc::Yield{open->second->loop()};
   }
-  sample.replicas.reserve(sampled.size());
-  for (replica::Replica* replica : sampled) sample.replicas.push_back(sample_replica(*replica, now));
   replica::TrafficLedger& ledger = shard.replicas.traffic();
   ledger.retire([&](model::TableId table) { return shard.metadata.find(table) == nullptr; });
   for (const auto& [table, traffic] : ledger.tables()) sample.tables[table].traffic = *traffic;
   sample.total = ledger.total();
   sample.online_replicas = shard.replicas.replicas().size();
   sample.offline_replicas = shard.replicas.offline().size();
-  return sample;
+  co_return sample;
 }
 
 void sample_indexes(const kv::Indexes& indexes, ReplicaSample& sample) {
@@ -145,6 +160,7 @@ async::Task<Result<ServerSample>> sample_server(const Services& services) {
       server.tables[replica.bucket.table].totals.add(replica);
       server.totals.add(replica);
       server.replicas.push_back(std::move(replica));
+      if (server.replicas.size() % kReplicasPerTurn == 0) co_await rpc::Yield{services.loop()};
     }
     server.traffic.add(shard.total);
     server.online_replicas += shard.online_replicas;

@@ -46,14 +46,17 @@ std::optional<replica::LatencyHistogram> latencies_since(const replica::LatencyH
 }  // namespace
 
 std::vector<const ReplicaSample*> exported_buckets(const std::vector<ReplicaSample>& replicas, size_t limit) {
-  std::vector<const ReplicaSample*> leaders;
+  // The samples are large, so the sort works on copies of their keys.
+  std::vector<std::tuple<int64_t, int64_t, int32_t, const ReplicaSample*>> keys;
   for (const ReplicaSample& replica : replicas) {
-    if (replica.leader) leaders.push_back(&replica);
+    const model::TableBucket& id = replica.bucket;
+    if (replica.leader)
+      keys.emplace_back(id.table.value, id.partition ? -id.partition->value : 0, id.bucket.value, &replica);
   }
-  std::ranges::sort(leaders, {}, [](const ReplicaSample* replica) {
-    const model::TableBucket& id = replica->bucket;
-    return std::tuple(id.table.value, id.partition ? -id.partition->value : 0, id.bucket.value);
-  });
+  std::ranges::sort(keys);
+  std::vector<const ReplicaSample*> leaders;
+  leaders.reserve(keys.size());
+  for (const auto& key : keys) leaders.push_back(std::get<const ReplicaSample*>(key));
   if (leaders.size() <= limit) return leaders;
   std::vector<std::pair<size_t, size_t>> turns;  // position within its table, and among all
   turns.reserve(leaders.size());
