@@ -78,6 +78,15 @@ def test_tables_and_buckets_are_filtered_and_paged(server):
             status(server.port, "Bucket", **request)
 
 
+def test_usage_has_every_bucket_of_a_shard_that_is_sampled_in_turns(make_server):
+    server = make_server({"strom.shards": "1"}).start()
+    strom(server, "table", "create", "wide", *COLUMNS, "--bucket-by", "k", "--buckets", 300)
+    write(server, "append", "wide", rows(1000))
+    poll(lambda: status(server.port, "Server")["status"]["leaders"] == 300, "a leader is not counted")
+    [wide] = status(server.port, "Table", with_usage=True)["tables"]
+    assert (wide["usage"]["rows"], wide["usage"]["rows_in"]) == (1000, 1000)
+
+
 def test_metrics_per_table_and_bucket(make_server, tmp_path):
     http = free_port()
     limits = {"strom.metrics.max-tables": "2", "strom.metrics.max-buckets": "5", "strom.http.listen": f"localhost:{http}"}
