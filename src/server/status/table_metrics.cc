@@ -28,7 +28,8 @@ RatedCounts advance_rates(std::deque<RatedCounts>& history, const replica::Traff
   for (const auto count : {&RatedCounts::rows_in, &RatedCounts::bytes_in, &RatedCounts::bytes_out,
                            &RatedCounts::writes, &RatedCounts::failed_writes, &RatedCounts::fetches,
                            &RatedCounts::upload_bytes, &RatedCounts::uploads, &RatedCounts::upload_errors}) {
-    growth.*count -= history.front().*count;
+    // A table that is dropped during a sample has lost its totals.
+    growth.*count = std::max<int64_t>(growth.*count - history.front().*count, 0);
   }
   return growth;
 }
