@@ -52,12 +52,13 @@ async::Task<Result<model::IngestJobResult>> alter_pipeline(Connection& connectio
   const Repeat repeat = change.action == kPause || change.action == kResume || change.action == kVerify
                             ? Repeat::kAlways
                             : Repeat::kUnlessSent;
-  const auto response = STROM_CO_TRY(co_await ask_coordinator<rpc::ApiKey::kAlterPipeline>(
-      connection, std::move(request), repeat, deadline));
-  model::IngestJobResult result = STROM_CO_TRY(model::IngestJobResult::parse_json(response.result_json()));
-  if (!result.error.empty() && change.pipeline.mirrors())
+  const auto response =
+      co_await ask_coordinator<rpc::ApiKey::kAlterPipeline>(connection, std::move(request), repeat, deadline);
+  Result<model::IngestJobResult> result =
+      response.ok() ? model::IngestJobResult::parse_json(response->result_json()) : response.error();
+  if (result.ok() && !result->error.empty()) result = Error{ErrorCode::kInvalidConfig, result->error};
+  if (result.code() == ErrorCode::kInvalidConfig && change.pipeline.mirrors())
     STROM_CO_TRY(co_await check_knows_mirrors(connection, deadline));
-  if (!result.error.empty()) co_return Error{ErrorCode::kInvalidConfig, std::move(result.error)};
   co_return result;
 }
 
