@@ -134,6 +134,7 @@ LeaderAndIsr settle(const BucketState& bucket, const Electorate& replicas) {
     return lead({bucket.replicas, next}, bucket.replicas.front(), replicas.min_in_sync, replicas.epoch);
 
   const std::vector<ServerId> able = candidates(bucket, next, replicas);
+  bool replaces_log = false;
   if (able.empty()) {
     next.leader = contains(replicas.unfit, before.leader) ? before.leader : model::kNoServer;
   } else {
@@ -151,13 +152,17 @@ LeaderAndIsr settle(const BucketState& bucket, const Electorate& replicas) {
     set_in_sync(next, std::move(in_sync), unproven ? SIZE_MAX : replicas.min_in_sync);
     // The leader has not failed by the time of their retry: they may replace their logs with its own.
     if (next.leader == before.leader && !contains(replicas.incomplete, next.leader)) {
-      for (ServerId retried : among(replicas.incomplete, replicas.restarted))
+      for (ServerId retried : among(replicas.incomplete, replicas.restarted)) {
         std::erase(next.eligible, retried);
+        replaces_log = true;
+      }
     }
   }
-  const bool new_leader = next.leader != before.leader || contains(replicas.restarted, next.leader);
-  if (!new_leader && next == before) return before;
-  if (new_leader) next.leader_epoch = next.leader_epoch.next();
+  // INV-13: a new epoch fences the fetches of a replaced log, and the ISR changes that rest on them.
+  const bool new_epoch =
+      next.leader != before.leader || contains(replicas.restarted, next.leader) || replaces_log;
+  if (!new_epoch && next == before) return before;
+  if (new_epoch) next.leader_epoch = next.leader_epoch.next();
   next.bucket_epoch = next.bucket_epoch.next();
   next.coordinator_epoch = replicas.epoch;
   return next;

@@ -55,6 +55,7 @@ struct Electorate {
 //   eligible     those that leave the ISR while no remaining member has proven its log, because they
 //                crashed, or while a new leader has yet to open its KV store: the leader clears them once it
 //                serves
+//   epoch        new with another or a restarted leader, and at the retry of an incomplete follower
 // A bucket with a single replica is led by it, whatever it has: nobody has more. That begins a loss epoch.
 LeaderAndIsr settle(const BucketState& bucket, const Electorate& replicas);
 

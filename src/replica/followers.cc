@@ -50,8 +50,6 @@ Status Followers::hear(const Claim& claim, Offset end, async::Instant now) {
   }
   // A longer log than the leader's is not the same.
   if (claim.position > end) return {};
-  // It may have replaced an incomplete log, so it is late until it has reached the log's end again.
-  if (claim.position < follower.position) heard.caught_up = {now.ns - rules_.max_lag.count() - 1};
   if (claim.position >= term_.start)
     follower.position = std::max(follower.position, std::optional(claim.position));
   if (claim.position == end) {

@@ -102,21 +102,6 @@ TEST(Followers, ClaimsHoldForOneEpochAndIncarnation) {
   EXPECT_EQ(bucket.advance(), 18);
 }
 
-TEST(Followers, AReplacedLogJoinsOnlyOnceItHasCaughtUp) {
-  Bucket bucket({0, 1});
-  bucket.end = Offset(20);
-  bucket.fetch(1, 20);
-  bucket.fetch(2, 20);
-  EXPECT_EQ(bucket.advance(), 20);
-  EXPECT_EQ(bucket.change(), "0 1 2");
-  for (const int64_t position : {0, 12, 19}) {
-    bucket.fetch(2, position);
-    EXPECT_EQ(bucket.change(), "") << position;
-  }
-  bucket.fetch(2, 20);
-  EXPECT_EQ(bucket.change(), "0 1 2");
-}
-
 // With fewer members than the minimum, or with eligible replicas, the watermark stands still, though all that
 // are in sync have more.
 TEST(Followers, WatermarkStandsStill) {

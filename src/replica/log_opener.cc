@@ -102,6 +102,8 @@ Task<Status> LogOpener::verify() {
     const auto end = co_await async::run_on(states_.runtime.pool(), states_.loop, find_end);
     if (end.ok()) end_ = *end;
   }
+  if (!loss_ && end_ < request_.claimed_end)
+    loss_ = fmt::format("it ends at offset {}, but ended at {} when it closed", end_, *request_.claimed_end);
   if (!loss_ && is_behind_snapshot()) {
     loss_ = fmt::format("it has no committed rows up to offset {}, where the newest KV snapshot ends",
                         order_.snapshot_offset);
@@ -169,6 +171,12 @@ Task<Status> LogOpener::repair() {
     // While the coordinator counts on this copy, or nobody leads, it may be the best one left.
     const bool counted = contains(state.isr, request_.server) || contains(state.eligible, request_.server);
     if (counted || state.leader == model::kNoServer) co_return refusal;
+    // INV-13: the coordinator retries in a new epoch, in which the leader has forgotten the old position.
+    if (request_.claimed_end) {
+      co_return make_error(ErrorCode::kIneligibleReplica,
+                           "the log is incomplete: {}. The replica catches up in the next leader epoch",
+                           *loss_);
+    }
     log_warn("replica", "replicating an incomplete log again bucket={} table={} leader={} reason={}",
              order_.bucket, order_.path, state.leader, *loss_);
     co_return co_await replace_with_empty_log();

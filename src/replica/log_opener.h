@@ -3,6 +3,7 @@
 //     not in the ISR or eligible, another server leads     moved aside, then replicated again
 //     sole replica, a KV snapshot has every recorded row   continues at the snapshot's offset
 //     leader, the operator accepted the loss               keeps what is valid, or continues at a snapshot
+// A follower never continues with a shorter log in a leader epoch in which its process has followed.
 // After a restore, a log with other rows than the remote log is moved aside.
 // One object per attempt. Lives on: the bucket's shard. Rationale: docs/decisions/0017-log-inventory.md.
 // Fluss has no counterpart.
@@ -34,6 +35,8 @@ class LogOpener {
     log::LogSpec spec;                  // without its path
     std::optional<LogRecord> record;    // nothing: a new log, or one that predates the inventory
     std::optional<std::string> damage;  // found while the log was last open
+    // This process has followed in the order's leader epoch, so the leader may credit it with this offset.
+    std::optional<model::Offset> claimed_end = std::nullopt;
     remote::LogStore* remote_logs = nullptr;
     LakeSource* lake = nullptr;  // for continue_at_lake()
   };

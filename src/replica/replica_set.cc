@@ -237,6 +237,7 @@ Task<Status> ReplicaSet::carry_out(ReplicaStop stop) {
     dropped_.insert({stop.bucket.table, stop.bucket.partition});
     if (dropped_.size() > kMaxDropped) dropped_.erase(dropped_.begin());
   }
+  if (stop.delete_data) closed_logs_.erase(stop.bucket);
   if (found == replicas_.end()) {
     offline_.erase(stop.bucket);
     if (!stop.delete_data && stop.is_dropped) co_await recover_kept_log(stop.bucket);

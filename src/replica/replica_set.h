@@ -225,6 +225,10 @@ class ReplicaSet {
     model::Offset end;
     std::optional<std::string> damage = std::nullopt;  // which opening the log does not find
   };
+  struct ClosedLog {
+    model::LeaderEpoch epoch;  // The replica last had a role in this epoch.
+    model::Offset end;
+  };
   async::Task<Result<std::unique_ptr<log::Log>>> open_log(const Leadership& order,
                                                           std::shared_ptr<const model::TableInfo> table);
   log::LogSpec log_spec(const model::TableBucket& bucket);
@@ -270,6 +274,7 @@ class ReplicaSet {
   ReplicaIndex index_;
   std::map<model::TableBucket, Error> offline_;  // could not be opened, and why
   std::map<model::TableBucket, IncompleteLog> incomplete_;
+  std::map<model::TableBucket, ClosedLog> closed_logs_;  // An entry lasts until its log is deleted.
   std::map<model::TableBucket, Activation> activations_;
   std::map<model::TableBucket, Refusal> refusals_;
   std::map<model::TableBucket, KnownCache> caches_;

@@ -32,6 +32,8 @@ Task<void> ReplicaSet::close_replica(std::shared_ptr<Replica> replica) {
     caches_[replica->bucket()] = {term->span.epoch, replica->high_watermark()};
   if (log.damaged_segments() > 0) incomplete_[replica->bucket()] = {log.end_offset(), log.error()->message};
   (void)co_await replica->close(false);  // it logs what goes wrong
+  if (!replica->is_diskless() && replica->leader_epoch() >= model::LeaderEpoch(0))
+    closed_logs_.insert_or_assign(replica->bucket(), ClosedLog{replica->leader_epoch(), log.end_offset()});
 }
 
 Task<void> ReplicaSet::fail(std::shared_ptr<Replica> replica, Error reason) {

@@ -26,6 +26,10 @@ Task<Result<std::unique_ptr<log::Log>>> ReplicaSet::open_log(const Leadership& o
                              .remote_logs = remote_logs_};
   if (const auto known = incomplete_.find(bucket); known != incomplete_.end())
     request.damage = known->second.damage;
+  const auto closed = closed_logs_.find(bucket);
+  if (closed != closed_logs_.end() && order.state.leader != server_ &&
+      order.state.leader_epoch <= closed->second.epoch)
+    request.claimed_end = closed->second.end;
   LogOpener opener(directories_, states_, std::move(request));
   auto log = co_await opener.open();
   if (log.code() == ErrorCode::kIneligibleReplica) incomplete_[bucket].end = opener.found_end();

@@ -257,6 +257,30 @@ TEST(ReplicaSet, ADamagedBucketIsOffline) {
   EXPECT_EQ(site.set->counts().offline, 0u);
 }
 
+// A new coordinator knows nothing of the failure, and repeats the current epoch.
+TEST(ReplicaSet, AFollowerReplacesItsLogOnlyInANewEpoch) {
+  ReplicaSite site;
+  const auto follow = [&](int32_t epoch) {
+    Leadership order = ReplicaSite::order(bucket(0), epoch, {0, 1}, 1);
+    order.state.isr = {model::ServerId(1)};
+    return site.lead(std::move(order));
+  };
+  auto replica = site.leader(bucket(0), 0);
+  site.append(*replica, 3).value();
+  site.site.run(replica->log().roll()).value();
+  site.site.run(replica->log().flush()).value();
+  ASSERT_EQ(follow(1), ErrorCode::kNone);
+  site.site.disk().flip_bit(site.site.path_of(kFirstSegment, 0), 60, 0);
+  (void)site.site.run(replica->log().scrub({}, 10'000));
+  replica.reset();
+  ASSERT_TRUE(site.site.world.run_until([&] { return site.set->counts().offline == 1; }, 1s));
+
+  EXPECT_EQ(follow(1), ErrorCode::kIneligibleReplica);
+  EXPECT_EQ(site.set->incomplete_end(bucket(0)), Offset(3));
+  ASSERT_EQ(follow(2), ErrorCode::kNone);
+  EXPECT_EQ(site.find(bucket(0))->log().end_offset(), Offset(0));
+}
+
 // A fetch that waits on some buckets.
 class FetchWaitsTest : public ::testing::Test {
  protected:

@@ -153,6 +153,33 @@ TEST_F(ReplicationRules, LateWordsAreAboutTheDead) {
   });
 }
 
+// A follower discards a corrupt log while the leader's proposal to take it back is delayed.
+TEST_F(ReplicationRules, AReplacedLogIsNotCreditedWithItsOldPosition) {
+  for_each_seed(
+      [](ReplicatedLog& log) {
+        async::SimFabric& links = log.world().fabric();
+        const int32_t leader = log.leader();
+        const int32_t corrupt = log.others(leader)[1];
+        log.append(30);
+        async::SimDiskImage& disk = log.cluster().tablet_server(corrupt).machine().disk_image();
+        for (const std::string& file : disk.files()) {
+          if (file.starts_with("data/db/") && file.ends_with("/00000000000000000000.log"))
+            disk.flip_bit(file, 30, 0);
+        }
+        log.expect_in_sync(2);
+        links.cut(machine(leader), machine(corrupt));
+        log.watch(50ms);
+        links.stall(machine(leader), "coordinator");
+        log.watch(2500ms);
+        links.release(machine(leader), "coordinator");
+        log.watch(500ms);
+        EXPECT_EQ(log.state().isr.size(), 2u);
+        links.heal(machine(leader), machine(corrupt));
+        log.expect_same();
+      },
+      {.segment_bytes = "1kb"});
+}
+
 // INV-12. All die at once, one of them with its power, and that one is back first: it may have lost rows, so
 // it waits for the others.
 TEST_F(ReplicationRules, TheFirstBackMayHaveLostRows) {
