@@ -22,7 +22,9 @@ namespace strom::async {
 namespace {
 
 Error system_error(std::string_view what, const std::string& path, int number) {
-  return make_error(ErrorCode::kLogStorage, "{} {}: {}", what, path, std::strerror(number));
+  Error error = make_error(ErrorCode::kLogStorage, "{} {}: {}", what, path, std::strerror(number));
+  if (number == EACCES || number == EPERM) error.cause = Cause::kDenied;
+  return error;
 }
 
 class Descriptor {

@@ -51,6 +51,7 @@ class DistantFiles final : public FileSystem {
   }
   Task<Result<std::optional<Buffer>>> read(EventLoop& loop, std::string path, Deadline) override {
     if (!serves_whole_files) co_return Error{ErrorCode::kRequestTimeOut, "no response"};
+    if (denies(path)) co_return Error{ErrorCode::kStorage, "HTTP 403 AccessDenied", Cause::kDenied};
     co_return co_await direct->read(loop, std::move(path));
   }
   Task<Result<std::vector<FileEntry>>> list(EventLoop& loop, std::string path, Deadline) override {
@@ -71,7 +72,9 @@ class DistantFiles final : public FileSystem {
     return std::chrono::milliseconds(30);
   };
   std::function<bool(const std::string& path)> fails = [](const std::string&) { return false; };
+  // These two apply to read() alone.
   bool serves_whole_files = true;
+  std::function<bool(const std::string& path)> denies = [](const std::string&) { return false; };
   std::vector<std::string> requests;  // their paths
   size_t in_flight = 0;
   size_t most_in_flight = 0;

@@ -173,6 +173,10 @@ class FileSystem {
 
 // Whether the same call may succeed later without a change of configuration.
 inline bool is_transient(const Error& error) { return error.code == ErrorCode::kRequestTimeOut; }
+// Whether a failed read says nothing about the file, which must then not be given up as lost.
+inline bool may_be_intact(const Error& error) {
+  return is_transient(error) || error.cause == Cause::kDenied || error.cause == Cause::kCredentials;
+}
 
 // Size and checksum of a local file. Blocks. kLogStorage.
 Result<Content> content_of(async::Disk& disk, const std::string& path);

@@ -1,7 +1,10 @@
 #include "fs/file_system.h"
 
+#include <filesystem>
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include "async/runtime_testing.h"
 #include "async/sim_disk.h"
@@ -59,6 +62,27 @@ Task<void> write_and_read(FileSystem& files, async::Runtime& runtime) {
 
 // Files come and go as a whole, with the directories that they need; what is not there is no error.
 TEST_P(FileSystemTest, WritesReadsListsRemoves) { run(write_and_read); }
+
+Task<void> read_without_permission(FileSystem& files, async::Runtime& runtime) {
+  constexpr uid_t kNobody = 65534;
+  async::EventLoop& loop = runtime.loop(0);
+  const std::string path = files.root() + "/a/b";
+  EXPECT_TRUE((co_await files.write(loop, path, bytes("one"))).ok());
+  std::filesystem::permissions(files.root() + "/a", std::filesystem::perms::none);
+  const uid_t user = ::geteuid();
+  EXPECT_EQ(::seteuid(user == 0 ? kNobody : user), 0);  // Root may read everything.
+  EXPECT_EQ((co_await files.read(loop, path)).cause(), Cause::kDenied);
+  EXPECT_EQ((co_await files.download(loop, {.from = path, .to = files.root() + "/c"})).cause(),
+            Cause::kDenied);
+  EXPECT_EQ(::seteuid(user), 0);
+  std::filesystem::permissions(files.root() + "/a", std::filesystem::perms::owner_all);
+}
+
+TEST(MountedFileSystem, ADeniedFileIsNotMissing) {
+  const auto test = async::make_test_runtime("system");
+  const auto files = open_file_system(test->runtime(), test->directory() + "/remote").value();
+  test->run([&] { return read_without_permission(*files, test->runtime()); });
+}
 
 Task<void> copy_there_and_back(FileSystem& files, async::Runtime& runtime, std::string local) {
   async::EventLoop& loop = runtime.loop(0);

@@ -23,7 +23,7 @@ constexpr std::string_view kTemporary = ".tmp";
 template <class T>
 Result<T> as_storage(Result<T> result) {
   if (result.ok()) return result;
-  return Error{ErrorCode::kStorage, result.error().message};
+  return Error{ErrorCode::kStorage, result.error().message, result.cause()};
 }
 
 // Reads all of a file, and writes it to `to` unless that is null.
@@ -82,7 +82,9 @@ Result<bool> create_file(Disk& disk, const std::string& uri, const Buffer& conte
 
 Result<std::optional<Buffer>> read_file(Disk& disk, const std::string& uri) {
   const std::string path = STROM_TRY(local_path(uri));
-  if (!disk.exists(path)) return std::optional<Buffer>();
+  // A file in a directory without the search permission may exist.
+  if (!disk.exists(path) && disk.open(path, OpenMode::kRead).cause() != Cause::kDenied)
+    return std::optional<Buffer>();
   return std::optional<Buffer>(STROM_TRY(disk.read_file(path, kMaxWholeReadBytes)));
 }
 

@@ -78,6 +78,12 @@ Task<Result<KvSnapshot>> restore_one(async::Runtime& runtime, fs::FileSystem& fi
   co_return snapshot;
 }
 
+// Returns the name of the snapshot's directory, which is the same under every root.
+std::string snapshot_name(const std::string& description) {
+  const std::string directory = async::parent_path(description);
+  return directory.substr(directory.rfind('/') + 1);
+}
+
 }  // namespace
 
 void follow_move(KvSnapshot& snapshot, const std::string& description) {
@@ -120,7 +126,10 @@ Task<Result<KvSnapshot>> read_description(fs::FileSystem& files, async::EventLoo
 Task<Result<std::optional<kv::StateMark>>> restore_newest(async::Runtime& runtime, fs::FileSystem& files,
                                                           async::EventLoop& loop, SnapshotRestore restore) {
   const async::Instant begin = loop.now();
+  std::optional<Error> denial;
+  std::string denied_name;
   for (const std::string& description : restore.descriptions) {
+    if (denial && !restore.has_changelog && snapshot_name(description) != denied_name) break;
     const auto snapshot = co_await restore_one(runtime, files, loop, restore, description);
     if (snapshot.ok()) {
       log_info("remote", "restored a snapshot bucket={} snapshot={} offset={} bytes={} ms={}", restore.bucket,
@@ -133,6 +142,11 @@ Task<Result<std::optional<kv::StateMark>>> restore_newest(async::Runtime& runtim
     // An outage of the store says nothing about this snapshot.
     if (snapshot.code() == ErrorCode::kDiskWriteLocked || fs::is_transient(snapshot.error()))
       co_return snapshot.error();
+    // S3 also denies single objects, so a moved copy or an older snapshot may still be readable.
+    if (!denial && fs::may_be_intact(snapshot.error())) {
+      denial = snapshot.error();
+      denied_name = snapshot_name(description);
+    }
     log_warn("remote", "failed to restore snapshot bucket={} metadata={} reason={}", restore.bucket,
              description, snapshot.error().message);
   }
@@ -141,6 +155,7 @@ Task<Result<std::optional<kv::StateMark>>> restore_newest(async::Runtime& runtim
       return disk.remove_all(path).ok();
     });
   }
+  if (denial) co_return *denial;
   co_return std::optional<kv::StateMark>();
 }
 

@@ -34,6 +34,8 @@ struct SnapshotRestore {
   std::string directory;                  // to be made; what is there is removed
   // Where the changelog ends. Snapshots that go beyond it are of no use: a power loss took what they hold.
   model::Offset log_end;
+  // Without a changelog, an older snapshot cannot stand in for one that may be intact.
+  bool has_changelog = true;
   // Runs on the pool when a snapshot is in `directory`; an error skips the snapshot.
   std::function<Status(const model::KvSnapshot&)> verify = nullptr;
   // Once stopped, no further file is started and the result is a transient error.
@@ -41,7 +43,8 @@ struct SnapshotRestore {
 };
 
 // What the directory holds; nothing when no snapshot is whole. Each that is skipped is logged with its
-// reason. kDiskWriteLocked: the disk has no room for it.
+// reason. kDiskWriteLocked: the disk has no room for it. If none was restored and the store denied
+// access to one, that is the error.
 async::Task<Result<std::optional<kv::StateMark>>> restore_newest(async::Runtime& runtime,
                                                                  fs::FileSystem& files,
                                                                  async::EventLoop& loop,

@@ -3,6 +3,7 @@
 
 #include "async/runtime_testing.h"
 #include "async/sim_disk.h"
+#include "fs/distant_files_testing.h"
 #include "remote/snapshot_directory.h"
 #include "remote/snapshot_restore.h"
 #include "remote/snapshot_upload.h"
@@ -62,14 +63,16 @@ class SnapshotTest : public ::testing::Test {
   std::optional<kv::StateMark> restore(Offset log_end = Offset(1 << 30)) {
     return try_restore(log_end).value();
   }
-  Result<std::optional<kv::StateMark>> try_restore(Offset log_end = Offset(1 << 30)) {
+  Result<std::optional<kv::StateMark>> try_restore(Offset log_end = Offset(1 << 30),
+                                                   bool has_changelog = true) {
     std::vector<std::string> descriptions;
     for (const model::KvSnapshotNode& one : committed_) descriptions.push_back(one.metadata_path);
     return run(restore_newest(*runtime_, *files_, loop(),
                               {.bucket = kBucket,
                                .descriptions = std::move(descriptions),
                                .directory = "/local/restored",
-                               .log_end = log_end}));
+                               .log_end = log_end,
+                               .has_changelog = has_changelog}));
   }
   Contents restored() {
     Contents contents;
@@ -190,6 +193,23 @@ TEST_F(SnapshotTest, ACancelledRestoreIsATransientError) {
                                              .deadline = async::Deadline::until_stopped(stop)}));
   EXPECT_EQ(cancelled.code(), ErrorCode::kRequestTimeOut);
   EXPECT_TRUE(restore().has_value());
+}
+
+TEST_F(SnapshotTest, ADeniedSnapshotIsNotLost) {
+  const KvSnapshot first = commit(upload(upload_of(1, kFirst)).value());
+  const KvSnapshot second = commit(upload(upload_of(2, kSecond)).value());
+  files_ = std::make_unique<fs::DistantFiles>(*runtime_);
+  auto& denies = static_cast<fs::DistantFiles&>(*files_).denies;
+  denies = [](const std::string&) { return true; };
+  EXPECT_EQ(try_restore().cause(), Cause::kDenied);
+  denies = [&](const std::string& path) { return path == second.document(); };
+  EXPECT_EQ(restore()->applied, Offset(100));
+  EXPECT_EQ(try_restore(Offset(INT64_MAX), false).cause(), Cause::kDenied);
+  ASSERT_TRUE(disk().remove(first.document()).ok());
+  EXPECT_EQ(try_restore().cause(), Cause::kDenied);
+  committed_.insert(committed_.begin(), {second.id, second.log_offset, "/former" + second.document()});
+  denies = [](const std::string& path) { return path.starts_with("/former"); };
+  EXPECT_EQ(try_restore(Offset(INT64_MAX), false).value()->applied, Offset(200));
 }
 
 // D-8: a snapshot that would fill the disk stays where it is, and an older one is not tried in its place.

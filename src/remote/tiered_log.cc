@@ -246,15 +246,15 @@ Task<Status> TieredLog::restart_at(Offset remote_end) {
            "local log ends before the remote log, continuing at the remote end bucket={} local={} remote={}",
            local_.bucket(), local_.end_offset(), remote_end);
   // Without the snapshot, writers only have to start a new sequence, as after any data loss. Source
-  // positions are lost permanently, though, so an outage must not count as a missing snapshot.
+  // positions are lost permanently, though, so an outage or a denial must not count as a missing snapshot.
   std::string writers;
   const auto committed = co_await remote();
-  if (!committed.ok() && fs::is_transient(committed.error())) co_return committed.error();
+  if (!committed.ok() && !audit_->is_manifest_lost()) co_return committed.error();
   if (const auto* last = committed.ok() ? (*committed)->manifest.find(remote_end - 1) : nullptr) {
     const auto text = co_await store_->files().read(
         store_->loop(),
         segment_file((*committed)->directory, *last, model::local_paths::LogFileKind::kWriterSnapshot));
-    if (!text.ok() && fs::is_transient(text.error())) co_return text.error();
+    if (!text.ok() && fs::may_be_intact(text.error())) co_return text.error();
     if (text.ok() && *text && log::parse_writer_snapshot(as_text(**text), remote_end).ok())
       writers = to_string(**text);
   }

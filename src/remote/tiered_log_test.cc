@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "fs/distant_files_testing.h"
 #include "log/log_testing.h"
 #include "remote/log_audit.h"
 #include "remote/log_uploader.h"
@@ -63,6 +64,30 @@ TEST(TieredLog, EveryOffsetStaysReadableAndNoOrphanRemains) {
     const auto remote = tiering.committed();
     EXPECT_EQ(tiering.count_entries(remote->directory), remote->manifest.segments.size() + 1);
   }
+}
+
+TEST(TieredLog, ALogKeepsItsWritersIfTheirSnapshotIsUnreadableForAWhile) {
+  Tiering tiering(1);
+  logs::fill_ids(tiering.site, *tiering.local, 0, 170);
+  tiering.site.run(tiering.local->flush()).value();
+  tiering.upload().value();
+  tiering.site.run(tiering.local->truncate_fully_and_start_at(Offset(0), "")).value();
+  tiering.restart(async::Crash::kProcess);
+  tiering.use(std::make_unique<fs::DistantFiles>(*tiering.site.runtime));
+  auto& store = static_cast<fs::DistantFiles&>(tiering.files());
+  const auto restart = [&] { return tiering.site.run(tiering.tiers->restart_at(tiering.node->end)); };
+  store.serves_whole_files = false;
+  EXPECT_FALSE(restart().ok());
+  store.serves_whole_files = true;
+  for (const std::string_view suffix : {".manifest", ".writer_snapshot"}) {
+    store.denies = [suffix](const std::string& path) { return path.ends_with(suffix); };
+    EXPECT_FALSE(restart().ok()) << suffix;
+    EXPECT_EQ(tiering.local->end_offset(), Offset(0));
+  }
+  store.denies = [](const std::string&) { return false; };
+  restart().value();
+  EXPECT_EQ(tiering.local->end_offset(), tiering.node->end);
+  EXPECT_GT(tiering.local->writer_count(), 0u);
 }
 
 TEST(TieredLog, SegmentsBeforeAFailedUploadAreCommitted) {

@@ -34,6 +34,9 @@ class Tiering : public LogStore {
     co_return node;
   }
 
+  // The store is used until the next restart.
+  void use(std::unique_ptr<fs::FileSystem> store) { files_ = std::move(store); }
+
   void restart(async::Crash kind) {
     site.run(stop_prefetcher());
     prefetcher_.reset();

@@ -49,6 +49,8 @@ Task<Result<std::optional<kv::StateMark>>> StoredSnapshots::restore(model::Physi
   remote::SnapshotRestore restore{
       .bucket = bucket, .descriptions = {}, .directory = std::move(directory), .log_end = log_end};
   restore.deadline.stop = stop;
+  restore.has_changelog =
+      log_end != model::Offset(INT64_MAX);  // The caller would start a log at any snapshot.
   const std::string bucket_dir = "/" + model::remote_paths::kv_dir(path, bucket) + "/";
   const std::string& root = services_->facts().remote->root();
   for (const model::KvSnapshotNode& one : committed) {
