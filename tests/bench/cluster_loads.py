@@ -107,6 +107,11 @@ def beside_writer(name, fault):
     return Workload(name, run_slice, prepare=lambda cluster: loads.once(cluster, create_steady))
 
 
+def headlines():
+    """Returns the part that measures the README's failover time."""
+    return loads.Part(running=[beside_writer("failover", fail_over)])
+
+
 def parts(sizes):
     """Returns the workloads in the form of loads.parts()."""
     def append(cluster):

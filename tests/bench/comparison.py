@@ -170,12 +170,12 @@ class Run:
             print(page.line([*row.cells(), page.ratio_text(row.comparison.control), verdict]))
         print(f"\n{page.LEGEND}\nThe samples are in {self.file}.", flush=True)
 
-    def finish(self, command, groups, details):
+    def finish(self, command, groups, details, *, partial=False):
         """Updates the pages if that was asked for. Exits with status 1 instead if the controls reject the run."""
         if reason := page.why_rejected(groups, self.results, self.options.write, self.min_pairs):
             raise SystemExit(f"run discarded{', and the performance pages not updated' if self.options.write else ''}: {reason}")
         if self.options.write:
-            published.write(published.with_run(published.read(), command, groups, self.results, details))
+            published.write(published.with_run(published.read(), command, groups, self.results, details, partial=partial))
 
 
 def conditions(found):

@@ -178,12 +178,26 @@ def latency_workloads(sizes):
     ]
 
 
+def idle_figures(server):
+    time.sleep(IDLE_S)
+    return {"start_s": server.start_s, "idle_mb": server.memory_mb()}
+
+
+def headlines():
+    """Returns the part that measures the README's figures of a single server."""
+    def idle(kind):
+        memory.fill()
+        with servers.running(kind) as server:
+            return idle_figures(server)
+
+    return Part(fresh=[Workload("idle", idle)])
+
+
 def fresh_workloads(sizes):
     def startup(kind):
         memory.fill()
         with servers.running(kind) as server:
-            time.sleep(IDLE_S)
-            figures = {"start_s": server.start_s, "idle_mb": server.memory_mb(), "connected_mb": server.bench(IDLE_CLIENTS)["server_mb"]}
+            figures = idle_figures(server) | {"connected_mb": server.bench(IDLE_CLIENTS)["server_mb"]}
             before = server.memory_mb()
             server.bench(MANY_KEYED)
             time.sleep(IDLE_S)

@@ -100,8 +100,11 @@ def read():
     return json.loads(RECORD.read_text())
 
 
-def with_run(runs, command, groups, results, details):
-    """Returns the runs with these results. An earlier row of `groups` stays only if they list it and it was not measured."""
+def with_run(runs, command, groups, results, details, *, partial=False):
+    """Returns the runs with these results. An earlier row of `groups` stays only if they list it and it was not measured.
+
+    A partial run keeps every row that it has not measured, also those of other sizes.
+    """
     measured = {}
     for group, listed in groups.items():
         if rows := page.rows_of({group: listed}, results):
@@ -110,7 +113,8 @@ def with_run(runs, command, groups, results, details):
     def remaining(group, rows):
         if group not in groups:
             return rows
-        missing = {title.format(**results["facts"]) for _, title, *_ in groups[group]} - set(measured.get(group, ()))
+        listed = set(rows) if partial else {title.format(**results["facts"]) for _, title, *_ in groups[group]}
+        missing = listed - set(measured.get(group, ()))
         return {title: cells for title, cells in rows.items() if title in missing}
 
     new = {"command": command, "description": page.describe(groups, results, details)}

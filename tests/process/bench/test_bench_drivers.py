@@ -61,6 +61,7 @@ def test_the_baseline_executable_serves_as_the_peer(drive, tmp_path, capsys):
     [
         ("run", ["--baseline", "missing"], "not an executable file"),
         ("run", ["--only", "nothing"], "valid values: usual"),
+        ("run", ["--headlines", "--quick"], "selects its own workloads"),
         ("run", ["--rounds", "0"], "expected a positive integer"),
         ("production.py", ["--only", "nothing"], "invalid choice"),
         ("production.py", ["--rows", "5"], "at least 100"),

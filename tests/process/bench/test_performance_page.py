@@ -52,7 +52,8 @@ def rows_in(text):
 @pytest.mark.parametrize("command", BENCHMARKS)
 def test_a_run_replaces_only_its_rows_and_its_description(command):
     runs = recorded(RUNS, command)
-    assert [run for run in runs if run["command"] != command] == [run for run in RUNS if run["command"] != command]
+    replaced = (command, f"{command} --headlines")
+    assert [run for run in runs if run["command"] != command] == [run for run in RUNS if run["command"] not in replaced]
     [run] = [run for run in runs if run["command"] == command]
     for group, figures in BENCHMARKS[command].items():
         ratios = [cells.split(" | ")[-1] for cells in run["groups"][group].values()]
@@ -67,6 +68,13 @@ def test_rows_that_were_not_measured_again_stay_with_their_run():
     runs = recorded([], "first", {"Group": [*WORK, more, obsolete]}, optimized=False)
     runs = published.with_run(runs, "second", {"Group": [*WORK, more]}, results({"Group": WORK}), "with this")
     assert [(run["optimized"], list(run["groups"]["Group"])) for run in runs] == [(True, ["Work"]), (False, ["More"])]
+
+
+def test_a_partial_run_keeps_the_rows_of_other_sizes():
+    runs = recorded([], "first", {"Group": [*WORK, ("scan", "Scan of 6gb", "s", False)]})
+    groups = {"Group": [*WORK, ("scan", "Scan of 10gb", "s", False)]}
+    runs = published.with_run(runs, "second", groups, results({"Group": WORK}), "with this", partial=True)
+    assert [list(run["groups"]["Group"]) for run in runs] == [["Work"], ["Scan of 6gb"]]
 
 
 @pytest.mark.parametrize("optimized", [True, False])
