@@ -34,7 +34,8 @@ OpenClusterStore cluster_store(const Options& options, StoreUser user) {
     EtcdConfig config = EtcdConfig::from(options);
     config.read_only = user == StoreUser::kReadingTool;
     config.monitors = user == StoreUser::kTabletServer || user == StoreUser::kCoordinator;
-    config.caches_versions = user == StoreUser::kCoordinator;
+    config.caches_versions = config.monitors;
+    config.caches_only_written = user == StoreUser::kTabletServer;
     if (user == StoreUser::kCoordinator) config.history = options.get(option::kEtcdHistory);
     return
         [config, memory = std::make_shared<EtcdMemory>()](async::Runtime& runtime, async::EventLoop& loop) {

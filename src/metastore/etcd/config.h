@@ -22,6 +22,7 @@ struct EtcdConfig {
   bool monitors = false;  // keeps Metastore::status() current
   // Keeps the versions of the nodes that it reads and writes, so that replacing them needs no read.
   bool caches_versions = false;
+  bool caches_only_written = false;  // The session replaces only its own nodes.
   // If set, the session compacts the revisions that are older than this.
   std::optional<async::Duration> history = std::nullopt;
 

@@ -53,7 +53,8 @@ class EtcdMetastore final : public Metastore {
         STROM_CO_TRY(co_await reads_.read({{layout_.key(path)}}, gateway_->patience()));
     if (found.empty()) co_return path == "/" ? std::optional(Node()) : std::nullopt;
     Node node = STROM_CO_TRY(etcd::Layout::node_of(found.front()));
-    if (gateway_->config().caches_versions) versions_.note_read(found.front());
+    if (gateway_->config().caches_versions && !gateway_->config().caches_only_written)
+      versions_.note_read(found.front());
     co_return std::optional(std::move(node));
   }
 
