@@ -12,13 +12,12 @@ namespace {
 // A shard serves requests between so many replicas, which take a few milliseconds.
 constexpr size_t kReplicasPerTurn = 256;
 
-struct ShardSample {
-  std::vector<ReplicaSample> replicas;
-  std::map<model::TableId, TableSample> tables;  // without a path if they have only traffic on this shard
-  replica::Traffic total;
-  size_t online_replicas = 0;
-  size_t offline_replicas = 0;
-  int64_t log_bytes = 0;
+// The shards add to it one after the other.
+struct Sampling {
+  model::Timestamp now;
+  SampleDepth depth;
+  size_t shards;
+  ServerSample server = {};  // A table has no path until one of its replicas is found.
 };
 
 bool needs_sample(replica::Replica& replica) {
@@ -27,37 +26,47 @@ bool needs_sample(replica::Replica& replica) {
   return uploads.uploaded_segments > 0 || uploads.errors > 0;
 }
 
-void add_to_sample(TabletShard& shard, replica::Replica& replica, model::Timestamp now, ShardSample& sample) {
-  if (needs_sample(replica)) sample.replicas.push_back(sample_replica(replica, now));
-  sample.log_bytes += static_cast<int64_t>(replica.log().size_bytes());
-  const model::TableId id = replica.bucket().table;
-  if (sample.tables.contains(id)) return;
-  const MetadataCache::Table* cached = shard.metadata.find(id);
-  const model::TableInfo& table = cached != nullptr ? *cached->info : replica.table();
-  sample.tables[id] = {table.path, table.has_primary_key(), table.options.lake_enabled, {}, {}};
+void add_to_sample(TabletShard& shard, replica::Replica& replica, Sampling& sampling) {
+  ServerSample& server = sampling.server;
+  server.log_bytes += static_cast<int64_t>(replica.log().size_bytes());
+  TableSample& table = server.tables[replica.bucket().table];
+  if (table.path.table.empty()) {
+    const MetadataCache::Table* cached = shard.metadata.find(replica.bucket().table);
+    const model::TableInfo& info = cached != nullptr ? *cached->info : replica.table();
+    table.path = info.path;
+    table.has_primary_key = info.has_primary_key();
+    table.has_lake = info.options.lake_enabled;
+  }
+  if (!needs_sample(replica)) return;
+  ReplicaSample sample = sample_replica(replica, sampling.now);
+  table.totals.add(sample);
+  server.totals.add(sample);
+  if (sampling.depth == SampleDepth::kReplicas) server.replicas.push_back(std::move(sample));
 }
 
-async::Task<Result<ShardSample>> sample_shard(TabletShard& shard, model::Timestamp now) {
+async::Task<Status> sample_shard(TabletShard& shard, std::shared_ptr<Sampling> sampling) {
+  ServerSample& server = sampling->server;
   const auto& replicas = shard.replicas.replicas();
   std::vector<model::TableBucket> buckets;
   buckets.reserve(replicas.size());
   for (const auto& entry : replicas) buckets.push_back(entry.first);
-  ShardSample sample;
-  sample.replicas.reserve(buckets.size());
+  // Growing the vector would move all samples in one turn. The shards have similar numbers of replicas.
+  if (sampling->depth == SampleDepth::kReplicas && server.replicas.empty())
+    server.replicas.reserve((buckets.size() + buckets.size() / 4) * sampling->shards);
   size_t visited = 0;
   for (const model::TableBucket& bucket : buckets) {
     const auto open = replicas.find(bucket);
     if (open == replicas.end()) continue;  // It has closed during an earlier turn.
-    add_to_sample(shard, *open->second, now, sample);
+    add_to_sample(shard, *open->second, *sampling);
     if (++visited % kReplicasPerTurn == 0) co_await rpc::Yield{open->second->loop()};
   }
   replica::TrafficLedger& ledger = shard.replicas.traffic();
   ledger.retire([&](model::TableId table) { return shard.metadata.find(table) == nullptr; });
-  for (const auto& [table, traffic] : ledger.tables()) sample.tables[table].traffic = *traffic;
-  sample.total = ledger.total();
-  sample.online_replicas = shard.replicas.replicas().size();
-  sample.offline_replicas = shard.replicas.offline().size();
-  co_return sample;
+  for (const auto& [table, traffic] : ledger.tables()) server.tables[table].traffic.add(*traffic);
+  server.traffic.add(ledger.total());
+  server.online_replicas += replicas.size();
+  server.offline_replicas += shard.replicas.offline().size();
+  co_return Status();
 }
 
 void sample_indexes(const kv::Indexes& indexes, ReplicaSample& sample) {
@@ -65,14 +74,6 @@ void sample_indexes(const kv::Indexes& indexes, ReplicaSample& sample) {
     sample.index_bytes += static_cast<int64_t>(index->size_bytes());
     if (index->is_wanted() && !index->is_complete()) ++sample.incomplete_indexes;
   }
-}
-
-void merge_table_sample(TableSample part, TableSample& sum) {
-  sum.traffic.add(part.traffic);
-  if (part.path.table.empty()) return;
-  sum.path = std::move(part.path);
-  sum.has_primary_key = part.has_primary_key;
-  sum.has_lake = part.has_lake;
 }
 
 }  // namespace
@@ -141,32 +142,14 @@ ReplicaSample sample_replica(replica::Replica& replica, model::Timestamp now) {
   return sample;
 }
 
-async::Task<Result<ServerSample>> sample_server(const Services& services) {
-  const model::Timestamp now = services.now();
-  ServerSample server;
-  std::vector<ShardSample> shards;
-  shards.reserve(services.tablet_shards());
-  size_t sampled = 0;
-  for (size_t index = 0; index < services.tablet_shards(); ++index) {
-    ShardSample shard = STROM_CO_TRY(co_await services.tablet(
-        index, [now](TabletShard& tablet) { return sample_shard(tablet, now); }, Services::stopping));
-    sampled += shard.replicas.size();
-    shards.push_back(std::move(shard));
+async::Task<Result<ServerSample>> sample_server(const Services& services, SampleDepth depth) {
+  const auto sampling = std::make_shared<Sampling>(Sampling{services.now(), depth, services.tablet_shards()});
+  for (size_t index = 0; index < sampling->shards; ++index) {
+    STROM_CO_TRY(co_await services.tablet(
+        index, [sampling](TabletShard& tablet) { return sample_shard(tablet, sampling); },
+        Services::stopping));
   }
-  server.replicas.reserve(sampled);
-  for (ShardSample& shard : shards) {
-    for (auto& [id, table] : shard.tables) merge_table_sample(std::move(table), server.tables[id]);
-    for (ReplicaSample& replica : shard.replicas) {
-      server.tables[replica.bucket.table].totals.add(replica);
-      server.totals.add(replica);
-      server.replicas.push_back(std::move(replica));
-      if (server.replicas.size() % kReplicasPerTurn == 0) co_await rpc::Yield{services.loop()};
-    }
-    server.traffic.add(shard.total);
-    server.online_replicas += shard.online_replicas;
-    server.offline_replicas += shard.offline_replicas;
-    server.log_bytes += shard.log_bytes;
-  }
+  ServerSample server = std::move(sampling->server);
   std::erase_if(server.tables, [](const auto& entry) { return entry.second.path.table.empty(); });
   co_return server;
 }

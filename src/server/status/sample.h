@@ -83,7 +83,10 @@ struct ServerSample {
 // On the replica's shard.
 ReplicaSample sample_replica(replica::Replica& replica, model::Timestamp now);
 
+// With kTotals, ServerSample::replicas stays empty.
+enum class SampleDepth : uint8_t { kTotals, kReplicas };
+
 // Asks every shard; fails if one is stopping.
-async::Task<Result<ServerSample>> sample_server(const Services& services);
+async::Task<Result<ServerSample>> sample_server(const Services& services, SampleDepth depth);
 
 }  // namespace strom::server
