@@ -28,10 +28,9 @@ struct IssueRemedy {
 constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
     {"no_coordinator", "Start a coordinator, and check that it reaches the metadata store."},
     {"leaderless_buckets",
-     "Start a server that holds their replicas; diskless buckets need only intact object storage. If none "
-     "can "
-     "return, run `strom cluster elect DATABASE.TABLE "
-     "BUCKET --accept-loss` for each, with `--partition KEY=VALUE` in a partitioned table."},
+     "Start a server that holds their replicas; diskless buckets need only intact object storage. If it "
+     "runs, search its log for `bucket is offline`. If no replica can return, run `strom cluster elect "
+     "DATABASE.TABLE BUCKET --accept-loss` for each, with `--partition KEY=VALUE` in a partitioned table."},
     {"under_min_isr_buckets",
      "Start the missing servers. If a table has fewer replicas than the minimum, raise "
      "table.replication.factor, or "

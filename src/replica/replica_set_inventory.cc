@@ -33,6 +33,10 @@ Task<Result<std::unique_ptr<log::Log>>> ReplicaSet::open_log(const Leadership& o
   LogOpener opener(directories_, states_, std::move(request));
   auto log = co_await opener.open();
   if (log.code() == ErrorCode::kIneligibleReplica) incomplete_[bucket].end = opener.found_end();
+  // The coordinator's retries no longer accept the loss, so their refusals must explain this failure.
+  if (order.accept_loss && opener.was_incomplete() && log.cause() == Cause::kDenied)
+    incomplete_[bucket].damage =
+        fmt::format("its loss cannot be accepted until this is corrected: {}", log.error().message);
   if (!log.ok()) co_return log;
   incomplete_.erase(bucket);
   if (order.diskless) co_return log;

@@ -31,8 +31,9 @@ Result<ServerId> choose(const State& state, const TableBucket& name, const Bucke
       return contains(whole, now.leader) && !state.is_incomplete(now.leader, name) ? now.leader : best;
     if (accept_loss) {
       return make_error(ErrorCode::kIneligibleReplica,
-                        "bucket {}: no replica is online; start a server that holds one, or retry if it "
-                        "runs. Drop the table or partition only if none can return",
+                        "bucket {}: no replica is online; start a server that holds one. If it runs, "
+                        "search its log for `bucket is offline`, and retry. Drop the table or partition "
+                        "only if no replica can return",
                         name);
     }
     return make_error(

@@ -4,7 +4,7 @@ import shutil
 
 import pytest
 
-from cli import failure, scan, strom
+from cli import failure, run, scan, strom
 from harness import expect, poll
 from lost_logs import (
     KEYED,
@@ -21,6 +21,7 @@ from lost_logs import (
     run_remedy,
     segments,
 )
+from s3_relay import RejectingRelay
 from status_api import health_status, wait_for_health
 
 SNAPSHOTS = {"kv.snapshot.interval": "100 ms"}
@@ -181,6 +182,26 @@ def test_a_snapshot_that_lacks_rows_needs_the_operator(make_server):
     shutil.rmtree(log_of(data_of(server)))
     run_remedy(server, refusal(server.start()))
     assert keys(server, "t") == list(range(50))
+
+
+def test_accepting_a_loss_keeps_snapshots_that_the_store_denies(make_server, minio):
+    with RejectingRelay(minio) as relay:
+        server = make_server(relay.options() | SNAPSHOTS).start()
+        create(server, "t", *KEYED)
+        fill(server, "t", 0, 50, command="upsert")
+        wait_for_snapshot(server, 50)
+        server.kill()
+        shutil.rmtree(log_of(data_of(server)).parent)
+        relay.reject = lambda request: (403, "AccessDenied") if "/_metadata " in request.head else None
+        refusal(server.start())
+        run(server, "cluster", "elect", "t", "0", "--accept-loss", "--timeout", "3s")
+        server.wait_for(lambda: "its loss cannot be accepted" in server.text(), "did not retry the bucket")
+        message = refusal(server)
+        assert "AccessDenied" in message
+        relay.reject = lambda _: None
+        run_remedy(server, message)
+        assert keys(server, "t") == list(range(50))
+        server.stop()
 
 
 def test_snapshots_of_an_abandoned_history_are_discarded(make_server, tmp_path):
