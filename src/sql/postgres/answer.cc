@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include <arrow/record_batch.h>
+#include <arrow/type.h>
 
 #include "base/parse_integer.h"
 #include "sql/duckdb_sqlstate.h"
