@@ -36,10 +36,10 @@ class Pages:
         self.next = 0
 
     def fill(self):
-        """Reads on until hardly any memory is free."""
-        done = 0
+        """Reads on until hardly any memory is free, but no more than was free, since the kernel may keep a larger reserve."""
+        done, was_free = 0, free()
         with open(os.devnull, "wb") as nowhere:
-            while free() > LEFT_FREE and done < self.size:
+            while free() > LEFT_FREE and done < was_free:
                 sent = os.sendfile(nowhere.fileno(), self.file.fileno(), self.next, min(STEP, self.size - self.next))
                 self.next = (self.next + sent) % self.size
                 done += sent

@@ -165,3 +165,11 @@ def test_stores_benchmark_prints_a_row_per_store_and_two_against_a_baseline(driv
     assert "| Upload to OSS (simulated), CPU time per GB |" in capsys.readouterr().out
     drive("other_stores.py", "--baseline", BINARY, "--rounds", 1)
     assert capsys.readouterr().out.count("without a store |") == 2
+
+
+def test_filling_ends_although_the_kernel_keeps_more_memory_free(monkeypatch):
+    reserve, steps = 2 * memory.LEFT_FREE, []
+    monkeypatch.setattr(memory, "free", lambda: reserve)
+    monkeypatch.setattr(os, "sendfile", lambda *arguments: steps.append(arguments[-1]) or steps[-1])
+    memory.Pages().fill()
+    assert sum(steps) == reserve
