@@ -122,6 +122,9 @@ class Strom(Pausable):
             role.wait_for(lambda role=role: len(clusters.tablet_servers(role.port)) == SERVERS, "does not find the others")
 
     def stop(self):
+        for role in self.roles:
+            if role.process and role.process.poll() is not None:
+                print(f"{role.directory.name} exited with status {role.process.returncode}:\n{role.tail()}", flush=True)
         self.stack.close()
         self.remove("tablet-*/data/*/*/log-*")
 
