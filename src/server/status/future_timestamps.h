@@ -7,7 +7,7 @@
 
 namespace strom::server {
 
-void add_future_timestamps_issue(const Services& services, const ServerSample& sample,
+void add_future_timestamps_issue(const Services& services, const ServerTotals& sample,
                                  proto::PbServerStatus& status);
 
 }  // namespace strom::server

@@ -116,7 +116,7 @@ async::Task<Result<proto::GetReplicaStatusResponse>> get_replica_status(
     for (proto::PbReplicaStatus& status : statuses) *response.add_replicas() = std::move(status);
   }
   if (!request.table_usage()) co_return response;
-  const ServerSample sample = STROM_CO_TRY(co_await sample_server(services, SampleDepth::kTotals));
+  const ServerTotals sample = STROM_CO_TRY(co_await sample_totals(services));
   for (const auto& [id, table] : sample.tables) write_table_usage(id, table, *response.add_tables());
   co_return response;
 }

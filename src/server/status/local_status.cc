@@ -255,7 +255,7 @@ async::Task<Status> LocalStatus::add_storage(proto::PbServerStatus& status) cons
     message.set_path(missing.path);
     message.set_offline_reason(missing.reason.message);
   }
-  const ServerSample sample = STROM_CO_TRY(co_await sample_server(services_, SampleDepth::kTotals));
+  const ServerTotals sample = STROM_CO_TRY(co_await sample_totals(services_));
   status.set_replicas(static_cast<int32_t>(sample.online_replicas));
   status.set_leaders(sample.totals.leaders);
   status.set_offline_replicas(static_cast<int32_t>(sample.offline_replicas));

@@ -12,6 +12,8 @@ namespace {
 // A shard serves requests between so many replicas, which take a few milliseconds.
 constexpr size_t kReplicasPerTurn = 256;
 
+enum class SampleDepth : uint8_t { kTotals, kReplicas };
+
 // The shards add to it one after the other.
 struct Sampling {
   model::Timestamp now;
@@ -41,6 +43,7 @@ void add_to_sample(TabletShard& shard, replica::Replica& replica, Sampling& samp
   ReplicaSample sample = sample_replica(replica, sampling.now);
   table.totals.add(sample);
   server.totals.add(sample);
+  server.future.add(sample, sampling.now);
   if (sampling.depth == SampleDepth::kReplicas) server.replicas.push_back(std::move(sample));
 }
 
@@ -67,6 +70,18 @@ async::Task<Status> sample_shard(TabletShard& shard, std::shared_ptr<Sampling> s
   server.online_replicas += replicas.size();
   server.offline_replicas += shard.replicas.offline().size();
   co_return Status();
+}
+
+async::Task<Result<ServerSample>> sample_shards(const Services& services, SampleDepth depth) {
+  const auto sampling = std::make_shared<Sampling>(Sampling{services.now(), depth, services.tablet_shards()});
+  for (size_t index = 0; index < sampling->shards; ++index) {
+    STROM_CO_TRY(co_await services.tablet(
+        index, [sampling](TabletShard& tablet) { return sample_shard(tablet, sampling); },
+        Services::stopping));
+  }
+  ServerSample server = std::move(sampling->server);
+  std::erase_if(server.tables, [](const auto& entry) { return entry.second.path.table.empty(); });
+  co_return server;
 }
 
 void sample_indexes(const kv::Indexes& indexes, ReplicaSample& sample) {
@@ -100,6 +115,19 @@ void LeaderTotals::add(const ReplicaSample& replica) {
   upload_error = replica.remote.last_error;
   upload_cause = replica.remote.last_cause;
   unshared = replica.remote.unshared;
+}
+
+void FutureTimestamps::add(const ReplicaSample& replica, model::Timestamp now) {
+  constexpr Millis kClockTolerance = std::chrono::minutes(1);
+  // A Kafka producer may set a record's time this far ahead.
+  constexpr Millis kTopicTolerance = std::chrono::hours(1) + kClockTolerance;
+  const Millis tolerance = replica.is_topic ? kTopicTolerance : kClockTolerance;
+  if (!replica.leader || replica.last_write <= now + tolerance.count()) return;
+  ++buckets;
+  const Millis ahead(replica.last_write - now);
+  if (ahead <= lead) return;
+  lead = ahead;
+  table = replica.bucket.table;
 }
 
 ReplicaSample sample_replica(replica::Replica& replica, model::Timestamp now) {
@@ -142,16 +170,13 @@ ReplicaSample sample_replica(replica::Replica& replica, model::Timestamp now) {
   return sample;
 }
 
-async::Task<Result<ServerSample>> sample_server(const Services& services, SampleDepth depth) {
-  const auto sampling = std::make_shared<Sampling>(Sampling{services.now(), depth, services.tablet_shards()});
-  for (size_t index = 0; index < sampling->shards; ++index) {
-    STROM_CO_TRY(co_await services.tablet(
-        index, [sampling](TabletShard& tablet) { return sample_shard(tablet, sampling); },
-        Services::stopping));
-  }
-  ServerSample server = std::move(sampling->server);
-  std::erase_if(server.tables, [](const auto& entry) { return entry.second.path.table.empty(); });
-  co_return server;
+async::Task<Result<ServerSample>> sample_server(const Services& services) {
+  return sample_shards(services, SampleDepth::kReplicas);
+}
+
+async::Task<Result<ServerTotals>> sample_totals(const Services& services) {
+  ServerSample sample = STROM_CO_TRY(co_await sample_shards(services, SampleDepth::kTotals));
+  co_return std::move(static_cast<ServerTotals&>(sample));
 }
 
 }  // namespace strom::server

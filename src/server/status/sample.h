@@ -69,24 +69,36 @@ struct TableSample {
   LeaderTotals totals;
 };
 
-struct ServerSample {
-  // The leaders, and the followers that count uploads from when they led.
-  std::vector<ReplicaSample> replicas;
+// The leaders whose newest commit timestamp is ahead of the clock.
+struct FutureTimestamps {
+  void add(const ReplicaSample& replica, model::Timestamp now);
+
+  size_t buckets = 0;
+  // Of the bucket that is furthest ahead.
+  Millis lead{0};
+  model::TableId table;
+};
+
+struct ServerTotals {
   std::map<model::TableId, TableSample> tables;  // those with a replica here
   replica::Traffic traffic;
   LeaderTotals totals;
   size_t online_replicas = 0;
   size_t offline_replicas = 0;
   int64_t log_bytes = 0;  // of all online replicas
+  FutureTimestamps future;
+};
+
+struct ServerSample : ServerTotals {
+  // The leaders, and the followers that count uploads from when they led.
+  std::vector<ReplicaSample> replicas;
 };
 
 // On the replica's shard.
 ReplicaSample sample_replica(replica::Replica& replica, model::Timestamp now);
 
-// With kTotals, ServerSample::replicas stays empty.
-enum class SampleDepth : uint8_t { kTotals, kReplicas };
-
-// Asks every shard; fails if one is stopping.
-async::Task<Result<ServerSample>> sample_server(const Services& services, SampleDepth depth);
+// These ask every shard, and fail if one is stopping.
+async::Task<Result<ServerSample>> sample_server(const Services& services);
+async::Task<Result<ServerTotals>> sample_totals(const Services& services);
 
 }  // namespace strom::server

@@ -90,7 +90,7 @@ TableMetrics::TableMetrics(const Services& services, const Options& options, Met
 async::Task<void> TableMetrics::run() {
   const std::chrono::seconds interval(MetricRegistry::kSampleIntervalSeconds);
   do {
-    const auto sample = co_await sample_server(services_, SampleDepth::kReplicas);
+    const auto sample = co_await sample_server(services_);
     if (sample.ok()) publish(*sample);
   } while (co_await async::sleep_for(scope_.loop(), interval, &scope_.stop_source()) ==
            async::WaitResult::kTimeout);
