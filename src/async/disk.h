@@ -38,8 +38,6 @@ class File {
   // find out.
   virtual Status sync() = 0;
   virtual Result<uint64_t> size() const = 0;
-  // The time of the last write, in milliseconds since the epoch.
-  virtual Result<int64_t> modified_ms() const = 0;
 
   Status write(uint64_t offset, ByteView bytes) { return write(offset, std::span(&bytes, 1)); }
 };
@@ -48,6 +46,12 @@ enum class OpenMode {
   kRead,       // must exist
   kReadWrite,  // must exist
   kCreate,     // read and write; made when it is not there
+};
+
+struct FileStatus {
+  bool is_directory = false;
+  uint64_t size = 0;        // of a file
+  int64_t modified_ms = 0;  // of a file: when it was written, since the epoch
 };
 
 struct DirectoryEntry {
@@ -85,7 +89,10 @@ class Disk {
   virtual Status sync_directory(const std::string& path) = 0;
   // Entries sorted by name.
   virtual Result<std::vector<DirectoryEntry>> list(const std::string& path) = 0;
+  // This is also false if the disk fails or denies access. Use status() where absence means a loss.
   virtual bool exists(const std::string& path) = 0;
+  // Returns nothing only if the path is known to be absent. The file need not be readable.
+  virtual Result<std::optional<FileStatus>> status(const std::string& path) = 0;
   // The same file or directory, named so that it is found from everywhere: not relative to this process.
   virtual Result<std::string> absolute(const std::string& path) = 0;
   virtual Result<DiskSpace> space(const std::string& path) = 0;

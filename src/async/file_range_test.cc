@@ -22,7 +22,6 @@ class EvictedFile final : public File {
   Status truncate(uint64_t) override { return read_only(); }
   Status sync() override { return read_only(); }
   Result<uint64_t> size() const override { return file_->size(); }
-  Result<int64_t> modified_ms() const override { return file_->modified_ms(); }
 
   mutable std::atomic<int> reads = 0;
 

@@ -21,9 +21,12 @@
 namespace strom::async {
 namespace {
 
+bool means_absent(int number) { return number == ENOENT || number == ENOTDIR || number == ENAMETOOLONG; }
+
 Error system_error(std::string_view what, const std::string& path, int number) {
   Error error = make_error(ErrorCode::kLogStorage, "{} {}: {}", what, path, std::strerror(number));
-  if (number == EACCES || number == EPERM) error.cause = Cause::kDenied;
+  if (!means_absent(number) && number != EISDIR)
+    error.cause = number == EACCES || number == EPERM ? Cause::kDenied : Cause::kIo;
   return error;
 }
 
@@ -162,12 +165,6 @@ class PosixFile final : public File {
     return static_cast<uint64_t>(info.st_size);
   }
 
-  Result<int64_t> modified_ms() const override {
-    struct stat info;
-    if (::fstat(fd_.get(), &info) != 0) return system_error("failed to stat", path_, errno);
-    return int64_t{info.st_mtim.tv_sec} * 1000 + info.st_mtim.tv_nsec / 1'000'000;
-  }
-
  private:
   // Writes all vectors, which it uses up, and moves `offset` on.
   Status write_all(uint64_t& offset, std::vector<iovec>& vectors) {
@@ -290,15 +287,28 @@ class PosixDisk final : public Disk {
       files = std::filesystem::directory_iterator(path, error);
     if (error) return system_error("failed to list", path, error.value());
     for (; files != std::filesystem::directory_iterator(); files.increment(error)) {
-      if (error) return system_error("failed to list", path, error.value());
       std::error_code no_type;
       entries.push_back({files->path().filename().string(), files->is_directory(no_type)});
     }
+    // An iterator that fails equals the end.
+    if (error) return system_error("failed to list", path, error.value());
     std::ranges::sort(entries, {}, &DirectoryEntry::name);
     return entries;
   }
 
   bool exists(const std::string& path) override { return ::access(path.c_str(), F_OK) == 0; }
+
+  Result<std::optional<FileStatus>> status(const std::string& path) override {
+    struct stat info;
+    if (::stat(path.c_str(), &info) != 0) {
+      if (means_absent(errno)) return std::optional<FileStatus>();
+      return system_error("failed to stat", path, errno);
+    }
+    if (S_ISDIR(info.st_mode)) return std::optional(FileStatus{.is_directory = true});
+    return std::optional(
+        FileStatus{.size = static_cast<uint64_t>(info.st_size),
+                   .modified_ms = int64_t{info.st_mtim.tv_sec} * 1000 + info.st_mtim.tv_nsec / 1'000'000});
+  }
 
   Result<std::string> absolute(const std::string& path) override {
     std::error_code error;

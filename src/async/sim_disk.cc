@@ -84,11 +84,6 @@ class SimFile final : public File {
     return static_cast<uint64_t>(inode_->current.size());
   }
 
-  Result<int64_t> modified_ms() const override {
-    STROM_TRY(alive("failed to stat"));
-    return inode_->modified_ms;
-  }
-
  private:
   Status alive(std::string_view what) const { return image_.check(*crashed_, what, path_); }
 
@@ -207,6 +202,14 @@ class SimDisk final : public Disk {
     return image_.names_.contains(path) || image_.directories_.contains(path);
   }
 
+  Result<std::optional<FileStatus>> status(const std::string& path) override {
+    STROM_TRY(alive("failed to stat", path));
+    if (image_.directories_.contains(path)) return std::optional(FileStatus{.is_directory = true});
+    const auto inode = image_.at(path);
+    if (inode == nullptr) return std::optional<FileStatus>();
+    return std::optional(FileStatus{.size = inode->current.size(), .modified_ms = inode->modified_ms});
+  }
+
   // Names of the simulator are the same for all.
   Result<std::string> absolute(const std::string& path) override { return path; }
 
@@ -279,7 +282,8 @@ bool SimDiskImage::is_broken(const std::string& path) const {
 
 Status SimDiskImage::check(bool crashed, std::string_view what, const std::string& path) const {
   if (crashed) return disk_error(what, path, "the machine has crashed");
-  if (is_broken(path)) return disk_error(what, path, "Input/output error");
+  if (is_broken(path))
+    return make_error(ErrorCode::kLogStorage, Cause::kIo, "{} {}: Input/output error", what, path);
   return {};
 }
 

@@ -33,6 +33,7 @@ enum class Cause : uint8_t {
   kOtherReader,   // Another reader has consumed the source's log.
   kRepairing,     // A lake or bucket is being repaired.
   kRepairFailed,
+  kIo,  // A disk or mount has failed, or lacks resources.
 };
 
 struct Error {

@@ -175,7 +175,8 @@ class FileSystem {
 inline bool is_transient(const Error& error) { return error.code == ErrorCode::kRequestTimeOut; }
 // Whether a failed read says nothing about the file, which must then not be given up as lost.
 inline bool may_be_intact(const Error& error) {
-  return is_transient(error) || error.cause == Cause::kDenied || error.cause == Cause::kCredentials;
+  return is_transient(error) || error.cause == Cause::kDenied || error.cause == Cause::kCredentials ||
+         error.cause == Cause::kIo;
 }
 
 // Size and checksum of a local file. Blocks. kLogStorage.

@@ -2,6 +2,7 @@
 
 #include <filesystem>
 
+#include <fcntl.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <unistd.h>
@@ -69,12 +70,21 @@ Task<void> read_without_permission(FileSystem& files, async::Runtime& runtime) {
   const std::string path = files.root() + "/a/b";
   EXPECT_TRUE((co_await files.write(loop, path, bytes("one"))).ok());
   std::filesystem::permissions(files.root() + "/a", std::filesystem::perms::none);
+  EXPECT_TRUE((co_await files.write(loop, files.root() + "/open/closed", bytes("two"))).ok());
+  std::filesystem::permissions(files.root() + "/open/closed", std::filesystem::perms::none);
+  std::filesystem::permissions(files.root() + "/open", std::filesystem::perms::all);
+  // The other user may not search the directories above it.
+  const int handle = ::open((files.root() + "/open").c_str(), O_PATH | O_CLOEXEC);
   const uid_t user = ::geteuid();
   EXPECT_EQ(::seteuid(user == 0 ? kNobody : user), 0);  // Root may read everything.
   EXPECT_EQ((co_await files.read(loop, path)).cause(), Cause::kDenied);
+  EXPECT_EQ((co_await files.list(loop, files.root() + "/a/below")).cause(), Cause::kDenied);
+  EXPECT_THAT((co_await files.list(loop, fmt::format("/proc/self/fd/{}", handle))).value(),
+              ElementsAre(FileEntry{"closed", 3}));
   EXPECT_EQ((co_await files.download(loop, {.from = path, .to = files.root() + "/c"})).cause(),
             Cause::kDenied);
   EXPECT_EQ(::seteuid(user), 0);
+  ::close(handle);
   std::filesystem::permissions(files.root() + "/a", std::filesystem::perms::owner_all);
 }
 
@@ -82,6 +92,26 @@ TEST(MountedFileSystem, ADeniedFileIsNotMissing) {
   const auto test = async::make_test_runtime("system");
   const auto files = open_file_system(test->runtime(), test->directory() + "/remote").value();
   test->run([&] { return read_without_permission(*files, test->runtime()); });
+}
+
+// A link to itself fails every access, as a stale handle does.
+Task<void> read_failing_paths(FileSystem& files, async::EventLoop& loop) {
+  const std::string failing = files.root() + "/failing";
+  std::filesystem::create_directories(files.root());
+  std::filesystem::create_symlink(failing, failing);
+  for (const std::string& path : {failing, failing + "/below"}) {
+    EXPECT_EQ((co_await files.read(loop, path)).cause(), Cause::kIo);
+    EXPECT_EQ((co_await files.list(loop, path)).cause(), Cause::kIo);
+    EXPECT_TRUE(may_be_intact((co_await files.read_range(loop, path, 0, 1)).error()));
+  }
+  EXPECT_EQ((co_await files.list_tree(loop, files.root())).cause(), Cause::kIo);
+  EXPECT_FALSE(may_be_intact((co_await files.read_range(loop, files.root() + "/absent", 0, 1)).error()));
+}
+
+TEST(MountedFileSystem, AFailingFileIsNotMissing) {
+  const auto test = async::make_test_runtime("system");
+  const auto files = open_file_system(test->runtime(), test->directory() + "/remote").value();
+  test->run([&] { return read_failing_paths(*files, test->runtime().loop(0)); });
 }
 
 Task<void> copy_there_and_back(FileSystem& files, async::Runtime& runtime, std::string local) {

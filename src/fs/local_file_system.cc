@@ -82,9 +82,7 @@ Result<bool> create_file(Disk& disk, const std::string& uri, const Buffer& conte
 
 Result<std::optional<Buffer>> read_file(Disk& disk, const std::string& uri) {
   const std::string path = STROM_TRY(local_path(uri));
-  // A file in a directory without the search permission may exist.
-  if (!disk.exists(path) && disk.open(path, OpenMode::kRead).cause() != Cause::kDenied)
-    return std::optional<Buffer>();
+  if (!STROM_TRY(disk.status(path))) return std::optional<Buffer>();
   return std::optional<Buffer>(STROM_TRY(disk.read_file(path, kMaxWholeReadBytes)));
 }
 
@@ -100,16 +98,15 @@ Result<Buffer> read_file_range(Disk& disk, const std::string& uri, uint64_t offs
 Result<std::vector<FileEntry>> list_directory(Disk& disk, const std::string& uri) {
   const std::string path = STROM_TRY(local_path(uri));
   std::vector<FileEntry> entries;
-  if (!disk.exists(path)) return entries;
+  if (!STROM_TRY(disk.status(path))) return entries;
   for (async::DirectoryEntry& found : STROM_TRY(disk.list(path))) {
-    FileEntry entry{.name = std::move(found.name), .is_directory = found.is_directory};
-    if (!entry.is_directory) {
-      auto file = disk.open(async::join_path(path, entry.name), OpenMode::kRead);
-      if (!file.ok()) continue;  // it went meanwhile
-      entry.size = STROM_TRY((*file)->size());
-      entry.modified_ms = STROM_TRY((*file)->modified_ms());
-    }
-    entries.push_back(std::move(entry));
+    std::optional status = async::FileStatus{.is_directory = true};
+    if (!found.is_directory) status = STROM_TRY(disk.status(async::join_path(path, found.name)));
+    if (!status) continue;  // it went meanwhile
+    entries.push_back({.name = std::move(found.name),
+                       .size = status->size,
+                       .is_directory = status->is_directory,
+                       .modified_ms = status->modified_ms});
   }
   return entries;
 }
@@ -225,8 +222,12 @@ Result<std::unique_ptr<PartSink>> LocalFileSystem::open_sink(async::EventLoop& l
 
 Task<Result<std::vector<FileEntry>>> LocalFileSystem::list(async::EventLoop& loop, std::string directory,
                                                            Deadline deadline) {
-  return on_disk(runtime_, loop, directory, deadline,
-                 [directory](Disk& disk) { return list_directory(disk, directory); });
+  return on_disk(runtime_, loop, directory, deadline, [directory](Disk& disk) {
+    auto entries = list_directory(disk, directory);
+    // On NFS, a file that another machine has just deleted can have a stale handle.
+    if (entries.cause() == Cause::kIo) entries = list_directory(disk, directory);
+    return entries;
+  });
 }
 
 Task<Status> LocalFileSystem::remove(async::EventLoop& loop, std::string path, Deadline deadline) {

@@ -29,6 +29,9 @@ struct SnapshotExtent {
   uint64_t bytes = 0;    // 0: not known
 };
 
+// The `log_end` of a caller that has no changelog, and starts one at the restored snapshot.
+inline constexpr model::Offset kNoChangelog{INT64_MAX};
+
 class SnapshotSource {
  public:
   virtual ~SnapshotSource() = default;

@@ -40,6 +40,9 @@ class WatchedDisk final : public async::Disk {
     return disk_.list(path);
   }
   bool exists(const std::string& path) override { return disk_.exists(path); }
+  Result<std::optional<async::FileStatus>> status(const std::string& path) override {
+    return disk_.status(path);
+  }
   Result<async::DiskSpace> space(const std::string& path) override { return disk_.space(path); }
   Result<std::unique_ptr<async::DirectoryLock>> lock(const std::string& path) override {
     return disk_.lock(path);

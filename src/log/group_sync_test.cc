@@ -23,7 +23,6 @@ class RendezvousFile final : public async::File {
   Status write(uint64_t, std::span<const ByteView>) override { return {}; }
   Status truncate(uint64_t) override { return {}; }
   Result<uint64_t> size() const override { return uint64_t{0}; }
-  Result<int64_t> modified_ms() const override { return int64_t{0}; }
 
  private:
   std::latch& all_;

@@ -19,7 +19,23 @@ namespace {
 
 constexpr uint64_t kFullCheckScrubBytes = 256 << 20;
 
+Task<Result<std::string>> reachable_directory(LogStore& store, LostManifest lost) {
+  std::string directory;
+  for (const std::string& candidate : lost.directories) {
+    directory = candidate;
+    if (!STROM_CO_TRY(co_await store.files().list(store.loop(), directory)).empty()) break;
+  }
+  STROM_CO_TRY(co_await check_reachable(store, directory));
+  co_return directory;
+}
+
 }  // namespace
+
+Task<Status> LogAudit::confirm_lost_manifest(Error failure) {
+  if (!lost_manifest_) co_return failure;
+  STROM_CO_TRY(co_await reachable_directory(*log_.store(), *lost_manifest_));
+  co_return Status();
+}
 
 Task<Status> LogAudit::check(model::LeaderEpoch epoch, Depth depth) {
   if (std::exchange(epoch_, epoch) != epoch || depth != Depth::kRequested)
@@ -55,12 +71,7 @@ Task<Result<LogAudit::RemoteLogRef>> LogAudit::load() {
 
 Task<Status> LogAudit::rebuild(LostManifest lost) {
   LogStore& store = *log_.store();
-  std::string directory;
-  for (const std::string& candidate : lost.directories) {
-    directory = candidate;
-    if (!STROM_CO_TRY(co_await store.files().list(store.loop(), directory)).empty()) break;
-  }
-  STROM_CO_TRY(co_await check_reachable(store, directory));
+  const std::string directory = STROM_CO_TRY(co_await reachable_directory(store, lost));
   RemoteLog rebuilt{.committed_path = lost.node.manifest_path,
                     .directory = directory,
                     .manifest = {.path = log_.path(), .bucket = log_.local().bucket()},
@@ -101,7 +112,7 @@ Task<Result<FilesBySegment>> LogAudit::check_directory(const RemoteLog& remote) 
     if (name != model::remote_paths::kManifestDir) listed_.push_back(name);
   }
   listing_pages_ = files / fs::kListingPageFiles + 1;
-  // A mounted directory whose files cannot be opened is not in that listing, although it exists.
+  // A mounted directory without files is not in that listing, although it exists.
   const auto has_files = [&](const RemoteSegment& segment) { return listing.contains(segment.id); };
   if (remote.rebuilt || !std::ranges::all_of(served_segments(remote), has_files))
     listed_ = STROM_CO_TRY(co_await list_segments(store, remote.directory));

@@ -58,6 +58,8 @@ class LogAudit {
   // Records the outcome of loading the manifest.
   void set_lost_manifest(std::optional<LostManifest> lost) { lost_manifest_ = std::move(lost); }
   bool is_manifest_lost() const { return lost_manifest_.has_value(); }
+  // Succeeds if the manifest failed to load because it is missing or corrupt, and not because of an outage.
+  async::Task<Status> confirm_lost_manifest(Error failure);
 
   // Returns whether the segment's copy of these offsets can be relied on, after restoring it if possible.
   // Any replica calls this before it deletes a local segment.

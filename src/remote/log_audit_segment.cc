@@ -51,7 +51,7 @@ Task<Status> LogAudit::examine_listed(const RemoteLog& remote, const RemoteSegme
   if (const auto found = damage_.find(segment.id); found != damage_.end()) known = found->second;
   if (records == nullptr) {
     if (known && !known->modified_ms) co_return Status();
-    // A listing leaves out the files that it fails to open.
+    // The file may have been put back since the listing.
     const std::string path = segment_file(remote.directory, segment, LogFileKind::kLog);
     if (STROM_CO_TRY(co_await store.files().read(store.loop(), path))) co_return Status();
     STROM_CO_TRY(co_await confirm_damage(remote));

@@ -77,10 +77,14 @@ Task<Status> check_reachable(LogStore& store, std::string directory) {
     const std::string marker = async::join_path(above, model::ClusterMarker::kFile);
     if (STROM_CO_TRY(co_await store.files().read(store.loop(), marker))) co_return Status();
   }
-  co_return make_error(ErrorCode::kStorage,
-                       "{} lacks files, and its root has no cluster marker; mount it, or if its contents are "
-                       "lost, copy {} there from a data directory",
-                       directory, model::ClusterMarker::kFile);
+  co_return unmarked_root(directory);
+}
+
+Error unmarked_root(std::string_view directory) {
+  return make_error(ErrorCode::kStorage,
+                    "{} lacks files, and its root has no cluster marker; mount it, or if its contents are "
+                    "lost, copy {} there from a data directory",
+                    directory, model::ClusterMarker::kFile);
 }
 
 Task<Result<std::optional<SegmentDamage>>> scan_segment(LogStore& store, std::string directory,

@@ -32,9 +32,11 @@ async::Task<Result<FilesBySegment>> list_bucket_files(fs::FileSystem& files, asy
 // Returns the entry of this name, or null.
 const fs::FileEntry* find_entry(const std::vector<fs::FileEntry>& entries, std::string_view name);
 
-// Fails unless files that are absent from this bucket directory are really gone. An unmounted or unreadable
-// directory also lists as empty.
+// Fails unless files that are absent from this bucket directory are really gone. An unmounted directory
+// also lists as empty.
 async::Task<Status> check_reachable(LogStore& store, std::string directory);
+// Returns the error, with its remedy, for a directory whose root seems not to be mounted.
+Error unmarked_root(std::string_view directory);
 
 // Reads the segment's logical range and returns what is corrupt. Fails if the store does.
 async::Task<Result<std::optional<SegmentDamage>>> scan_segment(LogStore& store, std::string directory,

@@ -126,10 +126,10 @@ Task<Result<KvSnapshot>> read_description(fs::FileSystem& files, async::EventLoo
 Task<Result<std::optional<kv::StateMark>>> restore_newest(async::Runtime& runtime, fs::FileSystem& files,
                                                           async::EventLoop& loop, SnapshotRestore restore) {
   const async::Instant begin = loop.now();
-  std::optional<Error> denial;
-  std::string denied_name;
+  std::optional<Error> unreadable;
+  std::string unreadable_name;
   for (const std::string& description : restore.descriptions) {
-    if (denial && !restore.has_changelog && snapshot_name(description) != denied_name) break;
+    if (unreadable && !restore.has_changelog && snapshot_name(description) != unreadable_name) break;
     const auto snapshot = co_await restore_one(runtime, files, loop, restore, description);
     if (snapshot.ok()) {
       log_info("remote", "restored a snapshot bucket={} snapshot={} offset={} bytes={} ms={}", restore.bucket,
@@ -142,10 +142,10 @@ Task<Result<std::optional<kv::StateMark>>> restore_newest(async::Runtime& runtim
     // An outage of the store says nothing about this snapshot.
     if (snapshot.code() == ErrorCode::kDiskWriteLocked || fs::is_transient(snapshot.error()))
       co_return snapshot.error();
-    // S3 also denies single objects, so a moved copy or an older snapshot may still be readable.
-    if (!denial && fs::may_be_intact(snapshot.error())) {
-      denial = snapshot.error();
-      denied_name = snapshot_name(description);
+    // This may affect single files, so a moved copy or an older snapshot may still be readable.
+    if (!unreadable && fs::may_be_intact(snapshot.error())) {
+      unreadable = snapshot.error();
+      unreadable_name = snapshot_name(description);
     }
     log_warn("remote", "failed to restore snapshot bucket={} metadata={} reason={}", restore.bucket,
              description, snapshot.error().message);
@@ -155,7 +155,7 @@ Task<Result<std::optional<kv::StateMark>>> restore_newest(async::Runtime& runtim
       return disk.remove_all(path).ok();
     });
   }
-  if (denial) co_return *denial;
+  if (unreadable) co_return *unreadable;
   co_return std::optional<kv::StateMark>();
 }
 

@@ -43,8 +43,8 @@ struct SnapshotRestore {
 };
 
 // What the directory holds; nothing when no snapshot is whole. Each that is skipped is logged with its
-// reason. kDiskWriteLocked: the disk has no room for it. If none was restored and the store denied
-// access to one, that is the error.
+// reason. kDiskWriteLocked: the disk has no room for it. If none was restored and one
+// could not be read although it may be intact, that is the error.
 async::Task<Result<std::optional<kv::StateMark>>> restore_newest(async::Runtime& runtime,
                                                                  fs::FileSystem& files,
                                                                  async::EventLoop& loop,

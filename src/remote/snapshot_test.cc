@@ -212,6 +212,16 @@ TEST_F(SnapshotTest, ADeniedSnapshotIsNotLost) {
   EXPECT_EQ(try_restore(Offset(INT64_MAX), false).value()->applied, Offset(200));
 }
 
+TEST_F(SnapshotTest, ASnapshotIsNotLostWhileTheMountOrTheLocalDiskFails) {
+  commit(upload(upload_of(1, kFirst)).value());
+  for (const std::string& directory : {kBucketDir, kBucketDir + "/shared", std::string("/local")}) {
+    machine_.disk_image().break_directory(directory);
+    EXPECT_EQ(try_restore().cause(), Cause::kIo) << directory;
+  }
+  machine_.disk_image().break_directory("");
+  EXPECT_EQ(restore()->applied, Offset(100));
+}
+
 // D-8: a snapshot that would fill the disk stays where it is, and an older one is not tried in its place.
 TEST_F(SnapshotTest, NeedsRoom) {
   async::SimDiskImage& disk = machine_.disk_image();

@@ -249,7 +249,7 @@ Task<Status> TieredLog::restart_at(Offset remote_end) {
   // positions are lost permanently, though, so an outage or a denial must not count as a missing snapshot.
   std::string writers;
   const auto committed = co_await remote();
-  if (!committed.ok() && !audit_->is_manifest_lost()) co_return committed.error();
+  if (!committed.ok()) STROM_CO_TRY(co_await audit_->confirm_lost_manifest(committed.error()));
   if (const auto* last = committed.ok() ? (*committed)->manifest.find(remote_end - 1) : nullptr) {
     const auto text = co_await store_->files().read(
         store_->loop(),

@@ -76,6 +76,10 @@ TEST(TieredLog, ALogKeepsItsWritersIfTheirSnapshotIsUnreadableForAWhile) {
   tiering.use(std::make_unique<fs::DistantFiles>(*tiering.site.runtime));
   auto& store = static_cast<fs::DistantFiles&>(tiering.files());
   const auto restart = [&] { return tiering.site.run(tiering.tiers->restart_at(tiering.node->end)); };
+  async::Disk& disk = tiering.site.runtime->disk();
+  disk.rename(store.root(), "/unmounted").value();
+  EXPECT_FALSE(restart().ok());
+  disk.rename("/unmounted", store.root()).value();
   store.serves_whole_files = false;
   EXPECT_FALSE(restart().ok());
   store.serves_whole_files = true;

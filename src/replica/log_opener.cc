@@ -233,7 +233,7 @@ Task<Result<bool>> LogOpener::continue_at_snapshot(Offset least) {
   const std::string root = (found != nullptr ? found : directories_.all().front().get())->path();
   const std::string download = staging_directory(root);
   const auto mark =
-      co_await states_.snapshots.restore(order_.path, order_.bucket, download, Offset(INT64_MAX), nullptr);
+      co_await states_.snapshots.restore(order_.path, order_.bucket, download, kv::kNoChangelog, nullptr);
   const bool usable = mark.ok() && *mark && (*mark)->applied >= least;
   Status done = mark.ok() ? Status() : Status(mark.error());
   Result<std::string> sources = std::string();

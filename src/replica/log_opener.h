@@ -4,7 +4,7 @@
 //     sole replica, a KV snapshot has every recorded row   continues at the snapshot's offset
 //     leader, the operator accepted the loss               keeps what is valid, or continues at a snapshot
 // A follower never continues with a shorter log in a leader epoch in which its process has followed.
-// After a restore, a log with other rows than the remote log is moved aside.
+// After a restore, a log with other rows than the remote log is moved aside; an outage delays that check.
 // One object per attempt. Lives on: the bucket's shard. Rationale: docs/decisions/0017-log-inventory.md.
 // Fluss has no counterpart.
 #pragma once
@@ -43,7 +43,7 @@ class LogOpener {
   // Both outlive it.
   LogOpener(log::DataDirectories& directories, const kv::TabletSurroundings& states, Request request);
 
-  // Errors: incomplete_log(), and those of the disk.
+  // Errors: incomplete_log(), and those of the disk and of remote storage.
   async::Task<Result<std::unique_ptr<log::Log>>> open();
   // In place of open(), for a leader whose log has passed it: if the log ends before the lake, sets it aside
   // and starts one at the lake's end, or at the remote log's if that is further. The log is closed

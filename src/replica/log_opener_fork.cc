@@ -1,5 +1,7 @@
 // How a LogOpener notices that two copies of a cluster have written different rows at the same offsets.
 #include "base/logging.h"
+#include "remote/log_audit.h"
+#include "remote/segment_files.h"
 #include "remote/segment_reader.h"
 #include "remote/tiered_log.h"
 #include "replica/log_opener.h"
@@ -12,16 +14,32 @@ using model::Offset;
 namespace {
 
 // Logs that have diverged never have an equal batch again, so the last offset that both have decides.
+// kCorruptRecord: the remote files are missing or corrupt, so no later attempt would succeed.
 Task<Result<bool>> differs_from_remote(remote::TieredLog& tiers) {
-  const auto remote = STROM_CO_TRY(co_await tiers.remote());
+  remote::LogStore& store = *tiers.store();
+  auto loaded = co_await tiers.remote();
+  if (!loaded.ok()) {
+    STROM_CO_TRY(co_await tiers.audit().confirm_lost_manifest(loaded.error()));
+    co_return Error{ErrorCode::kCorruptRecord, loaded.error().message};
+  }
+  const auto remote = *std::move(loaded);
   const Offset last = std::min(tiers.local().end_offset(), remote->manifest.end()) - 1;
   const model::RemoteSegment* copy = remote->manifest.find(last);
   if (last < tiers.local().start_offset() || copy == nullptr || copy->compacted) co_return false;
   const log::ReadRequest batch{
       .from = last, .upper_bound = Offset(INT64_MAX), .max_bytes = 1, .check_crc = true};
-  remote::SegmentReader reader(tiers.store()->loop(), tiers.store()->files(), nullptr, remote->directory,
-                               *copy);
-  const auto theirs = STROM_CO_TRY(co_await reader.read(batch));
+  remote::SegmentReader reader(store.loop(), store.files(), nullptr, remote->directory, *copy);
+  auto read = co_await reader.read(batch);
+  if (read.code() == ErrorCode::kStorage) {
+    const auto files = STROM_CO_TRY(
+        co_await store.files().list(store.loop(), async::join_path(remote->directory, copy->id)));
+    using model::local_paths::LogFileKind;
+    if (remote::find_entry(files, model::local_paths::log_file(LogFileKind::kLog, copy->start)) == nullptr) {
+      STROM_CO_TRY(co_await remote::check_reachable(store, remote->directory));
+      co_return Error{ErrorCode::kCorruptRecord, read.error().message};
+    }
+  }
+  const auto theirs = STROM_CO_TRY(std::move(read));
   const auto ours = STROM_CO_TRY(co_await tiers.local().read(batch));
   co_return !theirs.records.empty() && !ours.records.empty() &&
       !std::ranges::equal(ours.records.view(), theirs.records.view());
@@ -42,6 +60,11 @@ Task<Status> LogOpener::set_aside_if_forked() {
     differs = co_await differs_from_remote(tiers);
   }
   if (!differs.ok()) {
+    // The coordinator retries the replica, and does not elect it meanwhile. No retry helps a corrupt log.
+    if (differs.code() != ErrorCode::kCorruptRecord && log_->damaged_segments() == 0) {
+      co_return make_error(ErrorCode::kStorage, "waiting to compare the restored log with remote storage: {}",
+                           differs.error().message);
+    }
     log_warn("replica", "failed to compare a restored log with remote storage bucket={} reason={}",
              order_.bucket, differs.error().message);
   }

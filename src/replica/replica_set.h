@@ -224,6 +224,7 @@ class ReplicaSet {
   struct IncompleteLog {
     model::Offset end;
     std::optional<std::string> damage = std::nullopt;  // which opening the log does not find
+    std::string obstacle = {};                         // This kept the last attempt from accepting the loss.
   };
   struct ClosedLog {
     model::LeaderEpoch epoch;  // The replica last had a role in this epoch.

@@ -32,11 +32,16 @@ Task<Result<std::unique_ptr<log::Log>>> ReplicaSet::open_log(const Leadership& o
     request.claimed_end = closed->second.end;
   LogOpener opener(directories_, states_, std::move(request));
   auto log = co_await opener.open();
-  if (log.code() == ErrorCode::kIneligibleReplica) incomplete_[bucket].end = opener.found_end();
+  if (log.code() == ErrorCode::kIneligibleReplica) {
+    IncompleteLog& incomplete = incomplete_[bucket];
+    incomplete.end = opener.found_end();
+    if (incomplete.obstacle.empty()) co_return log;
+    co_return reword(log.error(), "{}. The last attempt to accept it failed: {}", log.error().message,
+                     incomplete.obstacle);
+  }
   // The coordinator's retries no longer accept the loss, so their refusals must explain this failure.
-  if (order.accept_loss && opener.was_incomplete() && log.cause() == Cause::kDenied)
-    incomplete_[bucket].damage =
-        fmt::format("its loss cannot be accepted until this is corrected: {}", log.error().message);
+  if (!log.ok() && order.accept_loss && opener.was_incomplete())
+    incomplete_[bucket].obstacle = log.error().message;
   if (!log.ok()) co_return log;
   incomplete_.erase(bucket);
   if (order.diskless) co_return log;

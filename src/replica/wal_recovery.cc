@@ -145,8 +145,9 @@ Task<Result<std::string>> WalRecovery::read_writers() {
   remote::TieredLog tiers(remote_.loop(), &remote_, request_.order.path, *log_);
   const auto remote = co_await tiers.remote();
   if (!remote.ok()) {
-    co_return Error{tiers.audit().is_manifest_lost() ? ErrorCode::kCorruptRecord : ErrorCode::kRequestTimeOut,
-                    remote.error().message};
+    const Status lost = co_await tiers.audit().confirm_lost_manifest(remote.error());
+    if (!lost.ok()) co_return Error{ErrorCode::kRequestTimeOut, lost.error().message};
+    co_return Error{ErrorCode::kCorruptRecord, remote.error().message};
   }
   const model::RemoteLogManifest& manifest = (*remote)->manifest;
   const Offset end = request_.tail.consolidated;

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/contains.h"
+#include "coordinator/restore_election.h"
 #include "coordinator/settlement.h"
 
 namespace strom::coordinator {
@@ -9,10 +10,10 @@ namespace strom::coordinator {
 namespace {
 
 // A second, then twice as long each time, up to five minutes. An incomplete replica waits for a leader, not
-// for a repair, and cannot join the ISR before its retry.
-Timestamp retry_at(Timestamp now, const Failure& failure) {
+// for a repair, and cannot join the ISR before its retry. The election after a restore waits only 30 s.
+Timestamp retry_at(Timestamp now, const Failure& failure, const LeaderAndIsr& leadership) {
   constexpr int64_t kFirst = 1000;
-  const int64_t longest = failure.incomplete ? 16'000 : 300'000;
+  const int64_t longest = failure.incomplete || awaits_restore_election(leadership) ? 16'000 : 300'000;
   return now + std::min(kFirst << std::clamp(failure.times - 1, 0, 20), longest);
 }
 
@@ -55,7 +56,7 @@ Plan plan_replicas_failed(const State& state, const Settings& settings, const Re
     if (before != state.failures.end() && !before->second.asked) continue;
     Failure failure{.times = before == state.failures.end() ? 1 : before->second.times + 1};
     failure.incomplete = refuted || event.incomplete.contains(bucket);
-    failure.until = retry_at(now, failure);
+    failure.until = retry_at(now, failure, leadership);
     plan.changes.push_back(PutFailure{replica, failure});
     settlement.fail(replica, failure.incomplete);
     settlement.decide(*place, bucket);
@@ -70,12 +71,14 @@ Plan plan_retry_replicas(const State& state, const Settings& settings, Timestamp
   std::set<TableBucket> buckets;
   for (const auto& [replica, failure] : state.failures) {
     if (failure.until > now) continue;
-    if (failure.asked || !state.find_bucket(replica.second)) {
+    const auto place = state.find_bucket(replica.second);
+    if (failure.asked || !place) {
       plan.changes.push_back(EraseFailure{replica});
       continue;
     }
-    plan.changes.push_back(
-        PutFailure{replica, {failure.times, true, retry_at(now, failure), failure.incomplete}});
+    plan.changes.push_back(PutFailure{
+        replica,
+        {failure.times, true, retry_at(now, failure, place->bucket->leadership), failure.incomplete}});
     settlement.retry(replica);
     buckets.insert(replica.second);
   }

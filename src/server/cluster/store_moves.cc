@@ -34,10 +34,12 @@ Task<Status> record_remote_generation(fs::FileSystem& remote, async::EventLoop& 
   const auto deadline = async::Deadline::after(loop, kGenerationInterval);
   const std::string marker = async::join_path(remote.root(), model::ClusterMarker::kFile);
   if (!STROM_CO_TRY(co_await remote.read(loop, marker, deadline))) co_return Status();
-  if ((co_await remote_generation(remote, loop, deadline)).number >= generation.number) co_return Status();
+  const std::string path = async::join_path(remote.root(), StoreGeneration::kFile);
+  const auto stored = STROM_CO_TRY(co_await remote.read(loop, path, deadline));
+  if ((stored ? StoreGeneration::parse(as_text(*stored)) : StoreGeneration()).number >= generation.number)
+    co_return Status();
   const std::string text = generation.to_string();
-  co_return co_await remote.write(loop, async::join_path(remote.root(), StoreGeneration::kFile),
-                                  Buffer(text.begin(), text.end()), deadline);
+  co_return co_await remote.write(loop, path, Buffer(text.begin(), text.end()), deadline);
 }
 
 }  // namespace

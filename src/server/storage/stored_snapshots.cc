@@ -1,7 +1,9 @@
 #include "server/storage/stored_snapshots.h"
 
 #include "coordinator/load.h"
+#include "model/cluster_marker.h"
 #include "model/remote_paths.h"
+#include "remote/segment_files.h"
 #include "remote/snapshot_restore.h"
 #include "server/core/context.h"
 
@@ -27,6 +29,19 @@ Status verify_restored(const kv::Stores& stores, const std::vector<model::KvSnap
   return {};
 }
 
+// Files are also absent while their root is not mounted. `bucket_dir` begins and ends with a slash.
+Task<Status> confirm_lost_snapshot(fs::FileSystem& files, async::EventLoop& loop, std::string description,
+                                   std::string bucket_dir) {
+  const size_t at = description.rfind(bucket_dir);
+  if (at == std::string::npos) co_return Status();
+  bucket_dir.pop_back();
+  const bool is_here = !STROM_CO_TRY(co_await files.list(loop, files.root() + bucket_dir)).empty();
+  const std::string root = is_here ? files.root() : description.substr(0, at);
+  const auto marker =
+      STROM_CO_TRY(co_await files.read(loop, async::join_path(root, model::ClusterMarker::kFile)));
+  co_return marker ? Status() : Status(remote::unmarked_root(root + bucket_dir));
+}
+
 }  // namespace
 
 Task<Result<std::optional<kv::SnapshotExtent>>> StoredSnapshots::newest(model::TableBucket bucket,
@@ -49,8 +64,7 @@ Task<Result<std::optional<kv::StateMark>>> StoredSnapshots::restore(model::Physi
   remote::SnapshotRestore restore{
       .bucket = bucket, .descriptions = {}, .directory = std::move(directory), .log_end = log_end};
   restore.deadline.stop = stop;
-  restore.has_changelog =
-      log_end != model::Offset(INT64_MAX);  // The caller would start a log at any snapshot.
+  restore.has_changelog = log_end != kv::kNoChangelog;
   const std::string bucket_dir = "/" + model::remote_paths::kv_dir(path, bucket) + "/";
   const std::string& root = services_->facts().remote->root();
   for (const model::KvSnapshotNode& one : committed) {
@@ -61,8 +75,14 @@ Task<Result<std::optional<kv::StateMark>>> StoredSnapshots::restore(model::Physi
       restore.descriptions.push_back(root + one.metadata_path.substr(at));
   }
   restore.verify = std::bind_front(verify_restored, std::cref(*stores_), committed, restore.directory);
-  co_return co_await remote::restore_newest(services_->runtime(), *services_->facts().remote,
-                                            services_->loop(), std::move(restore));
+  fs::FileSystem& files = *services_->facts().remote;
+  auto mark = STROM_CO_TRY(
+      co_await remote::restore_newest(services_->runtime(), files, services_->loop(), std::move(restore)));
+  if (log_end == kv::kNoChangelog && !committed.empty() &&
+      (!mark || mark->applied < committed.front().log_offset))
+    STROM_CO_TRY(co_await confirm_lost_snapshot(files, services_->loop(), committed.front().metadata_path,
+                                                bucket_dir));
+  co_return mark;
 }
 
 }  // namespace strom::server

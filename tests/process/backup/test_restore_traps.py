@@ -28,6 +28,8 @@ from status_api import health_issues, health_status
 GET_PRODUCER_OFFSETS = 1054
 DISKLESS = ["--set", "table.storage=object"]
 KINDS = {"append": [], "upsert": ["--primary-key", "k"]}
+REMOTE_SEGMENTS = "remote/log/fluss/t-*/0/*/*.log"
+REMOTE_MANIFESTS = "remote/log/fluss/t-*/0/*/*.manifest"
 full = pytest.mark.full
 
 
@@ -84,8 +86,8 @@ def test_an_old_disk_takes_writes_during_an_outage_and_once_the_descriptors_are_
     assert keys(server, "t") == [0, 2, 3]
 
 
-@pytest.mark.parametrize("command", ["append", pytest.param("upsert", marks=full)])
-def test_a_fenced_server_refuses_writes_and_rejoins_the_history_in_remote_storage(make_server, tmp_path, command):
+def forked_servers(make_server, tmp_path, command):
+    """The first has the rows 10 and 12. The second and remote storage have 10 and 11."""
     old, new = (make_server(storage(tmp_path) | ON_DEMAND) for _ in range(2))
     create(old.start(), *KINDS[command])
     write(old, command, "t", rows(10, 11))
@@ -94,6 +96,12 @@ def test_a_fenced_server_refuses_writes_and_rejoins_the_history_in_remote_storag
     restore(new)
     write(new.start(), command, "t", rows(11, 12))
     strom(new, "backup", "now")
+    return old, new
+
+
+@pytest.mark.parametrize("command", ["append", pytest.param("upsert", marks=full)])
+def test_a_fenced_server_refuses_writes_and_rejoins_the_history_in_remote_storage(make_server, tmp_path, command):
+    old, new = forked_servers(make_server, tmp_path, command)
     poll(lambda: "cluster_fenced" in health_issues(old.port), "the fence is not noticed", 60, 0.2)
     expect(refused_write(old, command, "t"), "a newer copy of this cluster")
     old.stop()
@@ -112,6 +120,46 @@ def test_a_fenced_server_refuses_writes_and_rejoins_the_history_in_remote_storag
     lose(old, "data")
     restore(old)
     assert keys(old.start(), "t") == [10, 11, 13]
+
+
+@contextlib.contextmanager
+def failing(path):
+    """A link to itself fails every access, as a stale mount does."""
+    aside = path.rename(path.with_suffix(".aside"))
+    path.symlink_to(path)
+    yield
+    aside.replace(path)
+
+
+@pytest.mark.parametrize(
+    ("outage", "pattern"),
+    [(failing, REMOTE_SEGMENTS), (failing, REMOTE_MANIFESTS), pytest.param(unmounted, "remote", marks=full)],
+)
+def test_a_forked_log_does_not_lead_while_the_remote_log_is_unreadable(make_server, tmp_path, outage, pattern):
+    old, new = forked_servers(make_server, tmp_path, "append")
+    old.stop()
+    lose(new, "data")
+    restore(old)
+    with contextlib.ExitStack() as outages:
+        for path in list(tmp_path.glob(pattern)):
+            outages.enter_context(outage(path))
+        old.start().wait_for(lambda: "restored log with remote storage" in old.text(), "did not compare the logs")
+    write(old, "append", "t", rows(13, 14))
+    assert keys(old, "t") == [10, 11, 13]
+
+
+@pytest.mark.parametrize("pattern", [REMOTE_SEGMENTS, REMOTE_MANIFESTS])
+def test_a_restored_log_leads_if_its_remote_files_are_lost(server, tmp_path, pattern):
+    create(server)
+    write(server, "append", "t", rows(0, 2))
+    strom(server, "backup", "now")
+    server.stop()
+    restore(server)
+    for path in list(tmp_path.glob(pattern)):
+        path.unlink()
+    write(server.start(), "append", "t", rows(2, 3))
+    expect(server.text(), "failed to compare a restored log")
+    assert keys(server, "t") == [0, 1, 2]
 
 
 def test_repeating_a_failed_restore_lifts_its_fence(server, tmp_path):

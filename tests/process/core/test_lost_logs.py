@@ -195,13 +195,37 @@ def test_accepting_a_loss_keeps_snapshots_that_the_store_denies(make_server, min
         relay.reject = lambda request: (403, "AccessDenied") if "/_metadata " in request.head else None
         refusal(server.start())
         run(server, "cluster", "elect", "t", "0", "--accept-loss", "--timeout", "3s")
-        server.wait_for(lambda: "its loss cannot be accepted" in server.text(), "did not retry the bucket")
+        server.wait_for(lambda: "The last attempt to accept it failed" in server.text(), "did not retry the bucket")
         message = refusal(server)
         assert "AccessDenied" in message
         relay.reject = lambda _: None
         run_remedy(server, message)
         assert keys(server, "t") == list(range(50))
         server.stop()
+
+
+@pytest.mark.parametrize("returns", ["mount", "marker"])
+def test_accepting_a_loss_keeps_snapshots_that_are_not_mounted(make_server, tmp_path, returns):
+    remote, away = tmp_path / "remote", tmp_path / "away"
+    server = make_server({"remote.data.dir": str(remote)} | SNAPSHOTS).start()
+    create(server, "t", *KEYED)
+    fill(server, "t", 0, 50, command="upsert")
+    wait_for_snapshot(server, 50)
+    server.kill()
+    shutil.rmtree(log_of(data_of(server)).parent)
+    remote.rename(away)
+    remote.mkdir()
+    refusal(server.start())
+    run(server, "cluster", "elect", "t", "0", "--accept-loss", "--timeout", "3s")
+    server.wait_for(lambda: "The last attempt to accept it failed" in server.text(), "did not retry the bucket")
+    message = refusal(server)
+    expect(message, "mount it", "copy .strom_cluster there")
+    if returns == "marker":
+        shutil.copy(data_of(server) / ".strom_cluster", remote)
+    else:
+        away.replace(remote)
+    run_remedy(server, message)
+    assert keys(server, "t") == ([] if returns == "marker" else list(range(50)))
 
 
 def test_snapshots_of_an_abandoned_history_are_discarded(make_server, tmp_path):
