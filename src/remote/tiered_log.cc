@@ -11,6 +11,7 @@
 #include "remote/segment_files.h"
 #include "remote/segment_reader.h"
 #include "remote/transaction_index.h"
+#include "remote/writer_rebuild.h"
 
 namespace strom::remote {
 
@@ -251,12 +252,9 @@ Task<Status> TieredLog::restart_at(Offset remote_end) {
   const auto committed = co_await remote();
   if (!committed.ok()) STROM_CO_TRY(co_await audit_->confirm_lost_manifest(committed.error()));
   if (const auto* last = committed.ok() ? (*committed)->manifest.find(remote_end - 1) : nullptr) {
-    const auto text = co_await store_->files().read(
-        store_->loop(),
-        segment_file((*committed)->directory, *last, model::local_paths::LogFileKind::kWriterSnapshot));
+    const auto text = co_await read_remote_writers(*store_, (*committed)->directory, *last);
     if (!text.ok() && fs::may_be_intact(text.error())) co_return text.error();
-    if (text.ok() && *text && log::parse_writer_snapshot(as_text(**text), remote_end).ok())
-      writers = to_string(**text);
+    if (text.ok() && log::parse_writer_snapshot(*text, remote_end).ok()) writers = *text;
   }
   if (writers.empty() && committed.ok() && (*committed)->manifest.copied_end == remote_end &&
       log::parse_writer_snapshot((*committed)->manifest.inline_writers, remote_end).ok())

@@ -89,6 +89,9 @@ TEST(TieredLog, ALogKeepsItsWritersIfTheirSnapshotIsUnreadableForAWhile) {
     EXPECT_EQ(tiering.local->end_offset(), Offset(0));
   }
   store.denies = [](const std::string&) { return false; };
+  disk.rename(store.root(), "/unmounted").value();  // The manifest is in memory by now.
+  EXPECT_FALSE(restart().ok());
+  disk.rename("/unmounted", store.root()).value();
   restart().value();
   EXPECT_EQ(tiering.local->end_offset(), tiering.node->end);
   EXPECT_GT(tiering.local->writer_count(), 0u);

@@ -4,8 +4,10 @@
 
 #include "async/worker.h"
 #include "base/logging.h"
+#include "fs/uri.h"
 #include "log/log_directory.h"
 #include "remote/manifest_rebuild.h"
+#include "remote/segment_files.h"
 #include "remote/segment_reader.h"
 
 namespace strom::remote {
@@ -153,7 +155,14 @@ Task<Result<log::WriterState>> rebuild_writers(async::EventLoop& loop, TieredLog
 Task<Result<std::string>> read_remote_writers(LogStore& store, std::string directory, RemoteSegment segment) {
   const auto text = STROM_CO_TRY(co_await store.files().read(
       store.loop(), segment_file(directory, segment, model::local_paths::LogFileKind::kWriterSnapshot)));
-  co_return text ? to_string(*text) : std::string();
+  if (text) co_return to_string(*text);
+  if (!fs::local_path(directory).ok()) co_return std::string();
+  const auto others =
+      STROM_CO_TRY(co_await store.files().list(store.loop(), async::join_path(directory, segment.id)));
+  if (!others.empty()) co_return std::string();
+  const Status reachable = co_await check_reachable(store, directory);
+  if (!reachable.ok()) co_return Error{reachable.code(), reachable.error().message, Cause::kIo};
+  co_return std::string();
 }
 
 }  // namespace strom::remote

@@ -21,6 +21,7 @@ async::Task<Result<log::WriterState>> rebuild_writers(async::EventLoop& loop, Ti
                                                       WriterRebuild request);
 
 // Returns the text of the segment's writer snapshot, which may be corrupt, or an empty one if it has none.
+// Fails with Cause::kIo while the mount is missing.
 async::Task<Result<std::string>> read_remote_writers(LogStore& store, std::string directory,
                                                      model::RemoteSegment segment);
 

@@ -5,7 +5,6 @@
 
 #include "base/logging.h"
 #include "remote/log_audit.h"
-#include "remote/segment_reader.h"
 #include "remote/tiered_log.h"
 #include "remote/writer_rebuild.h"
 
@@ -154,12 +153,8 @@ Task<Result<std::string>> WalRecovery::read_writers() {
   if (has_had_loss() && manifest.copied_end < end) co_return std::string();  // The log continued past a gap.
   std::string writers = manifest.writers;
   // A rebuilt manifest has none.
-  if (const model::RemoteSegment* last = manifest.find(end - 1); last != nullptr && writers.empty()) {
-    const auto text = STROM_CO_TRY(co_await remote_.files().read(
-        remote_.loop(),
-        remote::segment_file((*remote)->directory, *last, model::local_paths::LogFileKind::kWriterSnapshot)));
-    if (text) writers = to_string(*text);
-  }
+  if (const model::RemoteSegment* last = manifest.find(end - 1); last != nullptr && writers.empty())
+    writers = STROM_CO_TRY(co_await remote::read_remote_writers(remote_, (*remote)->directory, *last));
   if (manifest.copied_end == end && log::parse_writer_snapshot(writers, end).ok()) co_return writers;
   // After the rebuild of a topic's manifest, the replay starts at a snapshot or at the start of the log.
   if (manifest.end() == end && manifest.segments.back().transactions.is_unknown) {

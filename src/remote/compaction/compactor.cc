@@ -8,6 +8,7 @@
 #include "kafka/sparse_batch.h"
 #include "remote/log_audit.h"
 #include "remote/record_times.h"
+#include "remote/writer_rebuild.h"
 
 namespace strom::remote {
 
@@ -217,9 +218,9 @@ Task<Status> Compactor::write_files(BaseWriter::Output output) {
   // A leader that has lost its log continues with the producers' sequence numbers from this snapshot.
   const RemoteSegment& last = *input_->manifest.find(output.segment.end - 1);
   if (last.end != output.segment.end) co_return Status();
-  auto writers = STROM_CO_TRY(co_await store_.files().read(
-      store_.loop(), segment_file(input_->directory, last, LogFileKind::kWriterSnapshot)));
-  if (writers) STROM_CO_TRY(co_await write(LogFileKind::kWriterSnapshot, *std::move(writers)));
+  const std::string writers = STROM_CO_TRY(co_await read_remote_writers(store_, input_->directory, last));
+  if (!writers.empty())
+    STROM_CO_TRY(co_await write(LogFileKind::kWriterSnapshot, Buffer(writers.begin(), writers.end())));
   co_return Status();
 }
 
