@@ -89,8 +89,13 @@ class Disk {
   virtual Status sync_directory(const std::string& path) = 0;
   // Entries sorted by name.
   virtual Result<std::vector<DirectoryEntry>> list(const std::string& path) = 0;
-  // This is also false if the disk fails or denies access. Use status() where absence means a loss.
+  // This is also false if the disk fails or denies access. Use may_exist() where absence means a loss.
   virtual bool exists(const std::string& path) = 0;
+  // Returns false only if the path is known to be absent, so the caller's next access reports a failure.
+  bool may_exist(const std::string& path) {
+    const auto found = status(path);
+    return !found.ok() || found->has_value();
+  }
   // Returns nothing only if the path is known to be absent. The file need not be readable.
   virtual Result<std::optional<FileStatus>> status(const std::string& path) = 0;
   // The same file or directory, named so that it is found from everywhere: not relative to this process.

@@ -32,7 +32,7 @@ Result<OpenedIndex> open_index_store(const TabletSurroundings& around, const std
                                      Offset log_end) {
   const auto marks = MarkFile(around.runtime.disk(), directory).read();
   const bool usable = marks.ok() && marks->holds.applied > Offset(0) && marks->may_hold <= log_end;
-  if (!usable && around.runtime.disk().exists(directory)) STROM_TRY(around.stores.remove(directory));
+  if (!usable && around.runtime.disk().may_exist(directory)) STROM_TRY(around.stores.remove(directory));
   OpenedIndex opened{STROM_TRY(around.stores.open(directory, log_end)), Offset(0)};
   if (usable && opened.store->opened_at().applied > Offset(0)) opened.may_hold = marks->may_hold;
   STROM_TRY(StoreDirectory(around.runtime.disk(), directory).remove_leftovers());

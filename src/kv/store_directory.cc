@@ -9,7 +9,7 @@ Error store_error(const std::string& directory, const Error& cause) {
 }
 
 Result<FileMarks> StoreDirectory::prepare(model::Offset log_end) {
-  if (!disk_.exists(path_)) return make();
+  if (!disk_.may_exist(path_)) return make();
   // Only Fluss lets RocksDB write this file. A mark beside it is from before Fluss changed the store.
   if (disk_.exists(async::join_path(files(), "LOG"))) {
     log_info("kv", "rebuilding the KV store of a Fluss server path={}", path_);
@@ -40,7 +40,7 @@ Result<FileMarks> StoreDirectory::prepare(model::Offset log_end) {
 
 // Other rows will get these offsets, and such an index would claim to have their entries.
 Status StoreDirectory::remove_indexes_after(model::Offset log_end) {
-  if (!disk_.exists(indexes())) return {};
+  if (!disk_.may_exist(indexes())) return {};
   const auto entries = disk_.list(indexes());
   bool removed = false;
   if (!entries.ok()) {
@@ -82,7 +82,7 @@ Result<FileMarks> StoreDirectory::start_empty() {
 // there stay: nothing was rebuilt since.
 Status StoreDirectory::set_aside() {
   const std::string kept = async::join_path(discarded(), "db");
-  if (!disk_.exists(files()) || disk_.exists(kept)) return {};
+  if (!disk_.may_exist(files()) || disk_.exists(kept)) return {};
   STROM_TRY(disk_.create_directories(discarded()));
   if (mark_.exists()) {
     STROM_TRY(disk_.rename(async::join_path(path_, MarkFile::kName),
@@ -132,7 +132,7 @@ Result<FileMarks> StoreDirectory::make() {
 
 Result<bool> StoreDirectory::has_tables() {
   for (const std::string& directory : {path_, files()}) {
-    if (!disk_.exists(directory)) continue;
+    if (!disk_.may_exist(directory)) continue;
     for (const async::DirectoryEntry& entry : STROM_TRY(disk_.list(directory))) {
       if (entry.name.ends_with(".sst")) return true;
     }

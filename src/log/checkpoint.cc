@@ -108,7 +108,7 @@ Result<OffsetMap> parse_checkpoint(std::string_view text) {
 Status OffsetCheckpoint::load() {
   OffsetMap offsets;
   Status status;
-  if (disk_.exists(path_)) {
+  if (disk_.may_exist(path_)) {
     auto content = disk_.read_file(path_);
     auto parsed = content.ok() ? parse_checkpoint(as_text(*content)) : Result<OffsetMap>(content.error());
     if (parsed.ok()) {

@@ -116,7 +116,7 @@ void Journal::sync_segments(std::unique_ptr<Checkpoint> checkpoint) {
 // rows.
 bool Journal::was_deleted(const std::string& path) const {
   async::Disk& disk = environment_.runtime.disk();
-  return !disk.exists(path) && disk.sync_directory(async::parent_path(path)).ok();
+  return !disk.may_exist(path) && disk.sync_directory(async::parent_path(path)).ok();
 }
 
 void Journal::finish_checkpoint(Status synced) {

@@ -43,7 +43,7 @@ Result<bool> replay_journal(async::Disk& disk, const std::string& directory, con
     }
     const std::string path = async::join_path(directory, segment);
     // Retention has deleted it. If anything else did, the loader or the log inventory reports the loss.
-    if (!disk.exists(path)) continue;
+    if (!disk.may_exist(path)) continue;
     const auto file = STROM_TRY(disk.open(path, async::OpenMode::kReadWrite));
     if (!STROM_TRY(rewrite_entries(*file, entries))) {
       log_warn("log", "segment is shorter than its journal expects, rows may be lost path={}", path);
@@ -83,7 +83,7 @@ Result<bool> replay_journals(async::Disk& disk, const std::string& directory, si
   bool complete = true;
   for (size_t number = 0; number < std::min(count, kMaxJournals); ++number) {
     const std::string path = journal_path(directory, number);
-    if (disk.exists(path)) {
+    if (disk.may_exist(path)) {
       complete = STROM_TRY(replay_journal(disk, directory, path)) && complete;
     } else {
       log_warn("log", "journal not found, rows that were not fsynced in their segments may be lost path={}",
@@ -107,7 +107,7 @@ Result<size_t> count_journals(async::Disk& disk, const std::string& directory) {
 Status set_journals_aside(async::Disk& disk, const std::string& directory, size_t first) {
   for (size_t number = STROM_TRY(count_journals(disk, directory)); number > first; --number) {
     const std::string path = journal_path(directory, number - 1);
-    if (!disk.exists(path) || parse_journal(STROM_TRY(disk.read_file(path, kMaxJournalBytes))).empty())
+    if (!disk.may_exist(path) || parse_journal(STROM_TRY(disk.read_file(path, kMaxJournalBytes))).empty())
       continue;
     log_warn("log", "journal not replayed because another release has used the directory since path={}.stale",
              path);

@@ -143,6 +143,38 @@ TEST(JournalTest, CrashesKeepExactlyTheAcknowledgedBatches) {
   }
 }
 
+// Starts a process while every access to one file fails. The disk then recovers, and the process is killed.
+void start_with_failing_file(testing::SimSite& site, const std::string& file) {
+  site.disk().break_directory(file);
+  site.runtime = site.machine.boot();
+  site.files = std::make_unique<FileCache>(site.runtime->disk(), 8);
+  auto opened =
+      DataDirectories::open(*site.runtime, *site.files,
+                            {.paths = site.paths, .server = model::ServerId(0), .sync_before_ack = true});
+  if (opened.ok()) {
+    site.directories = *std::move(opened);
+    site.directory = site.directories->all().front().get();
+    for (int32_t number = 0; number < kJournaledLogs; ++number) {
+      if (const auto log = site.open(number); log.ok()) std::ignore = site.run((*log)->close());
+    }
+  }
+  site.crash(async::Crash::kProcess, nullptr);
+  site.disk().break_directory("");
+}
+
+TEST(JournalTest, AFileThatFailsDuringOneStartupLosesNoBatch) {
+  for (uint64_t seed = 0; seed < 100; ++seed) {
+    JournalSite test(seed);
+    for (uint64_t round = test.site.world.random(1, 15); round > 0; --round) test.round();
+    test.crash(async::Crash::kPowerLoss);
+    const std::vector<std::string> files = test.site.disk().files();
+    const std::string& file = files[test.site.world.random(0, files.size() - 1)];
+    SCOPED_TRACE(fmt::format("seed {}, {}", seed, file));
+    start_with_failing_file(test.site, file);
+    ASSERT_NO_FATAL_FAILURE(test.restart_and_verify());
+  }
+}
+
 TEST(JournalTest, IsReplayedWithoutGroupCommitToo) {
   JournalSite test(1);
   for (int i = 0; i < 4; ++i) test.round();

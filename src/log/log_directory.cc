@@ -32,12 +32,12 @@ Status LogDirectory::start() {
   async::Disk& disk = runtime_.disk();
   STROM_TRY(disk.create_directories(path()));
   lock_ = STROM_TRY(disk.lock(join_path(path(), paths::kLockFile)));
-  is_new_ = !disk.exists(join_path(path(), paths::kDiskProperties));
+  is_new_ = !disk.may_exist(join_path(path(), paths::kDiskProperties));
   STROM_TRY(load_identity());
 
   const std::string marker = join_path(path(), paths::kCleanShutdownMarker);
-  started_clean_ = disk.exists(marker);
-  failed_before_ = disk.exists(join_path(path(), paths::kFailureMarker));
+  started_clean_ = STROM_TRY(disk.status(marker)).has_value();
+  failed_before_ = disk.may_exist(join_path(path(), paths::kFailureMarker));
   STROM_TRY(begin_incarnation());  // as long as the marker is there
   if (started_clean_) {
     STROM_TRY(disk.remove(marker));
@@ -96,7 +96,7 @@ uint64_t LogDirectory::completed_rounds() const {
 
 Status LogDirectory::load_identity() {
   const std::string file = join_path(path(), paths::kDiskProperties);
-  if (runtime_.disk().exists(file)) {
+  if (runtime_.disk().may_exist(file)) {
     Buffer content = STROM_TRY(runtime_.disk().read_file(file, 64 << 10));
     auto parsed = parse_disk_properties(as_text(content));
     if (!parsed.ok()) {
@@ -124,7 +124,7 @@ Status LogDirectory::begin_incarnation() {
   async::Disk& disk = runtime_.disk();
   const std::string file = join_path(path(), paths::kIncarnation);
   std::optional<DirectoryLife> last;
-  if (disk.exists(file)) {
+  if (disk.may_exist(file)) {
     const Buffer content = STROM_TRY(disk.read_file(file, 64 << 10));
     auto parsed = DirectoryLife::parse_json(as_text(content));
     if (parsed.ok()) {

@@ -41,7 +41,7 @@ Status find_below(async::Disk& disk, const std::string& root, const std::string&
       const std::string bucket = join_path(root, child);
       if (!found->is_kv) {
         into.push_back({found->path, found->bucket, bucket});
-      } else if (!disk.exists(paths::log_dir_beside(bucket))) {
+      } else if (!disk.may_exist(paths::log_dir_beside(bucket))) {
         STROM_TRY(disk.remove_all(bucket));  // a state can't go on without its changelog
       }
     } else if (depth < kMaxDepth) {
@@ -131,7 +131,7 @@ Status LogDirectory::sync_new_entries() {
   for (const std::string& parent : parents) {
     Status synced = runtime_.disk().sync_directory(parent);
     // One that is gone had nothing left in it.
-    if (synced.ok() || !runtime_.disk().exists(parent)) continue;
+    if (synced.ok() || !runtime_.disk().may_exist(parent)) continue;
     take_offline(synced.error());
     return synced;
   }
@@ -143,7 +143,7 @@ Status LogDirectory::sync_new_entries() {
 Status LogDirectory::take_out(const model::TableBucket& bucket, const std::string& log_path,
                               const std::string& target) {
   async::Disk& disk = runtime_.disk();
-  if (disk.exists(log_path)) {
+  if (disk.may_exist(log_path)) {
     for (const async::DirectoryEntry& file : STROM_TRY(disk.list(log_path))) {
       files_.forget(join_path(log_path, file.name));
     }
@@ -193,7 +193,7 @@ Status LogDirectory::set_aside(const FoundBucket& orphan, model::Timestamp now) 
   const std::string target = aside_path(orphan.table, orphan.bucket, now);
   STROM_TRY(disk.create_directories(async::parent_path(target)));
   const std::string state = paths::kv_dir_beside(orphan.path);
-  if (disk.exists(state)) STROM_TRY(disk.rename(state, paths::kv_dir_beside(target)));
+  if (disk.may_exist(state)) STROM_TRY(disk.rename(state, paths::kv_dir_beside(target)));
   STROM_TRY(take_out(orphan.bucket, orphan.path, target));
   return remove_empty_parents(orphan.path);
 }

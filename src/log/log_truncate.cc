@@ -22,7 +22,7 @@ Status remove_files(FileCache& files, const std::vector<std::string>& names) {
 Status delete_files(FileCache& files, const std::string& directory, const std::vector<std::string>& names) {
   std::vector<std::string> renamed;
   for (const std::string& path : names) {
-    if (!files.disk().exists(path)) continue;
+    if (!files.disk().may_exist(path)) continue;
     files.forget(path);
     renamed.push_back(path + std::string(paths::kDeletedSuffix));
     STROM_TRY(files.disk().rename(path, renamed.back()));

@@ -226,7 +226,7 @@ Result<TransactionState> parse_snapshot_transactions(std::string_view json, mode
 Result<std::string> read_writer_snapshot(async::Disk& disk, const std::string& path, model::Offset offset,
                                          const WriterLimits& limits) {
   constexpr size_t kMinEntryBytes = 100;
-  if (!disk.exists(path)) return std::string();
+  if (!disk.may_exist(path)) return std::string();
   std::string json = to_string(STROM_TRY(disk.read_file(path, SIZE_MAX)));
   if (json.size() <= limits.writers * kMinEntryBytes) return json;
   auto writers = parse_writer_snapshot(json, offset);

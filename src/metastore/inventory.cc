@@ -25,7 +25,7 @@ Status write_inventory(async::Disk& disk, const std::string& directory) {
 
 Status check_inventory(async::Disk& disk, const std::string& directory) {
   const std::string path = async::join_path(directory, kName);
-  if (!disk.exists(path)) return {};
+  if (!disk.may_exist(path)) return {};
   const std::string expected = to_string(ByteView(STROM_TRY(disk.read_file(path))));
   const std::string found = STROM_TRY(take_inventory(disk, directory));
   if (expected != found) {

@@ -226,7 +226,7 @@ Task<Status> LogUploader::upload_files(const RemoteSegment& segment, bool with_w
   const std::string writers = log::snapshot_path(log_.local().path(), segment.end);
   // Reading it shrinks one that is above the limits.
   if (with_writers) STROM_CO_TRY(co_await log_.local().writers_at(segment.end));
-  auto has_writers = [&disk = runtime_.disk(), writers] { return disk.exists(writers); };
+  auto has_writers = [&disk = runtime_.disk(), writers] { return disk.may_exist(writers); };
   if (with_writers && co_await async::run_on(runtime_.pool(), store_.loop(), std::move(has_writers)))
     files.emplace_back(writers, LogFileKind::kWriterSnapshot);
   // The audit takes records that are newer than the segment's other files for rewritten, and scans them.

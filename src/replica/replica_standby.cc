@@ -68,7 +68,7 @@ Task<void> Replica::close_standby(bool flush) {
 Task<Status> forget_lost_rows(const kv::TabletSurroundings& states, std::string directory,
                               model::Offset end) {
   auto work = [&disk = states.runtime.disk(), directory = std::move(directory), end]() -> Status {
-    if (disk.exists(directory)) STROM_TRY(kv::StoreDirectory(disk, directory).prepare(end));
+    if (disk.may_exist(directory)) STROM_TRY(kv::StoreDirectory(disk, directory).prepare(end));
     return {};
   };
   co_return co_await async::run_on(states.runtime.pool(), states.loop, std::move(work));

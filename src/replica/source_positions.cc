@@ -95,7 +95,7 @@ Task<Result<kv::StateMark>> checkpoint_with_sources(std::shared_ptr<Replica> rep
 
 Result<std::string> read_checkpoint_sources(async::Disk& disk, const std::string& directory) {
   const std::string path = async::join_path(directory, kSourcesFile);
-  if (!disk.exists(path)) return std::string();
+  if (!disk.may_exist(path)) return std::string();
   const Buffer text = STROM_TRY(disk.read_file(path));
   return std::string(as_text(text));
 }

@@ -119,7 +119,7 @@ ServerLogs check_data_dirs(async::Disk& disk, const Options& options, const std:
     if (!contains(bucket.state->replicas, own.server)) continue;
     for (const std::string& directory : directories) {
       const std::string path = async::join_path(directory, local_paths::log_dir(bucket.path, bucket.id));
-      if (!disk.exists(path)) continue;
+      if (!disk.may_exist(path)) continue;
       const auto log = read_log_extent(disk, path);
       if (!log.ok()) {
         findings.error("failed to read the log of {}: {}", bucket.name(), log.error().message);

@@ -34,7 +34,7 @@ Status write_private_file(const std::string& path, int flags, std::string_view t
 }
 
 Result<std::string> admin_password(async::Disk& disk, const std::string& path, bool standalone) {
-  if (!disk.exists(path)) {
+  if (!disk.may_exist(path)) {
     if (!standalone) {
       return make_error(ErrorCode::kInvalidConfig,
                         "{} does not exist; create it with the same password on every server of the cluster",
