@@ -113,6 +113,8 @@ class SimDisk final : public Disk {
 
   Result<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) override {
     STROM_TRY(alive("failed to open", path));
+    if (!image_.denied_suffix_.empty() && path.ends_with(image_.denied_suffix_))
+      return make_error(ErrorCode::kLogStorage, Cause::kDenied, "failed to open {}: Permission denied", path);
     if (path == kBootIdFile) return boot_id();
     auto found = image_.names_.find(path);
     if (found == image_.names_.end()) {

@@ -32,6 +32,8 @@ class SimDiskImage {
   // All calls for this directory and what lies below fail, as if it were on a disk of its own. Empty: none
   // does.
   void break_directory(std::string path) { broken_ = std::move(path); }
+  // Files whose names end like this cannot be opened, but can be renamed and removed. Empty ends the fault.
+  void deny_opening(std::string suffix) { denied_suffix_ = std::move(suffix); }
   void flip_bit(const std::string& path, uint64_t byte, int bit);
   // How often read_cached() does not find data in the page cache.
   double cache_miss_chance = 0.2;
@@ -92,6 +94,7 @@ class SimDiskImage {
   uint64_t writes_ = 0;
   double foreign_usage_ = 0;
   bool fail_next_sync_ = false;
+  std::string denied_suffix_;
   std::string broken_;
   int boots_ = 1;  // of the machine, not of its processes: boot_id.h
 };

@@ -35,7 +35,7 @@ class MarkFile {
   MarkFile(async::Disk& disk, const std::string& store_directory)
       : disk_(&disk), path_(async::join_path(store_directory, kName)) {}
 
-  bool exists() const { return disk_->exists(path_); }
+  bool exists() const { return disk_->may_exist(path_); }
   // kCorruptRecord: the file can't be believed, or says that the store is damaged; with the reason.
   // kKvStorage: it can't be read.
   Result<FileMarks> read() const;

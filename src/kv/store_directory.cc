@@ -11,7 +11,9 @@ Error store_error(const std::string& directory, const Error& cause) {
 Result<FileMarks> StoreDirectory::prepare(model::Offset log_end) {
   if (!disk_.may_exist(path_)) return make();
   // Only Fluss lets RocksDB write this file. A mark beside it is from before Fluss changed the store.
-  if (disk_.exists(async::join_path(files(), "LOG"))) {
+  const auto fluss_log = disk_.status(async::join_path(files(), "LOG"));
+  if (!fluss_log.ok()) return store_error(path_, fluss_log.error());
+  if (fluss_log->has_value()) {
     log_info("kv", "rebuilding the KV store of a Fluss server path={}", path_);
     return start_empty();
   }
@@ -70,8 +72,13 @@ Result<FileMarks> StoreDirectory::empty(std::string_view reason) {
 }
 
 Result<FileMarks> StoreDirectory::start_empty() {
-  if (const Status kept = set_aside(); !kept.ok())
+  if (const Status kept = set_aside(); !kept.ok()) {
+    // Only a full disk is a reason to delete files that may be the last copy of their rows.
+    constexpr uint64_t kFullDiskBytes = 1 << 20;
+    const auto space = disk_.space(path_);
+    if (!space.ok() || space->free_bytes > kFullDiskBytes) return store_error(path_, kept.error());
     log_warn("kv", "failed to keep the discarded KV store path={} reason={}", path_, kept.error().message);
+  }
   STROM_TRY(remove_except(discarded()));
   // A power loss must not bring the store back after the changelog has reused its offsets.
   if (Status synced = disk_.sync_directory(path_); !synced.ok()) return store_error(path_, synced.error());

@@ -107,7 +107,7 @@ Status LogDirectory::create_log_directory(const model::TableBucket& bucket, cons
   {
     std::lock_guard lock(layout_mutex_);
     async::Disk& disk = runtime_.disk();
-    if (!disk.exists(log_path)) {
+    if (!disk.may_exist(log_path)) {
       // A removed log may have left its recovery point in the file; it says nothing about the new one.
       STROM_TRY(recovery_points_.erase_durably(bucket));
       for (std::string at = log_path; at.size() > path().size() && !disk.exists(at);) {

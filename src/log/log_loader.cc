@@ -79,6 +79,7 @@ class Loader {
     const Offset start = loaded_.segments.empty() ? Offset(0) : loaded_.segments.front().segment->base();
     Offset from = start;
     bool found = false;
+    Status unreadable;
     for (size_t i = snapshots_.size(); i-- > 0;) {
       const Offset offset = snapshots_[i];
       const std::string path = path_of(paths::log_file(paths::LogFileKind::kWriterSnapshot, offset));
@@ -88,16 +89,20 @@ class Loader {
         if (parsed.ok()) {
           writers_ = *std::move(parsed);
           if (offset < start) restart_writers_at(start);
+          if (offset >= start) unreadable = {};
           from = std::max(start, offset);
           found = true;
           continue;
         }
+        if (content.cause() != Cause::kNone && offset >= start) unreadable = content.error();
         log_warn("log", "ignoring writer snapshot path={} reason={}", path, parsed.error().message);
         doomed_.push_back(path);
       } else if (offset > loaded_.end || offset < start || !std::ranges::binary_search(bases_, offset)) {
         doomed_.push_back(path);
       }
     }
+    // The file may be intact, and no replay recovers what it says about the offsets before the start.
+    if (start > Offset(0)) STROM_TRY(unreadable);
     if (!found) restart_writers_at(start);
     if (writers_.limit(request_.config.writer_limits) > 0)
       missing_snapshots_.push_back(make_writer_snapshot(writers_, from));

@@ -406,6 +406,25 @@ TEST(LogRecovery, SnapshotsOutliveTheirSegments) {
   site.close(std::move(log));
 }
 
+TEST(LogRecovery, AnUnreadableSnapshotIsKeptIfTheLogCannotReplaceIt) {
+  for (const bool is_trimmed : {false, true}) {
+    SimSite site(12, small_segments());
+    auto log = site.log();
+    fill_ids(site, *log, 0, 60);
+    site.run(log->flush()).value();
+    site.run(log->delete_segments_before(kNoBound, [&](const SegmentInfo&) { return is_trimmed; })).value();
+    crash_and_boot(site, std::move(log));
+    site.disk().deny_opening(".writer_snapshot");
+    auto opened = site.open();
+    EXPECT_EQ(opened.ok(), !is_trimmed);
+    site.disk().deny_opening("");
+    crash_and_boot(site, opened.ok() ? *std::move(opened) : nullptr);
+    log = site.log();
+    EXPECT_EQ(log->writer_count(), 60u);
+    site.close(std::move(log));
+  }
+}
+
 // D-12: a writer that goes on after its state has expired leaves a gap in the log; recovery takes it as it
 // is.
 TEST(LogRecovery, ExpiredWriter) {

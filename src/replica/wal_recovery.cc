@@ -145,8 +145,10 @@ Task<Result<std::string>> WalRecovery::read_writers() {
   const auto remote = co_await tiers.remote();
   if (!remote.ok()) {
     const Status lost = co_await tiers.audit().confirm_lost_manifest(remote.error());
-    if (!lost.ok()) co_return Error{ErrorCode::kRequestTimeOut, lost.error().message};
-    co_return Error{ErrorCode::kCorruptRecord, remote.error().message};
+    if (lost.ok()) co_return Error{ErrorCode::kCorruptRecord, remote.error().message};
+    log_warn("replica", "failed to read the remote manifest, retrying bucket={} reason={}",
+             request_.order.bucket, lost.error().message);
+    co_return Error{ErrorCode::kRequestTimeOut, lost.error().message};
   }
   const model::RemoteLogManifest& manifest = (*remote)->manifest;
   const Offset end = request_.tail.consolidated;

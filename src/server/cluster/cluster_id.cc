@@ -36,8 +36,9 @@ std::optional<std::string> id_in_marker(ByteView content) {
   return marker.ok() ? std::optional(marker->id) : std::nullopt;
 }
 
-std::optional<std::string> id_of_data_dir(async::Disk& disk, const std::string& directory) {
+Result<std::optional<std::string>> id_of_data_dir(async::Disk& disk, const std::string& directory) {
   const auto content = disk.read_file(marker_path(directory), kMaxMarkerBytes);
+  if (!content.ok() && fs::may_be_intact(content.error())) return content.error();
   return content.ok() ? id_in_marker(*content) : std::nullopt;
 }
 
@@ -62,7 +63,8 @@ Task<std::vector<MarkedDirectory>> marked_directories(const ClusterStorage& stor
   auto read_local = [&disk = storage.runtime.disk(), directories = storage.data_dirs] {
     std::vector<MarkedDirectory> marked;
     for (const std::string& directory : directories) {
-      if (auto id = id_of_data_dir(disk, directory)) marked.push_back({directory, *id});
+      // A server starts without a directory whose disk has failed.
+      if (auto id = id_of_data_dir(disk, directory); id.ok() && *id) marked.push_back({directory, **id});
     }
     return marked;
   };
@@ -81,8 +83,10 @@ bool mark_data_dirs(async::Disk& disk, const std::vector<std::string>& directori
   for (const std::string& directory : directories) {
     const auto absolute = disk.absolute(directory);
     contains_remote |= absolute.ok() && remote_root.starts_with(async::join_path(*absolute, ""));
-    if (id_of_data_dir(disk, directory)) continue;
-    const Status written = disk.replace_file(marker_path(directory), marker_bytes(id));
+    const auto found = id_of_data_dir(disk, directory);
+    if (found.ok() && *found) continue;
+    const Status written =
+        !found.ok() ? Status(found.error()) : disk.replace_file(marker_path(directory), marker_bytes(id));
     if (!written.ok())
       log_warn("server", "failed to record the cluster ID reason={}", written.error().message);
   }
