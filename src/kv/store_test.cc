@@ -293,6 +293,17 @@ TEST_P(StoreContract, ScrubFindsCorruptFiles) {
   EXPECT_TRUE(site_.disk().exists(site_.path("kv-0/discarded/db/CURRENT")));
 }
 
+TEST_P(StoreContract, AStoreThatCannotBeMovedAsideIsNotDeleted) {
+  make_store(50);
+  async::Disk& disk = site_.disk();
+  disk.remove(site_.path("kv-0/state.mark")).value();
+  disk.replace_file(site_.path("kv-0/discarded"), as_bytes("not a directory")).value();
+  EXPECT_EQ(site_.stores().open(site_.path("kv-0"), model::Offset(50)).code(), ErrorCode::kKvStorage);
+  disk.remove(site_.path("kv-0/discarded")).value();
+  EXPECT_EQ(site_.open()->opened_at(), StateMark());
+  EXPECT_TRUE(disk.exists(site_.path("kv-0/discarded/db/CURRENT")));
+}
+
 // Copies that are made while another thread writes hold exactly what their mark says.
 TEST_P(StoreContract, CopiesHoldWhatTheirMarkSays) {
   const Changelog log(500);
