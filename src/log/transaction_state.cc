@@ -21,7 +21,7 @@ void TransactionState::end(int64_t producer_id, Offset marker_offset, bool abort
   open_.erase(first);
   if (aborts) {
     history_.aborted.push_back({producer_id, first, marker_offset});
-    history_.last_abort = marker_offset;
+    history_.last_abort = std::max(history_.last_abort, marker_offset);
   }
   // Those that began later and ended earlier never hold the last stable offset back.
   std::vector<Ended>& ended = history_.ended;

@@ -169,6 +169,27 @@ TEST(TransactionIndex, FindsEveryOutcomeThroughTieringTruncationAndLostFiles) {
   EXPECT_GT(merged, 0);
 }
 
+// The rebuild starts at the oldest open transaction, so it sees the other's marker but not its batch.
+TEST(TransactionIndex, ARebuildKeepsAnAbortWhoseBatchesPrecedeTheOldestOpenTransaction) {
+  TransactionalTopic topic(1);
+  topic.local_segments = 1;
+  topic.append(0, format::TransactionRole::kData);
+  for (int i = 0; i < 20; ++i) topic.append(1, format::TransactionRole::kData);
+  topic.append(0, format::TransactionRole::kAbort);
+  for (int i = 0; i < 20; ++i) topic.append(1, format::TransactionRole::kData);
+  topic.round().value();
+  topic.lose_snapshots(100);
+  topic.restart(async::Crash::kProcess);
+  topic.make_known();
+  ASSERT_EQ(topic.repairs, 1);
+  const auto found =
+      topic.site
+          .run(topic.tiers->read_committed({.from = Offset(0), .upper_bound = Offset(1), .max_bytes = 1}))
+          .value();
+  ASSERT_EQ(found.aborted.size(), 1u);
+  EXPECT_EQ(found.aborted[0].marker_offset, Offset(21));
+}
+
 // A merged segment's snapshot has the ranges of all its sources, so a read needs no rebuild.
 TEST(TransactionIndex, AMergeUnitesTheAbortedRanges) {
   TransactionalTopic topic(1);

@@ -83,6 +83,7 @@ class WriterReplay {
     remote_ = STROM_CO_TRY(co_await log_.remote());
     const model::RemoteLogManifest& manifest = remote_->manifest;
     const Offset first = manifest.contiguous_start(at_);
+    Offset oldest_open(INT64_MAX);
     while (at_ > first) {
       const RemoteSegment& segment = *manifest.find(at_ - 1);
       if (segment.end == at_) {
@@ -95,13 +96,15 @@ class WriterReplay {
       if (segment.compacted) break;
       if (segment.end == at_ && !segment.transactions.is_unknown && !is_placeholder(segment)) {
         // The transactions in the base have ended, and their markers may be gone.
-        at_ = std::min(at_, std::max({segment.transactions.oldest_open, first, manifest.base_end()}));
+        oldest_open = std::max({segment.transactions.oldest_open, first, manifest.base_end()});
         break;
       }
       at_ = segment.logical_start;
     }
+    // Any marker before this offset may abort a transaction whose batches the replay does not see.
     writers_.transactions().restart_at(at_);
     writers_.transactions().mark_known(std::ranges::any_of(manifest.segments, may_have_aborts));
+    at_ = std::min(at_, oldest_open);
     co_return Status();
   }
 
