@@ -294,9 +294,10 @@ TEST_P(StoreContract, ScrubFindsCorruptFiles) {
 }
 
 TEST_P(StoreContract, AStoreThatCannotBeMovedAsideIsNotDeleted) {
+  if (GetParam() == "memory") GTEST_SKIP() << "a file does not block a directory on the simulated disk";
   make_store(50);
   async::Disk& disk = site_.disk();
-  disk.remove(site_.path("kv-0/state.mark")).value();
+  disk.replace_file(site_.path("kv-0/state.mark"), as_bytes("corrupt")).value();
   disk.replace_file(site_.path("kv-0/discarded"), as_bytes("not a directory")).value();
   EXPECT_EQ(site_.stores().open(site_.path("kv-0"), model::Offset(50)).code(), ErrorCode::kKvStorage);
   disk.remove(site_.path("kv-0/discarded")).value();
