@@ -2,17 +2,18 @@
 #pragma once
 
 #include <algorithm>
+#include <cstddef>
 #include <vector>
 
 namespace strom::ingest::cluster {
 
 class Slots {
  public:
-  explicit Slots(ptrdiff_t count) : count_(count) {}
+  explicit Slots(std::ptrdiff_t count) : count_(count) {}
 
   // Returns whether `owner` has a slot. Otherwise it stays in the queue, and asks again later.
   bool enter(const void* owner) {
-    const ptrdiff_t place = std::ranges::find(queue_, owner) - queue_.begin();
+    const std::ptrdiff_t place = std::ranges::find(queue_, owner) - queue_.begin();
     if (place == std::ssize(queue_)) queue_.push_back(owner);
     return place < count_;
   }
@@ -20,7 +21,7 @@ class Slots {
   bool contended() const { return std::ssize(queue_) > count_; }
 
  private:
-  ptrdiff_t count_;
+  std::ptrdiff_t count_;
   std::vector<const void*> queue_;
 };
 
