@@ -170,6 +170,7 @@ class SimDisk final : public Disk {
 
   Status create_directories(const std::string& path) override {
     STROM_TRY(alive("failed to create", path));
+    if (image_.names_.contains(path)) return disk_error("failed to create", path, "Not a directory");
     for (std::string at = path; !at.empty() && at != "/" && at != "."; at = parent_path(at)) {
       image_.directories_.insert(at);
     }

@@ -294,7 +294,6 @@ TEST_P(StoreContract, ScrubFindsCorruptFiles) {
 }
 
 TEST_P(StoreContract, AStoreThatCannotBeMovedAsideIsNotDeleted) {
-  if (GetParam() == "memory") GTEST_SKIP() << "a file does not block a directory on the simulated disk";
   make_store(50);
   async::Disk& disk = site_.disk();
   disk.replace_file(site_.path("kv-0/state.mark"), as_bytes("corrupt")).value();
