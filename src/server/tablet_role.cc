@@ -158,8 +158,9 @@ void TabletRole::monitor_stalls(std::span<const std::unique_ptr<Shard>> shards, 
 Task<Status> TabletRole::enter_cluster(metastore::Metastore& metastore, const ServerFacts& facts) {
   model::TabletServerRegistration registration{.endpoints = facts.endpoints, .life = facts.life};
   if (options_.is_set(option::kTabletServerRack)) registration.rack = options_.get(option::kTabletServerRack);
-  // A session may end some time after its time is over.
-  const async::Duration patience = 2 * metastore::session_timeout(options_);
+  // The previous process may have had a longer timeout. A store also extends sessions when it restarts or
+  // elects a leader, and can be seconds late in ending one, however short it is.
+  const async::Duration patience = 2 * metastore::session_timeout(options_) + std::chrono::minutes(1);
   membership_ =
       std::make_unique<Membership>(runtime_, metastore, facts.server, std::move(registration), patience);
   co_return co_await membership_->enter();

@@ -75,6 +75,8 @@ Task<Status> Membership::take_place() {
     auto waited = async::WaitResult::kReady;
     while (!changed && waited == async::WaitResult::kReady) waited = co_await changed_.wait(deadline);
     if (changed) continue;
+    // A watch is also silent if its connection has died.
+    if (!scope_.stopping() && !STROM_CO_TRY(co_await store_.get(path_))) continue;
     co_return make_error(ErrorCode::kInvalidConfig,
                          "another tablet server is registered at {}: {}. Give each its own tablet-server.id",
                          path_, as_text(found->data));

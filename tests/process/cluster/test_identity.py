@@ -272,3 +272,13 @@ def test_tiering_worker_does_not_reconnect_to_another_cluster(make_server, stack
     write(own, "append", "t", ROWS)
     sync(own, "t")
     assert not issues(own)
+
+
+def test_server_with_an_empty_disk_outwaits_a_longer_session_of_its_predecessor(make_cluster):
+    cluster = make_cluster("cluster")
+    old, new = cluster.tablet(0).with_options({SESSION_TIMEOUT: "10s"}), cluster.tablet(0).with_options(SHORT_SESSIONS)
+    cluster.start(cluster.coordinator, old)
+    old.kill()
+    new.launch().wait_for(lambda: "serves Fluss clients" in new.text(), "does not start", 60)
+    fill(cluster, "t", "--buckets", 1)
+    assert scan(cluster, "t") == ROWS
