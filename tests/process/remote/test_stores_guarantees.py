@@ -146,7 +146,6 @@ def test_doctor_passes_a_good_store_and_leaves_it_as_it_was(make_store, tmp_path
     assert (store.objects(), store.read("root/mine")) == (["root/mine"], b"kept")
 
 
-@pytest.mark.needs_minio("checksums")
 def test_doctor_passes_minio_and_a_directory(minio, tmp_path):
     done = doctor(minio.root("other"), *flags(minio.options()), "--strict")
     assert done.returncode == 0, done.stdout + done.stderr
