@@ -56,7 +56,8 @@ def install_packaged():
     programs = f"usr/lib/postgresql/{major}/bin"
     if pathlib.Path("/", programs, "postgres").exists():
         return Installation(pathlib.Path("/"), programs)
-    return Installation(debian_prefix(f"postgresql-{major}"), programs, is_private=True)
+    # The client's package has pg_basebackup.
+    return Installation(debian_prefix(f"postgresql-client-{major}", f"postgresql-{major}"), programs, is_private=True)
 
 
 def install_newest():
