@@ -5,6 +5,8 @@
 #include "base/uuid.h"
 #include "log/disk_properties.h"
 #include "log/journal.h"
+#include "model/cluster_marker.h"
+#include "model/store_generation.h"
 
 namespace strom::log {
 
@@ -95,6 +97,11 @@ uint64_t LogDirectory::completed_rounds() const {
 }
 
 Status LogDirectory::load_identity() {
+  // The server's checks skip a marker that they cannot read, so these logs may be another cluster's.
+  for (const std::string_view name : {model::ClusterMarker::kFile, model::StoreGeneration::kFile}) {
+    const auto marker = runtime_.disk().read_file(join_path(path(), name), 64 << 10);
+    if (marker.cause() == Cause::kDenied || marker.cause() == Cause::kIo) return marker.error();
+  }
   const std::string file = join_path(path(), paths::kDiskProperties);
   if (runtime_.disk().may_exist(file)) {
     Buffer content = STROM_TRY(runtime_.disk().read_file(file, 64 << 10));

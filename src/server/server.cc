@@ -241,6 +241,8 @@ Task<Status> Server::open_storage(Backends backends) {
     STROM_CO_TRY(
         co_await backup::adopt_spool(storage, tablet_->directories(), *metastore_, identity_.cluster_id()));
     STROM_CO_TRY(co_await tablet_->open_stores(*metastore_, std::move(backends.make_stores)));
+    // The logs of an offline directory were not matched with the metadata, so it gets no markers.
+    for (const auto& offline : tablet_->directories().missing()) std::erase(storage.data_dirs, offline.path);
     co_await record_cluster_id(storage, *metastore_, identity_.cluster_id());
   }
   co_await record_store_generation(storage, store_generation_);

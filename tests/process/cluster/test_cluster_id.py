@@ -4,6 +4,8 @@ import json
 import shutil
 import subprocess
 
+import pytest
+
 from cli import scan, strom, write
 from harness import find, poll
 from server import BINARY
@@ -94,3 +96,22 @@ def test_no_snapshot_is_written_below_an_empty_mount_point(make_server, tmp_path
     remote.mkdir()
     shutil.copy(server.directory / "data/.strom_cluster", remote)  # the remedy in the message
     poll(lambda: find(remote, "kv/**/_METADATA"), "no snapshot")
+
+
+@pytest.mark.parametrize("name", [".strom_cluster", ".strom_store_generation"])
+def test_a_directory_with_an_unreadable_marker_stays_offline_and_unchanged(make_server, name):
+    server = make_server().start()
+    fill(server)
+    server.stop()
+    own, unknown = server.directory / "data", server.directory / "second"
+    unknown.mkdir()
+    (unknown / name).symlink_to(name)  # Not even root can read a loop.
+    del server.options["data.dir"]
+    server.with_options({"data.dirs": f"{own},{unknown}"}).start()
+    assert f"data directory is offline at startup path={unknown} reason=failed to open {unknown / name}" in server.text()
+    assert scan(server, "t") == ROWS
+    server.stop()
+    assert {path.name for path in unknown.iterdir()} - {".lock"} == {name}
+    assert (unknown / name).is_symlink()
+    (unknown / name).rename(own / name)
+    assert f"failed to open {own / name}" in server.with_options({"data.dirs": own}).refusal()
