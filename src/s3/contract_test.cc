@@ -206,11 +206,8 @@ TEST_P(Contract, ExactlyOneCreatorWins) {
 TEST_P(Contract, PassesTheExaminationAndKeepsNothingOfIt) {
   const std::vector<StoreCheck> checks = run(examine_store(runtime(), *files_, loop(), files_->root()));
   EXPECT_GE(checks.size(), 5U);
-  for (const StoreCheck& check : checks) {
-    // The stand-in for MinIO verifies no checksum.
-    if (GetParam() != "minio" || check.name != "checksums")
-      EXPECT_EQ(check.outcome, StoreCheck::Outcome::kPassed) << check.name << ": " << check.message;
-  }
+  for (const StoreCheck& check : checks)
+    EXPECT_EQ(check.outcome, StoreCheck::Outcome::kPassed) << check.name << ": " << check.message;
   EXPECT_THAT(list(""), IsEmpty());
 }
 
