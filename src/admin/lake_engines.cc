@@ -121,7 +121,9 @@ Properties iceberg_spark_settings(std::string_view bundle) {
   std::string packages = "org.apache.iceberg:iceberg-spark-runtime-4.0_2.13:1.10.1";
   if (!bundle.empty()) packages += fmt::format(",org.apache.iceberg:{}:1.10.1", bundle);
   return {{"spark.jars.packages", packages},
-          {"spark.sql.catalog.strom", "org.apache.iceberg.spark.SparkCatalog"}};
+          {"spark.sql.catalog.strom", "org.apache.iceberg.spark.SparkCatalog"},
+          // Every query renews a cached table, so a busy session would never see a newer snapshot.
+          {"spark.sql.catalog.strom.cache-enabled", "false"}};
 }
 
 void add_other_store_snippets(LakeEngines& engines, const model::TablePath& path,

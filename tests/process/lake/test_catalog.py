@@ -98,6 +98,20 @@ def test_deletion_vectors_are_read_through_the_catalog(site, name):
     admin.strom("table", "drop", table)
 
 
+@pytest.mark.full
+def test_a_spark_session_sees_later_commits(site):
+    table, admin = "fluss.growing", site.admin
+    admin.fill(table, ROWS[:1], *ICEBERG)
+    admin.strom("lake", "sync", table)
+    query = filled_in(admin.strom("lake", "status", table, "--engine", "spark"), "admin")
+    with start_engine("spark", site.minio.environment()) as engine:
+        assert pairs(engine.rows(query)) == pairs(ROWS[:1])
+        admin.write(table, ROWS[1:], "append")
+        admin.strom("lake", "sync", table)
+        assert pairs(engine.rows(query)) == pairs(ROWS)
+    admin.strom("table", "drop", table)
+
+
 def test_all_outputs_have_the_same_snippets_and_no_secret(site):
     for table in (KEYED, PAIMON_LOG):
         engines = UserApi(site.server, "admin").get(f"tables/{table.replace('.', '/')}/engines")
