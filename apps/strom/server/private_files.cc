@@ -3,6 +3,7 @@
 #include <filesystem>
 
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/data_dirs.h"
 #include "base/logging.h"
@@ -31,6 +32,19 @@ void protect_data_dirs(const Options& options) {
     if (!is_open_to_all(directory)) continue;
     log_warn("server", "all local users can read the rows in a data directory; run chmod o= on it path={}",
              directory);
+  }
+}
+
+void warn_of_foreign_data_dirs(const Options& options) {
+  const auto directories = data_dirs(options);
+  if (::geteuid() != 0 || !directories.ok()) return;
+  for (const std::string& directory : *directories) {
+    struct stat status = {};
+    if (::stat(directory.c_str(), &status) != 0 || status.st_uid == 0) continue;
+    log_warn("server",
+             "running as root in another user's data directory; before that user starts a server again, "
+             "run chown -R {}:{} on it and on a local remote.data.dir path={}",
+             status.st_uid, status.st_gid, directory);
   }
 }
 

@@ -13,6 +13,10 @@ namespace strom::app {
 // reach remote storage below data.dir. The server reports a failure when it opens the directories.
 void protect_data_dirs(const Options& options);
 
+// Logs a warning for each data directory of another user if this process runs as root, since the owner's
+// server cannot open what root writes there. It is no error: a container's root often uses such a directory.
+void warn_of_foreign_data_dirs(const Options& options);
+
 // Logs a warning for each configuration file with secrets, and for a TLS key, that all users can read.
 void warn_of_open_secrets(std::span<const std::string> configs, const Options& options);
 

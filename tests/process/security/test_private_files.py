@@ -2,6 +2,8 @@
 
 import contextlib
 import os
+import re
+import shutil
 import stat
 import subprocess
 
@@ -9,7 +11,7 @@ import pytest
 
 import cli
 import secured
-from accounts import shared_directory
+from accounts import shared_directory, unprivileged_server
 from harness import find, poll
 from server import BINARY, Server
 
@@ -48,7 +50,25 @@ def test_a_secured_server_warns_of_an_existing_open_data_directory(shared):
 def test_clients_of_other_users_reach_the_remote_storage_of_an_unsecured_server(shared):
     with Server(shared) as server:
         assert OPEN_ROWS not in server.start().text()
+        assert "running as root" not in server.text()
         assert mode_of(shared / "data") == mode_of(shared / "data/remote.data") == 0o755
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="it needs root")
+def test_root_is_told_how_to_return_a_data_directory_to_its_owner(shared):
+    binary = shutil.copy(BINARY, shared)
+    with unprivileged_server(binary, shared) as server:
+        cli.strom(server, "table", "create", "t", "--column", "k INT", "--primary-key", "k")
+        cli.write(server, "upsert", "t", [{"k": 1}])
+        assert "running as root" not in server.text()
+    with Server(shared) as server:
+        cli.write(server.start(), "upsert", "t", [{"k": 2}])
+        server.stop()
+        [(remedy, path)] = re.findall(r"running as root .* run (.*) on it .* path=(.*)", server.text())
+    subprocess.run([*remedy.split(), path], check=True)
+    with unprivileged_server(binary, shared) as server:
+        cli.write(server, "upsert", "t", [{"k": 3}])
+        assert sorted(row["k"] for row in cli.scan(server, "t")) == [1, 2, 3]
 
 
 @pytest.mark.parametrize(
