@@ -76,6 +76,7 @@ void on_fatal_signal(int signal, siginfo_t* info, void* /*context*/) {
 }  // namespace
 
 void report_fatal_signals() {
+  // NOLINTNEXTLINE(misc-redundant-expression): They differ in a sanitized build.
   if (__has_feature(address_sanitizer) || __has_feature(thread_sanitizer)) return;  // they report more
   static const async::SignalStack kMainThreadStack;
   void* frame = nullptr;

@@ -1,9 +1,8 @@
 // Creates a log table, appends two rows and prints all rows of the table.
 //     readings HOST PORT
-#include <cstdlib>
-
 #include "async/run_blocking.h"
 #include "async/system_runtime.h"
+#include "base/parse_integer.h"
 #include "client/admin.h"
 #include "client/append_writer.h"
 #include "client/log_scanner.h"
@@ -70,13 +69,13 @@ Task<Status> run(async::Runtime& runtime, async::Address server) {
 }  // namespace
 
 int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape)
-  if (argc != 3) {
+  const auto port = argc == 3 ? parse_integer<uint16_t>(argv[2]) : std::nullopt;
+  if (!port) {
     fmt::print(stderr, "usage: readings HOST PORT\n");
     return 2;
   }
   async::SystemRuntime runtime({.shards = 1, .pool_threads = 1});
-  const Status done =
-      async::run_blocking(runtime.loop(0), [&] { return run(runtime, {argv[1], std::atoi(argv[2])}); });
+  const Status done = async::run_blocking(runtime.loop(0), [&] { return run(runtime, {argv[1], *port}); });
   if (!done.ok()) fmt::print(stderr, "readings: {}\n", done.error().message);
   return done.ok() ? 0 : 1;
 }

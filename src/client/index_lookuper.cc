@@ -87,7 +87,7 @@ IndexLookuper::IndexLookuper(Connection& connection, model::TableInfo table, mod
     : connection_(connection),
       table_(std::move(table)),
       index_(std::move(index)),
-      columns_(options.columns.empty() ? table_.schema.columns() : options.columns),
+      columns_(options.columns.empty() ? std::vector(table_.schema.columns()) : std::move(options.columns)),
       page_bytes_(options.page_bytes),
       rows_(connection, table_, with_index_columns(columns_, index_)) {}
 

@@ -53,6 +53,7 @@ async::Task<Result<std::vector<FileEntry>>> FileSystem::list_tree(async::EventLo
 }
 
 async::Task<Status> FileSystem::remove_known(async::EventLoop& loop, std::string directory,
+                                             // NOLINTNEXTLINE(performance-unnecessary-value-param)
                                              std::vector<std::string>, async::Deadline deadline) {
   return remove_all(loop, std::move(directory), deadline);
 }

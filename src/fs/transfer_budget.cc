@@ -23,6 +23,7 @@ Lease& Lease::operator=(Lease&& other) noexcept {
   return *this;
 }
 
+// NOLINTNEXTLINE(bugprone-exception-escape): A shared pointer owns every waiter.
 Lease::~Lease() {
   if (budget_ != nullptr) budget_->release(bytes_, priority_);
 }
@@ -32,6 +33,7 @@ struct TransferBudget::Loan {
   Loan(Lease lease, std::unique_ptr<uint8_t[]> memory) : lease(std::move(lease)), memory(std::move(memory)) {}
   Loan(const Loan&) = delete;
   Loan& operator=(const Loan&) = delete;
+  // NOLINTNEXTLINE(bugprone-exception-escape): A shared pointer owns every waiter.
   ~Loan() {
     std::exchange(lease.budget_, nullptr)->release(lease.bytes_, lease.priority_, std::move(memory));
   }

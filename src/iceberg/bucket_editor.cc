@@ -48,8 +48,7 @@ Status BucketEditor::normalize() {
     if (has_one) files_.position_deletes.insert(*first);
     if (has_one && before.shared_deletes.empty()) continue;
     DeletedRows deleted = STROM_TRY(reader_.deleted_rows(*file, before));
-    if (count_deleted(deleted) != files_.deleted_rows(*file))
-      STROM_TRY(set_deleted(file, std::move(deleted)));
+    if (count_deleted(deleted) != files_.deleted_rows(*file)) STROM_TRY(set_deleted(file, deleted));
   }
   return {};
 }
@@ -71,12 +70,12 @@ Status BucketEditor::delete_keys(const KeyMap& keys, const Pruner& bounds) {
     for (size_t row = 0; row < found.size(); ++row) {
       if (found[row] && !deleted[row]) changed = deleted[row] = true;
     }
-    if (changed) STROM_TRY(set_deleted(file, std::move(deleted)));
+    if (changed) STROM_TRY(set_deleted(file, deleted));
   }
   return {};
 }
 
-Status BucketEditor::set_deleted(const FilePtr& file, DeletedRows deleted) {
+Status BucketEditor::set_deleted(const FilePtr& file, const DeletedRows& deleted) {
   files_.position_deletes.erase(file->path);
   const int64_t count = count_deleted(deleted);
   if (count == 0) return {};

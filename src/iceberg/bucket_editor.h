@@ -40,7 +40,7 @@ class BucketEditor {
   void report(Changes& changes) const;
 
  private:
-  Status set_deleted(const FilePtr& file, DeletedRows deleted);
+  Status set_deleted(const FilePtr& file, const DeletedRows& deleted);
   Result<bool> mark_matching(const ContentFile& file, const columnar::RowRemoval& removal,
                              DeletedRows& deleted);
   Status rewrite_without(const FilePtr& file, DeletedRows deleted);

@@ -15,7 +15,7 @@ std::optional<ByteView> view_of(const TestRecord::Text& text) {
 }
 
 TestRecord::Text text_of(const std::optional<ByteView>& bytes) {
-  return bytes ? TestRecord::Text(to_string(*bytes)) : std::nullopt;
+  return bytes ? TestRecord::Text(strom::to_string(*bytes)) : std::nullopt;
 }
 
 }  // namespace

@@ -136,7 +136,7 @@ TEST(KafkaCodec, LeavesGapsForExternalRecords) {
   frame.insert(frame.begin() + static_cast<ptrdiff_t>(codec.gaps()[0]), 300, 'r');
   const auto read =
       decode<FetchResponse>(header.key, 12, response_message(header, Slice::own(std::move(frame))).value());
-  EXPECT_EQ(to_string(read->topics[0].partitions[0].records.bytes.view()), std::string(300, 'r'));
+  EXPECT_EQ(strom::to_string(read->topics[0].partitions[0].records.bytes.view()), std::string(300, 'r'));
   EXPECT_TRUE(read->topics[0].partitions[1].records.bytes.empty());
 }
 

@@ -9,7 +9,7 @@ namespace {
 constexpr std::string_view kRequiredSuffix = " NOT NULL";
 
 // Paimon stores milliseconds for a TIME of any precision.
-std::string comparable_type(std::string name) { return name.starts_with("TIME(") ? "TIME(0)" : name; }
+std::string comparable_type(const std::string& name) { return name.starts_with("TIME(") ? "TIME(0)" : name; }
 
 // `members` is a field of a row, or an object with the name and type of an element, key or value.
 lake::LakeField lake_field_of_json(Json members, bool with_ids) {

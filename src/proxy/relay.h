@@ -33,7 +33,7 @@ class Relay {
   void end_response(rpc::Payload& out);
 
   struct Awaited {
-    rpc::ApiKey api{};
+    rpc::ApiKey api;
     rpc::RequestId id;
     bool too_large = false;
   };

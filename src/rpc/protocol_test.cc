@@ -29,7 +29,7 @@ class EchoProtocol final : public Protocol {
     one_is_alone_ = is_alone;
     most_running = std::max(most_running, ++running_);
     async::WaitList nothing(loop_);
-    const std::chrono::milliseconds duration(std::atoi(text.c_str()));
+    const std::chrono::milliseconds duration(std::strtol(text.c_str(), nullptr, 10));
     const auto result = co_await nothing.wait(async::Deadline::after(loop_, duration, context.deadline.stop));
     --running_;
     stopped += result == async::WaitResult::kStopped ? 1 : 0;

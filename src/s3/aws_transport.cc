@@ -345,8 +345,8 @@ class JoinThreads {
   }
 
  private:
-  static inline std::mutex mutex_;
-  static inline int transports_ = 0;
+  static inline std::mutex mutex_;    // NOLINT(readability-identifier-naming)
+  static inline int transports_ = 0;  // NOLINT(readability-identifier-naming)
 };
 
 class AwsTransport final : public Transport {

@@ -28,7 +28,7 @@ Status first_failure(std::vector<Status> outcomes) {
 
 }  // namespace
 
-Task<Status> write_note(const Vault& vault, async::EventLoop& loop, std::string path,
+Task<Status> write_note(const Vault& vault, async::EventLoop& loop, const std::string& path,
                         std::vector<File> files) {
   Checkpoint note;
   note.time = note.recovery_point = Timestamp(0);

@@ -17,7 +17,7 @@ inline constexpr std::string_view kJournalDir = "journal";
 inline constexpr std::string_view kDamagedDir = "damaged";
 
 // Writes the objects of `files` into a note at `path`, which is relative to the vault.
-async::Task<Status> write_note(const Vault& vault, async::EventLoop& loop, std::string path,
+async::Task<Status> write_note(const Vault& vault, async::EventLoop& loop, const std::string& path,
                                std::vector<File> files);
 
 struct Expired {

@@ -89,7 +89,7 @@ class TableSurveyor {
     std::ranges::move(found.files, std::back_inserter(survey_.files));
   }
 
-  Task<Result<FoundDocument>> find_offsets_file(std::string uri) const {
+  Task<Result<FoundDocument>> find_offsets_file(const std::string& uri) const {
     const std::string directory =
         model::remote_paths::lake_table_dir(table().info.path, table().info.table_id);
     return find_document(original_, fmt::format("{}/metadata/{}", directory, last_name(uri)), uri);

@@ -11,7 +11,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-void run_with_remote_storage(std::vector<ClusterFault> faults) {
+void run_with_remote_storage(const std::vector<ClusterFault>& faults) {
   set_up_logging();
   Outcome sum;
   for (const uint64_t seed : seeds(1, 40)) {

@@ -91,7 +91,8 @@ class Driver {
   // Calls a member of the source on its thread.
   template <class Member, class... Arguments>
   auto ask(Member member, Arguments... arguments) {
-    return worker_.blocking([=, this] { return (source_.*member)(arguments...); });
+    return worker_.blocking(
+        [this, member, ... arguments = std::move(arguments)] { return (source_.*member)(arguments...); });
   }
   // Does the same for a pass, whose next query then waits as --repair-load demands.
   template <class R, class... Parameters, class... Arguments>

@@ -81,10 +81,10 @@ class GroupHistory {
 
   // Holds a response back until the next store().
   template <class Outcome>
-  auto respond(ModelConsumer& consumer, void (GroupHistory::*receive)(ModelConsumer&, Outcome)) {
+  auto respond(ModelConsumer& consumer, void (GroupHistory::*receive)(ModelConsumer&, const Outcome&)) {
     consumer.step = Step::kWait;
     ++unanswered_;
-    return [=, this, &consumer, request = ++consumer.request](Outcome outcome) {
+    return [=, this, &consumer, request = ++consumer.request](const Outcome& outcome) {
       --unanswered_;
       held_.push_back([=, this, &consumer] {
         if (consumer.request == request) (this->*receive)(consumer, outcome);
@@ -115,7 +115,7 @@ class GroupHistory {
                   now_, respond(consumer, &GroupHistory::joined));
   }
 
-  void joined(ModelConsumer& consumer, JoinOutcome outcome) {
+  void joined(ModelConsumer& consumer, const JoinOutcome& outcome) {
     consumer.step = Step::kJoin;
     if (outcome.error == Code::kMemberIdRequired) consumer.claim.member_id = outcome.member_id;
     if (outcome.error != Code::kNone) return handle(consumer, outcome.error);
@@ -141,7 +141,7 @@ class GroupHistory {
     groups_->sync("g", std::move(request), now_, respond(consumer, &GroupHistory::synced));
   }
 
-  void synced(ModelConsumer& consumer, SyncOutcome outcome) {
+  void synced(ModelConsumer& consumer, const SyncOutcome& outcome) {
     consumer.step = Step::kJoin;
     if (outcome.error != Code::kNone) return handle(consumer, outcome.error);
     const bool revokes = !std::ranges::includes(outcome.assignment, consumer.owned);

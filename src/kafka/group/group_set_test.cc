@@ -42,7 +42,7 @@ class GroupSetTest : public testing::Test {
   }
   Joining join(MemberJoin request) {
     auto outcome = std::make_shared<std::optional<JoinOutcome>>();
-    groups_->join("g", std::move(request), now_, [outcome](JoinOutcome result) { *outcome = result; });
+    groups_->join("g", std::move(request), now_, [outcome](const JoinOutcome& result) { *outcome = result; });
     return outcome;
   }
   Code join_error(MemberJoin request) { return join(std::move(request))->value().error; }
@@ -51,7 +51,7 @@ class GroupSetTest : public testing::Test {
   }
   SyncOutcome sync(MemberSync request) {
     std::optional<SyncOutcome> outcome;
-    groups_->sync("g", std::move(request), now_, [&](SyncOutcome result) { outcome = result; });
+    groups_->sync("g", std::move(request), now_, [&](const SyncOutcome& result) { outcome = result; });
     return outcome.value();
   }
   // Forms a stable group of one member, whose assignment is the byte 7.
@@ -60,7 +60,7 @@ class GroupSetTest : public testing::Test {
     EXPECT_EQ(sync({.claim = member, .assignments = {{member.member_id, {7}}}}).assignment, Buffer{7});
     return member;
   }
-  Code commit(const MemberClaim& member, int32_t bucket = 0, std::string metadata = "") {
+  Code commit(const MemberClaim& member, int32_t bucket = 0, const std::string& metadata = "") {
     const model::TableBucket key{model::TableId(1), std::nullopt, model::BucketId(bucket)};
     return groups_->commit("g", member, {{key, {.offset = model::Offset(5), .metadata = metadata}}}, now_);
   }

@@ -162,7 +162,7 @@ Status check_pipeline_setting(const Pipeline& pipeline, std::string_view key, st
   }
   if (rule->is_file && (!value.starts_with('/') || value.contains('\0')))
     return make_error(ErrorCode::kInvalidConfig, "--{}: expected an absolute path on the server", key);
-  if (rule->choices.empty() || contains(split(rule->choices, ','), value)) return {};
+  if (rule->choices.empty() || strom::contains(split(rule->choices, ','), value)) return {};
   const bool needs_registry = rule->choices.contains("registry") && (value == "avro" || value == "protobuf");
   return make_error(ErrorCode::kInvalidConfig, "invalid --{} '{}'; valid values: {}{}", key, excerpt(value),
                     rule->choices, needs_registry ? ". Use registry for Avro and Protobuf" : "");

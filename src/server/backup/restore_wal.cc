@@ -23,7 +23,7 @@ Task<Status> seal_whole_stream(remote::wal::Stream stream) {
 
 }  // namespace
 
-Task<Status> mark_stream_closed(remote::wal::Stream stream, uint64_t objects) {
+Task<Status> mark_stream_closed(const remote::wal::Stream& stream, uint64_t objects) {
   const auto& [files, loop, deadline] = stream.store();
   Nodes marker;
   set_counter(marker, fmt::format("{}/{}", model::kWalFloorsNode, stream.name()),

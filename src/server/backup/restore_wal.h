@@ -11,7 +11,7 @@
 namespace strom::server::backup {
 
 // Records how many objects a stream has committed, after its writer has stopped.
-async::Task<Status> mark_stream_closed(remote::wal::Stream stream, uint64_t objects);
+async::Task<Status> mark_stream_closed(const remote::wal::Stream& stream, uint64_t objects);
 
 // Ends all writes to diskless tables. The restore must have been recorded, so that no new stream is used.
 async::Task<Status> seal_all_streams(remote::wal::Store store);

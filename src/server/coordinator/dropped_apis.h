@@ -20,6 +20,7 @@ void write_dropped_tables(const DroppedTables::Entries& entries, Message& messag
 
 // Of a DropTableRequest or a DropDatabaseRequest.
 template <class Request>
+// NOLINTNEXTLINE(performance-unnecessary-value-param): It is moved.
 DropRequest drop_request(const Request& request, std::string client) {
   DropRequest drop{.ignore_if_missing = request.ignore_if_not_exists(), .client = std::move(client)};
   if (!request.has_options()) return drop;

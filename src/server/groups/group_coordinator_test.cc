@@ -62,7 +62,7 @@ class GroupCoordinatorTest : public ::testing::Test {
     const auto outcome = std::make_shared<std::optional<Status>>();
     on_loop([&] {
       coordinator_->submit(
-          {consistency, std::move(operation), [outcome](Status status) { *outcome = status; }});
+          {consistency, std::move(operation), [outcome](const Status& status) { *outcome = status; }});
     });
     return outcome;
   }
@@ -70,12 +70,12 @@ class GroupCoordinatorTest : public ::testing::Test {
     site_.site.world.run_until([&] { return outcome->has_value(); }, 1min);
     return outcome->value().code();
   }
-  ErrorCode inspect(std::function<void(kafka::GroupSet&, kafka::GroupTime)> look,
+  ErrorCode inspect(const std::function<void(kafka::GroupSet&, kafka::GroupTime)>& look,
                     GroupConsistency consistency = GroupConsistency::kConfirmed) {
     return await(
         submit([look](auto& groups, auto now, auto finish) { look(groups, now), finish(); }, consistency));
   }
-  Outcome commit(int64_t offset, std::string group = "g") {
+  Outcome commit(int64_t offset, const std::string& group = "g") {
     return submit([=](kafka::GroupSet& groups, kafka::GroupTime now, GroupRequest::Finish finish) {
       EXPECT_EQ(groups.commit(group, {}, {{kRead, {model::Offset(offset)}}}, now), kafka::Code::kNone);
       finish();
@@ -95,7 +95,7 @@ class GroupCoordinatorTest : public ::testing::Test {
                   {.member = {.session_timeout = 10s, .protocols = {{"range", {1}}}},
                    .protocol_type = "consumer",
                    .confirms_member_id = false},
-                  now, [&member, finish = std::move(finish)](kafka::JoinOutcome outcome) mutable {
+                  now, [&member, finish = std::move(finish)](const kafka::JoinOutcome& outcome) mutable {
                     member = {outcome.member_id, std::nullopt, outcome.generation};
                     finish();
                   });

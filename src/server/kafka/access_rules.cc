@@ -2,6 +2,7 @@
 
 namespace strom::server {
 
+// NOLINTNEXTLINE(readability-function-size): The table has a line per API.
 const KafkaRule* find_kafka_rule(kafka::ApiKey key) {
   using enum kafka::ApiKey;
   using enum KafkaRule::Subject;

@@ -30,6 +30,7 @@ kafka::MemberJoin member_join_of(const KafkaCall& call, const kafka::JoinGroupRe
 }
 
 // Not a coroutine, so that the request's memory is released before the wait.
+// NOLINTNEXTLINE(performance-unnecessary-value-param)
 Task<Result<kafka::JoinOutcome>> begin_join(const KafkaCall& call, kafka::JoinGroupRequest request) {
   const auto target = rebalance_call(call, request.group);
   if (!target.ok()) return async::ready<Result<kafka::JoinOutcome>>(target.error());

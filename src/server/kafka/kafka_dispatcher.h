@@ -24,6 +24,7 @@ class KafkaDispatcher final : public rpc::Protocol {
   // takes its arguments by value. An error closes the connection, so errors belong in the response.
   template <class Request, class Handler>
   void on(Handler handler) {
+    // NOLINTNEXTLINE(performance-unnecessary-value-param): Most handlers keep the call.
     on_frame(Request::kKey, [handler = std::move(handler)](KafkaCall call, Slice message) {
       Result<Request> request =
           kafka::decode<Request>(Request::kKey, call.header.version, std::move(message));

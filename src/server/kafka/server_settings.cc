@@ -22,6 +22,7 @@ struct ServerSettings {
   std::vector<kafka::DescribeConfigsResponse::Config> configs = {};
 
   template <class Value>
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): They are moved.
   void add(std::string name, const Value& value, ConfigType type, std::string documentation) {
     configs.push_back({.name = std::move(name),
                        .value = fmt::to_string(value),

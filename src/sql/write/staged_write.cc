@@ -16,7 +16,7 @@ Status StagedWrite::note_partitions(const TableRows& rows, const client::RowRout
 Status StagedWrite::stage(columnar::BatchStream batches, std::vector<size_t> targets, bool utc) {
   RowConverter converter = STROM_TRY(RowConverter::make(plan_, std::move(targets), utc));
   converter.warn_with(control_.source.warn);
-  return converter.convert_all(batches, [&](TableRows rows) -> Status {
+  return converter.convert_all(batches, [&](const TableRows& rows) -> Status {
     STROM_TRY(control_.check_running());
     STROM_TRY(note_partitions(rows, converter.router()));
     return rows_.add(rows);

@@ -27,7 +27,7 @@ Result<Buffer> as_arrow_file(const arrow::RecordBatch& rows) {
 
 Status BadRows::add(std::string file, Finding finding) {
   const std::string description = finding.description;
-  findings_.try_emplace(std::move(file), std::move(finding));
+  findings_.insert({std::move(file), std::move(finding)});
   if (findings_.size() <= kMaxFindings) return {};
   return make_error(ErrorCode::kRecordTooLarge, "more than {} batches or rows cannot be tiered, such as {}",
                     kMaxFindings, description);

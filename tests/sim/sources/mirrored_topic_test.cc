@@ -51,7 +51,7 @@ Task<std::vector<TimesByOffset>> scan_mirrored_topic(SourceWorld* w, model::Tabl
 }
 
 struct MirroredTopic {
-  MirroredTopic(SourceWorld& in, const std::vector<Offset>& starts, model::Properties properties = {})
+  MirroredTopic(SourceWorld& in, const std::vector<Offset>& starts, const model::Properties& properties = {})
       : w(in), pipeline(in, path, true) {
     model::TableDescriptor descriptor = model::topic_descriptor(path.table);
     descriptor.distribution = model::Distribution{static_cast<int32_t>(starts.size())};
