@@ -65,7 +65,8 @@ Status drop_cut_record(const load::InputFile& file) {
   const bool json = arguments.format == load::FileFormat::kJson;
   if (json && part.starts_with("\xef\xbb\xbf")) part.erase(0, 3);
   std::ofstream out(arguments.file, std::ios::binary);
-  out << (json ? whole_json_records(part) : whole_csv_records(part, arguments.read));
+  // NOLINTNEXTLINE(performance-move-const-arg): The function takes its string by value.
+  out << (json ? whole_json_records(std::move(part)) : whole_csv_records(part, arguments.read));
   if (out.flush()) return {};
   return Error{ErrorCode::kStorage, "failed to rewrite the buffered upload"};
 }
