@@ -203,6 +203,7 @@ Result<backup::RestorePlan> RestoreRun::restore_standalone() {
   backup::RestorePlan plan = STROM_TRY(make_standalone_plan());
   if (arguments_.dry_run) return plan;
   protect_data_dirs(options_);
+  warn_of_foreign_data_dirs(options_);
   STROM_TRY(disk.create_directories(data_dir));
   if (lock == nullptr) lock = STROM_TRY(disk.lock(lock_file));
   plan = STROM_TRY(take_over(std::move(plan)));

@@ -8,6 +8,7 @@
 #include "base/data_dirs.h"
 #include "base/logging.h"
 #include "cli/file_access.h"
+#include "fs/uri.h"
 
 namespace strom::app {
 namespace {
@@ -36,15 +37,19 @@ void protect_data_dirs(const Options& options) {
 }
 
 void warn_of_foreign_data_dirs(const Options& options) {
-  const auto directories = data_dirs(options);
+  auto directories = data_dirs(options);
   if (::geteuid() != 0 || !directories.ok()) return;
+  if (const auto remote = fs::local_path(options.get(option::kRemoteDataDir)); remote.ok())
+    directories->push_back(*remote);
   for (const std::string& directory : *directories) {
+    std::error_code error;
+    const std::string path = std::filesystem::canonical(directory, error);  // chown -R follows no link.
     struct stat status = {};
-    if (::stat(directory.c_str(), &status) != 0 || status.st_uid == 0) continue;
+    if (error || ::stat(path.c_str(), &status) != 0 || status.st_uid == 0) continue;
     log_warn("server",
-             "running as root in another user's data directory; before that user starts a server again, "
-             "run chown -R {}:{} on it and on a local remote.data.dir path={}",
-             status.st_uid, status.st_gid, directory);
+             "running as root in another user's directory; before that user starts a server again, "
+             "run chown -R --from=0 {} on it path={}",
+             status.st_uid, path);
   }
 }
 

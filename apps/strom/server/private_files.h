@@ -13,7 +13,7 @@ namespace strom::app {
 // reach remote storage below data.dir. The server reports a failure when it opens the directories.
 void protect_data_dirs(const Options& options);
 
-// Logs a warning for each data directory of another user if this process runs as root, since the owner's
+// Logs a warning if root uses a data directory or a local remote.data.dir of another user, since the owner's
 // server cannot open what root writes there. It is no error: a container's root often uses such a directory.
 void warn_of_foreign_data_dirs(const Options& options);
 

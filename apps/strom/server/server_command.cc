@@ -106,8 +106,7 @@ Result<Options> load_options(const Arguments& arguments, const async::ResourceLi
 
 void protect_files(const Arguments& arguments, const Options& options) {
   warn_of_open_secrets(arguments.configs, options);
-  if (!arguments.roles.tablet_server) return;
-  protect_data_dirs(options);
+  if (arguments.roles.tablet_server) protect_data_dirs(options);
   warn_of_foreign_data_dirs(options);
 }
 

@@ -61,11 +61,15 @@ def test_root_is_told_how_to_return_a_data_directory_to_its_owner(shared):
         cli.strom(server, "table", "create", "t", "--column", "k INT", "--primary-key", "k")
         cli.write(server, "upsert", "t", [{"k": 1}])
         assert "running as root" not in server.text()
+    (shared / "data").rename(shared / "disk")
+    (shared / "data").symlink_to("disk")
     with Server(shared) as server:
         cli.write(server.start(), "upsert", "t", [{"k": 2}])
         server.stop()
-        [(remedy, path)] = re.findall(r"running as root .* run (.*) on it .* path=(.*)", server.text())
-    subprocess.run([*remedy.split(), path], check=True)
+        remedies = re.findall(r"running as root .* run (.*) on it .* path=(.*)", server.text())
+    assert [path for _, path in remedies] == [f"{shared}/disk", f"{shared}/disk/remote.data"]
+    for remedy, path in remedies:
+        subprocess.run([*remedy.split(), path], check=True)
     with unprivileged_server(binary, shared) as server:
         cli.write(server, "upsert", "t", [{"k": 3}])
         assert sorted(row["k"] for row in cli.scan(server, "t")) == [1, 2, 3]
