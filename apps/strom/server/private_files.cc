@@ -39,7 +39,7 @@ void protect_data_dirs(const Options& options) {
 void warn_of_foreign_data_dirs(const Options& options) {
   auto directories = data_dirs(options);
   if (::geteuid() != 0 || !directories.ok()) return;
-  if (const auto remote = fs::local_path(options.get(option::kRemoteDataDir)); remote.ok())
+  if (const auto remote = strom::fs::local_path(options.get(option::kRemoteDataDir)); remote.ok())
     directories->push_back(*remote);
   for (const std::string& directory : *directories) {
     std::error_code error;
