@@ -66,7 +66,7 @@ def test_root_is_told_how_to_return_a_data_directory_to_its_owner(shared):
     with Server(shared) as server:
         cli.write(server.start(), "upsert", "t", [{"k": 2}])
         server.stop()
-        remedies = re.findall(r"running as root .* run (.*) on it .* path=(.*)", server.text())
+        remedies = re.findall(r"running as root .* run (.*) on it path=(.*)", server.text())
     assert [path for _, path in remedies] == [f"{shared}/disk", f"{shared}/disk/remote.data"]
     for remedy, path in remedies:
         subprocess.run([*remedy.split(), path], check=True)
