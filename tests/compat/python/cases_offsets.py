@@ -21,8 +21,10 @@ async def append(table, ids):
 async def three_commits(ctx):
     """A table with ids 0..4, 5..9 and 10..14, and the commit time of each group."""
     table = await ctx.create("t", [ID])
+    writer = table.new_append().create_writer()
     for start in (0, 5, 10):
-        await append(table, range(start, start + 5))
+        # An Arrow batch is sent whole, while the batch timeout can split single rows into several commits.
+        await writer.write_arrow_batch(pa.record_batch([range(start, start + 5)], schema=pa.schema([ID]))).wait()
         await next_millisecond()
     found = await ctx.read(table, 15)
     times = [found[i][1].timestamp for i in (0, 5, 10)]

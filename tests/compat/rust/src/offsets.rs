@@ -1,7 +1,9 @@
 //! Offsets: earliest, latest, by commit time, and reading from each of them.
 
+use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use arrow::array::{Int32Array, RecordBatch};
 use fluss::client::{EARLIEST_OFFSET, FlussTable, RecordBatchLogReader};
 use fluss::metadata::TableBucket;
 use fluss::row::DataGetters;
@@ -35,8 +37,12 @@ async fn next_millisecond() {
 /// A table with ids 0..5, 5..10 and 10..15, and the commit time of each group.
 async fn three_commits(ctx: &Context) -> Result<(FlussTable<'_>, [i64; 3]), Failure> {
     let table = ctx.create("t", only_id()?, |b| b).await?;
+    let writer = table.new_append()?.create_writer()?;
+    let arrow = table.new_scan().create_record_batch_log_scanner()?.schema();
     for start in [0, 5, 10] {
-        append_ids(&table, start..start + 5).await?;
+        // An Arrow batch is sent whole, while the batch timeout can split single rows into several commits.
+        let ids = Arc::new(Int32Array::from_iter_values(start..start + 5));
+        writer.append_arrow_batch(RecordBatch::try_new(arrow.clone(), vec![ids])?)?.await?;
         next_millisecond().await;
     }
     let found = ctx.read(&table, 15).await?;

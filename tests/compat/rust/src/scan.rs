@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
-use arrow::array::{Array, ArrayRef, AsArray, Int32Array, RecordBatch, StringArray};
+use arrow::array::{Array, ArrayRef, AsArray, Float64Array, Int32Array, RecordBatch, StringArray};
 use arrow::compute::concat_batches;
 use arrow::datatypes::{Int32Type, Int64Type};
 use arrow::util::display::array_value_to_string;
@@ -106,8 +106,15 @@ async fn project_errors(ctx: &Context) -> Outcome {
 }
 
 async fn scan_batches(ctx: &Context) -> Outcome {
-    let table = filled(ctx, ROWS, 1).await?;
+    let table = filled(ctx, 0, 1).await?;
     let scanner = table.new_scan().create_record_batch_log_scanner()?;
+    // The scan must start inside a batch, so the rows are sent as one.
+    let values: Vec<ArrayRef> = vec![
+        Arc::new(Int32Array::from_iter_values(0..ROWS)),
+        Arc::new(StringArray::from_iter((0..ROWS).map(|i| (i % 3 != 2).then(|| format!("n{i}"))))),
+        Arc::new(Float64Array::from_iter_values((0..ROWS).map(|i| f64::from(i) / 4.0))),
+    ];
+    table.new_append()?.create_writer()?.append_arrow_batch(RecordBatch::try_new(scanner.schema(), values)?)?.await?;
     let columns: Vec<String> =
         scanner.schema().fields().iter().map(|f| format!("{} {}", f.name(), f.data_type())).collect();
     ctx.say(format!("schema {columns:?}"));
