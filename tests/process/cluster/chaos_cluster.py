@@ -104,7 +104,7 @@ class ChaosCluster(RoleCluster):
             assert done.returncode == 0, done.stderr
             warnings += done.stderr
         self.start_missing()
-        for table in re.findall(r"strom lake repair ([\w.]+)", warnings):
+        for table in dict.fromkeys(re.findall(r"strom lake repair ([\w.]+)", warnings)):
             self.retry("lake", "repair", table, "--yes", *self.s3_flags())
 
     def retry(self, *arguments):
