@@ -29,6 +29,10 @@ namespace strom::app {
 
 namespace {
 
+void print_warnings(const std::vector<std::string>& warnings) {
+  for (const std::string& warning : warnings) fmt::print(stderr, "warning: {}\n", warning);
+}
+
 namespace backup = server::backup;
 
 struct RestoreArguments {
@@ -202,8 +206,7 @@ Result<backup::RestorePlan> RestoreRun::restore_standalone() {
   read_embedded_store(directory);
   backup::RestorePlan plan = STROM_TRY(make_standalone_plan());
   if (arguments_.dry_run) return plan;
-  protect_data_dirs(options_);
-  warn_of_foreign_data_dirs(options_);
+  print_warnings(protect_data_dirs(options_));
   STROM_TRY(disk.create_directories(data_dir));
   if (lock == nullptr) lock = STROM_TRY(disk.lock(lock_file));
   plan = STROM_TRY(take_over(std::move(plan)));
@@ -243,10 +246,11 @@ Status restore_from_backup(const RestoreArguments& arguments) {
   const Options options = STROM_TRY(read_options(arguments.configs, arguments.overrides));
   for (const std::string& key : options.unknown_keys())
     fmt::print(stderr, "warning: the unknown configuration key {} is ignored\n", key);
+  if (!arguments.dry_run) print_warnings(foreign_data_dir_warnings(options));
   const std::string target = describe_target(options);
   RestoreRun run(arguments, options);
   const backup::RestorePlan plan = STROM_TRY(run.run());
-  for (const std::string& warning : plan.warnings) fmt::print(stderr, "warning: {}\n", warning);
+  print_warnings(plan.warnings);
   Report report(arguments.output, stdout);
   report.fact("cluster", plan.cluster);
   report.fact("target", target);

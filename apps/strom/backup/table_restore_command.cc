@@ -18,6 +18,7 @@
 #include "strom/backup/commands.h"
 #include "strom/backup/copy_source.h"
 #include "strom/backup/lake_rebase.h"
+#include "strom/server/private_files.h"
 
 namespace strom::app {
 
@@ -313,7 +314,12 @@ Status TableRestoreRun::run() {
 
 Status restore_table(const TableRestoreArguments& arguments, Session& session) {
   set_log_level(LogLevel::kError);
-  TableRestoreRun run(arguments, session, STROM_TRY(read_options(arguments.configs, arguments.overrides)));
+  const Options options = STROM_TRY(read_options(arguments.configs, arguments.overrides));
+  if (!arguments.dry_run) {
+    for (const std::string& warning : foreign_data_dir_warnings(options))
+      fmt::print(stderr, "warning: {}\n", warning);
+  }
+  TableRestoreRun run(arguments, session, options);
   return run.run();
 }
 

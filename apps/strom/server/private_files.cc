@@ -7,6 +7,7 @@
 
 #include "base/data_dirs.h"
 #include "base/logging.h"
+#include "base/remote_dirs.h"
 #include "cli/file_access.h"
 #include "fs/uri.h"
 
@@ -24,33 +25,42 @@ std::vector<std::string> data_dirs_to_protect(const Options& options) {
 
 }  // namespace
 
-void protect_data_dirs(const Options& options) {
+std::vector<std::string> protect_data_dirs(const Options& options) {
+  std::vector<std::string> warnings;
   for (const std::string& directory : data_dirs_to_protect(options)) {
     const std::filesystem::path with_slash = (std::filesystem::path(directory) / "").lexically_normal();
     std::error_code ignored;
     std::filesystem::create_directories(with_slash.parent_path().parent_path(), ignored);
     ::mkdir(directory.c_str(), 0750);
     if (!is_open_to_all(directory)) continue;
-    log_warn("server", "all local users can read the rows in a data directory; run chmod o= on it path={}",
-             directory);
+    warnings.push_back("all local users can read the rows in a data directory; run chmod o= on it path=" +
+                       directory);
   }
+  return warnings;
 }
 
-void warn_of_foreign_data_dirs(const Options& options) {
+std::vector<std::string> foreign_data_dir_warnings(const Options& options) {
   auto directories = data_dirs(options);
-  if (::geteuid() != 0 || !directories.ok()) return;
-  if (const auto remote = strom::fs::local_path(options.get(option::kRemoteDataDir)); remote.ok())
-    directories->push_back(*remote);
+  if (::geteuid() != 0 || !directories.ok()) return {};
+  std::vector<std::string> locations{options.get(option::kRemoteDataDir), options.get(option::kBackupDir)};
+  if (const auto listed = remote_dirs(options); listed.ok()) {
+    for (const RemoteDir& remote : *listed) locations.push_back(remote.path);
+  }
+  for (const std::string& location : locations) {
+    if (const auto path = strom::fs::local_path(location); path.ok()) directories->push_back(*path);
+  }
+  std::vector<std::string> warnings;
   for (const std::string& directory : *directories) {
     std::error_code error;
     const std::string path = std::filesystem::canonical(directory, error);  // chown -R follows no link.
     struct stat status = {};
     if (error || ::stat(path.c_str(), &status) != 0 || status.st_uid == 0) continue;
-    log_warn("server",
-             "running as root in another user's directory; before that user starts a server again, "
-             "run chown -R --from=0 {} on it path={}",
-             status.st_uid, path);
+    warnings.push_back(
+        fmt::format("running as root in another user's directory; before that user starts a server again, "
+                    "run chown -R --from=0 {} on it path={}",
+                    status.st_uid, path));
   }
+  return warnings;
 }
 
 void warn_of_open_secrets(std::span<const std::string> configs, const Options& options) {

@@ -3,19 +3,21 @@
 
 #include <span>
 #include <string>
+#include <vector>
 
 #include "base/options.h"
 
 namespace strom::app {
 
-// Creates the missing data directories of a secured server with mode 750, and warns of existing ones that are
-// open to all users. An unsecured server gives its rows to any local user anyway, and its clients may need to
-// reach remote storage below data.dir. The server reports a failure when it opens the directories.
-void protect_data_dirs(const Options& options);
+// Creates the missing data directories of a secured server with mode 750, and returns warnings for existing
+// ones that are open to all users. An unsecured server gives its rows to any local user anyway, and its
+// clients may need to reach remote storage below data.dir. The server reports a failure when it opens the
+// directories.
+[[nodiscard]] std::vector<std::string> protect_data_dirs(const Options& options);
 
-// Logs a warning if root uses a data directory or a local remote.data.dir of another user, since the owner's
-// server cannot open what root writes there. It is no error: a container's root often uses such a directory.
-void warn_of_foreign_data_dirs(const Options& options);
+// Returns warnings if root uses another user's data, remote or backup directory, since the owner's server
+// cannot open what root writes there. It is no error: a container's root often uses such a directory.
+std::vector<std::string> foreign_data_dir_warnings(const Options& options);
 
 // Logs a warning for each configuration file with secrets, and for a TLS key, that all users can read.
 void warn_of_open_secrets(std::span<const std::string> configs, const Options& options);

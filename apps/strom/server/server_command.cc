@@ -106,8 +106,10 @@ Result<Options> load_options(const Arguments& arguments, const async::ResourceLi
 
 void protect_files(const Arguments& arguments, const Options& options) {
   warn_of_open_secrets(arguments.configs, options);
-  if (arguments.roles.tablet_server) protect_data_dirs(options);
-  warn_of_foreign_data_dirs(options);
+  if (arguments.roles.tablet_server) {
+    for (const std::string& warning : protect_data_dirs(options)) log_warn("server", "{}", warning);
+  }
+  for (const std::string& warning : foreign_data_dir_warnings(options)) log_warn("server", "{}", warning);
 }
 
 void say_what_runs(const Arguments& arguments, const Options& options, const server::Server& server) {

@@ -13,6 +13,7 @@ import cli
 import secured
 from accounts import shared_directory, unprivileged_server
 from harness import find, poll
+from restoring import restore
 from server import BINARY, Server
 
 OPEN_SECRETS, OPEN_ROWS = "can read the secrets in", "can read the rows in"
@@ -21,6 +22,14 @@ SORT = "SELECT md5(range::VARCHAR) AS m FROM range(1500000) ORDER BY m"
 
 def mode_of(path):
     return stat.S_IMODE(path.stat().st_mode)
+
+
+def return_to_owner(warnings):
+    """Runs the remedies that root was given, and returns their paths."""
+    remedies = re.findall(r"running as root .* run (.*) on it path=(.*)", warnings)
+    for remedy, path in remedies:
+        subprocess.run([*remedy.split(), path], check=True)
+    return [path for _, path in remedies]
 
 
 @pytest.fixture
@@ -66,13 +75,34 @@ def test_root_is_told_how_to_return_a_data_directory_to_its_owner(shared):
     with Server(shared) as server:
         cli.write(server.start(), "upsert", "t", [{"k": 2}])
         server.stop()
-        remedies = re.findall(r"running as root .* run (.*) on it path=(.*)", server.text())
-    assert [path for _, path in remedies] == [f"{shared}/disk", f"{shared}/disk/remote.data"]
-    for remedy, path in remedies:
-        subprocess.run([*remedy.split(), path], check=True)
+    assert return_to_owner(server.text()) == [f"{shared}/disk", f"{shared}/disk/remote.data"]
     with unprivileged_server(binary, shared) as server:
         cli.write(server, "upsert", "t", [{"k": 3}])
         assert sorted(row["k"] for row in cli.scan(server, "t")) == [1, 2, 3]
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="it needs root")
+def test_root_is_told_how_to_return_a_restored_directory_to_its_owner(shared):
+    binary = shutil.copy(BINARY, shared)
+    backup = ["-D", f"remote.data.dir={shared}/remote", "-D", f"strom.backup.dir={shared}/backup"]
+    with unprivileged_server(binary, shared, *backup) as server:
+        cli.strom(server, "table", "create", "t", "--column", "k INT", "--primary-key", "k")
+        cli.write(server, "upsert", "t", [{"k": 1}])
+        cli.strom(server, "backup", "now")
+    shutil.rmtree(shared / "data/metadata.store")
+    assert "running as root" not in restore(server, *backup, "--dry-run")["stderr"]
+    warnings = restore(server, *backup, "-D", "authorizer.enabled=true")["stderr"]
+    assert OPEN_ROWS in warnings
+    assert return_to_owner(warnings) == [f"{shared}/{name}" for name in ("data", "remote", "backup")]
+    with unprivileged_server(binary, shared, *backup) as server:
+        cli.write(server, "upsert", "t", [{"k": 2}])
+        assert sorted(row["k"] for row in cli.scan(server, "t")) == [1, 2]
+        config = ["--config", shared / "restore.yaml", *backup]
+        cli.strom(server, "backup", "copy", shared / "copy", *config)
+        done = cli.run(server, "table", "restore", "t", "--as", "u", "--from", shared / "copy", *config)
+        assert done.returncode == 0, done.stderr
+        assert f"{shared}/data" in return_to_owner(done.stderr)
+        assert sorted(row["k"] for row in cli.scan(server, "u")) == [1, 2]
 
 
 @pytest.mark.parametrize(
