@@ -14,11 +14,23 @@ FIELDS = [
 ]
 
 
+def row_of(i):
+    return [i, None if i % 3 == 2 else f"n{i}", i / 4, [str(i)] * (i % 3)]
+
+
+async def with_one_batch(ctx):
+    """An Arrow batch is sent whole, while the batch timeout can split single rows into several batches."""
+    table = await ctx.create("t", FIELDS)
+    batch = pa.record_batch(list(zip(*map(row_of, range(10)), strict=True)), schema=pa.schema(FIELDS))
+    await table.new_append().create_writer().write_arrow_batch(batch).wait()
+    return table
+
+
 async def filled(ctx, rows=10, name="t", **options):
     table = await ctx.create(name, FIELDS, **options)
     writer = table.new_append().create_writer()
     for i in range(rows):
-        writer.append([i, None if i % 3 == 2 else f"n{i}", i / 4, [str(i)] * (i % 3)])
+        writer.append(row_of(i))
     await writer.flush()
     return table
 
@@ -81,7 +93,7 @@ async def scan_as_arrow(ctx):
 
 @case()
 async def scan_batches(ctx):
-    table = await filled(ctx)
+    table = await with_one_batch(ctx)
     scanner = await table.new_scan().create_record_batch_log_scanner()
     scanner.subscribe(0, fluss.EARLIEST_OFFSET)
     rows, offsets = 0, []
@@ -145,7 +157,7 @@ async def scan_async_iteration(ctx):
 
 @case()
 async def limit_scan(ctx):
-    table = await filled(ctx)
+    table = await with_one_batch(ctx)
     table_id = table.get_table_info().table_id
     bucket = fluss.TableBucket(table_id, 0)
     for limit in (1, 3, 10, 100):
