@@ -23,7 +23,7 @@ LARGEST_CACHED_BYTES = 64 << 10
 
 s3, sts, one_at_a_time = create_backend_app("s3"), create_backend_app("sts"), threading.Lock()
 list_whole_bucket = S3Backend.list_objects
-cached_reads = {}  # The responses by path and range.
+cached_reads = {}  # The responses by path and range, so a client must address each bucket in one style, and only one by host.
 
 
 def list_prefix(backend, bucket, prefix, *arguments, **options):
