@@ -40,9 +40,13 @@ PASSWORD = "password-of-the-source"
 
 def use_python(reader, tools):
     environment = tool_output(ROOT / "tools/python_env", ROOT / "tests" / tools / "requirements.txt")
+    reader.runners["python"] = lambda code: reader.execute(f"{environment}/bin/python", "-uc", code)
+
+
+def use_pyfluss(reader):
+    python = tool_output(ROOT / "tests/compat/python/interpreter")
     # The threads of pyfluss can abort an interpreter that is shutting down.
-    ending = "import os; os._exit(0)" if tools == "compat/python" else ""
-    reader.runners["python"] = lambda code: reader.execute(f"{environment}/bin/python", "-uc", code + ending)
+    reader.runners["python"] = lambda code: reader.execute(python, "-uc", code + "import os; os._exit(0)")
 
 
 def as_text(rows):
@@ -70,7 +74,7 @@ def create_trips(reader):
 @follows("getting-started", "guides/tables", "guides/serve-lookups")
 def test_tables_and_lookups(reader, standalone):
     standalone.start()
-    use_python(reader, "compat/python")
+    use_pyfluss(reader)
     reader.run()
 
 
@@ -156,7 +160,7 @@ def test_clients_use_the_first_table(reader, standalone):
         class_path = tool_output(ROOT / "tools/java_program", "1.0.0", sources / "main", sources / "client-1.0.0")
         return reader.execute("java", *SMALL_JVM, "--add-opens=java.base/java.nio=ALL-UNNAMED", "-cp", class_path, "Append.java")
 
-    use_python(reader, "compat/python")
+    use_pyfluss(reader)
     reader.runners["java"] = run_java
     reader.run()
     assert scan(standalone, "temperatures") == [{"sensor": "roof", "celsius": 21.5}, {"sensor": "attic", "celsius": 25}]
