@@ -5,6 +5,7 @@
 
 #include "base/options.h"
 #include "base/options_dynamic.h"
+#include "fs/ownership.h"
 
 namespace strom::app {
 namespace {
@@ -38,6 +39,11 @@ bool exposes_secrets(const std::string& path) {
     return false;
   const auto settings = read_option_file(path);
   return settings.ok() && std::ranges::any_of(*settings, holds_secret);
+}
+
+void warn_of_ownership(const std::vector<std::string>& locations) {
+  for (const std::string& warning : fs::ownership_warnings(locations))
+    fmt::print(stderr, "warning: {}\n", warning);
 }
 
 }  // namespace strom::app

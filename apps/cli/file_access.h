@@ -1,7 +1,8 @@
-// Finds files with keys or rows that every local user can read.
+// Finds files that the wrong local users can read or write.
 #pragma once
 
 #include <string>
+#include <vector>
 
 namespace strom::app {
 
@@ -11,5 +12,8 @@ bool is_open_to_all(const std::string& path);
 
 // Whether the path is a regular configuration file that sets a password or key and is open to all.
 bool exposes_secrets(const std::string& path);
+
+// Prints fs::ownership_warnings() for the locations that a command is about to write.
+void warn_of_ownership(const std::vector<std::string>& locations);
 
 }  // namespace strom::app

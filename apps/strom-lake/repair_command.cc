@@ -1,5 +1,6 @@
 // strom lake repair: prints what a lake table lacks, and with --yes writes it.
 #include "cli/admin/lake_commands.h"
+#include "cli/file_access.h"
 #include "cli/output/listing.h"
 #include "cli/output/row_sink.h"
 #include "cli/session.h"
@@ -182,6 +183,7 @@ Status run_repair(const RepairArguments& arguments, Session& session) {
   async::SystemRuntime runtime({.shards = 1, .pool_threads = 1, .remote_threads = 2});
   tier::Warehouse warehouse = STROM_TRY(tier::open_warehouse(runtime, session.connection(), table,
                                                              STROM_TRY(load_lake_options(arguments.lake))));
+  if (arguments.yes) warn_of_ownership({warehouse.location});
   const auto say = [&](const std::string& text) { return say_of_repair(arguments, text); };
   std::optional<tier::LakeRepair> repair(std::in_place, runtime, session.connection(), warehouse, table,
                                          options);

@@ -9,6 +9,7 @@
 #include "async/resource_limits.h"
 #include "base/logging.h"
 #include "base/options.h"
+#include "cli/file_access.h"
 #include "cli/session.h"
 #include "cli/stop_signals.h"
 #include "client/lake.h"
@@ -134,6 +135,7 @@ Status unpin_table(const TierArguments& arguments) {
     const auto lake = warehouse.catalog->open_table(table);
     if (lake.code() == ErrorCode::kTableNotExist) continue;
     if (!lake.ok()) return lake.error();
+    warn_of_ownership({warehouse.location});
     STROM_TRY((*lake)->pin(std::nullopt));
     found = true;
   }

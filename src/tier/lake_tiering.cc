@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <semaphore>
 
+#include "base/logging.h"
+#include "fs/ownership.h"
 #include "model/lake_path.h"
 #include "tier/bucket_copy.h"
 #include "tier/lake_rows.h"
@@ -52,6 +54,8 @@ Result<Warehouse*> TieringResources::warehouse_of(const model::TableInfo& table)
     if (const auto known = warehouses_.find(identity); known != warehouses_.end()) return &known->second;
   }
   Warehouse opened = STROM_TRY(open_warehouse(runtime_, table, options_));
+  for (const std::string& warning : fs::ownership_warnings({opened.location}))
+    log_warn("lake", "{}", warning);
   const std::scoped_lock lock(mutex_);
   return &warehouses_.try_emplace(identity, std::move(opened)).first->second;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "async/worker.h"
+#include "cli/file_access.h"
 
 namespace strom::app {
 
@@ -13,8 +14,10 @@ bool PinnedLakes::is_copied(const vault::TableNodes& table) {
 
 Status PinnedLakes::pin(const vault::TableNodes& table) {
   const model::LakeFormat format = table.info.options.lake_format.value_or(model::LakeFormat::kPaimon);
-  if (!warehouses_.contains(format))
+  if (!warehouses_.contains(format)) {
     warehouses_.emplace(format, STROM_TRY(tier::open_warehouse(runtime_, connection_, table.info, options_)));
+    warn_of_ownership({warehouses_.at(format).location});
+  }
   Pin& pin = pins_[table.info.table_id] = {table.info, table.lake, &warehouses_.at(format), ""};
   pin.description = STROM_TRY(tier::pin_for_copy(*pin.warehouse, pin.table, pin.node));
   return {};

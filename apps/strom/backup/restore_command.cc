@@ -7,6 +7,7 @@
 
 #include "base/data_dirs.h"
 #include "base/logging.h"
+#include "cli/file_access.h"
 #include "cli/option_sources.h"
 #include "cli/output/listing.h"
 #include "cli/output/report.h"
@@ -246,7 +247,7 @@ Status restore_from_backup(const RestoreArguments& arguments) {
   const Options options = STROM_TRY(read_options(arguments.configs, arguments.overrides));
   for (const std::string& key : options.unknown_keys())
     fmt::print(stderr, "warning: the unknown configuration key {} is ignored\n", key);
-  if (!arguments.dry_run) print_warnings(foreign_data_dir_warnings(options));
+  if (!arguments.dry_run) warn_of_ownership(configured_locations(options));
   const std::string target = describe_target(options);
   RestoreRun run(arguments, options);
   const backup::RestorePlan plan = STROM_TRY(run.run());

@@ -6,6 +6,7 @@
 
 #include "base/logging.h"
 #include "base/strings.h"
+#include "cli/file_access.h"
 #include "cli/option_sources.h"
 #include "cli/session.h"
 #include "client/attach_table.h"
@@ -13,12 +14,12 @@
 #include "model/features.h"
 #include "model/lake_lineage.h"
 #include "model/node_paths.h"
+#include "server/backup/restore_copy.h"
 #include "server/backup/restore_subjects.h"
 #include "server/backup/restore_tables.h"
 #include "strom/backup/commands.h"
 #include "strom/backup/copy_source.h"
 #include "strom/backup/lake_rebase.h"
-#include "strom/server/private_files.h"
 
 namespace strom::app {
 
@@ -253,6 +254,7 @@ Status TableRestoreRun::verify() {
 }
 
 Status TableRestoreRun::restore() {
+  warn_of_ownership(backup::written_locations(options_, *files_));
   STROM_TRY(send(AttachStep::kReserve, tables_->nodes()));
   STROM_TRY(place_table());
   STROM_TRY(discard_abandoned_lakes());
@@ -315,10 +317,6 @@ Status TableRestoreRun::run() {
 Status restore_table(const TableRestoreArguments& arguments, Session& session) {
   set_log_level(LogLevel::kError);
   const Options options = STROM_TRY(read_options(arguments.configs, arguments.overrides));
-  if (!arguments.dry_run) {
-    for (const std::string& warning : foreign_data_dir_warnings(options))
-      fmt::print(stderr, "warning: {}\n", warning);
-  }
   TableRestoreRun run(arguments, session, options);
   return run.run();
 }

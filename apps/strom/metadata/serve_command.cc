@@ -8,6 +8,7 @@
 #include "async/posix_disk.h"
 #include "base/logging.h"
 #include "cli/session.h"
+#include "fs/ownership.h"
 #include "process/foreground.h"
 #include "strom/metadata/commands.h"
 #include "strom/metadata/first_start.h"
@@ -129,6 +130,8 @@ Status serve_member(const ServeArguments& arguments, int& exit_status) {
   set_log_level(options.get(option::kLoggingLevel));
   for (const std::string& key : options.unknown_keys())
     log_warn("metadata", "unknown configuration keys are ignored keys={}", key);
+  for (const std::string& warning : strom::fs::ownership_warnings({options.get(option::kEtcdDataDir)}))
+    log_warn("metadata", "{}", warning);
   const MemberLaunch launch = STROM_TRY(plan_member(options, arguments.bootstrap));
   std::vector<std::string> command = STROM_TRY(member_command_line(options, launch));
   STROM_TRY(record_member_version(command[0], launch.data_dir));

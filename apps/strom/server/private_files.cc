@@ -3,13 +3,13 @@
 #include <filesystem>
 
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/data_dirs.h"
 #include "base/logging.h"
 #include "base/remote_dirs.h"
 #include "cli/file_access.h"
-#include "fs/uri.h"
+#include "model/store_settings.h"
+#include "vault/vault.h"
 
 namespace strom::app {
 namespace {
@@ -39,28 +39,18 @@ std::vector<std::string> protect_data_dirs(const Options& options) {
   return warnings;
 }
 
-std::vector<std::string> foreign_data_dir_warnings(const Options& options) {
-  auto directories = data_dirs(options);
-  if (::geteuid() != 0 || !directories.ok()) return {};
-  std::vector<std::string> locations{options.get(option::kRemoteDataDir), options.get(option::kBackupDir)};
+std::vector<std::string> configured_locations(const Options& options) {
+  const auto directories = data_dirs(options);
+  std::vector<std::string> locations = directories.ok() ? *directories : std::vector<std::string>();
+  locations.insert(locations.end(), {options.get(option::kRemoteDataDir), options.get(option::kBackupDir),
+                                     vault::Address::parse(options.get(option::kBackupCopyDir)).directory});
   if (const auto listed = remote_dirs(options); listed.ok()) {
     for (const RemoteDir& remote : *listed) locations.push_back(remote.path);
   }
-  for (const std::string& location : locations) {
-    if (const auto path = strom::fs::local_path(location); path.ok()) directories->push_back(*path);
+  for (const auto& [key, value] : model::lake_settings(options)) {
+    if (key.ends_with(".warehouse")) locations.push_back(value);
   }
-  std::vector<std::string> warnings;
-  for (const std::string& directory : *directories) {
-    std::error_code error;
-    const std::string path = std::filesystem::canonical(directory, error);  // chown -R follows no link.
-    struct stat status = {};
-    if (error || ::stat(path.c_str(), &status) != 0 || status.st_uid == 0) continue;
-    warnings.push_back(
-        fmt::format("running as root in another user's directory; before that user starts a server again, "
-                    "run chown -R --from=0 {} on it path={}",
-                    status.st_uid, path));
-  }
-  return warnings;
+  return locations;
 }
 
 void warn_of_open_secrets(std::span<const std::string> configs, const Options& options) {

@@ -15,9 +15,8 @@ namespace strom::app {
 // directories.
 [[nodiscard]] std::vector<std::string> protect_data_dirs(const Options& options);
 
-// Returns warnings if root uses another user's data, remote or backup directory, since the owner's server
-// cannot open what root writes there. It is no error: a container's root often uses such a directory.
-std::vector<std::string> foreign_data_dir_warnings(const Options& options);
+// Returns the directories and URIs that the options tell a server to write. It opens no store.
+std::vector<std::string> configured_locations(const Options& options);
 
 // Logs a warning for each configuration file with secrets, and for a TLS key, that all users can read.
 void warn_of_open_secrets(std::span<const std::string> configs, const Options& options);

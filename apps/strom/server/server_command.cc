@@ -17,6 +17,7 @@
 #include "cli/option_sources.h"
 #include "cli/stop_signals.h"
 #include "cli/upload/upload_command.h"
+#include "fs/ownership.h"
 #include "http/gate.h"
 #include "http/service.h"
 #include "kv/rocks_stores.h"
@@ -109,7 +110,8 @@ void protect_files(const Arguments& arguments, const Options& options) {
   if (arguments.roles.tablet_server) {
     for (const std::string& warning : protect_data_dirs(options)) log_warn("server", "{}", warning);
   }
-  for (const std::string& warning : foreign_data_dir_warnings(options)) log_warn("server", "{}", warning);
+  for (const std::string& warning : strom::fs::ownership_warnings(configured_locations(options)))
+    log_warn("server", "{}", warning);
 }
 
 void say_what_runs(const Arguments& arguments, const Options& options, const server::Server& server) {

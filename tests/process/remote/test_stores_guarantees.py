@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from cli import failure, strom
+from cli import failure, run, strom
 from diskless_site import DISKLESS, wipe
 from harness import expect, poll
 from loopback_service import Reply
@@ -133,6 +133,15 @@ def test_a_store_that_verifies_no_checksum_is_used_with_a_warning(make_server, m
     Tables(server).fill()
     strom(server, "backup", "now")
     assert "remote_storage_failing" not in health_issues(server.port)
+
+
+def test_a_copy_to_a_store_that_verifies_no_checksum_prints_the_warning(make_server, make_weakened, tmp_path):
+    server = make_server({"remote.data.dir": tmp_path / "remote", "strom.backup.dir": tmp_path / "backup"}).start()
+    Tables(server).fill()
+    options = with_backups(make_weakened("oss", "checksums").front)
+    keys = {key: value for key, value in options.items() if key.startswith("fs.")}
+    done = run(server, "backup", "copy", options["remote.data.dir"], *flags(keys))
+    assert done.returncode == 0 and "the object store verifies no checksum" in done.stderr, done.stderr
 
 
 @pytest.mark.parametrize("name", [*EMULATED, *SIMULATED, *slow("old-s3")])

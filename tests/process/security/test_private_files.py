@@ -11,13 +11,16 @@ import pytest
 
 import cli
 import secured
-from accounts import shared_directory, unprivileged_server
+from accounts import NOBODY, shared_directory, unprivileged_server
 from harness import find, poll
+from lake import TierWorker
+from members import Members
 from restoring import restore
-from server import BINARY, Server
+from server import BINARY, Server, command
 
 OPEN_SECRETS, OPEN_ROWS = "can read the secrets in", "can read the rows in"
 SORT = "SELECT md5(range::VARCHAR) AS m FROM range(1500000) ORDER BY m"
+AS_ROOT = pytest.mark.skipif(os.geteuid() != 0, reason="it needs root")
 
 
 def mode_of(path):
@@ -30,6 +33,16 @@ def return_to_owner(warnings):
     for remedy, path in remedies:
         subprocess.run([*remedy.split(), path], check=True)
     return [path for _, path in remedies]
+
+
+def files_of_root(directory):
+    return [path for path in directory.rglob("*") if path.lstat().st_uid == 0]
+
+
+def foreign_directory(path):
+    path.mkdir()
+    os.chown(path, NOBODY, NOBODY)
+    return path
 
 
 @pytest.fixture
@@ -63,7 +76,7 @@ def test_clients_of_other_users_reach_the_remote_storage_of_an_unsecured_server(
         assert mode_of(shared / "data") == mode_of(shared / "data/remote.data") == 0o755
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="it needs root")
+@AS_ROOT
 def test_root_is_told_how_to_return_a_data_directory_to_its_owner(shared):
     binary = shutil.copy(BINARY, shared)
     with unprivileged_server(binary, shared) as server:
@@ -75,13 +88,14 @@ def test_root_is_told_how_to_return_a_data_directory_to_its_owner(shared):
     with Server(shared) as server:
         cli.write(server.start(), "upsert", "t", [{"k": 2}])
         server.stop()
-    assert return_to_owner(server.text()) == [f"{shared}/disk", f"{shared}/disk/remote.data"]
+    assert return_to_owner(server.text()) == [f"{shared}/disk"]
+    assert not files_of_root(shared / "disk")
     with unprivileged_server(binary, shared) as server:
         cli.write(server, "upsert", "t", [{"k": 3}])
         assert sorted(row["k"] for row in cli.scan(server, "t")) == [1, 2, 3]
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="it needs root")
+@AS_ROOT
 def test_root_is_told_how_to_return_a_restored_directory_to_its_owner(shared):
     binary = shutil.copy(BINARY, shared)
     backup = ["-D", f"remote.data.dir={shared}/remote", "-D", f"strom.backup.dir={shared}/backup"]
@@ -99,10 +113,56 @@ def test_root_is_told_how_to_return_a_restored_directory_to_its_owner(shared):
         assert sorted(row["k"] for row in cli.scan(server, "t")) == [1, 2]
         config = ["--config", shared / "restore.yaml", *backup]
         cli.strom(server, "backup", "copy", shared / "copy", *config)
-        done = cli.run(server, "table", "restore", "t", "--as", "u", "--from", shared / "copy", *config)
+        done = cli.run(server, "table", "restore", "t", "--as", "u", "--from", shared / "copy")
         assert done.returncode == 0, done.stderr
-        assert f"{shared}/data" in return_to_owner(done.stderr)
-        assert sorted(row["k"] for row in cli.scan(server, "u")) == [1, 2]
+        assert return_to_owner(done.stderr) == [f"{shared}/remote"]
+        cli.write(server, "upsert", "u", [{"k": 3}])
+        cli.strom(server, "backup", "now")
+        assert sorted(row["k"] for row in cli.scan(server, "u")) == [1, 2, 3]
+
+
+@AS_ROOT
+@pytest.mark.parametrize("lake_format", ["paimon", "iceberg"])
+def test_root_is_told_how_to_return_a_lake_and_a_copy_to_their_owner(shared, lake_format):
+    lake, copy = foreign_directory(shared / "lake"), foreign_directory(shared / "copy")
+    options = {"remote.data.dir": shared / "remote", "strom.backup.dir": shared / "backup", "strom.lake.tiering": "external",
+               "datalake.format": lake_format, f"datalake.{lake_format}.warehouse": f"file://{lake}"}
+    with Server(shared).with_options(options) as server:
+        assert return_to_owner(server.start().text()) == [str(lake)]
+        cli.strom(server, "table", "create", "t", "--column", "k INT", "--set", "table.datalake.enabled=true")
+        cli.write(server, "append", "t", [{"k": 1}])
+        with TierWorker(server, shared / "worker.log") as worker:
+            cli.strom(server, "lake", "sync", "t")
+            worker.stop()
+        assert files_of_root(lake)
+        assert return_to_owner(worker.text()) == [str(lake)]
+        for words, written in [
+            (["backup", "copy", copy], [copy, lake]),
+            (["table", "restore", "t", "--as", "u", "--from", copy], [lake]),
+            (["lake", "repair", "t"], []),
+            (["lake", "repair", "t", "--yes"], [lake]),
+            (["tier", "--unpin", "t"], [lake]),
+        ]:
+            done = cli.run(server, *words)
+            assert done.returncode == 0, done.stderr
+            assert return_to_owner(done.stderr) == list(map(str, written)), words
+            assert not files_of_root(lake) + files_of_root(copy), words
+
+
+@AS_ROOT
+def test_root_is_told_how_to_return_metadata_to_its_owner(shared):
+    target = shared / "data"
+    with unprivileged_server(shutil.copy(BINARY, shared), shared) as server:
+        cli.strom(server, "table", "create", "t", "--column", "k INT")
+    assert command("metadata", "export", target, shared / "export")[0] == 0
+    shutil.rmtree(target / "metadata.store")
+    status, _, warnings = command("metadata", "import", target, shared / "export")
+    assert status == 0 and files_of_root(target)
+    with Members(shared / "members", "a") as members:
+        member = foreign_directory(members.directory / "a")
+        members.start("--bootstrap")
+    assert return_to_owner(warnings + members.log("a")) == [str(target), str(member)]
+    assert not files_of_root(target) + files_of_root(member)
 
 
 @pytest.mark.parametrize(
