@@ -56,6 +56,18 @@ TEST(DoctorRules, EtcdVersionMembersAndTls) {
   EXPECT_EQ(summary(evidence), "warning metadata-store;note metadata-store;");
 }
 
+TEST(DoctorRules, OnlyTheRemedyForS3NamesItsEndpoint) {
+  for (const std::string root : {"s3://b/r", "gs://b/r", "file:/r", "/r"}) {
+    Evidence evidence = sound_cluster();
+    client::RemoteStorageStatus& remote = evidence.cluster.tablet_servers[0].status->remote;
+    remote.root = root;
+    remote.error = "Permission denied";
+    Findings findings;
+    check_remote_storage(evidence, findings);
+    EXPECT_EQ(findings.at(0).remedy.contains("s3.endpoint"), root.starts_with("s3:")) << root;
+  }
+}
+
 // The findings that no test on loopback can provoke, and their order.
 TEST(DoctorRules, SettingsOfOtherMachines) {
   Evidence evidence = sound_cluster();

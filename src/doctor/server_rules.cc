@@ -114,7 +114,7 @@ std::string remote_storage_remedy(const client::RemoteStorageStatus& remote) {
                        remote.config_key);
   if (remote.state == "unshared")
     return "Mount the same storage at this path on all servers, or use an object store.";
-  if (store_kind_of(remote.root).value_or(StoreKind::kS3) != StoreKind::kS3)
+  if (store_kind_of(remote.root) != StoreKind::kS3)
     return "Restore access to the store, which `strom doctor --store` checks. Uploads resume by themselves.";
   return "Restore access to the store, and check s3.endpoint if it is up. Uploads resume by themselves.";
 }
