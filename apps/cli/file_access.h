@@ -1,4 +1,4 @@
-// Finds files that the wrong local users can read or write.
+// Finds files with keys or rows that every local user can read, or that the server's user cannot.
 #pragma once
 
 #include <string>

@@ -39,8 +39,9 @@ Result<Warehouse> open_with_tokens(async::Runtime& runtime, model::LakeFormat fo
   if (request_token)
     access.store =
         open_vended_store(std::move(access.store), access.cloud, catalog, std::move(request_token));
-  Warehouse warehouse{std::move(access.store), nullptr, endpoint_of(format, options, catalog),
-                      model::setting_or(catalog, "warehouse")};
+  Warehouse warehouse{std::move(access.store), nullptr, endpoint_of(format, options, catalog)};
+  if (std::string location = model::setting_or(catalog, "warehouse"); location.contains('/'))
+    warehouse.location = std::move(location);
 #ifdef STROM_WITH_paimon
   if (format == model::LakeFormat::kPaimon)
     warehouse.catalog = STROM_TRY(paimon::open_catalog(catalog, *warehouse.store));

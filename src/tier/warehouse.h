@@ -17,7 +17,7 @@ struct Warehouse {
   std::unique_ptr<lake::Store> store;
   std::unique_ptr<columnar::Catalog> catalog;  // uses the store
   std::string endpoint = {};                   // With a path, it identifies a file. It has no secrets.
-  std::string location = {};                   // This is the option `warehouse`.
+  std::string location = {};                   // It is empty if the catalog knows the warehouse by a name.
   std::optional<model::TableId> only_table = std::nullopt;  // Its credentials reach no other table.
 };
 

@@ -2,6 +2,7 @@
 
 #include "base/object_stores.h"
 #include "capture.h"
+#include "fs/ownership.h"
 #include "model/store_settings.h"
 #include "text/progress.h"
 
@@ -78,6 +79,7 @@ class BackupCopy {
     const auto files = STROM_TRY(open_original(cluster, options));
     const vault::Original original{*files, loop(), cluster.roots};
     STROM_TRY(wait_for([&] { return vault.claim(loop(), cluster.cluster); }));
+    std::ranges::for_each(ownership_warnings_, request_.warn);
     std::vector<std::string> warnings;
     CapturedState state = STROM_TRY(capture_state({hold_, lakes_, original, warnings}, cluster));
     std::ranges::for_each(warnings, request_.warn);
@@ -167,6 +169,9 @@ class BackupCopy {
 
   admin::Session& session_;
   const CopyRequest& request_;
+  // These are found before the directory is created, and printed once it is known to be a copy.
+  const std::vector<std::string> ownership_warnings_ =
+      fs::ownership_warnings({vault::Address::parse(request_.destination).directory});
   async::SystemRuntime runtime_{kCopyThreads};
   const uint64_t id_ = runtime_.random();
   BackupHold hold_;

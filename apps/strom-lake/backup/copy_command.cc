@@ -7,14 +7,12 @@
 
 #include "base/logging.h"
 #include "base/quantity.h"
-#include "cli/file_access.h"
 #include "cli/output/report.h"
 #include "cli/session.h"
 #include "copy.h"
 #include "rpc/login_properties.h"
 #include "strom-lake/lake_options.h"
 #include "strom-lake/subcommands.h"
-#include "vault/vault.h"
 
 namespace strom::app {
 
@@ -60,7 +58,6 @@ Result<CopySummary> copy_with(const CopyArguments& arguments, model::Properties 
   if (arguments.supervised) server.login.resolved = rpc::take_login(options);
   const auto session = STROM_TRY(open_session(server));
   set_log_level(LogLevel::kWarn);  // Stores and catalogs log the guarantees that they lack.
-  warn_of_ownership({vault::Address::parse(arguments.destination).directory});
   std::signal(SIGINT, interrupt_copy);
   std::signal(SIGTERM, interrupt_copy);
   std::signal(SIGALRM, [](int) { _exit(1); });

@@ -1,6 +1,7 @@
 // strom backup list and strom backup verify: the checkpoints of a copy. They need no server.
 #include "async/run_blocking.h"
 #include "async/system_runtime.h"
+#include "cli/file_access.h"
 #include "cli/option_sources.h"
 #include "cli/output/report.h"
 #include "cli/session.h"
@@ -73,8 +74,10 @@ Status report_copy_damage(const OpenedCopy& copy, vault::Verification found) {
   async::EventLoop& loop = copy.runtime.loop(0);
   const std::string note = fmt::format("{}/{:016x}", vault::kDamagedDir, copy.runtime.random());
   Status noted;
-  if (!found.damaged.empty())
+  if (!found.damaged.empty()) {
+    warn_of_ownership({copy.vault.root()});
     noted = async::run_blocking(loop, [&] { return write_note(copy.vault, loop, note, found.damaged); });
+  }
   return make_error(ErrorCode::kCorruptRecord, "{} of {} checkpoints cannot be restored in full: {}\n{}",
                     std::ranges::count_if(found.checkpoints, is_damaged), found.checkpoints.size(),
                     last->damage,

@@ -247,7 +247,7 @@ Status restore_from_backup(const RestoreArguments& arguments) {
   const Options options = STROM_TRY(read_options(arguments.configs, arguments.overrides));
   for (const std::string& key : options.unknown_keys())
     fmt::print(stderr, "warning: the unknown configuration key {} is ignored\n", key);
-  if (!arguments.dry_run) warn_of_ownership(configured_locations(options));
+  if (!arguments.dry_run) warn_of_ownership(server_locations(options));
   const std::string target = describe_target(options);
   RestoreRun run(arguments, options);
   const backup::RestorePlan plan = STROM_TRY(run.run());

@@ -14,12 +14,12 @@
 #include "model/features.h"
 #include "model/lake_lineage.h"
 #include "model/node_paths.h"
-#include "server/backup/restore_copy.h"
 #include "server/backup/restore_subjects.h"
 #include "server/backup/restore_tables.h"
 #include "strom/backup/commands.h"
 #include "strom/backup/copy_source.h"
 #include "strom/backup/lake_rebase.h"
+#include "strom/server/private_files.h"
 
 namespace strom::app {
 
@@ -254,7 +254,7 @@ Status TableRestoreRun::verify() {
 }
 
 Status TableRestoreRun::restore() {
-  warn_of_ownership(backup::written_locations(options_, *files_));
+  warn_of_ownership(table_locations(options_));
   STROM_TRY(send(AttachStep::kReserve, tables_->nodes()));
   STROM_TRY(place_table());
   STROM_TRY(discard_abandoned_lakes());

@@ -10,7 +10,6 @@
 #include "async/run_blocking.h"
 #include "async/system_runtime.h"
 #include "base/logging.h"
-#include "cli/file_access.h"
 #include "metastore/zookeeper.h"
 #include "process/descriptor.h"
 #include "strom/commands.h"
@@ -66,7 +65,6 @@ Status import_metadata(const Arguments& arguments) {
   MetadataNodes nodes = STROM_TRY(read_metadata(arguments.file == "-" ? std::cin : file));
   nodes.erase("/");
   const StoreLocation target = STROM_TRY(import_target(arguments));
-  warn_of_ownership({target.data_dir});
   STROM_TRY(import_nodes(target, nodes));
   fmt::print("{} nodes at {}\n", nodes.size(), target.root);
   return {};

@@ -6,6 +6,7 @@
 
 #include "async/run_blocking.h"
 #include "async/system_runtime.h"
+#include "cli/file_access.h"
 #include "metastore/cluster_store.h"
 #include "metastore/embedded.h"
 #include "model/assignment.h"
@@ -217,6 +218,7 @@ Status import_nodes(const StoreLocation& target, MetadataNodes nodes) {
     STROM_TRY(check_own_directory(runtime.disk(), target.data_dir, nodes));
     STROM_TRY(check_one_replica_holder(nodes));
     lock = STROM_TRY(lock_data_dir(runtime.disk(), target.data_dir));
+    warn_of_ownership({target.data_dir});
   }
   return async::run_blocking(runtime.loop(0), [&] { return import_into(runtime, target, nodes); });
 }

@@ -1,5 +1,6 @@
 #include "strom/server/private_files.h"
 
+#include <algorithm>
 #include <filesystem>
 
 #include <sys/stat.h>
@@ -39,17 +40,24 @@ std::vector<std::string> protect_data_dirs(const Options& options) {
   return warnings;
 }
 
-std::vector<std::string> configured_locations(const Options& options) {
-  const auto directories = data_dirs(options);
-  std::vector<std::string> locations = directories.ok() ? *directories : std::vector<std::string>();
-  locations.insert(locations.end(), {options.get(option::kRemoteDataDir), options.get(option::kBackupDir),
-                                     vault::Address::parse(options.get(option::kBackupCopyDir)).directory});
+std::vector<std::string> table_locations(const Options& options) {
+  std::vector<std::string> locations{options.get(option::kRemoteDataDir)};
   if (const auto listed = remote_dirs(options); listed.ok()) {
     for (const RemoteDir& remote : *listed) locations.push_back(remote.path);
   }
   for (const auto& [key, value] : model::lake_settings(options)) {
-    if (key.ends_with(".warehouse")) locations.push_back(value);
+    // A warehouse without a slash may be a name in a catalog.
+    if (key.ends_with(".warehouse") && value.contains('/')) locations.push_back(value);
   }
+  return locations;
+}
+
+std::vector<std::string> server_locations(const Options& options) {
+  const auto directories = data_dirs(options);
+  std::vector<std::string> locations = directories.ok() ? *directories : std::vector<std::string>();
+  std::ranges::move(table_locations(options), std::back_inserter(locations));
+  locations.push_back(options.get(option::kBackupDir));
+  locations.push_back(vault::Address::parse(options.get(option::kBackupCopyDir)).directory);
   return locations;
 }
 

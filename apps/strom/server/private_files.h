@@ -15,8 +15,10 @@ namespace strom::app {
 // directories.
 [[nodiscard]] std::vector<std::string> protect_data_dirs(const Options& options);
 
-// Returns the directories and URIs that the options tell a server to write. It opens no store.
-std::vector<std::string> configured_locations(const Options& options);
+// Returns the configured directories or URIs of remote storage and lakes. It opens no store.
+std::vector<std::string> table_locations(const Options& options);
+// Returns those and all others that the options tell a server to write.
+std::vector<std::string> server_locations(const Options& options);
 
 // Logs a warning for each configuration file with secrets, and for a TLS key, that all users can read.
 void warn_of_open_secrets(std::span<const std::string> configs, const Options& options);

@@ -107,11 +107,11 @@ Result<Options> load_options(const Arguments& arguments, const async::ResourceLi
 
 void protect_files(const Arguments& arguments, const Options& options) {
   warn_of_open_secrets(arguments.configs, options);
+  for (const std::string& warning : strom::fs::ownership_warnings(server_locations(options)))
+    log_warn("server", "{}", warning);
   if (arguments.roles.tablet_server) {
     for (const std::string& warning : protect_data_dirs(options)) log_warn("server", "{}", warning);
   }
-  for (const std::string& warning : strom::fs::ownership_warnings(configured_locations(options)))
-    log_warn("server", "{}", warning);
 }
 
 void say_what_runs(const Arguments& arguments, const Options& options, const server::Server& server) {

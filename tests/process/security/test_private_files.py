@@ -124,12 +124,12 @@ def test_root_is_told_how_to_return_a_restored_directory_to_its_owner(shared):
 @AS_ROOT
 @pytest.mark.parametrize("lake_format", ["paimon", "iceberg"])
 def test_root_is_told_how_to_return_a_lake_and_a_copy_to_their_owner(shared, lake_format):
-    lake, copy = foreign_directory(shared / "lake"), foreign_directory(shared / "copy")
+    lake, copy = foreign_directory(shared / "home") / "lake", shared / "home/copy"
     options = {"remote.data.dir": shared / "remote", "strom.backup.dir": shared / "backup", "strom.lake.tiering": "external",
-               "datalake.format": lake_format, f"datalake.{lake_format}.warehouse": f"file://{lake}"}
+               "datalake.format": lake_format, f"datalake.{lake_format}.warehouse": f"file://{lake}/"}
     with Server(shared).with_options(options) as server:
-        assert return_to_owner(server.start().text()) == [str(lake)]
-        cli.strom(server, "table", "create", "t", "--column", "k INT", "--set", "table.datalake.enabled=true")
+        cli.strom(server.start(), "table", "create", "t", "--column", "k INT", "--set", "table.datalake.enabled=true")
+        assert return_to_owner(server.text()) == [str(lake)]
         cli.write(server, "append", "t", [{"k": 1}])
         with TierWorker(server, shared / "worker.log") as worker:
             cli.strom(server, "lake", "sync", "t")
@@ -146,7 +146,19 @@ def test_root_is_told_how_to_return_a_lake_and_a_copy_to_their_owner(shared, lak
             done = cli.run(server, *words)
             assert done.returncode == 0, done.stderr
             assert return_to_owner(done.stderr) == list(map(str, written)), words
-            assert not files_of_root(lake) + files_of_root(copy), words
+            assert not files_of_root(shared / "home"), words
+        next(path for path in (copy / "files").rglob("*") if path.is_file()).write_text("corrupt")
+        assert return_to_owner(command("backup", "verify", copy)[2]) == [str(copy)]
+        assert not files_of_root(copy)
+        (foreign_directory(shared / "documents") / "letter").touch()
+        assert "running as root" not in cli.failure(server, "backup", "copy", shared / "documents")
+
+
+@AS_ROOT
+def test_root_is_told_of_the_first_directory_that_it_creates_in_another_users(shared):
+    home = foreign_directory(shared / "home")
+    with Server(home).with_options({**secured.SECURED, "remote.data.dir": home / "new/remote"}) as server:
+        assert return_to_owner(secured.start(server).text()) == [f"{home}/data", f"{home}/new"]
 
 
 @AS_ROOT
