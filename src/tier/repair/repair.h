@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/lake.h"
+#include "model/lake_rebase.h"
 #include "tier/repair/comparison.h"
 #include "tier/sighting.h"
 #include "tier/warehouse.h"
