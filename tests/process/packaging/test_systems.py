@@ -11,8 +11,8 @@ import cli
 from server import BINARY, ROOT
 
 DEBIAN_12 = {"libboost1.81-dev", "libicu72", "openjdk-17-jdk-headless", "chromium-headless-shell", "rustc-web", "cargo-web"}
-DEBIAN_13 = {"libboost1.83-dev", "libicu76", "openjdk-21-jdk-headless", "chromium-headless-shell", "rustc", "cargo"}
-UBUNTU_24 = {"libboost1.83-dev", "libicu74", "openjdk-21-jdk-headless", "chromium-browser", "rustc-1.85", "cargo-1.85"}
+DEBIAN_13 = {"libboost1.83-dev", "libicu76", "openjdk-21-jdk-headless", "chromium-headless-shell", "rustc-web", "cargo-web"}
+UBUNTU_24 = {"libboost1.83-dev", "libicu74", "openjdk-21-jdk-headless", "chromium-browser", "rustc-1.91", "cargo-1.91"}
 DEBIAN_13.add("tzdata-legacy")
 UBUNTU_24.add("tzdata-legacy")
 DEFAULTS = {"libboost-dev", "libicu-dev", "default-jdk-headless", "chromium", "rustc", "cargo"}
