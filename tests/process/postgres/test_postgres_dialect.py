@@ -84,6 +84,11 @@ def test_expressions(both):
     assert_same(both, select_lists())
 
 
+def test_the_version_is_15_whichever_the_system_has(both):
+    strom, _ = both
+    assert strom.execute("SELECT current_setting('server_version_num')::int / 10000").fetchall() == [(15,)]
+
+
 def test_queries(both):
     assert_same(both, valid_queries())
 

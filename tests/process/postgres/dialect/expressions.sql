@@ -114,4 +114,4 @@ json_typeof(doc::json), jsonb_typeof(doc::jsonb->'price'), jsonb_array_length(do
 to_json(x), to_json(n), to_json(tz), to_json(ts), to_json(day), to_json(ints), to_jsonb(words), to_json(d), to_json(bin), json_build_object('i', i, 'n', n, 'x', x), jsonb_build_object('zz', ok, 'b', ints), json_build_array(1, x, NULL), row_to_json(ROW(i, x))
 
 -- The session
-current_user, session_user, user, current_database(), current_catalog, current_schema, current_schema(), current_schemas(true), current_setting('server_version_num')::int / 10000, current_setting('timezone'), current_setting('app.none', true), pg_catalog.lower(x)
+current_user, session_user, user, current_database(), current_catalog, current_schema, current_schema(), current_schemas(true), current_setting('server_version_num')::int / 10000 - split_part(current_setting('server_version'), '.', 1)::int, current_setting('timezone'), current_setting('app.none', true), pg_catalog.lower(x)
