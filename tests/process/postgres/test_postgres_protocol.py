@@ -193,7 +193,8 @@ def test_the_transcript_is_that_of_postgres(client, oracle, name):
 
 def test_a_login_reports_the_settings_that_postgres_does(client, oracle):
     differing = {name for name in client.settings | oracle.settings if client.settings.get(name) != oracle.settings.get(name)}
-    assert differing == {"server_version", "default_transaction_read_only"}
+    added_in_16 = set() if oracle.settings["server_version"].startswith("15.") else {"scram_iterations"}
+    assert differing == {"server_version", "default_transaction_read_only"} | added_in_16
 
 
 def test_a_pipeline_is_answered_in_order_and_an_error_ends_only_its_part(client, oracle):
