@@ -18,7 +18,7 @@ INGEST = "Ingest from PostgreSQL, against Flink CDC"
 MIRROR = "Mirrored topics, against MirrorMaker 2"
 PRODUCTION = "Production: tables, against Fluss"
 PRODUCTION_TOPICS = "Production: topics, against Kafka"
-PRODUCTION_ITSELF = "Production: Strom against itself in the easier case"
+PRODUCTION_ITSELF = "Strom against itself; only the single-row appends are replicated"
 LAKE, QUERY = "Lake tiering, against the Flink job", "SQL and loading, against DuckDB, Flink and pyarrow"
 
 SERVER_GROUPS = {LOG: figures.LOG_FIGURES, KEYED: figures.KEYED_FIGURES, SERVER: figures.SERVER_FIGURES}

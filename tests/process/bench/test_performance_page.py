@@ -87,12 +87,27 @@ def test_each_figure_stands_once_and_the_main_page_needs_the_optimized_build(opt
     assert optimized or published.NOT_OPTIMIZED in reference.split("\n## `./dev bench production`")[1].split("\n## ")[0]
 
 
+@pytest.mark.parametrize(("optimized", "build"), [(True, "Optimized"), (False, "Quick")])
+def test_every_loss_against_duckdb_is_on_the_main_page_with_its_build(optimized, build):
+    groups = {page.QUERY: [(f"query_{number}", f"Query {number}", "s", False) for number in range(12)]}
+    main = published.main_page(recorded(RUNS, "./dev bench query", groups, peer=[1] * 9, optimized=optimized))
+    rows = rows_in(main.split(f"| **{build} build, against DuckDB")[1])
+    assert rows == [f"| Query {number} | 2.00 s | 1.00 s | 0.50 × (0.50 {DASH} 0.50) |" for number in range(12)]
+
+
+@pytest.mark.parametrize("title", ["Kafka produce against a native", "Upload of one bucket", "Catch-up read through the server"])
+def test_unreplicated_rows_are_not_labelled_as_production(title):
+    text = published.main_page(RUNS) + published.reference_page(RUNS)
+    headings = [section.split("**")[0] for section in text.split("\n| **") if f"\n| {title}" in section]
+    assert headings and all("replicat" in heading and "Production" not in heading for heading in headings)
+
+
 def test_the_main_page_is_short_and_names_figures_that_exist():
     runs = []
     for command in BENCHMARKS:
         runs = recorded(runs, command)
     wanted = [row[:2] for rows in published.MAIN.values() for row in rows]
-    assert [row[:2] for rows in published.main_rows(runs).values() for row in rows] == [r for r in wanted if r[0] != page.QUERY]
+    assert [row[:2] for rows in published.main_rows(runs).values() for row in rows] == wanted
     assert len(set(wanted)) == len(wanted) <= 28
 
 
