@@ -301,7 +301,7 @@ def test_monitoring(reader, standalone, local_cluster):
     reader.run()
 
 
-@follows("operations/backup")
+@follows("operations/backup", "reference/backup")
 def test_backup_and_restore(reader, standalone, local_cluster, make_server):
     home = reader.directory
     standalone.with_options({"remote.data.dir": home / "remote", "strom.backup.dir": home / "backup"})
@@ -309,14 +309,15 @@ def test_backup_and_restore(reader, standalone, local_cluster, make_server):
     new = make_server({"remote.data.dir": home / "new-remote"})
     (home / "new.yaml").write_text("".join(f"{key}: {value}\n" for key, value in new.options.items() if value))
     create_orders(standalone.start(), "trips")
-    reader.run(until="strom backup now")
+    reader.run(until="strom cluster restore --config")
     assert rows_by_id(standalone, "trips_old") == rows_by_id(new.start(), "trips") == ORDERS
     strom(standalone, "table", "drop", "trips_old", "--purge")
-    reader.run(until="strom cluster restore")
+    strom(standalone, "backup", "now")
     standalone.stop()
     shutil.rmtree(home / "strom-data")
-    reader.run(until="--metadata-only")
+    reader.run(until="strom scan")
     assert rows_by_id(standalone.start(), "trips") == ORDERS
+    reader.run(until="--metadata-only")
 
     connect(reader, local_cluster)
     local_cluster.options["strom.backup.dir"] = home / "cluster-backup"
@@ -325,6 +326,7 @@ def test_backup_and_restore(reader, standalone, local_cluster, make_server):
     strom(local_cluster, "backup", "now")
     local_cluster.stop()
     reader.run()
+    assert rows_by_id(local_cluster, "trips") == ORDERS
     strom(standalone, "table", "create", "exported", "--from", home / "trips.arrow")
     assert rows_by_id(standalone, "exported") == ORDERS
 

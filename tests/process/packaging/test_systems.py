@@ -60,7 +60,8 @@ def test_setup_installs_and_lists_the_packages_of_the_release(bare_setup, os_rel
 @pytest.mark.parametrize("name", ["arrow", "awscrt", "duckdb", "rdkafka", "rocksdb"])
 def test_a_pinned_version_is_only_in_its_script(name):
     [version] = re.findall(r"^version=(\S+)", (ROOT / f"tools/fetch_{name}").read_text(), re.M)
-    paths = ["CMake*", "cmake", "dev", "tools", "src", "docs/install.md", ":!*requirements.txt", ":!*_test.cc"]
+    pages = ["docs/install.md", "docs/reference/deployment.md"]
+    paths = ["CMake*", "cmake", "dev", "tools", "src", *pages, ":!*requirements.txt", ":!*_test.cc"]
     pattern = rf"(^|[^0-9.]){re.escape(version)}"
     found = subprocess.check_output(["git", "grep", "-lE", pattern, "--", *paths], cwd=ROOT, text=True)
     assert found.split() == [f"tools/fetch_{name}"]
