@@ -60,8 +60,9 @@ READING = """\
 A ratio above 1 favours Strom. Its 95 % confidence interval follows in parentheses, and **an interval that includes 1 does not
 show a difference**. "/ CPU s" means rows per second of server CPU time."""
 INTRODUCTION = f"""\
-Strom and each peer ran the same workloads on one machine. The first table is from the optimized build; [SQL](#sql-and-loading) follows it.
-[Benchmark results](reference/benchmark-results.md) has all other rows, such as the cost of TLS, and the command, date and hardware of each run.
+Strom and each peer ran the same workloads on one machine. The first table is from the optimized build;
+[SQL](#sql-and-loading) follows it. [Benchmark results](reference/benchmark-results.md) has all other rows,
+such as the cost of TLS, and the command, date and hardware of each run.
 
 {READING}"""
 PRODUCTION_SHAPE = """\
@@ -165,7 +166,8 @@ def main_page(runs):
     rows = table({heading: {title: cells for _, title, _, cells in listed} for heading, listed in sections.items()})
     shape = [PRODUCTION_SHAPE] if any(heading in page.PRODUCTION_GROUPS for heading in sections) else []
     sql = sql_blocks(runs)
-    return "\n\n".join(["# Performance", GENERATED, INTRODUCTION, rows, *legend(rows + "".join(sql)), *shape, *sql, METHOD]) + "\n"
+    marks = legend(rows + "".join(sql))
+    return "\n\n".join(["# Performance", GENERATED, INTRODUCTION, rows, *marks, *shape, *sql, METHOD]) + "\n"
 
 
 def reference_page(runs):
