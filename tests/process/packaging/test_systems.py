@@ -30,7 +30,7 @@ SYSTEMS = {
 @pytest.fixture
 def bare_setup(tmp_path):
     """Runs tools/setup with a PATH on which nothing is installed, and whose apt-get only prints what it should install."""
-    for name in ("bash", "cut", "dirname", "env", "id"):
+    for name in ("bash", "cut", "df", "dirname", "env", "getconf", "id", "sed"):
         (tmp_path / name).symlink_to(shutil.which(name))
     for name, script in {"apt-get": '[ "$1" = update ] || { echo "$@"; exit 100; }', "sudo": '"$@"'}.items():
         (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")
@@ -45,7 +45,7 @@ def bare_setup(tmp_path):
 
 
 def requested(done):
-    return done.stdout.split("--no-install-recommends")[1].split()
+    return done.stdout.split("--no-install-recommends")[1].splitlines()[0].split()
 
 
 @pytest.mark.parametrize(("os_release", "expected"), SYSTEMS.values(), ids=SYSTEMS)
