@@ -5,17 +5,18 @@ set(STROM_LEVEL_CONTROL -O1 -mllvm -inline-threshold=10 -mllvm -inlinehint-thres
 set(STROM_LEVEL_COLD -O0)
 
 # strom_unity(TARGET [LEVEL level] [PCH name] [UNITS "dir..."...] [DATA_UNITS ...] [COLD_UNITS ...] [APART file...]
-# [OWN name...]): compiles the target as one translation unit, which parses the headers and instantiates their templates
-# once. The preset `debug` compiles each file alone, for clang-tidy.
+# [CONTROL_FILES prefix...] [COLD_FILES prefix...] [OWN name...]): compiles the target as one translation unit, which parses
+# the headers and instantiates their templates once. The preset `debug` compiles each file alone, for clang-tidy.
 #
 # Each argument of UNITS names subdirectories, or test files without `_test.cc`, that form a unit of their own.
 # File-local names must be unique in a unit. OWN lists names that several files define for themselves and that no header
 # uses; APART lists files that are compiled alone.
 #
 # STROM_QUICK_BUILD compiles the target at LEVEL (CONTROL) with the precompiled header PCH (core). DATA_UNITS and COLD_UNITS
-# are UNITS with another level.
+# are UNITS with another level. The files whose relative paths begin with one of CONTROL_FILES or COLD_FILES leave their units,
+# and form one of that level.
 function(strom_unity target)
-  cmake_parse_arguments(arg "" "LEVEL;PCH" "UNITS;DATA_UNITS;COLD_UNITS;APART;OWN" LEVEL CONTROL PCH core ${ARGN})
+  cmake_parse_arguments(arg "" "LEVEL;PCH" "UNITS;DATA_UNITS;COLD_UNITS;CONTROL_FILES;COLD_FILES;APART;OWN" LEVEL CONTROL PCH core ${ARGN})
   if(CMAKE_BUILD_TYPE STREQUAL "Debug")
     return()
   endif()
@@ -43,12 +44,30 @@ function(strom_unity target)
     # An option on a member would take it out of the unit, so it is set on the file that CMake generates.
     strom_quick_unit(${target} ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/Unity/unity_${group}_cxx.cxx ${level} ${arg_PCH})
   endforeach()
+  foreach(level IN ITEMS CONTROL COLD)
+    if(STROM_QUICK_BUILD AND arg_${level}_FILES)
+      strom_split_unit(${target} ${level} ${arg_PCH} ${arg_${level}_FILES})
+    endif()
+  endforeach()
   foreach(file IN LISTS arg_APART)
     strom_quick_unit(${target} ${file} ${arg_LEVEL} ${arg_PCH})
   endforeach()
   if(STROM_THIN_LTO AND target MATCHES "^strom_(base|async|auth|format|rpc|log|kv|replica|server)$")
     target_compile_options(${target} PRIVATE -flto=thin)
   endif()
+endfunction()
+
+# Moves the target's files that begin with one of the further arguments into a unit of this level.
+function(strom_split_unit target level pch)
+  string(TOLOWER ${level} group)
+  foreach(prefix IN LISTS ARGN)
+    file(GLOB members ${prefix}*.cc)
+    if(NOT members)
+      message(FATAL_ERROR "no file of ${target} begins with ${prefix}; correct its ${level}_FILES")
+    endif()
+    set_source_files_properties(${members} PROPERTIES UNITY_GROUP ${group})
+  endforeach()
+  strom_quick_unit(${target} ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/Unity/unity_${group}_cxx.cxx ${level} ${pch})
 endfunction()
 
 # Gives one translation unit its level and precompiled header, and records its object file for strom_link_by_level.
@@ -99,7 +118,7 @@ endfunction()
 # Test support shared between modules is in *_testing.{h,cc} and in the files named by SIMULATOR: it goes into
 # strom_NAME_testing, which only tests link. TEST_UNITS are the UNITS of the tests. The other options go to strom_unity.
 function(strom_module name)
-  set(unity_options LEVEL PCH UNITS DATA_UNITS COLD_UNITS APART OWN)
+  set(unity_options LEVEL PCH UNITS DATA_UNITS COLD_UNITS CONTROL_FILES COLD_FILES APART OWN)
   cmake_parse_arguments(arg "" "" "DEPS;LIBS;SIMULATOR;TEST_UNITS;${unity_options}" ${ARGN})
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/*/*.cc)
   set(tests ${sources})

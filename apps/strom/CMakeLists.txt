@@ -7,7 +7,7 @@ set(bench ${sources})
 list(FILTER bench INCLUDE REGEX "/bench/[^/]*$")
 list(REMOVE_ITEM sources ${bench})
 add_library(strom_app_bench STATIC ${bench})
-strom_unity(strom_app_bench LEVEL DATA PCH cli OWN Run)
+strom_unity(strom_app_bench PCH cli OWN Run)
 target_link_libraries(strom_app_bench PUBLIC strom_cli)
 
 add_library(strom_app STATIC ${sources})

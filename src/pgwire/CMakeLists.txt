@@ -1,1 +1,1 @@
-strom_module(pgwire LEVEL DATA DEPS base json model auth format text LIBS nlohmann_json::nlohmann_json)
+strom_module(pgwire DEPS base json model auth format text LIBS nlohmann_json::nlohmann_json)

@@ -1,5 +1,5 @@
 strom_module(sql PCH lake DEPS base async process model format text fs rpc client admin pgwire serve lake columnar tier query
-             LIBS Arrow::arrow_flight ${CMAKE_DL_LIBS} UNITS pg_catalog postgres rewrite write)
+             LIBS Arrow::arrow_flight ${CMAKE_DL_LIBS} UNITS postgres rewrite write COLD_UNITS pg_catalog)
 target_include_directories(strom_sql SYSTEM PRIVATE ${STROM_DUCKDB_DIR}/include)
 if(STROM_WITH_TESTS)
   target_include_directories(strom_sql_test SYSTEM PRIVATE ${STROM_DUCKDB_DIR}/include)

@@ -49,7 +49,7 @@ def read_catalog(reader):
 
 
 def test_the_quickstart_ends_with_a_query_over_lake_and_log(reader, standalone, tmp_path):
-    # The server starts and the flights load before strom-lake is built.
+    # The server starts and the flights load without strom-lake.
     standalone.binary = shutil.copy(BINARY, tmp_path)
     python(standalone.start(), FLIGHTS / "load.py", "--lake")
     shown = python(standalone, FLIGHTS / "show.py")

@@ -82,10 +82,9 @@ def test_only_a_changed_name_in_a_catalogue_recompiles_its_users(tmp_path):
 
 def test_the_estimate_follows_the_measured_speed():
     estimate = runpy.run_path(str(ROOT / "tools/build_progress"))["estimate"]
-    assert estimate(0, {"strom": 0}, 3) == estimate(1, {"strom": 100}, 3) == ""
-    assert estimate(100, {"strom": 100}, 600) == "; strom in under 1 min"
+    assert estimate(0, 0, 3) == estimate(1, 100, 3) == ""
+    assert estimate(100, 100, 600) == "; under 1 min left"
     draw = random.Random(1)
     for _ in range(100):
-        speed, past, left, later = draw.uniform(0.1, 99), draw.randint(2, 20), draw.randint(2, 20), draw.randint(0, 9)
-        totals = {"strom": speed * (past + left), "strom-lake": speed * (past + left + later)}
-        assert estimate(speed * past, totals, 60 * past) == f"; strom in about {left} min; strom-lake in about {left + later} min"
+        speed, past, left = draw.uniform(0.1, 99), draw.randint(2, 20), draw.randint(2, 20)
+        assert estimate(speed * past, speed * (past + left), 60 * past) == f"; about {left} min left"
