@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(strom VERSION 0.1.0 LANGUAGES C CXX)
+project(strom VERSION 0.5.0 LANGUAGES C CXX)
 
 option(STROM_TESTS "Define the test targets, if GoogleTest and Google Benchmark are installed" ${PROJECT_IS_TOP_LEVEL})
 option(STROM_WERROR "Treat warnings as errors, if the test targets are defined" ON)
@@ -23,12 +23,14 @@ if(STROM_WITH_TESTS)
 endif()
 add_subdirectory(src)
 add_subdirectory(apps/cli)
-add_subdirectory(apps/strom)
-add_custom_target(strom_product DEPENDS strom) # the executables, without tests
+add_custom_target(strom_product) # the executables, without tests
 if(STROM_WITH_LAKE)
   add_subdirectory(apps/strom-lake)
   add_dependencies(strom_product strom-lake)
 endif()
+# Ninja 1.11 starts units in this order. The short ones of apps/strom come last, so that no CPU core waits for a long one.
+add_subdirectory(apps/strom)
+add_dependencies(strom_product strom)
 if(EXISTS ${PROJECT_SOURCE_DIR}/build/etcd) # tools/fetch_etcd puts it there.
   file(CREATE_LINK ${PROJECT_SOURCE_DIR}/build/etcd ${PROJECT_BINARY_DIR}/strom-etcd SYMBOLIC)
 endif()

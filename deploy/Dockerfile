@@ -1,10 +1,11 @@
-# From the repository's root: docker build --file deploy/Dockerfile --tag strom .
+# ./dev image builds this file from the repository's root, and tags the image with the version and the commit.
 FROM debian:12-slim AS build
 # Debian's Go is too old for strom-etcd.
 COPY --from=golang:1.26-bookworm /usr/local/go /usr/local/go
 ENV PATH=/usr/local/go/bin:$PATH
 WORKDIR /src
 COPY . .
+ARG STROM_COMMIT
 RUN ./dev package && test -x build/strom-etcd/strom-etcd
 
 FROM debian:12-slim

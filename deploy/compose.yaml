@@ -100,7 +100,7 @@ services:
 
   coordinator:
     <<: *strom
-    build: { context: .., dockerfile: deploy/Dockerfile }
+    build: { context: .., dockerfile: deploy/Dockerfile, args: [STROM_COMMIT] }
     command:
       - coordinator
       - --config=/etc/strom-store/store.yaml

@@ -8,6 +8,14 @@ target_include_directories(strom_cli PUBLIC ${PROJECT_SOURCE_DIR}/apps)
 target_link_libraries(strom_cli PUBLIC strom_admin strom_client strom_load strom_process strom_s3 strom_text strom_vault CLI11::CLI11)
 target_compile_definitions(strom_cli PUBLIC STROM_VERSION="${PROJECT_VERSION}")
 
+# Every build looks up the commit. A new one compiles only this file.
+set(commit_source ${CMAKE_CURRENT_BINARY_DIR}/commit.cc)
+add_custom_target(strom_find_commit BYPRODUCTS ${commit_source} COMMENT "Looking up the commit" VERBATIM
+                  COMMAND ${CMAKE_COMMAND} -DOUTPUT=${commit_source} -P ${PROJECT_SOURCE_DIR}/cmake/commit.cmake)
+add_library(strom_commit STATIC ${commit_source})
+add_dependencies(strom_commit strom_find_commit)
+target_link_libraries(strom_cli PRIVATE strom_commit)
+
 # libbacktrace, which comes with GCC, names the functions in the stack trace of a crash.
 file(GLOB gcc_directories /usr/lib/gcc/*/*)
 find_library(BACKTRACE_LIBRARY backtrace HINTS ${gcc_directories})

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "async/signal_stack.h"
+#include "cli/version.h"
 
 #ifdef STROM_BACKTRACE_HEADER
 #include STROM_BACKTRACE_HEADER
@@ -63,9 +64,10 @@ void on_fatal_signal(int signal, siginfo_t* info, void* /*context*/) {
   ::alarm(kReportTimeoutSeconds);
   std::array<char, 17> thread{};
   ::prctl(PR_GET_NAME, thread.data());
-  write_crash_line("fatal signal received signal=SIG{} address={} thread={} version={} unix_time={}",
-                   ::sigabbrev_np(signal), info->si_code > 0 ? info->si_addr : nullptr, thread.data(),
-                   STROM_VERSION, std::time(nullptr));
+  write_crash_line(
+      "fatal signal received signal=SIG{} address={} thread={} version={} unix_time={} commit={}",
+      ::sigabbrev_np(signal), info->si_code > 0 ? info->si_addr : nullptr, thread.data(), STROM_VERSION,
+      std::time(nullptr), build_commit());
   std::array<void*, kMaxFrames> frames{};
   write_frames(frames.data(), ::backtrace(frames.data(), kMaxFrames));
   if (is_process_1) ::_exit(128 + signal);

@@ -10,6 +10,7 @@
 #include "cli/stop_signals.h"
 #include "cli/upload/upload_command.h"
 #include "cli/usage_error.h"
+#include "cli/version.h"
 #include "columnar/batch.h"
 #include "subcommands.h"
 
@@ -21,7 +22,7 @@ int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): reporte
   setenv("ARROW_DEFAULT_MEMORY_POOL", "system", 0);
   strom::load::set_arrow_readers(arrow_input_readers());
   CLI::App app{"Strom's lakehouse commands.", "strom"};
-  app.set_version_flag("--version", "strom-lake " STROM_VERSION);
+  app.set_version_flag("--version", version_line("strom-lake"));
   app.failure_message(usage_error_message);
   app.require_subcommand(0, 1);
   const std::vector<std::pair<std::string, Command>> commands{

@@ -10,6 +10,7 @@
 #include "cli/stop_signals.h"
 #include "cli/upload/upload_command.h"
 #include "cli/usage_error.h"
+#include "cli/version.h"
 #include "load/input_file.h"
 #include "strom/backup/commands.h"
 #include "strom/commands.h"
@@ -26,7 +27,7 @@ int main(int argc, char** argv) {
   report_fatal_signals();
   strom::load::set_arrow_fallback([] { return exec_strom_lake(own_command_line()); });
   CLI::App app{"Strom: a streaming storage server that speaks the Apache Fluss protocol.", "strom"};
-  app.set_version_flag("--version", "strom " STROM_VERSION);
+  app.set_version_flag("--version", version_line("strom"));
   app.failure_message(usage_error_message);
   app.require_subcommand(0, 1);  // with 1, a command that there is none of is reported as missing
   std::vector<std::pair<std::string, Command>> commands{

@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include "cli/version.h"
 #include "strom/commands.h"
 
 namespace strom::app {
@@ -7,7 +8,7 @@ namespace strom::app {
 Command add_version_command(CLI::App& app) {
   app.add_subcommand("version", "Print the version.");
   return [] {
-    fmt::print("strom {}\n", STROM_VERSION);
+    fmt::print("{}\n", version_line("strom"));
     return 0;
   };
 }
