@@ -39,9 +39,13 @@ Result<doctor::Thresholds> doctor_thresholds(const DoctorArguments& arguments) {
 }
 
 Status print_findings(Output output, const doctor::Findings& findings) {
-  Json list = Json::array();
-  std::string text = findings.empty() ? "no findings\n" : "";
+  Json report{{"findings", Json::array()}, {"advice", Json::array()}};
+  std::string found;
+  std::string advice;
   for (const doctor::Finding& finding : findings) {
+    const bool is_advice = finding.level == doctor::Level::kAdvice;
+    std::string& text = is_advice ? advice : found;
+    Json& list = report[is_advice ? "advice" : "findings"];
     list.push_back({{"level", to_string(finding.level)},
                     {"check", finding.check},
                     {"message", finding.message},
@@ -51,8 +55,10 @@ Status print_findings(Output output, const doctor::Findings& findings) {
     text += fmt::format("{}{} [{}] {}\n    {}\n", text.empty() ? "" : "\n", to_string(finding.level),
                         finding.check, message, finding.remedy);
   }
-  if (output == Output::kJson) text = json::print(Json{{"findings", list}}, {.indent = 2}) + '\n';
-  return write_out(stdout, text);
+  if (output == Output::kJson) return write_out(stdout, json::print(report, {.indent = 2}) + '\n');
+  STROM_TRY(write_out(stdout, found.empty() ? "no findings\n" : found));
+  (void)write_out(stderr, advice);  // A closed standard error must not change the exit status.
+  return {};
 }
 
 Status run_doctor(const DoctorArguments& arguments, Session& session) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/data_dirs.h"
+#include "base/options_defaults.h"
 #include "base/options_dynamic.h"
 #include "base/options_known.h"
 #include "base/remote_dirs.h"
@@ -184,6 +185,13 @@ Status Options::finish_listeners() {
 
 // What several options must be together.
 Status Options::finish() {
+  for (const SwitchedDefault& switched : switched_defaults()) {
+    const OptionRow* row = find_row(switched.key);
+    STROM_CHECK(row != nullptr, "strom.defaults names the unknown option {}", switched.key);
+    if (set_[row - kRows]) continue;
+    values_[row - kRows] =
+        parse_option_value(effective_default(*this, *row), row->kind, row->constraint).value();
+  }
   // What there is only once lies in the first of them.
   std::get<std::string>(values_[option::kDataDir.row]) = STROM_TRY(data_dirs(*this)).front();
   const std::vector<RemoteDir> dirs = STROM_TRY(remote_dirs(*this));

@@ -4,6 +4,10 @@
 // processes: `strom server` plays all roles and reads them all. options_connections.inc has the first rows,
 // and options_stores.inc the last.
 
+STROM_OPTION(kDefaults, "strom.defaults", std::string, "", kServer, one_of("0.5"),
+             "Release whose recommended defaults apply. If not set, options keep the defaults that scripts "
+             "for earlier releases rely on. An option that is set explicitly takes precedence.")
+
 // Data.
 STROM_OPTION(kDataDir, "data.dir", std::string, "./strom-data", kTablet, {},
              "Local data directory. Only one process at a time can use it.")
@@ -63,6 +67,9 @@ STROM_OPTION(kS3MaxConnections, "strom.s3.max-connections", int32_t, "32", kServ
 STROM_OPTION(kS3ClientTokens, "strom.s3.client-tokens", bool, "true", kServer, {},
              "Whether clients get tokens for the object store. Set it to false for an S3-compatible store "
              "without a security token service.")
+STROM_OPTION(kS3ReadOnlyClients, "strom.s3.read-only-clients", bool, "false", kServer, {},
+             "Whether clients get no S3 token, rather than one with the server's own permissions, when the "
+             "security token service issues no read-only one.")
 STROM_OPTION(kS3RequestTimeout, "strom.s3.request-timeout", Duration, "30 s", kServer, between(1, 3600000),
              "Timeout for one attempt of a request to an object store or its token service.")
 
@@ -489,8 +496,8 @@ STROM_OPTION(kLogWriters, "strom.log.writers", int32_t, "0", kTablet, between(0,
 STROM_OPTION(kLogSyncThreads, "strom.log.sync-threads", int32_t, "32", kTablet, between(0, 1024),
              "Number of additional threads per data directory that fsync the files of a group commit "
              "concurrently. They exist only with strom.log.sync-before-ack.")
-STROM_OPTION(kOrphansKeepTime, "strom.orphans.keep-time", Duration, "7 d", kTablet, at_least(0),
-             "Retention time in orphaned.logs for logs of dropped tables that are found at startup.")
+STROM_OPTION(kOrphansKeepTime, "strom.orphans.keep-time", Duration, "7 d", kServer, at_least(0),
+             "Retention time for logs in orphaned.logs, and for KV snapshots that an accepted loss discards.")
 STROM_OPTION(kScrubInterval, "strom.scrub.interval", Duration, "7 d", kTablet, at_least(0),
              "Interval at which logs, KV stores and snapshots are checked for corruption; 0 disables it.")
 STROM_OPTION(kScrubRate, "strom.scrub.rate", MemorySize, "10mb", kTablet, at_least(1024),

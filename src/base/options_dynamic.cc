@@ -7,6 +7,7 @@
 
 #include "base/object_stores.h"
 #include "base/options.h"
+#include "base/options_defaults.h"
 #include "base/options_known.h"
 
 namespace strom {
@@ -18,7 +19,7 @@ constexpr auto kDynamic = std::to_array<std::string_view>(
      "log.replica.min-in-sync-replicas-number", "log.retention.roll-active-segment.enabled",
      "remote.data.dirs", "remote.data.dirs.strategy", "remote.data.dirs.weights",
      "security.sasl.plain.credentials", "server.data-disk.write-limit-ratio",
-     "server.data-disk.write-recover-ratio", "strom.logging.level", "strom.quota.read-rate",
+     "server.data-disk.write-recover-ratio", "strom.defaults", "strom.logging.level", "strom.quota.read-rate",
      "strom.quota.write-rate"});
 
 constexpr auto kSecretParts =
@@ -65,7 +66,8 @@ bool has_pasted_secret(std::string_view value) {
 }  // namespace
 
 bool is_dynamic_option(std::string_view key) {
-  return key.starts_with("datalake.") || std::ranges::find(kDynamic, key) != kDynamic.end();
+  return key.starts_with("datalake.") || std::ranges::find(kDynamic, key) != kDynamic.end() ||
+         find_switched_default(key) != nullptr;
 }
 
 Status check_alterable(std::string_view key) {
@@ -74,8 +76,10 @@ Status check_alterable(std::string_view key) {
   if (is_unused_option(key)) reason = "it has no effect in Strom";
   if (std::ranges::find(option_rows(), current_option_key(key), &OptionRow::key) != option_rows().end())
     reason = "it is read only at startup, so set it in server.yaml and restart the server";
+  std::vector<std::string_view> dynamic(kDynamic.begin(), kDynamic.end());
+  for (const SwitchedDefault& switched : switched_defaults()) dynamic.push_back(switched.key);
   return make_error(ErrorCode::kConfig, "option '{}' cannot be changed at run time: {}. Dynamic options: {}",
-                    key, reason, fmt::join(kDynamic, ", "));
+                    key, reason, fmt::join(dynamic, ", "));
 }
 
 bool is_secret_option(std::string_view key) {
@@ -118,9 +122,9 @@ std::string redacted_value(std::string_view key, const std::string& value) {
 }
 
 bool is_security_option(std::string_view key) {
-  constexpr auto kPrefixes =
-      std::to_array<std::string_view>({"authorizer.", "client.security.", "security.", "strom.audit.",
-                                       "strom.internal.", "strom.security.", "super.users"});
+  constexpr auto kPrefixes = std::to_array<std::string_view>(
+      {"authorizer.", "client.security.", "security.", "strom.audit.", "strom.defaults", "strom.internal.",
+       "strom.s3.read-only-clients", "strom.security.", "super.users"});
   return std::ranges::any_of(kPrefixes, [key](std::string_view prefix) { return key.starts_with(prefix); });
 }
 

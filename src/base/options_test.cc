@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "base/data_dirs.h"
+#include "base/options_defaults.h"
 #include "base/options_dynamic.h"
 #include "base/options_render.h"
 #include "base/source_tree_testing.h"
@@ -220,9 +221,44 @@ TEST(Options, OnlyDynamicOnesCanBeAltered) {
   EXPECT_THAT(check_alterable("no.such.key").error().message, HasSubstr("unknown option"));
   size_t dynamic = 0;
   for (const OptionRow& row : option_rows()) dynamic += is_dynamic_option(row.key);
-  EXPECT_EQ(dynamic, 15u);
+  EXPECT_EQ(dynamic, 16u + switched_defaults().size());
   EXPECT_TRUE(is_secret_option("security.sasl.credentials"));
   EXPECT_FALSE(is_secret_option("data.dir"));
+}
+
+TEST(Options, TheSwitchChangesOnlyOptionsThatAreNotSet) {
+  const std::string key = "strom.s3.read-only-clients";
+  const auto is_on = [](const Result<Options>& options) {
+    return options.value().get(option::kS3ReadOnlyClients);
+  };
+  EXPECT_FALSE(is_on(load({})));
+  EXPECT_TRUE(is_on(load({{key, "true"}})));
+  EXPECT_FALSE(is_on(load({{key, "false"}, {"strom.defaults", "0.5"}})));
+  EXPECT_FALSE(is_on(load({{key, "false"}})->altered({{"strom.defaults", "0.5"}})));
+  const Options on = load({{"strom.defaults", "0.5"}}).value();
+  EXPECT_TRUE(is_on(on.altered({})));
+  EXPECT_FALSE(is_on(on.altered({{key, "false"}})));
+  EXPECT_FALSE(is_on(on.altered({{"strom.defaults", ""}})));
+  EXPECT_FALSE(is_on(on.altered({{"strom.defaults", std::nullopt}})));
+  for (const char* value : {"0.4", "0.5.0", "0.50", "true"}) {
+    EXPECT_EQ(error_of({{"strom.defaults", value}}),
+              fmt::format("-D: invalid value '{}' for strom.defaults: expected 0.5", value));
+  }
+}
+
+// The section's table starts each row with the key and its value under the switch.
+TEST(Options, ThePageOnUpgradingListsTheSwitchedDefaults) {
+  std::vector<std::string> listed;
+  std::ifstream page(source_path("docs/operations/upgrading.md"));
+  bool in_section = false;
+  for (std::string line; std::getline(page, line);) {
+    if (line.starts_with('#')) in_section = to_lower(line).contains("defaults");
+    if (in_section && line.starts_with("| `")) listed.emplace_back(split(line, '`').at(1));
+  }
+  std::vector<std::string> expected;
+  for (const SwitchedDefault& row : switched_defaults())
+    expected.push_back(fmt::format("{}: {}", row.key, row.value));
+  EXPECT_EQ(listed, expected);
 }
 
 // The sample configuration is readable by the parser once its comment signs are gone, and gives the defaults.

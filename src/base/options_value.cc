@@ -39,6 +39,7 @@ std::string range_text(const Constraint& constraint, std::string_view unit) {
 }
 
 std::string words_text(std::string_view one_of) {
+  if (!one_of.contains('|')) return std::string(one_of);
   std::string text = "one of ";
   for (std::string_view word : split(one_of, '|'))
     text += fmt::format("{}{}", text.size() > 7 ? ", " : "", word);

@@ -5,7 +5,7 @@
 namespace strom::doctor {
 
 std::string_view to_string(Level level) {
-  constexpr std::array kNames = {"error", "warning", "note"};
+  constexpr std::array kNames = {"error", "warning", "note", "advice"};
   return kNames[static_cast<size_t>(level)];
 }
 
@@ -57,8 +57,9 @@ Findings diagnose(const Evidence& evidence, const Thresholds& limits) {
   check_misrouted_keys(evidence, found);
   check_clients(evidence, found);
   check_pipelines(evidence, found);
+  check_defaults(evidence, found);
   Findings sorted;
-  for (const Level level : {Level::kError, Level::kWarning, Level::kNote}) {
+  for (const Level level : {Level::kError, Level::kWarning, Level::kNote, Level::kAdvice}) {
     for (const Finding& finding : found) {
       if (finding.level == level) sorted.push_back(finding);
     }

@@ -34,7 +34,8 @@ struct Thresholds {
 };
 
 // kError: something fails now. kWarning: something will fail or lose data. kNote: it may be intended.
-enum class Level : uint8_t { kError, kWarning, kNote };
+// kAdvice also applies to a sound cluster, so it is shown apart from the findings that scripts read.
+enum class Level : uint8_t { kError, kWarning, kNote, kAdvice };
 std::string_view to_string(Level level);
 
 struct Finding {
@@ -55,6 +56,7 @@ void check_addresses(const Evidence& evidence, Findings& findings);
 void check_open_listeners(const Evidence& evidence, Findings& findings);
 void check_authorizer(const Evidence& evidence, Findings& findings);
 void check_certificates(const Evidence& evidence, Findings& findings);
+void check_defaults(const Evidence& evidence, Findings& findings);
 bool is_wildcard_host(std::string_view host);
 
 // store_rules.cc

@@ -38,6 +38,19 @@ TEST(DoctorRules, CertificatesThatExpire) {
   EXPECT_EQ(summary(evidence), "error certificate;warning certificate;");
 }
 
+TEST(DoctorRules, AdvisesTheDefaultsOnceEveryServerKnowsThem) {
+  Evidence evidence = sound_cluster();
+  for (auto& server : evidence.cluster.tablet_servers) {
+    EXPECT_EQ(summary(evidence), "");
+    server.status->config["strom.defaults"].value = "";
+  }
+  for (auto& server : evidence.cluster.tablet_servers) {
+    EXPECT_EQ(summary(evidence), "advice defaults;");
+    server.status->config["strom.defaults"].value = "0.5";
+  }
+  EXPECT_EQ(summary(evidence), "");
+}
+
 TEST(DoctorRules, EtcdVersionMembersAndTls) {
   Evidence evidence = sound_cluster();
   auto& members = evidence.cluster.metadata_store.emplace().members;

@@ -43,6 +43,8 @@ constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
      "Start a server in that rack, or change or reset table.leader.rack with `strom table alter`."},
     {"client_tokens_unavailable",
      "Correct the role or the STS endpoint, or set strom.s3.client-tokens to false."},
+    {"client_tokens_unrestricted",
+     "Until then, `strom cluster config --set strom.s3.read-only-clients=true` gives clients no token."},
     {"catalog_credentials_unavailable",
      "Correct the role or the STS endpoint; options with the prefix datalake.iceberg. take precedence. Or "
      "set "
@@ -73,6 +75,9 @@ constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
      "Put the files back, or export the rows that are still readable and run that command. Find out what "
      "changed the files, such as a lifecycle rule."},
     {"kv_snapshot_lost", "Correct the cause; the server then uploads a new snapshot by itself."},
+    {"kv_snapshot_unreadable",
+     "The snapshot may be intact. Correct the cause, such as an archive tier. If `strom scan` then names a "
+     "command, run it."},
     {"compaction_failing",
      "Correct the cause; compaction resumes by itself. The topic keeps every record meanwhile."},
     {"wal_failing", "Correct the cause; diskless tables resume by themselves."},
@@ -193,6 +198,7 @@ void check_health(const Evidence& evidence, Findings& findings) {
     if (known == kIssueRemedies.end()) continue;
     Level level = issue.severity == "red" ? Level::kError : Level::kWarning;
     if (issue.code == "transaction_open" && issue.severity == "green") level = Level::kNote;
+    if (issue.code == "client_tokens_unrestricted") level = Level::kNote;
     findings.push_back({level, "health", issue.message, std::string(known->remedy)});
   }
 }
@@ -345,6 +351,22 @@ void check_certificates(const Evidence& evidence, Findings& findings) {
            "`certificate reload failed` in the server's log."});
     }
   }
+}
+
+void check_defaults(const Evidence& evidence, Findings& findings) {
+  std::vector<std::string> without;
+  for (const client::ClusterMember* member : reporting_members(evidence)) {
+    // A server of an earlier release lacks the option, so the advice waits for the end of an upgrade.
+    if (!member->status->config.contains("strom.defaults")) return;
+    if (option_of(*member, "strom.defaults").empty()) without.push_back(member_name(*member));
+  }
+  if (without.empty()) return;
+  findings.push_back(
+      {Level::kAdvice, "defaults",
+       fmt::format("strom.defaults is not set on {}, so the less safe defaults of earlier releases apply",
+                   fmt::join(without, ", ")),
+       "Read what changes in docs/operations/upgrading.md, then run `strom cluster config --set "
+       "strom.defaults=0.5`."});
 }
 
 }  // namespace strom::doctor

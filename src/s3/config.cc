@@ -91,6 +91,7 @@ Result<Config> Config::from(const Options& options, const Environment& environme
   }
   config.client_tokens = options.get(option::kS3ClientTokens);
   config.session_policies = options.get(option::kS3SessionPolicies);
+  config.read_only_clients = options.get(option::kS3ReadOnlyClients);
   config.scoped_tokens = options.get(option::kAuthorizerEnabled);
   config.ca_file = first_set({options.get(option::kS3CaFile), environment("AWS_CA_BUNDLE")});
   config.max_connections = static_cast<size_t>(options.get(option::kS3MaxConnections));

@@ -99,6 +99,7 @@ struct Config {
   std::map<std::string, AzureLogin> azure_logins = {};                  // by account; "" is for all others
   std::optional<ServicePrincipal> azure_reader = {};                    // whose tokens clients get
   GcsLogin gcs = {};
+  bool read_only_clients = false;  // This is the value at startup; Identity has the current one.
 };
 
 }  // namespace strom::s3

@@ -178,6 +178,7 @@ class Examination {
     Store& store = STROM_CO_TRY(objects_->locate(directory_)).store;
     STROM_CO_TRY(
         co_await store.identity.probe_token(loop_, async::Deadline::after(loop_, config.request_timeout)));
+    if (std::string risk = store.identity.token_risk(); !risk.empty()) co_return risk;
     co_return std::string("the token service issues credentials for clients");
   }
 

@@ -197,10 +197,11 @@ TEST_F(Faults, TokensAreTemporaryReadOnlyAndOutliveAnOutageOfSts) {
   EXPECT_THAT(token().error().message, HasSubstr("s3.assumed.role.sts.endpoint"));
 }
 
-TEST_F(Faults, AwsWithoutARoleGetsASessionToken) {
+TEST_F(Faults, AwsWithoutARoleOrFederationGetsASessionToken) {
   Config config = SimulatedStore::config();
   config.sts_endpoint.host = "sts.us-test-1.amazonaws.com";  // only a name: the store is simulated
   open_simulated(config);
+  store_->denied_actions = {"GetFederationToken"};
   EXPECT_TRUE(token().ok());
   EXPECT_THAT(last_body(), HasSubstr("Action=GetSessionToken"));
 }

@@ -20,6 +20,14 @@ constexpr size_t kMaxTokenFileBytes = 64 << 10;
 constexpr size_t kMaxCachedTokens = 256;
 // The limit depends on the tags of the server's own session, which may change.
 constexpr int64_t kTooLargeMemoryMs = 3'600'000;
+// Each denied request appears in the account's audit log.
+constexpr int64_t kRiskRecheckMs = 300'000;
+
+constexpr std::string_view kFederationDenied =
+    "STS denies sts:GetFederationToken; allow it for the server's IAM user, or set s3.assumed.role.arn to a "
+    "role that can only read";
+constexpr std::string_view kPoliciesIgnored =
+    "strom.s3.session-policies is false; set s3.assumed.role.arn to a role that can only read";
 
 // Names the principal in the store's access log. GetFederationToken allows 32 of these characters.
 std::string session_name(std::string_view principal) {
@@ -63,6 +71,12 @@ Error no_client_token(const Config& config, const Error& reason) {
                        : "s3.assumed.role.arn and s3.assumed.role.sts.endpoint");
 }
 
+Error token_withheld(std::string_view unrestricted) {
+  return make_error(ErrorCode::kStorage, Cause::kDenied,
+                    "strom.s3.read-only-clients is true, and there is no read-only S3 token: {}",
+                    unrestricted);
+}
+
 }  // namespace
 
 Task<Result<Credentials>> Identity::call_sts(EventLoop& loop, std::string form,
@@ -82,7 +96,10 @@ Task<Result<Credentials>> Identity::call_sts(EventLoop& loop, std::string form,
   const std::string code = error_code_of(response);
   // AWS limits the compressed size of policy and session tags, which no client can compute.
   const bool is_too_large = code.contains("PolicyTooLarge") || code.ends_with(".PolicySize");
-  co_return make_error(is_too_large ? ErrorCode::kRecordTooLarge : ErrorCode::kStorage, cause_of(response),
+  // Status 403 also stands for a wrong key, which no permission would help.
+  const bool is_wrong_key = response.status == 403 && config_.sts_endpoint.is_aws() && code != "AccessDenied";
+  co_return make_error(is_too_large ? ErrorCode::kRecordTooLarge : ErrorCode::kStorage,
+                       is_wrong_key && signer ? Cause::kCredentials : cause_of(response),
                        "{} returned HTTP {}{}{}", config_.sts_endpoint.url(), response.status,
                        code.empty() ? "" : " ", code);
 }
@@ -141,14 +158,12 @@ Task<Result<Credentials>> Identity::server_credentials(EventLoop& loop, Deadline
   co_return own_.update("", std::move(fetched), now_ms());
 }
 
-// AWS needs a role for AssumeRole. MinIO has no GetSessionToken, and needs no role.
-std::string Identity::root_token_form(const std::vector<Location>& roots) const {
-  if (!can_assume_role()) return "Action=GetSessionToken";
-  return "Action=AssumeRole&RoleSessionName=strom-client" + form_field("RoleArn", config_.role_arn) +
-         form_field("Policy", read_only_policy(roots, config_));
+Identity::TokenRequest Identity::root_token_request(const std::vector<Location>& roots) const {
+  return {.form = scoped_token_form("client", read_only_policy(roots, config_)),
+          .may_use_session_token = !can_assume_role()};
 }
 
-// GetSessionToken takes no policy, and its tokens can write.
+// AWS needs a role for AssumeRole. MinIO has no GetFederationToken, and needs no role.
 std::string Identity::scoped_token_form(std::string_view principal, const std::string& policy) const {
   const std::string name = session_name(principal);
   const std::string form = can_assume_role() ? "Action=AssumeRole" + form_field("RoleSessionName", name) +
@@ -159,7 +174,7 @@ std::string Identity::scoped_token_form(std::string_view principal, const std::s
 
 Task<Result<fs::AccessToken>> Identity::client_token(EventLoop& loop, std::vector<Location> roots,
                                                      Deadline deadline) {
-  return issue(loop, {root_token_form(roots)}, roots.front().scheme, deadline);
+  return issue(loop, root_token_request(roots), roots.front().scheme, deadline);
 }
 
 Task<Result<fs::AccessToken>> Identity::scoped_token(EventLoop& loop, fs::TokenScope scope,
@@ -188,11 +203,26 @@ Status Identity::token_status() const {
   return token_status_;
 }
 
+std::string Identity::token_risk() const {
+  const std::scoped_lock lock(clients_mutex_);
+  if (unrestricted_.empty() || read_only_clients_) return {};
+  return fmt::format(
+      "clients get S3 tokens with the server's own permissions, so they can delete data and backups: {}",
+      unrestricted_);
+}
+
+void Identity::set_read_only_clients(bool read_only) {
+  const std::scoped_lock lock(clients_mutex_);
+  if (read_only_clients_.exchange(read_only) == read_only) return;
+  for_clients_.clear();
+  recheck_risk_ms_ = 0;
+}
+
 Task<Status> Identity::probe_token(EventLoop& loop, Deadline deadline) {
   const fs::TokenScope scope{"probe", {}, {config_.roots.front().uri()}};
-  TokenRequest request{config_.scoped_tokens
-                           ? scoped_token_form(scope.principal, scoped_policy(scope, config_))
-                           : root_token_form(config_.roots)};
+  TokenRequest request = config_.scoped_tokens
+                             ? TokenRequest{scoped_token_form(scope.principal, scoped_policy(scope, config_))}
+                             : root_token_request(config_.roots);
   STROM_CO_TRY(co_await request_token(loop, std::move(request), deadline));
   co_return Status();
 }
@@ -202,22 +232,61 @@ Task<void> Identity::retry_token(EventLoop& loop, Deadline deadline) {
   {
     const std::scoped_lock lock(clients_mutex_);
     request = failed_request_;
+    if (request.form.empty() && now_ms() >= recheck_risk_ms_) request = unrestricted_request_;
   }
   if (!request.form.empty()) (void)co_await request_token(loop, std::move(request), deadline);
 }
 
-Task<Result<Credentials>> Identity::request_token(EventLoop& loop, TokenRequest request, Deadline deadline) {
-  Result<Credentials> fetched = Credentials();
+Task<Result<Identity::IssuedToken>> Identity::fetch_token(EventLoop& loop, TokenRequest request,
+                                                          Deadline deadline) {
   if (config_.azure_reader) {
-    fetched = co_await request_azure_token({runtime_, client_, loop, deadline}, *config_.azure_reader,
-                                           "strom.azure.reader.client-id");
-  } else {
-    fetched = co_await server_credentials(loop, deadline);
-    if (fetched.ok()) fetched = co_await call_sts(loop, request.form, *std::move(fetched), deadline);
+    auto token = co_await request_azure_token({runtime_, client_, loop, deadline}, *config_.azure_reader,
+                                              "strom.azure.reader.client-id");
+    if (!token.ok()) co_return no_client_token(config_, token.error());
+    co_return IssuedToken{*std::move(token)};
   }
-  if (!fetched.ok()) fetched = no_client_token(config_, fetched.error());
-  if (!deadline.stopped()) record_outcome(std::move(request), fetched.ok() ? Status() : fetched.error());
-  co_return fetched;
+  const auto own = co_await server_credentials(loop, deadline);
+  if (!own.ok()) co_return no_client_token(config_, own.error());
+  // AWS accepts GetFederationToken and GetSessionToken only with long-term keys.
+  if (!can_assume_role() && !own->session_token.empty()) {
+    co_return make_error(ErrorCode::kStorage, Cause::kDenied,
+                         "the server has temporary AWS credentials, which need a reader role to issue S3 "
+                         "tokens; set s3.assumed.role.arn to a role that can only read");
+  }
+  std::string_view unrestricted;
+  if (!config_.session_policies && config_.role_arn.empty() && !config_.sts_endpoint.is_aws()) {
+    unrestricted = kPoliciesIgnored;
+    if (read_only_clients_) co_return token_withheld(unrestricted);
+  }
+  auto fetched = co_await call_sts(loop, std::move(request.form), *own, deadline);
+  if (request.may_use_session_token && fetched.cause() == Cause::kDenied) {
+    unrestricted = kFederationDenied;
+    if (read_only_clients_) co_return token_withheld(unrestricted);
+    fetched = co_await call_sts(loop, "Action=GetSessionToken", *own, deadline);
+  }
+  if (!fetched.ok()) co_return no_client_token(config_, fetched.error());
+  // The option may have changed during the request.
+  if (!unrestricted.empty() && read_only_clients_) co_return token_withheld(unrestricted);
+  co_return IssuedToken{*std::move(fetched), unrestricted};
+}
+
+Task<Result<Credentials>> Identity::request_token(EventLoop& loop, TokenRequest request, Deadline deadline) {
+  const auto issued = co_await fetch_token(loop, request, deadline);
+  if (issued.ok()) record_risk(request, issued->unrestricted);
+  if (!deadline.stopped()) record_outcome(std::move(request), issued.ok() ? Status() : issued.error());
+  if (!issued.ok()) co_return issued.error();
+  co_return issued->credentials;
+}
+
+void Identity::record_risk(TokenRequest request, std::string_view unrestricted) {
+  const std::scoped_lock lock(clients_mutex_);
+  if (unrestricted_.empty() && !unrestricted.empty())
+    log_warn("s3", "client tokens have the server's own permissions reason={}", unrestricted);
+  // No cached token may outlast the report of its risk.
+  if (!unrestricted_.empty() && unrestricted.empty()) for_clients_.clear();
+  unrestricted_ = unrestricted;
+  unrestricted_request_ = unrestricted.empty() ? TokenRequest() : std::move(request);
+  recheck_risk_ms_ = now_ms() + kRiskRecheckMs;
 }
 
 void Identity::record_outcome(TokenRequest request, Status outcome) {

@@ -4,6 +4,7 @@
 // fs/s3/token/S3DelegationTokenProvider.
 #pragma once
 
+#include <atomic>
 #include <map>
 
 #include "fs/file_system.h"
@@ -32,9 +33,16 @@ class Identity {
 
   // The outcome of the last request for a client's token, unless its scope was too large.
   Status token_status() const;
+  // Says why clients get tokens with the server's own permissions, and the remedy. It is empty if they do
+  // not.
+  std::string token_risk() const;
+  // While this is true, clients get no token instead of such a one, not even from the cache.
+  void set_read_only_clients(bool read_only);
+  bool read_only_clients() const { return read_only_clients_; }
   // Requests a token for the configured roots, of which there is at least one.
   async::Task<Status> probe_token(async::EventLoop& loop, async::Deadline deadline);
-  // Repeats the request that token_status() reports as failed, if any.
+  // Repeats the request that token_status() reports as failed, if any, and at long intervals the one behind
+  // token_risk().
   async::Task<void> retry_token(async::EventLoop& loop, async::Deadline deadline);
 
  private:
@@ -43,6 +51,11 @@ class Identity {
   struct TokenRequest {
     std::string form;
     std::string narrowable_policy = {};  // the policy in the form, if the caller can do with a smaller one
+    bool may_use_session_token = false;  // GetSessionToken may replace the request if STS denies it.
+  };
+  struct IssuedToken {
+    Credentials credentials;
+    std::string_view unrestricted = {};  // It says why they have the server's own permissions, if they do.
   };
   struct CachedToken {
     std::shared_ptr<CredentialCache> cache = std::make_shared<CredentialCache>(60'000);
@@ -57,11 +70,14 @@ class Identity {
                                                        async::Deadline deadline);
   async::Task<Result<fs::AccessToken>> issue(async::EventLoop& loop, TokenRequest request, std::string scheme,
                                              async::Deadline deadline);
-  std::string root_token_form(const std::vector<Location>& roots) const;
+  TokenRequest root_token_request(const std::vector<Location>& roots) const;
   std::string scoped_token_form(std::string_view principal, const std::string& policy) const;
   async::Task<Result<Credentials>> request_token(async::EventLoop& loop, TokenRequest request,
                                                  async::Deadline deadline);
+  async::Task<Result<IssuedToken>> fetch_token(async::EventLoop& loop, TokenRequest request,
+                                               async::Deadline deadline);
   void record_outcome(TokenRequest request, Status outcome);
+  void record_risk(TokenRequest request, std::string_view unrestricted);
   async::Task<Result<Credentials>> call_sts(async::EventLoop& loop, std::string form,
                                             std::optional<Credentials> signer, async::Deadline deadline);
   int64_t now_ms() const { return runtime_.clock().wall_ms(); }
@@ -70,12 +86,17 @@ class Identity {
   const Config& config_;
   Client& client_;
   CredentialCache own_{kOwnCredentialsMs};
+  std::atomic<bool> read_only_clients_{config_.read_only_clients};
   mutable std::mutex clients_mutex_;                      // guards the members below
   std::map<std::string, CachedToken> for_clients_;        // by STS request
   std::map<std::string, CredentialCache> of_principals_;  // the server's on Azure, by client ID and URL
   std::map<std::string, int64_t> too_large_;              // when each policy was rejected
   Status token_status_;
   TokenRequest failed_request_;
+  // These describe the last token that STS issued, if it has the server's own permissions.
+  std::string_view unrestricted_;
+  TokenRequest unrestricted_request_;
+  int64_t recheck_risk_ms_ = 0;
 };
 
 }  // namespace strom::s3

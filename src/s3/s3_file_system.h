@@ -92,6 +92,9 @@ class S3FileSystem final : public fs::FileSystem {
   // Of the last request for a client's token.
   Status token_status() const { return main_.identity.token_status(); }
   bool issues_tokens() const { return config().client_tokens && token_status().ok(); }
+  // These apply Identity's functions of the same names to the store of kind S3.
+  std::string token_risk() const;
+  void set_read_only_clients(bool read_only);
   // Probes again whether create() would work below `directory`, for a feature that is not in use yet.
   async::Task<Status> try_conditional_writes(async::EventLoop& loop, std::string directory,
                                              async::Deadline deadline);

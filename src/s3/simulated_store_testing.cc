@@ -89,6 +89,7 @@ Transport::Cancel SimulatedStore::send(Request request, Done<Response> done) {
   Result<Response> response = Error{ErrorCode::kRequestTimeOut, "connection reset"};
   if (fault == Fault::kThrottled) response = error(kind_ == StoreKind::kGcs ? 429 : 503, "SlowDown");
   if (fault == Fault::kNone || fault == Fault::kSlow) response = handle(request);
+  if (response.ok()) rewrite(request, *response);
   if (fault == Fault::kResponseLost) (void)handle(request);
   if (request.background) {  // The record must not keep a buffer from its budget.
     request.body = Slice();
@@ -143,6 +144,7 @@ Response SimulatedStore::issue_credentials(const Request& request) {
                         form["client_secret"] == "valid-secret" || form["AccessKeyId"] == "server-key" ||
                         header(request, "metadata-flavor") == "Google";
   if (!is_valid) return error(400, "InvalidIdentityToken");
+  if (contains(denied_actions, form["Action"])) return error(403, "AccessDenied");
   const std::string key = fmt::format("temporary-key-{}", ++next_id_);
   expiry_of_key_[key] = runtime_.clock().wall_ms() + credential_lifetime_ms;
   if (kind_ == StoreKind::kAzure || kind_ == StoreKind::kGcs)
@@ -201,7 +203,10 @@ Response SimulatedStore::get(const Object& object, const Request& request, std::
   Response response{.status = 200};
   response.headers[kind_ == StoreKind::kGcs ? "x-goog-generation" : "etag"] = object.version;
   response.headers[kind_ == StoreKind::kAzure ? "x-ms-meta-strom_writer" : kWriter] = object.writer;
-  if (request.method == "HEAD") return response;
+  if (request.method == "HEAD") {
+    response.headers["content-length"] = std::to_string(object.bytes.size());
+    return response;
+  }
   if (!version.empty() && version != object.version) return error(412, "PreconditionFailed");
   const std::string range = header(request, "range");
   const uint64_t first = std::stoull(range.substr(range.find('=') + 1));

@@ -21,6 +21,8 @@ class SimulatedStore final : public Transport {
   enum class Fault { kNone, kRefused, kThrottled, kResponseLost, kSlow };
   // Decides the fault of each request. A slow request takes effect at once, and responds after a minute.
   std::function<Fault(const Request&)> faults = [](const Request&) { return Fault::kNone; };
+  // It may change a response before the client gets it.
+  std::function<void(const Request&, Response&)> rewrite = [](const Request&, Response&) {};
   // Faults for this share of the requests, but never so many in a row that a client gives up.
   void inject_random_faults(int percent);
 
@@ -33,6 +35,7 @@ class SimulatedStore final : public Transport {
   // Listings begin with an empty page, GCS keeps only half of a chunk, and the others report no CRC of a
   // part.
   bool is_stingy = false;
+  std::vector<std::string> denied_actions;  // STS returns AccessDenied for these.
   int64_t credential_lifetime_ms = 60'000;
   std::vector<Request> requests;  // all that were sent; background requests without their bodies
   size_t open_uploads() const { return uploads_.size(); }

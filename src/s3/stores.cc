@@ -39,6 +39,7 @@ Result<Store*> S3FileSystem::store_of(StoreKind kind) const {
   }
   Config config = STROM_TRY(configure_(kind));
   config.max_connections = main_.config.max_connections;
+  config.read_only_clients = main_.identity.read_only_clients();
   store = std::make_unique<Store>(runtime_, std::move(config), transport_);
   store->client.set_verified(false);  // Only the roots' store is checked at startup.
   if (is_shut_down_) store->client.shutdown();
@@ -69,6 +70,18 @@ void S3FileSystem::shutdown() {
     is_shut_down_ = true;
   }
   for (Store* store : open_stores()) store->client.shutdown();
+}
+
+std::string S3FileSystem::token_risk() const {
+  for (const Store* store : open_stores()) {
+    if (store->config.kind == StoreKind::kS3) return store->identity.token_risk();
+  }
+  return {};
+}
+
+void S3FileSystem::set_read_only_clients(bool read_only) {
+  main_.identity.set_read_only_clients(read_only);  // A store that opens from now on inherits it.
+  for (Store* store : open_stores()) store->identity.set_read_only_clients(read_only);
 }
 
 Result<Store*> S3FileSystem::store_for_token(const std::vector<std::string>& directories) const {

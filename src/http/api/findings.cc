@@ -13,6 +13,7 @@ ApiTask list_findings(ApiCall& call) {
   Json body;
   Json& list = body["findings"] = Json::array();
   for (const doctor::Finding& finding : findings) {
+    if (finding.level == doctor::Level::kAdvice) continue;
     list.push_back({{"level", doctor::to_string(finding.level)},
                     {"check", finding.check},
                     {"message", finding.message},

@@ -5,6 +5,7 @@
 #include "base/logging.h"
 #include "base/options_dynamic.h"
 #include "model/node_paths.h"
+#include "s3/s3_file_system.h"
 
 namespace strom::server {
 
@@ -44,6 +45,8 @@ Task<Status> DynamicOptions::refresh() {
   const auto config = STROM_CO_TRY(model::DynamicConfig::parse_json(as_text(node->data)));
   version_ = node->version;
   apply(config);
+  if (s3::S3FileSystem* store = services_.facts().s3)
+    store->set_read_only_clients(current_.get(option::kS3ReadOnlyClients));
   const Status secured = co_await apply_access_(current_);
   if (!secured.ok())
     log_warn("server", "failed to apply dynamic users and quotas reason={}", secured.error().message);

@@ -2,6 +2,7 @@
 
 #include "async/process_usage.h"
 #include "async/resource_limits.h"
+#include "base/options_defaults.h"
 #include "base/options_dynamic.h"
 #include "base/options_known.h"
 #include "metastore/etcd/config.h"
@@ -59,8 +60,8 @@ void write_effective_config(const Options& options, proto::PbServerStatus& statu
   std::map<std::string, proto::PbEffectiveOption> all;
   for (const OptionRow& row : option_rows()) {
     proto::PbEffectiveOption& option = all[std::string(row.key)];
-    option.set_value(std::string(row.default_text));
-    option.set_default_value(std::string(row.default_text));
+    option.set_value(std::string(effective_default(options, row)));
+    option.set_default_value(option.value());
     option.set_description(std::string(row.description));
     option.set_source("default");
   }
@@ -117,6 +118,13 @@ void write_s3_checks(const s3::S3FileSystem& store, proto::PbServerStatus& statu
     issue.set_code("conditional_writes_missing");
     issue.set_severity("yellow");
     issue.set_message(weakness + "; diskless tables and the schema registry rely on them");
+  }
+  // It is a notice, because a rolling upgrade waits for green health.
+  if (const std::string risk = store.token_risk(); !risk.empty()) {
+    proto::PbHealthIssue& issue = *status.add_identity_issues();
+    issue.set_code("client_tokens_unrestricted");
+    issue.set_severity("green");
+    issue.set_message(risk);
   }
   const Status root = store.root_status();
   const Status tokens = store.token_status();

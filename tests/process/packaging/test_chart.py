@@ -50,6 +50,12 @@ def test_nested_options_are_flattened():
     assert "remote.unset" not in mixed
 
 
+def test_the_defaults_switch_may_be_a_number():
+    for objects in (render(ON_S3, "config.strom.defaults=0.5"), render(ON_S3 | {"config": {"strom.defaults": 0.5}})):
+        assert options_of(objects)["strom.defaults"] == "0.5"
+    assert "strom.defaults" not in options_of(render(ON_S3))
+
+
 @pytest.mark.parametrize(
     ("setting", "error"),
     [

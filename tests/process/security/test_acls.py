@@ -210,7 +210,8 @@ def test_cluster_administrator_cannot_become_a_super_user(make_server):
     with log_in(server.port, "root") as root, log_in(server.port, "alice") as alice:
         grant(root, acl("alice", "ALL", CLUSTER))
         access.alter_config(alice, "kv.snapshot.interval", "1 min")
-        for key, value in [("super.users", "User:alice"), ("security.sasl.plain.credentials", "root:mine")]:
+        changes = [("super.users", "User:alice"), ("security.sasl.plain.credentials", "root:mine")]
+        for key, value in [*changes, ("strom.defaults", ""), ("strom.s3.read-only-clients", "false")]:
             assert code_of(access.alter_config, alice, key, value) == NOT_AUTHORIZED
     shell = Shell(server.port, "alice")
     shell.strom("user", "create", "carol", "--generate")
