@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "base/contains.h"
 #include "json/json.h"
 
 namespace strom::s3 {
@@ -56,7 +57,10 @@ std::string policy_document(Statements statements, const Config& config) {
 std::string read_only_policy(const std::vector<Location>& roots, const Config& config) {
   std::vector<std::string> buckets;
   buckets.reserve(roots.size());
-  for (const Location& root : roots) buckets.push_back(bucket_arn(root.bucket, config));
+  for (const Location& root : roots) {
+    std::string arn = bucket_arn(root.bucket, config);
+    if (!contains(buckets, arn)) buckets.push_back(std::move(arn));
+  }
   // Hadoop's S3A probes the bucket, and lists to tell files from directories.
   std::vector<std::string> actions{"s3:ListBucket", "s3:GetBucketLocation"};
   if (config.kind == StoreKind::kOss) actions = {"oss:ListObjects"};

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/logging.h"
+#include "base/object_stores.h"
 #include "base/remote_dirs.h"
 #include "fs/uri.h"
 #include "model/cluster_marker.h"
@@ -22,6 +23,7 @@ namespace {
 constexpr async::Duration kMatchingRootInterval = std::chrono::seconds(10);
 constexpr async::Duration kMismatchedRootInterval = std::chrono::seconds(1);
 constexpr async::Duration kRootInspectionTimeout = std::chrono::seconds(30);
+constexpr async::Duration kFormerRootTimeout = std::chrono::seconds(2);
 // On an object store, a matching marker stands this long for the routine check, and for the one before an
 // upload.
 constexpr async::Duration kRoutineMarkerAge = std::chrono::minutes(1);
@@ -146,6 +148,44 @@ Task<bool> VerifiedRemote::inspect_configured(async::TaskScope& scope) {
     mismatched |= finding.ok() && finding->has_value();
   }
   co_return mismatched;
+}
+
+Task<bool> VerifiedRemote::owns_former_root(EventLoop& loop, std::string root) {
+  {
+    const std::scoped_lock lock(mutex_);
+    const Root& state = roots_.at(root);
+    if (state.token_check_at && loop.now() - *state.token_check_at < kRoutineMarkerAge)
+      co_return state.matched_at.has_value();
+  }
+  // If the read fails, the previous outcome stands.
+  (void)co_await inspect(loop, root, Deadline::after(loop, kFormerRootTimeout));
+  const std::scoped_lock lock(mutex_);
+  Root& state = roots_.at(root);
+  state.token_check_at = loop.now();
+  co_return state.matched_at.has_value();
+}
+
+Task<Result<fs::AccessToken>> VerifiedRemote::access_token(EventLoop& loop,
+                                                           std::vector<std::string> directories) {
+  fs::TokenScope all;
+  std::vector<std::string> former;
+  {
+    const std::scoped_lock lock(mutex_);
+    for (const auto& [path, state] : roots_) {
+      if (store_kind_of(path) == StoreKind::kS3) (state.configured ? all.listable : former).push_back(path);
+    }
+  }
+  if (all.listable.empty()) former.clear();  // A token is for one kind of store.
+  for (const std::string& root : former) {
+    if (belongs_to_original(root)) continue;
+    if (!co_await owns_former_root(loop, root)) continue;
+    // The rest of a former root may hold backups by now.
+    for (const char* name : {"log", "kv"}) {
+      all.listable.push_back(async::join_path(root, name));
+      if (inner_->can_scope(all)) directories.push_back(all.listable.back());
+    }
+  }
+  co_return co_await inner_->access_token(loop, std::move(directories));
 }
 
 // Stored paths may spell a root differently, as Fluss's do. The innermost root counts.

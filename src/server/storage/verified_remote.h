@@ -90,10 +90,10 @@ class VerifiedRemote final : public fs::FileSystem {
     return inner_->free_bytes(loop, std::move(directory));
   }
   async::Task<Status> verify(async::EventLoop& loop) override { return inner_->verify(loop); }
+  // On S3, the token also reads the logs and snapshots in roots that are no longer configured but still have
+  // the cluster's marker, as far as its policy has room for them.
   async::Task<Result<fs::AccessToken>> access_token(async::EventLoop& loop,
-                                                    std::vector<std::string> directories) override {
-    return inner_->access_token(loop, std::move(directories));
-  }
+                                                    std::vector<std::string> directories) override;
   bool can_scope(const fs::TokenScope& scope) const override { return inner_->can_scope(scope); }
   async::Task<Result<fs::AccessToken>> scoped_token(async::EventLoop& loop, fs::TokenScope scope) override {
     return inner_->scoped_token(loop, std::move(scope));
@@ -110,6 +110,7 @@ class VerifiedRemote final : public fs::FileSystem {
     uint64_t begun_reads = 0;
     uint64_t matching_read = 0;  // It is 0 unless the read that ended last has found the cluster's marker.
     bool has_shared_read = false;
+    std::optional<async::Instant> token_check_at = std::nullopt;  // It limits the reads for client tokens.
   };
   struct Mismatch {
     bool foreign = false;  // otherwise the marker has disappeared
@@ -124,6 +125,7 @@ class VerifiedRemote final : public fs::FileSystem {
   async::Task<Result<Finding>> inspect_for(async::EventLoop& loop, const std::string& path, std::string root,
                                            async::Deadline deadline);
   async::Task<Status> check_change(async::EventLoop& loop, std::string path, async::Deadline deadline);
+  async::Task<bool> owns_former_root(async::EventLoop& loop, std::string root);
   bool has_matched_within(const std::string& root, async::Duration age, async::Instant now) const;
   async::Task<Status> check_upload(async::EventLoop& loop, std::string path, async::Deadline deadline);
   async::Task<Status> check_read(async::EventLoop& loop, std::string path, async::Deadline deadline);

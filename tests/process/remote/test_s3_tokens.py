@@ -156,3 +156,28 @@ def test_java_client_reads_a_snapshot_without_s3_settings(make_server, minio, tm
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
     assert sorted(done.stdout.splitlines()) == sorted(f"{key}={value}" for key, value in ROWS)
+
+
+@pytest.mark.needs_minio("access policies")
+@pytest.mark.parametrize("key", ["remote.data.dir", "remote.data.dirs"])
+def test_token_reads_a_former_directory_while_it_belongs_to_the_cluster(make_server, minio, key):
+    server = make_server(QUICK | minio.options() | {key: minio.root("old")}).start()
+    table = fill(server)
+    with server.client() as client:
+        snapshot = snapshot_files(client, table, wait_for_snapshot(client, len(ROWS)))
+    paths = [path.removeprefix("s3:/") for path in snapshot] + ["/strom/old/log/segment"]
+    assert all(path.startswith("/strom/old/") for path in paths)
+    for path in (paths[-1], "/strom/old/backup/checkpoint"):
+        assert minio.request("PUT", path)[0] == 200
+
+    def keys_after_restart():
+        server.stop()
+        with server.with_options({key: minio.root("new")}).start().client() as client:
+            return keys_of(client.call(GET_TOKEN))
+
+    keys = keys_after_restart()
+    assert {minio.request("GET", path, keys=keys)[0] for path in paths} == {200}
+    for method, path in [("GET", "/strom/old/backup/checkpoint"), ("DELETE", paths[0])]:
+        assert minio.request(method, path, keys=keys)[0] == 403
+    assert minio.request("DELETE", "/strom/old/.strom_cluster")[0] == 204
+    assert minio.request("GET", paths[-1], keys=keys_after_restart())[0] == 403
