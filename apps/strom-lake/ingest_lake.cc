@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "model/lake_lineage.h"
+#include "columnar/dropped_tables.h"
 #include "model/lake_path.h"
 #include "model/store_settings.h"
 #include "tier/warehouse.h"
@@ -37,15 +37,17 @@ class IngestLake final : public ingest::LakeAccess {
     return found ? std::optional(found->owner) : std::nullopt;
   }
 
-  Status purge(const model::TableInfo& table) override {
-    if (!table.options.lake_format || !table.properties.contains(model::kLakeEnabledKey)) return {};
-    // The Flink job records no owner.
-    const auto is_own = [&](const std::string& owner) {
-      if (owner.empty()) return table.options.lake_enabled;
-      return model::is_same_lake_owner(owner, model::lake_owner("", table.table_id, table.created));
-    };
-    return STROM_TRY(catalog(*table.options.lake_format))
-        ->purge_table(model::lake_path(table.path, table.properties), is_own);
+  // The Flink job records no owner.
+  Status move_unowned_aside(const model::TableInfo& table) override {
+    if (!table.options.lake_format || !table.options.lake_enabled) return {};
+    columnar::Catalog* lake = STROM_TRY(catalog(*table.options.lake_format));
+    const model::TablePath path = model::lake_path(table.path, table.properties);
+    const auto found = STROM_TRY(lake->ownership(path));
+    if (!found || !found->owner.empty()) return {};
+    const columnar::DroppedName name{path, fmt::format("{}_{}", table.table_id, table.created.value)};
+    // The server handles an empty lake table, unless an interrupted move has emptied it.
+    if (!found->has_snapshots && !STROM_TRY(lake->dropped_tables()->find(name))) return {};
+    return lake->dropped_tables()->move_away(name);
   }
 
  private:

@@ -19,8 +19,9 @@ class LakeAccess {
   // table.
   virtual Result<std::optional<std::string>> owner(model::LakeFormat format,
                                                    const model::TablePath& path) = 0;
-  // Deletes a table's lake table with its files, unless that is missing or belongs to another table.
-  virtual Status purge(const model::TableInfo& table) = 0;
+  // Precedes the drop of a table whose name is needed again. If its lake table records no owner, this moves
+  // that to where an undrop or a purge finds it. The server moves only those with an owner.
+  virtual Status move_unowned_aside(const model::TableInfo& table) = 0;
 };
 
 }  // namespace strom::ingest

@@ -1,7 +1,7 @@
 #include "ingest/database/table_target.h"
 
 #include "base/logging.h"
-#include "client/admin.h"
+#include "client/dropped_tables.h"
 #include "ingest/database/columns.h"
 #include "ingest/database/key_types.h"
 #include "model/sequence_groups.h"
@@ -60,20 +60,20 @@ async::Task<Result<model::TableInfo>> recreate_target(Worker& worker, model::Tab
   table.custom_properties = old.custom_properties;
   // The server reports its catalog among the properties.
   erase_prefixes(table.properties, {"table.datalake.paimon.", "table.datalake.iceberg."});
-  // The lake table goes first, because only the old table shows whose it is. A drop names no table ID, so
-  // each step follows an unchanged checkpoint. The coordinator refuses that if the worker was replaced, or
-  // if the cluster may not release remote files (coordinator/release_guard.h).
+  // Each step follows an unchanged checkpoint. The coordinator refuses that if the worker was replaced, or if
+  // the cluster may not release remote files (coordinator/release_guard.h).
   STROM_CO_TRY(co_await worker.store(worker.checkpoint()));
-  const Status purged = co_await worker.blocking([&] { return worker.lake().purge(old); });
-  if (!purged.ok()) co_return in_context(purged.error(), "failed to delete the lake table of {}", old.path);
+  const Status moved = co_await worker.blocking([&] { return worker.lake().move_unowned_aside(old); });
+  if (!moved.ok()) co_return in_context(moved.error(), "failed to move the lake table of {}", old.path);
   STROM_CO_TRY(co_await worker.store(worker.checkpoint()));
+  const client::DropOptions keep{.if_missing = client::IfMissing::kIgnore, .id = old.table_id};
+  STROM_CO_TRY(co_await client::drop_table(worker.connection(), old.path, keep, worker.deadline()));
   const async::Deadline deadline = worker.deadline();
-  client::Admin admin(worker.connection());
-  STROM_CO_TRY(co_await admin.drop_table(old.path, client::IfMissing::kIgnore, deadline));
   while (!deadline.passed(worker.loop()) && !worker.stopping()) {
     model::TableInfo created = STROM_CO_TRY(co_await create_target(worker, old.path.table, table));
     if (created.table_id != old.table_id) {
-      log_info("ingest", "recreated table pipeline={} table={}", worker.pipeline().name, old.path);
+      log_info("ingest", "recreated table pipeline={} table={} dropped_id={}", worker.pipeline().name,
+               old.path, old.table_id);
       co_return created;
     }
     co_await worker.pause(Millis(50));

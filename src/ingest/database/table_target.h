@@ -12,7 +12,7 @@ namespace strom::ingest::database {
 Result<model::TableDescriptor> new_target(const Worker& worker, const model::Schema& schema);
 // Checks that an existing table can be the target, once its columns are altered. Fails with kTableBroken.
 Status check_usable_target(const model::TableInfo& target, const SourceTable& table, bool allows_narrow_key);
-// Drops a log table with its lake table, and creates an empty one with the same properties.
+// Keeps a log table and its lake table as a dropped table, and creates an empty one with the same properties.
 async::Task<Result<model::TableInfo>> recreate_target(Worker& worker, model::TableInfo old,
                                                       model::Schema schema);
 

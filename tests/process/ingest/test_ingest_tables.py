@@ -283,6 +283,36 @@ def test_an_interrupted_copy_and_a_truncation_recreate_the_lake_table(make_serve
 
 @pytest.mark.full
 @on("postgres")
+@pytest.mark.parametrize(("lake_format", "has_owner"), [("paimon", True), ("iceberg", True), ("paimon", False)])
+def test_a_recreated_log_table_can_be_undropped(make_server, shared_source, source_kind, tmp_path, lake_format, has_owner):
+    server = make_server(INGEST_OPTIONS | lake.lake_options(lake_format, tmp_path / "lake")).start()
+    with new_mirror(server, shared_source(source_kind)) as mirror:
+        table = f"{mirror.name}.history"
+        start_history(mirror, [1, 2], *with_lake(lake_format))
+        lake.sync(server, table)
+        first = info(mirror, "history")["id"]
+        files = {path: path.read_bytes() for path in (tmp_path / "lake").rglob("*.parquet")}
+        assert files
+        if not has_owner:  # The Flink job records none.
+            for schema in (tmp_path / "lake").rglob("schema-*"):
+                schema.write_text(schema.read_text().replace("strom.owner", "other.note"))
+        mirror.execute(insert([3]))
+        for number in (4, 5):
+            mirror.sync()
+            mirror.execute("TRUNCATE history")
+            mirror.sync()
+            mirror.execute(insert([number]))
+            mirror.sync()
+            lake.sync(server, table)
+            assert sql.values(server, f"FROM {table}") == [(number,)]
+    cli.strom(server, "table", "drop", table)
+    cli.strom(server, "table", "undrop", table, "--id", first)
+    assert {path: path.read_bytes() for path in files} == files
+    assert sorted(sql.values(server, f"FROM {table}")) == [(1,), (2,), (3,)]
+
+
+@pytest.mark.full
+@on("postgres")
 def test_a_truncation_deletes_nothing_of_another_cluster_or_table(make_server, shared_source, source_kind, tmp_path):
     options = lake.lake_options("paimon", tmp_path / "lake") | {"remote.data.dir": str(tmp_path / "remote")}
     server = make_server(INGEST_OPTIONS | options).start()
