@@ -20,10 +20,12 @@ bool mirrors_topics(const model::Pipeline& pipeline) { return pipeline.mirrors()
 
 // Blocks. The password is read for each connection, so its file can be replaced while the pipeline runs.
 // `seen` collects the names of the source's tables, selected or not.
-Result<std::unique_ptr<Source>> open_database(const Worker& worker, std::set<SourceName>* seen = nullptr) {
+Result<std::unique_ptr<Source>> open_database(const Worker& worker, ExcludedTables& excluded,
+                                              std::set<SourceName>* seen = nullptr) {
   const model::Pipeline& pipeline = worker.pipeline();
   SourceOptions options;
   options.pipeline = pipeline;
+  options.excluded = &excluded;
   options.url = STROM_TRY(model::SourceUrl::parse(pipeline.from));
   options.password = STROM_TRY(read_source_password(pipeline, worker.options()));
   options.selects = [&pipeline, seen](const SourceName& name) {
@@ -39,13 +41,22 @@ async::Task<Result<model::IngestJobResult>> check_any_source(Worker& worker) {
   if (mirrors_topics(worker.pipeline())) co_return co_await mirror::check_topics(worker);
   if (worker.pipeline().reads_topics()) co_return co_await topic::check_topics(worker);
   if (worker.pipeline().mirrors()) co_return co_await cluster::check_tables(worker);
-  auto checked = co_await worker.blocking([&worker]() -> Result<database::CheckedSource> {
+  ExcludedTables excluded = STROM_CO_TRY(database::load_excluded(worker.pipeline(), worker.checkpoint()));
+  auto checked = co_await worker.blocking([&worker, &excluded]() -> Result<database::CheckedSource> {
     std::set<SourceName> existing;
-    const auto source = STROM_TRY(open_database(worker, &existing));
+    const auto source = STROM_TRY(open_database(worker, excluded, &existing));
     return database::check_source(*source, worker.pipeline(), worker.checkpoint(), existing);
   });
   if (!checked.ok()) co_return checked.error();
-  co_return co_await database::plan_tables(worker, *std::move(checked));
+  model::IngestJobResult result = STROM_CO_TRY(co_await database::plan_tables(worker, *std::move(checked)));
+  // An excluded table may be renamed before the first worker runs.
+  if (excluded.in_use() && worker.checkpoint().tables.empty()) {
+    const database::State first{.source = {}, .tables = {}, .excluded = excluded.record()};
+    result.state = first.to_json();
+    if (result.state.size() > model::kMaxPipelineCheckpointBytes / 8)
+      result.state = first.to_compressed_json();
+  }
+  co_return result;
 }
 
 }  // namespace
@@ -67,7 +78,8 @@ async::Task<Result<model::IngestJobResult>> check_pipeline(Worker& worker) {
 async::Task<Result<model::IngestJobResult>> drop_pipeline(Worker& worker) {
   return worker.blocking([&worker]() -> Result<model::IngestJobResult> {
     if (!worker.pipeline().reads_database()) return model::IngestJobResult{};
-    const auto source = STROM_TRY(open_database(worker));
+    ExcludedTables unused(worker.pipeline(), {}, {});
+    const auto source = STROM_TRY(open_database(worker, unused));
     STROM_TRY(source->clean_up());
     return model::IngestJobResult{};
   });
@@ -81,7 +93,8 @@ async::Task<Result<model::IngestJobResult>> tend_paused_pipeline(Worker& worker)
     std::ranges::transform(state.tables, std::back_inserter(result.reports), database::stored_report);
     // The publication of a restored pipeline may belong to a cluster that still runs.
     if (pipeline.restored || pipeline.source() != model::PipelineSource::kPostgres) return result;
-    const auto source = open_database(worker);
+    ExcludedTables unused(pipeline, {}, {});
+    const auto source = open_database(worker, unused);
     if (const Status checked = source.ok() ? (*source)->unblock_writes() : source.error(); !checked.ok()) {
       result.warnings.push_back(
           {"publication_unchecked",
@@ -95,9 +108,10 @@ async::Task<Status> run_pipeline(Worker& worker) {
   if (mirrors_topics(worker.pipeline())) co_return co_await mirror::run_topics(worker);
   if (worker.pipeline().reads_topics()) co_return co_await topic::run_topics(worker);
   if (worker.pipeline().mirrors()) co_return co_await cluster::run_tables(worker);
-  auto opened = co_await worker.blocking([&worker] { return open_database(worker); });
+  ExcludedTables excluded = STROM_CO_TRY(database::load_excluded(worker.pipeline(), worker.checkpoint()));
+  auto opened = co_await worker.blocking([&worker, &excluded] { return open_database(worker, excluded); });
   if (!opened.ok()) co_return opened.error();
-  database::Driver driver(worker, **opened);
+  database::Driver driver(worker, **opened, excluded);
   Status ended = co_await driver.run();
   // Closing a connection may block.
   (void)co_await worker.blocking([&opened] {

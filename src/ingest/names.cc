@@ -26,6 +26,12 @@ bool selects_table(const model::Pipeline& pipeline, const SourceName& name) {
          std::ranges::none_of(pipeline.exclude, matches);
 }
 
+bool selects_exactly(const model::Pipeline& pipeline, const SourceName& name) {
+  return std::ranges::any_of(pipeline.include, [&](const std::string& pattern) {
+    return !pattern.contains('*') && matches_pattern(pattern, name);
+  });
+}
+
 std::string target_name(std::string_view wanted, const std::vector<model::PipelineTable>& taken) {
   constexpr size_t kRoomForSuffixes = 16;
   std::string stem(wanted.substr(0, model::kMaxNameLength - kRoomForSuffixes));
@@ -48,6 +54,12 @@ std::string target_name(const SourceName& name, const model::SourceUrl& url,
   if (found != known.end()) return found->table;
   const bool plain = name.schema == (url.kind == model::PipelineSource::kPostgres ? "public" : url.database);
   return target_name(plain ? name.table : name.to_string(), known);
+}
+
+std::string single_quoted(std::string_view text) {
+  std::string quoted = "'";
+  for (const char c : text) quoted += c == '\'' ? "'\\''" : std::string(1, c);
+  return quoted + "'";
 }
 
 std::string name_before_aside(const std::string& name) {

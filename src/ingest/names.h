@@ -11,6 +11,8 @@ namespace strom::ingest {
 // A pattern is SCHEMA.TABLE, or TABLE in any schema. `*` matches any text, and case matters.
 bool matches_pattern(std::string_view pattern, const SourceName& name);
 bool selects_table(const model::Pipeline& pipeline, const SourceName& name);
+// Whether --tables names the table without a wildcard.
+bool selects_exactly(const model::Pipeline& pipeline, const SourceName& name);
 
 // Returns a valid table name that is none of `taken`. Characters that a name cannot have become `_`. If that
 // name is taken, too long or without letters and digits, it gets a hash of `wanted` as a suffix.
@@ -19,6 +21,9 @@ std::string target_name(std::string_view wanted, const std::vector<model::Pipeli
 // database of a MySQL URL, and otherwise SCHEMA_TABLE.
 std::string target_name(const SourceName& name, const model::SourceUrl& url,
                         const std::vector<model::PipelineTable>& known);
+
+// Returns the text as one argument of a shell command.
+std::string single_quoted(std::string_view text);
 
 // A column that has been replaced stays in its table as NAME__old, NAME__old2 and so on.
 inline constexpr std::string_view kAsideSuffix = "__old";

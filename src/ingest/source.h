@@ -104,6 +104,7 @@ struct SourceTable {
   bool append_only = false;
   // Why the table is left out with a warning, and the remedy. Unlike a problem, this fails no command.
   std::string skipped = {};
+  bool withheld = false;  // It is skipped because it may be an excluded table under another name.
   std::vector<model::SourceWarning> warnings = {};  // for `create` and `status`, such as omitted children
 
   // Only the driver sets this. If it is not empty, copy_page() may omit the rows of other partitions.
@@ -173,6 +174,8 @@ struct LogRetention {
   std::optional<int64_t> limit = std::nullopt;
 };
 
+class ExcludedTables;
+
 // What a source is opened with: Result<std::unique_ptr<Source>> open_source(const SourceOptions&), which
 // connects and changes nothing. jobs.cc lists these functions.
 struct SourceOptions {
@@ -180,6 +183,7 @@ struct SourceOptions {
   model::SourceUrl url;
   std::string password = {};
   std::function<bool(const SourceName&)> selects = nullptr;  // whether the pipeline includes a table
+  ExcludedTables* excluded = nullptr;                        // It is required, and must outlive the source.
 };
 
 class Source {

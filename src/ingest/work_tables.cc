@@ -70,14 +70,12 @@ void mark_work_tables(std::vector<SourceTable>& tables, const model::Pipeline& p
   for (SourceTable& table : tables) {
     if (postgres ? !is_repack_table(table.name) : !is_mysql_work_table(table.name, tables, pipeline, owned))
       continue;
-    const auto names_it = [&](const std::string& pattern) {
-      return !pattern.contains('*') && matches_pattern(pattern, table.name);
-    };
-    if (std::ranges::any_of(pipeline.include, names_it) ||
+    if (selects_exactly(pipeline, table.name) ||
         std::ranges::count(owned, table.name.to_string(), &model::PipelineTable::source) > 0)
       continue;
     table.problem.clear();
     table.warnings.clear();
+    table.withheld = false;
     table.skipped =
         fmt::format("it is named like a work table of {}; to ingest it, add its exact name to --tables",
                     postgres ? "pg_repack" : "gh-ost or Percona Toolkit");

@@ -144,7 +144,7 @@ struct PipelineTable {
 
 struct PipelineCheckpoint {
   // The coordinator stores a checkpoint only if this is one more than the stored version. It writes version 0
-  // itself, with the tables that the source check found and an empty state.
+  // itself, with the tables and the state that the source check found.
   int64_t version = 0;
   Timestamp time = {};  // set by the coordinator
   // The tables that this pipeline owns, dead-letter tables included. The worker must store a checkpoint that
@@ -282,6 +282,7 @@ struct IngestJobResult {
   int64_t verify_request = 0;                   // The coordinator sets it for PipelineAction::kVerify.
   std::vector<SourceWarning> notices = {};      // the coordinator's, on the effects of the change
   SharedDocument<MirrorPlan> mirror = {};
+  std::string state = {};  // The check of a new pipeline may give its first PipelineCheckpoint::state.
 
   std::string to_json() const;
   static Result<IngestJobResult> parse_json(std::string_view text);

@@ -159,7 +159,8 @@ Status wait_for_pipeline(const IngestArguments& arguments, Session& session) {
              pipeline.database.empty() ? "" : " in database " + pipeline.database);
   for (const model::SourceWarning& warning : status.report.warnings) {
     if ((warning.urgent && (warning.code == "withheld_column" || pipeline.mirrors())) ||
-        warning.code.starts_with("group_") || warning.code == "schema_skipped")
+        warning.code.starts_with("group_") || warning.code == "schema_skipped" ||
+        warning.code == "withheld_table")
       fmt::print(stderr, "warning: {}\n  {}\n", printable(warning.message), printable(warning.remedy));
   }
   if (const int64_t bad = status.total(&model::IngestTableReport::dead_letters); bad > 0)

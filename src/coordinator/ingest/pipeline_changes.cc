@@ -217,6 +217,7 @@ Task<Result<IngestJobResult>> Pipelines::create(model::PipelineChange change) {
   }
   STROM_CO_TRY(check_tables_are_free(pipeline, found.tables));
   stored.checkpoint = {.time = pipeline.created, .tables = found.tables};
+  stored.checkpoint.state = std::exchange(found.state, {});
   STROM_CO_TRY(co_await store_.create(stored));
   log_info("coordinator", "created a pipeline name={} id={} tables={}", pipeline.name, pipeline.id,
            found.tables.size());

@@ -149,7 +149,7 @@ Result<CheckedSource> check_source(Source& source, const model::Pipeline& pipeli
 }
 
 model::SourceWarning skipped_warning(const SourceTable& table) {
-  return {.code = "skipped_table",
+  return {.code = table.withheld ? "withheld_table" : "skipped_table",
           .message = fmt::format("table {} is skipped", table.name.to_string()),
           .remedy = table.skipped};
 }

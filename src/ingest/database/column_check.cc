@@ -3,16 +3,11 @@
 #include <charconv>
 
 #include "base/display_text.h"
+#include "ingest/names.h"
 
 namespace strom::ingest::database {
 
 namespace {
-
-std::string single_quoted(std::string_view text) {
-  std::string quoted = "'";
-  for (const char c : text) quoted += c == '\'' ? "'\\''" : std::string(1, c);
-  return quoted + "'";
-}
 
 // Keeps a declared scale, unless that leaves too few digits before the point.
 model::DataType suggested_decimal(const SourceColumn& column) {

@@ -30,7 +30,8 @@ struct ColumnProgress {
 
 class Driver {
  public:
-  Driver(Worker& worker, Source& source) : worker_(worker), source_(source) {}
+  Driver(Worker& worker, Source& source, ExcludedTables& excluded)
+      : worker_(worker), source_(source), excluded_(excluded) {}
 
   // Works as Worker::Driver describes, once.
   async::Task<Status> run();
@@ -246,6 +247,7 @@ class Driver {
 
   Worker& worker_;
   Source& source_;
+  ExcludedTables& excluded_;
   std::deque<Table> tables_;         // only grows, so references stay valid
   Table* snapshot_table_ = nullptr;  // A source has one snapshot of an append-only table at a time.
   bool has_history_ = false;

@@ -13,6 +13,17 @@ namespace {
 
 constexpr size_t kMaxTableWarnings = 50;
 
+void limit_table_warnings(std::vector<model::SourceWarning>& warnings) {
+  if (const size_t total = warnings.size(); total > kMaxTableWarnings) {
+    std::ranges::partition(warnings, &model::SourceWarning::urgent);
+    warnings.resize(kMaxTableWarnings);
+    warnings.push_back(
+        {.code = "more_warnings",
+         .message = fmt::format("{} more warnings about tables are not shown", total - kMaxTableWarnings),
+         .remedy = "`strom ingest create --dry-run` lists every table"});
+  }
+}
+
 }  // namespace
 
 async::Task<Status> Driver::read_catalog() {
@@ -49,14 +60,7 @@ async::Task<Status> Driver::read_catalog() {
     if (table.listed && !table.state.gone)
       std::ranges::copy(table.columns.warnings, std::back_inserter(warnings));
   }
-  if (const size_t total = warnings.size(); total > kMaxTableWarnings) {
-    std::ranges::partition(warnings, &model::SourceWarning::urgent);
-    warnings.resize(kMaxTableWarnings);
-    warnings.push_back(
-        {.code = "more_warnings",
-         .message = fmt::format("{} more warnings about tables are not shown", total - kMaxTableWarnings),
-         .remedy = "`strom ingest create --dry-run` lists every table"});
-  }
+  limit_table_warnings(warnings);
   LogRetention retention = STROM_CO_TRY(co_await ask(&Source::retention));
   retention_limit_ = retention.limit;
   std::ranges::move(warnings, std::back_inserter(retention.warnings));

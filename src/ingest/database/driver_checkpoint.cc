@@ -52,6 +52,7 @@ async::Task<Status> Driver::write_checkpoint() {
     if (table.state.needs_log()) positions.insert(table.state.position);
   }
   State state{.source = renewed_source_, .tables = {}, .renewing = !renewed_source_.empty()};
+  state.excluded = excluded_.record();
   if (has_history_ && !state.renewing) {
     source_.keep_positions({positions.begin(), positions.end()});
     state.source = source_.state();

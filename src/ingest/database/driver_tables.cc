@@ -91,6 +91,7 @@ async::Task<Status> Driver::start_target(Table& table, LogPosition position) {
   const bool repairs = state.held || state.unverified.resynced;
   state.phase = repairs ? Phase::kCopied : Phase::kEmptying;
   state.id = table.described.id;
+  excluded_.add_mirrored(state.name);
   state.marker = table.described.marker;
   state.position = state.consistent_at = position;
   state.count = repairs ? era + 1 : era;

@@ -160,6 +160,30 @@ Result<TableState> parse_table_state(const model::Json& json) {
   return table;
 }
 
+model::Json excluded_json(const ExcludedTables::Record& record) {
+  model::Json json{{"server", record.progress.server}, {"gap", record.progress.has_gap}};
+  json["position"] = static_cast<int64_t>(record.progress.position);
+  for (const auto& [member, origins] : {std::pair("names", &record.names), std::pair("ids", &record.ids)}) {
+    for (const auto& [key, origin] : *origins) {
+      for (const std::string& part : {key, origin.schema, origin.table}) json[member].push_back(part);
+    }
+  }
+  return json;
+}
+
+Result<ExcludedTables::Record> parse_excluded(const model::Json& json) {
+  const model::JsonObject object(json, ErrorCode::kInvalidConfig, "excluded tables of a checkpoint");
+  ExcludedTables::Record record;
+  record.progress.server = STROM_TRY(object.text("server"));
+  record.progress.position = static_cast<LogPosition>(STROM_TRY(object.int64("position")));
+  record.progress.has_gap = STROM_TRY(object.boolean_or("gap", false));
+  for (const auto& [member, origins] : {std::pair("names", &record.names), std::pair("ids", &record.ids)}) {
+    const std::vector<std::string> parts = STROM_TRY(object.texts_or_none(member));
+    for (size_t i = 0; i + 2 < parts.size(); i += 3) (*origins)[parts[i]] = {parts[i + 1], parts[i + 2]};
+  }
+  return record;
+}
+
 Result<model::Json> expand_state(std::string_view text) {
   model::Json json = STROM_TRY(model::parse_json_object(text, ErrorCode::kInvalidConfig));
   const model::JsonObject object(json, ErrorCode::kInvalidConfig, "checkpoint");
@@ -249,6 +273,7 @@ std::string State::to_json() const {
   json["version"] = kStateVersion;
   json["source"] = source;
   if (renewing) json["renewing"] = true;
+  if (excluded) json["excluded"] = excluded_json(*excluded);
   json["tables"] = model::Json::array();
   for (const TableState& table : tables) json["tables"].push_back(table_json(table));
   return model::dump_json(json);
@@ -275,9 +300,31 @@ Result<State> State::parse_json(std::string_view text) {
   }
   state.source = STROM_TRY(object.text("source"));
   state.renewing = STROM_TRY(object.boolean_or("renewing", false));
+  if (json.contains("excluded")) state.excluded = STROM_TRY(parse_excluded(json["excluded"]));
   const model::Json* tables = STROM_TRY(object.get("tables"));
   for (const model::Json& table : *tables) state.tables.push_back(STROM_TRY(parse_table_state(table)));
   return state;
+}
+
+Result<ExcludedTables> load_excluded(const model::Pipeline& pipeline,
+                                     const model::PipelineCheckpoint& checkpoint) {
+  State state = STROM_TRY(State::parse_json(checkpoint.state));
+  state.follow_database(pipeline);
+  ExcludedTables::Record record = state.excluded.value_or(ExcludedTables::Record());
+  const bool has_ids = pipeline.source() == model::PipelineSource::kPostgres;
+  std::set<LogPosition> positions;
+  for (const TableState& table : state.tables) {
+    // A pattern may have been added for a mirrored table. The constructor discards the other IDs.
+    if (has_ids && !table.id.empty() && !table.gone) record.ids.try_emplace(table.id, table.name);
+    if (!has_ids && table.needs_log()) positions.insert(table.position);
+  }
+  if (record.progress.position == 0 && !positions.empty()) record.progress.position = *positions.begin();
+  if (!state.excluded) record.progress.has_gap = !state.tables.empty() && positions.empty();
+  ExcludedTables excluded(pipeline, checkpoint.tables, std::move(record));
+  for (const TableState& table : state.tables) {
+    if (table.count.value > 0) excluded.add_mirrored(table.name);
+  }
+  return excluded;
 }
 
 }  // namespace strom::ingest::database

@@ -5,6 +5,7 @@
 #include "client/source_positions.h"
 #include "ingest/database/column_state.h"
 #include "ingest/database/doubts.h"
+#include "ingest/excluded_tables.h"
 
 namespace strom::ingest::database {
 
@@ -76,6 +77,7 @@ struct State {
   std::string source;  // Source::state(), or empty without a history
   std::vector<TableState> tables;
   bool renewing = false;  // The history has lost its log, and Source::renew() may have been called.
+  std::optional<ExcludedTables::Record> excluded = {};  // Releases before 0.5 stored none.
 
   // Renames the tables if a MySQL URL now names another database and none of them continues its history, so
   // that they keep their targets.
@@ -88,5 +90,9 @@ struct State {
   static Result<State> parse_json(std::string_view text);
   friend bool operator==(const State&, const State&) = default;
 };
+
+// Returns what a checkpoint knows of the tables that the pipeline now excludes. Fails with kInvalidConfig.
+Result<ExcludedTables> load_excluded(const model::Pipeline& pipeline,
+                                     const model::PipelineCheckpoint& checkpoint);
 
 }  // namespace strom::ingest::database

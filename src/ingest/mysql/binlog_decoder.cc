@@ -145,7 +145,7 @@ Status BinlogDecoder::dispatch(const EventHeader& header, ByteView body) {
 Status BinlogDecoder::on_gtid(const EventHeader& header, ByteView body) {
   begin_group(Group::kStatement);
   open_ = {STROM_TRY(Gtid::parse(header, body))};
-  skips_ = skipped_.contains(open_->gtid);
+  skips_ = skips_all_ || skipped_.contains(open_->gtid);
   if (header.type != EventType::kMariaDbGtid) return {};
   if (body.size() <= kGtidFlagsOffset) return corrupt("GTID event");
   if ((body[kGtidFlagsOffset] & kGtidStandalone) == 0) group_ = Group::kTransaction;

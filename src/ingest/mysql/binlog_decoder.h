@@ -22,6 +22,7 @@ class BinlogDecoder {
 
   // From now on, these transactions give only their boundaries.
   void skip(GtidSet transactions) { skipped_ = std::move(transactions); }
+  void skip_all() { skips_all_ = true; }
   // Decodes the next event. While has_more(), its bytes must stay valid and only decode_more() may follow.
   Status decode(ByteView event);
   bool has_more() const { return payload_.has_value(); }
@@ -35,6 +36,8 @@ class BinlogDecoder {
   // These return what has ended since their last call. XIDs appear only if their commit raised a doubt.
   std::vector<LoggedTransaction> take_transactions() { return std::exchange(transactions_, {}); }
   std::vector<std::string> take_committed_xids() { return std::exchange(committed_xids_, {}); }
+  // Returns the renames since the last call, including those of skipped transactions and unselected tables.
+  std::vector<TableRename> take_table_renames() { return std::exchange(table_renames_, {}); }
   Gtid open_gtid() const { return open_ ? open_->gtid : Gtid(); }
 
  private:
@@ -90,6 +93,7 @@ class BinlogDecoder {
   Catalog& catalog_;
   PendingDoubts& pending_;
   GtidSet skipped_;
+  bool skips_all_ = false;
   LogPosition boundary_;
   LogPosition read_to_;
   bool offset_wrapped_ = false;
@@ -111,6 +115,7 @@ class BinlogDecoder {
   size_t output_bytes_ = 0;
   std::vector<LoggedTransaction> transactions_;
   std::vector<std::string> committed_xids_;
+  std::vector<TableRename> table_renames_;
 };
 
 }  // namespace strom::ingest::mysql

@@ -1,6 +1,6 @@
 #include "ingest/mysql/binlog_search.h"
 
-#include "ingest/mysql/binlog_decoder.h"
+#include "ingest/excluded_tables.h"
 
 namespace strom::ingest::mysql {
 namespace {
@@ -46,6 +46,25 @@ Result<std::optional<GtidPosition>> search_start(const BinlogFiles& files, const
     passed_last = !earlier.contains(awaited);
   }
   return std::optional<GtidPosition>();
+}
+
+Status read_renames(ExcludedTables& excluded, const BinlogFiles& files, Catalog& catalog, LogPosition end) {
+  const LogPosition from = excluded.progress().position;
+  Connection stream = STROM_TRY(files.request(from, AtEnd::kStop));
+  PendingDoubts pending;
+  BinlogDecoder decoder(files.settings.dialect, catalog, pending, from);
+  decoder.skip_all();
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(1);
+  while (decoder.boundary() < end &&
+         (decoder.boundary() == from || std::chrono::steady_clock::now() < deadline)) {
+    const ByteView event = STROM_TRY(stream.read_event());
+    STROM_TRY(decoder.decode(event));
+    while (decoder.has_more()) STROM_TRY(decoder.decode_more());
+    decoder.take_output();
+    decoder.take_transactions();
+    follow_renames(excluded, decoder, from);
+  }
+  return {};
 }
 
 }  // namespace
@@ -99,6 +118,33 @@ Result<std::optional<LoggedTransaction>> find_transaction(const BinlogFiles& fil
     break;
   }
   return found;
+}
+
+void follow_renames(ExcludedTables& excluded, BinlogDecoder& decoder, LogPosition from) {
+  const std::vector<TableRename> renames = decoder.take_table_renames();
+  LogPosition& known = excluded.progress().position;
+  if (known < from) return;
+  for (const TableRename& rename : renames) {
+    if (rename.position >= known) excluded.rename(rename.from, rename.to);
+  }
+  known = std::max(known, decoder.boundary());
+}
+
+Result<bool> scan_renames(ExcludedTables& excluded, BinlogFiles files, Catalog& catalog) {
+  if (!excluded.in_use()) return true;
+  const BinlogStatus status = STROM_TRY(BinlogStatus::read(files.connection));
+  files.server = STROM_TRY(server_identity(files.connection));
+  files.base_name = status.file.substr(0, status.file.rfind('.'));
+  ExcludedTables::Progress& progress = excluded.progress();
+  if (progress.server.empty()) progress.server = files.server;
+  if (progress.position == 0) progress.position = status.end;
+  if (progress.server != files.server || progress.position > status.end)
+    progress = {.server = files.server, .position = status.end, .has_gap = true};
+  if (progress.position == status.end) return true;
+  if (const auto sizes = STROM_TRY(files.sizes()); !sizes.empty() && progress.position < sizes.begin()->first)
+    progress = {.server = files.server, .position = sizes.begin()->first, .has_gap = true};
+  STROM_TRY(read_renames(excluded, files, catalog, status.end));
+  return progress.position >= status.end;
 }
 
 }  // namespace strom::ingest::mysql

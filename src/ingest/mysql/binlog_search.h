@@ -1,6 +1,8 @@
-// Finds transactions in a server's binlog by their GTIDs. Lives on: the driver's thread.
+// Finds transactions in a server's binlog by their GTIDs, and renames of tables. Lives on: the driver's
+// thread.
 #pragma once
 
+#include "ingest/mysql/binlog_decoder.h"
 #include "ingest/mysql/binlog_files.h"
 #include "ingest/mysql/catalog.h"
 
@@ -22,5 +24,11 @@ Result<std::optional<GtidPosition>> find_position(const BinlogFiles& files, Cata
 // Returns nothing if the binlog does not have the transaction.
 Result<std::optional<LoggedTransaction>> find_transaction(const BinlogFiles& files, Catalog& catalog,
                                                           const Gtid& gtid);
+
+// Takes the renames of tables that the decoder has read since `from`, unless earlier ones are unknown.
+void follow_renames(ExcludedTables& excluded, BinlogDecoder& decoder, LogPosition from);
+// Finds those that queries show, but the stream has not reached. Returns false if some of the binlog is still
+// unread after about a second.
+Result<bool> scan_renames(ExcludedTables& excluded, BinlogFiles files, Catalog& catalog);
 
 }  // namespace strom::ingest::mysql

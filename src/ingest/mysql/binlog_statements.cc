@@ -15,6 +15,7 @@ Status BinlogDecoder::on_query(EventType type, ByteView body) {
     if (converted && *converted != query.sql) {
       STROM_TRY(apply(classify_statement(*converted, context), query));
       statement.renames.clear();
+      statement.table_renames.clear();
       if (!is_utf8(query.sql)) statement = {};
     }
   }
@@ -25,6 +26,11 @@ Status BinlogDecoder::on_query(EventType type, ByteView body) {
 
 Status BinlogDecoder::apply(const Statement& statement, const QueryEvent& query) {
   using enum Statement::Kind;
+  for (const TableRename& rename : statement.table_renames) {
+    SourceName from = STROM_TRY(catalog_.normalize(rename.from));
+    SourceName to = STROM_TRY(catalog_.normalize(rename.to));
+    table_renames_.push_back({std::move(from), std::move(to), boundary_});
+  }
   switch (statement.kind) {
     case kHarmless:
       break;

@@ -175,6 +175,7 @@ Result<std::vector<CatalogTable>> ServerCatalog::read_tables(const std::string& 
   std::map<SourceName, CatalogTable> by_name;
   for (const auto& row : table_rows) {
     const SourceName name{row[0], row[1]};
+    existing_.insert(name);
     if (selects(name)) by_name[name] = {name, row[2], row[3], parse_number<int64_t>(row[4]).value_or(0)};
   }
   for (const auto& row : column_rows) {
@@ -225,6 +226,7 @@ std::string ServerCatalog::scope() const {
 }
 
 Result<std::vector<CatalogTable>> ServerCatalog::selected_tables() {
+  existing_.clear();
   // A reading is no snapshot, and can miss a table that is being rebuilt. So a change must be seen twice,
   // except that new tables may keep appearing.
   for (int reading = 0; reading < kMaxCatalogReadings; ++reading) {

@@ -16,6 +16,8 @@ class ServerCatalog final : public Catalog {
   // Must precede the other calls.
   Status load();
   Result<std::vector<CatalogTable>> selected_tables();
+  // Returns the tables that were seen since the last selected_tables() began, selected or not.
+  const std::set<SourceName>& existing() const { return existing_; }
   // Fails with kTableBroken if it does not exist. The caller holds a lock that keeps DDL out.
   Result<CatalogTable> table(const SourceName& name);
   Dependencies& dependencies() { return *dependencies_; }
@@ -61,6 +63,7 @@ class ServerCatalog final : public Catalog {
   std::map<std::string, Charset> charsets_;
   std::map<uint64_t, Charset*> collations_;
   std::map<SourceName, KnownColumns> known_;
+  std::set<SourceName> existing_;
   std::set<std::string> last_outline_;
   std::optional<Dependencies> dependencies_;
 };

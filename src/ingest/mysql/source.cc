@@ -2,6 +2,7 @@
 
 #include <deque>
 
+#include "ingest/excluded_tables.h"
 #include "ingest/mysql/binlog_decoder.h"
 #include "ingest/mysql/history.h"
 #include "ingest/mysql/key_lookup.h"
@@ -52,6 +53,7 @@ class MySqlSource final : public Source {
       tables.push_back(STROM_TRY(inspect(table)));
       unlisted_.erase(table.name);
     }
+    mark_excluded(tables);
     return tables;
   }
 
@@ -72,8 +74,19 @@ class MySqlSource final : public Source {
     return resumed.code() == kReplicaBehind ? Status() : resumed;
   }
 
-  Status create() override { return history_.create(); }
-  Status resume(const std::string& state) override { return history_.resume(state); }
+  Status create() override {
+    // After a reset of the binlog, the old position may be in the middle of an event.
+    if (!scan().ok()) excluded_.progress() = {.has_gap = true};
+    return history_.create();
+  }
+  Status resume(const std::string& state) override {
+    STROM_TRY(history_.resume(state));
+    ExcludedTables::Progress& renames = excluded_.progress();
+    if (!has_new_positions() || renames.position == 0 || renames.server == history_.files().server) return {};
+    const std::optional<LogPosition> moved = STROM_TRY(translate(renames.position));
+    renames = {history_.files().server, moved.value_or(0), renames.has_gap || !moved};
+    return {};
+  }
   Status renew(const std::string& state) override {
     const Status resumed = history_.resume(state);
     return resumed.ok() || resumed.code() == kLogLost ? history_.create() : resumed;
@@ -93,7 +106,7 @@ class MySqlSource final : public Source {
     STROM_TRY(expect_logged(table.name));
     if (!table.problem.empty()) return Error{kTableBroken, table.problem};
     std::optional<TableStart> start;
-    if (now() < next_lock_attempt_[table.name]) return start;
+    if (now() < next_lock_attempt_[table.name] || !STROM_TRY(may_read(table.name))) return start;
     std::optional<Connection> reader;
     if (table.append_only) {
       snapshot_.reset();
@@ -113,6 +126,10 @@ class MySqlSource final : public Source {
     if (!locked.ok() && locked.code() != ErrorCode::kRequestTimeOut && locked.code() != kTableBroken)
       return with_grant_advice(locked.error(), table.name);
     if (!start && locked.code() != kTableBroken) next_lock_attempt_[table.name] = now() + kLockRetryDelay;
+    if (start && !STROM_TRY(may_read(table.name))) {
+      if (table.append_only) snapshot_.reset();
+      start.reset();
+    }
     return start;
   }
 
@@ -121,6 +138,7 @@ class MySqlSource final : public Source {
     auto page = table.append_only ? snapshot_page(table, max_bytes)
                                   : read_copy_page(connection_, catalog_, table, after, max_bytes);
     if (!page.ok()) return with_grant_advice(page.error(), table.name);
+    if (!table.append_only && !STROM_TRY(may_read(table.name))) return CopyPage{};
     STROM_TRY(history_.count_rows_as_ingested());
     return page;
   }
@@ -172,6 +190,8 @@ class MySqlSource final : public Source {
   Result<std::vector<SourceEvent>> next_events(Millis wait, size_t max_bytes) override {
     STROM_CHECK(decoder_.has_value(), "the stream was not started");
     if (!first_events_.empty()) return std::exchange(first_events_, {});
+    const LogPosition from = decoder_->boundary();
+    if (excluded_.progress().position < from) STROM_TRY(scan());
     const Millis deadline = now() + wait;
     for (size_t count = 0; count < kMaxEventsPerCall && decoder_->output_bytes() <= max_bytes; ++count) {
       if (decoder_->has_more()) {
@@ -192,6 +212,7 @@ class MySqlSource final : public Source {
     STROM_TRY(history_.advance(decoder_->boundary(), decoder_->take_transactions(), decoder_->open_gtid()));
     std::ranges::move(decoder_->take_committed_xids(), std::back_inserter(committed_xids_));
     while (committed_xids_.size() > kMaxAwaitedXids) committed_xids_.pop_front();
+    follow_renames(excluded_, *decoder_, from);
     auto events = decoder_->take_output();
     const SourceTable* last = nullptr;
     for (const SourceEvent& event : events) {
@@ -235,6 +256,26 @@ class MySqlSource final : public Source {
 
  private:
   static Millis now() { return Millis(SystemClock().monotonic_ns() / 1'000'000); }
+
+  Result<bool> scan() { return scan_renames(excluded_, {connection_, settings_}, catalog_); }
+
+  // Returns whether no excluded table has taken this name so far. It is false while that is unknown.
+  Result<bool> may_read(const SourceName& name) {
+    return STROM_TRY(scan()) && !excluded_.progress().has_gap && !excluded_.origin(name);
+  }
+
+  // A scan needs a connection, so it runs only if the tables have changed. Its errors are left to may_read().
+  void mark_excluded(std::vector<SourceTable>& tables) {
+    std::map<SourceName, std::vector<SourceColumn>> columns;
+    for (const SourceTable& table : tables) columns[table.name] = table.columns;
+    if (columns != scanned_columns_ || excluded_.progress().has_gap) {
+      if (const auto ended = scan(); ended.ok() && *ended) {
+        excluded_.close_gap(catalog_.existing());
+        scanned_columns_ = std::move(columns);
+      }
+    }
+    for (SourceTable& table : tables) excluded_.mark(table);
+  }
 
   Result<SourceTable> inspect(const CatalogTable& found) {
     SourceTable table = found.to_source();
@@ -313,6 +354,8 @@ class MySqlSource final : public Source {
   ServerCatalog catalog_{connection_, settings_};
   Prerequisites prerequisites_{connection_, settings_};
   History history_{connection_, settings_, catalog_};
+  ExcludedTables& excluded_ = *settings_.options.excluded;
+  std::map<SourceName, std::vector<SourceColumn>> scanned_columns_;
   std::optional<Snapshot> snapshot_;
   std::map<SourceName, Millis> next_lock_attempt_;
 

@@ -89,7 +89,7 @@ class StatementClassifier {
     if (sql_.accept("TRUNCATE TABLE|TRUNCATE"))
       return doubt_listed(kTruncated, "the source table was truncated");
     if (sql_.accept("DROP TABLE|DROP TABLES")) return doubt_listed(kSwapped, "the source table was dropped");
-    if (sql_.accept("RENAME TABLE|RENAME TABLES")) return doubt_listed(kSwapped, kRenamedReason);
+    if (sql_.accept("RENAME TABLE|RENAME TABLES")) return rename_tables();
     if (sql_.accept("REPAIR TABLE|REPAIR TABLES"))
       return doubt_listed(kDefinition, "the source table was repaired");
     if (sql_.accept("DROP DATABASE|DROP SCHEMA|CREATE OR REPLACE DATABASE|CREATE OR REPLACE SCHEMA")) {
@@ -152,6 +152,13 @@ class StatementClassifier {
     do {
       doubt(add_table(sql_), kind, reason);
     } while (sql_.skip_past(",|TO"));
+    return kDefines;
+  }
+
+  Statement::Kind rename_tables() {
+    doubt_listed(kSwapped, kRenamedReason);
+    for (size_t i = 1; i < statement_.tables.size(); i += 2)
+      statement_.table_renames.push_back({statement_.tables[i - 1], statement_.tables[i]});
     return kDefines;
   }
 
@@ -230,6 +237,7 @@ class StatementClassifier {
     } else if (clause.accept("RENAME TO|RENAME AS|RENAME =|RENAME")) {
       doubt_altered(kRenamedReason, kSwapped);
       doubt(add_table(clause), kSwapped, kRenamedReason);
+      statement_.table_renames.push_back({statement_.tables.front(), statement_.tables.back()});
     } else if (clause.accept("DROP")) {
       if (clause.at("FOREIGN|CONSTRAINT")) statement_.drops_foreign_key = true;
       if (!clause.at(kIndexOrConstraint))

@@ -21,6 +21,12 @@ struct RestatedColumn {
   bool matches(const CatalogColumn& column) const;
 };
 
+struct TableRename {
+  SourceName from;
+  SourceName to;
+  LogPosition position = 0;  // The decoder sets it to the boundary before the statement.
+};
+
 struct Statement {
   enum class Kind : uint8_t {
     kHarmless,
@@ -42,6 +48,7 @@ struct Statement {
   std::vector<SourceName> tables = {};
   std::vector<std::pair<SourceName, Doubt>> doubts = {};
   std::vector<ColumnRename> renames = {};
+  std::vector<TableRename> table_renames = {};
   std::vector<RestatedColumn> restated = {};  // of the first of `tables`
   bool adds_unique_key = false;               // likewise
   // After these, the catalog no longer shows how earlier changes have spread.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/crc32c.h"
+#include "ingest/excluded_tables.h"
 #include "ingest/postgres/table_findings.h"
 
 namespace strom::ingest::postgres {
@@ -83,9 +84,12 @@ void add_storage(Relation& relation, const Record& storage) {
 
 Result<std::vector<SourceTable>> Catalog::read_all() {
   const std::vector<Record> names = STROM_TRY(session_.query(R"(
-      SELECT c.oid, n.nspname, c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+      SELECT c.oid, n.nspname, c.relname, substring(k.conname FROM '^(.+)_pkey[0-9]*$') AS created_as
+      FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+      LEFT JOIN pg_constraint k ON k.conrelid = c.oid AND k.contype = 'p'
       WHERE c.relkind IN ('r', 'p') AND NOT c.relispartition AND c.relpersistence <> 't'
-        AND n.nspname NOT IN ('pg_catalog', 'information_schema'))"));
+        AND n.nspname NOT IN ('pg_catalog', 'information_schema') ORDER BY c.oid)"));
+  if (options_.excluded->in_use()) STROM_TRY(follow_excluded(names));
   std::map<std::string, SourceName> selected;
   for (const Record& record : names) {
     const SourceName name{record.text("nspname"), record.text("relname")};
@@ -106,6 +110,19 @@ Result<std::vector<SourceTable>> Catalog::read_all() {
   }
   std::ranges::sort(tables, {}, &SourceTable::name);
   return tables;
+}
+
+Status Catalog::follow_excluded(const std::vector<Record>& tables) {
+  const Record server = STROM_TRY(session_.query_one(R"(
+      SELECT concat(system_identifier, '/', oid) AS id FROM pg_control_system(), pg_database
+      WHERE datname = current_database())"));
+  std::vector<ExcludedTables::ListedTable> listed;
+  listed.reserve(tables.size());
+  for (const Record& table : tables)
+    listed.push_back(
+        {{table.text("nspname"), table.text("relname")}, table.text("oid"), table.text("created_as")});
+  options_.excluded->follow_ids(server.text("id"), listed);
+  return {};
 }
 
 Result<const Relation*> Catalog::read(const SourceTable& table) {
@@ -163,6 +180,7 @@ Result<Relation> Catalog::build(const TableRecords& records, const LabelHashes& 
   }
   if (key) STROM_TRY(set_key(relation, *key, records));
   add_findings(relation, {options_, records, keys, key, keeps_publication_});
+  options_.excluded->mark(table);
   table.marker = relation.footprint.to_text();
   return relation;
 }

@@ -50,6 +50,7 @@ class Catalog {
   using LabelHashes = std::map<uint32_t, std::vector<uint32_t>>;
 
   Result<ResolvedType> resolve(TypeId type, int depth = 0);
+  Status follow_excluded(const std::vector<Record>& tables);
   Status load(const std::map<std::string, SourceName>& tables);
   Result<Relation> build(const TableRecords& records, const LabelHashes& labels);
   Result<std::string> row_filter(const TableRecords& records);

@@ -312,6 +312,7 @@ void members(Is<IngestJobResult> auto& value, auto visit) {
   visit_if_set(visit, "reports", value.reports);
   visit_if_set(visit, "verify_request", value.verify_request);
   visit_if_set(visit, "notices", value.notices);
+  visit_if_set(visit, "state", value.state);
   visit_if_set(visit, "mirror", value.mirror);
 }
 

@@ -239,3 +239,17 @@ def test_cascades_are_repaired_if_a_setting_kept_them_from_the_log(site, primary
     site.run("resume")
     site.assert_equal()
     assert site.tables()["child"]["repaired_rows"] == 1
+
+
+@pytest.mark.full
+def test_an_exclusion_follows_a_rename_that_only_the_new_server_tells(site, replica):
+    site.add_table("secrets")
+    site.start("--exclude", "secret*")
+    site.pause()
+    site.execute("RENAME TABLE secrets TO renamed")
+    site.add_table("fresh")
+    replica.catch_up(site.source)
+    move(site, replica)
+    site.run("resume")
+    site.assert_equal("t", "fresh")
+    assert site.tables().keys() == {"t", "fresh"}

@@ -66,7 +66,7 @@ def test_pipelines_keep_their_definitions_and_rows(site, facts):
 
 
 @pytest.fixture
-def binlog(site, tmp_path):
+def binlog(site, tmp_path, request):
     """Returns the resumed MariaDB pipeline. A server with the same ID, tables and binlog is the same source."""
     with mysql_servers.SourceServer(tmp_path, "mariadb") as source:
         pipeline = mysql_servers.Site(site, source.start(), MARIADB)
@@ -74,6 +74,8 @@ def binlog(site, tmp_path):
         source.process.wait(LIMIT_S)
         shutil.copy(tmp_path / BINLOG, source.data)
         source.restart()
+        for statement in getattr(request, "param", ()):
+            pipeline.execute(statement)
         pipeline.run("alter", *source.arguments(MARIADB))
         pipeline.run("resume")
         pipeline.sync()
@@ -92,6 +94,11 @@ def test_a_mariadb_pipeline_resumes_at_its_binlog_position(site, binlog):
         *[("update_before", 2), ("update_after", 2), ("delete", 3), ("insert", 4)],
         *[("delete", 1), ("insert", 5), ("insert", 6)],
     ]
+
+
+@pytest.mark.parametrize("binlog", [["RENAME TABLE private TO renamed", "CREATE TABLE fresh LIKE t"]], indirect=True)
+def test_an_excluded_table_that_was_renamed_before_the_upgrade_stays_out(binlog):
+    assert binlog.tables().keys() == {"t", "fresh"}
 
 
 def test_a_pipeline_repairs_and_truncates_only_after_an_alter(binlog):

@@ -1,0 +1,125 @@
+#include "ingest/excluded_tables.h"
+
+#include <algorithm>
+
+#include <fmt/ranges.h>
+
+#include "ingest/names.h"
+
+namespace strom::ingest {
+
+namespace {
+
+// Tools name a shadow table after its table: _orders_gho, lhmn_orders, staging.orders. They shorten long
+// names.
+bool is_shadow_name(std::string_view shadow, std::string_view table) {
+  constexpr size_t kUnshortened = 40;
+  if (table.size() > kUnshortened) return shadow.contains(table.substr(0, kUnshortened));
+  const auto in_word = [&](size_t at) {
+    return at < shadow.size() && shadow[at] >= 'a' && shadow[at] <= 'z';
+  };
+  for (size_t at = shadow.find(table); at != std::string_view::npos; at = shadow.find(table, at + 1)) {
+    if ((at == 0 || !in_word(at - 1) || !in_word(at)) && !in_word(at + table.size())) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+ExcludedTables::ExcludedTables(const model::Pipeline& pipeline, std::vector<model::PipelineTable> owned,
+                               Record record)
+    : pipeline_(pipeline), owned_(std::move(owned)), record_(in_use() ? std::move(record) : Record()) {
+  const auto is_released = [this](const auto& entry) { return !excludes(entry.second); };
+  std::erase_if(record_.names, is_released);
+  std::erase_if(record_.ids, is_released);
+}
+
+bool ExcludedTables::excludes(const SourceName& name) const {
+  return std::ranges::any_of(pipeline_.exclude,
+                             [&](const std::string& pattern) { return matches_pattern(pattern, name); });
+}
+
+// No table is new to a pipeline that is being created.
+bool ExcludedTables::is_new(const SourceName& name) const {
+  return !owned_.empty() && !mirrored_.contains(name) && selects_table(pipeline_, name) &&
+         std::ranges::count(owned_, name.to_string(), &model::PipelineTable::source) == 0;
+}
+
+std::optional<SourceName> ExcludedTables::origin(const SourceName& name) const {
+  if (excludes(name)) return name;
+  const auto found = record_.names.find(name.to_string());
+  if (found == record_.names.end() || selects_exactly(pipeline_, name)) return std::nullopt;
+  return found->second;
+}
+
+void ExcludedTables::withhold(const SourceName& name, const SourceName& origin) {
+  STROM_CHECK(excludes(origin), "a pattern matches each origin");
+  if (excludes(name) || (mirrored_.contains(name) && is_shadow_name(origin.table, name.table))) return;
+  record_.names[name.to_string()] = origin;
+}
+
+void ExcludedTables::rename(const SourceName& from, const SourceName& to) {
+  if (const std::optional<SourceName> excluded = origin(from)) return withhold(to, *excluded);
+  // A mirrored table may pass through a name that an excluded one has used before.
+  if (mirrored_.contains(from)) record_.names.erase(to.to_string());
+}
+
+void ExcludedTables::follow_ids(const std::string& server, const std::vector<ListedTable>& tables) {
+  std::map<std::string, SourceName> earlier = std::exchange(record_.ids, {});
+  if (const std::string former = std::exchange(progress().server, server);
+      !former.empty() && former != server) {
+    earlier.clear();
+    progress().has_gap = true;
+  }
+  std::set<SourceName> existing;
+  for (const ListedTable& table : tables) {
+    existing.insert(table.name);
+    const SourceName first{table.name.schema, table.created_as};
+    if (const auto known = earlier.find(table.id); known != earlier.end()) {
+      withhold(table.name, known->second);
+    } else if (!first.table.empty() && excludes(first) && is_new(table.name)) {
+      withhold(table.name, first);
+    }
+  }
+  close_gap(existing);
+  for (const ListedTable& table : tables) {
+    if (const auto excluded = origin(table.name); excluded && record_.ids.size() < kMaxIds)
+      record_.ids[table.id] = *excluded;
+  }
+}
+
+void ExcludedTables::close_gap(const std::set<SourceName>& existing) {
+  if (!std::exchange(progress().has_gap, false)) return;
+  for (const std::string& pattern : pipeline_.exclude) {
+    const size_t dot = pattern.find('.');
+    const SourceName absent = dot == std::string::npos
+                                  ? SourceName{"*", pattern}
+                                  : SourceName{pattern.substr(0, dot), pattern.substr(dot + 1)};
+    const auto matches = [&](const SourceName& name) {
+      return matches_pattern(pattern, origin(name).value_or(name));
+    };
+    if (absent.table.contains('*') || std::ranges::any_of(existing, matches)) continue;
+    for (const SourceName& name : existing) {
+      if (is_new(name) && !origin(name)) withhold(name, absent);
+    }
+  }
+}
+
+void ExcludedTables::mark(SourceTable& table) const {
+  // The table may have been renamed again since follow_ids().
+  const auto known = record_.ids.find(table.id);
+  const std::optional<SourceName> excluded = known == record_.ids.end() ? origin(table.name) : known->second;
+  if (!excluded) return;
+  const std::string name = table.name.to_string();
+  const std::string selected =
+      pipeline_.include.empty() ? "*" : fmt::to_string(fmt::join(pipeline_.include, ","));
+  table.problem.clear();
+  table.withheld = true;
+  table.skipped = fmt::format(
+      "{0} may have the rows of the excluded table {1}; to mirror it, run `strom ingest alter {2} --tables "
+      "{3}`, "
+      "or to leave it out, `strom ingest alter {2} --exclude {4}`",
+      name, excluded->to_string(), pipeline_.name, single_quoted(selected + "," + name), single_quoted(name));
+}
+
+}  // namespace strom::ingest

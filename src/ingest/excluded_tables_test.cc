@@ -1,0 +1,79 @@
+// An excluded table is withheld under every name, whether its source reports IDs or renames.
+#include "ingest/excluded_tables.h"
+
+#include <random>
+
+#include <gtest/gtest.h>
+
+#include "ingest/database/state.h"
+
+namespace strom::ingest {
+namespace {
+
+TEST(ExcludedTables, FollowsRandomRenamesAcrossCheckpoints) {
+  const model::Pipeline pipeline{.name = "p", .exclude = {"a.t0", "a.t1"}};
+  for (unsigned seed = 0; seed < 200; ++seed) {
+    SCOPED_TRACE(seed);
+    std::mt19937 random(seed);
+    const bool has_ids = seed % 2 == 0;
+    std::vector<ExcludedTables::ListedTable> tables(5);
+    for (size_t i = 0; i < tables.size(); ++i) tables[i] = {{"a", fmt::format("t{}", i)}, std::to_string(i)};
+    database::State state{.source = {}, .tables = {}, .excluded = ExcludedTables::Record()};
+    for (int run = 0; run < 8; ++run) {
+      ExcludedTables excluded(pipeline, {}, *state.excluded);
+      for (int step = 0; step < run; ++step) {
+        // The last table shares no name with the others.
+        const size_t index = random() % tables.size();
+        const SourceName to{random() % 2 == 0 ? "a" : "b",
+                            fmt::format("{}{}", index == 4 ? 'u' : 't', random() % 4)};
+        if (std::ranges::count(tables, to, &ExcludedTables::ListedTable::name) > 0) continue;
+        if (!has_ids) excluded.rename(tables[index].name, to);
+        tables[index].name = to;
+      }
+      if (has_ids) excluded.follow_ids("server", tables);
+      ASSERT_TRUE(excluded.origin(tables[0].name) && excluded.origin(tables[1].name));
+      ASSERT_FALSE(excluded.origin(tables[4].name));
+      state.excluded = excluded.record();
+      ASSERT_TRUE(database::State::parse_json(state.to_json()).value() == state);
+    }
+  }
+}
+
+TEST(ExcludedTables, OnlyAShadowReplacesAMirroredTable) {
+  const model::Pipeline pipeline{.name = "p", .exclude = {"work.*"}};
+  const auto replaces = [&](const std::string& shadow, const std::string& table) {
+    ExcludedTables excluded(pipeline, {}, {});
+    excluded.add_mirrored({"a", table});
+    excluded.rename({"work", shadow}, {"a", table});
+    return !excluded.origin({"a", table});
+  };
+  for (const char* name : {"t", "_t_gho", "__t_new", "lhmn_t", "t2", "tNew", "t__dbt_tmp"})
+    EXPECT_TRUE(replaces(name, "t")) << name;
+  for (const char* name : {"secrets", "tokens", "secret"}) EXPECT_FALSE(replaces(name, "t")) << name;
+  EXPECT_TRUE(replaces("_" + std::string(59, 'x') + "_gho", std::string(64, 'x')));
+}
+
+TEST(ExcludedTables, IgnoresTheIdsOfAnotherServer) {
+  const model::Pipeline pipeline{.name = "p", .exclude = {"secrets"}};
+  ExcludedTables excluded(pipeline, {{"a.t", "t"}}, {});
+  excluded.follow_ids("old", {{{"a", "secrets"}, "1"}, {{"a", "t"}, "2"}});
+  excluded.follow_ids("new", {{{"a", "renamed"}, "2"}, {{"a", "t"}, "1"}});
+  EXPECT_FALSE(excluded.origin({"a", "t"}));
+  EXPECT_TRUE(excluded.origin({"a", "renamed"}));
+}
+
+TEST(ExcludedTables, SuspectsNewTablesAfterACheckpointWithoutIds) {
+  const model::Pipeline pipeline{.name = "p", .from = "postgres://u@localhost/d", .exclude = {"a.secrets"}};
+  const database::State state{.source = "s", .tables = {{.name = {"a", "t"}, .target = "t"}}};
+  for (const bool renamed : {false, true}) {
+    ExcludedTables excluded =
+        database::load_excluded(pipeline, {.tables = {{"a.t", "t"}}, .state = state.to_json()}).value();
+    excluded.follow_ids("server",
+                        {{{"a", "t"}, "1"}, {{"b", "new"}, "2"}, {{"a", renamed ? "x" : "secrets"}, "3"}});
+    EXPECT_FALSE(excluded.origin({"a", "t"}));
+    EXPECT_EQ(excluded.origin({"b", "new"}).has_value(), renamed);
+  }
+}
+
+}  // namespace
+}  // namespace strom::ingest
