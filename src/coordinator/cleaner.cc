@@ -29,6 +29,11 @@ bool is_in_other_data_dir(std::string_view path, std::string_view own_root) {
   return true;
 }
 
+// A discarded snapshot stays for its keep time, unless its table or partition is deleted first.
+bool is_set_aside(const State& state, const model::SnapshotGarbage& snapshot, const Clock& clock) {
+  return clock.wall_ms() < snapshot.not_before.value && state.find_bucket(snapshot.bucket);
+}
+
 }  // namespace
 
 Task<void> Cleaner::run() {
@@ -57,7 +62,8 @@ bool Cleaner::is_due(const std::string& name, const model::Garbage& garbage) con
   auto failure = failures_.find(name);
   if (failure != failures_.end() && loop_.now() < failure->second.again_at) return false;
   if (const auto* snapshot = std::get_if<model::SnapshotGarbage>(&garbage))
-    return !is_kept(coordinator_.state(), snapshot->bucket.table);
+    return !is_kept(coordinator_.state(), snapshot->bucket.table) &&
+           !is_set_aside(coordinator_.state(), *snapshot, clock_);
   const auto* table = std::get_if<model::TableGarbage>(&garbage);
   if (table == nullptr) return true;
   if (clock_.wall_ms() < table->not_before.value) return false;
@@ -176,8 +182,8 @@ Task<Status> Cleaner::remove_snapshot(fs::ReleasePermit permit, model::SnapshotG
   co_return co_await fs::release_all(permit, files_, loop_, async::parent_path(garbage.metadata_path));
 }
 
-// Of all committed snapshots of a bucket, by name: two paths can lead to one file. An error when one can't be
-// read: it may need any file.
+// Of all snapshots of a bucket that are committed or set aside, by name: two paths can lead to one file. An
+// error when one can't be read: it may need any file.
 Task<Result<std::set<std::string>>> Cleaner::shared_files_in_use(TableBucket bucket) {
   std::vector<std::string> documents;
   if (const auto place = coordinator_.state().find_bucket(bucket)) {
@@ -186,7 +192,21 @@ Task<Result<std::set<std::string>>> Cleaner::shared_files_in_use(TableBucket buc
     co_return make_error(ErrorCode::kTableNotExist, "the table of bucket {} was dropped, but is kept",
                          bucket);
   }
+  std::vector<std::string> set_aside;
+  const auto& garbage = coordinator_.state().garbage;
+  const std::string prefix = model::snapshot_garbage_prefix(bucket);
+  for (auto at = garbage.lower_bound(prefix); at != garbage.end() && at->first.starts_with(prefix); ++at) {
+    const auto& snapshot = std::get<model::SnapshotGarbage>(at->second);
+    if (is_set_aside(coordinator_.state(), snapshot, clock_)) set_aside.push_back(snapshot.metadata_path);
+  }
   std::set<std::string> in_use;
+  for (const std::string& path : set_aside) {
+    // The snapshot may have been discarded because this document is missing or corrupt.
+    const Buffer document = STROM_CO_TRY(co_await files_.read(loop_, path)).value_or(Buffer());
+    const auto snapshot = KvSnapshot::parse_json(as_text(document));
+    if (!snapshot.ok()) continue;
+    for (const model::KvSnapshotFile& file : snapshot->shared) in_use.insert(file.remote_name());
+  }
   for (const std::string& path : documents) {
     auto document = STROM_CO_TRY(co_await files_.read(loop_, path));
     if (!document) co_return make_error(ErrorCode::kStorage, "retained snapshot {} not found", path);

@@ -154,8 +154,9 @@ void begin_deletion(const State& state, TableId table, std::optional<PartitionId
 // `limit`.
 std::vector<TableBucket> surplus_snapshots(const State& state, size_t retained, size_t limit);
 // Adds to `plan` that the bucket's snapshots past `end` are gone, leased or not: their history was abandoned.
+// Their files stay until `keep_until`.
 void discard_snapshots_after(const State& state, const BucketPlace& place, const TableBucket& bucket,
-                             model::Offset end, Plan& plan);
+                             model::Offset end, model::Timestamp keep_until, Plan& plan);
 // Adds to `plan` that remote files are to be deleted.
 void add_garbage(model::Garbage garbage, Plan& plan);
 // The same for all snapshots and remote logs of a dropped table, or of one of its partitions.

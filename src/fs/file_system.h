@@ -113,7 +113,7 @@ class FileSystem {
   virtual async::Task<Result<std::optional<Buffer>>> read(async::EventLoop& loop, std::string path,
                                                           async::Deadline deadline = {}) = 0;
   // `length` bytes at `offset`; fewer only at the end of the file, none beyond it. A missing file is an
-  // error.
+  // error with Cause::kNotFound, as in download().
   virtual async::Task<Result<Buffer>> read_range(async::EventLoop& loop, std::string path, uint64_t offset,
                                                  uint64_t length, async::Deadline deadline = {}) = 0;
   // Like read_range(), for bytes that no reader is waiting for yet. It leaves connections to the other calls,
@@ -173,10 +173,10 @@ class FileSystem {
 
 // Whether the same call may succeed later without a change of configuration.
 inline bool is_transient(const Error& error) { return error.code == ErrorCode::kRequestTimeOut; }
-// Whether a failed read says nothing about the file, which must then not be given up as lost.
+// Whether a failed read says nothing about the file, which must then not be given up as lost. Only two errors
+// prove a loss: the store has reported the file as absent, or its content was read and is corrupt.
 inline bool may_be_intact(const Error& error) {
-  return is_transient(error) || error.cause == Cause::kDenied || error.cause == Cause::kCredentials ||
-         error.cause == Cause::kIo;
+  return error.cause != Cause::kNotFound && error.code != ErrorCode::kCorruptRecord;
 }
 
 // Size and checksum of a local file. Blocks. kLogStorage.

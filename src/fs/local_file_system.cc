@@ -26,6 +26,13 @@ Result<T> as_storage(Result<T> result) {
   return Error{ErrorCode::kStorage, result.error().message, result.cause()};
 }
 
+// The error has Cause::kNotFound only if the disk confirms that the file is absent.
+Result<std::unique_ptr<async::File>> open_to_read(Disk& disk, const std::string& path) {
+  auto file = disk.open(path, OpenMode::kRead);
+  if (file.ok() || file.cause() != Cause::kNone || STROM_TRY(disk.status(path))) return file;
+  return Error{file.code(), file.error().message, Cause::kNotFound};
+}
+
 // Reads all of a file, and writes it to `to` unless that is null.
 Result<Content> go_through(const async::File& from, async::File* to) {
   Content content;
@@ -44,7 +51,7 @@ Result<Content> copy_file(Disk& disk, const Copy& copy) {
   const std::string from = STROM_TRY(local_path(copy.from));
   const std::string to = STROM_TRY(local_path(copy.to));
   const std::string temporary = to + std::string(kTemporary);
-  auto source = STROM_TRY(disk.open(from, OpenMode::kRead));
+  auto source = STROM_TRY(open_to_read(disk, from));
   STROM_TRY(make_directories(disk, async::parent_path(to)));
   auto target = STROM_TRY(disk.open(temporary, OpenMode::kCreate));
   STROM_TRY(target->truncate(0));
@@ -87,7 +94,7 @@ Result<std::optional<Buffer>> read_file(Disk& disk, const std::string& uri) {
 }
 
 Result<Buffer> read_file_range(Disk& disk, const std::string& uri, uint64_t offset, uint64_t length) {
-  const auto file = STROM_TRY(disk.open(STROM_TRY(local_path(uri)), OpenMode::kRead));
+  const auto file = STROM_TRY(open_to_read(disk, STROM_TRY(local_path(uri))));
   const uint64_t size = STROM_TRY(file->size());
   if (offset >= size) return Buffer();
   Buffer content(std::min(length, size - offset));
@@ -207,7 +214,7 @@ Task<Result<Buffer>> LocalFileSystem::read_range(async::EventLoop& loop, std::st
 Task<Result<Slice>> LocalFileSystem::read_into(async::EventLoop& loop, std::string path, uint64_t offset,
                                                SharedBuffer into, Deadline deadline) {
   auto read = [path, offset, into = std::move(into)](Disk& disk) -> Result<Slice> {
-    const auto file = STROM_TRY(disk.open(STROM_TRY(local_path(path)), OpenMode::kRead));
+    const auto file = STROM_TRY(open_to_read(disk, STROM_TRY(local_path(path))));
     if (offset >= STROM_TRY(file->size())) return Slice();
     const size_t count = STROM_TRY(file->read(offset, into.bytes()));
     return Slice(into).sub(0, count);

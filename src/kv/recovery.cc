@@ -195,6 +195,7 @@ class Recovery {
   RecoveredState state_;
   bool is_standby_ = false;
   uint64_t restored_bytes_ = 0;
+  Status remote_log_;  // After an error, the changelog may start before the local log.
 };
 
 Task<Status> Recovery::prepare() {
@@ -277,6 +278,7 @@ Task<Offset> Recovery::changelog_start() {
   if (spec_.changelog == nullptr) co_return log_.start_offset();
   const auto start = co_await spec_.changelog->start();
   if (start.ok()) co_return *start;
+  remote_log_ = start.error();
   log_warn("kv", "recovering without the remote log bucket={} reason={}", log_.bucket(),
            start.error().message);
   co_return log_.start_offset();
@@ -308,6 +310,7 @@ Task<Status> Recovery::take_snapshot() {
   const std::optional<StateMark>& mark = *restored;
   if (mark && mark->applied > had && mark->applied >= start) STROM_CO_TRY(co_await install(*mark));
   if (state_.applied.applied >= start) co_return Status();
+  if (!remote_log_.ok()) co_return not_rebuilt(log_.bucket(), remote_log_.error().message);
   co_return not_rebuilt(log_.bucket(),
                         fmt::format("its changelog starts at offset {}, the KV store in {} ended at {}, and "
                                     "{}. Restore the remote files; or, to discard all rows of the bucket, "
@@ -320,7 +323,7 @@ Task<Status> Recovery::take_snapshot() {
 Task<Result<std::optional<StateMark>>> Recovery::download(bool has_gap) {
   const std::string staging = StoreDirectory(around_.runtime.disk(), spec_.directory).restore_directory();
   auto restored = co_await around_.snapshots.restore(spec_.path, log_.bucket(), staging, end(), &stop_);
-  if (restored.code() != ErrorCode::kDiskWriteLocked || !has_gap) co_return restored;
+  if (restored.code() != ErrorCode::kDiskWriteLocked || !has_gap || !remote_log_.ok()) co_return restored;
   // There is no room for both, and the local files can't be brought up to date.
   co_await close();
   STROM_CO_TRY(co_await on_directory(&StoreDirectory::remove));

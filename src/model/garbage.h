@@ -20,6 +20,8 @@ struct SnapshotGarbage {
   TableBucket bucket;
   int64_t id = 0;
   std::string metadata_path;  // URI of the KvSnapshot document
+  // This is set if an accepted loss has discarded the snapshot. Its files stay until then.
+  Timestamp not_before = kNoTimestamp;
   friend bool operator==(const SnapshotGarbage&, const SnapshotGarbage&) = default;
 };
 // All snapshots of a dropped table or partition, once its replicas are gone.
@@ -44,6 +46,8 @@ using Garbage = std::variant<SnapshotGarbage, TableGarbage, NumbersGarbage>;
 // The last part of its node's path, which no other garbage has: "snapshot-7-p3-b1-12", "table-7",
 // "partition-3", "lease-ID", "producer-ID".
 std::string garbage_name(const Garbage& garbage);
+// The names of a bucket's snapshots, and no others, begin with this.
+std::string snapshot_garbage_prefix(const TableBucket& bucket);
 std::string garbage_to_json(const Garbage& garbage);
 Result<Garbage> parse_garbage(std::string_view json);  // kUnknownServerError
 

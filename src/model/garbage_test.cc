@@ -57,6 +57,7 @@ TEST(Garbage, Documents) {
   const std::vector<std::pair<std::string, Garbage>> all = {
       {"snapshot-7-p3-b1-12", SnapshotGarbage{bucket, 12, "/m"}},
       {"snapshot-7-b1-12", SnapshotGarbage{{TableId(7), std::nullopt, BucketId(1)}, 12, "/m"}},
+      {"snapshot-7-p3-b1-13", SnapshotGarbage{bucket, 13, "/m", Timestamp(5)}},
       {"table-7", TableGarbage{TableId(7), std::nullopt, {"/d", "/e"}}},
       {"partition-3", TableGarbage{TableId(7), PartitionId(3), {"/d"}}},
       {"lease-a b", NumbersGarbage{NumbersKind::kLease, "a b"}},

@@ -143,7 +143,8 @@ Task<Result<std::optional<kv::StateMark>>> restore_newest(async::Runtime& runtim
     if (snapshot.code() == ErrorCode::kDiskWriteLocked || fs::is_transient(snapshot.error()))
       co_return snapshot.error();
     // This may affect single files, so a moved copy or an older snapshot may still be readable.
-    if (!unreadable && fs::may_be_intact(snapshot.error())) {
+    const bool is_past_log = snapshot.code() == ErrorCode::kLogOffsetOutOfRange;
+    if (!unreadable && !is_past_log && fs::may_be_intact(snapshot.error())) {
       unreadable = snapshot.error();
       unreadable_name = snapshot_name(description);
     }

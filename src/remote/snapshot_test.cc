@@ -222,6 +222,17 @@ TEST_F(SnapshotTest, ASnapshotIsNotLostWhileTheMountOrTheLocalDiskFails) {
   EXPECT_EQ(restore()->applied, Offset(100));
 }
 
+TEST_F(SnapshotTest, AnErrorWithoutAKnownCauseIsNoLoss) {
+  const KvSnapshot snapshot = commit(upload(upload_of(1, kFirst)).value());
+  for (const ErrorCode code : {ErrorCode::kStorage, ErrorCode::kKvStorage, ErrorCode::kUnknownServerError}) {
+    SnapshotRestore request{kBucket, {snapshot.document()}, "/local/restored", Offset(100)};
+    request.verify = [code](const KvSnapshot&) { return Status(Error{code, "unknown"}); };
+    EXPECT_EQ(run(restore_newest(*runtime_, *files_, loop(), request)).code(), code);
+  }
+  ASSERT_TRUE(disk().remove(snapshot.shared[0].path).ok());
+  EXPECT_EQ(restore(), std::nullopt);
+}
+
 // D-8: a snapshot that would fill the disk stays where it is, and an older one is not tried in its place.
 TEST_F(SnapshotTest, NeedsRoom) {
   async::SimDiskImage& disk = machine_.disk_image();

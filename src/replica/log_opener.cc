@@ -6,6 +6,7 @@
 #include "base/contains.h"
 #include "base/logging.h"
 #include "log/log_salvage.h"
+#include "remote/tiered_log.h"
 #include "replica/elect_command.h"
 #include "replica/mirrored_log.h"
 #include "replica/source_positions.h"
@@ -216,6 +217,36 @@ Task<Status> LogOpener::accept_loss() {
   STROM_CO_TRY(co_await open_log());
   if (is_behind_snapshot())
     STROM_CO_TRY(co_await continue_at_snapshot(std::min(log_->end_offset().next(), order_.snapshot_offset)));
+  const bool has_nothing = order_.snapshot_offset == Offset(0) && log_->end_offset() == Offset(0);
+  if (has_nothing && request_.table->has_primary_key()) co_return co_await continue_without_rows();
+  co_return Status();
+}
+
+// Without a snapshot, a remote changelog whose start has expired cannot rebuild the bucket. An empty snapshot
+// at its end lets the bucket lead again. Rows that an enabled lake has are not given up.
+Task<Status> LogOpener::continue_without_rows() {
+  const model::TableOptions& options = request_.table->options;
+  const std::optional<Offset> end = STROM_CO_TRY(co_await remote_end());
+  if (!end || options.lake_enabled || request_.lake == nullptr) co_return Status();
+  {
+    remote::TieredLog tiers(states_.loop, request_.remote_logs, order_.path, *log_);
+    const auto stored = co_await tiers.remote();  // KV recovery reports an error.
+    if (!stored.ok() || (*stored)->manifest.contiguous_start(*end) == Offset(0)) co_return Status();
+  }
+  // The download of the new snapshot replaces this directory.
+  const std::string work = staging_directory(log_->directory().path());
+  const std::string checkpoint = async::join_path(work, "checkpoint");
+  auto make_checkpoint = [&]() -> Result<kv::StateMark> {
+    STROM_TRY(states_.runtime.disk().remove_all(work));
+    STROM_TRY(states_.runtime.disk().create_directories(work));
+    return STROM_TRY(states_.stores.open(async::join_path(work, "store"), Offset(0)))->checkpoint(checkpoint);
+  };
+  kv::StateMark mark =
+      STROM_CO_TRY(co_await async::run_on(states_.runtime.pool(), states_.loop, make_checkpoint));
+  mark.applied = *end;
+  const bool is_tagged = options.kv_value_layout == model::kTaggedValueLayout;
+  STROM_CO_TRY(co_await request_.lake->commit_snapshot(order_, checkpoint, mark, is_tagged));
+  STROM_CO_TRY(co_await continue_at_snapshot(*end));
   co_return Status();
 }
 

@@ -38,7 +38,7 @@ class LogOpener {
     // This process has followed in the order's leader epoch, so the leader may credit it with this offset.
     std::optional<model::Offset> claimed_end = std::nullopt;
     remote::LogStore* remote_logs = nullptr;
-    LakeSource* lake = nullptr;  // for continue_at_lake()
+    LakeSource* lake = nullptr;  // It also commits the KV snapshots that replace a log.
   };
   // Both outlive it.
   LogOpener(log::DataDirectories& directories, const kv::TabletSurroundings& states, Request request);
@@ -65,6 +65,7 @@ class LogOpener {
   bool is_behind_snapshot() const;
   async::Task<Status> repair();
   async::Task<Status> accept_loss();
+  async::Task<Status> continue_without_rows();
   // False if no intact snapshot reaches `least`; the log is then unchanged.
   async::Task<Result<bool>> continue_at_snapshot(model::Offset least);
   async::Task<Status> replace_with_empty_log();

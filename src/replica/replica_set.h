@@ -127,6 +127,8 @@ class ReplicaSet {
   // See kv::RowCache::rebalance().
   void rebalance_row_cache() { states_.rows.rebalance(); }
   const std::map<model::TableBucket, Error>& offline() const { return offline_; }
+  // Whether the bucket is opening, closing or changing its role.
+  bool is_busy(const model::TableBucket& bucket) const { return busy_.contains(bucket); }
   TrafficLedger& traffic() { return traffic_; }
   const std::unordered_map<model::TableBucket, std::shared_ptr<Replica>>& replicas() const {
     return replicas_;

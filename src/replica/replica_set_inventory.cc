@@ -23,7 +23,8 @@ Task<Result<std::unique_ptr<log::Log>>> ReplicaSet::open_log(const Leadership& o
                              .server = server_,
                              .spec = log_spec(bucket),
                              .record = config_.inventory->find(bucket),
-                             .remote_logs = remote_logs_};
+                             .remote_logs = remote_logs_,
+                             .lake = lake_};
   if (const auto known = incomplete_.find(bucket); known != incomplete_.end())
     request.damage = known->second.damage;
   const auto closed = closed_logs_.find(bucket);
@@ -84,9 +85,8 @@ Task<Status> ReplicaSet::prepare_role(Replica& replica, const Leadership& order)
   STROM_CHECK(order.accept_loss || next.leader_epoch == replica.leader_epoch(),
               "INV-13: bucket {} would lead from offset {}, before its snapshot at {}", order.bucket, end,
               order.snapshot_offset);
-  const Error waiting =
-      make_error(ErrorCode::kStorage,
-                 "waiting for the coordinator to discard the unreadable KV snapshots after offset {}", end);
+  const Error waiting = make_error(
+      ErrorCode::kStorage, "waiting for the coordinator to discard lost KV snapshots after offset {}", end);
   if (order.accept_loss) {
     config_.failed({.bucket = order.bucket,
                     .leader_epoch = next.leader_epoch,

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "base/parse_integer.h"
+#include "json/object.h"
 #include "s3/probes.h"
 
 namespace strom::s3 {
@@ -45,6 +47,18 @@ Result<ObjectPart> part_of(Response response, std::string etag, uint64_t offset,
   }
   part.object_size = range->size;
   return part;
+}
+
+// Whether status 416 means that the object ends at or before `offset`, which can make it count as truncated.
+// Without the store's own error code, which GCS and proxies do not send, the object's size decides.
+Task<Result<bool>> is_past_end(Objects& store, const Location& object, uint64_t offset, std::string code) {
+  if (code == "InvalidRange") co_return true;
+  const Response found =
+      STROM_CO_TRY(co_await store.send("inspect", object, store.context().protocol.inspect(object)));
+  const std::string text = store.context().config.kind == StoreKind::kGcs
+                               ? json::text_member(json::parse_or_null(as_text(found.body)), "size")
+                               : found.header("content-length");
+  co_return found.succeeded() && parse_integer<uint64_t>(text).value_or(UINT64_MAX) <= offset;
 }
 
 }  // namespace
@@ -178,10 +192,13 @@ Task<Result<std::optional<ObjectPart>>> Objects::get_range(Location object, uint
   }
   Response response = *std::move(sent);
   if (STROM_CO_TRY(co_await is_missing("read", object, response))) co_return std::optional<ObjectPart>();
-  if (response.status == 416) co_return std::optional(ObjectPart());
+  if (response.status == 416) {
+    if (STROM_CO_TRY(co_await is_past_end(*this, object, offset, error_code_of(response))))
+      co_return std::optional(ObjectPart());
+  }
   std::string version = context_.protocol.version_of(response);
-  if (response.status == 412 ||
-      (response.succeeded() && !etag.empty() && !version.empty() && version != etag))
+  if (!etag.empty() &&
+      (response.status == 412 || (response.succeeded() && !version.empty() && version != etag)))
     co_return failed("read", object, {ErrorCode::kStorage, "it was replaced meanwhile"});
   if (!response.succeeded()) {
     Error error = rejected("read", object, response);

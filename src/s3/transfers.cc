@@ -67,7 +67,7 @@ class ObjectSource {
   Task<Result<fs::Part>> read(uint64_t offset, SharedBuffer into, Deadline deadline) {
     Objects store = objects_.in_background(deadline);
     const auto part = STROM_CO_TRY(co_await store.get_into(object_, offset, into, etag_));
-    if (!part || (offset > 0 && part->size == 0))
+    if (!part)
       co_return make_error(ErrorCode::kStorage, Cause::kNotFound, "failed to read {}: not found",
                            object_.uri());
     if (offset == 0) {

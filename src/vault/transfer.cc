@@ -4,7 +4,6 @@
 
 #include "async/join.h"
 #include "base/crc32c.h"
-#include "base/object_stores.h"
 #include "fs/parts.h"
 
 namespace strom::vault {
@@ -103,22 +102,10 @@ class Mover {
   Status outcome_;
 };
 
-// A local file system does not say that a file is missing, so its directory is asked.
-Task<Result<Slice>> read_or_miss(fs::FileSystem& files, async::EventLoop& loop, std::string path,
-                                 uint64_t offset, SharedBuffer into, async::Deadline deadline) {
-  Result<Slice> bytes = co_await files.read_into(loop, path, offset, std::move(into), deadline);
-  if (bytes.ok() || is_object_uri(path)) co_return bytes;
-  const auto entries = co_await files.list(loop, async::parent_path(path), deadline);
-  if (entries.ok() &&
-      std::ranges::count(*entries, path.substr(path.rfind('/') + 1), &fs::FileEntry::name) == 0)
-    co_return Error{bytes.code(), bytes.error().message, Cause::kNotFound};
-  co_return bytes;
-}
-
 }  // namespace
 
 Reader reader_of(fs::FileSystem& files, async::EventLoop& loop) {
-  return std::bind_front(read_or_miss, std::ref(files), std::ref(loop));
+  return std::bind_front(&fs::FileSystem::read_into, &files, std::ref(loop));
 }
 
 Task<Status> transfer(async::EventLoop& loop, std::vector<Move>& moves, Progress& progress,

@@ -39,6 +39,8 @@ Plan plan_replicas_failed(const State& state, const Settings& settings, const Re
   Plan plan{.in_parts = true};
   if (!concerns(state, event)) return plan;
   Settlement settlement(state, min_in_sync(state, settings), plan);
+  const Timestamp keep_until =
+      now + std::min<int64_t>(settings.options.get(option::kOrphansKeepTime).count(), INT64_MAX / 2);
   for (const auto& [bucket, epoch] : event.replicas) {
     const auto place = state.find_bucket(bucket);
     // In a newer epoch it gets, or has got, another order, and answers that.
@@ -48,7 +50,7 @@ Plan plan_replicas_failed(const State& state, const Settings& settings, const Re
     const LeaderAndIsr& leadership = place->bucket->leadership;
     const auto discard = event.discard_snapshots_after.find(bucket);
     if (discard != event.discard_snapshots_after.end() && leadership.leader == event.server)
-      discard_snapshots_after(state, *place, bucket, discard->second, plan);
+      discard_snapshots_after(state, *place, bucket, discard->second, keep_until, plan);
     const bool refuted = refutes_leader(state, event, bucket, leadership);
     const Replica replica{refuted ? leadership.leader : event.server, bucket};
     const auto before = state.failures.find(replica);

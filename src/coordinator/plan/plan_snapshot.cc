@@ -38,10 +38,11 @@ std::vector<KvSnapshotNode> surplus(const State& state, size_t retained, const T
 // servers keep the changelog from the oldest on: the newest may turn out to be damaged, and clients read
 // others. INV-7.
 void keep_snapshots(const State& state, const BucketPlace& place, const TableBucket& bucket,
-                    std::vector<KvSnapshotNode> all, const std::vector<KvSnapshotNode>& surplus, Plan& plan) {
+                    std::vector<KvSnapshotNode> all, const std::vector<KvSnapshotNode>& surplus, Plan& plan,
+                    model::Timestamp keep_until = model::kNoTimestamp) {
   for (const KvSnapshotNode& ended : surplus) {
     plan.writes.push_back(Operation::remove_tree(node_paths::snapshot(bucket, ended.id)));
-    add_garbage(model::SnapshotGarbage{bucket, ended.id, ended.metadata_path}, plan);
+    add_garbage(model::SnapshotGarbage{bucket, ended.id, ended.metadata_path, keep_until}, plan);
     std::erase(all, ended);
   }
   for (ServerId replica : place.bucket->replicas) {
@@ -121,10 +122,11 @@ Plan plan_end_kv_snapshots(const State& state, const Settings& settings, const E
 }
 
 void discard_snapshots_after(const State& state, const BucketPlace& place, const TableBucket& bucket,
-                             model::Offset end, Plan& plan) {
+                             model::Offset end, model::Timestamp keep_until, Plan& plan) {
   std::vector<KvSnapshotNode> abandoned = place.bucket->snapshots;
   std::erase_if(abandoned, [end](const KvSnapshotNode& snapshot) { return snapshot.log_offset <= end; });
-  if (!abandoned.empty()) keep_snapshots(state, place, bucket, place.bucket->snapshots, abandoned, plan);
+  if (!abandoned.empty())
+    keep_snapshots(state, place, bucket, place.bucket->snapshots, abandoned, plan, keep_until);
 }
 
 std::vector<TableBucket> surplus_snapshots(const State& state, size_t retained, size_t limit) {

@@ -38,7 +38,8 @@ std::optional<std::string> id_in_marker(ByteView content) {
 
 Result<std::optional<std::string>> id_of_data_dir(async::Disk& disk, const std::string& directory) {
   const auto content = disk.read_file(marker_path(directory), kMaxMarkerBytes);
-  if (!content.ok() && fs::may_be_intact(content.error())) return content.error();
+  // A disk gives every error a cause, unless the file is absent or cannot be a marker.
+  if (content.cause() != Cause::kNone) return content.error();
   return content.ok() ? id_in_marker(*content) : std::nullopt;
 }
 

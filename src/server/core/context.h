@@ -117,6 +117,12 @@ inline Error stale_metadata() {
 }
 
 struct TabletShard {
+  struct FailedRestore {
+    model::PhysicalTablePath path;
+    std::string reason;
+    async::Instant at;
+  };
+
   MetadataCache& metadata;
   replica::ReplicaSet& replicas;
   replica::FetchWaits& waits;
@@ -139,6 +145,8 @@ struct TabletShard {
   bool has_stale_metadata = false;  // see LeadershipCheck
   // It is set before requests come.
   TransactionShard* transactions = nullptr;
+  // The last download of a KV snapshot has failed for these buckets.
+  std::map<model::TableBucket, FailedRestore> failed_restores = {};
 };
 
 // Facts about this process that don't change while it runs.
@@ -169,6 +177,7 @@ struct ServerFacts {
   std::shared_ptr<FetchSessionPool> fetch_sessions = nullptr;  // never null in a started tablet server
   // It grows whenever this process learns of a changed table or partition. Any thread.
   std::shared_ptr<std::atomic<uint64_t>> table_changes = std::make_shared<std::atomic<uint64_t>>(0);
+  size_t max_request_bytes = SIZE_MAX;  // netty.server.max-request-size
 };
 
 class Services {

@@ -11,6 +11,7 @@ namespace strom::server {
 namespace {
 
 constexpr size_t kNamedLostBuckets = 20;
+constexpr async::Duration kRestoreRetryTime = std::chrono::minutes(2);
 
 struct BucketLossText {
   model::TablePath table;
@@ -35,15 +36,35 @@ std::vector<BucketLossText> describe_on_shard(TabletShard& shard, DescribeReplic
   return losses;
 }
 
-async::Task<std::vector<BucketLossText>> describe_replicas(const Services& services,
-                                                           DescribeReplica describe) {
+// A failure is forgotten unless its bucket is offline, or is still retrying the download.
+std::vector<BucketLossText> describe_failed_restores(TabletShard& shard, async::Instant now) {
+  std::erase_if(shard.failed_restores, [&](const auto& entry) {
+    const bool retries = shard.replicas.is_busy(entry.first) && now < entry.second.at + kRestoreRetryTime;
+    return !retries && !shard.replicas.offline().contains(entry.first);
+  });
+  std::vector<BucketLossText> failures;
+  failures.reserve(shard.failed_restores.size());
+  for (const auto& [bucket, failure] : shard.failed_restores) {
+    failures.push_back({failure.path.path, fmt::format("{} bucket {} cannot download its KV snapshot: {}",
+                                                       failure.path, bucket.bucket, failure.reason)});
+  }
+  return failures;
+}
+
+template <class Describe>
+async::Task<std::vector<BucketLossText>> describe_shards(const Services& services, Describe on_shard) {
   std::vector<BucketLossText> losses;
-  const auto on_shard = [describe](TabletShard& shard) { return describe_on_shard(shard, describe); };
   for (size_t shard = 0; shard < services.tablet_shards(); ++shard) {
     std::ranges::move(co_await services.tablet(shard, on_shard, std::vector<BucketLossText>()),
                       std::back_inserter(losses));
   }
   co_return losses;
+}
+
+async::Task<std::vector<BucketLossText>> describe_replicas(const Services& services,
+                                                           DescribeReplica describe) {
+  return describe_shards(services,
+                         [describe](TabletShard& shard) { return describe_on_shard(shard, describe); });
 }
 
 void add_bucket_losses(std::string_view code, const std::vector<BucketLossText>& losses,
@@ -79,6 +100,11 @@ async::Task<void> add_remote_loss_issues(const Services& services, std::vector<K
                                      lost.path, lost.bucket.bucket, lost.reason)});
   }
   add_bucket_losses("kv_snapshot_lost", losses, services.facts().server, status);
+  losses = co_await describe_shards(services, [now = services.loop().now()](TabletShard& shard) {
+    return describe_failed_restores(shard, now);
+  });
+  add_bucket_losses("kv_snapshot_unreadable", losses, services.facts().server, status,
+                    "cannot download their KV snapshots");
   losses = co_await describe_replicas(services, describe_only_copy);
   add_bucket_losses("wal_only_copy", losses, services.facts().server, status,
                     "have rows that may exist only on its disk");

@@ -6,6 +6,7 @@
 #include "coordinator/load.h"
 #include "coordinator/snapshot_files.h"
 #include "model/assignment.h"
+#include "model/garbage.h"
 #include "model/local_paths.h"
 #include "model/node_paths.h"
 #include "model/remote_paths.h"
@@ -133,6 +134,21 @@ Task<Status> check_no_later_snapshot(Home& home, fs::FileSystem& files, TableBuc
         directory, model::remote_paths::snapshot_dir(reserved));
   }
   co_return Status();
+}
+
+// Whether the coordinator keeps a snapshot that an accepted loss has discarded. Its document may be lost, so
+// any file that looks like an orphan may belong to it.
+Task<Result<bool>> has_discarded_snapshot(metastore::Metastore& store, TableBucket bucket) {
+  const std::string prefix = model::snapshot_garbage_prefix(bucket);
+  const auto names = STROM_CO_TRY(co_await store.children(std::string(node_paths::kGarbage)));
+  for (const std::string& name : names) {
+    if (!name.starts_with(prefix)) continue;
+    const auto node = STROM_CO_TRY(co_await store.get(node_paths::garbage(name)));
+    if (!node) continue;
+    const model::Garbage garbage = STROM_CO_TRY(model::parse_garbage(as_text(node->data)));
+    if (std::get<model::SnapshotGarbage>(garbage).not_before != model::kNoTimestamp) co_return true;
+  }
+  co_return false;
 }
 
 bool same(const std::weak_ptr<const void>& a, const std::weak_ptr<const void>& b) {
@@ -286,6 +302,8 @@ Task<Status> KvSnapshots::tidy(Bucket& bucket, model::LeaderEpoch epoch) {
 // Without buckets, STROM_UPDATE_WAL_TAILS only asks for a release permit. If a coordinator is too old to have
 // that API, the orphans stay until the next leader epoch.
 Task<Status> KvSnapshots::remove_orphans(TableBucket id, std::vector<fs::FileEntry> orphans) {
+  const auto ask = [id](Home& home) { return has_discarded_snapshot(home.metastore, id); };
+  if (STROM_CO_TRY(co_await services_.home(ask))) co_return Status();
   auto permitted = co_await rpc::call<rpc::ApiKey::kUpdateWalTails>(
       coordinator_, proto::UpdateWalTailsRequest(), scope_.deadline_after(kCommitTime));
   if (permitted.code() == ErrorCode::kUnsupportedVersion) co_return Status();

@@ -76,12 +76,18 @@ Task<Result<std::optional<kv::StateMark>>> StoredSnapshots::restore(model::Physi
   }
   restore.verify = std::bind_front(verify_restored, std::cref(*stores_), committed, restore.directory);
   fs::FileSystem& files = *services_->facts().remote;
-  auto mark = STROM_CO_TRY(
-      co_await remote::restore_newest(services_->runtime(), files, services_->loop(), std::move(restore)));
-  if (log_end == kv::kNoChangelog && !committed.empty() &&
-      (!mark || mark->applied < committed.front().log_offset))
-    STROM_CO_TRY(co_await confirm_lost_snapshot(files, services_->loop(), committed.front().metadata_path,
-                                                bucket_dir));
+  auto mark =
+      co_await remote::restore_newest(services_->runtime(), files, services_->loop(), std::move(restore));
+  if (mark.ok() && log_end == kv::kNoChangelog && !committed.empty() &&
+      (!*mark || (*mark)->applied < committed.front().log_offset)) {
+    const Status lost =
+        co_await confirm_lost_snapshot(files, services_->loop(), committed.front().metadata_path, bucket_dir);
+    if (!lost.ok()) mark = lost.error();
+  }
+  auto& failures = services_->tablet().failed_restores;
+  failures.erase(bucket);
+  if (!mark.ok() && (stop == nullptr || !stop->stop_requested()))
+    failures[bucket] = {path, mark.error().message, services_->loop().now()};
   co_return mark;
 }
 

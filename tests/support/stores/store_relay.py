@@ -23,6 +23,9 @@ class StoreConnection(HttpConnection):
             error = '{"error": {"code": 401, "message": "Invalid Credentials", "errors": [{"reason": "authError"}]}}'
             self.respond(401, error)
             return
+        if rejection := relay.reject(head.decode()):
+            self.respond(*rejection)
+            return
         end = len(head) + 1024  # GCS has the checksum in a JSON document before the data.
         for name in list(relay.ignored):
             request = FIELDS[name].sub(b"z", request[:end]) + request[end:]
@@ -36,6 +39,7 @@ class StoreRelay(Relay):
         super().__init__(store.port, StoreConnection)
         self.store, self.endpoint = store, f"http://{self.address}"
         self.ignored, self.accepts, self.heads, self.tokens = set(ignored), accepts, [], []
+        self.reject = lambda _: None  # It takes the head of a request, and may return a status and a body.
 
     def access_options(self):
         """Azure's login is a shared access signature, because one with the account key would cover the changed headers."""
