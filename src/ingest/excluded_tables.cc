@@ -4,24 +4,59 @@
 
 #include <fmt/ranges.h>
 
+#include "base/strings.h"
 #include "ingest/names.h"
 
 namespace strom::ingest {
 
 namespace {
 
+// A source that rotates excluded tables must not fill the checkpoint with their names.
+constexpr size_t kMaxRotatedNames = 1000;
+
+// Whether the text has only numbers and words that say nothing about a table's contents.
+bool has_only_work_words(std::string_view text) {
+  constexpr std::string_view kWords =
+      " BACKUP BAK BUILD COPY DBT DEL GHO IMPORT LHMA LHMN LOAD MIGRATION NEW NEXT OLD OSC PARTITIONED PGOSC"
+      " REBUILD SHADOW STAGE STAGING STG SWAP TABLE TEMP TMP V VRP VT WORK ";
+  const std::string upper = to_upper(text);
+  for (std::string_view rest = upper; !rest.empty();) {
+    const std::string_view word = rest.substr(0, rest.find_first_of("_-$#* "));
+    rest.remove_prefix(std::min(rest.size(), word.size() + 1));
+    const std::string_view stem = word.substr(0, word.find_first_of("0123456789"));
+    const auto is_hex = [](std::string_view part) { return trim(part, "0123456789ABCDEF").empty(); };
+    if (word.empty() || (stem != word && is_hex(word))) continue;
+    if (!kWords.contains(fmt::format(" {} ", stem)) || !is_hex(word.substr(stem.size()))) return false;
+  }
+  return true;
+}
+
 // Tools name a shadow table after its table: _orders_gho, lhmn_orders, staging.orders. They shorten long
 // names.
-bool is_shadow_name(std::string_view shadow, std::string_view table) {
+bool is_named_after(std::string_view shadow, std::string_view table) {
   constexpr size_t kUnshortened = 40;
-  if (table.size() > kUnshortened) return shadow.contains(table.substr(0, kUnshortened));
-  const auto in_word = [&](size_t at) {
-    return at < shadow.size() && shadow[at] >= 'a' && shadow[at] <= 'z';
-  };
+  constexpr size_t kLongestName = 63;
+  if (table.size() > kUnshortened && shadow.size() >= kLongestName)
+    return shadow.contains(table.substr(0, kUnshortened));
   for (size_t at = shadow.find(table); at != std::string_view::npos; at = shadow.find(table, at + 1)) {
-    if ((at == 0 || !in_word(at - 1) || !in_word(at)) && !in_word(at + table.size())) return true;
+    if (has_only_work_words(shadow.substr(0, at)) && has_only_work_words(shadow.substr(at + table.size())))
+      return true;
   }
   return false;
+}
+
+bool is_shadow_name(const SourceName& shadow, const SourceName& name) {
+  return has_only_work_words(shadow.table) || is_named_after(shadow.table, name.table);
+}
+
+// Whether a table was built for this name, and only patterns such as `_*` or `*_tmp` exclude it.
+bool is_first_build(const model::Pipeline& pipeline, const SourceName& shadow, const SourceName& name) {
+  return shadow.table != name.table && is_named_after(shadow.table, name.table) &&
+         std::ranges::all_of(pipeline.exclude, [&](std::string_view pattern) {
+           const std::string_view table = pattern.substr(pattern.find('.') + 1);
+           return !matches_pattern(pattern, shadow) ||
+                  (table != "*" && table.contains('*') && has_only_work_words(table));
+         });
 }
 
 }  // namespace
@@ -46,20 +81,29 @@ bool ExcludedTables::is_new(const SourceName& name) const {
 }
 
 std::optional<SourceName> ExcludedTables::origin(const SourceName& name) const {
-  if (excludes(name)) return name;
   const auto found = record_.names.find(name.to_string());
+  if (excludes(name)) return found == record_.names.end() ? name : found->second;
   if (found == record_.names.end() || selects_exactly(pipeline_, name)) return std::nullopt;
   return found->second;
 }
 
 void ExcludedTables::withhold(const SourceName& name, const SourceName& origin) {
   STROM_CHECK(excludes(origin), "a pattern matches each origin");
-  if (excludes(name) || (mirrored_.contains(name) && is_shadow_name(origin.table, name.table))) return;
+  if (name == origin || is_first_build(pipeline_, origin, name)) return;
+  // A table that its shadow replaces stays what it was: mirrored, excluded or withheld.
+  if (is_shadow_name(origin, name) && (mirrored_.contains(name) || this->origin(name))) return;
+  // The origin is kept under an excluded name too, because a swap may pass through a shadow's name.
+  if (excludes(name) && record_.names.size() >= kMaxRotatedNames &&
+      std::ranges::none_of(mirrored_, [&](const SourceName& table) { return is_shadow_name(name, table); }))
+    return;
   record_.names[name.to_string()] = origin;
 }
 
 void ExcludedTables::rename(const SourceName& from, const SourceName& to) {
-  if (const std::optional<SourceName> excluded = origin(from)) return withhold(to, *excluded);
+  if (const std::optional<SourceName> excluded = origin(from)) {
+    if (excludes(from)) record_.names.erase(from.to_string());
+    return withhold(to, *excluded);
+  }
   // A mirrored table may pass through a name that an excluded one has used before.
   if (mirrored_.contains(from)) record_.names.erase(to.to_string());
 }
@@ -74,6 +118,7 @@ void ExcludedTables::follow_ids(const std::string& server, const std::vector<Lis
   std::set<SourceName> existing;
   for (const ListedTable& table : tables) {
     existing.insert(table.name);
+    if (excludes(table.name) && !progress().has_gap) record_.names.erase(table.name.to_string());
     const SourceName first{table.name.schema, table.created_as};
     if (const auto known = earlier.find(table.id); known != earlier.end()) {
       withhold(table.name, known->second);
@@ -96,7 +141,7 @@ void ExcludedTables::close_gap(const std::set<SourceName>& existing) {
                                   ? SourceName{"*", pattern}
                                   : SourceName{pattern.substr(0, dot), pattern.substr(dot + 1)};
     const auto matches = [&](const SourceName& name) {
-      return matches_pattern(pattern, origin(name).value_or(name));
+      return matches_pattern(pattern, name) || matches_pattern(pattern, origin(name).value_or(name));
     };
     if (absent.table.contains('*') || std::ranges::any_of(existing, matches)) continue;
     for (const SourceName& name : existing) {

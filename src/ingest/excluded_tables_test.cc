@@ -53,6 +53,46 @@ TEST(ExcludedTables, OnlyAShadowReplacesAMirroredTable) {
   EXPECT_TRUE(replaces("_" + std::string(59, 'x') + "_gho", std::string(64, 'x')));
 }
 
+// Returns whether a table that takes these names in turn is withheld at the end. Only `users` is mirrored.
+bool ends_withheld(bool has_ids, const std::vector<std::string>& names) {
+  const model::Pipeline pipeline{.name = "p",
+                                 .exclude = {"users_secrets", "tmp_*", "_*", "audit_*", "*_pii"}};
+  ExcludedTables::Record record;
+  bool withheld = false;
+  for (size_t i = 0; i < names.size(); ++i) {
+    ExcludedTables excluded(pipeline, {}, record);
+    excluded.add_mirrored({"a", "users"});
+    if (has_ids) excluded.follow_ids("server", {{{"a", names[i]}, "1"}});
+    if (!has_ids && i > 0) excluded.rename({"a", names[i - 1]}, {"a", names[i]});
+    withheld = excluded.origin({"a", names[i]}).has_value();
+    record = excluded.record();
+  }
+  return withheld;
+}
+
+TEST(ExcludedTables, AShadowNamesNoOtherContents) {
+  for (const bool has_ids : {false, true}) {
+    for (const char* name : {"tmp_123", "tmp_a8f3", "tmp_users_v2", "_users_20240101_del"})
+      EXPECT_FALSE(ends_withheld(has_ids, {name, "users"})) << name;
+    for (const char* name : {"users_secrets", "users_pii", "audit_users", "_users_secrets_gho", "tmp_keys"})
+      EXPECT_TRUE(ends_withheld(has_ids, {name, "users"})) << name;
+    EXPECT_FALSE(ends_withheld(has_ids, {"tmp_orders", "orders"}));
+    EXPECT_TRUE(ends_withheld(has_ids, {"tmp_123", "orders"}));
+    EXPECT_TRUE(ends_withheld(has_ids, {"audit_2024", "audit"}));
+    EXPECT_TRUE(ends_withheld(has_ids, {"tmp_1", "users_secrets", "users"}));
+  }
+}
+
+TEST(ExcludedTables, NoRenamesTurnAnExcludedTableIntoAShadow) {
+  for (unsigned seed = 0; seed < 200; ++seed) {
+    std::mt19937 random(seed);
+    std::vector<std::string> names{"users_secrets", "tmp_1", "_users_gho", "tmp_x", "x", "users", "x_pii"};
+    std::shuffle(names.begin() + 1, names.end(), random);
+    names.resize(2 + random() % 6);
+    ASSERT_TRUE(ends_withheld(seed % 2 == 0, names)) << seed;
+  }
+}
+
 TEST(ExcludedTables, IgnoresTheIdsOfAnotherServer) {
   const model::Pipeline pipeline{.name = "p", .exclude = {"secrets"}};
   ExcludedTables excluded(pipeline, {{"a.t", "t"}}, {});

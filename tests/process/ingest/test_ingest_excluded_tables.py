@@ -162,6 +162,19 @@ def test_an_excluded_shadow_table_replaces_its_table(mirror):
 
 
 @full
+def test_only_a_work_table_counts_as_a_shadow(mirror):
+    add_secrets(mirror, "t_private", "PRIMARY KEY (id)")
+    start(mirror, "--exclude", "tmp_*,t_private")
+    rebuild(mirror, "t", "tmp_123", mirror.sync)
+    mirror.add_table("tmp_fresh")
+    rename(mirror, "tmp_fresh TO fresh", "t_private TO tmp_123")
+    mirror.assert_equal("t", "fresh")
+    rename(mirror, "t TO t_private", "tmp_123 TO t")
+    assert "t_private" in mirror.failure("sync")
+    assert_no_secret(mirror)
+
+
+@full
 def test_a_rename_right_after_the_creation_of_the_pipeline(mirror):
     mirror.add_table("t")
     add_secrets(mirror)
