@@ -1,5 +1,5 @@
 // What becomes of the lake tables of dropped tables. Only a lake table with the table's owner stamp is moved
-// or deleted, or an empty one without a stamp, which is taken for that of the latest drop (LAKE-13). Calls
+// or deleted, or an empty one without a stamp, which is taken for that of the latest drop (LAKE-16). Calls
 // block, and a repeated call completes an interrupted one. Written down in docs/formats/lake-children.md.
 #pragma once
 

@@ -1,4 +1,4 @@
-// The lake tables of dropped tables: moved away for a CREATE, moved back for an undrop, and purged (LAKE-13).
+// The lake tables of dropped tables: moved away for a CREATE, moved back for an undrop, and purged (LAKE-16).
 // Each of these holds the catalog's turn, so no table takes the name meanwhile.
 #include <algorithm>
 
