@@ -43,7 +43,7 @@ class ExcludedTables {
   bool in_use() const { return !pipeline_.exclude.empty(); }
   const Record& record() const { return record_; }
   Progress& progress() { return record_.progress; }
-  // Notes that a table has a target. Its shadow table, whose name contains its own, may then replace it.
+  // Notes that a table has a target. Its shadow table may then replace it.
   void add_mirrored(const SourceName& name) { mirrored_.insert(name); }
 
   // Takes the renames of a source whose tables have no IDs, in their order.
