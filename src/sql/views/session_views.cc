@@ -17,6 +17,9 @@ bool is_entry_of(const SessionViews::Entry& entry, const model::TablePath& path)
 }  // namespace
 
 void SessionViews::add(Entry entry) {
+  const Entry* earlier = find(entry.stored.path);
+  if (earlier != nullptr && earlier->is_own && earlier->stored.view.has_same_definition(entry.stored.view))
+    entry.is_own = true;
   forget(entry.stored.path);
   entries_.push_back(std::move(entry));
 }
@@ -53,20 +56,26 @@ std::vector<std::string> SessionViews::copy_names() const {
 
 Result<bool> SessionViews::withdraw(const model::TablePath& path) {
   const Entry* entry = find(path);
+  if (entry == nullptr || !entry->is_own) return false;
+  return drop(path);
+}
+
+Result<bool> SessionViews::drop(const model::TablePath& path) {
+  const Entry* entry = find(path);
   if (entry == nullptr) return false;
   const model::NamedView own = entry->stored;
   const auto stored = source_.ask([&](client::Admin&, async::Deadline until) {
     return client::get_view(source_.connection, own.path, until);
   });
   if (!stored.ok()) return stored.error();
-  const bool is_own = stored->has_value() && (*stored)->has_same_definition(own.view);
-  if (is_own) {
+  const bool is_same = stored->has_value() && (*stored)->has_same_definition(own.view);
+  if (is_same) {
     STROM_TRY(source_.ask([&](client::Admin&, async::Deadline until) {
       return client::drop_view(source_.connection, own.path, until);
     }));
   }
   forget(own.path);
-  return is_own;
+  return is_same;
 }
 
 Status SessionViews::withdraw_all(const std::string& database) {

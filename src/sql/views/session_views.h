@@ -16,6 +16,7 @@ class SessionViews {
   struct Entry {
     model::NamedView stored;
     std::string copy_id;  // This is the OID of DuckDB's view, which changes if that is replaced.
+    bool is_own = false;  // It is false if the session only found the same definition stored.
   };
 
   explicit SessionViews(const query::Source& source) : source_(source) {}
@@ -31,7 +32,9 @@ class SessionViews {
   // Returns the names of the copies, in lower case.
   std::vector<std::string> copy_names() const;
 
-  // Drops the stored view if the session has stored it, and nobody has replaced it. Returns whether it did.
+  // Drops the stored view of an entry, unless it has been replaced. Returns whether it did.
+  Result<bool> drop(const model::TablePath& path);
+  // Does the same for a statement that asks for no drop, and therefore only to the session's own view.
   Result<bool> withdraw(const model::TablePath& path);
   // The same for all views of a database.
   Status withdraw_all(const std::string& database);

@@ -106,9 +106,10 @@ class ViewHook final : public StatementHook {
     if (id == previous) return view_statement_done();  // IF NOT EXISTS has found it.
     catalog_.session_views().forget_copy(path.table);
     Status stored = view.ok() ? check_no_transaction() : Status(view.error());
+    const bool is_own = stored.ok() && is_new_definition(*view);
     if (stored.ok()) stored = store(*view, statement.replace);
     if (stored.ok()) {
-      catalog_.session_views().add({*std::move(view), id});
+      catalog_.session_views().add({*std::move(view), id, is_own});
     } else {
       print_view_notice(catalog_, fmt::format("view {} is temporary, and was not stored: {}{}",
                                               excerpt(path.table), stored.error().message,
@@ -117,6 +118,11 @@ class ViewHook final : public StatementHook {
                                                   : ""));
     }
     return view_statement_done();
+  }
+
+  bool is_new_definition(const NamedView& view) {
+    const auto existing = catalog_.find_view(view.path);
+    return existing.ok() && (!*existing || !(*existing)->view.has_same_definition(view.view));
   }
 
   HandledStatement create(const ViewStatement& statement, const TablePath& path) {
@@ -246,7 +252,7 @@ class ViewHook final : public StatementHook {
     if (!STROM_TRY(copy_id(name)).empty()) return view_statement_done();  // Another view had hidden it.
     own.forget_copy(name);
     const Status outside = check_no_transaction();
-    const Result<bool> dropped = outside.ok() ? own.withdraw(path) : Result<bool>(outside.error());
+    const Result<bool> dropped = outside.ok() ? own.drop(path) : Result<bool>(outside.error());
     if (!dropped.ok()) {
       print_view_notice(catalog_,
                         fmt::format("view {} was dropped only in this session, and stays stored: {}", path,

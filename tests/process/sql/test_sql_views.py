@@ -208,6 +208,7 @@ SCRIPTS = {
     "shadows it": ("CREATE VIEW v AS SELECT 1; CREATE TEMP VIEW v AS SELECT 2; FROM v; DROP VIEW v; FROM v", [(2,), (1,)], ["v"]),
     "creates a table": ("CREATE VIEW v AS SELECT 1 AS k; CREATE OR REPLACE TABLE v AS SELECT k + 1 AS k FROM v; FROM v; "
                         "FROM strom.DB.v", [(1,), (2,)], []),
+    "repeats it": ("CREATE VIEW v AS SELECT 1; CREATE OR REPLACE VIEW v AS SELECT 1; CREATE OR REPLACE TABLE v (k INT)", [], []),
     "moves on": ("CREATE VIEW v AS SELECT 1; USE fluss; FROM v; "
                  "SELECT count(*) FROM information_schema.tables WHERE table_name = 'v' AND table_schema IN ('main', 'DB')",
                  [(1,), (1,)], ["v"]),
@@ -225,6 +226,17 @@ def test_a_script_for_temporary_views_keeps_its_results_when_it(db, name):
     for _ in range(2):
         assert db.write(script.replace("DB", db.name))[0] == rows
         assert db.stored() == stored
+
+
+@pytest.mark.parametrize("create", ["CREATE VIEW", "CREATE OR REPLACE VIEW", "CREATE VIEW IF NOT EXISTS"])
+def test_a_session_does_not_withdraw_a_view_that_it_found_stored(db, create):
+    db.write("CREATE TABLE v (k INT); DROP TABLE v; CREATE VIEW v AS SELECT 1")
+    for statement in (f"DROP DATABASE {db.name}", "UNDROP TABLE v", "CREATE TABLE v (k INT)"):
+        error = db.failure(f"{create} v AS SELECT 1; {statement}", "--write")
+        assert db.stored() == ["v"], statement
+    remedy = re.search(r"DROP VIEW \S+", error)[0]
+    db.write(f"{create} v AS SELECT 1; {remedy}; CREATE TABLE v AS SELECT 2 AS k")
+    assert db.values("FROM v") == [(2,)]
 
 
 def test_a_view_that_cannot_be_stored_is_temporary_with_a_notice(db, tmp_path):
