@@ -45,6 +45,11 @@ Timestamp drop_time(const coordinator::State& state, const TablePath& path, Time
   return earlier.empty() ? now : std::max(now, earlier.front()->entry.dropped + 1);
 }
 
+// Every drop of such a table leaves an entry, by which a later CREATE moves its lake table out of the way.
+bool leaves_lake_table(const coordinator::TableState& table) {
+  return coordinator::is_lake_table(table) || table.lake;
+}
+
 }  // namespace
 
 Error no_dropped_table(const TablePath& path, std::optional<TableId> id) {
@@ -88,11 +93,14 @@ Task<Result<DroppedTables::Entries>> DroppedTables::drop_table(TablePath path, D
   STROM_CO_TRY(co_await coordinator_.until_leads());
   const Options& options = coordinator_.settings().options;
   const Millis keep_time = std::min<Millis>(options.get(option::kDropKeepTime), kLongestKeepTime);
-  if (request.mode == kUnspecified && (!options.get(option::kDropKeepAll) || keep_time == Millis(0))) {
+  const coordinator::TableState* table = coordinator_.state().find_table(path);
+  const bool has_lake = table != nullptr && leaves_lake_table(*table);
+  const bool deletes =
+      request.mode == kUnspecified && (!options.get(option::kDropKeepAll) || keep_time == Millis(0));
+  if (deletes && !has_lake) {
     STROM_CO_TRY(co_await coordinator_.submit(plain, request.client));
     co_return Entries();
   }
-  const coordinator::TableState* table = coordinator_.state().find_table(path);
   if (table == nullptr || (request.id && table->id() != *request.id)) {
     // No table has this ID, so one that is created meanwhile stays. The event confirms the leadership.
     STROM_CO_TRY(
@@ -101,8 +109,7 @@ Task<Result<DroppedTables::Entries>> DroppedTables::drop_table(TablePath path, D
   }
   if (request.mode == kPurge) STROM_CO_TRY(lake_.check_purge(table->id()));
   model::DroppedTable entry{.id = table->id(), .path = path, .dropped = now(), .expired = true};
-  const bool keeps = request.mode != kPurge && (keep_time > Millis(0) || request.protect);
-  const bool has_lake = coordinator::is_lake_table(*table) || table->lake;
+  const bool keeps = !deletes && request.mode != kPurge && (keep_time > Millis(0) || request.protect);
   const Timestamp time = drop_time(coordinator_.state(), path, now());
   coordinator::KeepDropped keep{.dropped = time, .expires = keeps ? time + keep_time.count() : now()};
   if (request.protect) keep.protected_until = now() + request.protect->count();
@@ -132,10 +139,10 @@ Task<Result<DroppedTables::Entries>> DroppedTables::drop_database(std::string na
   const bool one_by_one = request.mode != DropRequest::Mode::kUnspecified ||
                           coordinator_.settings().options.get(option::kDropKeepAll);
   Entries all;
-  if (cascade && one_by_one && coordinator_.check(event).ok()) {
+  if (cascade && coordinator_.check(event).ok()) {
     std::vector<TablePath> paths;
     for (const auto& [path, table] : coordinator_.state().tables) {
-      if (path.database == name) paths.push_back(path);
+      if (path.database == name && (one_by_one || leaves_lake_table(table))) paths.push_back(path);
     }
     request.ignore_if_missing = true;
     const auto drop = [&](TablePath path) { return drop_table(std::move(path), request); };
@@ -182,7 +189,7 @@ Task<Result<DroppedTables::Entries>> DroppedTables::purge(TablePath path, std::o
     entry.has_lake = STROM_CO_TRY(co_await purge_entry(entry.id, client));
     entry.expired = true;
   }
-  // A Fluss client's drop leaves a lake table without an entry.
+  // An earlier release may have left a lake table without an entry.
   if (!id || purged.empty()) {
     const auto orphan = co_await lake_.purge_orphan(path, id);
     if (!orphan.ok()) {

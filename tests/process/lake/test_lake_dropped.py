@@ -9,13 +9,15 @@ import pytest
 
 import cli
 import sql
-from lake import FORMATS, create_lake_table, lake_options, sync, table_location
+import wire
+from lake import FORMATS, create_lake_table, drop_without_entry, lake_options, sync, table_location
 from lake_site import FULL_LOG, KEYED, started_site
 from rest_catalogs import CatalogSite, store_and_tool, store_at
 from s3_gate import Gate
 from server import BINARY
 
 FULL = pytest.mark.full
+DROP_DATABASE = 1002
 SCRIPT = """DROP TABLE IF EXISTS t; CREATE TABLE t (k INT, v STRING{more}) WITH ('table.datalake.enabled' = true);
     INSERT INTO t (k) VALUES ({key})"""
 
@@ -112,13 +114,29 @@ def test_the_lake_table_of_an_expired_drop_is_moved_and_purged_too(site):
 
 
 @mainly("iceberg")
-def test_both_remedies_for_the_lake_table_that_a_fluss_client_leaves_work(site):
-    def drop_as_fluss():
+@pytest.mark.parametrize("cascade", [False, True], ids=["table", "database"])
+def test_the_lake_table_that_a_fluss_client_drops_makes_way(site, cascade):
+    for key in range(2):
+        sql.rows(site.server, "--write", f"""CREATE DATABASE IF NOT EXISTS d; CREATE TABLE IF NOT EXISTS d.plain (k INT);
+            CREATE TABLE d.t WITH ('table.datalake.enabled' = true) AS SELECT {key} AS k, 'a' AS v""")
+        sync(site.server, "d.t")
         with site.server.client() as client:
-            client.drop_table("fluss.t")
+            if cascade:
+                client.call(DROP_DATABASE, wire.text(1, "d") + wire.number(2, False) + wire.number(3, True))
+            else:
+                client.drop_table("d.t")
+        found = site.engine.ask("read", table_location(site.engine.format, site.warehouse, "t", "d"))
+        assert [row["k"] for row in found] == [key]
+    assert strom_table(site.server, "list", "--dropped").count("expired") == len(dropped_ids(site.server)) == 2
+    assert any(path.suffix == ".parquet" for path in files_below(site.warehouse / ".dropped"))
+    strom_table(site.server, "purge", "d.t")
+    assert not files_below(site.warehouse) and not dropped_ids(site.server)
 
+
+@mainly("iceberg")
+def test_both_remedies_for_a_lake_table_without_an_entry_work(site):
     site.create().round([1])
-    drop_as_fluss()
+    drop_without_entry(site.server, "t", site.location)
     error = failed_creation(site.server)
     sql.create(site.server, "t", ["k INT", "v STRING"], "--set", re.search(r"table\.datalake\.format=\w+", error)[0])
     run_advice(site.server, error, "lake repair")
@@ -126,7 +144,7 @@ def test_both_remedies_for_the_lake_table_that_a_fluss_client_leaves_work(site):
     site.round([2])
     assert site.keys() == site.lake_keys() == [1, 2]
     assert "not found" in cli.failure(site.server, "table", "purge", "t")
-    drop_as_fluss()
+    drop_without_entry(site.server, "t", site.location)
     run_advice(site.server, failed_creation(site.server), "table purge")
     assert not files_below(site.warehouse)
     site.create().round([3])
@@ -138,8 +156,7 @@ def test_an_undrop_says_how_to_purge_the_lake_table_that_is_in_its_way(site):
     site.create().round([1])
     strom_table(site.server, "drop", "t")
     site.create().round([2])
-    with site.server.client() as client:
-        client.drop_table("fluss.t")
+    drop_without_entry(site.server, "t", site.location)
     run_advice(site.server, cli.failure(site.server, "table", "undrop", "t"), "table purge")
     strom_table(site.server, "undrop", "t")
     assert site.keys() == site.lake_keys() == [1]

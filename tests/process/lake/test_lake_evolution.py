@@ -15,7 +15,7 @@ import sql
 from evolving import LAYOUT_CHANGES, Column, Evolving, lake_schema, remove_column_map
 from fake_lake import status
 from harness import poll
-from lake import FORMATS, create_lake_table, lake_options, sync, table_location
+from lake import FORMATS, create_lake_table, drop_without_entry, lake_options, sync, table_location
 from server import BINARY, Server
 
 pytestmark = pytest.mark.timeout(900)  # the first test downloads the readers
@@ -198,8 +198,7 @@ def test_the_lake_table_of_a_dropped_table_keeps_its_columns(site):
     old = Evolving(site, "reborn", integers(*"ab"), keyed=False)
     old.write()
     sync(site, "reborn")
-    with site.client() as client:  # A Fluss client's drop leaves the lake table in the way.
-        client.drop_table("fluss.reborn")
+    drop_without_entry(site, "reborn", site.location("reborn"))
     new = Evolving(site, "reborn", integers(*"ab"), keyed=False,
                    properties={"table.datalake.enabled": "false", "table.datalake.format": site.format})
     new.drop("b")

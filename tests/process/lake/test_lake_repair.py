@@ -11,7 +11,7 @@ import pytest
 import cli
 import wire
 from harness import poll
-from lake import FORMATS
+from lake import FORMATS, drop_without_entry
 from lake_site import FULL_KEYED, FULL_LOG, KEYED, LOG, started_site
 from server import BINARY
 
@@ -125,8 +125,7 @@ def test_rows_that_were_written_before_a_restore_was_noticed_are_merged(site, tm
 @pytest.mark.parametrize("keyed", [FULL_LOG, FULL_KEYED])
 def test_a_new_table_takes_over_the_lake_table_of_a_dropped_one(site, keyed):
     site.create(keyed).round(range(3))
-    with site.server.client() as client:  # A Fluss client's drop leaves the lake table in the way.
-        client.drop_table("fluss.t")
+    drop_without_entry(site.server, "t", site.location)
     site.create(keyed, table__datalake__enabled="false")
     site.write([3])
     assert "dropped table" in cli.failure(site.server, "table", "alter", "t", "--set", "table.datalake.enabled=true")

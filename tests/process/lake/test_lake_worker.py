@@ -8,7 +8,7 @@ import pytest
 
 from cli import failure, run, scan, strom, write
 from harness import poll
-from lake import FORMATS, TierWorker, create_lake_table, lake_options, sync, table_location
+from lake import FORMATS, TierWorker, create_lake_table, drop_without_entry, lake_options, sync, table_location
 
 SHORT_LOG = {"log.segment.file-size": "1kb", "log.retention.check-interval": "100 ms", "kv.snapshot.interval": "200 ms"}
 
@@ -141,8 +141,7 @@ def test_a_lake_table_that_is_not_the_registered_one_is_not_written(make_server,
     shutil.move(tmp_path / "away", location)
     sync(server, "t")
     assert scan(server, "t") == [{"id": 1}, {"id": 2}]
-    with server.client() as client:  # A Fluss client's drop leaves the lake table in the way.
-        client.drop_table("fluss.t")
+    drop_without_entry(server, "t", location)
     strom(server, "table", "create", "t", "--column", "id INT")
     assert "dropped table of this name" in failure(server, "table", "alter", "t", "--set", "table.datalake.enabled=true")
 

@@ -1,5 +1,6 @@
 """Lake tables for tests: their options, `strom lake sync`, and `strom tier` workers as processes."""
 
+import json
 import pathlib
 import signal
 import subprocess
@@ -31,6 +32,16 @@ def create_lake_table(target, table, columns, *arguments, freshness="1h", proper
 def sync(target, table):
     """Returns when every acknowledged row is in the lake."""
     cli.strom(target, "lake", "sync", table)
+
+
+def drop_without_entry(server, table, location):
+    """Leaves a lake table that no dropped table owns, as a Fluss client's drop did in earlier releases."""
+    with server.client() as client:
+        client.drop_table(f"fluss.{table}")
+    dropped = json.loads(cli.strom(server, "table", "list", "--dropped", "--output", "json"))
+    hidden = pathlib.Path(location).rename(f"{location}.hidden")
+    cli.strom(server, "table", "purge", table, "--id", max(entry["id"] for entry in dropped))
+    hidden.rename(location)
 
 
 class TierWorker:
