@@ -157,6 +157,10 @@ class Admin {
                                        async::Deadline deadline);
   async::Task<Status> drop_partition(model::TablePath path, model::PartitionSpec spec, IfMissing if_missing,
                                      async::Deadline deadline);
+  // Returns a warning if the lake keeps outdated rows of the partition, and otherwise an empty string.
+  async::Task<Result<std::string>> drop_partition_with_notice(model::TablePath path,
+                                                              model::PartitionSpec spec, IfMissing if_missing,
+                                                              async::Deadline deadline);
 
   // The offset of a position in each bucket of a table or partition, by bucket. Latest is where the next
   // acknowledged record will be. kOffset positions are returned as they are.

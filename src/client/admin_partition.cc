@@ -83,14 +83,21 @@ Task<Status> create_partition_before_others(Connection& connection, model::Table
 
 Task<Status> Admin::drop_partition(model::TablePath path, model::PartitionSpec spec, IfMissing if_missing,
                                    Deadline deadline) {
+  STROM_CO_TRY(co_await drop_partition_with_notice(std::move(path), std::move(spec), if_missing, deadline));
+  co_return Status();
+}
+
+Task<Result<std::string>> Admin::drop_partition_with_notice(model::TablePath path, model::PartitionSpec spec,
+                                                            IfMissing if_missing, Deadline deadline) {
   const bool ignore = if_missing == IfMissing::kIgnore;
   proto::DropPartitionRequest request;
   set_path(request.mutable_table_path(), path);
   set_spec(request.mutable_partition_spec(), spec);
   request.set_ignore_if_not_exists(ignore);
   if (mirror_ != 0) request.set_strom_mirror(mirror_);
-  co_return co_await order<ApiKey::kDropPartition>(connection_, std::move(request),
-                                                   ignore ? Repeat::kAlways : Repeat::kUnlessSent, deadline);
+  const auto response = STROM_CO_TRY(co_await ask_coordinator<ApiKey::kDropPartition>(
+      connection_, std::move(request), ignore ? Repeat::kAlways : Repeat::kUnlessSent, deadline));
+  co_return response.strom_notice();
 }
 
 }  // namespace strom::client

@@ -172,8 +172,7 @@ Task<std::optional<std::string>> kept_rows_warning(Connection& connection, model
         table.path, model::kLakeEnabledKey);
   }
   co_return fmt::format(
-      "the lake of {} keeps the partition's tiered rows, without later updates and deletes, and queries "
-      "still return them; to remove them, {}",
+      "the lake of {} keeps the partition's tiered rows, and queries still return them; to remove them, {}",
       table.path, remedy);
 }
 

@@ -174,6 +174,7 @@ Task<Status> Server::start(Backends backends) {
   facts_.lake = backends.lake;
   facts_.catalog = backends.catalog;
   facts_.rack = options_.get(option::kTabletServerRack);
+  facts_.max_request_bytes = static_cast<size_t>(options_.get(option::kMaxRequestSize).bytes);
   facts_.metric_registry = &metrics_;
   facts_.ingest = backends.ingest;
   facts_.identity = &identity_;

@@ -66,7 +66,9 @@ Status drop(const Arguments& arguments, Session& session) {
   const auto table = session.ask(&Admin::table, path);
   if (arguments.purge && !table.ok()) return table.error();
   if (arguments.purge && table->options.lake_enabled) return purge(arguments, session, *table, spec);
-  Status dropped = session.ask(&Admin::drop_partition, path, spec, if_missing);
+  const auto notice = session.ask(&Admin::drop_partition_with_notice, path, spec, if_missing);
+  if (notice.ok() && !notice->empty()) fmt::print(stderr, "warning: {}\n", *notice);
+  Status dropped = notice.ok() ? Status() : Status(notice.error());
   if (!table.ok() || (!dropped.ok() && dropped.code() != ErrorCode::kPartitionNotExists)) return dropped;
   const auto warning = session.run([&](async::Deadline until) {
     return client::kept_rows_warning(session.connection(), *table, "repeat the command with --purge", until);

@@ -99,8 +99,9 @@ ApiTask drop_partition(ApiCall& call) {
       warnings.emplace_back("neither the servers nor the lake have the partition");
   } else {
     auto cluster = STROM_CO_TRY(co_await call.admin());
-    STROM_CO_TRY(co_await cluster.drop_partition(table.path, partition.spec(), client::IfMissing::kFail,
-                                                 call.deadline));
+    std::string notice = STROM_CO_TRY(co_await cluster.drop_partition_with_notice(
+        table.path, partition.spec(), client::IfMissing::kFail, call.deadline));
+    if (!notice.empty()) warnings.push_back(std::move(notice));
     auto warning = co_await client::kept_rows_warning(connection, table, "repeat the request with purge=true",
                                                       call.deadline);
     if (warning) warnings.push_back(*std::move(warning));

@@ -78,8 +78,10 @@ Task<void> DropPreparation::measure(coordinator::KeepDropped& keep) {
 DropPreparation::Buckets DropPreparation::unsealed() const {
   Buckets found;
   const coordinator::TableState* table = coordinator_.state().find_table(table_);
-  if (table == nullptr || !coordinator::needs_drop_seal(coordinator_.state(), *table)) return found;
+  if (table == nullptr || (!partition_ && !coordinator::needs_drop_seal(coordinator_.state(), *table)))
+    return found;
   coordinator::each_bucket_of(*table, [&](const TableBucket& name, const BucketState& bucket) {
+    if (partition_ && name.partition != partition_) return;
     const model::LeaderAndIsr& now = bucket.leadership;
     const auto sealed = sealed_.find(name);
     if (sealed != sealed_.end() && sealed->second == now.leader_epoch) return;
@@ -98,6 +100,7 @@ Task<Status> DropPreparation::seal_on(ServerId server, std::vector<TableBucket> 
     const TableBucket name = table_bucket(entry.bucket());
     const auto place = coordinator_.state().find_bucket(name);
     if (!place || !entry.has_sealed_in_epoch()) continue;
+    ends_[name] = model::Offset(entry.target());
     // A diskless bucket loses its write-ahead tail, so all its rows must be in the remote log.
     if (!coordinator::is_diskless(*place->table) ||
         place->bucket->leadership.wal.consolidated.value >= entry.target())
@@ -124,6 +127,14 @@ Task<void> DropPreparation::run(coordinator::KeepDropped& keep) {
   }
   keep.seal.leaders = sealed_;
   co_await measure(keep);
+}
+
+Task<bool> DropPreparation::seal_within(model::LakeOffsets tiered) {
+  co_await seal(unsealed(), kDropSealDuration);
+  const auto is_tiered = [&](const auto& end) {
+    return end.second <= (tiered.contains(end.first) ? tiered.at(end.first) : model::Offset(0));
+  };
+  co_return unsealed().empty() && std::ranges::all_of(ends_, is_tiered);
 }
 
 Task<void> DropPreparation::undo() {

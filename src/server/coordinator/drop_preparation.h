@@ -6,6 +6,7 @@
 
 #include <functional>
 
+#include "model/lake_snapshot.h"
 #include "rpc/channel.h"
 #include "server/core/context.h"
 
@@ -15,13 +16,21 @@ using ServerChannels = std::function<rpc::Channel&(model::ServerId)>;
 
 class DropPreparation {
  public:
-  // The references outlive it.
+  // The references outlive it. With `partition`, only that partition is dropped.
   DropPreparation(const Services& home, const coordinator::Coordinator& coordinator,
-                  const ServerChannels& channels, model::TableId table, async::TaskScope& scope)
-      : home_(home), coordinator_(coordinator), channels_(channels), table_(table), scope_(scope) {}
+                  const ServerChannels& channels, model::TableId table, async::TaskScope& scope,
+                  std::optional<model::PartitionId> partition = std::nullopt)
+      : home_(home),
+        coordinator_(coordinator),
+        channels_(channels),
+        table_(table),
+        scope_(scope),
+        partition_(partition) {}
 
   // Sets the sizes and the seal, as far as the servers respond within about ten seconds.
   async::Task<void> run(coordinator::KeepDropped& keep);
+  // Seals the buckets that are still open, and returns whether all are sealed and end within `tiered`.
+  async::Task<bool> seal_within(model::LakeOffsets tiered);
   // Lets the leaders take writes again, after a drop that has failed.
   async::Task<void> undo();
 
@@ -45,7 +54,9 @@ class DropPreparation {
   const ServerChannels& channels_;
   const model::TableId table_;
   async::TaskScope& scope_;
+  const std::optional<model::PartitionId> partition_;
   std::map<model::TableBucket, model::LeaderEpoch> sealed_;
+  model::LakeOffsets ends_;  // The logs ended here when they were sealed.
 };
 
 }  // namespace strom::server

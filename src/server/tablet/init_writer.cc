@@ -12,10 +12,12 @@ using async::Task;
 
 namespace {
 
-Task<Result<proto::InitWriterResponse>> init_writer(WriterIds& ids, async::Deadline deadline) {
+Task<Result<proto::InitWriterResponse>> init_writer(WriterIds& ids, size_t max_request_bytes,
+                                                    async::Deadline deadline) {
   const int64_t id = STROM_CO_TRY(co_await ids.next(deadline));
   proto::InitWriterResponse response;
   response.set_writer_id(id);
+  response.set_strom_max_request_bytes(max_request_bytes);
   co_return response;
 }
 
@@ -24,10 +26,10 @@ Task<Result<proto::InitWriterResponse>> init_writer(WriterIds& ids, async::Deadl
 void serve_init_writer(rpc::Dispatcher& dispatcher, Services& services) {
   auto ids = std::make_shared<WriterIds>(
       services, WriterIds::Counter{model::node_paths::kWriterIdCounter, kWriterIdsPerMillisecond});
-  rpc::serve<rpc::ApiKey::kInitWriter>(dispatcher,
-                                       [ids](const rpc::RequestContext& context, proto::InitWriterRequest) {
-                                         return init_writer(*ids, context.deadline);
-                                       });
+  rpc::serve<rpc::ApiKey::kInitWriter>(
+      dispatcher, [ids, &services](const rpc::RequestContext& context, proto::InitWriterRequest) {
+        return init_writer(*ids, services.facts().max_request_bytes, context.deadline);
+      });
 }
 
 }  // namespace strom::server

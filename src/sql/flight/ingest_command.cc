@@ -138,7 +138,7 @@ Result<int64_t> run_ingest(const FlightOptions& options, FlightStatements& state
     acknowledged = outcome.rows;
     if (!replacement) return outcome.status;
     if (!outcome.status.ok()) return replacement->roll_back(explain(outcome.status.error()));
-    replacement->commit();
+    replacement->commit({source, &watch.stopped()});
     return {};
   });
   if (written.ok()) return acknowledged;

@@ -6,6 +6,7 @@
 #include "base/contains.h"
 #include "base/display_text.h"
 #include "client/lake.h"
+#include "client/writer_options.h"
 #include "model/lake_lineage.h"
 #include "sql/query_errors.h"
 #include "sql/write/change_inputs.h"
@@ -63,9 +64,11 @@ class ChangeRun {
         writer_(control, plan),
         existing_(control, plan, {}) {}
 
-  Result<WriteOutcome> run() {
+  bool has_overflowed() const { return writer_.has_overflowed(); }
+
+  Result<WriteOutcome> run(size_t batch_bytes) {
     // A missing right should not be found only after a long query.
-    STROM_TRY(writer_.open());
+    STROM_TRY(writer_.open(batch_bytes));
     lake_has_more_ = STROM_TRY(lake_may_have_more(control_.source, plan_.table));
     return writer_.finish(change_all());
   }
@@ -208,7 +211,13 @@ Result<bool> lake_may_have_more(const query::Source& source, const model::TableI
 Result<WriteOutcome> change_rows(StatementContext& context, const ClusterStatement& statement,
                                  const WriteControl& control, const ChangeOptions& options) {
   const WritePlan plan = STROM_TRY(plan_of(statement, *statement.table, {}));
-  return ChangeRun(context, statement, control, plan, options).run();
+  // An overwrite must not stop halfway at large old rows, so it deletes the rest in smaller batches.
+  constexpr size_t kBatchDivisor = 128;
+  for (size_t bytes = client::WriterOptions().batch_bytes;; bytes /= kBatchDivisor) {
+    ChangeRun change(context, statement, control, plan, options);
+    Result<WriteOutcome> outcome = change.run(bytes);
+    if (!statement.head.overwrite || !change.has_overflowed() || bytes < kBatchDivisor) return outcome;
+  }
 }
 
 }  // namespace strom::sql

@@ -31,12 +31,13 @@ ChangeWriter::~ChangeWriter() {
     async::run_blocking(control_.source.connection.loop(), [this] { return writer_->close(); });
 }
 
-Task<Status> ChangeWriter::connect(Deadline deadline) {
+Task<Status> ChangeWriter::connect(size_t batch_bytes, Deadline deadline) {
   const model::TableInfo& table = plan_.table;
   client::ConditionalOptions options{.columns = plan_.partial,
                                      .overwrite = plan_.overwrite,
                                      .allow_unchecked = true,
-                                     .writer = {.memory_bytes = kWriteBufferBytes,
+                                     .writer = {.batch_bytes = batch_bytes,
+                                                .memory_bytes = kWriteBufferBytes,
                                                 .create_partitions = false,
                                                 .step_timeout = [this] { return control_.source.timeout; }}};
   for (const size_t position : plan_.read) options.checked.push_back(table.schema.columns()[position].name);
@@ -53,8 +54,8 @@ Task<Status> ChangeWriter::connect(Deadline deadline) {
   co_return make_error(kQueryFailed, "table {} was altered or recreated during the statement", table.path);
 }
 
-Status ChangeWriter::open() {
-  return control_.run([this](Deadline until) { return connect(until); });
+Status ChangeWriter::open(size_t batch_bytes) {
+  return control_.run([&](Deadline until) { return connect(batch_bytes, until); });
 }
 
 bool ChangeWriter::is_conditional() const { return writer_->is_supported(); }
@@ -62,7 +63,9 @@ bool ChangeWriter::is_conditional() const { return writer_->is_supported(); }
 int64_t ChangeWriter::applied() const { return static_cast<int64_t>(writer_->totals().applied); }
 
 Task<Status> ChangeWriter::collect(Task<Status> call, TableRows* skipped) {
-  STROM_CO_TRY(co_await std::move(call));
+  const Status done = co_await std::move(call);
+  if (done.code() == ErrorCode::kRecordTooLarge) has_overflowed_ = true;
+  STROM_CO_TRY(done);
   for (format::RowValue& key : writer_->take_skipped()) skipped->push_back(std::move(key));
   co_return Status();
 }

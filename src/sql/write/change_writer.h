@@ -22,7 +22,9 @@ class ChangeWriter {
 
   // Must succeed before the other calls. Fails if the user may not write the table, or if it differs from the
   // plan's.
-  Status open();
+  Status open(size_t batch_bytes);
+  // Whether a leader has refused a batch because its changelog, which has the old rows, was too large.
+  bool has_overflowed() const { return has_overflowed_; }
   // False for servers without conditional writes, which apply every row.
   bool is_conditional() const;
   // Buffers rows of the table, each followed by the values of WritePlan::read. Like flush(), it returns the
@@ -35,7 +37,7 @@ class ChangeWriter {
   WriteOutcome finish(const Status& so_far);
 
  private:
-  async::Task<Status> connect(async::Deadline deadline);
+  async::Task<Status> connect(size_t batch_bytes, async::Deadline deadline);
   async::Task<Status> collect(async::Task<Status> call, TableRows* skipped);
 
   const WriteControl& control_;
@@ -43,6 +45,7 @@ class ChangeWriter {
   std::vector<size_t> looked_up_;  // the copied columns that the query does not return
   CurrentRows current_;
   std::unique_ptr<client::ConditionalWriter> writer_;
+  bool has_overflowed_ = false;
   bool flush_failed_ = false;
   uint64_t reported_ = 0;  // to WriteControl::acknowledged
 };

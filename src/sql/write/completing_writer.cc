@@ -58,11 +58,9 @@ CompletingWriter::~CompletingWriter() {
     async::run_blocking(control_.source.connection.loop(), [this] { return writer_->close(); });
 }
 
-Task<Status> CompletingWriter::connect(Deadline deadline) {
+Task<Status> CompletingWriter::connect(client::WriterOptions writer, Deadline deadline) {
   const model::TableInfo& table = plan_.table;
-  client::ConditionalOptions options{.allow_unchecked = true,
-                                     .writer = {.memory_bytes = kWriteBufferBytes,
-                                                .step_timeout = [this] { return control_.source.timeout; }}};
+  client::ConditionalOptions options{.allow_unchecked = true, .writer = std::move(writer)};
   for (const size_t position : plan_.copied) options.checked.push_back(table.schema.columns()[position].name);
   writer_ = STROM_CO_TRY(co_await client::ConditionalWriter::open(control_.source.connection, table.path,
                                                                   std::move(options), deadline));
@@ -71,8 +69,8 @@ Task<Status> CompletingWriter::connect(Deadline deadline) {
   co_return make_error(kQueryFailed, "table {} was altered or recreated during the statement", table.path);
 }
 
-Result<bool> CompletingWriter::open() {
-  STROM_TRY(control_.run([this](Deadline until) { return connect(until); }));
+Result<bool> CompletingWriter::open(const client::WriterOptions& options) {
+  STROM_TRY(control_.run([&](Deadline until) { return connect(options, until); }));
   return writer_->is_supported();
 }
 

@@ -5,6 +5,7 @@
 
 #include <memory>
 
+#include "client/writer_options.h"
 #include "sql/write/current_rows.h"
 #include "sql/write/ingest.h"
 
@@ -24,14 +25,14 @@ class CompletingWriter {
   ~CompletingWriter();
 
   // Must succeed before the other calls. False if the servers have no conditional writes.
-  Result<bool> open();
+  Result<bool> open(const client::WriterOptions& options);
   // Returns when the rows are acknowledged. Rows with the same key are applied in their order.
   Status write(TableRows rows);
   // As TableWriter::finish().
   WriteOutcome finish(const Status& so_far);
 
  private:
-  async::Task<Status> connect(async::Deadline deadline);
+  async::Task<Status> connect(client::WriterOptions writer, async::Deadline deadline);
   Result<std::string> encoded_key(const format::RowValue& key) const;
   bool is_outdated(const format::RowValue& row, const format::RowValue& stored) const;
   Result<TableRows> attempt(TableRows rows, bool is_retry);

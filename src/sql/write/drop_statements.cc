@@ -4,6 +4,7 @@
 #include "base/display_text.h"
 #include "model/mirror.h"
 #include "sql/query_errors.h"
+#include "sql/write/lake_refill.h"
 
 namespace strom::sql {
 
@@ -109,7 +110,9 @@ Status TableReplacement::drop_old(IfNotKept if_not_kept, bool has_lake) {
 
 Status TableReplacement::create_new(const model::TableDescriptor& descriptor) {
   STROM_TRY(source_->ask(&client::Admin::create_table, path_, descriptor, client::IfExists::kFail));
-  new_id_ = STROM_TRY(source_->ask(&client::Admin::table, path_)).table_id;
+  const model::TableInfo created = STROM_TRY(source_->ask(&client::Admin::table, path_));
+  new_id_ = created.table_id;
+  tiers_ = created.options.lake_enabled;
   return {};
 }
 
@@ -123,7 +126,8 @@ Status TableReplacement::restore_old() const {
   return {};
 }
 
-void TableReplacement::commit() const {
+void TableReplacement::commit(const WriteControl& control) const {
+  if (tiers_) tier_new_rows(control, path_);
   if (!kept_) return;
   (void)ask_connection(*source_, client::protect_dropped_table, path_, old_id_, Millis(0));
   const auto tables = ask_connection(*source_, client::list_dropped_tables, std::optional(path_.database));

@@ -23,8 +23,8 @@ class TableReplacement {
   static Result<TableReplacement> begin(const WriteControl& control, const model::TableInfo& old,
                                         const model::TableDescriptor& descriptor, IfNotKept if_not_kept);
 
-  // Keeps the new table, and says for how long the old one can be undropped.
-  void commit() const;
+  // Keeps the new table, tiers its rows, and says for how long the old one can be undropped.
+  void commit(const WriteControl& control) const;
   // Drops the new table and undrops the old one. Returns `failure` with what became of them.
   Error roll_back(const Error& failure) const;
 
@@ -41,6 +41,7 @@ class TableReplacement {
   model::TableId old_id_;
   std::optional<model::TableId> new_id_;
   bool kept_ = false;
+  bool tiers_ = false;  // The new table has a lake.
 };
 
 }  // namespace strom::sql

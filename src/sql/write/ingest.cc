@@ -46,11 +46,13 @@ Status check_replacement(const WriteControl& control, const model::TableInfo& ol
   columnar::BatchStream rows = [batch = table.first_rows]() mutable -> Result<columnar::Batch> {
     return std::exchange(batch, nullptr);
   };
-  STROM_TRY(converter.convert_all(rows, [&](const TableRows&) { return control.check_running(); }));
+  STROM_TRY(whole_rows_plan(old));  // It refuses a topic.
   // Rights belong to a table's name, so the user needs the same ones for the new table.
-  const WritePlan old_plan = STROM_TRY(whole_rows_plan(old));
-  TableWriter writer(control, old_plan);
-  if (const Status opened = writer.open(); opened.code() == kQueryDenied) return opened;
+  client::WriteCheck check = STROM_TRY(open_write_check(control, plan.table));
+  STROM_TRY(converter.convert_all(rows, [&](const TableRows& converted) -> Status {
+    const Status valid = check.add(converted);
+    return valid.ok() ? control.check_running() : Error{kQueryInvalid, valid.error().message};
+  }));
   return control.check_running();
 }
 

@@ -3,6 +3,7 @@
 #include "client/truncation.h"
 #include "model/auto_partition.h"
 #include "model/historical.h"
+#include "sql/write/lake_refill.h"
 #include "sql/write/removals.h"
 #include "sql/write/row_statements.h"
 #include "sql/write/statement_rows.h"
@@ -30,9 +31,18 @@ class Overwrite {
     Result<int64_t> written =
         write_rows(context_, statement_,
                    {.before_send = [this](const auto& partitions) { return prepare(partitions); }});
-    if (written.ok() || !began_removal_) return written;
-    return in_context(written.error(), "the old rows of {} may be deleted; repeat the statement",
-                      table_.path);
+    if (!began_removal_) return written;
+    if (!written.ok()) {
+      return reword(
+          written.error(),
+          "the old rows of {0} may be deleted: {1}. If the query reads {0}, even through a view, do not run "
+          "it "
+          "again, which would keep only the remaining rows; overwrite the table from a copy or its source. "
+          "Otherwise repeat the statement",
+          table_.path, written.error().message);
+    }
+    if (table_.options.lake_enabled) tier_new_rows({source_, &context_.catalog().cancelled()}, table_.path);
+    return written;
   }
 
  private:
@@ -131,6 +141,7 @@ class Overwrite {
                                 .body = ChangeStatement(),
                                 .path = table_.path,
                                 .table = table_};
+    truncation.head.overwrite = true;
     const WithoutParameters plain(context_);
     STROM_TRY(delete_rows(context_, truncation));
     return {};

@@ -53,7 +53,13 @@ Result<client::LakeRemoval> removal_of(StatementContext& context, const ClusterS
   return removal;
 }
 
-Result<int64_t> truncate_log_table(StatementContext& context, const TableInfo& table) {
+// An overwrite has its own remedy, because its query may read the rows that it has removed.
+std::string_view removal_remedy(const ClusterStatement& statement) {
+  return statement.head.overwrite ? "" : "; repeat the statement";
+}
+
+Result<int64_t> truncate_log_table(StatementContext& context, const ClusterStatement& statement) {
+  const TableInfo& table = *statement.table;
   const query::Source& source = context.catalog().source();
   STROM_TRY(run_long_call(
       context, [&](Deadline until) { return client::check_truncation(source.connection, table, until); }));
@@ -69,7 +75,8 @@ Result<int64_t> truncate_log_table(StatementContext& context, const TableInfo& t
     return store_result(client::truncate_table(source.connection, table, until), &rows);
   });
   if (!truncated.ok())
-    return in_context(truncated.error(), "{} may be partly truncated; repeat the statement", table.path);
+    return in_context(truncated.error(), "{} may be partly truncated{}", table.path,
+                      removal_remedy(statement));
   warn_of_disabled_lake(source, table);
   return counted.value_or(rows);
 }
@@ -88,7 +95,7 @@ Result<int64_t> delete_log_rows(StatementContext& context, const ClusterStatemen
   const query::Source& source = context.catalog().source();
   STROM_TRY(check_log_deletion(statement));
   STROM_TRY(check_lake_is_used(source, table));
-  if (statement.head.verb == StatementHead::Verb::kTruncate) return truncate_log_table(context, table);
+  if (statement.head.verb == StatementHead::Verb::kTruncate) return truncate_log_table(context, statement);
   const client::LakeRemoval removal = STROM_TRY(removal_of(context, statement));
   STROM_TRY(check_removal(context, removal));
   const auto removed = run_removal(context, removal);
@@ -125,9 +132,8 @@ Result<int64_t> delete_keyed_rows(StatementContext& context, const ClusterStatem
   if (!removes) return deleted;
   const auto removed = run_removal(context, *removal);
   if (removed.ok()) return deleted + removed->rows;
-  return in_context(removed.error(),
-                    "{} rows were deleted on the servers, but the lake may have more; repeat the statement",
-                    deleted);
+  return in_context(removed.error(), "{} rows were deleted on the servers, but the lake may have more{}",
+                    deleted, removal_remedy(statement));
 }
 
 Result<int64_t> count_partition_rows(StatementContext& context, const TableInfo& table,
@@ -149,10 +155,11 @@ void warn_of_kept_rows(StatementContext& context, const TableInfo& table, const 
   if (rows.ok() && *rows == 0) return;
   const std::string kept =
       !rows.ok() || *rows < 0 ? "the tiered rows" : fmt::format("{} {}", *rows, *rows == 1 ? "row" : "rows");
-  warn_of_removal(source, fmt::format("the lake keeps {} of partition {} of {} as last tiered, without later "
-                                      "updates and deletes, and queries still return them; "
-                                      "to remove them, add PURGE to the statement",
-                                      kept, spec.to_string(), table.path));
+  warn_of_removal(
+      source,
+      fmt::format("the lake keeps {} of partition {} of {} as last tiered, and queries still return them; "
+                  "to remove them, add PURGE to the statement",
+                  kept, spec.to_string(), table.path));
 }
 
 }  // namespace

@@ -65,6 +65,7 @@ class RowStatement {
     TableWriter writer(control_, plan);
     STROM_TRY(writer.open());
     StagedWrite write(control_, plan, limits());
+    if (statement_.head.overwrite) STROM_TRY(write.check_ahead());
     STROM_TRY(write.stage(std::move(rows.batches), std::move(rows.targets), utc));
     if (extension_.before_send) STROM_TRY(extension_.before_send(write.partitions()));
     return write.send(writer, table);
@@ -93,6 +94,9 @@ class RowStatement {
     const auto targets = STROM_TRY(positional_targets(provisional, {}, rows.schema->fields().size()));
     const WritePlan draft = STROM_TRY(plan_of(statement_, provisional, targets));
     StagedWrite write(control_, draft, limits());
+    const Status allowed = create.with_data && statement_.table ? write.check_ahead() : Status();
+    if (!allowed.ok())
+      return in_context(allowed.error(), "table {} was not replaced, and has its old rows", statement_.path);
     if (create.with_data) STROM_TRY(write.stage(std::move(rows.batches), targets, utc));
     WriteOutcome outcome;
     const auto fill = [&]() -> Status {

@@ -144,13 +144,15 @@ class TableAlteration {
   Status change_partition() const {
     model::PartitionSpec spec = alter_.add_partition ? *alter_.add_partition : *alter_.drop_partition;
     for (auto& [key, value] : spec.entries) STROM_TRY(respell(key));
-    return request_change(source_, [&](Admin& admin, Deadline until) {
-      if (alter_.add_partition)
-        return admin.create_partition(table_.path, spec,
-                                      alter_.conditional ? IfExists::kIgnore : IfExists::kFail, until);
-      return admin.drop_partition(table_.path, spec,
-                                  alter_.conditional ? IfMissing::kIgnore : IfMissing::kFail, until);
-    });
+    if (alter_.add_partition) {
+      return request_change(source_, &Admin::create_partition, table_.path, spec,
+                            alter_.conditional ? IfExists::kIgnore : IfExists::kFail);
+    }
+    const auto notice = source_.ask(&Admin::drop_partition_with_notice, table_.path, spec,
+                                    alter_.conditional ? IfMissing::kIgnore : IfMissing::kFail);
+    if (!notice.ok()) return write_failure(notice.error());
+    if (!notice->empty()) print_warning(source_, *notice);
+    return {};
   }
 
   const query::Source& source_;
@@ -199,7 +201,7 @@ Result<bool> create_described_table(SqlCatalog& catalog, const ClusterStatement&
     return in_context(filled.error(), "table {} was created, but not filled", statement.path);
   }
   if (!replacement) return true;
-  replacement->commit();
+  replacement->commit(control);
   if (statement.table->has_primary_key() && !descriptor.has_primary_key())
     print_warning(source, fmt::format("{} had a primary key, and is now a log table", statement.path));
   return true;

@@ -13,12 +13,19 @@ Status StagedWrite::note_partitions(const TableRows& rows, const client::RowRout
   return make_error(kQueryInvalid, "a statement can write to at most {} partitions", kMaxStatementPartitions);
 }
 
+Status StagedWrite::check_ahead() {
+  check_ = STROM_TRY(open_write_check(control_, plan_.table));
+  return {};
+}
+
 Status StagedWrite::stage(columnar::BatchStream batches, std::vector<size_t> targets, bool utc) {
   RowConverter converter = STROM_TRY(RowConverter::make(plan_, std::move(targets), utc));
   converter.warn_with(control_.source.warn);
   return converter.convert_all(batches, [&](const TableRows& rows) -> Status {
     STROM_TRY(control_.check_running());
     STROM_TRY(note_partitions(rows, converter.router()));
+    if (const Status valid = check_ ? check_->add(rows) : Status(); !valid.ok())
+      return Error{kQueryInvalid, valid.error().message};
     return rows_.add(rows);
   });
 }
@@ -49,6 +56,7 @@ Status StagedWrite::create_partitions(const model::TableInfo& table) {
 }
 
 Status StagedWrite::send_rows(TableWriter& writer) {
+  if (check_) STROM_TRY(writer.fit(*check_));
   while (true) {
     TableRows rows = STROM_TRY(rows_.next());
     if (rows.empty()) return {};

@@ -18,6 +18,8 @@ class StagedWrite {
   StagedWrite(const WriteControl& control, const WritePlan& plan, StagedRows::Limits limits)
       : control_(control), plan_(plan), rows_(plan, limits) {}
 
+  // Makes stage() also refuse the rows that only sending would, for a write that removes the old rows first.
+  Status check_ahead();
   // See RowConverter::make() for `targets` and `utc`.
   Status stage(columnar::BatchStream batches, std::vector<size_t> targets, bool utc);
   // The names of the staged rows' partitions, until send().
@@ -33,6 +35,7 @@ class StagedWrite {
   const WriteControl& control_;
   const WritePlan& plan_;
   StagedRows rows_;
+  std::optional<client::WriteCheck> check_;
   std::set<std::string> partitions_;  // the names of those that an INSERT writes to
 };
 

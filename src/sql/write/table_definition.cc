@@ -134,6 +134,7 @@ Result<model::TableInfo> provisional_table(const model::TablePath& path,
   table.schema = descriptor.schema;
   table.partition_keys = descriptor.partition_keys;
   table.options = STROM_TRY(as_invalid_statement(model::TableOptions::parse(descriptor.properties)));
+  table.options.kv_format_version = table.options.kv_format_version.value_or(2);  // New tables get this one.
   // The coordinator records the groups likewise, and reports an invalid one.
   model::TableDescriptor recorded = descriptor;
   recorded.properties = {};

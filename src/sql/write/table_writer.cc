@@ -24,6 +24,8 @@ Error with_remark(Error error, std::string_view remark) {
 TableWriter::TableWriter(const WriteControl& control, const WritePlan& plan)
     : control_(control), plan_(plan), current_(control, plan, plan.copied) {
   STROM_CHECK(plan.action == WritePlan::Action::kInsert, "other writes are conditional");
+  options_.memory_bytes = kWriteBufferBytes;
+  options_.step_timeout = [this] { return control_.source.timeout; };
 }
 
 TableWriter::~TableWriter() {
@@ -34,8 +36,7 @@ TableWriter::~TableWriter() {
 Task<Status> TableWriter::connect(Deadline deadline) {
   const model::TableInfo& table = plan_.table;
   client::Connection& connection = control_.source.connection;
-  client::WriterOptions options{.memory_bytes = kWriteBufferBytes,
-                                .step_timeout = [this] { return control_.source.timeout; }};
+  client::WriterOptions options = options_;
   options.on_batch = [counter = control_.acknowledged](const client::WrittenBatch& batch) {
     if (counter != nullptr) *counter += batch.rows;
   };
@@ -75,12 +76,19 @@ Task<void> TableWriter::close() {
 Status TableWriter::open() {
   if (CompletingWriter::suits(plan_)) {
     auto completer = std::make_unique<CompletingWriter>(control_, plan_);
-    if (STROM_TRY(completer->open())) {
+    if (STROM_TRY(completer->open(options_))) {
       completer_ = std::move(completer);
       return {};
     }
   }
   return control_.run([this](Deadline until) { return connect(until); });
+}
+
+Status TableWriter::fit(const client::WriteCheck& check) {
+  const client::WriterOptions before = std::exchange(options_, check.fitted(options_));
+  if (options_.batch_bytes == before.batch_bytes && options_.request_bytes == before.request_bytes) return {};
+  if (const WriteOutcome closed = finish({}); !closed.status.ok()) return closed.status;
+  return open();
 }
 
 Status TableWriter::copy_kept_columns(TableRows& rows) {
@@ -114,6 +122,16 @@ WriteOutcome TableWriter::finish(const Status& so_far) {
   }
   async::run_blocking(control_.source.connection.loop(), [this] { return close(); });
   return outcome_of_write(status, written_, taken_ - written_);
+}
+
+Result<client::WriteCheck> open_write_check(const WriteControl& control, const model::TableInfo& table) {
+  const Result<size_t> limit = control.source.ask([&](client::Admin&, Deadline until) {
+    return client::WriteCheck::request_limit(control.source.connection, table.path, until);
+  });
+  if (!limit.ok()) return write_failure(limit.error());
+  auto check = client::WriteCheck::make(table, *limit);
+  if (!check.ok()) return Error{kQueryInvalid, check.error().message};
+  return check;
 }
 
 WriteOutcome outcome_of_write(const Status& status, int64_t written, int64_t unknown) {

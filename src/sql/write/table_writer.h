@@ -4,6 +4,7 @@
 
 #include <memory>
 
+#include "client/write_check.h"
 #include "sql/write/current_rows.h"
 #include "sql/write/ingest.h"
 
@@ -28,6 +29,8 @@ class TableWriter {
 
   // Must succeed before write(). Fails if the user may not write the table, or if it differs from the plan's.
   Status open();
+  // Reopens the writer with smaller batches if the checked rows need them. It must not follow write().
+  Status fit(const client::WriteCheck& check);
   // Returns when the rows are buffered. Rows with the same key are applied in the order of writing.
   Status write(TableRows rows);
   // Waits for the buffered rows, also if `so_far` is an error, and closes the writer.
@@ -42,12 +45,16 @@ class TableWriter {
   const WriteControl& control_;
   const WritePlan& plan_;
   CurrentRows current_;
+  client::WriterOptions options_;
   std::unique_ptr<client::AppendWriter> appender_;
   std::unique_ptr<client::UpsertWriter> upserter_;
   std::unique_ptr<CompletingWriter> completer_;  // If it is set, it does all the work.
   int64_t taken_ = 0;                            // These two are set by close().
   int64_t written_ = 0;
 };
+
+// Returns the check for rows that are to replace others. It fails if the user may not write the table.
+Result<client::WriteCheck> open_write_check(const WriteControl& control, const model::TableInfo& table);
 
 // Adds both counts to the message of an error. `unknown` rows were sent, but not acknowledged.
 WriteOutcome outcome_of_write(const Status& status, int64_t written, int64_t unknown);

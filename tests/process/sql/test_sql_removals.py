@@ -3,6 +3,7 @@
 import itertools
 import json
 import os
+import re
 import struct
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
@@ -15,7 +16,7 @@ from counting_relay import CountedConnection, CountingRelay
 from flight_endpoint import flight
 from harness import poll
 from http_api import ANY_PORT, Api
-from lake import lake_options, sync, table_location
+from lake import TierWorker, lake_options, sync, table_location
 from other_engine import OtherEngine
 from server import BINARY, Server
 
@@ -67,8 +68,11 @@ class Site:
         assert self.rows(table) == expected
         sync(self.server, table)
         assert self.rows(table) == expected
+        assert self.lake_rows(table) == expected
+
+    def lake_rows(self, table):
         found = self.engine.ask("read", table_location(self.engine.format, self.warehouse, table))
-        assert sorted((row["k"], row["v"]) for row in found) == expected
+        return sorted((row["k"], row["v"]) for row in found)
 
 
 @pytest.fixture(scope="module", params=["iceberg", "paimon"])
@@ -77,6 +81,21 @@ def site(request, tmp_path_factory):
         made = Site(server, engine)
         server.start()
         yield made
+
+
+def drop_as_fluss(site, table):
+    with site.server.client() as client:
+        client.drop_partition(f"fluss.{table}", "day", "d1")
+    return ""
+
+
+# Each drops the partition d1, and returns the warnings.
+DROPS = {
+    "sql": lambda site, table: site.warned(f"ALTER TABLE {table} DROP PARTITION (day = 'd1')")[1],
+    "cli": lambda site, table: cli.run(site.server, "partition", "drop", table, "day=d1").stderr,
+    "http": lambda site, table: str(Api(site.server).change("DELETE", f"tables/fluss/{table}/partitions/d1")["warnings"]),
+    "fluss": drop_as_fluss,
+}
 
 
 def one_format_by_default(test):
@@ -100,9 +119,9 @@ def test_a_dropped_partition_says_what_stays_and_purge_removes_it(site, keyed):
     table = site.days(keyed)
     drop = f"ALTER TABLE {table} DROP PARTITION (day = 'd1')"
     _, warning = site.warned(drop)
-    assert "the lake keeps 2 rows" in warning
+    assert f"the lake keeps {3 if keyed else 2} rows" in warning
     assert "PURGE" in warning
-    assert site.keys(table) == [1, 2, 4]
+    assert site.keys(table) == ([1, 2, 3, 4] if keyed else [1, 2, 4])
     assert "PURGE" in site.refused(drop)
     site.write(f"{drop} PURGE")
     site.check(table, [(4, "old")])
@@ -111,6 +130,68 @@ def test_a_dropped_partition_says_what_stays_and_purge_removes_it(site, keyed):
                    ALTER TABLE {table} DROP IF EXISTS PARTITION (day = 'd2') PURGE;
                    INSERT INTO {table} VALUES (4, 'd2', 'new')""")
     site.check(table, [(4, "new")])
+
+
+@one_format_by_default
+@pytest.mark.parametrize("interface", DROPS)
+def test_a_dropped_partition_keeps_its_last_updates_and_deletes(site, interface):
+    table = site.days(keyed=True)
+    site.write(f"DELETE FROM {table} WHERE k = 1; UPDATE {table} SET v = 'new' WHERE k = 2")
+    assert "deleted rows" not in DROPS[interface](site, table)
+    assert site.rows(table) == site.lake_rows(table) == [(2, "new"), (3, "old"), (4, "old")]
+
+
+@one_format_by_default
+def test_a_dropped_partition_that_was_never_tiered_leaves_no_rows(site):
+    table = next(NAMES)
+    site.write(f"""CREATE TABLE {table} (PRIMARY KEY (k, day)) PARTITIONED BY (day) {LAKE} AS SELECT 1 k, 'd1' AS day, '' v;
+                   ALTER TABLE {table} DROP PARTITION (day = 'd1'); INSERT INTO {table} VALUES (2, 'd2', 'new')""")
+    site.check(table, [(2, "new")])
+
+
+@one_format_by_default
+def test_drops_and_overwrites_warn_if_nothing_tiers(site, make_server, tmp_path):
+    own = Site(make_server(), site.engine)
+    own.server.start()
+    tables = {interface: own.days(keyed=True) for interface in ("sql", "cli", "http")}
+    whole = own.days(keyed=True, partitioned=False)
+    own.server.stop()
+    own.server.with_options({"strom.lake.tiering": "external"}).start()
+    with ThreadPoolExecutor(len(tables)) as pool:
+        for warning in pool.map(lambda interface: DROPS[interface](own, tables[interface]), tables):
+            assert "may return deleted rows and old values until it is purged" in warning
+    counts, warning = own.warned(f"INSERT OVERWRITE {whole} VALUES (5, 'd1', 'new')")
+    assert counts == [1]
+    with TierWorker(own.server, tmp_path / "worker.log"):
+        poll(lambda: cli.run(own.server, *re.search(r"`strom (lake sync \S+)`", warning)[1].split()).returncode == 0, "no sync")
+        assert own.lake_rows(whole) == [(5, "new")]
+        own.write(f"ALTER TABLE {tables['sql']} DROP PARTITION (day = 'd1') PURGE")
+        assert own.keys(tables["sql"]) == [4]
+
+
+@one_format_by_default
+@both_kinds
+def test_the_lake_has_the_new_rows_when_a_replacement_returns(site, keyed):
+    table = site.days(keyed)
+    key = "(PRIMARY KEY (k, v)) DISTRIBUTED BY (k) INTO 1 BUCKETS" * keyed
+    lake = LAKE.replace("(", f"('table.datalake.format' = '{site.engine.format}', ")
+    for statement, expected in {
+        f"INSERT OVERWRITE {table} PARTITION (day = 'd1') VALUES (5, 'new')": [(4, "old"), (5, "new")],
+        f"INSERT OVERWRITE {table} FROM {table} WHERE k <> 4": [(5, "new")],
+        f"CREATE OR REPLACE TABLE {table} {key} {lake} AS SELECT k + 1 AS k, v FROM {table}": [(6, "new")],
+    }.items():
+        assert "lake sync" not in site.warned(statement)[1]
+        assert site.lake_rows(table) == expected, statement
+
+
+@one_format_by_default
+def test_a_bulk_replacement_checks_its_first_rows_and_tiers(site, make_server):
+    own = Site(make_server({"netty.server.max-request-size": "1mb"}), site.engine)
+    own.server.start()
+    table = own.days(keyed=False)
+    with flight(own.server, "--write") as endpoint:
+        subprocess.run([sql.client_python(), "-B", sql.CLIENTS / "flight_checks.py", endpoint.uri, "refill", table], check=True)
+    assert own.lake_rows(table) == [(5, "new")]
 
 
 @one_format_by_default
@@ -132,10 +213,10 @@ def test_delete_and_truncate_reach_rows_that_only_the_lake_has(site):
     for statement in (f"DELETE FROM {table} WHERE k IN (SELECT range FROM range(5))", f"DELETE FROM {table} WHERE k + 1 < 6",
                       f"DELETE FROM {table} USING range(5) WHERE k = range"):
         assert "only in the lake" in site.refused(statement)
-    assert site.keys(table) == [1, 2, 4, 5, 6]
+    assert site.keys(table) == [1, 2, 3, 4, 5, 6]
     assert site.write(f"DELETE FROM {table} WHERE k IN (SELECT 5); DELETE FROM {table} WHERE k = 1 OR day = 'd2'") == [1, 2]
-    site.check(table, [(2, "old"), (6, "new")])
-    assert site.write(f"TRUNCATE {table}") == [2]
+    site.check(table, [(2, "old"), (3, "old"), (6, "new")])
+    assert site.write(f"TRUNCATE {table}") == [3]
     site.check(table, [])
 
 

@@ -58,6 +58,25 @@ def removals(connection, _, log, keyed):
         assert rows(connection, f"SELECT k FROM {keyed} UNION ALL SELECT k FROM {log}") == [(8,)]
 
 
+def refill(connection, client, table):
+    """The table has four rows, and the server takes requests of 1 MiB."""
+    options = {"table.datalake.enabled": "true", "table.datalake.freshness": "1h", "table.log.arrow.compression.type": "NONE"}
+
+    def replace(value):
+        data = pyarrow.table({"k": [5], "v": [value]})
+        entries = [field(1000, field(1, key) + field(2, text)) for key, text in options.items()]
+        request = descriptor("CommandStatementIngest", field(1, field(1, 1) + field(2, 3)), field(2, table), *entries)
+        writer, reader = client.do_put(request, data.schema)
+        with writer:
+            writer.write_table(data)
+            writer.done_writing()
+            reader.read()
+
+    contains(error_of(replace, "x" * (2 << 20)), "raise netty.server.max-request-size")
+    assert rows(connection, f"SELECT count(*) FROM {table}") == [(4,)]
+    replace("new")
+
+
 def views(connection, client):
     with connection.cursor() as cursor:
         cursor.execute("CREATE VIEW named (id, total) AS SELECT id, sum(id) FROM users GROUP BY id")
