@@ -4,6 +4,7 @@
 
 #include "async/join.h"
 #include "base/logging.h"
+#include "coordinator/discard_marker.h"
 #include "coordinator/dropped/plan.h"
 #include "model/kv_snapshot.h"
 
@@ -34,11 +35,49 @@ bool is_set_aside(const State& state, const model::SnapshotGarbage& snapshot, co
   return clock.wall_ms() < snapshot.not_before.value && state.find_bucket(snapshot.bucket);
 }
 
+// Writes the markers of the snapshots that are set aside. It never runs during a deletion, which could
+// otherwise leave a marker behind.
+class DiscardMarkers {
+ public:
+  DiscardMarkers(fs::FileSystem& files, async::TaskScope& scope) : files_(files), scope_(scope) {}
+
+  // `state` is read only before the first suspension.
+  Task<void> write_missing(const State& state, const Clock& clock) {
+    std::map<std::string, std::optional<async::Instant>> current;
+    for (const auto& [name, garbage] : state.garbage) {
+      const auto* snapshot = std::get_if<model::SnapshotGarbage>(&garbage);
+      if (snapshot == nullptr || !is_set_aside(state, *snapshot, clock)) continue;
+      const std::string path = discard_marker(snapshot->metadata_path);
+      current[path] = due_.try_emplace(path, scope_.loop().now()).first->second;
+    }
+    due_ = std::move(current);
+    for (auto& [path, due] : due_) {
+      if (scope_.stopping() || !due || scope_.loop().now() < *due) continue;
+      due.reset();
+      if (is_in_other_data_dir(path, files_.root())) continue;
+      const Status written = co_await files_.write(scope_.loop(), path, Buffer(), scope_.until_stopped());
+      if (written.ok() || scope_.stopping()) continue;
+      due = scope_.loop().now() + kRetry;
+      log_warn("coordinator", "failed to mark a discarded snapshot, retrying path={} reason={}", path,
+               written.error().message);
+    }
+  }
+
+ private:
+  static constexpr async::Duration kRetry = 30s;
+
+  fs::FileSystem& files_;
+  async::TaskScope& scope_;
+  std::map<std::string, std::optional<async::Instant>> due_;  // A written marker has no time.
+};
+
 }  // namespace
 
 Task<void> Cleaner::run() {
+  DiscardMarkers markers(files_, scope_);
   while (!scope_.stopping()) {
     if (coordinator_.leads()) {
+      co_await markers.write_missing(coordinator_.state(), clock_);
       co_await end_surplus();
       if (co_await delete_some()) continue;
     }

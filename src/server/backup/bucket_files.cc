@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "coordinator/discard_marker.h"
 #include "coordinator/snapshot_files.h"
 #include "model/remote_log_paths.h"
 #include "model/remote_paths.h"
@@ -144,6 +145,9 @@ Task<Status> BucketSearch::find_log() {
 Task<Result<model::KvSnapshotNode>> BucketSearch::check_snapshot(std::string directory, int64_t id) {
   const std::string document =
       fmt::format("{}/{}/{}", directory, remote_paths::snapshot_dir(id), remote_paths::kSnapshotDocument);
+  const auto marker = STROM_CO_TRY(co_await files_.read(loop_, coordinator::discard_marker(document)));
+  if (marker)
+    co_return make_error(ErrorCode::kCorruptRecord, "KV snapshot {} was discarded by an accepted loss", id);
   model::KvSnapshot snapshot =
       STROM_CO_TRY(co_await remote::read_description(files_, loop_, document, query_.bucket));
   remote::follow_move(snapshot, document);

@@ -9,6 +9,7 @@ import pytest
 from cli import run, strom
 from harness import poll
 from lost_logs import KEYED, create, data_of, fill, flip_bit, keys, log_of, refusal, run_remedy, segments
+from restoring import restore, storage
 from simulated_store import error
 from status_api import await_green, await_issue
 from store_relay import StoreRelay
@@ -203,3 +204,35 @@ def test_a_discarded_snapshot_keeps_its_files(make_server, ending):
         assert {file: file.read_bytes() for file in files} == files
         strom(server, "table", "drop", "t", "--purge")
     poll(lambda: not any(file.exists() for file in (*older, *own, discarded)), "the discarded snapshot stays")
+
+
+@pytest.mark.parametrize("is_repaired", [True, False])
+def test_a_restore_skips_a_discarded_snapshot(make_server, tmp_path, is_repaired):
+    """Without a backup directory, the restored metadata does not know that other rows have taken the snapshot's offsets."""
+    server = make_server(storage(tmp_path, backup=False) | SNAPSHOTS).start()
+    create(server, "t", *KEYED)
+    upsert_and_snapshot(server, 0, 10)
+    lose_disk(server)
+    (remote,) = tmp_path.glob("remote/kv/fluss/t-*/0")
+    damaged = min(remote.glob("shared/*"))
+    intact = damaged.read_bytes()
+    flip_bit(damaged)
+    run_remedy(server, refusal(server.with_options(TIERED | {"kv.snapshot.interval": "0s"}).start()))
+    fill(server, "t", 100, 110, "upsert")
+    fill(server, "t", 110, 130, "upsert")
+    fill(server, "t", 130, 150, "upsert")
+
+    def is_uploaded():
+        with contextlib.suppress(FileNotFoundError):
+            manifests = [json.loads(path.read_text()) for path in tmp_path.glob("remote/log/fluss/t-*/0/*/*.manifest")]
+            return any(segment["end_offset"] >= 30 for one in manifests for segment in one["remote_log_segments"])
+
+    poll(is_uploaded, "the new rows are not uploaded")
+    poll(lambda: any(remote.glob("snap-*/_DISCARDED")), "the snapshot is not marked")
+    server.kill()
+    shutil.rmtree(data_of(server))
+    if is_repaired:
+        damaged.write_bytes(intact)
+    restore(server)
+    assert keys(server.start(), "t") == list(range(100, 130))
+    server.stop()
