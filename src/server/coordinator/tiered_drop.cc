@@ -38,6 +38,7 @@ Task<Status> DroppedTables::tier_to_end(model::TablePath path, model::PartitionI
   const int32_t failures = STROM_CO_TRY(lake_.overview(path)).tables.at(0).tiering.failures;
   while (!limit.passed(scope_.loop()) && !scope_.stopping()) {
     const coordinator::LakeOverview::Table table = STROM_CO_TRY(lake_.overview(path)).tables.at(0);
+    if (!coordinator_.state().find_bucket({table.id, partition, model::BucketId(0)})) co_return Status();
     const auto snapshot = STROM_CO_TRY(co_await lake_.registry().tiered(table.id));
     const model::LakeOffsets tiered = snapshot ? snapshot->offsets : model::LakeOffsets();
     const bool has_lake_rows = std::ranges::any_of(tiered, [&](const auto& end) {
@@ -70,6 +71,10 @@ Task<Result<std::string>> DroppedTables::drop_partition(coordinator::DropPartiti
   DropPreparation preparation(home_, coordinator_, channels_, partition->registration.table_id, scope_, id);
   const Status tiered = co_await tier_to_end(event.path, id, preparation);
   if (scope_.stopping()) co_return no_coordinator();  // The client repeats the request at the next one.
+  // Another request may have dropped it meanwhile. A new partition of its name has not been tiered, and
+  // stays.
+  partition = keyed_lake_partition(coordinator_.state(), event);
+  if (partition != nullptr && partition->registration.partition_id != id) co_return std::string();
   const Status dropped = co_await coordinator_.submit(event, std::move(client));
   if (!dropped.ok()) co_await preparation.undo();
   STROM_CO_TRY(dropped);

@@ -169,6 +169,23 @@ def test_drops_and_overwrites_warn_if_nothing_tiers(site, make_server, tmp_path)
         assert own.keys(tables["sql"]) == [4]
 
 
+@pytest.mark.full
+@one_format_by_default
+def test_a_drop_that_waits_for_tiering_spares_a_new_partition_of_its_name(site, make_server):
+    own = Site(make_server(), site.engine)
+    own.server.start()
+    table = own.days(keyed=True)
+    own.server.stop()
+    own.server.with_options({"strom.lake.tiering": "external"}).start()
+    drop = (own.server, "partition", "drop", table, "day=d1")
+    cli.run(*drop, "--timeout", "3s")  # The coordinator goes on waiting.
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(cli.run, *drop)
+        poll(lambda: "d1" not in cli.strom(own.server, "partition", "list", table), "the partition stays")
+        own.write(f"INSERT INTO {table} VALUES (9, 'd1', 'new')")
+    assert 9 in own.keys(table)
+
+
 @one_format_by_default
 @both_kinds
 def test_the_lake_has_the_new_rows_when_a_replacement_returns(site, keyed):
