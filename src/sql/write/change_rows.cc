@@ -65,6 +65,7 @@ class ChangeRun {
         existing_(control, plan, {}) {}
 
   bool has_overflowed() const { return writer_.has_overflowed(); }
+  int64_t selected() const { return selected_; }
 
   Result<WriteOutcome> run(size_t batch_bytes) {
     // A missing right should not be found only after a long query.
@@ -143,10 +144,12 @@ class ChangeRun {
     StatementRows result = STROM_TRY(open_rows(context_, statement_));
     RowConverter converter = STROM_TRY(RowConverter::make(plan_, std::move(result.targets), options_.utc));
     converter.warn_with(control_.source.warn);
+    selected_ = 0;
     return converter.convert_all(result.batches, [&](TableRows rows) -> Status {
       STROM_TRY(control_.check_running());
       if (looks_first()) STROM_TRY(keep_existing(rows, on_missing));
       STROM_TRY(check_versions(plan_, rows));
+      selected_ += std::ssize(rows);
       return staged.add(rows);
     });
   }
@@ -194,6 +197,7 @@ class ChangeRun {
   ChangeWriter writer_;
   CurrentRows existing_;
   bool lake_has_more_ = false;
+  int64_t selected_ = 0;  // The last query found this many rows on the servers.
 };
 
 }  // namespace
@@ -211,12 +215,27 @@ Result<bool> lake_may_have_more(const query::Source& source, const model::TableI
 Result<WriteOutcome> change_rows(StatementContext& context, const ClusterStatement& statement,
                                  const WriteControl& control, const ChangeOptions& options) {
   const WritePlan plan = STROM_TRY(plan_of(statement, *statement.table, {}));
-  // An overwrite must not stop halfway at large old rows, so it deletes the rest in smaller batches.
+  const auto& body = std::get<ChangeStatement>(statement.body);
+  // Only these statements can start over, since a condition may select other rows the second time.
+  const bool deletes_all =
+      plan.action == WritePlan::Action::kDelete && body.condition.empty() && body.from.empty();
+  size_t bytes = client::WriterOptions().batch_bytes;
+  ChangeRun first(context, statement, control, plan, options);
+  const WriteOutcome begun = STROM_TRY(first.run(bytes));
+  if (!deletes_all || !first.has_overflowed()) return begun;
+  // The old rows are too large for one changelog batch, so the rest is deleted in smaller ones.
   constexpr size_t kBatchDivisor = 128;
-  for (size_t bytes = client::WriterOptions().batch_bytes;; bytes /= kBatchDivisor) {
-    ChangeRun change(context, statement, control, plan, options);
-    Result<WriteOutcome> outcome = change.run(bytes);
-    if (!statement.head.overwrite || !change.has_overflowed() || bytes < kBatchDivisor) return outcome;
+  while (true) {
+    bytes /= kBatchDivisor;
+    ChangeRun rest(context, statement, control, plan, options);
+    const Result<WriteOutcome> outcome = rest.run(bytes);
+    const Status status = outcome.ok() ? outcome->status : Status(outcome.error());
+    // A failed run may have deleted more rows than were acknowledged.
+    if (status.ok()) return WriteOutcome{first.selected()};
+    if (rest.has_overflowed() && bytes >= kBatchDivisor) continue;
+    return WriteOutcome{begun.rows,
+                        in_context(status.error(), "{} may be partly emptied, and deleting the rest failed",
+                                   plan.table.path)};
   }
 }
 

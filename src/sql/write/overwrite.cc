@@ -36,9 +36,8 @@ class Overwrite {
       return reword(
           written.error(),
           "the old rows of {0} may be deleted: {1}. If the query reads {0}, even through a view, do not run "
-          "it "
-          "again, which would keep only the remaining rows; overwrite the table from a copy or its source. "
-          "Otherwise repeat the statement",
+          "it again, which would keep only the remaining rows; overwrite the table from a copy or its "
+          "source. Otherwise repeat the statement",
           table_.path, written.error().message);
     }
     if (table_.options.lake_enabled) tier_new_rows({source_, &context_.catalog().cancelled()}, table_.path);

@@ -91,6 +91,14 @@ def test_old_rows_that_exceed_one_changelog_batch_are_all_replaced(server):
     assert sizes(server, "t") == (2999, 3)
 
 
+@pytest.mark.parametrize("statement", ["TRUNCATE t", pytest.param("DELETE FROM t", marks=pytest.mark.full)])
+def test_old_rows_that_exceed_one_changelog_batch_are_all_deleted_and_counted(server, statement):
+    run(server, """CREATE TABLE t (PRIMARY KEY (k, p)) PARTITIONED BY (p)
+                   AS SELECT range AS k, (range < 100)::INT AS p, repeat('x', 100_000) AS v FROM range(3000)""")
+    assert run(server, statement) == [(3000,)]
+    assert sizes(server, "t") == (0, None)
+
+
 class FailingConnection(CountedConnection):
     def on_request(self, frame):
         fails = int.from_bytes(frame[4:6]) == self.server.failing and next(self.server.requests) >= 0
