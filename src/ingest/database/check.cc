@@ -58,7 +58,11 @@ void check_patterns(CheckedSource& checked, const model::Pipeline& pipeline,
 }
 
 void check_excluded_tables(CheckedSource& checked, const model::Pipeline& pipeline,
-                           const std::set<SourceName>& existing) {
+                           std::set<SourceName> existing, const State& stored) {
+  // A pattern that withholds a renamed table is no typo.
+  if (stored.excluded) {
+    for (const auto& [name, origin] : stored.excluded->names) existing.insert(origin);
+  }
   for (const std::string& pattern : pipeline.exclude) {
     if (std::ranges::any_of(existing, [&](const SourceName& name) { return matches_pattern(pattern, name); }))
       continue;
@@ -136,7 +140,7 @@ Result<CheckedSource> check_source(Source& source, const model::Pipeline& pipeli
                       ingested, model::kMaxPipelineTables);
   }
   check_patterns(checked, pipeline, rules);
-  check_excluded_tables(checked, pipeline, existing);
+  check_excluded_tables(checked, pipeline, existing, stored);
   for (const model::TableRule& rule : rules.rules) {
     if (excludes_from_unknown_table(rule, existing, stored)) check_exposed_column(checked, rule, rules);
   }

@@ -56,7 +56,9 @@ def assert_withheld(mirror, *names):
 
 
 def run_remedy(mirror, text, flag):
-    cli.strom(mirror.target, *shlex.split(re.search(f"`strom ([^`]*{flag}[^`]*)`", text)[1]))
+    done = cli.run(mirror.target, *shlex.split(re.search(f"`strom ([^`]*{flag}[^`]*)`", text)[1]))
+    assert done.returncode == 0, done.stderr
+    return done.stderr
 
 
 @contextlib.contextmanager
@@ -69,7 +71,7 @@ def paused(mirror):
 def test_a_renamed_table_stays_out_until_the_user_decides(mirror):
     start(mirror)
     mirror.execute("ALTER TABLE secrets RENAME TO api_secrets", f"INSERT INTO api_secrets VALUES (1, {SECRET})")
-    run_remedy(mirror, assert_withheld(mirror, "api_secrets"), "--exclude")
+    assert "matches no table" not in run_remedy(mirror, assert_withheld(mirror, "api_secrets"), "--exclude")
     assert_withheld(mirror)
     with paused(mirror):
         rename(mirror, "api_secrets TO a", "a TO b")
