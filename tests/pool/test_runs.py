@@ -25,11 +25,12 @@ def test_every_kind_of_failure_is_counted(tmp_path):
         suite("a/crash", f"{PASS}; kill -9 $$"),
         suite("a/silent", "true"),
         suite("a/empty", "echo 0 passed, 0 failed"),
+        suite("a/deselected", "echo 0 passed, 0 failed", files="tools/run_parts"),
         suite("a/hung", HANG, timeout_minutes=0.001),
     )
     output = project.run("a", status=1)
-    assert output.endswith("\n113 passed, 6 failed, 1 skipped\n")
-    assert sorted(re.findall(r"^FAILED a/(\w+)", output, re.M)) == ["bad", "crash", "empty", "hung", "silent"]
+    assert output.endswith("\n113 passed, 7 failed, 1 skipped\n")
+    assert sorted(re.findall(r"^FAILED a/(\w+)", output, re.M)) == ["bad", "crash", "deselected", "empty", "hung", "silent"]
 
 
 def test_jobs_run_at_the_same_time(tmp_path):
@@ -63,6 +64,7 @@ def test_no_process_outlives_the_pool(tmp_path, number):
 def test_an_install_precedes_its_jobs_and_no_other_job_may_use_it(tmp_path):
     use = "echo tool >>$STROM_INSTALL_LOG"
     install = f'[installs.tool]\njobs = ["declared"]\ncommands = ["{use}", "! mkdir $OUT/tried && touch $OUT/tool"]'
+    install += "\nfirst_tier = true"
     project = Project(tmp_path, suite("{}", f"{use}; test -e $OUT/tool; {PASS}", each=["declared", "other"]), install)
     assert project.run("declared").endswith("\n1 passed, 0 failed\n")
     assert "other: 1 passed, 1 failed (undeclared install: tool;" in project.run("other", "declared", status=1)
@@ -86,7 +88,7 @@ def test_a_failure_is_final_and_its_cause_is_repeated_at_the_end(tmp_path):
 
 
 def test_the_costliest_jobs_and_an_exceeded_budget_are_reported(tmp_path):
-    output = Project(tmp_path, "budget_cpu_minutes = 1e-9", suite("sliced", slices=2)).run()
+    output = Project(tmp_path, "first_tier.budget_cpu_minutes = 1e-9", suite("sliced", slices=2)).run()
     assert re.search(r"in CPU seconds:\n +\d+  sliced\n.*\nwarning: .* budget", output)
 
 

@@ -1,5 +1,7 @@
 """Which jobs a command line or a change selects, and which omissions tools/check refuses."""
 
+import re
+
 import pytest
 
 from pool import audit
@@ -14,7 +16,7 @@ MANIFEST = Manifest(ROOT)
 
 
 def names(jobs):
-    return {job.name.rpartition("/")[0] if job.slice[1] > 1 else job.name for job in jobs}
+    return {re.sub(r"/(\d+|main|rest)$", "", job.name) for job in jobs}
 
 
 def test_the_released_part_names_select_jobs():
@@ -24,7 +26,7 @@ def test_the_released_part_names_select_jobs():
     assert {job.group for job in select(MANIFEST, default.split(), False)} == {"default"}
     assert {job.group for job in select(MANIFEST, ["full", *full.split()], False)} == {"full"}
     assert names(select(MANIFEST, ["micro"], False)) == {"full/micro"}
-    assert names(select(MANIFEST, [], False)) - names(select(MANIFEST, [], True)) == {"flink/sql", "flink/changes"}
+    assert names(select(MANIFEST, ["all"], False)) - names(select(MANIFEST, [], True)) == {"flink/sql", "flink/changes"}
     with pytest.raises(UsageError, match="valid values: check unit"):
         select(MANIFEST, ["unit", "typo"], False)
 

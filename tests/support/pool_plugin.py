@@ -14,7 +14,7 @@ def pytest_collection_modifyitems(items):
 
 
 def pytest_sessionfinish(session, exitstatus):
-    """The pool runs every file with and without the marker `full`, and one of the two may select nothing."""
+    """A slice of a file may select nothing. The pool fails any other job that does."""
     reporter = session.config.pluginmanager.get_plugin("terminalreporter")
     if exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED and "STROM_TEST_SLICE" in os.environ and "deselected" in reporter.stats:
         session.exitstatus = pytest.ExitCode.OK

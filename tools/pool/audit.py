@@ -8,6 +8,7 @@ from pathlib import Path
 
 from pool.changes import imported_modules, process_area
 from pool.manifest import MANIFEST, Manifest, matches
+from pool.records import COSTS
 
 INSTALLER = re.compile(r"""["'](mvn|micromamba|pip|cargo|npm|apt-get)["'],|^[^#\n]*\b(mvn -|cargo build|-m pip |npm ci)""", re.M)
 
@@ -19,8 +20,9 @@ def unselected_tests(manifest: Manifest, paths: list[str]) -> Iterator[str]:
     for path in paths:
         missing = []
         if re.fullmatch(r"tests/(.*/)?test_\w+\.py", path):
-            groups = ["default", "full"] if "mark.full" in (manifest.root / path).read_text() else ["default"]
-            missing = [f"{group} job" for group in groups if not matches(path, files[group])]
+            # tests/pool/test_tiers.py asks pytest whether a file with long cases also has others.
+            group = "full" if "mark.full" in (manifest.root / path).read_text() else "default"
+            missing = [f"{group} job"] * (not matches(path, files[group]))
         elif re.fullmatch(r"tests/cluster/cases_\w+\.py", path):
             missing = ["default job"] * (path not in files["default"])
         elif found := re.fullmatch(r"(?:(?:src|tests)/(\w+)|apps)/.*_test\.cc", path):
@@ -40,16 +42,28 @@ def manifest_mistakes(manifest: Manifest, paths: list[str]) -> Iterator[str]:
     rules, names = manifest.rules, collections.Counter(job.name for job in manifest.jobs)
     yield from (f"{MANIFEST}: duplicate job {name}" for name, count in names.items() if count > 1)
     lists = [rules.smoke, rules.alone, rules.low_priority, *rules.locks.values()]
-    lists += [install.jobs for install in manifest.installs.values()]
     for pattern in sorted({pattern for patterns in lists for pattern in patterns}):
         if not any(matches(name, [pattern]) for name in names):
             yield f"{MANIFEST}: no job matches {pattern}"
-    for pattern in sorted({pattern for area in manifest.areas.values() for pattern in area.jobs}):
+    lists = [rules.essential, manifest.first_tier.jobs, manifest.first_tier.exclude]
+    lists += [install.jobs for install in manifest.installs.values()] + [area.jobs for area in manifest.areas.values()]
+    for pattern in sorted({pattern for patterns in lists for pattern in patterns}):
         if not any(job.is_selected_by([pattern]) for job in manifest.jobs):
             yield f"{MANIFEST}: no job matches {pattern}"
     for pattern in (pattern for area in manifest.areas.values() for pattern in area.sources):
         if not any(matches(path, [pattern]) for path in paths):
             yield f"{MANIFEST}: no file matches {pattern}"
+
+
+def first_tier_mistakes(manifest: Manifest) -> Iterator[str]:
+    jobs, budget = manifest.first_jobs(), manifest.first_tier.budget_cpu_minutes
+    for job in jobs:
+        if job.name not in manifest.costs:
+            yield f"{COSTS}: the cost of {job.name} is missing; run ./dev test {job.name} --record"
+    if (minutes := sum(job.cost.cpu_seconds for job in jobs) / 60) > budget:
+        yield f"{MANIFEST}: the first tier costs {minutes:.2f} CPU minutes, expected at most {budget:g}; leave a job to `all`"
+    for area in sorted({process_area(job.file) for job in manifest.jobs} - {"", *(process_area(job.file) for job in jobs)}):
+        yield f"{MANIFEST}: the first tier has no job of {area}; add the one that tests its main path"
 
 
 def hidden_installs(manifest: Manifest, paths: list[str]) -> Iterator[str]:

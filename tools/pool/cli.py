@@ -1,21 +1,26 @@
 """Runs the jobs of tests/suites.toml in parallel. Ends with `N passed, N failed`.
 
-./dev test [PART...]                  the default jobs, or these; a part may be a job's name, a pattern or a path in tests/
-./dev test changed [REV]              the default jobs that the changes since REV (HEAD) can affect
+./dev test                            the first tier: the main path of each area, without a JVM, Rust or a browser
+./dev test all                        every job except the long ones
+./dev test PART...                    these jobs; a part may be a job's name, a pattern or a path in tests/
+./dev test changed [REV]              the jobs of `all` that the changes since REV (HEAD) can affect
 ./dev test full PART...               long jobs
 ./dev test due [MINUTES [PART...]]    the long jobs that have waited longest, for so long (20)
-./dev test ci                         the default jobs and lint
+./dev test ci                         lint and `all`, the essential jobs and the changed areas first
 ./dev test list                       the names of the parts
 """
 
 import argparse
+import math
 import os
 import re
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 from pool.changes import affected_jobs
+from pool.ci import in_ci_order, limit_starts
 from pool.history import changed_paths, git, head
 from pool.manifest import Job, Manifest, UsageError, matches
 from pool.plan import Plan, set_up
@@ -24,11 +29,19 @@ from pool.report import Report
 from pool.rotation import outcome_of, print_overdue, record_attempt, run_due
 from pool.runner import Runner, scratch_directory
 
+WIDER_TIERS = """This was the first tier of tests. There are two wider ones:
+  ./dev test all    adds the other cases, the simulator, Java, Flink, Rust and the browser
+  ./dev test due    runs the long jobs that have waited longest"""
+
 
 def parse(arguments: list[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser("./dev test", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("words", nargs="*", help=argparse.SUPPRESS)
-    parser.add_argument("--no-flink", action="store_true", help="omit the Flink parts")
+    parser.add_argument("--no-flink", action="store_true", help="omit the Flink parts; without a part, from `all`")
+    parser.add_argument("--no-first-tier", action="store_true", help="omit the jobs of the first tier")
+    parser.add_argument(
+        "--start-within", type=float, default=math.inf, metavar="SECONDS", help="after that, start only lint and essential jobs"
+    )
     parser.add_argument("--dry-run", action="store_true", help="only print the selected jobs and their expected costs")
     parser.add_argument("--record", action="store_true", help=f"update {COSTS} and, if all is committed, {LAST_PASSED}")
     parser.add_argument("--setup", action="store_true", help=argparse.SUPPRESS)  # ./dev passes it.
@@ -37,7 +50,9 @@ def parse(arguments: list[str]) -> argparse.Namespace:
 
 def select(manifest: Manifest, words: list[str], no_flink: bool) -> list[Job]:
     match words:
-        case []:
+        case [] if not no_flink:
+            jobs = manifest.first_jobs()
+        case [] | ["all"]:
             jobs = manifest.group("default")
         case ["ci"]:
             jobs = manifest.group("default", "ci")
@@ -46,7 +61,7 @@ def select(manifest: Manifest, words: list[str], no_flink: bool) -> list[Job]:
             paths = changed_paths(manifest.root, base)
             print(f"{len(paths)} files differ from {base[:10]}")
             jobs = affected_jobs(manifest, paths)
-        case ["changed" | "ci" | "list", *_]:
+        case ["all" | "changed" | "ci" | "list", *_]:
             raise UsageError(f"too many arguments for ./dev test {words[0]}; see ./dev test --help")
         case ["full"] if not no_flink:
             raise UsageError(f"./dev test full PART...: {manifest.parts('full')}")
@@ -55,7 +70,8 @@ def select(manifest: Manifest, words: list[str], no_flink: bool) -> list[Job]:
         case _:
             jobs = manifest.select(words)
     jobs = [job for job in jobs if not (no_flink and matches(job.name, ["flink*", "full/flink*"]))]
-    return sorted(jobs, key=lambda job: (matches(job.name, manifest.rules.alone), -job.cost.wall_seconds))
+    jobs.sort(key=lambda job: (matches(job.name, manifest.rules.alone), -job.cost.wall_seconds))
+    return in_ci_order(manifest, jobs) if words == ["ci"] else jobs
 
 
 def tested_commit(root: Path) -> str | None:
@@ -78,7 +94,7 @@ def record(manifest: Manifest, report: Report, commit: str | None) -> None:
 
 
 def run(manifest: Manifest, jobs: list[Job], options: argparse.Namespace) -> int:
-    root, is_whole = manifest.root, options.words in ([], ["ci"])
+    root, begin, is_first_tier = manifest.root, time.monotonic(), not options.words and not options.no_flink
     if options.setup:
         set_up(manifest, jobs)
     if seed := os.environ.get("STROM_SEED"):
@@ -86,14 +102,15 @@ def run(manifest: Manifest, jobs: list[Job], options: argparse.Namespace) -> int
     commit, runner, report = tested_commit(root) if options.record else None, Runner(root), Report()
     with scratch_directory(root) as scratch:
         tasks = sorted(Plan(manifest, jobs, scratch).tasks, key=lambda task: task.job is not None)
-        if left := [task for task in runner.run(tasks, report.add) if task.job]:
-            print(f"{len(left)} jobs did not run")
+        limit_starts(manifest, tasks, options.start_within - (time.monotonic() - begin))
+        if left := [task.name for task in runner.run(tasks, report.add) if task.job]:
+            print(f"{len(left)} jobs did not run" + (f": {' '.join(left)}" if math.isfinite(options.start_within) else ""))
     if options.record:
         record(manifest, report, commit)
-    report.print_costs(manifest.rules.budget_cpu_minutes if is_whole else None)
+    report.print_costs(manifest.first_tier.budget_cpu_minutes if is_first_tier else None)
     if options.words == ["ci"]:
         print_overdue(root, manifest)
-    return report.conclude(runner.interrupted)
+    return report.conclude(runner.interrupted, WIDER_TIERS if is_first_tier else "")
 
 
 def check_environment() -> None:
@@ -107,7 +124,8 @@ def dispatch(root: Path, options: argparse.Namespace) -> int:
     check_environment()
     if options.words[:1] == ["due"]:
         minutes, *parts = options.words[1:] or ["20"]
-        if not re.fullmatch(r"\d+(\.\d+)?", minutes) or options.dry_run or options.no_flink or options.record:
+        flags = (options.dry_run, options.no_flink, options.no_first_tier, options.record, math.isfinite(options.start_within))
+        if not re.fullmatch(r"\d+(\.\d+)?", minutes) or any(flags):
             raise UsageError("expected ./dev test due [MINUTES [PART...]], without options")
         return run_due(root, float(minutes), parts)
     manifest = Manifest(root)
@@ -115,6 +133,7 @@ def dispatch(root: Path, options: argparse.Namespace) -> int:
         print(f"./dev test [PART...]: {manifest.parts('default')}\n./dev test full PART...: {manifest.parts('full')}")
         return 0
     jobs = select(manifest, options.words, options.no_flink)
+    jobs = [job for job in jobs if not (options.no_first_tier and job.is_first_tier)]
     print(f"{len(jobs)} jobs, about {sum(job.cost.cpu_seconds for job in jobs) / 60:.1f} CPU minutes")
     if not options.dry_run:
         return run(manifest, jobs, options)

@@ -1,9 +1,11 @@
 """Reads tests/suites.toml, whose first comment describes the format, into jobs."""
 
+import shlex
 import tomllib
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
+from itertools import product
 from pathlib import Path
 
 from pool.records import Cost, read_costs
@@ -28,6 +30,9 @@ class Suite:
     files: str = ""
     covers: str = ""
     exclude: list[str] = field(default_factory=list)
+    containing: str = ""
+    include: list[str] = field(default_factory=list)
+    main_cases: dict[str, str] = field(default_factory=dict)
     each: list[str] = field(default_factory=lambda: [""])
     slices: int | dict[str, int] = 1
     build: str = PRODUCT
@@ -35,6 +40,12 @@ class Suite:
     wall: float = 60
     timeout_minutes: float = 30
     counted: bool = True
+
+    def parts_of(self, value: str) -> dict[str, str]:
+        """Returns the suffixes of each job's name and command. The jobs of a divided file have each of its cases once."""
+        if not (cases := self.main_cases.get(value)):
+            return {"": ""}
+        return {"/main": f" -k {shlex.quote(cases)}", "/rest": f" -k {shlex.quote(f'not ({cases})')}"}
 
 
 @dataclass
@@ -47,6 +58,7 @@ class Job:
     build: str
     cost: Cost
     suite: Suite
+    is_first_tier: bool = False
 
     @property
     def preset(self) -> str:
@@ -61,10 +73,23 @@ class Job:
 @dataclass
 class Install:
     jobs: list[str]
+    first_tier: bool = False
     setup: str = ""
     lock: str = "download"
     commands: list[str] = field(default_factory=list)
     calls: list[str] = field(default_factory=list)
+
+    def serves(self, job: Job) -> bool:
+        return job.is_selected_by(self.jobs) and (self.first_tier or not job.is_first_tier)
+
+
+@dataclass
+class FirstTier:
+    jobs: list[str] = field(default_factory=lambda: ["*"])
+    exclude: list[str] = field(default_factory=list)
+    budget_cpu_minutes: float = 16
+    setup: str = "true"
+    absent_programs: list[str] = field(default_factory=list)
 
 
 @dataclass
@@ -75,7 +100,7 @@ class Area:
 
 @dataclass
 class Rules:
-    budget_cpu_minutes: float = 25
+    essential: list[str] = field(default_factory=list)
     smoke: list[str] = field(default_factory=list)
     alone: list[str] = field(default_factory=list)
     low_priority: list[str] = field(default_factory=list)
@@ -92,10 +117,13 @@ class Manifest:
             self.installs = {name: Install(**table) for name, table in tables.pop("installs", {}).items()}
             self.areas = {name: Area(**table) for name, table in tables.pop("areas", {}).items()}
             suites = [(group, Suite(**table)) for group in ("default", "ci", "full") for table in tables.pop(group, [])]
+            self.first_tier = FirstTier(**tables.pop("first_tier", {}))
             self.rules = Rules(**tables)
         except (tomllib.TOMLDecodeError, TypeError) as error:
             raise UsageError(f"invalid {MANIFEST}: {error}") from None
         self.jobs = [job for group, suite in suites for job in self._expand(group, suite)]
+        for job in self.group("default"):
+            job.is_first_tier = job.is_selected_by(self.first_tier.jobs) and not job.is_selected_by(self.first_tier.exclude)
 
     def _files(self, suite: Suite) -> dict[str, str]:
         files: dict[str, str] = {}
@@ -111,16 +139,21 @@ class Manifest:
         for value, file in files.items():
             if matches(value, suite.exclude):
                 continue
+            if suite.containing and value not in suite.include and suite.containing not in (self.root / file).read_text():
+                continue
             base, command, build = (text.replace("{}", value) for text in (suite.name, suite.command, suite.build))
             command = command.replace("{file}", file)
             count = suite.slices if isinstance(suite.slices, int) else suite.slices.get(value, 1)
-            for number in range(1, count + 1):
-                name = ("full/" if group == "full" else "") + base + (f"/{number}" if count > 1 else "")
+            for (part, selection), number in product(suite.parts_of(value).items(), range(1, count + 1)):
+                name = ("full/" if group == "full" else "") + base + part + (f"/{number}" if count > 1 else "")
                 cost = self.costs.get(name, Cost(suite.cpu, suite.wall))
-                yield Job(name, group, command, file, (number, count), build, cost, suite)
+                yield Job(name, group, command + selection, file, (number, count), build, cost, suite)
 
     def group(self, *groups: str) -> list[Job]:
         return [job for job in self.jobs if job.group in groups]
+
+    def first_jobs(self) -> list[Job]:
+        return [job for job in self.jobs if job.is_first_tier]
 
     def parts(self, *groups: str) -> str:
         return " ".join(dict.fromkeys(job.name.removeprefix("full/").split("/")[0] for job in self.group(*groups)))

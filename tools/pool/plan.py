@@ -24,9 +24,19 @@ def load_of(job: Job) -> float:
 
 def set_up(manifest: Manifest, jobs: list[Job]) -> None:
     """Installs system packages in the foreground, since sudo may need the terminal and dpkg must not be killed."""
-    needed = [install.setup for install in manifest.installs.values() if any(matches(job.name, install.jobs) for job in jobs)]
+    needed = [install.setup for install in manifest.installs.values() if any(map(install.serves, jobs))]
+    packages = manifest.first_tier.setup if all(job.is_first_tier for job in jobs) else manifest.rules.setup
     if not all(matches(job.name, ["full/fresh"]) for job in jobs):  # That part has a system of its own.
-        subprocess.run(["bash", "-ec", "\n".join([manifest.rules.setup, *needed])], cwd=manifest.root, check=True)
+        subprocess.run(["bash", "-ec", "\n".join([packages, *needed])], cwd=manifest.root, check=True)
+
+
+def hide_programs(directory: Path, names: list[str]) -> Path:
+    """Returns a directory for PATH in which these programs fail, as they do on a system with only the first tier's packages."""
+    directory.mkdir()
+    for name in names:
+        (directory / name).write_text(f"#!/bin/sh\necho 'a test of the first tier must not run {name}' >&2\nexit 127\n")
+        (directory / name).chmod(0o755)
+    return directory
 
 
 class Plan:
@@ -34,6 +44,7 @@ class Plan:
 
     def __init__(self, manifest: Manifest, jobs: list[Job], scratch: Path) -> None:
         self._manifest, self._jobs, self._programs = manifest, jobs, scratch / "bin"
+        self._absent = hide_programs(scratch / "absent", manifest.first_tier.absent_programs)
         self._preparations: dict[str, Task] = {}
         self.tasks: list[Task] = []
         # The product comes first, so that its tests run while the other targets compile.
@@ -55,9 +66,9 @@ class Plan:
             task.variables["STROM_BIN"] = str(self._programs / "strom")
         elif job.build:
             task.needs.append(self._build(job))
-        task.needs += [
-            self._install(name) for name, install in self._manifest.installs.items() if matches(job.name, install.jobs)
-        ]
+        if job.is_first_tier:
+            task.variables["PATH"] = f"{self._absent}:{os.environ['PATH']}"
+        task.needs += [self._install(name) for name, install in self._manifest.installs.items() if install.serves(job)]
         return task
 
     def _once(self, task: Task) -> Task:

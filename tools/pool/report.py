@@ -64,14 +64,16 @@ class Report:
         print(f"{elapsed:.1f} minutes; CPU minutes: {minutes:.1f} for tests, {others:.1f} for installs, builds and lint")
         if budget_minutes and minutes > budget_minutes:
             page = "docs/internals/testing.md#budget"
-            print(f"warning: the default tests exceed their budget of {budget_minutes:g} CPU minutes; see {page}")
+            print(f"warning: on this machine the first tier exceeds its budget of {budget_minutes:g} CPU minutes; see {page}")
 
-    def conclude(self, interrupted: bool) -> int:
+    def conclude(self, interrupted: bool, advice: str = "") -> int:
         """Prints the closing lines and returns the exit status. An interruption counts as a failure."""
         for result in self.failures():
             print(f"FAILED {headline(result)}", *failure_excerpt(result), sep="\n  | ")
         if interrupted:
             print("interrupted")
+        elif advice and not self.failures():
+            print(advice)
         tests = [result for result in self.results.values() if result.task.job and result.task.job.suite.counted]
         failed = sum(result.failed for result in self.failures()) + interrupted
         print(counts(sum(result.passed for result in tests), failed, sum(result.skipped for result in tests)))

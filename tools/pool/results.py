@@ -38,9 +38,10 @@ class Result:
         summaries = SUMMARY.findall(output) or GTEST_SUMMARY.findall(output)
         if job and summaries:
             self.passed, self.failed, self.skipped = (int(count or 0) for count in summaries[-1])
+        may_be_empty = job and summaries and job.file and (self.skipped or job.slice[1] > 1)
         if timed_out:
             self.fail(f"timed out after {self.task.timeout_s:.0f} s")
         elif status and not self.failed:
             self.fail(f"exited with status {status}")
-        elif job and job.suite.counted and not (self.passed or self.failed or (summaries and job.file)):
+        elif job and job.suite.counted and not (self.passed or self.failed or may_be_empty):
             self.fail("nothing was tested")

@@ -104,12 +104,13 @@ class Runner:
 
     def run(self, tasks: list[Task], on_result: Callable[[Result], None], seconds: float = math.inf) -> list[Task]:
         """Returns the tasks that did not start. What passed in earlier calls satisfies the needs of these tasks."""
-        schedule, end = Schedule(tasks, core_count()), time.monotonic() + seconds
+        schedule, begin = Schedule(tasks, core_count()), time.monotonic()
         schedule.passed = self._passed
         processes: list[Process] = []
         while True:
-            remaining = 0 if self.interrupted else end - time.monotonic()
-            while task := schedule.start_next(remaining):
+            elapsed = time.monotonic() - begin
+            remaining = 0 if self.interrupted else seconds - elapsed
+            while task := schedule.start_next(remaining, elapsed):
                 processes.append(Process(task, self.root))
                 if task.name.startswith("build/"):
                     print(f"+ {task.name}, see {os.path.relpath(processes[-1].log)}")
@@ -129,6 +130,7 @@ class Runner:
         task = process.task
         used = self._installs[task] = set(process.install_log.read_text().splitlines())
         process.install_log.unlink()
+        result.log.with_name(f"{result.log.stem}.installs").write_text("".join(f"{name}\n" for name in sorted(used)))
         if result.failed and any(process.temporary.iterdir()):
             with result.log.open("a") as log:
                 print(f"temporary files are kept in {process.temporary}", file=log)

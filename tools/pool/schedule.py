@@ -20,6 +20,7 @@ class Task:
     timeout_s: float = math.inf
     niceness: int = 0
     alone: bool = False
+    start_before_s: float = math.inf  # It counts from the start of the run.
     variables: dict[str, str] = field(default_factory=dict)
 
 
@@ -31,11 +32,13 @@ class Schedule:
         self.running: list[Task] = []
         self.passed: set[Task] = set()
 
-    def start_next(self, remaining_s: float = math.inf) -> Task | None:
+    def start_next(self, remaining_s: float = math.inf, elapsed_s: float = 0) -> Task | None:
         if any(task.alone for task in self.running) or sum(task.load for task in self.running) > self.cores - 0.2:
             return None
         held = {lock for task in self.running for lock in task.locks}
         for task in self.pending:
+            if elapsed_s >= task.start_before_s:
+                continue
             if not self.passed.issuperset(task.needs) or task.locks & held or task.expected_s >= remaining_s:
                 continue
             if task.alone and self.running:

@@ -70,12 +70,6 @@ def install_newest():
     return Installation(prefix, "bin")
 
 
-def install():
-    """Installs both versions, so that no test has to."""
-    install_packaged()
-    install_newest()
-
-
 class Database:
     """A database that USER owns. USER may replicate, and is no superuser."""
 
