@@ -147,9 +147,13 @@ class Overwrite {
   }
 
   Status purge(const std::vector<client::PartitionInfo>& partitions) {
+    client::Admin admin(source_.connection);
     for (const client::PartitionInfo& old : partitions) {
-      STROM_TRY(request(&client::Admin::drop_partition, table_.path, old.partition.spec(),
-                        client::IfMissing::kIgnore));
+      // The drop waits for tiering, and would still happen after the session's timeout had ended the
+      // statement.
+      STROM_TRY(run_long_call(context_, [&](Deadline until) {
+        return admin.drop_partition(table_.path, old.partition.spec(), client::IfMissing::kIgnore, until);
+      }));
     }
     if (removal_) STROM_TRY(run_removal(context_, *removal_));
     warn_of_disabled_lake(source_, table_);

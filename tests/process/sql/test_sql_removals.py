@@ -4,6 +4,7 @@ import itertools
 import json
 import os
 import re
+import signal
 import struct
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
@@ -169,7 +170,25 @@ def test_drops_and_overwrites_warn_if_nothing_tiers(site, make_server, tmp_path)
         assert own.keys(tables["sql"]) == [4]
 
 
-@pytest.mark.full
+@one_format_by_default
+def test_an_overwrite_outlasts_its_timeout_while_the_drop_waits_for_tiering(site, make_server, tmp_path):
+    own = Site(make_server(), site.engine)
+    own.server.start()
+    table = own.days(keyed=True)
+    own.server.stop()
+    own.server.with_options({"strom.lake.tiering": "external"}).start()
+    statement = f"INSERT OVERWRITE {table} PARTITION (day = 'd1') VALUES (9, 'new')"
+    with ThreadPoolExecutor(1) as pool, TierWorker(own.server, tmp_path / "worker.log") as worker:
+        cli.strom(own.server, "lake", "sync", table)
+        worker.process.send_signal(signal.SIGSTOP)
+        own.write(f"INSERT INTO {table} VALUES (8, 'd1', 'old')")
+        overwrite = pool.submit(cli.run, own.server, "sql", "--write", "--timeout", "4s", statement)
+        poll(lambda: "d1" not in cli.strom(own.server, "partition", "list", table), "the partition stays", 60)
+        worker.process.send_signal(signal.SIGCONT)
+        assert overwrite.result().returncode == 0, overwrite.result().stderr
+    assert own.keys(table) == [4, 9]
+
+
 @one_format_by_default
 def test_a_drop_that_waits_for_tiering_spares_a_new_partition_of_its_name(site, make_server):
     own = Site(make_server(), site.engine)
