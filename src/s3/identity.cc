@@ -90,7 +90,7 @@ Task<Result<Credentials>> Identity::call_sts(EventLoop& loop, std::string form,
                   .credentials = signer,
                   .region = config_.region};
   if (config_.kind == StoreKind::kOss && signer)
-    request = alibaba_sts_request(runtime_, config_.sts_endpoint, std::move(form), *std::move(signer));
+    request = alibaba_sts_request(runtime_, config_.sts_endpoint, std::move(form), *signer);
   const Response response = STROM_CO_TRY(co_await client_.send(loop, std::move(request), deadline));
   if (response.succeeded()) co_return parse_credentials(as_text(response.body));
   const std::string code = error_code_of(response);
