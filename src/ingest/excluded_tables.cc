@@ -18,14 +18,16 @@ constexpr size_t kMaxRotatedNames = 1000;
 bool has_only_work_words(std::string_view text) {
   constexpr std::string_view kWords =
       " BACKUP BAK BUILD COPY DBT DEL GHO IMPORT LHMA LHMN LOAD MIGRATION NEW NEXT OLD OSC PARTITIONED PGOSC"
-      " REBUILD SHADOW STAGE STAGING STG SWAP TABLE TEMP TMP V VRP VT WORK ";
+      " REBUILD SHADOW ST STAGE STAGING STG SWAP TABLE TEMP TMP V VRP VT WORK ";
   const std::string upper = to_upper(text);
   for (std::string_view rest = upper; !rest.empty();) {
     const std::string_view word = rest.substr(0, rest.find_first_of("_-$#* "));
     rest.remove_prefix(std::min(rest.size(), word.size() + 1));
     const std::string_view stem = word.substr(0, word.find_first_of("0123456789"));
     const auto is_hex = [](std::string_view part) { return trim(part, "0123456789ABCDEF").empty(); };
-    if (word.empty() || (stem != word && is_hex(word))) continue;
+    // A short mix of letters and digits is a word, such as 2FA or B2B, and not a random ID.
+    const bool is_id = is_hex(word) && word.size() >= (stem == word ? 6 : 4);
+    if (is_id || trim(word, "0123456789").empty()) continue;
     if (!kWords.contains(fmt::format(" {} ", stem)) || !is_hex(word.substr(stem.size()))) return false;
   }
   return true;
@@ -36,8 +38,8 @@ bool has_only_work_words(std::string_view text) {
 bool is_named_after(std::string_view shadow, std::string_view table) {
   constexpr size_t kUnshortened = 40;
   constexpr size_t kLongestName = 63;
-  if (table.size() > kUnshortened && shadow.size() >= kLongestName)
-    return shadow.contains(table.substr(0, kUnshortened));
+  while (shadow.size() >= kLongestName && table.size() > kUnshortened && !shadow.contains(table))
+    table.remove_suffix(1);
   for (size_t at = shadow.find(table); at != std::string_view::npos; at = shadow.find(table, at + 1)) {
     if (has_only_work_words(shadow.substr(0, at)) && has_only_work_words(shadow.substr(at + table.size())))
       return true;
@@ -45,18 +47,24 @@ bool is_named_after(std::string_view shadow, std::string_view table) {
   return false;
 }
 
-bool is_shadow_name(const SourceName& shadow, const SourceName& name) {
-  return has_only_work_words(shadow.table) || is_named_after(shadow.table, name.table);
+// Whether only patterns such as `_*` or `*_tmp` exclude the table.
+bool is_excluded_as_work(const model::Pipeline& pipeline, const SourceName& name) {
+  return std::ranges::all_of(pipeline.exclude, [&](std::string_view pattern) {
+    const std::string_view table = pattern.substr(pattern.find('.') + 1);
+    return !matches_pattern(pattern, name) ||
+           (table != "*" && table.contains('*') && has_only_work_words(table));
+  });
 }
 
-// Whether a table was built for this name, and only patterns such as `_*` or `*_tmp` exclude it.
+bool is_shadow_name(const model::Pipeline& pipeline, const SourceName& shadow, const SourceName& name) {
+  return is_named_after(shadow.table, name.table) ||
+         (has_only_work_words(shadow.table) && is_excluded_as_work(pipeline, shadow));
+}
+
+// Whether a work table was built for this name.
 bool is_first_build(const model::Pipeline& pipeline, const SourceName& shadow, const SourceName& name) {
   return shadow.table != name.table && is_named_after(shadow.table, name.table) &&
-         std::ranges::all_of(pipeline.exclude, [&](std::string_view pattern) {
-           const std::string_view table = pattern.substr(pattern.find('.') + 1);
-           return !matches_pattern(pattern, shadow) ||
-                  (table != "*" && table.contains('*') && has_only_work_words(table));
-         });
+         is_excluded_as_work(pipeline, shadow);
 }
 
 }  // namespace
@@ -91,10 +99,11 @@ void ExcludedTables::withhold(const SourceName& name, const SourceName& origin) 
   STROM_CHECK(excludes(origin), "a pattern matches each origin");
   if (name == origin || is_first_build(pipeline_, origin, name)) return;
   // A table that its shadow replaces stays what it was: mirrored, excluded or withheld.
-  if (is_shadow_name(origin, name) && (mirrored_.contains(name) || this->origin(name))) return;
+  if (is_shadow_name(pipeline_, origin, name) && (mirrored_.contains(name) || this->origin(name))) return;
   // The origin is kept under an excluded name too, because a swap may pass through a shadow's name.
   if (excludes(name) && record_.names.size() >= kMaxRotatedNames &&
-      std::ranges::none_of(mirrored_, [&](const SourceName& table) { return is_shadow_name(name, table); }))
+      std::ranges::none_of(mirrored_,
+                           [&](const SourceName& table) { return is_shadow_name(pipeline_, name, table); }))
     return;
   record_.names[name.to_string()] = origin;
 }

@@ -47,10 +47,13 @@ TEST(ExcludedTables, OnlyAShadowReplacesAMirroredTable) {
     excluded.rename({"work", shadow}, {"a", table});
     return !excluded.origin({"a", table});
   };
-  for (const char* name : {"t", "_t_gho", "__t_new", "lhmn_t", "t2", "tNew", "t__dbt_tmp"})
+  for (const char* name : {"t", "_t_gho", "__t_new", "lhmn_t", "t2", "tNew", "t__dbt_tmp",
+                           "pgosc_st_t_08a3f1", "pgosc_st_t_bcfade"})
     EXPECT_TRUE(replaces(name, "t")) << name;
-  for (const char* name : {"secrets", "tokens", "secret"}) EXPECT_FALSE(replaces(name, "t")) << name;
+  for (const char* name : {"secrets", "tokens", "secret", "t_2fa", "b2b_t", "backup"})
+    EXPECT_FALSE(replaces(name, "t")) << name;
   EXPECT_TRUE(replaces("_" + std::string(59, 'x') + "_gho", std::string(64, 'x')));
+  EXPECT_FALSE(replaces(std::string(55, 'x') + "_secrets", std::string(55, 'x')));
 }
 
 // Returns whether a table that takes these names in turn is withheld at the end. Only `users` is mirrored.
