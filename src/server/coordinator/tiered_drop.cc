@@ -68,13 +68,12 @@ Task<Result<std::string>> DroppedTables::drop_partition(coordinator::DropPartiti
     co_return std::string();
   }
   const model::PartitionId id = partition->registration.partition_id;
-  DropPreparation preparation(home_, coordinator_, channels_, partition->registration.table_id, scope_, id);
+  const model::TableId table = partition->registration.table_id;
+  DropPreparation preparation(home_, coordinator_, channels_, table, scope_, id);
   const Status tiered = co_await tier_to_end(event.path, id, preparation);
   if (scope_.stopping()) co_return no_coordinator();  // The client repeats the request at the next one.
-  // Another request may have dropped it meanwhile. A new partition of its name has not been tiered, and
-  // stays.
-  partition = keyed_lake_partition(coordinator_.state(), event);
-  if (partition != nullptr && partition->registration.partition_id != id) co_return std::string();
+  // Another request may have dropped it meanwhile. The event would then take a new partition of its name.
+  if (!coordinator_.state().find_bucket({table, id, model::BucketId(0)})) co_return std::string();
   const Status dropped = co_await coordinator_.submit(event, std::move(client));
   if (!dropped.ok()) co_await preparation.undo();
   STROM_CO_TRY(dropped);
