@@ -35,18 +35,19 @@ bool is_set_aside(const State& state, const model::SnapshotGarbage& snapshot, co
   return clock.wall_ms() < snapshot.not_before.value && state.find_bucket(snapshot.bucket);
 }
 
-// Writes the markers of the snapshots that are set aside. It never runs during a deletion, which could
+// Writes the markers of the discarded snapshots. It never runs during a deletion, which could
 // otherwise leave a marker behind.
 class DiscardMarkers {
  public:
   DiscardMarkers(fs::FileSystem& files, async::TaskScope& scope) : files_(files), scope_(scope) {}
 
-  // `state` is read only before the first suspension.
-  Task<void> write_missing(const State& state, const Clock& clock) {
+  // The arguments are read only before the first suspension. `queued` has the garbage that is being deleted.
+  Task<void> write_missing(const State& state, const std::set<std::string>& queued) {
     std::map<std::string, std::optional<async::Instant>> current;
     for (const auto& [name, garbage] : state.garbage) {
       const auto* snapshot = std::get_if<model::SnapshotGarbage>(&garbage);
-      if (snapshot == nullptr || !is_set_aside(state, *snapshot, clock)) continue;
+      if (snapshot == nullptr || snapshot->not_before == model::kNoTimestamp) continue;
+      if (queued.contains(name) || !state.find_bucket(snapshot->bucket)) continue;
       const std::string path = discard_marker(snapshot->metadata_path);
       current[path] = due_.try_emplace(path, scope_.loop().now()).first->second;
     }
@@ -77,7 +78,7 @@ Task<void> Cleaner::run() {
   DiscardMarkers markers(files_, scope_);
   while (!scope_.stopping()) {
     if (coordinator_.leads()) {
-      co_await markers.write_missing(coordinator_.state(), clock_);
+      co_await markers.write_missing(coordinator_.state(), queued_);
       co_await end_surplus();
       if (co_await delete_some()) continue;
     }

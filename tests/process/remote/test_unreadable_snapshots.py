@@ -206,6 +206,17 @@ def test_a_discarded_snapshot_keeps_its_files(make_server, ending):
     poll(lambda: not any(file.exists() for file in (*older, *own, discarded)), "the discarded snapshot stays")
 
 
+def test_a_snapshot_without_a_keep_time_is_marked_while_a_backup_defers_its_deletion(make_server, tmp_path):
+    server = make_server(storage(tmp_path, backup=False) | SNAPSHOTS | {"strom.orphans.keep-time": "0s"}).start()
+    create(server, "t", *KEYED)
+    upsert_and_snapshot(server, 0, 10)
+    lose_disk(server)
+    (remote,) = tmp_path.glob("remote/kv/fluss/t-*/0")
+    flip_bit(min(remote.glob("shared/*")))
+    run_remedy(server, refusal(server.with_options(storage(tmp_path) | {"strom.backup.interval": "1h"}).start()))
+    poll(lambda: any(remote.glob("snap-*/_DISCARDED")), "the snapshot is not marked")
+
+
 @pytest.mark.parametrize("is_repaired", [True, False])
 def test_a_restore_skips_a_discarded_snapshot(make_server, tmp_path, is_repaired):
     """Without a backup directory, the restored metadata does not know that other rows have taken the snapshot's offsets."""
