@@ -24,10 +24,11 @@ NO_LAKE = {"datalake.enabled": "false"}
 STAGES = {"placed": 0, "paid": 1, "shipped": 2, "delivered": 3, "returned": 3}
 
 
-def drop_as_fluss(server):
-    """This leaves the lake tables in the way."""
+def drop_as_fluss(server, table):
+    """This leaves the table's lake table in the way, as earlier releases did."""
     with server.client() as client:
         ddl.drop_database(client, "demo")
+    lake.forget_dropped(server, table)
 
 
 class Demo:
@@ -123,7 +124,7 @@ def test_printed_commands_work_and_the_demo_starts_again_after_its_removal(serve
     again = cli.run(server, "demo", *BRIEF)
     assert again.returncode == 0 and "the lake already has" not in again.stderr
     lake.sync(server, "demo.orders")
-    drop_as_fluss(server)
+    drop_as_fluss(server, "demo.orders")
     again = cli.run(server, "demo", *BRIEF)
     assert again.returncode == 0 and "the lake already has a table demo.orders" in again.stderr
     lake.sync(server, "demo.orders")
@@ -135,7 +136,7 @@ def test_an_iceberg_table_that_outlived_its_removal_gets_a_remedy(make_server):
     server = make_server({"datalake.format": "iceberg"}).start()
     cli.strom(server, "demo", "--history", "0", "--rows", "0")
     lake.sync(server, "demo.customers")
-    drop_as_fluss(server)
+    drop_as_fluss(server, "demo.customers")
     error = cli.failure(server, "demo", *BRIEF)
     assert "Iceberg table demo.customers already exists" in error and "--database" in error
 

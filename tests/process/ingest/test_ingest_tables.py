@@ -122,10 +122,11 @@ def test_create_refuses_targets_that_cannot_start(mirror, lake_format):
         cli.strom(server, "table", "create", table, "--column", "id INT", *with_lake(lake_format))
         cli.write(server, "append", table, [{"id": 1}])
         lake.sync(server, table)
-    # Only the drop of a Fluss client leaves its lake table in the way.
+    # Only a lake table that no dropped table owns is in the way.
     cli.strom(server, "table", "drop", f"{mirror.name}.fine")
     with server.client() as client:
         client.drop_table(left_over)
+    lake.forget_dropped(server, left_over)
 
     create = ["create", *mirror.arguments, *with_lake(lake_format)]
     refusal = mirror.failure(*create)

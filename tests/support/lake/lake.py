@@ -44,6 +44,16 @@ def drop_without_entry(server, table, location):
     hidden.rename(location)
 
 
+def forget_dropped(server, table):
+    """Does the same for DATABASE.TABLE in the default warehouse, which is already dropped."""
+    database, name = table.split(".")
+    warehouse = server.directory / "data/remote.data/warehouse"
+    [location] = [path for suffix in ("", ".db") if (path := warehouse / f"{database}{suffix}" / name).exists()]
+    hidden = location.rename(f"{location}.hidden")
+    cli.strom(server, "table", "purge", table)
+    hidden.rename(location)
+
+
 class TierWorker:
     """A `strom tier` process, killed at the end of a `with` block."""
 
