@@ -156,6 +156,8 @@ struct DropPartition {
   // Set by auto-partitioning. A partition of a lake table stays unless all its buckets are sealed.
   std::optional<PartitionSeal> expiry = std::nullopt;
   uint64_t mirror = 0;  // as in AlterTable
+  // If it is set, a partition with another ID counts as missing.
+  std::optional<PartitionId> id = std::nullopt;
 };
 // Options of all servers, changed one after the other. Which may be: base/options_dynamic.h.
 struct AlterClusterConfigs {

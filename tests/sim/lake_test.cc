@@ -4,10 +4,12 @@
 
 #include <gtest/gtest.h>
 
+#include "async/join.h"
 #include "client/admin.h"
 #include "client/append_writer.h"
 #include "client/lake_removal.h"
 #include "client/log_scanner.h"
+#include "client/upsert_writer.h"
 #include "coordinator/lake/ports.h"
 #include "lake/tiering_snapshot.h"
 #include "lake/worker.h"
@@ -156,15 +158,16 @@ class ModelTiering final : public lake::TableTiering {
 // A client process on a machine of its own, optionally with a tiering worker.
 class LakeProcess {
  public:
-  LakeProcess(async::SimWorld& world, const std::string& name)
-      : world_(world), machine_(world.add_machine(name)) {}
+  LakeProcess(async::SimWorld& world, const std::string& name, std::chrono::seconds request_timeout = 5s)
+      : world_(world), machine_(world.add_machine(name)), request_timeout_(request_timeout) {}
   async::SimMachine& machine() { return machine_; }
   client::Connection& connection() { return *connection_; }
 
   void start() {
     runtime_ = machine_.boot();
     const client::ConnectionOptions options{
-        .servers = {{"server-0", 9123}, {"server-1", 9123}, {"server-2", 9123}}, .request_timeout = 5s};
+        .servers = {{"server-0", 9123}, {"server-1", 9123}, {"server-2", 9123}},
+        .request_timeout = request_timeout_};
     connection_ = await(client::Connection::open(*runtime_, runtime_->loop(0), options,
                                                  Deadline::after(runtime_->loop(0), 5min)))
                       .value();
@@ -197,6 +200,7 @@ class LakeProcess {
 
   async::SimWorld& world_;
   async::SimMachine& machine_;
+  const std::chrono::seconds request_timeout_;
   std::unique_ptr<async::SimRuntime> runtime_;
   std::unique_ptr<client::Connection> connection_;
   std::unique_ptr<lake::Worker> worker_;
@@ -388,6 +392,108 @@ TEST(LakeTiering, RemovalsTakeOnlyEarlierRowsOverManySeeds) {
     SCOPED_TRACE(run_again(seed));
     LakeScenario(seed, true).play(faults);
   }
+}
+
+// A drop waits for a paused worker to tier its partition, while other requests change the table.
+class WaitingDrop : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    set_up_logging();
+    ASSERT_TRUE(cluster_.start().ok());
+    client_.start();
+    ASSERT_TRUE(client_.await(fill_partition()).ok());
+    lake_.on_step = [this](size_t, std::string_view) { is_tiering_ = true; };
+    worker_.start_worker(lake_, 0);
+    ASSERT_TRUE(world_.run_until([this] { return is_tiering_; }, 1min));
+    worker_.machine().pause();
+  }
+
+  void TearDown() override {
+    worker_.machine().crash(async::Crash::kProcess);
+    worker_.stop();
+    client_.stop();
+    EXPECT_TRUE(cluster_.stop().ok());
+  }
+
+  // The events are queued behind a backlog. With the default delay, it outlasts the drop's wait of ten
+  // seconds.
+  Status drop_beside(const std::vector<coordinator::Event>& events, client::IfMissing if_missing,
+                     async::Duration delay = 9950ms) {
+    client::Admin admin(client_.connection());
+    std::optional<Status> dropped;
+    async::TaskScope scope(client_.connection().loop());
+    scope.spawn(keep_result(
+        admin.drop_partition(kLakeTable, spec_, if_missing, lake_deadline(client_.connection())), dropped));
+    world_.run_for(delay);
+    EXPECT_FALSE(dropped.has_value());
+    SimServer& leader = cluster_.coordinator();
+    std::vector<Task<Status>> requests;
+    const auto queue = [&](const coordinator::Event& event) {
+      requests.push_back(leader.server().coordinator().submit(event));
+    };
+    for (int i = 0; i < 900; ++i) queue(coordinator::CreateDatabase{fmt::format("backlog{}", i), {}});
+    std::ranges::for_each(events, queue);
+    for (const Status& done :
+         run(world_, leader.home_loop(), async::when_all(leader.home_loop(), std::move(requests))))
+      EXPECT_TRUE(done.ok());
+    EXPECT_TRUE(world_.run_until([&] { return dropped.has_value(); }, 10min));
+    client_.await(then_true(scope.stop()));
+    return dropped.value();
+  }
+
+  std::vector<coordinator::Event> recreation() const {
+    return {coordinator::DropPartition{kLakeTable, spec_}, coordinator::CreatePartition{kLakeTable, spec_}};
+  }
+  size_t partitions() {
+    return cluster_.coordinator().server().coordinator().state().find_table(kLakeTable)->partitions.size();
+  }
+
+ private:
+  Task<Status> fill_partition() {
+    const Deadline deadline = lake_deadline(client_.connection());
+    model::SchemaBuilder schema;
+    schema.column("id", model::DataType::big_int()).column("part", model::DataType::big_int());
+    const model::TableDescriptor table{
+        .schema = schema.primary_key({"id", "part"}).build().value(),
+        .partition_keys = {"part"},
+        .properties = {{"table.datalake.enabled", "true"}, {"table.datalake.freshness", "500ms"}}};
+    client::Admin admin(client_.connection());
+    STROM_CO_TRY(co_await admin.create_table(kLakeTable, table, client::IfExists::kFail, deadline));
+    const auto writer =
+        STROM_CO_TRY(co_await client::UpsertWriter::open(client_.connection(), kLakeTable, {}, deadline));
+    Status status = co_await writer->upsert({{int64_t{7}, int64_t{1}}}, deadline);
+    if (status.ok()) status = co_await writer->flush(deadline);
+    co_await writer->close();
+    co_return status;
+  }
+
+  const model::PartitionSpec spec_{{{"part", "1"}}};
+  async::SimWorld world_{1};
+  AcceptingCatalog catalog_;
+  SimObjectStore store_{world_};
+  SimCluster cluster_{world_, 3, {.replication_factor = 3, .object_store = &store_, .lake = &catalog_}};
+  ModelLake lake_;
+  bool is_tiering_ = false;
+  LakeProcess client_{world_, "client", 1min};
+  LakeProcess worker_{world_, "worker"};
+};
+
+TEST_F(WaitingDrop, SparesANewPartitionOfTheSameName) {
+  EXPECT_TRUE(drop_beside(recreation(), client::IfMissing::kIgnore).ok());
+  EXPECT_EQ(partitions(), 1);
+}
+
+TEST_F(WaitingDrop, FailsIfAnotherDropCameFirst) {
+  const Status dropped = drop_beside(recreation(), client::IfMissing::kFail);
+  ASSERT_FALSE(dropped.ok());
+  EXPECT_EQ(dropped.error().code, ErrorCode::kPartitionNotExists);
+  EXPECT_EQ(partitions(), 1);
+}
+
+TEST_F(WaitingDrop, FailsIfTheTableIsDropped) {
+  const Status dropped = drop_beside({coordinator::DropTable{kLakeTable}}, client::IfMissing::kIgnore, 1s);
+  ASSERT_FALSE(dropped.ok());
+  EXPECT_EQ(dropped.error().code, ErrorCode::kTableNotExist);
 }
 
 }  // namespace

@@ -69,6 +69,7 @@ class SimServer {
   bool running() const { return server_ != nullptr; }
   server::Server& server() { return *server_; }                // while it runs
   const MetricRegistry& metrics() const { return *metrics_; }  // likewise
+  async::EventLoop& home_loop() { return runtime_->loop(0); }  // likewise
   // Its data directory is offline.
   bool failed() const { return !server_->health().ok(); }
   async::Instant started_at() const { return started_at_; }

@@ -142,7 +142,8 @@ Plan plan_drop_partition(const State& state, const Settings& settings, const Dro
     return plan;
   }
   auto found = (*table)->partitions.find(resolved->name());
-  if (found == (*table)->partitions.end()) {
+  if (found == (*table)->partitions.end() ||
+      (event.id && found->second.registration.partition_id != *event.id)) {
     if (!event.ignore_if_missing) {
       plan.reply = make_error(ErrorCode::kPartitionNotExists, "partition {} of table {} does not exist",
                               resolved->qualified_name(), event.path);

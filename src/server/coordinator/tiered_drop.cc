@@ -72,10 +72,13 @@ Task<Result<std::string>> DroppedTables::drop_partition(coordinator::DropPartiti
   DropPreparation preparation(home_, coordinator_, channels_, table, scope_, id);
   const Status tiered = co_await tier_to_end(event.path, id, preparation);
   if (scope_.stopping()) co_return no_coordinator();  // The client repeats the request at the next one.
-  // Another request may have dropped it meanwhile. The event would then take a new partition of its name.
-  if (!coordinator_.state().find_bucket({table, id, model::BucketId(0)})) co_return std::string();
+  // Other requests may have dropped the partition meanwhile, and created another of its name.
+  event.id = id;
+  const bool may_be_missing = std::exchange(event.ignore_if_missing, false);
   const Status dropped = co_await coordinator_.submit(event, std::move(client));
   if (!dropped.ok()) co_await preparation.undo();
+  if (!dropped.ok() && may_be_missing && dropped.error().code == ErrorCode::kPartitionNotExists)
+    co_return std::string();
   STROM_CO_TRY(dropped);
   if (tiered.ok()) co_return std::string();
   log_warn("coordinator",
