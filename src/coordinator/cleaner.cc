@@ -203,6 +203,11 @@ Task<Status> Cleaner::remove(fs::ReleasePermit permit, model::Garbage garbage) {
 Task<Status> Cleaner::remove_snapshot(fs::ReleasePermit permit, model::SnapshotGarbage garbage) {
   if (!coordinator_.state().find_bucket(garbage.bucket)) co_return Status();  // all goes with the table
   if (is_in_other_data_dir(garbage.metadata_path, files_.root())) co_return Status();
+  if (await_deletions_ && garbage.not_before != model::kNoTimestamp) {
+    // A backup defers the deletion, and DiscardMarkers skips the snapshot from now on.
+    STROM_CO_TRY(co_await files_.write(loop_, discard_marker(garbage.metadata_path), Buffer(),
+                                       scope_.until_stopped()));
+  }
   auto document = STROM_CO_TRY(co_await files_.read(loop_, garbage.metadata_path));
   if (document) {  // else it went in an attempt before, after all that it names
     auto ended = KvSnapshot::parse_json(as_text(*document));

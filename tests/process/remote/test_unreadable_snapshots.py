@@ -206,14 +206,21 @@ def test_a_discarded_snapshot_keeps_its_files(make_server, ending):
     poll(lambda: not any(file.exists() for file in (*older, *own, discarded)), "the discarded snapshot stays")
 
 
-def test_a_snapshot_without_a_keep_time_is_marked_while_a_backup_defers_its_deletion(make_server, tmp_path):
+@pytest.mark.parametrize("fails_at_first", [False, True])
+def test_a_snapshot_without_a_keep_time_is_marked_while_a_backup_defers_its_deletion(make_server, tmp_path, fails_at_first):
     server = make_server(storage(tmp_path, backup=False) | SNAPSHOTS | {"strom.orphans.keep-time": "0s"}).start()
     create(server, "t", *KEYED)
     upsert_and_snapshot(server, 0, 10)
     lose_disk(server)
     (remote,) = tmp_path.glob("remote/kv/fluss/t-*/0")
     flip_bit(min(remote.glob("shared/*")))
+    obstacles = [snapshot / "_DISCARDED" for snapshot in remote.glob("snap-*") if fails_at_first]
+    for obstacle in obstacles:
+        obstacle.mkdir()
     run_remedy(server, refusal(server.with_options(storage(tmp_path) | {"strom.backup.interval": "1h"}).start()))
+    for obstacle in obstacles:
+        server.wait_for(lambda: "failed to mark a discarded snapshot" in server.text(), "does not try to mark the snapshot")
+        obstacle.rmdir()
     poll(lambda: any(remote.glob("snap-*/_DISCARDED")), "the snapshot is not marked")
 
 
