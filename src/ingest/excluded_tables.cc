@@ -14,51 +14,70 @@ namespace {
 // A source that rotates excluded tables must not fill the checkpoint with their names.
 constexpr size_t kMaxRotatedNames = 1000;
 
-// Whether the text has only numbers and words that say nothing about a table's contents.
-bool has_only_work_words(std::string_view text) {
-  constexpr std::string_view kWords =
-      " BACKUP BAK BUILD COPY DBT DEL GHO IMPORT LHMA LHMN LOAD MIGRATION NEW NEXT OLD OSC PARTITIONED PGOSC"
-      " REBUILD SHADOW ST STAGE STAGING STG SWAP TABLE TEMP TMP V VRP VT WORK ";
+constexpr std::string_view kWorkWords =
+    " BACKUP BAK BUILD COPY DBT DEL GHO IMPORT LHMA LHMN LOAD MIGRATION NEW NEXT OLD OSC PARTITIONED PGOSC"
+    " REBUILD SHADOW STAGE STAGING STG SWAP TABLE TEMP TMP V VRP VT WORK ";
+
+bool is_hex_word(std::string_view word) { return trim(word, "0123456789ABCDEFabcdef").empty(); }
+
+// Whether the text has only numbers and words that say nothing about a table's contents. With `is_cut`, its
+// last word may be incomplete.
+bool has_only_work_words(std::string_view text, bool is_cut = false) {
   const std::string upper = to_upper(text);
   for (std::string_view rest = upper; !rest.empty();) {
     const std::string_view word = rest.substr(0, rest.find_first_of("_-$#* "));
+    if (is_cut && word == rest && kWorkWords.contains(fmt::format(" {}", word))) return true;
     rest.remove_prefix(std::min(rest.size(), word.size() + 1));
     const std::string_view stem = word.substr(0, word.find_first_of("0123456789"));
-    const auto is_hex = [](std::string_view part) { return trim(part, "0123456789ABCDEF").empty(); };
     // A short mix of letters and digits is a word, such as 2FA or B2B, and not a random ID.
-    const bool is_id = is_hex(word) && word.size() >= (stem == word ? 6 : 4);
+    const bool is_id = is_hex_word(word) && stem != word && word.size() >= 4;
     if (is_id || trim(word, "0123456789").empty()) continue;
-    if (!kWords.contains(fmt::format(" {} ", stem)) || !is_hex(word.substr(stem.size()))) return false;
+    if (!kWorkWords.contains(fmt::format(" {} ", stem)) || !is_hex_word(word.substr(stem.size())))
+      return false;
   }
   return true;
 }
 
-// Tools name a shadow table after its table: _orders_gho, lhmn_orders, staging.orders. They shorten long
-// names.
-bool is_named_after(std::string_view shadow, std::string_view table) {
-  constexpr size_t kUnshortened = 40;
-  constexpr size_t kLongestName = 63;
-  while (shadow.size() >= kLongestName && table.size() > kUnshortened && !shadow.contains(table))
-    table.remove_suffix(1);
-  for (size_t at = shadow.find(table); at != std::string_view::npos; at = shadow.find(table, at + 1)) {
-    if (has_only_work_words(shadow.substr(0, at)) && has_only_work_words(shadow.substr(at + table.size())))
-      return true;
+// Whether the shadow's name is `part` between work words, or has pg-osc's form, pgosc_st_PART_ID.
+bool surrounds_with_work(std::string_view shadow, std::string_view part, bool is_cut) {
+  for (size_t at = shadow.find(part); at != std::string_view::npos; at = shadow.find(part, at + 1)) {
+    const std::string_view before = shadow.substr(0, at);
+    const std::string_view after = shadow.substr(at + part.size());
+    if (before == "pgosc_st_" && is_hex_word(trim(after, "_"))) return true;
+    if (has_only_work_words(before) && has_only_work_words(after, is_cut)) return true;
   }
   return false;
 }
 
-// Whether only patterns such as `_*` or `*_tmp` exclude the table.
-bool is_excluded_as_work(const model::Pipeline& pipeline, const SourceName& name) {
-  return std::ranges::all_of(pipeline.exclude, [&](std::string_view pattern) {
+// Tools name a shadow table after its table: _orders_gho, lhmn_orders, staging.orders. A name that would be
+// too long lacks its own end, or that of the table's name.
+bool is_named_after(std::string_view shadow, std::string_view table) {
+  constexpr size_t kUnshortened = 40;
+  constexpr size_t kLongestName = 63;
+  const bool is_cut = shadow.size() >= kLongestName;
+  for (; !surrounds_with_work(shadow, table, is_cut); table.remove_suffix(1)) {
+    if (!is_cut || table.size() <= kUnshortened) return false;
+  }
+  return true;
+}
+
+// Whether a pattern such as `_*` or `*_tmp` excludes the table, and no other pattern does. With
+// `in_any_schema`, a pattern for its whole schema may match too.
+bool is_excluded_as_work(const model::Pipeline& pipeline, const SourceName& name,
+                         bool in_any_schema = false) {
+  bool is_work = false;
+  for (const std::string_view pattern : pipeline.exclude) {
     const std::string_view table = pattern.substr(pattern.find('.') + 1);
-    return !matches_pattern(pattern, name) ||
-           (table != "*" && table.contains('*') && has_only_work_words(table));
-  });
+    if (!matches_pattern(pattern, name) || (table == "*" && in_any_schema)) continue;
+    is_work = table != "*" && table.contains('*') && has_only_work_words(table);
+    if (!is_work) break;
+  }
+  return is_work;
 }
 
 bool is_shadow_name(const model::Pipeline& pipeline, const SourceName& shadow, const SourceName& name) {
   return is_named_after(shadow.table, name.table) ||
-         (has_only_work_words(shadow.table) && is_excluded_as_work(pipeline, shadow));
+         (has_only_work_words(shadow.table) && is_excluded_as_work(pipeline, shadow, /*in_any_schema=*/true));
 }
 
 // Whether a work table was built for this name.
