@@ -38,19 +38,18 @@ def drop_without_entry(server, table, location):
     """Leaves a lake table that no dropped table owns, as a Fluss client's drop did in earlier releases."""
     with server.client() as client:
         client.drop_table(f"fluss.{table}")
+    forget_dropped(server, f"fluss.{table}", location)
+
+
+def forget_dropped(server, table, location=None):
+    """Does the same for DATABASE.TABLE, which is already dropped. By default, its lake table is in the server's own warehouse."""
+    database, name = table.split(".")
+    if location is None:
+        warehouse = server.directory / "data/remote.data/warehouse"
+        [location] = [path for suffix in ("", ".db") if (path := warehouse / f"{database}{suffix}" / name).exists()]
     dropped = json.loads(cli.strom(server, "table", "list", "--dropped", "--output", "json"))
     hidden = pathlib.Path(location).rename(f"{location}.hidden")
-    cli.strom(server, "table", "purge", table, "--id", max(entry["id"] for entry in dropped))
-    hidden.rename(location)
-
-
-def forget_dropped(server, table):
-    """Does the same for DATABASE.TABLE in the default warehouse, which is already dropped."""
-    database, name = table.split(".")
-    warehouse = server.directory / "data/remote.data/warehouse"
-    [location] = [path for suffix in ("", ".db") if (path := warehouse / f"{database}{suffix}" / name).exists()]
-    hidden = location.rename(f"{location}.hidden")
-    cli.strom(server, "table", "purge", table)
+    cli.strom(server, "table", "purge", table, "--id", max(entry["id"] for entry in dropped if entry["table"] == name))
     hidden.rename(location)
 
 
