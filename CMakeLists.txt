@@ -14,13 +14,19 @@ include(catalogue)
 include(console)
 
 add_subdirectory(cmake/pch pch)
+set(strom_warnings "")
 if(STROM_WITH_TESTS)
   enable_testing()
-  # A warning from a newer library must not stop a user's build. ccache ignores this flag, so adding it compiles nothing again.
   if(STROM_WERROR)
-    add_compile_options(-Werror)
+    set(strom_warnings -Werror)
   endif()
+elseif(STROM_QUICK_BUILD)
+  set(strom_warnings -w)
 endif()
+# Warnings must neither stop nor slow down a user's build. Ninja does not watch this file, and ccache ignores both flags, so
+# installing the test libraries builds nothing again.
+file(GENERATE OUTPUT warnings.flags CONTENT "${strom_warnings}\n")
+add_compile_options(@${PROJECT_BINARY_DIR}/warnings.flags)
 add_subdirectory(src)
 add_subdirectory(apps/cli)
 add_custom_target(strom_product) # the executables, without tests

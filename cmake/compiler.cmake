@@ -36,7 +36,7 @@ if(STROM_CCACHE)
   set(_environment env -u LANG -u LC_ALL -u LC_MESSAGES LC_CTYPE=C.UTF-8)
   set(_ccache CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${STROM_CCACHE})
   set(CMAKE_C_COMPILER_LAUNCHER ${_environment} CCACHE_DEPEND=1 ${_ccache})
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${_environment} ${STROM_COMPILER_ENVIRONMENT} CCACHE_IGNOREOPTIONS=-Werror
+  set(CMAKE_CXX_COMPILER_LAUNCHER ${_environment} ${STROM_COMPILER_ENVIRONMENT} "CCACHE_IGNOREOPTIONS=-Werror -w"
                                   CCACHE_PCH_EXTSUM=1 CCACHE_SLOPPINESS=pch_defines,time_macros ${_ccache})
 endif()
 

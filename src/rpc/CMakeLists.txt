@@ -20,9 +20,16 @@ add_dependencies(strom_rpc_proto strom_rpc_generated)
 set_target_properties(strom_rpc_proto PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 20)
 # Warnings of generated code are nobody's; -O1 takes half the time of -O2, and no hot path runs through these messages.
 target_compile_options(strom_rpc_proto PRIVATE -w $<$<NOT:$<CONFIG:Debug>>:-O1>)
-if(STROM_QUICK_BUILD) # One unit parses protobuf's headers once.
-  set_target_properties(strom_rpc_proto PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
-  strom_quick_unit(strom_rpc_proto ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/strom_rpc_proto.dir/Unity/unity_0_cxx.cxx CONTROL libraries)
+if(STROM_QUICK_BUILD) # Only the messages of reads, writes and failovers are optimized.
+  set(strom_frequent_protos ${strom_proto_sources})
+  list(FILTER strom_frequent_protos INCLUDE REGEX
+       "/(common|index|kv|log|metadata|predicate|produce_record|put_if|replication|scan|source_positions|transactions|wal)\\.pb")
+  set_target_properties(strom_rpc_proto PROPERTIES UNITY_BUILD_MODE GROUP)
+  set_source_files_properties(${strom_proto_sources} PROPERTIES UNITY_GROUP cold_messages)
+  set_source_files_properties(${strom_frequent_protos} PROPERTIES UNITY_GROUP messages)
+  set(strom_proto_units ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/strom_rpc_proto.dir/Unity)
+  strom_quick_unit(strom_rpc_proto ${strom_proto_units}/unity_cold_messages_cxx.cxx COLD libraries)
+  strom_quick_unit(strom_rpc_proto ${strom_proto_units}/unity_messages_cxx.cxx CONTROL libraries)
 endif()
 if(STROM_FUZZ) # inputs find their way through it, but what is looked for is ours
   target_compile_options(strom_rpc_proto PRIVATE -O0 -fno-sanitize=address,undefined)
