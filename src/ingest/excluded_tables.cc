@@ -24,16 +24,19 @@ bool is_hex_word(std::string_view word) { return trim(word, "0123456789ABCDEFabc
 // last word may be incomplete.
 bool has_only_work_words(std::string_view text, bool is_cut = false) {
   const std::string upper = to_upper(text);
+  bool follows_work_word = false;
   for (std::string_view rest = upper; !rest.empty();) {
     const std::string_view word = rest.substr(0, rest.find_first_of("_-$#* "));
     if (is_cut && word == rest && kWorkWords.contains(fmt::format(" {}", word))) return true;
     rest.remove_prefix(std::min(rest.size(), word.size() + 1));
     const std::string_view stem = word.substr(0, word.find_first_of("0123456789"));
     // A short mix of letters and digits is a word, such as 2FA or B2B, and not a random ID.
-    const bool is_id = is_hex_word(word) && stem != word && word.size() >= 4;
+    const bool is_id =
+        is_hex_word(word) && (stem == word ? follows_work_word && word.size() >= 6 : word.size() >= 4);
     if (is_id || trim(word, "0123456789").empty()) continue;
     if (!kWorkWords.contains(fmt::format(" {} ", stem)) || !is_hex_word(word.substr(stem.size())))
       return false;
+    follows_work_word = true;
   }
   return true;
 }
@@ -50,12 +53,13 @@ bool surrounds_with_work(std::string_view shadow, std::string_view part, bool is
 }
 
 // Tools name a shadow table after its table: _orders_gho, lhmn_orders, staging.orders. A name that would be
-// too long lacks its own end, or that of the table's name.
-bool is_named_after(std::string_view shadow, std::string_view table) {
+// too long lacks its own end, or that of the table's name. The start of a word proves little, so it counts
+// only for a table that is excluded as a work table.
+bool is_named_after(std::string_view shadow, std::string_view table, bool is_work) {
   constexpr size_t kUnshortened = 40;
   constexpr size_t kLongestName = 63;
   const bool is_cut = shadow.size() >= kLongestName;
-  for (; !surrounds_with_work(shadow, table, is_cut); table.remove_suffix(1)) {
+  for (; !surrounds_with_work(shadow, table, is_cut && is_work); table.remove_suffix(1)) {
     if (!is_cut || table.size() <= kUnshortened) return false;
   }
   return true;
@@ -76,14 +80,14 @@ bool is_excluded_as_work(const model::Pipeline& pipeline, const SourceName& name
 }
 
 bool is_shadow_name(const model::Pipeline& pipeline, const SourceName& shadow, const SourceName& name) {
-  return is_named_after(shadow.table, name.table) ||
-         (has_only_work_words(shadow.table) && is_excluded_as_work(pipeline, shadow, /*in_any_schema=*/true));
+  const bool is_work = is_excluded_as_work(pipeline, shadow, /*in_any_schema=*/true);
+  return is_named_after(shadow.table, name.table, is_work) || (is_work && has_only_work_words(shadow.table));
 }
 
 // Whether a work table was built for this name.
 bool is_first_build(const model::Pipeline& pipeline, const SourceName& shadow, const SourceName& name) {
-  return shadow.table != name.table && is_named_after(shadow.table, name.table) &&
-         is_excluded_as_work(pipeline, shadow);
+  return shadow.table != name.table && is_excluded_as_work(pipeline, shadow) &&
+         is_named_after(shadow.table, name.table, /*is_work=*/true);
 }
 
 }  // namespace

@@ -40,7 +40,7 @@ TEST(ExcludedTables, FollowsRandomRenamesAcrossCheckpoints) {
 }
 
 TEST(ExcludedTables, OnlyAShadowReplacesAMirroredTable) {
-  const model::Pipeline pipeline{.name = "p", .exclude = {"work.*", "tmp_*"}};
+  const model::Pipeline pipeline{.name = "p", .exclude = {"work.*", "tmp_*", "_*"}};
   const auto replaces = [&](const std::string& shadow, const std::string& table) {
     ExcludedTables excluded(pipeline, {}, {});
     excluded.add_mirrored({"a", table});
@@ -48,17 +48,18 @@ TEST(ExcludedTables, OnlyAShadowReplacesAMirroredTable) {
     return !excluded.origin({"a", table});
   };
   for (const char* name : {"t", "_t_gho", "__t_new", "lhmn_t", "t2", "tNew", "t__dbt_tmp",
-                           "pgosc_st_t_08a3f1", "pgosc_st_t_bcfade", "tmp_123"})
+                           "pgosc_st_t_08a3f1", "pgosc_st_t_bcfade", "tmp_123", "t_tmp_bcfade"})
     EXPECT_TRUE(replaces(name, "t")) << name;
   for (const char* name :
        {"secrets", "tokens", "secret", "t_2fa", "b2b_t", "backup", "t_decade", "t_st", "t_ne"})
     EXPECT_FALSE(replaces(name, "t")) << name;
   EXPECT_TRUE(replaces("_" + std::string(59, 'x') + "_gho", std::string(64, 'x')));
   EXPECT_FALSE(replaces(std::string(55, 'x') + "_secrets", std::string(55, 'x')));
+  EXPECT_FALSE(replaces(std::string(60, 'x') + "_pa", std::string(60, 'x')));
   for (size_t length = 45; length <= 57; ++length) {
     const std::string table = std::string(length, 'x') + "_name";
-    for (const std::string& name : {table + "_new", "_" + table + "_shadow", "pgosc_st_" + table + "_abc123",
-                                    "_" + table.substr(0, 58) + "_new"})
+    for (const std::string& name : {"tmp_" + table + "_new", "_" + table + "_shadow",
+                                    "pgosc_st_" + table + "_abc123", "_" + table.substr(0, 58) + "_new"})
       EXPECT_TRUE(replaces(name.substr(0, 63), table)) << name;
   }
 }
