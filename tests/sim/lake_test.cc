@@ -9,6 +9,7 @@
 #include "client/append_writer.h"
 #include "client/lake_removal.h"
 #include "client/log_scanner.h"
+#include "client/truncation.h"
 #include "client/upsert_writer.h"
 #include "coordinator/lake/ports.h"
 #include "lake/tiering_snapshot.h"
@@ -415,15 +416,21 @@ class WaitingDrop : public ::testing::Test {
     EXPECT_TRUE(cluster_.stop().ok());
   }
 
-  // The events are queued behind a backlog. With the default delay, it outlasts the drop's wait of ten
-  // seconds.
+  // With the default delay, the backlog outlasts the drop's wait of ten seconds.
   Status drop_beside(const std::vector<coordinator::Event>& events, client::IfMissing if_missing,
                      async::Duration delay = 9950ms) {
     client::Admin admin(client_.connection());
+    return run_beside(
+        admin.drop_partition(kLakeTable, spec_, if_missing, lake_deadline(client_.connection())), events,
+        delay);
+  }
+
+  // Starts the request, and after the delay queues the events behind a backlog.
+  Status run_beside(Task<Status> request, const std::vector<coordinator::Event>& events,
+                    async::Duration delay) {
     std::optional<Status> dropped;
     async::TaskScope scope(client_.connection().loop());
-    scope.spawn(keep_result(
-        admin.drop_partition(kLakeTable, spec_, if_missing, lake_deadline(client_.connection())), dropped));
+    scope.spawn(keep_result(std::move(request), dropped));
     world_.run_for(delay);
     EXPECT_FALSE(dropped.has_value());
     SimServer& leader = cluster_.coordinator();
@@ -441,12 +448,13 @@ class WaitingDrop : public ::testing::Test {
     return dropped.value();
   }
 
-  std::vector<coordinator::Event> recreation() const {
-    return {coordinator::DropPartition{kLakeTable, spec_}, coordinator::CreatePartition{kLakeTable, spec_}};
+  std::vector<coordinator::Event> recreation(const model::TablePath& path = kLakeTable) const {
+    return {coordinator::DropPartition{path, spec_}, coordinator::CreatePartition{path, spec_}};
   }
-  size_t partitions() {
-    return cluster_.coordinator().server().coordinator().state().find_table(kLakeTable)->partitions.size();
+  const auto& partitions(const model::TablePath& path = kLakeTable) {
+    return cluster_.coordinator().server().coordinator().state().find_table(path)->partitions;
   }
+  LakeProcess& process() { return client_; }
 
  private:
   Task<Status> fill_partition() {
@@ -480,20 +488,51 @@ class WaitingDrop : public ::testing::Test {
 
 TEST_F(WaitingDrop, SparesANewPartitionOfTheSameName) {
   EXPECT_TRUE(drop_beside(recreation(), client::IfMissing::kIgnore).ok());
-  EXPECT_EQ(partitions(), 1);
+  EXPECT_EQ(partitions().size(), 1);
 }
 
 TEST_F(WaitingDrop, FailsIfAnotherDropCameFirst) {
   const Status dropped = drop_beside(recreation(), client::IfMissing::kFail);
   ASSERT_FALSE(dropped.ok());
   EXPECT_EQ(dropped.error().code, ErrorCode::kPartitionNotExists);
-  EXPECT_EQ(partitions(), 1);
+  EXPECT_EQ(partitions().size(), 1);
 }
 
 TEST_F(WaitingDrop, FailsIfTheTableIsDropped) {
   const Status dropped = drop_beside({coordinator::DropTable{kLakeTable}}, client::IfMissing::kIgnore, 1s);
   ASSERT_FALSE(dropped.ok());
   EXPECT_EQ(dropped.error().code, ErrorCode::kTableNotExist);
+}
+
+Task<Result<model::TableInfo>> fill_partitioned_log(client::Connection* connection, model::TablePath path) {
+  const Deadline deadline = lake_deadline(*connection);
+  model::SchemaBuilder schema;
+  schema.column("id", model::DataType::big_int()).column("part", model::DataType::big_int());
+  const model::TableDescriptor table{.schema = schema.build().value(), .partition_keys = {"part"}};
+  client::Admin admin(*connection);
+  STROM_CO_TRY(co_await admin.create_table(path, table, client::IfExists::kFail, deadline));
+  const auto writer = STROM_CO_TRY(co_await client::AppendWriter::open(*connection, path, {}, deadline));
+  Status status = co_await writer->append({{int64_t{7}, int64_t{1}}}, deadline);
+  if (status.ok()) status = co_await writer->flush(deadline);
+  co_await writer->close();
+  STROM_CO_TRY(status);
+  co_return co_await admin.table(path, deadline);
+}
+
+Task<Status> truncate_one_row(client::Connection* connection, model::TableInfo table) {
+  const int64_t rows =
+      STROM_CO_TRY(co_await client::truncate_table(*connection, table, lake_deadline(*connection)));
+  EXPECT_EQ(rows, 1);
+  co_return Status();
+}
+
+// This drop waits only for the backlog.
+TEST_F(WaitingDrop, OfATruncationSparesANewPartition) {
+  const model::TablePath log{"fluss", "log"};
+  const model::TableInfo table = process().await(fill_partitioned_log(&process().connection(), log)).value();
+  const model::PartitionId first = partitions(log).at("1").registration.partition_id;
+  EXPECT_TRUE(run_beside(truncate_one_row(&process().connection(), table), recreation(log), 0s).ok());
+  EXPECT_EQ(partitions(log).at("1").registration.partition_id.value, first.value + 1);
 }
 
 }  // namespace
