@@ -10,7 +10,9 @@ from pool.changes import imported_modules, process_area
 from pool.manifest import MANIFEST, Manifest, matches
 from pool.records import COSTS
 
-INSTALLER = re.compile(r"""["'](mvn|micromamba|pip|cargo|npm|apt-get)["'],|^[^#\n]*\b(mvn -|cargo build|-m pip |tools/pip|npm ci)""", re.M)
+INSTALLER = re.compile(
+    r"""["'](mvn|micromamba|pip|cargo|npm|apt-get)["'],|^[^#\n]*\b(mvn -|cargo build|-m pip |tools/pip|npm ci)""", re.M
+)
 
 
 def unselected_tests(manifest: Manifest, paths: list[str]) -> Iterator[str]:
