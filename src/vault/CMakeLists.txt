@@ -1,1 +1,1 @@
-strom_module(vault DEPS base json async model fs s3)
+strom_module(vault LEVEL COLD DEPS base json async model fs s3)
