@@ -2,6 +2,9 @@
 
 import contextlib
 import itertools
+import os
+import pathlib
+import sys
 
 import pytest
 
@@ -24,6 +27,22 @@ def session_lake_cache(tmp_path_factory):
     """Keeps the processes of fixtures with a wider scope away from the user's lake cache."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("STROM_LAKE_CACHE_DIR", str(tmp_path_factory.getbasetemp() / "lake-cache"))
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def globs_skip_vanished_directories():
+    """Running servers delete directories during a test's glob. Python 3.11 raises an error then, and later versions skip them."""
+
+    def scandir(path):
+        try:
+            return os.scandir(path)
+        except FileNotFoundError:
+            return contextlib.nullcontext(())
+
+    with pytest.MonkeyPatch.context() as patch:
+        if sys.version_info < (3, 12):
+            patch.setattr(pathlib.Path, "_scandir", scandir)
         yield
 
 
