@@ -20,46 +20,51 @@ constexpr std::string_view kWorkWords =
 
 bool is_hex_word(std::string_view word) { return trim(word, "0123456789ABCDEFabcdef").empty(); }
 
-// Whether the text has only numbers and words that say nothing about a table's contents. With `is_cut`, its
-// last word may be incomplete.
-bool has_only_work_words(std::string_view text, bool is_cut = false) {
+struct ShadowTraits {
+  bool is_work = false;  // A pattern for work tables excludes the table, so its ID may lack digits.
+  bool is_cut = false;   // The name has the greatest length, so its last word may be incomplete.
+};
+
+// Whether the text has only numbers and words that say nothing about a table's contents.
+bool has_only_work_words(std::string_view text, ShadowTraits traits = {}) {
   const std::string upper = to_upper(text);
-  bool follows_work_word = false;
   for (std::string_view rest = upper; !rest.empty();) {
     const std::string_view word = rest.substr(0, rest.find_first_of("_-$#* "));
-    if (is_cut && word == rest && kWorkWords.contains(fmt::format(" {}", word))) return true;
+    if (traits.is_cut && word == rest && kWorkWords.contains(fmt::format(" {}", word))) return true;
     rest.remove_prefix(std::min(rest.size(), word.size() + 1));
     const std::string_view stem = word.substr(0, word.find_first_of("0123456789"));
     // A short mix of letters and digits is a word, such as 2FA or B2B, and not a random ID.
     const bool is_id =
-        is_hex_word(word) && (stem == word ? follows_work_word && word.size() >= 6 : word.size() >= 4);
+        is_hex_word(word) && (stem == word ? traits.is_work && word.size() >= 6 : word.size() >= 4);
     if (is_id || trim(word, "0123456789").empty()) continue;
     if (!kWorkWords.contains(fmt::format(" {} ", stem)) || !is_hex_word(word.substr(stem.size())))
       return false;
-    follows_work_word = true;
   }
   return true;
 }
 
 // Whether the shadow's name is `part` between work words, or has pg-osc's form, pgosc_st_PART_ID.
-bool surrounds_with_work(std::string_view shadow, std::string_view part, bool is_cut) {
+bool surrounds_with_work(std::string_view shadow, std::string_view part, ShadowTraits traits) {
   for (size_t at = shadow.find(part); at != std::string_view::npos; at = shadow.find(part, at + 1)) {
     const std::string_view before = shadow.substr(0, at);
     const std::string_view after = shadow.substr(at + part.size());
     if (before == "pgosc_st_" && is_hex_word(trim(after, "_"))) return true;
-    if (has_only_work_words(before) && has_only_work_words(after, is_cut)) return true;
+    if (traits.is_cut && !traits.is_work) continue;
+    if (has_only_work_words(before) && has_only_work_words(after, traits)) return true;
   }
   return false;
 }
 
 // Tools name a shadow table after its table: _orders_gho, lhmn_orders, staging.orders. A name that would be
-// too long lacks its own end, or that of the table's name. The start of a word proves little, so it counts
-// only for a table that is excluded as a work table.
+// too long lacks its own end, or that of the table's name. The rest of such a name proves little, so it
+// counts only for a table that is excluded as a work table.
 bool is_named_after(std::string_view shadow, std::string_view table, bool is_work) {
   constexpr size_t kUnshortened = 40;
   constexpr size_t kLongestName = 63;
+  if (shadow == table) return true;
   const bool is_cut = shadow.size() >= kLongestName;
-  for (; !surrounds_with_work(shadow, table, is_cut && is_work); table.remove_suffix(1)) {
+  for (; !surrounds_with_work(shadow, table, {.is_work = is_work, .is_cut = is_cut});
+       table.remove_suffix(1)) {
     if (!is_cut || table.size() <= kUnshortened) return false;
   }
   return true;

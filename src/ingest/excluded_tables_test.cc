@@ -48,14 +48,19 @@ TEST(ExcludedTables, OnlyAShadowReplacesAMirroredTable) {
     return !excluded.origin({"a", table});
   };
   for (const char* name : {"t", "_t_gho", "__t_new", "lhmn_t", "t2", "tNew", "t__dbt_tmp",
-                           "pgosc_st_t_08a3f1", "pgosc_st_t_bcfade", "tmp_123", "t_tmp_bcfade"})
+                           "pgosc_st_t_08a3f1", "pgosc_st_t_bcfade", "tmp_123", "tmp_t_bcfade"})
     EXPECT_TRUE(replaces(name, "t")) << name;
-  for (const char* name :
-       {"secrets", "tokens", "secret", "t_2fa", "b2b_t", "backup", "t_decade", "t_st", "t_ne"})
+  for (const char* name : {"secrets", "tokens", "secret", "t_2fa", "b2b_t", "backup", "t_decade", "t_st",
+                           "t_ne", "t_next_decade", "t_old_facade", "_facade"})
     EXPECT_FALSE(replaces(name, "t")) << name;
   EXPECT_TRUE(replaces("_" + std::string(59, 'x') + "_gho", std::string(64, 'x')));
   EXPECT_FALSE(replaces(std::string(55, 'x') + "_secrets", std::string(55, 'x')));
-  EXPECT_FALSE(replaces(std::string(60, 'x') + "_pa", std::string(60, 'x')));
+  EXPECT_TRUE(replaces(std::string(63, 'x'), std::string(63, 'x')));
+  for (size_t length = 55; length <= 62; ++length) {
+    const std::string table(length, 'x');
+    for (const char* contents : {"_passwords", "_vault", "_newsletter"})
+      EXPECT_FALSE(replaces((table + contents).substr(0, 63), table)) << length << contents;
+  }
   for (size_t length = 45; length <= 57; ++length) {
     const std::string table = std::string(length, 'x') + "_name";
     for (const std::string& name : {"tmp_" + table + "_new", "_" + table + "_shadow",
