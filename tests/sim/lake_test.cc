@@ -535,5 +535,13 @@ TEST_F(WaitingDrop, OfATruncationSparesANewPartition) {
   EXPECT_EQ(partitions(log).at("1").registration.partition_id.value, first.value + 1);
 }
 
+TEST_F(WaitingDrop, OfATruncationLeavesADroppedPartitionDropped) {
+  const model::TablePath log{"fluss", "log"};
+  const model::TableInfo table = process().await(fill_partitioned_log(&process().connection(), log)).value();
+  EXPECT_TRUE(
+      run_beside(truncate_one_row(&process().connection(), table), {recreation(log).front()}, 0s).ok());
+  EXPECT_TRUE(partitions(log).empty());
+}
+
 }  // namespace
 }  // namespace strom::sim

@@ -79,9 +79,9 @@ Task<Status> replace_with_empty_partition(coordinator::Coordinator& active, cons
   if (found == state->partitions.end()) co_return Status();
   const auto partition =
       STROM_CO_TRY(model::ResolvedPartition::from_name(table.partition_keys, found->first));
-  coordinator::DropPartition drop{
-      .path = table.path, .spec = partition.spec(), .ignore_if_missing = true, .id = id};
-  STROM_CO_TRY(co_await active.submit(std::move(drop), client));
+  coordinator::DropPartition drop{.path = table.path, .spec = partition.spec(), .id = id};
+  if (const Status dropped = co_await active.submit(std::move(drop), client); !dropped.ok())
+    co_return dropped.error().code == ErrorCode::kPartitionNotExists ? Status() : dropped;
   coordinator::CreatePartition create{.path = table.path, .spec = partition.spec(), .ignore_if_exists = true};
   const Status created = co_await active.submit(std::move(create), client);
   if (!created.ok()) {
