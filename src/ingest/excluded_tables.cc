@@ -21,13 +21,14 @@ constexpr std::string_view kWorkWords =
 bool is_hex_word(std::string_view word) { return trim(word, "0123456789ABCDEFabcdef").empty(); }
 
 struct ShadowTraits {
-  bool is_work = false;  // A pattern for work tables excludes the table, so its ID may lack digits.
+  bool is_work = false;  // The table is excluded as a work table, so an ID after a work word needs no digit.
   bool is_cut = false;   // The name has the greatest length, so its last word may be incomplete.
 };
 
 // Whether the text has only numbers and words that say nothing about a table's contents.
 bool has_only_work_words(std::string_view text, ShadowTraits traits = {}) {
   const std::string upper = to_upper(text);
+  bool follows_work_word = false;
   for (std::string_view rest = upper; !rest.empty();) {
     const std::string_view word = rest.substr(0, rest.find_first_of("_-$#* "));
     if (traits.is_cut && word == rest && kWorkWords.contains(fmt::format(" {}", word))) return true;
@@ -35,22 +36,33 @@ bool has_only_work_words(std::string_view text, ShadowTraits traits = {}) {
     const std::string_view stem = word.substr(0, word.find_first_of("0123456789"));
     // A short mix of letters and digits is a word, such as 2FA or B2B, and not a random ID.
     const bool is_id =
-        is_hex_word(word) && (stem == word ? traits.is_work && word.size() >= 6 : word.size() >= 4);
+        is_hex_word(word) &&
+        (stem == word ? traits.is_work && follows_work_word && word.size() >= 6 : word.size() >= 4);
     if (is_id || trim(word, "0123456789").empty()) continue;
     if (!kWorkWords.contains(fmt::format(" {} ", stem)) || !is_hex_word(word.substr(stem.size())))
       return false;
+    follows_work_word = true;
   }
   return true;
 }
 
-// Whether the shadow's name is `part` between work words, or has pg-osc's form, pgosc_st_PART_ID.
+// Whether pg-osc, LHM, gh-ost, pt-online-schema-change or dbt puts these texts around a table's name.
+bool is_form_of_tool(std::string_view before, std::string_view after) {
+  if (before == "pgosc_st_") return is_hex_word(trim(after, "_"));
+  if (before == "lhmn_") return after.empty();
+  if (before == "_") return after == "_gho" || after == "_new";
+  return before.empty() && after == "__dbt_tmp";
+}
+
+// Whether the shadow's name is `part` between work words, or in the form of a known tool.
 bool surrounds_with_work(std::string_view shadow, std::string_view part, ShadowTraits traits) {
   for (size_t at = shadow.find(part); at != std::string_view::npos; at = shadow.find(part, at + 1)) {
     const std::string_view before = shadow.substr(0, at);
     const std::string_view after = shadow.substr(at + part.size());
-    if (before == "pgosc_st_" && is_hex_word(trim(after, "_"))) return true;
+    if (is_form_of_tool(before, after)) return true;
     if (traits.is_cut && !traits.is_work) continue;
-    if (has_only_work_words(before) && has_only_work_words(after, traits)) return true;
+    if (has_only_work_words(before, {.is_work = traits.is_work}) && has_only_work_words(after, traits))
+      return true;
   }
   return false;
 }
@@ -86,7 +98,8 @@ bool is_excluded_as_work(const model::Pipeline& pipeline, const SourceName& name
 
 bool is_shadow_name(const model::Pipeline& pipeline, const SourceName& shadow, const SourceName& name) {
   const bool is_work = is_excluded_as_work(pipeline, shadow, /*in_any_schema=*/true);
-  return is_named_after(shadow.table, name.table, is_work) || (is_work && has_only_work_words(shadow.table));
+  return is_named_after(shadow.table, name.table, is_work) ||
+         (is_work && has_only_work_words(shadow.table, {.is_work = true}));
 }
 
 // Whether a work table was built for this name.

@@ -47,11 +47,12 @@ TEST(ExcludedTables, OnlyAShadowReplacesAMirroredTable) {
     excluded.rename({"work", shadow}, {"a", table});
     return !excluded.origin({"a", table});
   };
-  for (const char* name : {"t", "_t_gho", "__t_new", "lhmn_t", "t2", "tNew", "t__dbt_tmp",
-                           "pgosc_st_t_08a3f1", "pgosc_st_t_bcfade", "tmp_123", "tmp_t_bcfade"})
+  for (const char* name :
+       {"t", "_t_gho", "__t_new", "lhmn_t", "t2", "tNew", "t__dbt_tmp", "pgosc_st_t_08a3f1",
+        "pgosc_st_t_bcfade", "tmp_123", "tmp_bcfade", "tmp_bcfade_t", "_t_tmp_bcfade"})
     EXPECT_TRUE(replaces(name, "t")) << name;
   for (const char* name : {"secrets", "tokens", "secret", "t_2fa", "b2b_t", "backup", "t_decade", "t_st",
-                           "t_ne", "t_next_decade", "t_old_facade", "_facade"})
+                           "t_ne", "t_next_decade", "t_old_facade", "_facade", "_t_decade", "tmp_t_facade"})
     EXPECT_FALSE(replaces(name, "t")) << name;
   EXPECT_TRUE(replaces("_" + std::string(59, 'x') + "_gho", std::string(64, 'x')));
   EXPECT_FALSE(replaces(std::string(55, 'x') + "_secrets", std::string(55, 'x')));
@@ -66,6 +67,18 @@ TEST(ExcludedTables, OnlyAShadowReplacesAMirroredTable) {
     for (const std::string& name : {"tmp_" + table + "_new", "_" + table + "_shadow",
                                     "pgosc_st_" + table + "_abc123", "_" + table.substr(0, 58) + "_new"})
       EXPECT_TRUE(replaces(name.substr(0, 63), table)) << name;
+  }
+}
+
+TEST(ExcludedTables, TheLongShadowOfAKnownToolMayBeExcludedByName) {
+  const std::string table(60, 'x');
+  for (const std::string& shadow : {"lhmn_" + table.substr(0, 59), "_" + table.substr(0, 59) + "_gho",
+                                    "_" + table.substr(0, 59) + "_new", table.substr(0, 54) + "__dbt_tmp"}) {
+    const model::Pipeline pipeline{.name = "p", .exclude = {shadow}};
+    ExcludedTables excluded(pipeline, {}, {});
+    excluded.add_mirrored({"a", table});
+    excluded.rename({"a", shadow}, {"a", table});
+    EXPECT_FALSE(excluded.origin({"a", table})) << shadow;
   }
 }
 
