@@ -47,11 +47,12 @@ bool has_only_work_words(std::string_view text, ShadowTraits traits = {}) {
 }
 
 // Whether pg-osc, LHM, gh-ost, pt-online-schema-change or dbt puts these texts around a table's name.
-bool is_form_of_tool(std::string_view before, std::string_view after) {
+bool is_form_of_tool(std::string_view before, std::string_view after, bool is_cut) {
   if (before == "pgosc_st_") return is_hex_word(trim(after, "_"));
   if (before == "lhmn_") return after.empty();
-  if (before == "_") return after == "_gho" || after == "_new";
-  return before.empty() && after == "__dbt_tmp";
+  if (before.empty()) return after == "__dbt_tmp";
+  if (!trim(before, "_").empty()) return false;
+  return after == "_gho" || after == "_new" || (is_cut && std::string_view("_new").starts_with(after));
 }
 
 // Whether the shadow's name is `part` between work words, or in the form of a known tool.
@@ -59,7 +60,7 @@ bool surrounds_with_work(std::string_view shadow, std::string_view part, ShadowT
   for (size_t at = shadow.find(part); at != std::string_view::npos; at = shadow.find(part, at + 1)) {
     const std::string_view before = shadow.substr(0, at);
     const std::string_view after = shadow.substr(at + part.size());
-    if (is_form_of_tool(before, after)) return true;
+    if (is_form_of_tool(before, after, traits.is_cut)) return true;
     if (traits.is_cut && !traits.is_work) continue;
     if (has_only_work_words(before, {.is_work = traits.is_work}) && has_only_work_words(after, traits))
       return true;

@@ -72,8 +72,10 @@ TEST(ExcludedTables, OnlyAShadowReplacesAMirroredTable) {
 
 TEST(ExcludedTables, TheLongShadowOfAKnownToolMayBeExcludedByName) {
   const std::string table(60, 'x');
-  for (const std::string& shadow : {"lhmn_" + table.substr(0, 59), "_" + table.substr(0, 59) + "_gho",
-                                    "_" + table.substr(0, 59) + "_new", table.substr(0, 54) + "__dbt_tmp"}) {
+  for (const std::string& shadow :
+       {"lhmn_" + table.substr(0, 59), "_" + table.substr(0, 59) + "_gho", "_" + table.substr(0, 59) + "_new",
+        "_" + table + "_ne", "__" + table + "_n", "____" + table, "__" + table.substr(0, 58) + "_new",
+        table.substr(0, 54) + "__dbt_tmp"}) {
     const model::Pipeline pipeline{.name = "p", .exclude = {shadow}};
     ExcludedTables excluded(pipeline, {}, {});
     excluded.add_mirrored({"a", table});
