@@ -133,6 +133,11 @@ class Admin {
   async::Task<Result<std::string>> create_table_with_notice(model::TablePath path,
                                                             model::TableDescriptor descriptor,
                                                             IfExists if_exists, async::Deadline deadline);
+  // As create_table_with_notice(), but the table gets the defaults of Strom's own tools, such as a lake
+  // format with which all clients hash its keys alike. Fluss adds none.
+  async::Task<Result<std::string>> create_table_with_defaults(model::TablePath path,
+                                                              model::TableDescriptor descriptor,
+                                                              IfExists if_exists, async::Deadline deadline);
   async::Task<Status> alter_table(model::TablePath path, std::vector<PropertyChange> changes,
                                   async::Deadline deadline);
   // At the end of the table; they must be nullable.

@@ -1,5 +1,6 @@
 #include "client/admin.h"
 #include "client/call.h"
+#include "model/lake_ready.h"
 #include "rpc/column_position.h"
 #include "rpc/proto/table.pb.h"
 
@@ -62,6 +63,23 @@ Result<model::TableInfo> info_of(const model::TablePath& path, const proto::GetT
   return info;
 }
 
+proto::CreateTableRequest create_table_request(const model::TablePath& path,
+                                               const model::TableDescriptor& descriptor, IfExists if_exists) {
+  proto::CreateTableRequest request;
+  set_path(request.mutable_table_path(), path);
+  request.set_table_json(descriptor.to_json());
+  request.set_ignore_if_exists(if_exists == IfExists::kIgnore);
+  return request;
+}
+
+Task<Result<std::string>> send_create_table(Connection& connection, proto::CreateTableRequest request,
+                                            Deadline deadline) {
+  const Repeat repeat = request.ignore_if_exists() ? Repeat::kAlways : Repeat::kUnlessSent;
+  const auto response = STROM_CO_TRY(
+      co_await ask_coordinator<ApiKey::kCreateTable>(connection, std::move(request), repeat, deadline));
+  co_return response.notice();
+}
+
 }  // namespace
 
 Task<Result<std::vector<std::string>>> Admin::list_tables(std::string database, Deadline deadline) {
@@ -101,14 +119,22 @@ Task<Status> Admin::create_table(model::TablePath path, model::TableDescriptor d
 Task<Result<std::string>> Admin::create_table_with_notice(model::TablePath path,
                                                           model::TableDescriptor descriptor,
                                                           IfExists if_exists, Deadline deadline) {
-  const bool ignore = if_exists == IfExists::kIgnore;
-  proto::CreateTableRequest request;
-  set_path(request.mutable_table_path(), path);
-  request.set_table_json(descriptor.to_json());
-  request.set_ignore_if_exists(ignore);
-  const auto response = STROM_CO_TRY(co_await ask_coordinator<ApiKey::kCreateTable>(
-      connection_, std::move(request), ignore ? Repeat::kAlways : Repeat::kUnlessSent, deadline));
-  co_return response.notice();
+  co_return co_await send_create_table(connection_, create_table_request(path, descriptor, if_exists),
+                                       deadline);
+}
+
+Task<Result<std::string>> Admin::create_table_with_defaults(model::TablePath path,
+                                                            model::TableDescriptor descriptor,
+                                                            IfExists if_exists, Deadline deadline) {
+  if (model::is_bucketed_by_primary_key(descriptor) && !model::chooses_key_layout(descriptor)) {
+    // Release 0.4, which added views, knows only this property. Fluss and older releases would store it.
+    const auto server = co_await connection_.metadata().coordinator(connection_.attempt(deadline));
+    if (server.ok() && (*server)->highest_version(ApiKey::kCreateView).ok())
+      descriptor.custom_properties.set(model::kLakeReadyKey, "true");
+  }
+  proto::CreateTableRequest request = create_table_request(path, descriptor, if_exists);
+  request.set_with_defaults(true);
+  co_return co_await send_create_table(connection_, std::move(request), deadline);
 }
 
 Task<Status> Admin::alter_table(model::TablePath path, std::vector<PropertyChange> changes,

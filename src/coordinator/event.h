@@ -58,6 +58,7 @@ struct CreateTable {
   bool ignore_if_exists = false;
   std::optional<LakeDdl> applied = std::nullopt;       // what the lake catalog has done for this event
   std::vector<std::vector<ServerId>> assignment = {};  // the replicas of each bucket of a topic; empty: any
+  bool with_defaults = false;                          // See plan/table_defaults.h.
 };
 // Another bucket count for the partitions that are created from now on, or more buckets for a topic. See
 // rescale.h.

@@ -94,8 +94,8 @@ async::Task<Result<model::TableInfo>> create_target(Worker& worker, std::string 
   client::Admin admin(worker.connection());
   STROM_CO_TRY(
       co_await admin.create_database(pipeline.database, {}, client::IfExists::kIgnore, worker.deadline()));
-  STROM_CO_TRY(co_await admin.create_table({pipeline.database, table}, std::move(descriptor),
-                                           client::IfExists::kIgnore, worker.deadline()));
+  STROM_CO_TRY(co_await admin.create_table_with_defaults({pipeline.database, table}, std::move(descriptor),
+                                                         client::IfExists::kIgnore, worker.deadline()));
   co_return co_await await_target(worker, std::move(table), model::SchemaId(0));
 }
 

@@ -1,12 +1,26 @@
-// A lake format decides how clients encode primary keys, so a primary-key table that may get a lake later
-// needs the format from the start. Only the coordinator knows whether the cluster has a lake, and which.
+// A lake format decides how clients encode and hash keys, so a table that may get a lake later needs the
+// format from the start. coordinator/plan/table_defaults.h decides which tables get one.
 #pragma once
 
 #include <string_view>
 
+#include "model/table_info.h"
+
 namespace strom::model {
 
-// A custom property of a new table that asks for the default lake format. The coordinator does not store it.
+// In release 0.4, this custom property of a new table asks for the default lake format. It is not stored.
 inline constexpr std::string_view kLakeReadyKey = "strom.lake-ready";
+
+// Whether a new table names its lake or its KV format, as the output of SHOW CREATE TABLE does.
+inline bool chooses_key_layout(const TableDescriptor& table) {
+  return table.properties.contains(kLakeFormatKey) || table.properties.contains(kLakeEnabledKey) ||
+         table.properties.contains(kKvFormatVersionKey);
+}
+
+inline bool is_bucketed_by_primary_key(const TableDescriptor& table) {
+  return table.has_primary_key() &&
+         (table.bucket_keys().empty() ||
+          table.bucket_keys() == physical_primary_key(table.schema, table.partition_keys));
+}
 
 }  // namespace strom::model

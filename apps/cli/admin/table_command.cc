@@ -153,7 +153,7 @@ Status create(const Arguments& arguments, Session& session) {
   const auto descriptor = STROM_TRY(descriptor_of(arguments, STROM_TRY(parse_columns(arguments.columns))));
   const auto if_exists = arguments.ignore ? client::IfExists::kIgnore : client::IfExists::kFail;
   const std::string notice =
-      STROM_TRY(session.ask(&Admin::create_table_with_notice, path, descriptor, if_exists));
+      STROM_TRY(session.ask(&Admin::create_table_with_defaults, path, descriptor, if_exists));
   if (!notice.empty()) fmt::print(stderr, "warning: {}\n", notice);
   if (!arguments.set.empty()) warn_of_new_table(path, descriptor, session);
   return {};

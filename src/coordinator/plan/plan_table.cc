@@ -7,10 +7,10 @@
 #include "coordinator/lake/rules.h"
 #include "coordinator/leader_rack.h"
 #include "coordinator/plan.h"
+#include "coordinator/plan/table_defaults.h"
 #include "coordinator/topic_names.h"
 #include "coordinator/validation.h"
 #include "coordinator/views.h"
-#include "model/lake_ready.h"
 #include "model/node_paths.h"
 #include "model/topic.h"
 
@@ -20,15 +20,6 @@ using metastore::Operation;
 namespace node_paths = model::node_paths;
 
 namespace {
-
-// See model/lake_ready.h. A key that the format cannot encode stays without it.
-void make_lake_ready(const State& state, const Settings& settings, model::TableDescriptor& table) {
-  const LakeConfig lake = lake_config(state, settings);
-  if (!lake.unavailable().empty() || table.properties.contains(model::kLakeFormatKey)) return;
-  model::TableDescriptor ready = table;
-  ready.properties.set(model::kLakeFormatKey, lake.default_format());
-  if (validate_table(ready, {.max_buckets = settings.max_bucket_num}).ok()) table = std::move(ready);
-}
 
 Result<model::TableDescriptor> check_descriptor(const State& state, const Settings& settings,
                                                 const CreateTable& event) {
@@ -48,10 +39,7 @@ Result<model::TableDescriptor> check_descriptor(const State& state, const Settin
   // A lake format would change how the keys of an internal table are encoded and bucketed.
   if (!is_internal && !lake.empty() && !descriptor.properties.contains(model::kLakeFormatKey))
     descriptor.properties.set(model::kLakeFormatKey, lake);
-  if (descriptor.custom_properties.contains(model::kLakeReadyKey)) {
-    descriptor.custom_properties.erase(model::kLakeReadyKey);
-    if (!is_internal) make_lake_ready(state, settings, descriptor);
-  }
+  if (event.with_defaults && !is_internal) add_table_defaults(state, settings, event.descriptor, descriptor);
   if (is_lake_enabled(descriptor.properties))
     STROM_TRY(complete_new_lake_table(lake_config(state, settings), descriptor));
   STROM_TRY(validate_table(descriptor, {.max_buckets = settings.max_bucket_num}));

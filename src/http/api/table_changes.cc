@@ -45,7 +45,7 @@ ApiTask create_database(ApiCall& call) {
 ApiTask create_table(ApiCall& call) {
   const NewTable table = STROM_CO_TRY(parse_new_table(call.request.body));
   auto cluster = STROM_CO_TRY(co_await call.admin());
-  const std::string clash = STROM_CO_TRY(co_await cluster.create_table_with_notice(
+  const std::string clash = STROM_CO_TRY(co_await cluster.create_table_with_defaults(
       table.path, table.descriptor, if_exists_of(table.if_not_exists), call.deadline));
   const auto created = co_await call.table(table.path);  // The server has chosen the lake format.
   std::vector<std::string> warnings;

@@ -2,6 +2,7 @@
 #include "base/logging.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/topic_names.h"
+#include "model/lake_ready.h"
 #include "rpc/proto/table.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
@@ -35,6 +36,9 @@ async::Task<Result<proto::CreateTableResponse>> create(Services& services, std::
   STROM_CO_TRY(check_descriptor_bytes(ErrorCode::kInvalidTable, request.table_json().size()));
   event.descriptor = STROM_CO_TRY(model::TableDescriptor::parse_json(request.table_json()));
   event.ignore_if_exists = request.ignore_if_exists();
+  event.with_defaults =
+      request.with_defaults() || event.descriptor.custom_properties.contains(model::kLakeReadyKey);
+  event.descriptor.custom_properties.erase(model::kLakeReadyKey);
   event.assignment = chosen_replicas(request.assignment());
   auto describe = [path = event.path](Home& home) { return describe_created_table(home, path); };
   STROM_CO_TRY(co_await submit(services, std::move(event), std::move(client)));

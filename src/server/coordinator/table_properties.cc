@@ -6,7 +6,6 @@
 #include "base/logging.h"
 #include "coordinator/feature_gate.h"
 #include "coordinator/plan.h"
-#include "model/lake_ready.h"
 #include "model/property_effects.h"
 #include "model/sequence_groups.h"
 #include "model/table_index.h"
@@ -87,7 +86,7 @@ void log_idle_properties(const coordinator::Coordinator& active, const model::Ta
   const model::TableDescriptor table = table_info(*found).descriptor();
   std::vector<std::string_view> idle;
   for (const auto& [key, value] : given) {
-    if (key != model::kLakeReadyKey && model::reason_for_no_effect(table, key)) idle.emplace_back(key);
+    if (model::reason_for_no_effect(table, key)) idle.emplace_back(key);
   }
   if (idle.empty()) return;
   log_warn("coordinator", "table properties have no effect table={} properties={}", path,

@@ -109,7 +109,8 @@ Status TableReplacement::drop_old(IfNotKept if_not_kept, bool has_lake) {
 }
 
 Status TableReplacement::create_new(const model::TableDescriptor& descriptor) {
-  STROM_TRY(source_->ask(&client::Admin::create_table, path_, descriptor, client::IfExists::kFail));
+  STROM_TRY(
+      source_->ask(&client::Admin::create_table_with_defaults, path_, descriptor, client::IfExists::kFail));
   const model::TableInfo created = STROM_TRY(source_->ask(&client::Admin::table, path_));
   new_id_ = created.table_id;
   tiers_ = created.options.lake_enabled;

@@ -87,9 +87,10 @@ Result<std::vector<model::Column>> columns_for(const arrow::Schema& schema) {
 Status create_table_for(const query::Source& source, const model::TablePath& path,
                         const arrow::Schema& schema, const IngestTable& table) {
   const model::TableDescriptor descriptor = STROM_TRY(ingest_descriptor(schema, table));
-  Status created = source.ask(&client::Admin::create_table, path, descriptor,
-                              table.if_not_exists ? client::IfExists::kIgnore : client::IfExists::kFail);
-  if (created.ok() || created.code() == ErrorCode::kTableAlreadyExist) return created;
+  const auto created = source.ask(&client::Admin::create_table_with_defaults, path, descriptor,
+                                  table.if_not_exists ? client::IfExists::kIgnore : client::IfExists::kFail);
+  if (created.ok()) return {};
+  if (created.code() == ErrorCode::kTableAlreadyExist) return created.error();
   return write_failure(created.error());
 }
 

@@ -2,7 +2,6 @@
 
 #include "admin/property_hints.h"
 #include "base/display_text.h"
-#include "model/lake_ready.h"
 #include "model/sequence_groups.h"
 #include "sql/query_errors.h"
 #include "sql/write/drop_statements.h"
@@ -29,19 +28,6 @@ template <class... Request>
 Status request_change(const query::Source& source, const Request&... request) {
   const Status status = source.ask(request...);
   return status.ok() ? status : write_failure(status.error());
-}
-
-// A statement that names the lake or the KV format, as SHOW CREATE TABLE does, has chosen its layout. Older
-// clients cannot use a lake format together with a bucket key that is only part of the primary key.
-model::TableDescriptor lake_ready(model::TableDescriptor table) {
-  if (!table.has_primary_key()) return table;
-  for (const auto& [key, value] : table.properties) {
-    if (key.starts_with("table.datalake.") || key == "table.kv.format-version") return table;
-  }
-  if (table.bucket_keys().empty() ||
-      table.bucket_keys() == model::physical_primary_key(table.schema, table.partition_keys))
-    table.custom_properties.set(model::kLakeReadyKey, "true");
-  return table;
 }
 
 class TableAlteration {
@@ -180,15 +166,14 @@ Result<bool> create_described_table(SqlCatalog& catalog, const ClusterStatement&
   const WriteControl control{source, &catalog.cancelled()};
   STROM_TRY(control.check_running());
   // The coordinator reports an existing table only after it has checked the user's right and the definition.
-  const model::TableDescriptor sent = lake_ready(descriptor);
   const Result<std::string> created =
-      source.ask(&Admin::create_table_with_notice, statement.path, sent, IfExists::kFail);
+      source.ask(&Admin::create_table_with_defaults, statement.path, descriptor, IfExists::kFail);
   const bool exists = created.code() == ErrorCode::kTableAlreadyExist;
   if (exists && statement.head.conditional) return false;
   std::optional<TableReplacement> replacement;
   if (exists && statement.head.replace && statement.table) {
     replacement = STROM_TRY(
-        TableReplacement::begin(control, *statement.table, sent, TableReplacement::IfNotKept::kRefuse));
+        TableReplacement::begin(control, *statement.table, descriptor, TableReplacement::IfNotKept::kRefuse));
   } else if (!created.ok()) {
     return write_failure(created.error());
   }
