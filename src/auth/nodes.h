@@ -10,12 +10,14 @@
 
 #include "auth/acl.h"
 #include "auth/users.h"
+#include "model/node_paths.h"
 
 namespace strom::auth {
 
-inline constexpr std::string_view kUsersPath = "/strom/users";
-inline constexpr std::string_view kOwnAclsPath = "/strom/acls";  // on the resource types that Fluss lacks
-inline constexpr std::string_view kAccessChangesPath = "/strom/access";
+inline constexpr std::string_view kUsersPath = model::node_paths::kUsers;
+inline constexpr std::string_view kOwnAclsPath =
+    model::node_paths::kOwnAcls;  // on the resource types that Fluss lacks
+inline constexpr std::string_view kAccessChangesPath = model::node_paths::kAccessChanges;
 
 std::string acl_type_path(ResourceType type);
 std::string acl_path(const Resource& resource);

@@ -11,12 +11,6 @@
 
 namespace strom::coordinator {
 
-inline constexpr std::string_view kRestoreNode = "/strom/restore";
-// This has a child for each bucket of the group table whose offsets are still those from before the restore.
-inline constexpr std::string_view kRestoredGroupsNode = "/strom/restore/groups";
-// This has a copy of the node of each producer that was restored.
-inline constexpr std::string_view kRestoredProducersNode = "/strom/restore/producers";
-
 // A counter with the end in remote storage, which the restore writes.
 std::string restored_end_node(const model::TableBucket& bucket);
 // It exists until the first election has shown whether a disk has more rows.

@@ -9,7 +9,7 @@
 #include "iceberg/name_mapping.h"
 #include "lake/column_map.h"
 #include "lake/hidden_properties.h"
-#include "model/mirror.h"
+#include "model/option_traits.h"
 
 namespace strom::iceberg {
 namespace {
@@ -150,8 +150,7 @@ Result<StringMap> properties_of(const model::TableDescriptor& table) {
   }
   for (const auto* source : {&table.properties, &table.custom_properties}) {
     for (const auto& [key, value] : *source) {
-      if (key.starts_with("table.datalake.iceberg.")) continue;  // the catalog's options
-      if (is_secret_property(key, value) || key == model::kMirrorKey) continue;
+      if (is_secret_property(key, value) || model::option_traits(key).describes_cluster()) continue;
       properties[key.starts_with(kPrefix) ? key.substr(kPrefix.size()) : "fluss." + key] = value;
     }
   }

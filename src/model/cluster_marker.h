@@ -6,15 +6,16 @@
 #include <string_view>
 
 #include "base/result.h"
+#include "model/node_paths.h"
 
 namespace strom::model {
 
 struct ClusterMarker {
   // In the root of a data directory or remote directory. No database can have this name.
   static constexpr std::string_view kFile = ".strom_cluster";
-  static constexpr std::string_view kNode = "/strom/cluster_id";
+  static constexpr std::string_view kNode = node_paths::kClusterId;
   // Its children are the remote directories that have been given a marker file.
-  static constexpr std::string_view kRemoteRootsNode = "/strom/remote_roots";
+  static constexpr std::string_view kRemoteRootsNode = node_paths::kRemoteRoots;
 
   std::string id;
 

@@ -8,6 +8,7 @@
 
 #include "base/result.h"
 #include "model/ids.h"
+#include "model/node_paths.h"
 #include "model/server_life.h"
 #include "model/table_path.h"
 
@@ -52,7 +53,7 @@ struct KeepingEpochs {
 };
 
 namespace node_paths {
-inline constexpr std::string_view kDroppedTables = "/strom/dropped";  // Its document is KeepingEpochs.
+// The document of kDroppedTables is KeepingEpochs.
 std::string dropped_entry(TableId id);
 std::string dropped_database(TableId id);
 // The copy of the table's node, with its schemas, partitions and counters below it.

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "base/result.h"
+#include "model/node_paths.h"
 
 namespace strom::model {
 
@@ -47,7 +48,7 @@ inline constexpr std::string_view kKafkaAcls = "kafka-acls";
 inline constexpr std::string_view kKafkaTimestamps = "kafka-timestamps";
 }  // namespace feature
 
-inline constexpr std::string_view kFeaturesNode = "/strom/features";
+inline constexpr std::string_view kFeaturesNode = node_paths::kFeatures;
 
 using Features = std::set<std::string, std::less<>>;
 

@@ -6,7 +6,7 @@
 
 #include "base/contains.h"
 #include "model/lake_lineage.h"
-#include "model/lake_path.h"
+#include "model/option_traits.h"
 
 namespace strom::model {
 namespace {
@@ -40,9 +40,7 @@ bool is_lake_location_property(std::string_view key) { return strom::contains(kL
 
 void remove_lake_locations(TableRegistration& registration, bool is_renamed) {
   for (const std::string_view key : kLakeLocationKeys) registration.custom_properties.erase(key);
-  if (!is_renamed) return;
-  registration.properties.erase(kLakeDatabaseNameKey);
-  registration.properties.erase(kLakeTableNameKey);
+  if (is_renamed) erase_options(registration.properties, Restored::kUnderSameName);
 }
 
 Status check_lake_not_shared(const LakeTableNode& node, const TablePath& path, std::string_view action) {

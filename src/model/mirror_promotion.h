@@ -13,11 +13,12 @@
 #include "base/clock.h"
 #include "base/result.h"
 #include "model/ids.h"
+#include "model/node_paths.h"
 
 namespace strom::model {
 
 // The parent of one node per pipeline name, which has one Promotion per target as its children.
-inline constexpr std::string_view kPromotionsNode = "/strom/ingest/promotions";
+inline constexpr std::string_view kPromotionsNode = node_paths::kPromotions;
 
 // Sorts "2" before "10".
 struct ShorterFirst {

@@ -75,6 +75,52 @@ std::string acl(std::string_view resource_type, std::string_view resource_name);
 std::string producer(std::string_view producer_id);
 std::string kv_snapshot_lease(std::string_view lease_id);
 
+// --- Strom's other nodes; each needs a row in node_table.cc
+inline constexpr std::string_view kClusterId = "/strom/cluster_id";
+inline constexpr std::string_view kIdentities = "/strom/identities";
+inline constexpr std::string_view kCommits = "/strom/commits";
+inline constexpr std::string_view kStoreGeneration = "/strom/store_generation";
+inline constexpr std::string_view kFeatures = "/strom/features";
+inline constexpr std::string_view kRemoteRoots = "/strom/remote_roots";
+// It holds one canonical location per line. Only a restore adds lines.
+inline constexpr std::string_view kOriginalRoots = "/strom/original_roots";
+// Has a child for each endpoint, and for each root on it, that has passed the startup check.
+inline constexpr std::string_view kS3Endpoints = "/strom/s3_endpoints";
+inline constexpr std::string_view kInventory = "/strom/inventory";
+inline constexpr std::string_view kWalFloors = "/strom/wal";
+inline constexpr std::string_view kDroppedTables = "/strom/dropped";
+inline constexpr std::string_view kUsers = "/strom/users";
+inline constexpr std::string_view kOwnAcls = "/strom/acls";
+inline constexpr std::string_view kAccessChanges = "/strom/access";
+inline constexpr std::string_view kPipelines = "/strom/ingest/pipelines";
+inline constexpr std::string_view kPipelineCheckpoints = "/strom/ingest/checkpoints";
+// Counts the pipelines ever created, and so chooses their blocks of source IDs.
+inline constexpr std::string_view kPipelineCounter = "/strom/ingest/counter";
+inline constexpr std::string_view kPromotions = "/strom/ingest/promotions";
+inline constexpr const char* kRegistryHead = "/strom/registry/head";
+inline constexpr const char* kRegistrySchemas = "/strom/registry/schemas";
+inline constexpr const char* kRegistrySubjects = "/strom/registry/subjects";
+inline constexpr std::string_view kBackupProgress = "/strom/backup";
+// Only in checkpoints: a counter node per table ID, with the table's recovery point.
+inline constexpr std::string_view kRecoveryPoints = "/strom/backup/tables";
+inline constexpr std::string_view kBackupHold = "/strom/backup_hold";
+inline constexpr std::string_view kLastCopy = "/strom/backup_copy";
+// Counts the versions of the descriptors' index, which has a copy. Unlike an epoch, it does not grow when a
+// server restarts on older metadata.
+inline constexpr std::string_view kIndexVersion = "/strom/index_version";
+inline constexpr std::string_view kWriteRefusal = "/strom/write_refusal";
+// Holds the cluster ID while an import is under way.
+inline constexpr std::string_view kRestoring = "/strom/restoring";
+inline constexpr std::string_view kRestore = "/strom/restore";
+// This has a child for each bucket of the group table whose offsets are still those from before the restore.
+inline constexpr std::string_view kRestoredGroups = "/strom/restore/groups";
+// This has a copy of the node of each producer that was restored.
+inline constexpr std::string_view kRestoredProducers = "/strom/restore/producers";
+// This has the coordinator epoch in which a tablet server last added tables from its spool.
+inline constexpr std::string_view kAdoption = "/strom/restore/adoption";
+// ZooKeeper keeps this node for itself.
+inline constexpr std::string_view kZooKeeper = "/zookeeper";
+
 // --- back from paths that watchers see; nothing when the path is of another kind or a name is invalid
 std::optional<std::string> parse_database(std::string_view path);
 std::optional<TablePath> parse_table(std::string_view path);

@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/result.h"
 #include "model/ids.h"
+#include "model/node_paths.h"
 #include "model/pipeline_repair.h"
 #include "model/properties.h"
 #include "model/shared_document.h"
@@ -34,8 +35,8 @@ inline constexpr size_t kMaxPipelineCheckpointBytes = 700 << 10;  // of Pipeline
 inline constexpr int32_t kSourceIdsPerPipeline = 1 << 16;
 
 // The parents of one node per pipeline name, which holds a Pipeline or a PipelineCheckpoint.
-inline constexpr std::string_view kPipelinesNode = "/strom/ingest/pipelines";
-inline constexpr std::string_view kPipelineCheckpointsNode = "/strom/ingest/checkpoints";
+inline constexpr std::string_view kPipelinesNode = node_paths::kPipelines;
+inline constexpr std::string_view kPipelineCheckpointsNode = node_paths::kPipelineCheckpoints;
 
 // Keys of Pipeline::settings. Each is also the flag of `strom ingest create` and `strom ingest alter` that
 // sets it. Pipeline::validate() has checked the values. The first value listed applies if a key is absent.

@@ -7,10 +7,12 @@
 #include <string>
 #include <string_view>
 
+#include "model/node_paths.h"
+
 namespace strom::model {
 
 struct StoreGeneration {
-  static constexpr std::string_view kNode = "/strom/store_generation";
+  static constexpr std::string_view kNode = node_paths::kStoreGeneration;
   static constexpr std::string_view kFile = ".strom_store_generation";
 
   uint32_t number = 0;  // It is 0 until the first import.

@@ -14,6 +14,7 @@
 #include "model/lake_path.h"
 #include "model/mirror.h"
 #include "model/names.h"
+#include "model/option_traits.h"
 #include "model/sequence_groups.h"
 #include "model/table_index.h"
 
@@ -131,67 +132,127 @@ Status check_mirror_mark(std::string_view, const std::string& value, TableOption
   return {};
 }
 
-// A known key: how its value is read into the options, and whether ALTER TABLE may change it.
+// A known key: how its value is read into the options, whether ALTER TABLE may change it, and where it
+// travels.
 struct Option {
   std::string_view key;
   bool alterable;
   Status (*read)(std::string_view key, const std::string& value, TableOptions& to);
+  OptionTraits traits = {};
 };
+
+constexpr OptionTraits kFlussOption{.in_fluss = InFluss::kKnown};
+constexpr OptionTraits kHarmlessOption{.in_fluss = InFluss::kHarmless};
+constexpr OptionTraits kLakeNameOption{.copied = Copied::kNever,
+                                       .why_not_copied = "the target gets a lake table of its own",
+                                       .restored = Restored::kUnderSameName};
+// Servers report their own catalogs, but a table that a client or Fluss has described may store these.
+constexpr OptionTraits kCatalogOption{
+    .internal = true, .copied = Copied::kNever, .restored = Restored::kNever, .in_fluss = InFluss::kKnown};
+constexpr std::string_view kDependsOnCluster = "it depends on the cluster, so only --set gives it";
+constexpr OptionTraits kReplicationFactorTraits{
+    .copied = Copied::kWithinCluster,
+    .why_not_copied = "this cluster's default.replication.factor applies",
+    .off_value = "1",
+    .in_fluss = InFluss::kKnown};
+constexpr OptionTraits kStorageTraits{.copied = Copied::kWithinCluster,
+                                      .why_not_copied = kDependsOnCluster,
+                                      .feature = feature::kDisklessTables,
+                                      .off_value = "replicated"};
+constexpr OptionTraits kLeaderRackTraits{
+    .copied = Copied::kWithinCluster, .why_not_copied = kDependsOnCluster, .in_fluss = InFluss::kHarmless};
+constexpr OptionTraits kKvFormatVersionTraits{.copied = Copied::kNever, .in_fluss = InFluss::kKnown};
+constexpr OptionTraits kKvValueLayoutTraits{.copied = Copied::kNever, .off_value = "1"};
+constexpr OptionTraits kSequenceGroupsTraits{
+    .internal = true, .copied = Copied::kNever, .feature = feature::kSequenceGroups};
+constexpr OptionTraits kLakeHistoricalPartitionTraits{
+    .copied = Copied::kNever, .why_not_copied = "set it after the promotion", .off_value = "false"};
+constexpr OptionTraits kLakeSortByTraits{.feature = feature::kLakeLayout, .in_fluss = InFluss::kHarmless};
+constexpr OptionTraits kMirrorTraits{.internal = true,
+                                     .copied = Copied::kNever,
+                                     .restored = Restored::kWithCluster,
+                                     .feature = feature::kMirrors};
 
 #define STROM_READ(call) \
   [](std::string_view key, const std::string& value, TableOptions& to) -> Status { return call; }
 constexpr auto kOptions = std::to_array<Option>({
-    {kReplicationFactorKey, true, STROM_READ(read_number(key, value, to.replication_factor))},
-    {kLogFormatKey, false, STROM_READ(read_enum(key, value, kLogFormats, to.log_format))},
+    {kReplicationFactorKey, true, STROM_READ(read_number(key, value, to.replication_factor)),
+     kReplicationFactorTraits},
+    {kLogFormatKey, false, STROM_READ(read_enum(key, value, kLogFormats, to.log_format)), kFlussOption},
     {"table.log.arrow.compression.type", false,
-     STROM_READ(read_enum(key, value, kCompressions, to.arrow_compression))},
-    {kZstdLevelKey, false, STROM_READ(read_number(key, value, to.zstd_level))},
-    {kStorageKey, false, STROM_READ(read_enum(key, value, kStorages, to.storage))},
-    {kLeaderRackKey, true, STROM_READ(read_rack(key, value, to.leader_rack))},
-    {kLogTtlKey, true, STROM_READ(read_duration(key, value, to.log_ttl))},
+     STROM_READ(read_enum(key, value, kCompressions, to.arrow_compression)), kFlussOption},
+    {kZstdLevelKey, false, STROM_READ(read_number(key, value, to.zstd_level)), kFlussOption},
+    {kStorageKey, false, STROM_READ(read_enum(key, value, kStorages, to.storage)), kStorageTraits},
+    {kLeaderRackKey, true, STROM_READ(read_rack(key, value, to.leader_rack)), kLeaderRackTraits},
+    {kLogTtlKey, true, STROM_READ(read_duration(key, value, to.log_ttl)), kFlussOption},
     {kLogLocalTtlKey, true, STROM_READ(read_duration(key, value, to.log_local_ttl))},
-    {kTieredLocalSegmentsKey, true, STROM_READ(read_number(key, value, to.tiered_local_segments))},
-    {kAutoPartitionEnabledKey, true, STROM_READ(read_enum(key, value, kBooleans, to.auto_partition.enabled))},
-    {kAutoPartitionKeyKey, false, STROM_READ(read_text(key, value, to.auto_partition.key))},
-    {kAutoPartitionTimeUnitKey, false, STROM_READ(read_enum(key, value, kTimeUnits, to.auto_partition.unit))},
+    {kTieredLocalSegmentsKey, true, STROM_READ(read_number(key, value, to.tiered_local_segments)),
+     kFlussOption},
+    {kAutoPartitionEnabledKey, true, STROM_READ(read_enum(key, value, kBooleans, to.auto_partition.enabled)),
+     kFlussOption},
+    {kAutoPartitionKeyKey, false, STROM_READ(read_text(key, value, to.auto_partition.key)), kFlussOption},
+    {kAutoPartitionTimeUnitKey, false, STROM_READ(read_enum(key, value, kTimeUnits, to.auto_partition.unit)),
+     kFlussOption},
     {kAutoPartitionTimeFormatKey, false, STROM_READ(read_text(key, value, to.auto_partition.time_format))},
-    {kAutoPartitionTimeZoneKey, false, STROM_READ(read_text(key, value, to.auto_partition.time_zone))},
+    {kAutoPartitionTimeZoneKey, false, STROM_READ(read_text(key, value, to.auto_partition.time_zone)),
+     kFlussOption},
     {kAutoPartitionNumPrecreateKey, true,
-     STROM_READ(read_number(key, value, to.auto_partition.num_precreate))},
+     STROM_READ(read_number(key, value, to.auto_partition.num_precreate)), kFlussOption},
     {kAutoPartitionNumRetentionKey, true,
-     STROM_READ(read_number(key, value, to.auto_partition.num_retention))},
+     STROM_READ(read_number(key, value, to.auto_partition.num_retention)), kFlussOption},
     {kStatisticsColumnsKey, true, STROM_READ(read_statistics(key, value, to.statistics))},
-    {"table.kv.format", false, STROM_READ(read_enum(key, value, kKvFormats, to.kv_format))},
-    {kKvFormatVersionKey, false, STROM_READ(read_number(key, value, to.kv_format_version))},
-    {kKvValueLayoutKey, false, STROM_READ(read_number(key, value, to.kv_value_layout))},
+    {"table.kv.format", false, STROM_READ(read_enum(key, value, kKvFormats, to.kv_format)), kFlussOption},
+    {kKvFormatVersionKey, false, STROM_READ(read_number(key, value, to.kv_format_version)),
+     kKvFormatVersionTraits},
+    {kKvValueLayoutKey, false, STROM_READ(read_number(key, value, to.kv_value_layout)), kKvValueLayoutTraits},
     {kKvTtlKey, false, STROM_READ(read_duration(key, value, to.kv_ttl))},
     {kKvTtlTimeColumnKey, false, STROM_READ(read_text(key, value, to.kv_ttl_time_column))},
     {kKvRejectMisroutedKeysKey, true,
-     STROM_READ(read_enum(key, value, kBooleans, to.kv_reject_misrouted_keys))},
-    {kKvStandbyReplicaKey, true, STROM_READ(read_enum(key, value, kBooleans, to.kv_standby_replica))},
-    {kMergeEngineKey, false, STROM_READ(read_enum(key, value, kMergeEngines, to.merge_engine))},
-    {kMergeVersionColumnKey, false, STROM_READ(read_text(key, value, to.merge_version_column))},
-    {kSequenceGroupsKey, false, STROM_READ(((void)to, check_sequence_groups(key, value)))},
-    {kDeleteBehaviorKey, false, STROM_READ(read_enum(key, value, kDeleteBehaviors, to.delete_behavior))},
-    {kAutoIncrementCacheSizeKey, false, STROM_READ(read_number(key, value, to.auto_increment_cache_size))},
-    {kChangelogImageKey, false, STROM_READ(read_enum(key, value, kChangelogImages, to.changelog_image))},
-    {kLakeEnabledKey, true, STROM_READ(read_enum(key, value, kBooleans, to.lake_enabled))},
+     STROM_READ(read_enum(key, value, kBooleans, to.kv_reject_misrouted_keys)), kHarmlessOption},
+    {kKvStandbyReplicaKey, true, STROM_READ(read_enum(key, value, kBooleans, to.kv_standby_replica)),
+     kHarmlessOption},
+    {kMergeEngineKey, false, STROM_READ(read_enum(key, value, kMergeEngines, to.merge_engine)), kFlussOption},
+    {kMergeVersionColumnKey, false, STROM_READ(read_text(key, value, to.merge_version_column)), kFlussOption},
+    {kSequenceGroupsKey, false, STROM_READ(((void)to, check_sequence_groups(key, value))),
+     kSequenceGroupsTraits},
+    {kDeleteBehaviorKey, false, STROM_READ(read_enum(key, value, kDeleteBehaviors, to.delete_behavior)),
+     kFlussOption},
+    {kAutoIncrementCacheSizeKey, false, STROM_READ(read_number(key, value, to.auto_increment_cache_size)),
+     kFlussOption},
+    {kChangelogImageKey, false, STROM_READ(read_enum(key, value, kChangelogImages, to.changelog_image)),
+     kFlussOption},
+    {kLakeEnabledKey, true, STROM_READ(read_enum(key, value, kBooleans, to.lake_enabled)), kFlussOption},
     {kLakeHistoricalPartitionKey, true,
-     STROM_READ(read_enum(key, value, kBooleans, to.lake_historical_partition))},
-    {kLakeFormatKey, false, STROM_READ(read_enum(key, value, kLakeFormats, to.lake_format))},
-    {kLakeDatabaseNameKey, true, STROM_READ(((void)to, check_lake_name(key, value)))},
-    {kLakeTableNameKey, true, STROM_READ(((void)to, check_lake_name(key, value)))},
-    {kLakeFreshnessKey, true, STROM_READ(read_duration(key, value, to.lake_freshness))},
-    {kLakeAutoCompactionKey, true, STROM_READ(read_enum(key, value, kBooleans, to.lake_auto_compaction))},
+     STROM_READ(read_enum(key, value, kBooleans, to.lake_historical_partition)),
+     kLakeHistoricalPartitionTraits},
+    {kLakeFormatKey, false, STROM_READ(read_enum(key, value, kLakeFormats, to.lake_format)), kFlussOption},
+    {kLakeDatabaseNameKey, true, STROM_READ(((void)to, check_lake_name(key, value))), kLakeNameOption},
+    {kLakeTableNameKey, true, STROM_READ(((void)to, check_lake_name(key, value))), kLakeNameOption},
+    {kLakeFreshnessKey, true, STROM_READ(read_duration(key, value, to.lake_freshness)), kFlussOption},
+    {kLakeAutoCompactionKey, true, STROM_READ(read_enum(key, value, kBooleans, to.lake_auto_compaction)),
+     kFlussOption},
     {kLakeAutoExpireSnapshotKey, true,
-     STROM_READ(read_enum(key, value, kBooleans, to.lake_auto_expire_snapshot))},
-    {kLakeReleaseLogAfterKey, true, STROM_READ(read_duration(key, value, to.lake_release_log_after))},
-    {kLakePartitionByKey, true, check_layout_option},
+     STROM_READ(read_enum(key, value, kBooleans, to.lake_auto_expire_snapshot)), kFlussOption},
+    {kLakeReleaseLogAfterKey, true, STROM_READ(read_duration(key, value, to.lake_release_log_after)),
+     kHarmlessOption},
+    {kLakePartitionByKey, true, check_layout_option, {.feature = feature::kLakeLayout}},
     {kLakePartitionRetentionKey, true, check_layout_option},
-    {kLakeSortByKey, true, check_layout_option},
-    {kMirrorKey, false, check_mirror_mark},
+    {kLakeSortByKey, true, check_layout_option, kLakeSortByTraits},
+    {kMirrorKey, false, check_mirror_mark, kMirrorTraits},
 });
 #undef STROM_READ
+
+// Other files read these options. A key that ends with a dot is a prefix.
+constexpr auto kOptionFamilies = std::to_array<std::pair<std::string_view, OptionTraits>>({
+    {kKafkaTopicKey, {.feature = feature::kKafkaTopics}},
+    {kStartOffsetsKey, {.internal = true, .copied = Copied::kNever}},
+    {"table.kafka.message.timestamp.", {.feature = feature::kKafkaTimestamps}},
+    {kIndexKeyPrefix, {.feature = feature::kSecondaryIndexes}},
+    {"table.datalake.paimon.", kCatalogOption},
+    {"table.datalake.iceberg.", kCatalogOption},
+    {"table.datalake.lance.", kCatalogOption},
+    {"table.datalake.hudi.", kCatalogOption},
+});
 
 const Option* find_option(std::string_view key) {
   auto at = std::ranges::find(kOptions, key, &Option::key);
@@ -235,6 +296,37 @@ std::vector<std::string_view> known_table_options() {
   for (const Option& option : kOptions) keys.push_back(option.key);
   for (const TopicOption& option : topic_options()) keys.push_back(option.key);
   return keys;
+}
+
+bool OptionTraits::is_off(std::string_view value) const {
+  return !off_value.empty() && equal_ignoring_case(value, off_value);
+}
+
+OptionTraits option_traits(std::string_view key) {
+  if (const Option* option = find_option(key)) return option->traits;
+  for (const auto& [family, traits] : kOptionFamilies) {
+    if (family.ends_with('.') ? key.starts_with(family) : key == family) return traits;
+  }
+  return {};
+}
+
+void erase_options(Properties& properties, Restored restored) {
+  for (const auto& [key, value] : Properties(properties)) {
+    if (option_traits(key).restored == restored) properties.erase(key);
+  }
+}
+
+Features features_of_options(const Properties& properties, const Properties& custom) {
+  const std::string* enabled = properties.find(kLakeEnabledKey);
+  const bool has_lake = enabled != nullptr && equal_ignoring_case(*enabled, "true");
+  Features features;
+  for (const auto& [key, value] : properties) {
+    const OptionTraits traits = option_traits(key);
+    if (!traits.feature.empty() && !traits.is_off(value) && (has_lake || !key.starts_with("table.datalake.")))
+      features.emplace(traits.feature);
+  }
+  if (has_lake && wants_iceberg_version_3(custom)) features.emplace(feature::kLakeLayout);
+  return features;
 }
 
 }  // namespace strom::model

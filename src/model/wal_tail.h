@@ -12,11 +12,12 @@
 
 #include "base/result.h"
 #include "model/ids.h"
+#include "model/node_paths.h"
 
 namespace strom::model {
 
 // Has a counter per stream: the number of objects that the stream is known to have had.
-inline constexpr std::string_view kWalFloorsNode = "/strom/wal";
+inline constexpr std::string_view kWalFloorsNode = node_paths::kWalFloors;
 
 // Returns the name for a new write-ahead stream of a server.
 std::string wal_stream_name(ServerId server, uint64_t random);

@@ -38,10 +38,10 @@ class StateCapture {
     std::ranges::sort(checkpoint.tables, {}, &vault::TableCopy::id);
     // The backup's own recovery points may be later, because its rounds leave out diskless tables.
     for (const vault::TableCopy& table : checkpoint.tables) {
-      vault::set_counter(checkpoint.nodes, fmt::format("/strom/backup/tables/{}", table.id),
+      vault::set_counter(checkpoint.nodes, fmt::format("{}/{}", model::node_paths::kRecoveryPoints, table.id),
                          checkpoint.recovery_point.value);
     }
-    checkpoint.nodes.erase("/strom/backup_copy");
+    checkpoint.nodes.erase(std::string(model::node_paths::kLastCopy));
     return std::move(captured_);
   }
 

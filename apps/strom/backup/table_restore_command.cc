@@ -186,7 +186,7 @@ Status TableRestoreRun::send(AttachStep action, backup::Nodes nodes) {
   // The log may have the source positions of any pipeline of the original.
   for (const std::string& node : {fmt::format("{}/{}", model::kFeaturesNode, model::feature::kIngest),
                                   fmt::format("{}/{}", model::kFeaturesNode, model::feature::kIngestRepair),
-                                  std::string(coordinator::kPipelineCounterNode)}) {
+                                  std::string(model::node_paths::kPipelineCounter)}) {
     if (checkpoint.nodes.contains(node)) nodes[node] = checkpoint.nodes.at(node);
   }
   const client::TableAttachment request{action, path_,

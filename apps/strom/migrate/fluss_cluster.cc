@@ -29,7 +29,7 @@ Task<Status> check_nodes_for_fluss(metastore::Metastore& store, Findings& findin
   }
   for (const std::string& name : STROM_CO_TRY(co_await store.children(std::string(model::kPipelinesNode))))
     findings.error("Fluss cannot run ingest pipeline {0}; run `strom ingest drop {0}`", name);
-  const auto restoring = STROM_CO_TRY(co_await store.get(std::string(server::backup::kRestoringNode)));
+  const auto restoring = STROM_CO_TRY(co_await store.get(std::string(model::node_paths::kRestoring)));
   const auto refusing = STROM_CO_TRY(co_await store.get(std::string(server::backup::kWriteRefusalNode)));
   if (restoring || refusing)
     findings.error("a restore is needed or has not finished; complete it, and start Strom once");
@@ -38,7 +38,7 @@ Task<Status> check_nodes_for_fluss(metastore::Metastore& store, Findings& findin
     findings.warning("{} users of `strom user` cannot log in to Fluss; add them to its JAAS configuration",
                      users.size());
   }
-  const auto subjects = STROM_CO_TRY(co_await store.children(server::schemas::kSubjectsNode));
+  const auto subjects = STROM_CO_TRY(co_await store.children(model::node_paths::kRegistrySubjects));
   if (!subjects.empty()) findings.warning("Fluss has no schema registry, but this one has subjects");
   co_return Status();
 }

@@ -1,6 +1,5 @@
 // Which tables Fluss 0.9.1 would misread.
 #include <algorithm>
-#include <array>
 #include <set>
 
 #include <fmt/ranges.h>
@@ -13,6 +12,7 @@
 #include "model/lake_lineage.h"
 #include "model/mirror.h"
 #include "model/node_paths.h"
+#include "model/option_traits.h"
 #include "model/store_settings.h"
 #include "model/table_index.h"
 #include "strom/migrate/checks.h"
@@ -26,49 +26,12 @@ namespace {
 constexpr std::string_view kCopyRemedy = "copy its rows to a new table, and drop it";
 constexpr size_t kMaxListedTables = 5;
 
-// The options of Fluss 0.9.1. Any other is an error unless it is listed as harmless, so a new one is too.
-constexpr auto kFlussTableOptions = std::to_array<std::string_view>({
-    "table.auto-increment.cache-size",
-    "table.auto-partition.enabled",
-    "table.auto-partition.key",
-    "table.auto-partition.num-precreate",
-    "table.auto-partition.num-retention",
-    "table.auto-partition.time-unit",
-    "table.auto-partition.time-zone",
-    "table.changelog.image",
-    "table.datalake.auto-compaction",
-    "table.datalake.auto-expire-snapshot",
-    "table.datalake.enabled",
-    "table.datalake.format",
-    "table.datalake.freshness",
-    "table.delete.behavior",
-    "table.kv.format",
-    "table.kv.format-version",
-    "table.log.arrow.compression.type",
-    "table.log.arrow.compression.zstd.level",
-    "table.log.format",
-    "table.log.tiered.local-segments",
-    "table.log.ttl",
-    "table.merge-engine",
-    "table.merge-engine.versioned.ver-column",
-    "table.replication.factor",
-});
-constexpr auto kHarmlessTableOptions = std::to_array<std::string_view>({
-    "table.datalake.release-log-after",
-    "table.datalake.sort-by",
-    "table.kv.reject-misrouted-keys",
-    "table.kv.standby-replica.enabled",
-    "table.leader.rack",
-});
-
 // Whether ignoring this option changes no row.
-bool is_harmless_option(const model::TableInfo& table, std::string_view key) {
-  const model::TableOptions& options = table.options;
-  if (key == model::kStorageKey) return !table.is_diskless();
-  if (key == model::kKvValueLayoutKey) return options.kv_value_layout == model::kPlainValueLayout;
-  if (key == model::kLakeHistoricalPartitionKey) return !options.lake_historical_partition;
-  if (key == model::kLogLocalTtlKey) return options.log_local_ttl != Millis(0);  // Zero disables the TTL.
-  return contains(kHarmlessTableOptions, key);
+bool is_harmless_option(const model::TableInfo& table, std::string_view key, std::string_view value) {
+  if (key == model::kLogLocalTtlKey)
+    return table.options.log_local_ttl != Millis(0);  // Zero disables the TTL.
+  const model::OptionTraits traits = model::option_traits(key);
+  return traits.in_fluss == model::InFluss::kHarmless || traits.is_off(value);
 }
 
 std::string option_remedy(const model::TableInfo& table, std::string_view key) {
@@ -85,10 +48,9 @@ std::string option_remedy(const model::TableInfo& table, std::string_view key) {
 void check_options_for_fluss(const model::TableInfo& table,
                              std::map<std::string, std::vector<std::string>>& ignored, Findings& findings) {
   for (const auto& [key, value] : table.properties) {
-    const bool is_catalog_option =
-        key.starts_with("table.datalake.paimon.") || key.starts_with("table.datalake.iceberg.");
-    if (!model::is_table_property(key) || is_catalog_option || contains(kFlussTableOptions, key)) continue;
-    if (is_harmless_option(table, key)) {
+    if (!model::is_table_property(key) || model::option_traits(key).in_fluss == model::InFluss::kKnown)
+      continue;
+    if (is_harmless_option(table, key, value)) {
       ignored[key].push_back(table.path.to_string());
     } else {
       findings.error("table {} has {}={:.100}, which Fluss 0.9.1 would ignore; {}", table.path, key, value,

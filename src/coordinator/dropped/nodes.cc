@@ -3,6 +3,7 @@
 #include "coordinator/plan.h"
 #include "coordinator/read_nodes.h"
 #include "model/node_paths.h"
+#include "model/node_table.h"
 
 namespace strom::coordinator {
 
@@ -13,9 +14,9 @@ namespace node_paths = model::node_paths;
 
 namespace {
 
-Task<Result<NodeData>> read_schemas_and_counters(Metastore& store, async::EventLoop& loop, std::string root) {
+Task<Result<NodeData>> read_moved_children(Metastore& store, async::EventLoop& loop, std::string root) {
   std::vector<std::string> paths;
-  for (const char* parent : {"/schemas", "/auto_inc"}) {
+  for (const std::string& parent : model::table_children(model::InDrop::kMoved)) {
     for (const std::string& name : STROM_CO_TRY(co_await store.children(root + parent)))
       paths.push_back(fmt::format("{}{}/{}", root, parent, name));
   }
@@ -37,10 +38,10 @@ Task<Status> read_moved_nodes(Metastore& store, async::EventLoop& loop, const St
   if (auto* drop = std::get_if<DropTable>(&event); drop != nullptr && drop->keep) {
     if (state.find_table(drop->path) == nullptr) co_return Status();
     drop->keep->nodes =
-        STROM_CO_TRY(co_await read_schemas_and_counters(store, loop, node_paths::table(drop->path)));
+        STROM_CO_TRY(co_await read_moved_children(store, loop, node_paths::table(drop->path)));
   } else if (auto* undrop = std::get_if<UndropTable>(&event)) {
-    undrop->nodes = STROM_CO_TRY(
-        co_await read_schemas_and_counters(store, loop, node_paths::dropped_table(undrop->table)));
+    undrop->nodes =
+        STROM_CO_TRY(co_await read_moved_children(store, loop, node_paths::dropped_table(undrop->table)));
   }
   co_return Status();
 }

@@ -71,7 +71,7 @@ Task<Result<std::vector<StoredPipeline>>> PipelineStore::load() {
   if (!epoch || as_text(epoch->data) != model::encode_coordinator_epoch(coordinator_.state().epoch))
     co_return superseded();
   fence_ = Operation::check(epoch_path, epoch->version);
-  if (const auto counter = STROM_CO_TRY(co_await store.get(std::string(kPipelineCounterNode))))
+  if (const auto counter = STROM_CO_TRY(co_await store.get(std::string(model::node_paths::kPipelineCounter))))
     counter_ = STROM_CO_TRY(model::decode_counter(counter->data));
   std::vector<StoredPipeline> all;
   const auto names = STROM_CO_TRY(co_await store.children(std::string(model::kPipelinesNode)));
@@ -92,7 +92,7 @@ Task<Status> PipelineStore::skip_source_ids(int64_t count) {
   if (count <= counter_) co_return Status();
   counter_ = count;
   co_return co_await commit(
-      {Operation::put(std::string(kPipelineCounterNode), model::encode_counter(count))});
+      {Operation::put(std::string(model::node_paths::kPipelineCounter), model::encode_counter(count))});
 }
 
 Task<Status> PipelineStore::create(const StoredPipeline& stored) {
@@ -100,7 +100,7 @@ Task<Status> PipelineStore::create(const StoredPipeline& stored) {
   Operation checkpoint = STROM_CO_TRY(checkpoint_write(pipeline.name, stored.checkpoint));
   co_return co_await commit(
       {Operation::create(pipeline_node(pipeline.name), to_buffer(pipeline.to_json())), std::move(checkpoint),
-       Operation::put(std::string(kPipelineCounterNode), model::encode_counter(counter_))});
+       Operation::put(std::string(model::node_paths::kPipelineCounter), model::encode_counter(counter_))});
 }
 
 Task<Status> PipelineStore::put(const model::Pipeline& pipeline) {

@@ -8,9 +8,6 @@
 
 namespace strom::coordinator {
 
-// Counts the pipelines ever created, and so chooses their blocks of source IDs.
-inline constexpr std::string_view kPipelineCounterNode = "/strom/ingest/counter";
-
 struct StoredPipeline {
   model::Pipeline pipeline;
   model::PipelineCheckpoint checkpoint;

@@ -4,8 +4,8 @@
 #include "base/crc32c.h"
 #include "ingest/cluster/column_steps.h"
 #include "ingest/target_indexes.h"
-#include "model/lake_path.h"
 #include "model/mirror.h"
+#include "model/option_traits.h"
 #include "model/sequence_groups.h"
 #include "model/store_settings.h"
 
@@ -14,10 +14,6 @@ namespace strom::ingest::cluster {
 namespace {
 
 constexpr std::string_view kLakeOptionPrefix = "table.datalake.";
-// The server derives these for each new table.
-constexpr auto kDerivedOptions =
-    std::to_array<std::string_view>({model::kMirrorKey, model::kSequenceGroupsKey, model::kStartOffsetsKey,
-                                     model::kKvFormatVersionKey, model::kKvValueLayoutKey});
 constexpr auto kIcebergOnlyOptions = std::to_array<std::string_view>(
     {"table.datalake.partition-by", "table.datalake.partition-retention", "table.datalake.sort-by"});
 
@@ -76,18 +72,15 @@ class OptionPlanner {
   }
 
   bool carries(const std::string& key, const std::string& value) {
-    if (strom::contains(kDerivedOptions, key)) return false;
-    if (key.starts_with(kLakeOptionPrefix)) return carries_lake_option(key, value);
+    if (key.starts_with(kLakeOptionPrefix) && !carries_lake_option(key, value)) return false;
     if (!model::is_known_table_option(key)) return leave_out(key, value, "this release has no such option");
-    const bool diskless = is_set(model::kStorageKey) && given_.storage == model::TableStorage::kObject;
-    if (key == model::kReplicationFactorKey) {
-      if (site_.same_cluster) return !diskless && !source_.is_diskless();
-      return value != "1" && leave_out(key, value, "this cluster's default.replication.factor applies");
-    }
-    if (site_.same_cluster) return true;
-    if (key == model::kLeaderRackKey || (key == model::kStorageKey && source_.is_diskless()))
-      return leave_out(key, value, "it depends on the cluster, so only --set gives it");
-    return true;
+    const model::OptionTraits traits = model::option_traits(key);
+    if (traits.copied == model::Copied::kNever ||
+        (traits.copied == model::Copied::kWithinCluster && !site_.same_cluster))
+      return !traits.why_not_copied.empty() && !traits.is_off(value) &&
+             leave_out(key, value, traits.why_not_copied);
+    const bool diskless = given_.storage == model::TableStorage::kObject || source_.is_diskless();
+    return key != model::kReplicationFactorKey || !diskless;
   }
 
   bool carries_lake_option(const std::string& key, const std::string& value) {
@@ -97,10 +90,6 @@ class OptionPlanner {
     // With a format, the lake can be enabled later.
     if (key == model::kLakeFormatKey) return has_lake_ || format == site_.default_lake_format;
     if (!has_lake_) return false;
-    if (key == model::kLakeDatabaseNameKey || key == model::kLakeTableNameKey)
-      return leave_out(key, value, "the target gets a lake table of its own");
-    if (key == model::kLakeHistoricalPartitionKey)
-      return source_.options.lake_historical_partition && leave_out(key, value, "set it after the promotion");
     if (strom::contains(kIcebergOnlyOptions, key) && format != model::LakeFormat::kIceberg)
       return leave_out(key, value, "it needs the lake format iceberg");
     return true;

@@ -9,6 +9,7 @@
 #include "ingest/mirror/fetch_log.h"
 #include "kafka/config/topic_config.h"
 #include "model/mirror.h"
+#include "model/option_traits.h"
 #include "model/table_options.h"
 #include "model/topic.h"
 
@@ -112,7 +113,7 @@ class SettingsTranslation {
   }
 
   Status take_override(const std::string& key, const std::string& value) {
-    if (key == model::kKafkaTopicKey || key == model::kStartOffsetsKey || key == model::kMirrorKey)
+    if (key == model::kKafkaTopicKey || model::option_traits(key).internal)
       return make_error(ErrorCode::kInvalidConfig, "the mirror sets this option itself");
     model::TableDescriptor& descriptor = result_.descriptor;
     if (kafka::find_topic_setting(key) != nullptr) {

@@ -111,7 +111,8 @@ Task<Status> Checkpoints::take_in_turn() {
 // progress is not that of a successor.
 Task<Result<Operation>> Checkpoints::read_progress() {
   metastore::Metastore& store = coordinator_.store();
-  const std::string text = STROM_CO_TRY(co_await coordinator::read_node(store, std::string(kProgressNode)));
+  const std::string text =
+      STROM_CO_TRY(co_await coordinator::read_node(store, std::string(model::node_paths::kBackupProgress)));
   const std::string path(model::node_paths::kCoordinatorEpoch);
   const auto epoch = STROM_CO_TRY(co_await store.get(path));
   if (!epoch || as_text(epoch->data) != model::encode_coordinator_epoch(coordinator_.state().epoch))
@@ -146,13 +147,13 @@ Task<Result<Buffer>> Checkpoints::capture(Progress& next) {
   next.time = Timestamp(runtime_.clock().wall_ms());
   next.recovery_point = uploaded_default_.value_or(confirmed_.recovery_point);
   for (const auto& [id, path] : coordinator_.state().paths) {
-    set_counter(points, fmt::format("{}/{}", kRecoveryPointsNode, id),
+    set_counter(points, fmt::format("{}/{}", model::node_paths::kRecoveryPoints, id),
                 std::max<int64_t>(uploaded(id).value, 0));
     next.recovery_point = std::min(next.recovery_point, uploaded(id));
   }
   Nodes nodes = STROM_CO_TRY(co_await mirror_.capture());
   nodes.merge(points);
-  nodes[std::string(kProgressNode)] = next.to_json();
+  nodes[std::string(model::node_paths::kBackupProgress)] = next.to_json();
   co_return encode_archive(nodes);
 }
 
@@ -160,8 +161,8 @@ Task<Status> Checkpoints::attempt() {
   metastore::Metastore& store = coordinator_.store();
   const Operation own_epoch = STROM_CO_TRY(co_await read_progress());
   const auto confirm = [&](const Progress& progress) {
-    return store.commit(
-        {own_epoch, Operation::put(std::string(kProgressNode), coordinator::to_buffer(progress.to_json()))});
+    return store.commit({own_epoch, Operation::put(std::string(model::node_paths::kBackupProgress),
+                                                   coordinator::to_buffer(progress.to_json()))});
   };
   const Directory directory(files_, scope_.loop(), root_, scope_.deadline_after(kCheckpointTimeout));
   const std::string marker =

@@ -60,9 +60,9 @@ CopyHold::CopyHold(async::Runtime& runtime, async::EventLoop& loop, coordinator:
 Task<Status> CopyHold::load() {
   if (is_loaded_) co_return Status();
   metastore::Metastore& store = coordinator_.store();
-  const auto hold = STROM_CO_TRY(co_await store.get(std::string(kHoldNode)));
+  const auto hold = STROM_CO_TRY(co_await store.get(std::string(model::node_paths::kBackupHold)));
   auto last = CopyRecord::parse_json(
-      STROM_CO_TRY(co_await coordinator::read_node(store, std::string(kLastCopyNode))));
+      STROM_CO_TRY(co_await coordinator::read_node(store, std::string(model::node_paths::kLastCopy))));
   if (last.ok() && (scheduled_.empty() || last->destination == scheduled_)) last_copy_ = *std::move(last);
   holder_.reset();
   if (hold) {
@@ -135,8 +135,8 @@ Task<Result<BackupHoldResponse>> CopyHold::take(int64_t run, std::string address
                     .run = run,
                     .checkpoint = checkpoints_.confirmed().number,
                     .time = model::Timestamp(runtime_.clock().wall_ms())};
-    STROM_CO_TRY(
-        co_await commit({Operation::put(std::string(kHoldNode), coordinator::to_buffer(hold.to_json()))}));
+    STROM_CO_TRY(co_await commit({Operation::put(std::string(model::node_paths::kBackupHold),
+                                                 coordinator::to_buffer(hold.to_json()))}));
     holder_ = std::move(hold);
   }
   lapses_ = scope_.loop().now() + timeout_;
@@ -149,9 +149,10 @@ Task<Status> CopyHold::release(model::Timestamp copied) {
   CopyRecord finished = *holder_;
   finished.time = copied;
   const bool counts = copied.value >= 0 && (scheduled_.empty() || finished.destination == scheduled_);
-  std::vector<Operation> writes{Operation::remove_tree(std::string(kHoldNode))};
+  std::vector<Operation> writes{Operation::remove_tree(std::string(model::node_paths::kBackupHold))};
   if (counts)
-    writes.push_back(Operation::put(std::string(kLastCopyNode), coordinator::to_buffer(finished.to_json())));
+    writes.push_back(Operation::put(std::string(model::node_paths::kLastCopy),
+                                    coordinator::to_buffer(finished.to_json())));
   STROM_CO_TRY(co_await commit(std::move(writes)));
   if (counts) last_copy_ = std::move(finished);
   holder_.reset();

@@ -12,10 +12,7 @@ class BackupHoldResponse;
 
 namespace strom::server::backup {
 
-inline constexpr std::string_view kHoldNode = "/strom/backup_hold";
-inline constexpr std::string_view kLastCopyNode = "/strom/backup_copy";
-
-// The document of both nodes.
+// The document of the nodes kBackupHold and kLastCopy.
 struct CopyRecord {
   std::string destination;
   int64_t run = 0;

@@ -2,6 +2,7 @@
 
 #include "async/join.h"
 #include "base/logging.h"
+#include "model/node_paths.h"
 #include "server/backup/copy_hold.h"
 
 namespace strom::server::backup {
@@ -131,7 +132,7 @@ Task<void> DeferredDeletions::run(metastore::Metastore& store, async::TaskScope&
 
 Task<Status> DeferredDeletions::release(metastore::Metastore& store, async::TaskScope& scope) {
   const uint64_t queued = last_queued();
-  const auto node = STROM_CO_TRY(co_await store.get(std::string(kProgressNode)));
+  const auto node = STROM_CO_TRY(co_await store.get(std::string(model::node_paths::kBackupProgress)));
   if (!node) co_return Status();
   const Progress progress = STROM_CO_TRY(Progress::parse_json(as_text(node->data)));
   if (const int64_t before = std::exchange(generation_, progress.generation);
@@ -145,7 +146,7 @@ Task<Status> DeferredDeletions::release(metastore::Metastore& store, async::Task
   released_by_[progress.number + 2] = queued;
   // The hold is read second: a copy that takes it later uses no checkpoint before this one.
   int64_t releasing = progress.number;
-  if (const auto hold = STROM_CO_TRY(co_await store.get(std::string(kHoldNode))))
+  if (const auto hold = STROM_CO_TRY(co_await store.get(std::string(model::node_paths::kBackupHold))))
     releasing = std::min(releasing, STROM_CO_TRY(CopyRecord::parse_json(as_text(hold->data))).checkpoint);
   const auto unconfirmed = released_by_.upper_bound(releasing);
   if (unconfirmed == released_by_.begin()) co_return Status();

@@ -276,10 +276,11 @@ Task<Status> Descriptors::compare_with_files(std::optional<Nodes> index) {
     if (STROM_CO_TRY(counter_of(*index, node_paths::kTableIdCounter)) > state.next_table_id ||
         STROM_CO_TRY(counter_of(*index, node_paths::kPartitionIdCounter)) > state.next_partition_id)
       co_return outdated("later table or partition IDs");
-    const auto version = STROM_CO_TRY(co_await coordinator_.store().get(std::string(kIndexVersionNode)));
+    const auto version =
+        STROM_CO_TRY(co_await coordinator_.store().get(std::string(node_paths::kIndexVersion)));
     int64_t known = 0;
     if (version) known = STROM_CO_TRY(model::decode_counter(version->data));
-    if (STROM_CO_TRY(counter_of(*index, kIndexVersionNode)) > known)
+    if (STROM_CO_TRY(counter_of(*index, node_paths::kIndexVersion)) > known)
       co_return outdated("a later index of the tables");
   }
   stored_.clear();
@@ -351,17 +352,17 @@ Task<Status> Descriptors::write_index(fs::ReleasePermit permit) {
   STROM_CHECK(compared_, "the index is replaced before it was compared with the metadata");
   has_uploads_ = false;
   const int64_t previous =
-      STROM_CO_TRY(co_await reserve_range(coordinator_.store(), std::string(kIndexVersionNode), 1));
-  const std::string originals =
-      STROM_CO_TRY(co_await coordinator::read_node(coordinator_.store(), std::string(kOriginalRootsNode)));
+      STROM_CO_TRY(co_await reserve_range(coordinator_.store(), std::string(node_paths::kIndexVersion), 1));
+  const std::string originals = STROM_CO_TRY(
+      co_await coordinator::read_node(coordinator_.store(), std::string(node_paths::kOriginalRoots)));
   const coordinator::State& state = coordinator_.state();
   Nodes index = identity();
-  if (!originals.empty()) index[std::string(kOriginalRootsNode)] = originals;
+  if (!originals.empty()) index[std::string(node_paths::kOriginalRoots)] = originals;
   const Options& options = coordinator_.settings().options;
   const auto altered = options.altered(state.config.entries);
   index[std::string(kLocationsNode)] =
       fmt::to_string(fmt::join(written_locations(altered.ok() ? *altered : options, files_), "\n"));
-  set_counter(index, kIndexVersionNode, previous + 1);
+  set_counter(index, node_paths::kIndexVersion, previous + 1);
   set_counter(index, node_paths::kTableIdCounter, state.next_table_id);
   set_counter(index, node_paths::kPartitionIdCounter, state.next_partition_id);
   for (const auto& [name, database] : state.databases) add_database(state, name, index);

@@ -10,15 +10,12 @@
 #include "base/options.h"
 #include "fs/release_permit.h"
 #include "model/ids.h"
+#include "model/node_paths.h"
 #include "server/storage/archive.h"
 
 namespace strom::server::backup {
 
-inline constexpr std::string_view kProgressNode = "/strom/backup";
-// Only in checkpoints: a counter node per table ID, with the table's recovery point.
-inline constexpr std::string_view kRecoveryPointsNode = "/strom/backup/tables";
-
-// The document of kProgressNode.
+// The document of model::node_paths::kBackupProgress.
 struct Progress {
   int64_t generation = 1;  // grows with each restore
   int64_t number = 0;      // of the last confirmed checkpoint

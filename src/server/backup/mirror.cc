@@ -5,7 +5,7 @@
 #include "base/contains.h"
 #include "coordinator/read_nodes.h"
 #include "model/node_paths.h"
-#include "server/backup/copy_hold.h"
+#include "model/node_table.h"
 
 namespace strom::server::backup {
 
@@ -15,16 +15,7 @@ namespace node_paths = model::node_paths;
 
 namespace {
 
-// Only the coordinator writes these, apart from the counters that tablet servers keep there.
-std::vector<std::string> mirrored_roots() {
-  return {std::string(node_paths::kDatabases),
-          std::string(node_paths::kTableIdCounter),
-          std::string(node_paths::kPartitionIdCounter),
-          std::string(node_paths::kTableAssignments),
-          std::string(node_paths::kPartitionAssignments),
-          std::string(node_paths::kGarbage),
-          std::string(node_paths::kDroppedTables)};
-}
+std::vector<std::string> mirrored_roots() { return model::node_roots(model::InBackup::kFollowed); }
 
 bool is_mirrored(const std::string& path) {
   static const std::vector<std::string> kRoots = mirrored_roots();
@@ -91,12 +82,7 @@ Task<Status> Mirror::load() {
 Task<Result<Nodes>> Mirror::capture() {
   if (!nodes_) STROM_CO_TRY(co_await load());
   std::vector<std::string> skipped = mirrored_roots();
-  for (const std::string_view transient :
-       {node_paths::kCoordinatorIds, node_paths::kCoordinatorElection, node_paths::kActiveCoordinator,
-        node_paths::kCoordinatorProbes, node_paths::kTabletServerIds, std::string_view("/strom/inventory"),
-        std::string_view("/zookeeper"), kHoldNode}) {
-    skipped.emplace_back(transient);
-  }
+  std::ranges::copy(model::node_roots(model::InBackup::kOmitted), std::back_inserter(skipped));
   Nodes nodes = *nodes_;
   std::vector<std::string> roots{"/"};
   for (const auto& [path, table] : coordinator_.state().tables) {

@@ -1,11 +1,11 @@
 #include "server/backup/rebase.h"
 
 #include "model/assignment.h"
-#include "model/cluster_marker.h"
 #include "model/kv_snapshot.h"
 #include "model/kv_snapshot_node.h"
 #include "model/lake_rebase.h"
 #include "model/node_paths.h"
+#include "model/option_traits.h"
 #include "model/remote_log.h"
 #include "model/remote_log_paths.h"
 #include "model/remote_paths.h"
@@ -16,18 +16,6 @@ namespace strom::server::backup {
 using model::TableBucket;
 namespace node_paths = model::node_paths;
 namespace remote_paths = model::remote_paths;
-
-namespace {
-
-// Servers report their own catalogs, but a table that a client or Fluss has described may store these.
-void remove_catalog_properties(model::Properties& properties) {
-  for (const auto& [key, value] : model::Properties(properties)) {
-    if (key.starts_with("table.datalake.paimon.") || key.starts_with("table.datalake.iceberg."))
-      properties.erase(key);
-  }
-}
-
-}  // namespace
 
 Result<TableRebase> TableRebase::make(const Nodes& nodes, const model::TablePath& path, Target target) {
   const auto table = STROM_TRY(model::TableRegistration::parse_json(data_of(nodes, node_paths::table(path))));
@@ -118,7 +106,7 @@ Result<std::string> TableRebase::registration(std::string_view text) const {
   table.remote_data_dir = target_.root;
   if (table.properties.contains(model::kKafkaTopicKey) && target_.path.table != path_.table)
     table.properties.set(model::kKafkaTopicKey, target_.path.table);
-  remove_catalog_properties(table.properties);
+  model::erase_options(table.properties, model::Restored::kNever);
   model::remove_lake_locations(table, target_.path != path_);
   return table.to_json();
 }
@@ -178,9 +166,8 @@ Result<Nodes> TableRebase::nodes(const Nodes& old) const {
   return rebased;
 }
 
-void forget_remote_roots(Nodes& nodes) {
-  erase_subtree(nodes, std::string(model::ClusterMarker::kRemoteRootsNode));
-  erase_subtree(nodes, "/strom/s3_endpoints");
+void erase_nodes(Nodes& nodes, model::InRestore fate) {
+  for (const std::string& root : model::node_roots(fate)) erase_subtree(nodes, root);
 }
 
 }  // namespace strom::server::backup

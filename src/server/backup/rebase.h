@@ -4,6 +4,7 @@
 #pragma once
 
 #include "model/lake_snapshot.h"
+#include "model/node_table.h"
 #include "server/backup/descriptor_files.h"
 
 namespace strom::server::backup {
@@ -58,7 +59,7 @@ class TableRebase {
   Partitions partitions_;
 };
 
-// Removes the nodes that name the remote directories of a cluster, which its servers record again.
-void forget_remote_roots(Nodes& nodes);
+// Removes the nodes that have exactly this fate.
+void erase_nodes(Nodes& nodes, model::InRestore fate);
 
 }  // namespace strom::server::backup

@@ -8,23 +8,20 @@
 #include "async/join.h"
 #include "base/contains.h"
 #include "coordinator/ingest/store.h"
-#include "coordinator/lake/rules.h"
 #include "coordinator/release_guard.h"
 #include "coordinator/restored_ends.h"
-#include "coordinator/wal/rules.h"
 #include "metastore/tree.h"
 #include "model/bucket_numbers.h"
 #include "model/cluster_marker.h"
 #include "model/features.h"
 #include "model/group_table.h"
-#include "model/lake_layout.h"
-#include "model/mirror.h"
+#include "model/lake_table_node.h"
 #include "model/node_paths.h"
+#include "model/option_traits.h"
 #include "model/store_generation.h"
-#include "model/table_index.h"
-#include "model/topic.h"
 #include "model/transaction_table.h"
 #include "server/backup/descriptor_files.h"
+#include "server/backup/rebase.h"
 #include "server/backup/restore_copy.h"
 #include "server/backup/restore_in_place.h"
 #include "server/backup/restore_local.h"
@@ -58,7 +55,7 @@ Error foreign_source(std::string_view source, std::string_view found, const Rest
 }
 
 Result<Progress> progress_in(const Nodes& nodes) {
-  const std::string_view text = data_of(nodes, kProgressNode);
+  const std::string_view text = data_of(nodes, node_paths::kBackupProgress);
   return text.empty() ? Progress{.generation = 0} : Progress::parse_json(text);
 }
 
@@ -120,7 +117,7 @@ Task<Status> Planner::identify_cluster() {
     if (found && found != marked) co_return foreign_source(directory, *found, request_, plan_.cluster);
   }
   std::string stored = cluster_of(existing_);
-  if (stored.empty()) stored = data_of(existing_, kRestoringNode);
+  if (stored.empty()) stored = data_of(existing_, node_paths::kRestoring);
   // A server that was started on an empty store may have given it an ID, and nothing else.
   if (stored != plan_.cluster && !subtree(existing_, std::string(node_paths::kDatabases)).empty())
     co_return foreign_source("the metadata store", stored, request_, plan_.cluster);
@@ -168,7 +165,7 @@ Task<Status> Planner::choose_base() {
     has_base_ = true;
   } else if (has_base_) {
     plan_.nodes = existing_;
-    plan_.nodes.merge(subtree(checkpoint, std::string(kRecoveryPointsNode)));
+    plan_.nodes.merge(subtree(checkpoint, std::string(node_paths::kRecoveryPoints)));
   }
   plan_.nodes[std::string(ClusterMarker::kNode)] = ClusterMarker{plan_.cluster}.to_json();
   co_return Status();
@@ -288,19 +285,17 @@ Status pause_pipelines(Nodes& nodes, Findings& findings) {
   // Tables may hold the source IDs of pipelines that were created after the checkpoint. Without a checkpoint,
   // only the epoch shows that earlier restores have skipped IDs too.
   constexpr auto kSkipped = static_cast<int64_t>(model::kMaxPipelines);
-  const int64_t created = STROM_TRY(counter_of(nodes, coordinator::kPipelineCounterNode));
+  const int64_t created = STROM_TRY(counter_of(nodes, node_paths::kPipelineCounter));
   const int64_t restores = coordinator_epoch_of(nodes) / kEpochMargin;
-  set_counter(nodes, coordinator::kPipelineCounterNode, std::max(created + kSkipped, restores * kSkipped));
+  set_counter(nodes, node_paths::kPipelineCounter, std::max(created + kSkipped, restores * kSkipped));
   return {};
 }
 
 // The servers clamp the positions, because only they know whose disks have survived.
 Status mark_stored_positions(Nodes& nodes, std::optional<model::Timestamp> now, Findings& findings) {
-  erase_subtree(nodes, std::string(coordinator::kRestoreNode));
   for (const auto& [path, data] : subtree(nodes, std::string(node_paths::kProducers))) {
     if (data.empty()) continue;
-    nodes[std::string(coordinator::kRestoredProducersNode) + path.substr(node_paths::kProducers.size())] =
-        data;
+    nodes[std::string(node_paths::kRestoredProducers) + path.substr(node_paths::kProducers.size())] = data;
   }
   if (!data_of(nodes, node_paths::table(model::transaction_table_path())).empty()) {
     findings.warnings.emplace_back(
@@ -312,7 +307,7 @@ Status mark_stored_positions(Nodes& nodes, std::optional<model::Timestamp> now, 
   const int32_t buckets = STROM_TRY(model::TableRegistration::parse_json(groups)).bucket_count;
   const std::string time = now ? fmt::to_string(now->value) : "";
   for (int32_t bucket = 0; bucket < buckets; ++bucket)
-    nodes[fmt::format("{}/{}", coordinator::kRestoredGroupsNode, bucket)] = time;
+    nodes[fmt::format("{}/{}", node_paths::kRestoredGroups, bucket)] = time;
   findings.warnings.emplace_back(
       "offsets of consumer groups that are past the end of a restored log are moved back to it when the "
       "servers start; they log each as `clamped a group's offset`");
@@ -321,22 +316,17 @@ Status mark_stored_positions(Nodes& nodes, std::optional<model::Timestamp> now, 
 
 Status Planner::finish_nodes() {
   Nodes& nodes = plan_.nodes;
+  erase_nodes(nodes, model::InRestore::kRemoved);
   STROM_TRY(restore_features(nodes, plan_.cluster));
   STROM_TRY(pause_pipelines(nodes, findings_));
   STROM_TRY(mark_stored_positions(nodes, request_.now, findings_));
   // The original cluster may write further indexes until this one starts.
-  set_counter(nodes, kIndexVersionNode, STROM_TRY(counter_of(nodes, kIndexVersionNode)) + kEpochMargin);
-  // The inventory describes logs that have since grown, or are gone.
-  for (const std::string_view stale :
-       {node_paths::kCoordinatorIds, node_paths::kCoordinatorElection, node_paths::kActiveCoordinator,
-        node_paths::kTabletServerIds, node_paths::kKnownServers, node_paths::kRebalance, kRestoringNode,
-        kInventoryRoot, kWriteRefusalNode}) {
-    erase_subtree(nodes, std::string(stale));
-  }
+  set_counter(nodes, node_paths::kIndexVersion,
+              STROM_TRY(counter_of(nodes, node_paths::kIndexVersion)) + kEpochMargin);
   if (plan_.generation > 0) {
     Progress progress = STROM_TRY(progress_in(nodes));
     progress.generation = plan_.generation + 1;
-    nodes[std::string(kProgressNode)] = progress.to_json();
+    nodes[std::string(node_paths::kBackupProgress)] = progress.to_json();
   }
   std::vector<std::string> parents;
   for (const auto& [path, data] : nodes) {
@@ -429,29 +419,12 @@ Task<Result<RestorePlan>> Planner::run() {
 Status restore_features(Nodes& nodes, const std::string& cluster) {
   const std::string prefix = fmt::format("{}/", model::kFeaturesNode);
   for (const auto& [path, table] : STROM_TRY(tables_in(nodes))) {
-    if (table.properties.contains(model::kKafkaTopicKey))
-      nodes.try_emplace(prefix + std::string(model::feature::kKafkaTopics));
-    for (const auto& [key, value] : table.properties) {
-      if (model::is_timestamp_option(key))
-        nodes.try_emplace(prefix + std::string(model::feature::kKafkaTimestamps));
-    }
-    if (coordinator::is_diskless(table.properties))
-      nodes.try_emplace(prefix + std::string(model::feature::kDisklessTables));
+    for (const std::string& feature : model::features_of_options(table.properties, table.custom_properties))
+      nodes.try_emplace(prefix + feature);
     if (path == model::group_table_path())
       nodes.try_emplace(prefix + std::string(model::feature::kConsumerGroups));
     if (path == model::transaction_table_path())
       nodes.try_emplace(prefix + std::string(model::feature::kKafkaTransactions));
-    if (table.properties.contains("table.sequence-groups"))
-      nodes.try_emplace(prefix + std::string(model::feature::kSequenceGroups));
-    if (table.properties.contains(model::kMirrorKey))
-      nodes.try_emplace(prefix + std::string(model::feature::kMirrors));
-    if (model::has_indexes(table.properties))
-      nodes.try_emplace(prefix + std::string(model::feature::kSecondaryIndexes));
-    model::TableDescriptor options;
-    options.properties = table.properties;
-    options.custom_properties = table.custom_properties;
-    if (coordinator::is_lake_enabled(table.properties) && model::uses_lake_layout(options))
-      nodes.try_emplace(prefix + std::string(model::feature::kLakeLayout));
     const auto lake =
         model::LakeTableNode::parse_json(data_of(nodes, node_paths::lake_table(table.table_id)));
     if (lake.ok() && lake->removal) nodes.try_emplace(prefix + std::string(model::feature::kLakeRemovals));

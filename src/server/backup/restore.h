@@ -7,6 +7,7 @@
 #pragma once
 
 #include "metastore/metastore.h"
+#include "model/node_paths.h"
 #include "model/table_options.h"
 #include "model/table_path.h"
 #include "server/backup/directory.h"
@@ -72,10 +73,7 @@ async::Task<Status> import_nodes(metastore::Metastore& store, const Nodes& exist
 
 // --- between the files of the restore
 
-// Holds the cluster ID while an import is under way.
-inline constexpr std::string_view kRestoringNode = "/strom/restoring";
-
-inline constexpr std::string_view kInventoryRoot = "/strom/inventory";
+inline constexpr std::string_view kInventoryRoot = model::node_paths::kInventory;
 
 // What is wrong with a backup. Any of `damage` stops a restore that does not accept loss.
 struct Findings {

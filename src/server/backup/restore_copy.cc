@@ -182,8 +182,8 @@ Task<Result<std::vector<std::string>>> Separation::run() {
 
   // The cluster may have been a copy already.
   Locations spared;
-  for (const std::string_view lines :
-       {data_of(index, kOriginalRootsNode), data_of(nodes_, kOriginalRootsNode)}) {
+  for (const std::string_view lines : {data_of(index, model::node_paths::kOriginalRoots),
+                                       data_of(nodes_, model::node_paths::kOriginalRoots)}) {
     for (std::string& root : split_locations(lines)) spared.insert(std::move(root));
   }
   if (!request_.take_over && !spared.contains(own))
@@ -194,8 +194,9 @@ Task<Result<std::vector<std::string>>> Separation::run() {
     spared.erase(canonical_location(files_, configured));
   }
   if (is_copy) spared.merge(STROM_CO_TRY(co_await leave_original(std::move(roots), std::move(written))));
-  nodes_.erase(std::string(kOriginalRootsNode));
-  if (!spared.empty()) nodes_[std::string(kOriginalRootsNode)] = fmt::to_string(fmt::join(spared, "\n"));
+  nodes_.erase(std::string(model::node_paths::kOriginalRoots));
+  if (!spared.empty())
+    nodes_[std::string(model::node_paths::kOriginalRoots)] = fmt::to_string(fmt::join(spared, "\n"));
   co_return std::vector<std::string>(spared.begin(), spared.end());
 }
 
@@ -257,17 +258,17 @@ Task<RootUse> probe_root(fs::FileSystem& files, async::EventLoop& loop, std::str
 
 Task<Status> check_apart_from_original(fs::FileSystem& files, async::EventLoop& loop,
                                        metastore::Metastore& store, std::vector<std::string> locations) {
-  const auto node = STROM_CO_TRY(co_await store.get(std::string(kOriginalRootsNode)));
+  const auto node = STROM_CO_TRY(co_await store.get(std::string(model::node_paths::kOriginalRoots)));
   if (!node) co_return Status();
   const Locations shared = shared_locations(locations, split_locations(as_text(node->data)));
   const std::string own = canonical_location(files, files.root());
   if (!shared.contains(own)) co_return check_none_shared(shared);
   // Only the copy's index calls this directory an original, so its files have replaced the original's.
   const auto index = STROM_CO_TRY(co_await read_archive(files, loop, index_path_in(files.root())));
-  if (!index || !contains(split_locations(data_of(*index, kOriginalRootsNode)), own))
+  if (!index || !contains(split_locations(data_of(*index, model::node_paths::kOriginalRoots)), own))
     co_return check_none_shared(shared);
   std::vector<metastore::Operation> writes{
-      metastore::Operation::remove_tree(std::string(kOriginalRootsNode))};
+      metastore::Operation::remove_tree(std::string(model::node_paths::kOriginalRoots))};
   STROM_CO_TRY(co_await store.commit(std::move(writes)));
   co_return Status();
 }

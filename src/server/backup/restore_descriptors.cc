@@ -104,8 +104,8 @@ Status Merge::raise_counter(std::string_view path, int64_t least) {
 }
 
 Status Merge::apply_index(const Nodes& index) {
-  const int64_t index_version = STROM_TRY(counter_of(index, kIndexVersionNode));
-  const int64_t base_version = STROM_TRY(counter_of(nodes_, kIndexVersionNode));
+  const int64_t index_version = STROM_TRY(counter_of(index, node_paths::kIndexVersion));
+  const int64_t base_version = STROM_TRY(counter_of(nodes_, node_paths::kIndexVersion));
   for (const auto& [node, data] : subtree(index, std::string(kLiveNode))) {
     const auto subject = Subject::parse_file_name(std::string_view(node).substr(node.rfind('/') + 1));
     if (subject && index_version > base_version) live_later_.insert(*subject);
@@ -118,7 +118,7 @@ Status Merge::apply_index(const Nodes& index) {
     names_.erase(node);
   }
   for (const std::string_view counter :
-       {node_paths::kTableIdCounter, node_paths::kPartitionIdCounter, kIndexVersionNode})
+       {node_paths::kTableIdCounter, node_paths::kPartitionIdCounter, node_paths::kIndexVersion})
     STROM_TRY(raise_counter(counter, STROM_TRY(counter_of(index, counter))));
   // The source with the higher version has the views. Of equal ones, either may be ahead, so both count.
   Nodes indexed = subtree(index, std::string(node_paths::kDatabases));

@@ -32,7 +32,7 @@ Task<Status> commit_import(metastore::Metastore& store, std::vector<Operation> w
 }  // namespace
 
 Task<Result<Nodes>> read_store(metastore::Metastore& store, async::EventLoop& loop) {
-  return read_subtrees(store, loop, {"/"}, {"/zookeeper"});
+  return read_subtrees(store, loop, {"/"}, {std::string(node_paths::kZooKeeper)});
 }
 
 Task<Result<Nodes>> read_stopped_store(metastore::Metastore& store, async::EventLoop& loop) {
@@ -52,23 +52,25 @@ Task<Result<Nodes>> read_stopped_store(metastore::Metastore& store, async::Event
 Task<Status> import_nodes(metastore::Metastore& store, const Nodes& existing, const Nodes& nodes) {
   // These say that the store is complete, so they are written last, and together.
   const std::vector<std::string_view> seals{model::ClusterMarker::kNode, node_paths::kTableIdCounter,
-                                            node_paths::kPartitionIdCounter, kProgressNode};
+                                            node_paths::kPartitionIdCounter, node_paths::kBackupProgress};
   STROM_CO_TRY(
-      co_await commit_import(store, {put_text(kRestoringNode, cluster_of(nodes)),
+      co_await commit_import(store, {put_text(node_paths::kRestoring, cluster_of(nodes)),
                                      Operation::remove_tree(std::string(model::ClusterMarker::kNode))}));
   std::vector<Operation> writes;
-  std::vector<Operation> last{Operation::remove_tree(std::string(kRestoringNode))};
+  std::vector<Operation> last{Operation::remove_tree(std::string(node_paths::kRestoring))};
   for (const auto& [path, data] : nodes) {
     const auto found = existing.find(path);
     if (contains(seals, std::string_view(path))) {
       last.push_back(put_text(path, data));
-    } else if ((found == existing.end() || found->second != data) && !path.starts_with(kRecoveryPointsNode)) {
+    } else if ((found == existing.end() || found->second != data) &&
+               !path.starts_with(node_paths::kRecoveryPoints)) {
       writes.push_back(put_text(path, data));
     }
   }
   for (auto node = existing.rbegin(); node != existing.rend(); ++node) {  // children come first
     const std::string& path = node->first;
-    if (!nodes.contains(path) && path != kRestoringNode) writes.push_back(Operation::remove_tree(path));
+    if (!nodes.contains(path) && path != node_paths::kRestoring)
+      writes.push_back(Operation::remove_tree(path));
   }
   std::vector<Operation> part;
   size_t bytes = 0;

@@ -119,7 +119,7 @@ struct InPlaceRebase {
         nodes[path] = numbers.to_json(kind);
       }
     }
-    forget_remote_roots(nodes);
+    erase_nodes(nodes, model::InRestore::kInPlace);
     return {};
   }
 };

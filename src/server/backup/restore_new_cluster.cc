@@ -3,10 +3,7 @@
 #include <algorithm>
 
 #include "model/cluster_marker.h"
-#include "model/dropped_table.h"
 #include "model/node_paths.h"
-#include "model/store_generation.h"
-#include "model/wal_tail.h"
 #include "s3/probes.h"
 #include "server/backup/restore_copy.h"
 #include "server/storage/original_roots.h"
@@ -44,7 +41,7 @@ Task<Status> check_empty_root(fs::FileSystem& files, async::EventLoop& loop, std
 
 Status check_empty_store(const Nodes& existing, const std::string& cluster) {
   std::string stored = cluster_of(existing);
-  if (stored.empty()) stored = data_of(existing, kRestoringNode);
+  if (stored.empty()) stored = data_of(existing, node_paths::kRestoring);
   const bool has_databases = !subtree(existing, std::string(node_paths::kDatabases)).empty();
   if (stored == cluster ? !existing.contains(node_paths::kKnownServers) : stored.empty() && !has_databases)
     return {};
@@ -153,13 +150,8 @@ Result<Nodes> rebase_cluster(const vault::Checkpoint& checkpoint, const RestoreR
   }
   STROM_TRY(tables.add_producers());
   Nodes nodes = checkpoint.nodes;
-  for (const std::string_view stale :
-       {node_paths::kTableAssignments, node_paths::kPartitionAssignments, node_paths::kGarbage,
-        node_paths::kKvSnapshotLeases, node_paths::kDroppedTables, node_paths::kServerTags,
-        model::kWalFloorsNode, model::StoreGeneration::kNode, kProgressNode, kOriginalRootsNode}) {
-    erase_subtree(nodes, std::string(stale));
-  }
-  forget_remote_roots(nodes);
+  using enum model::InRestore;
+  for (const model::InRestore fate : {kSameCluster, kInPlace, kRebuilt}) erase_nodes(nodes, fate);
   for (const auto& [path, data] : tables.nodes()) nodes[path] = data;
   nodes[std::string(ClusterMarker::kNode)] = ClusterMarker{cluster}.to_json();
   STROM_TRY(remove_location_options(nodes, "is not restored", warnings));

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "async/join.h"
+#include "model/node_paths.h"
 #include "server/schemas/remote_copies.h"
 
 namespace strom::server::backup {
@@ -61,18 +62,19 @@ struct CopyMerge {
 
   Status finish() {
     std::set<int32_t> used;
-    for (const auto& [path, data] : subtree(nodes, schemas::kSubjectsNode)) {
+    for (const auto& [path, data] : subtree(nodes, model::node_paths::kRegistrySubjects)) {
       if (!data.empty()) check_subject(path, STROM_TRY(schemas::parse_subject(data)), used);
     }
-    for (const auto& [path, data] : subtree(nodes, schemas::kSchemasNode)) {
+    for (const auto& [path, data] : subtree(nodes, model::node_paths::kRegistrySchemas)) {
       if (data.empty()) continue;
       const int32_t id = STROM_TRY(schemas::parse_schema(data)).id();
       next_id = std::max(next_id, schemas::next_id_after(id));
       if (erased.contains(id) && !used.contains(id)) nodes.erase(path);
     }
-    if (nodes.contains(schemas::kHeadNode))
-      next_id = std::max(next_id, STROM_TRY(schemas::parse_head(nodes[schemas::kHeadNode])).next_id);
-    nodes[schemas::kHeadNode] = schemas::encode_node(schemas::Head{.next_id = next_id});
+    if (nodes.contains(model::node_paths::kRegistryHead))
+      next_id =
+          std::max(next_id, STROM_TRY(schemas::parse_head(nodes[model::node_paths::kRegistryHead])).next_id);
+    nodes[model::node_paths::kRegistryHead] = schemas::encode_node(schemas::Head{.next_id = next_id});
     return {};
   }
 };
@@ -87,7 +89,7 @@ Task<Status> merge_schema_copies(fs::FileSystem& files, async::EventLoop& loop, 
     const bool is_subject = entry.name.starts_with(schemas::kSubjectFilePrefix) && !entry.name.contains('.');
     if (is_subject || schemas::id_of_file(entry.name)) names.push_back(entry.name);
   }
-  if (names.empty() && !nodes.contains(schemas::kHeadNode)) co_return Status();
+  if (names.empty() && !nodes.contains(model::node_paths::kRegistryHead)) co_return Status();
   const auto copies = co_await async::for_each(
       loop, names, kConcurrentCopyReads,
       [&](const std::string& name) { return read_archive(files, loop, async::join_path(directory, name)); });

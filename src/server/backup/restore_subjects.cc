@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "model/node_paths.h"
 #include "server/schemas/nodes.h"
 
 namespace strom::server::backup {
@@ -22,7 +23,7 @@ class SubjectSelection {
   explicit SubjectSelection(const SubjectImport& job) : job_(job) {}
 
   Status select() {
-    for (const auto& [path, data] : subtree(job_.nodes, schemas::kSubjectsNode)) {
+    for (const auto& [path, data] : subtree(job_.nodes, model::node_paths::kRegistrySubjects)) {
       if (data.empty()) continue;
       const schemas::Subject subject = STROM_TRY(schemas::parse_subject(data));
       const size_t dash = subject.name().rfind('-');

@@ -9,6 +9,7 @@
 #include "model/garbage.h"
 #include "model/lake_lineage.h"
 #include "model/node_paths.h"
+#include "model/node_table.h"
 #include "model/partition.h"
 #include "model/table_info.h"
 #include "server/backup/bucket_files.h"
@@ -93,9 +94,9 @@ class TableRestore {
 };
 
 Status TableRestore::take_old_nodes() {
-  for (const std::string_view root : {node_paths::kTableAssignments, node_paths::kPartitionAssignments}) {
-    old_.merge(subtree(nodes_, std::string(root)));
-    erase_subtree(nodes_, std::string(root));
+  for (const std::string& root : model::node_roots(model::InRestore::kRebuilt)) {
+    old_.merge(subtree(nodes_, root));
+    erase_subtree(nodes_, root);
   }
   for (const auto& [path, data] : subtree(nodes_, std::string(node_paths::kGarbage))) {
     if (data.empty()) continue;
@@ -296,7 +297,8 @@ Task<Result<std::vector<RestoredTable>>> TableRestore::run() {
   }
   std::vector<RestoredTable> tables;
   for (auto& [id, table] : tables_) {
-    const int64_t point = STROM_CO_TRY(counter_of(nodes_, fmt::format("{}/{}", kRecoveryPointsNode, id)));
+    const int64_t point =
+        STROM_CO_TRY(counter_of(nodes_, fmt::format("{}/{}", node_paths::kRecoveryPoints, id)));
     if (point > 0) table.recovery_point = model::Timestamp(point);
     tables.push_back(std::move(table));
   }

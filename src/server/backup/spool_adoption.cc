@@ -138,7 +138,7 @@ Status Adoption::add(Subject subject, const std::string& name, Nodes restored, N
 Task<Result<bool>> Adoption::commit(Nodes next) {
   std::vector<Operation> writes{
       Operation::set(std::string(node_paths::kCoordinatorEpoch), epoch_.data, epoch_.version++),
-      Operation::put(std::string(kAdoptionNode), epoch_.data)};
+      Operation::put(std::string(node_paths::kAdoption), epoch_.data)};
   for (auto node = nodes_.rbegin(); node != nodes_.rend(); ++node) {
     const std::string& path = node->first;
     if (!next.contains(path) && subtree(next, path).empty()) writes.push_back(Operation::remove(path));

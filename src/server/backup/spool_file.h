@@ -9,8 +9,6 @@ namespace strom::server::backup {
 
 inline constexpr std::string_view kSpoolFile = ".strom_descriptors";
 inline constexpr size_t kMaxSpoolBytes = 16 << 20;
-// This has the coordinator epoch in which a tablet server last added tables from its spool.
-inline constexpr std::string_view kAdoptionNode = "/strom/restore/adoption";
 
 struct Spool {
   int32_t epoch = -1;  // of the coordinator that sent it

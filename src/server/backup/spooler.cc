@@ -3,6 +3,7 @@
 #include "async/join.h"
 #include "coordinator/read_nodes.h"
 #include "metastore/follow.h"
+#include "model/node_paths.h"
 #include "rpc/proto/backup.pb.h"
 #include "rpc/typed.h"
 #include "server/backup/spool_file.h"
@@ -32,7 +33,7 @@ Task<void> Spooler::until_sent() {
 
 Task<void> Spooler::run() {
   if (!(co_await coordinator_.until_leads()).ok()) co_return;
-  scope_.spawn(metastore::follow(coordinator_.store(), std::string(kAdoptionNode), scope_,
+  scope_.spawn(metastore::follow(coordinator_.store(), std::string(model::node_paths::kAdoption), scope_,
                                  [this] { return resign_after_adoption(); }));
   while (!scope_.stopping() && coordinator_.leads()) {
     const uint64_t requested = requested_;
@@ -74,8 +75,8 @@ Task<void> Spooler::send() {
 }
 
 Task<Status> Spooler::resign_after_adoption() {
-  const std::string epoch =
-      STROM_CO_TRY(co_await coordinator::read_node(coordinator_.store(), std::string(kAdoptionNode)));
+  const std::string epoch = STROM_CO_TRY(
+      co_await coordinator::read_node(coordinator_.store(), std::string(model::node_paths::kAdoption)));
   if (parse_decimal(epoch) == coordinator_.state().epoch.value)
     coordinator_.resign("a tablet server has added tables that the restore lacked");
   co_return Status();

@@ -85,10 +85,10 @@ Task<Status> WriteFence::compare_index(async::Deadline deadline) {
   const std::string path = fmt::format("{}/{}/{}", files.root(), kDescriptorDir, kIndexFile);
   const Nodes index =
       STROM_CO_TRY(co_await read_archive(files, scope_.loop(), path, deadline)).value_or(Nodes());
-  std::vector<std::string> roots{std::string(kIndexVersionNode)};
+  std::vector<std::string> roots{std::string(node_paths::kIndexVersion)};
   const Nodes own = STROM_CO_TRY(co_await read_subtrees(store_, scope_.loop(), std::move(roots)));
-  const int64_t stored = STROM_CO_TRY(counter_of(index, kIndexVersionNode));
-  const int64_t known = STROM_CO_TRY(counter_of(own, kIndexVersionNode));
+  const int64_t stored = STROM_CO_TRY(counter_of(index, node_paths::kIndexVersion));
+  const int64_t known = STROM_CO_TRY(counter_of(own, node_paths::kIndexVersion));
   const bool is_later = cluster_of(index) == facts_.identity->cluster_id() && stored > known;
   outdated_ = is_later ? outdated_metadata(files.root(), "a later index of the tables").message : "";
   co_return Status();

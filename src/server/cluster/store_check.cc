@@ -5,6 +5,7 @@
 #include "async/scope.h"
 #include "coordinator/registrations.h"
 #include "model/cluster_marker.h"
+#include "model/node_paths.h"
 #include "server/cluster/store_moves.h"
 
 namespace strom::server {
@@ -172,8 +173,8 @@ Task<Status> check_used_features(Metastore& store, Identity& identity) {
 StoreCheck::StoreCheck(async::EventLoop& loop, Identity& identity, model::ServerId server)
     : loop_(loop),
       identity_(identity),
-      counter_(server == model::kNoServer ? "/strom/commits/coordinator"
-                                          : fmt::format("/strom/commits/{}", server)) {}
+      counter_(server == model::kNoServer ? fmt::format("{}/coordinator", model::node_paths::kCommits)
+                                          : fmt::format("{}/{}", model::node_paths::kCommits, server)) {}
 
 Task<Result<std::unique_ptr<Metastore>>> StoreCheck::admit(std::unique_ptr<Metastore> session) {
   Status usable = commits_ ? Status() : co_await create_counter(*session);

@@ -12,8 +12,8 @@
 #include "coordinator/reservations.h"
 #include "coordinator/views.h"
 #include "model/lake_path.h"
-#include "model/mirror.h"
 #include "model/node_paths.h"
+#include "model/option_traits.h"
 #include "model/topic.h"
 #include "rpc/proto/attach_table.pb.h"
 #include "server/backup/attached_table.h"
@@ -143,7 +143,7 @@ Task<Status> Attachment::prepare_cluster() {
     if (nodes_.contains(fmt::format("{}/{}", model::kFeaturesNode, feature)))
       STROM_CO_TRY(co_await coordinator::require_feature(*active_, feature));
   }
-  const int64_t sources = STROM_CO_TRY(backup::counter_of(nodes_, coordinator::kPipelineCounterNode));
+  const int64_t sources = STROM_CO_TRY(backup::counter_of(nodes_, model::node_paths::kPipelineCounter));
   if (sources == 0 || pipelines == nullptr) co_return Status();
   STROM_CO_TRY(co_await pipelines->until_loaded());
   co_return co_await pipelines->skip_source_ids(sources);
@@ -171,8 +171,7 @@ Task<Status> Attachment::attach() {
   coordinator::AttachTable event = STROM_CO_TRY(backup::attach_event(nodes_, table_->path, *reserved));
   model::Properties& properties = event.table.registration.properties;
   properties.set(model::kReplicationFactorKey, fmt::to_string(replication_factor()));
-  // No pipeline has this copy in its checkpoint.
-  properties.erase(model::kMirrorKey);
+  model::erase_options(properties, model::Restored::kWithCluster);
   if (!coordinator::check_leader_rack(active_->state(), properties).ok())
     properties.erase(model::kLeaderRackKey);
   co_return co_await active_->submit(std::move(event), client_);

@@ -1,5 +1,6 @@
 // REGISTER_PRODUCER_OFFSETS, GET_PRODUCER_OFFSETS, DELETE_PRODUCER_OFFSETS: where the writing of a job began.
 #include "coordinator/restored_ends.h"
+#include "model/node_paths.h"
 #include "rpc/proto/producer.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
@@ -42,7 +43,7 @@ Task<Result<proto::RegisterProducerOffsetsResponse>> add(Services& services,
 // What a job writes after a restore begins at the restored end, and it must be able to undo that too.
 Task<Result<BucketNumbers>> clamp_if_restored(Home& home, std::string id, Producers::Offsets found) {
   const auto node = STROM_CO_TRY(
-      co_await home.metastore.get(fmt::format("{}/{}", coordinator::kRestoredProducersNode, id)));
+      co_await home.metastore.get(fmt::format("{}/{}", model::node_paths::kRestoredProducers, id)));
   if (!node) co_return found.offsets;
   const auto restored =
       STROM_CO_TRY(model::NumbersNode::parse_json(model::NumbersKind::kProducer, as_text(node->data)));

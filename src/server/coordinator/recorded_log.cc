@@ -4,6 +4,7 @@
 #include <map>
 
 #include "base/contains.h"
+#include "model/node_paths.h"
 #include "replica/log_record.h"
 
 namespace strom::server {
@@ -13,7 +14,7 @@ namespace {
 async::Task<Result<std::optional<replica::LogRecord>>> read_inventory_record(metastore::Metastore& store,
                                                                              model::ServerId server,
                                                                              model::TableBucket bucket) {
-  const std::string path = fmt::format("/strom/inventory/{}", server);
+  const std::string path = fmt::format("{}/{}", model::node_paths::kInventory, server);
   for (const std::string& name : STROM_CO_TRY(co_await store.children(path))) {
     const auto node = STROM_CO_TRY(co_await store.get(fmt::format("{}/{}", path, name)));
     if (!node) continue;

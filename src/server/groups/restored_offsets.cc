@@ -6,6 +6,7 @@
 #include "base/contains.h"
 #include "base/display_text.h"
 #include "base/logging.h"
+#include "model/node_paths.h"
 #include "server/groups/coordinate.h"
 
 namespace strom::server {
@@ -58,7 +59,7 @@ class ClampingGroupStore final : public GroupStore {
   ClampingGroupStore(std::unique_ptr<GroupStore> store, GroupShard& shard, model::BucketId bucket)
       : store_(std::move(store)),
         shard_(shard),
-        node_(fmt::format("{}/{}", coordinator::kRestoredGroupsNode, bucket)) {}
+        node_(fmt::format("{}/{}", model::node_paths::kRestoredGroups, bucket)) {}
 
   bool is_leader() const override { return store_->is_leader(); }
   bool is_replicated() const override { return store_->is_replicated(); }
@@ -162,7 +163,7 @@ Task<void> clamp_restored_groups(GroupShard& shard) {
   while (co_await async::sleep_for(shard.scope.loop(), kClampPause, &shard.scope.stop_source()) ==
          async::WaitResult::kTimeout) {
     const auto left = co_await shard.services.home(
-        [](Home& home) { return home.metastore.children(std::string(coordinator::kRestoredGroupsNode)); });
+        [](Home& home) { return home.metastore.children(std::string(model::node_paths::kRestoredGroups)); });
     if (!left.ok()) continue;
     if (left->empty()) break;
     for (const model::TableBucket& bucket : shard.led_buckets()) {

@@ -6,6 +6,7 @@
 #include "auth/crypto.h"
 #include "base/bytes.h"
 #include "model/json.h"
+#include "model/node_paths.h"
 
 namespace strom::server::schemas {
 
@@ -43,11 +44,13 @@ std::string dump_with(Json node, std::initializer_list<std::pair<const char*, st
 
 }  // namespace
 
-std::string schema_node(int32_t id) { return fmt::format("{}/{}", kSchemasNode, id); }
+std::string schema_node(int32_t id) { return fmt::format("{}/{}", model::node_paths::kRegistrySchemas, id); }
 
 std::string subject_key(std::string_view name) { return sha256_hex(name).substr(0, kSubjectKeyLength); }
 
-std::string subject_node(std::string_view key) { return fmt::format("{}/{}", kSubjectsNode, key); }
+std::string subject_node(std::string_view key) {
+  return fmt::format("{}/{}", model::node_paths::kRegistrySubjects, key);
+}
 
 std::string digest_of(const Schema& schema) {
   std::string content;
@@ -120,7 +123,8 @@ Result<Head> parse_head(std::string_view text) {
     return change.find_first_of(":/") == kSubjectKeyLength && !change.contains('/');
   };
   if (head.next_id > 0 && std::ranges::all_of(head.changes, is_change)) return head;
-  return make_error(ErrorCode::kCorruptRecord, "{} has an invalid ID or change", kHeadNode);
+  return make_error(ErrorCode::kCorruptRecord, "{} has an invalid ID or change",
+                    model::node_paths::kRegistryHead);
 }
 
 Result<Schema> parse_schema(std::string_view text) {

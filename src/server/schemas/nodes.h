@@ -14,10 +14,6 @@ using Schema = proto::PbRegistrySchema;
 using Subject = proto::PbSubject;
 using Version = proto::PbSubjectVersion;
 
-inline constexpr const char* kHeadNode = "/strom/registry/head";
-inline constexpr const char* kSchemasNode = "/strom/registry/schemas";
-inline constexpr const char* kSubjectsNode = "/strom/registry/subjects";
-
 std::string schema_node(int32_t id);
 // Returns the name of a subject's node, which is a hash.
 std::string subject_key(std::string_view name);

@@ -7,6 +7,7 @@
 #include "coordinator/feature_gate.h"
 #include "coordinator/read_nodes.h"
 #include "model/features.h"
+#include "model/node_paths.h"
 #include "model/schema_registry.h"
 
 namespace strom::server::schemas {
@@ -50,11 +51,11 @@ std::vector<Operation> operations_of(const Change& change, Head head,
   const std::string key = subject_key(change.subject.name());
   head.changes.push_back(key + ":" + auth::random_hex(8));
   if (head.changes.size() > kListedChanges) head.changes.erase(head.changes.begin());
-  std::vector<Operation> writes{read ? Operation::set(kHeadNode, node_data(head), read->version)
-                                     : Operation::create(kHeadNode, node_data(head)),
-                                is_unused(change.subject)
-                                    ? Operation::remove_tree(subject_node(key))
-                                    : Operation::put(subject_node(key), node_data(change.subject))};
+  std::vector<Operation> writes{
+      read ? Operation::set(model::node_paths::kRegistryHead, node_data(head), read->version)
+           : Operation::create(model::node_paths::kRegistryHead, node_data(head)),
+      is_unused(change.subject) ? Operation::remove_tree(subject_node(key))
+                                : Operation::put(subject_node(key), node_data(change.subject))};
   if (change.added)
     writes.push_back(Operation::create(schema_node(change.added->id()), node_data(*change.added)));
   for (const auto& [id, digest] : change.freed) writes.push_back(Operation::remove(schema_node(id)));
@@ -154,10 +155,10 @@ bool Store::is_current(const std::optional<metastore::Node>& head) const {
 }
 
 Task<Status> Store::refresh() {
-  auto head = STROM_CO_TRY(co_await metastore_.get(kHeadNode));
+  auto head = STROM_CO_TRY(co_await metastore_.get(model::node_paths::kRegistryHead));
   if (is_current(head)) co_return Status();
   const auto turn = co_await loads_.next();
-  head = STROM_CO_TRY(co_await metastore_.get(kHeadNode));
+  head = STROM_CO_TRY(co_await metastore_.get(model::node_paths::kRegistryHead));
   if (is_current(head)) co_return Status();
   co_return co_await load(std::move(head));
 }
@@ -174,7 +175,8 @@ Task<Result<Catalog>> Store::read_catalog(std::vector<std::string> keys, std::ve
   for (size_t i = 0; i < keys.size(); ++i) {
     if (!subjects[i].empty()) read.subjects[keys[i]] = STROM_CO_TRY(parse_subject(subjects[i]));
   }
-  ids = STROM_CO_TRY(co_await coordinator::numbered_children(metastore_, kSchemasNode));
+  ids =
+      STROM_CO_TRY(co_await coordinator::numbered_children(metastore_, model::node_paths::kRegistrySchemas));
   std::ranges::sort(ids);
   for (const int64_t id : ids) {
     if (all || !catalog_.schemas.contains(static_cast<int32_t>(id)))
@@ -204,7 +206,7 @@ Task<Status> Store::load(std::optional<metastore::Node> node) {
   const bool all = known == head.changes.end();
   std::vector<std::string> keys;
   if (all) {
-    keys = STROM_CO_TRY(co_await metastore_.children(kSubjectsNode));
+    keys = STROM_CO_TRY(co_await metastore_.children(model::node_paths::kRegistrySubjects));
   } else {
     while (++known != head.changes.end()) keys.push_back(known->substr(0, known->find(':')));
   }

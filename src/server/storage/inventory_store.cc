@@ -21,7 +21,7 @@ constexpr async::Duration kInventoryTimePerByte = std::chrono::microseconds(20);
 InventoryStore::InventoryStore(async::Runtime& runtime, metastore::Metastore& store, model::ServerId server)
     : runtime_(runtime),
       store_(store),
-      path_(fmt::format("/strom/inventory/{}", server)),
+      path_(fmt::format("{}/{}", model::node_paths::kInventory, server)),
       written_(runtime.loop(0)),
       scope_(runtime.loop(0)) {}
 

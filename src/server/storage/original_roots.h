@@ -11,9 +11,6 @@
 
 namespace strom::server {
 
-// It holds one canonical location per line. Only a restore adds lines.
-inline constexpr std::string_view kOriginalRootsNode = "/strom/original_roots";
-
 // Returns the same text for the spellings of a file or directory, such as /a/./b and file:///a/b/.
 std::string canonical_location(const fs::FileSystem& files, const std::string& uri);
 // Returns whether `root`, which is not configured, is the remote.data.dir of a cluster from which this one

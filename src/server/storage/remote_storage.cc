@@ -22,13 +22,11 @@ using async::Task;
 
 namespace {
 
-// Has a child for each endpoint, and for each root on it, that has passed the startup check.
-constexpr std::string_view kS3EndpointsNode = "/strom/s3_endpoints";
 constexpr async::Duration kShortestS3Recheck = std::chrono::milliseconds(500);
 constexpr async::Duration kLongestS3Recheck = std::chrono::seconds(15);
 
 std::string s3_usage_node(const std::string& url) {
-  return fmt::format("{}/{}", kS3EndpointsNode, percent_encode(url));
+  return fmt::format("{}/{}", model::node_paths::kS3Endpoints, percent_encode(url));
 }
 
 std::string s3_root_url(const s3::Config& config, const s3::Location& root) {

@@ -2,13 +2,14 @@
 
 #include <string>
 
+#include "model/node_paths.h"
 #include "replica/log_record.h"
 
 namespace strom::server {
 
 async::Task<Result<std::map<model::TableBucket, model::Offset>>> read_sealed_ends(metastore::Metastore& store,
                                                                                   model::ServerId server) {
-  const std::string path = fmt::format("/strom/inventory/{}", server);
+  const std::string path = fmt::format("{}/{}", model::node_paths::kInventory, server);
   std::map<model::TableBucket, model::Offset> ends;
   const auto pages = STROM_CO_TRY(co_await store.children(path));
   for (const std::string& name : pages) {

@@ -9,6 +9,7 @@
 #include "base/remote_dirs.h"
 #include "fs/uri.h"
 #include "model/cluster_marker.h"
+#include "model/node_paths.h"
 #include "model/store_generation.h"
 #include "server/storage/original_roots.h"
 
@@ -45,7 +46,7 @@ VerifiedRemote::VerifiedRemote(std::unique_ptr<fs::FileSystem> inner, Identity& 
 }
 
 Task<Status> VerifiedRemote::load_original_roots(metastore::Metastore& store, std::string backup_root) {
-  const auto node = STROM_CO_TRY(co_await store.get(std::string(kOriginalRootsNode)));
+  const auto node = STROM_CO_TRY(co_await store.get(std::string(model::node_paths::kOriginalRoots)));
   if (node) original_roots_ = split_locations(as_text(node->data));
   backup_root_ = std::move(backup_root);
   for (const std::string& root : original_roots_)

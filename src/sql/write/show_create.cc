@@ -4,8 +4,7 @@
 
 #include "base/contains.h"
 #include "base/options_dynamic.h"
-#include "model/mirror.h"
-#include "model/topic_options.h"
+#include "model/option_traits.h"
 #include "sql/sql_tokens.h"
 
 namespace strom::sql {
@@ -47,18 +46,16 @@ std::vector<std::string> table_elements(const model::Schema& schema) {
 }
 
 // The servers add these, or other clauses express them.
-bool is_derived_option(const model::TableInfo& table, std::string_view key) {
-  const auto format = table.options.lake_format;
-  return key == model::kStartOffsetsKey || key == model::kMirrorKey || key == "table.sequence-groups" ||
-         key == "bucket.num" || key == "bucket.key" || key == "auto-increment.fields" ||
-         (format && key.starts_with(fmt::format("table.datalake.{}.", to_string(*format))));
+bool is_derived_option(std::string_view key) {
+  return model::option_traits(key).internal || key == "bucket.num" || key == "bucket.key" ||
+         key == "auto-increment.fields";
 }
 
 std::vector<std::string> option_entries(const model::TableInfo& table) {
   std::map<std::string, std::string> options;
   for (const model::Properties* properties : {&table.properties, &table.custom_properties}) {
     for (const auto& [key, value] : *properties) {
-      if (!is_derived_option(table, key))
+      if (!is_derived_option(key))
         options[key] = is_secret_property(key, value) ? redacted_value(key, value) : value;
     }
   }
