@@ -167,7 +167,7 @@ STROM_API(kAlterRegistry, 20111, "STROM_ALTER_REGISTRY", 0, 0, kCoordinator, kAd
           AlterRegistry)
 STROM_API(kUpdateWalTails, 20120, "STROM_UPDATE_WAL_TAILS", 0, 0, kCoordinator, kControl, kInternal, kCluster,
           UpdateWalTails)
-STROM_API(kPutIf, 20130, "STROM_PUT_IF", 0, 0, kTablet, kWrite, kWrite, kTable, PutIf)
+STROM_API(kPutIf, 20130, "STROM_PUT_IF", 0, 1, kTablet, kWrite, kWrite, kTable, PutIf)
 STROM_API(kListDroppedTables, 20140, "STROM_LIST_DROPPED_TABLES", 0, 0, kCoordinator, kAdmin, kDescribe,
           kTable, ListDroppedTables)
 STROM_API(kUndropTable, 20141, "STROM_UNDROP_TABLE", 0, 0, kCoordinator, kAdmin, kDrop, kTable, UndropTable)

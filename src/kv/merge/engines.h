@@ -64,8 +64,10 @@ Result<Merged> with_next_id(const NewestRows& rows, const StoredRow& row, int64_
 class TargetColumns {
  public:
   // kInvalidTargetColumn: a position is no column, a column of the primary key is missing, or another column
-  // is NOT NULL, so that rows without it could not be inserted.
-  static Result<TargetColumns> make(const model::Schema& schema, std::span<const int32_t> positions);
+  // is NOT NULL, so that rows without it could not be inserted. With `takes_not_null`, such a column may be
+  // among the positions.
+  static Result<TargetColumns> make(const model::Schema& schema, std::span<const int32_t> positions,
+                                    bool takes_not_null);
 
   bool contains(size_t column) const { return targeted_[column]; }
   bool in_key(size_t column) const { return in_key_[column]; }
@@ -74,7 +76,7 @@ class TargetColumns {
   bool clear_others(std::span<format::FieldBytes> fields) const;
 
   // What a delete makes of a row: the columns that are written lose their values, and a row that has no
-  // others is gone.
+  // others is gone. kInvalidTargetColumn if one of them is NOT NULL.
   Result<Merged> remove_from(const StoredRow& old, const NewestRows& rows, MadeRows& made) const;
 
  private:

@@ -58,7 +58,10 @@ Result<std::unique_ptr<Merger>> make_merger(std::shared_ptr<const TableRows> tab
   STROM_TRY(check_auto_increment(schema, request.target_columns));
   std::optional<TargetColumns> targets;
   if (!request.target_columns.empty() && !names_all(schema, request.target_columns)) {
-    targets = STROM_TRY(TargetColumns::make(schema, request.target_columns));
+    // In these tables a client cannot complete rows with conditional writes, so Fluss's rule is relaxed.
+    const bool takes_not_null =
+        !groups.empty() || table->options.merge_engine == model::MergeEngine::kAggregation;
+    targets = STROM_TRY(TargetColumns::make(schema, request.target_columns, takes_not_null));
   }
   std::optional<model::MergeEngine> engine = table->options.merge_engine;
   if (request.overwrite) engine.reset();

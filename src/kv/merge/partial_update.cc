@@ -47,7 +47,8 @@ class PartialMerger final : public EngineMerger {
 
 }  // namespace
 
-Result<TargetColumns> TargetColumns::make(const model::Schema& schema, std::span<const int32_t> positions) {
+Result<TargetColumns> TargetColumns::make(const model::Schema& schema, std::span<const int32_t> positions,
+                                          bool takes_not_null) {
   const std::vector<model::Column>& columns = schema.columns();
   TargetColumns targets;
   targets.targeted_.resize(columns.size());
@@ -71,6 +72,10 @@ Result<TargetColumns> TargetColumns::make(const model::Schema& schema, std::span
     // The server gives the auto-increment column its value, so that one is never missing.
     const bool given = model::contains(schema.auto_increment_columns(), columns[i].name);
     if (targets.in_key_[i] || columns[i].type.nullable || given) continue;
+    if (takes_not_null && targets.targeted_[i]) continue;
+    if (takes_not_null)
+      return make_error(kCode, "column '{}' is NOT NULL, so the target columns must include it",
+                        columns[i].name);
     return make_error(
         kCode,
         "column '{}' is NOT NULL: partial updates require all columns outside the primary key to be nullable",
@@ -98,6 +103,8 @@ Result<Merged> TargetColumns::remove_from(const StoredRow& old, const NewestRows
     if (!targeted_[i]) {
       others = others || !fields[i].is_null();
     } else if (!in_key_[i]) {
+      if (const model::Column& column = rows.schema().columns()[i]; !column.type.nullable)
+        return make_error(kCode, "column '{}' is NOT NULL, so a partial delete cannot clear it", column.name);
       fields[i] = {};
     }
   }

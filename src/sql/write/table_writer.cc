@@ -1,5 +1,6 @@
 #include "sql/write/table_writer.h"
 
+#include "client/admin.h"
 #include "client/append_writer.h"
 #include "client/upsert_writer.h"
 #include "sql/query_errors.h"
@@ -11,6 +12,25 @@ using async::Deadline;
 using async::Task;
 
 namespace {
+
+// From this version of STROM_PUT_IF on, a server takes partial updates beside NOT NULL columns in tables with
+// sequence groups or aggregation.
+constexpr rpc::ApiVersion kKeepsColumnsBesideNotNull = 1;
+constexpr async::Duration kVersionProbeTimeout = std::chrono::seconds(1);
+
+// An unreachable server counts as a current one. If it is older, it refuses the write.
+Task<bool> leaders_keep_columns(client::Connection& connection, Deadline deadline) {
+  const auto servers = co_await client::Admin(connection).servers(connection.attempt(deadline));
+  if (!servers.ok()) co_return true;
+  for (const client::ServerNode& server : servers->tablet_servers) {
+    const auto channel = co_await connection.metadata().server(
+        server.id, deadline.earlier(connection.loop().now() + kVersionProbeTimeout));
+    if (!channel.ok()) continue;
+    const auto version = (*channel)->highest_version(rpc::ApiKey::kPutIf);
+    if (!version.ok() || *version < kKeepsColumnsBesideNotNull) co_return false;
+  }
+  co_return true;
+}
 
 Error with_remark(Error error, std::string_view remark) {
   // DuckDB's messages may end with a line that points into the query.
@@ -42,6 +62,12 @@ Task<Status> TableWriter::connect(Deadline deadline) {
   };
   if (table.has_primary_key()) {
     client::UpsertOptions upsert{plan_.partial, plan_.overwrite, std::move(options)};
+    copies_ = !plan_.copied.empty();
+    if (copies_ && !CompletingWriter::suits(plan_) && co_await leaders_keep_columns(connection, deadline)) {
+      copies_ = false;
+      for (const size_t position : plan_.given)
+        upsert.columns.push_back(table.schema.columns()[position].name);
+    }
     upserter_ = STROM_CO_TRY(
         co_await client::UpsertWriter::open(connection, table.path, std::move(upsert), deadline));
   } else {
@@ -81,7 +107,15 @@ Status TableWriter::open() {
       return {};
     }
   }
-  return control_.run([this](Deadline until) { return connect(until); });
+  const bool has_warned = copies_;
+  STROM_TRY(control_.run([this](Deadline until) { return connect(until); }));
+  if (copies_ && !has_warned && control_.source.warn) {
+    control_.source.warn(
+        fmt::format("a server of {} is Fluss or an older Strom and cannot keep the omitted columns, so the "
+                    "statement may overwrite concurrent changes",
+                    plan_.table.path));
+  }
+  return {};
 }
 
 Status TableWriter::fit(const client::WriteCheck& check) {
@@ -92,7 +126,7 @@ Status TableWriter::fit(const client::WriteCheck& check) {
 }
 
 Status TableWriter::copy_kept_columns(TableRows& rows) {
-  if (plan_.copied.empty()) return {};
+  if (!copies_) return {};
   CurrentRows::Found found = STROM_TRY(current_.find_rows(rows));
   for (size_t i = 0; i < rows.size(); ++i) {
     for (size_t column = 0; found[i] && column < plan_.copied.size(); ++column)

@@ -45,6 +45,7 @@ class TableWriter {
   const WriteControl& control_;
   const WritePlan& plan_;
   CurrentRows current_;
+  bool copies_ = false;  // A server cannot keep the omitted columns, so this copies them.
   client::WriterOptions options_;
   std::unique_ptr<client::AppendWriter> appender_;
   std::unique_ptr<client::UpsertWriter> upserter_;

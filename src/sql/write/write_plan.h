@@ -24,6 +24,7 @@ struct WritePlan {
   // of these columns,
   std::vector<std::string> partial = {};
   // or, for a table that allows no partial updates, the writer copies these columns from the stored row.
+  // With sequence groups or aggregation, an INSERT does so only for older servers.
   std::vector<size_t> copied = {};
   // An UPDATE or DELETE applies only while these columns have the values that it has read. In its rows, those
   // values follow the table's columns.
