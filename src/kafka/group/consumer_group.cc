@@ -88,10 +88,16 @@ void ConsumerGroup::raise_epoch() {
   changed_ = true;
 }
 
-void ConsumerGroup::update_targets(GroupTime now) {
+void ConsumerGroup::update_targets(Session& sender, const TableFilter& may_see, GroupTime now) {
   if (now.monotonic >= next_refresh_) {
     next_refresh_ = now.monotonic + limits_.consumer_heartbeat_interval / 5;
     if (subscriptions_.refresh()) raise_epoch();
+  }
+  // A member gets partitions only in its own heartbeat, so its target is corrected in time.
+  if (auto hidden = subscriptions_.hidden_tables(sender.member, may_see); hidden != sender.hidden) {
+    sender.hidden = std::move(hidden);
+    if (epoch_ == assignment_epoch_) raise_epoch();
+    next_assignment_ = Millis::min();
   }
   if (assignment_epoch_ == epoch_ || now.monotonic < next_assignment_) return;
   // Static members are ordered by instance ID, so that their ranges survive restarts.
@@ -103,8 +109,12 @@ void ConsumerGroup::update_targets(GroupTime now) {
   }
   std::vector<AssignedMember> assigned;
   assigned.reserve(ordered.size());
-  for (ConsumerMember* member : ordered)
-    assigned.push_back({subscriptions_.tables_of(*member), std::move(member->target)});
+  for (ConsumerMember* member : ordered) {
+    std::vector<model::TableId> visible;
+    std::ranges::set_difference(subscriptions_.tables_of(*member), members_.at(member->id).hidden,
+                                std::back_inserter(visible));
+    assigned.push_back({std::move(visible), std::move(member->target)});
+  }
   assign_partitions(assignor(), subscriptions_.topics(), assigned);
   size_t work = 0;
   for (size_t i = 0; i < ordered.size(); ++i) {

@@ -31,6 +31,7 @@ struct ConsumerHeartbeat {
   std::string viewer = {};  // the same for senders with the same permissions
   // What the member's pattern matches now for that viewer. A request with a pattern must have it.
   std::optional<PatternMatches> matches = std::nullopt;
+  TableFilter may_see = nullptr;  // It runs on the group's thread.
 };
 
 struct ConsumerOutcome {
@@ -84,6 +85,7 @@ class ConsumerGroup {
     ConsumerMember member;
     Millis expires{0};
     std::optional<Millis> release_by = std::nullopt;  // while it holds revoked partitions
+    std::vector<model::TableId> hidden = {};          // from the sender of its last heartbeat, sorted
   };
 
   // consumer_group.cc
@@ -93,7 +95,7 @@ class ConsumerGroup {
   Session& add_member(ConsumerMember member, GroupTime now);
   void remove_member(const Session& session, GroupTime now);
   void raise_epoch();
-  void update_targets(GroupTime now);
+  void update_targets(Session& sender, const TableFilter& may_see, GroupTime now);
   bool has_reached_target(const ConsumerMember& member) const;
 
   // consumer_heartbeat.cc

@@ -51,7 +51,7 @@ ConsumerRenewal ConsumerGroup::renew(const ConsumerHeartbeat& request, GroupTime
   if (request.matches &&
       (request.matches->pattern != member.pattern || !subscriptions_.has_matches(*request.matches)))
     return {};
-  update_targets(now);
+  update_targets(*session, request.may_see, now);
   return {.is_settled = !can_advance(*session)};
 }
 
@@ -78,7 +78,7 @@ ConsumerOutcome ConsumerGroup::heartbeat(ConsumerHeartbeat request, size_t room,
   ConsumerMember& member = session.member;
   const ConsumerMember before = member;
   update_member(member, request);
-  update_targets(now);
+  update_targets(session, request.may_see, now);
   reconcile(session, request, now);
   changed_ = changed_ || member != before;
   ConsumerOutcome outcome{.epoch = member.epoch};

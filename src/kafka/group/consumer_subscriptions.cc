@@ -89,9 +89,8 @@ bool ConsumerSubscriptions::refresh() {
   bool has_changed = false;
   for (auto& [name, entry] : names_) {
     std::optional<SubscribedTopic> topic = lookup_(name);
-    if (topic == entry.topic) continue;
+    has_changed = has_changed || topic != entry.topic;
     set_topic(entry, std::move(topic));
-    has_changed = true;
   }
   return has_changed;
 }
@@ -115,6 +114,23 @@ std::vector<model::TableId> ConsumerSubscriptions::tables_of(const ConsumerMembe
   std::ranges::sort(tables);
   tables.erase(std::unique(tables.begin(), tables.end()), tables.end());
   return tables;
+}
+
+std::vector<model::TableId> ConsumerSubscriptions::hidden_tables(const ConsumerMember& member,
+                                                                 const TableFilter& may_see) const {
+  std::vector<model::TableId> hidden;
+  if (!may_see) return hidden;
+  const auto add_hidden = [&](const std::vector<std::string>& topics) {
+    for (const std::string& name : topics) {
+      const auto& topic = names_.at(name).topic;
+      if (topic && topic->is_table && !may_see(name)) hidden.push_back(topic->table);
+    }
+  };
+  add_hidden(member.topics);
+  // A table can take the name of a topic that a pattern has matched.
+  if (!member.pattern.text.empty()) add_hidden(patterns_.at(member.pattern).topics);
+  std::ranges::sort(hidden);
+  return hidden;
 }
 
 std::set<std::string> ConsumerSubscriptions::names() const {

@@ -13,6 +13,9 @@ namespace strom::kafka {
 // Returns the topic that has this name now, if there is one. No two names have the same table.
 using TopicLookup = std::function<std::optional<SubscribedTopic>(const std::string& name)>;
 
+// Returns whether a member may know of the ordinary table with this name.
+using TableFilter = std::function<bool(const std::string& name)>;
+
 class ConsumerSubscriptions {
  public:
   // `lookup` outlives it. It is not called here.
@@ -30,6 +33,9 @@ class ConsumerSubscriptions {
 
   // Returns the tables to which a member subscribes, sorted and without duplicates.
   std::vector<model::TableId> tables_of(const ConsumerMember& member) const;
+  // Returns those of them that are ordinary tables and do not pass the filter, sorted. An empty filter passes
+  // all.
+  std::vector<model::TableId> hidden_tables(const ConsumerMember& member, const TableFilter& may_see) const;
   std::set<std::string> names() const;
   std::vector<SubscribedTopic> topics() const;
   std::vector<PatternMatches> patterns() const;

@@ -82,8 +82,11 @@ struct SubscribedTopic {
   std::string name = {};
   model::TableId table = {};
   int32_t partitions = 0;
+  bool is_table = false;  // It is an ordinary table. That follows from its ID, and is not stored.
 
-  friend bool operator==(const SubscribedTopic&, const SubscribedTopic&) = default;
+  friend bool operator==(const SubscribedTopic& left, const SubscribedTopic& right) {
+    return left.name == right.name && left.table == right.table && left.partitions == right.partitions;
+  }
 };
 
 // Everything that a new coordinator needs to continue a group without a rebalance.

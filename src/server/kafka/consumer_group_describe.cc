@@ -21,7 +21,7 @@ struct ConsumerGroupView {
   kafka::ConsumerMembership membership;
 };
 
-// The partitions of deleted topics are left out.
+// The partitions of deleted topics are left out, and so are those of tables that Metadata reports as missing.
 Result<ConsumerGroupDescribeResponse::Assignment> described_consumer_assignment(
     const KafkaCall& call, const kafka::ConsumerPartitions& partitions) {
   ConsumerGroupDescribeResponse::Assignment described;
@@ -29,6 +29,9 @@ Result<ConsumerGroupDescribeResponse::Assignment> described_consumer_assignment(
     const std::optional<Topic> topic = call.shard.topics.resolve(table);
     if (!topic) continue;
     if (!call.allows(auth::Operation::kDescribe, *topic)) {
+      if (topic->is_table() && call.topic(topic->name, auth::Operation::kDescribe).code() ==
+                                   kafka::embed(Code::kUnknownTopicOrPartition))
+        continue;
       return kafka::error(Code::kTopicAuthorizationFailed,
                           "the group reads a topic that {} is not authorized to DESCRIBE",
                           call.session().principal());

@@ -4,6 +4,7 @@
 #include "base/uuid.h"
 #include "kafka/group/assignors.h"
 #include "kafka/group/consumer_messages.h"
+#include "model/topic.h"
 #include "server/kafka/group_calls.h"
 #include "server/kafka/requests.h"
 #include "server/kafka/topic_pattern.h"
@@ -78,8 +79,13 @@ kafka::ConsumerHeartbeat consumer_heartbeat_of(const KafkaCall& call, ConsumerGr
   if (request.assignor) beat.assignor = kafka::parse_assignor(*request.assignor);
   if (request.topics) beat.topics = sorted_distinct_values(*std::move(request.topics));
   beat.pattern = std::move(request.topic_pattern);
-  if (call.access().authorizes())
+  if (call.access().authorizes()) {
     beat.viewer = fmt::format("{} {}", call.session().host, call.session().principal());
+    beat.may_see = [&access = call.access(), session = call.session()](const std::string& name) {
+      const std::optional<model::TablePath> path = model::table_named_like(name);
+      return path && access.allows(session, auth::Operation::kDescribe, auth::Resource::table(*path));
+    };
+  }
   if (!request.owned) return beat;
   kafka::ConsumerPartitions owned;
   for (const auto& [id, partitions] : *request.owned) {
@@ -165,7 +171,8 @@ void serve_kafka_consumer_group_heartbeat(KafkaShard& shard) {
       [&catalog = shard.topics](const std::string& name) -> std::optional<kafka::SubscribedTopic> {
     const Result<Topic> topic = catalog.resolve(name);
     if (!topic.ok()) return std::nullopt;
-    return kafka::SubscribedTopic{name, topic->table->table_id, topic->table->bucket_count};
+    return kafka::SubscribedTopic{name, topic->table->table_id, topic->table->bucket_count,
+                                  topic->is_table()};
   };
   shard.dispatcher.on<ConsumerGroupHeartbeatRequest>(handle_consumer_group_heartbeat);
 }
