@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "model/topic.h"
+
 namespace strom::auth {
 namespace {
 
@@ -31,6 +33,18 @@ Operations allowed_on_table_as_topic(const AccessControl& access, const Session&
   // Creating a table is an operation on its database.
   if (access.allows(session, Operation::kCreate, Resource::database(table.database))) return allowed;
   return static_cast<Operations>(allowed & ~bit_of(Operation::kCreate));
+}
+
+bool topic_rule_covers_subject(const AccessControl& access, const Session& session, Operation operation,
+                               std::string_view subject) {
+  const size_t hyphen = subject.rfind('-');
+  // Other subjects, such as a record's name or an imported file, may be shared between topics.
+  if (hyphen == std::string_view::npos || subject.contains('/') || subject.ends_with(".proto")) return false;
+  const std::string topic(subject.substr(0, hyphen));
+  if (!model::validate_topic_name(topic).ok()) return false;
+  const Operations allowed = access.allowed(session, Resource::topic(topic));
+  if (!contains(allowed, Operation::kRead) && !contains(allowed, Operation::kWrite)) return false;
+  return contains(allowed, operation == Operation::kAlter ? Operation::kAlterConfigs : operation);
 }
 
 bool may_create_topic(const AccessControl& access, const Session& session, std::string_view topic,

@@ -13,6 +13,11 @@ Operations allowed_on_topic(const AccessControl& access, const Session& session,
 // For an ordinary table that is read as a topic. Rules on topics do not reach it.
 Operations allowed_on_table_as_topic(const AccessControl& access, const Session& session,
                                      const model::TablePath& table);
+// Whether a rule on a topic allows DESCRIBE, WRITE, DROP or ALTER on a subject TOPIC-key, TOPIC-value or
+// TOPIC-RECORD_NAME of the schema registry. It gives nothing to a session that may neither read nor write
+// records.
+bool topic_rule_covers_subject(const AccessControl& access, const Session& session, Operation operation,
+                               std::string_view subject);
 // `database` is that of the topics' tables.
 bool may_create_topic(const AccessControl& access, const Session& session, std::string_view topic,
                       const std::string& database);

@@ -97,6 +97,12 @@ Status list_acls(const AclArguments& arguments, Session& session) {
     const auto found = STROM_TRY(session.ask(&Admin::list_acls, filter));
     acls.insert(found.begin(), found.end());
   }
+  for (const auth::Acl& acl : acls) {
+    if (acl.host == auth::kWildcard || auth::canonical_ip(acl.host)) continue;
+    fmt::print(stderr,
+               "warning: the rule of {} for host '{}' matches no client; expected an IP address or *\n",
+               printable(acl.principal.to_string()), printable(acl.host));
+  }
   return print_acls(arguments.output, {acls.begin(), acls.end()});
 }
 

@@ -3,6 +3,8 @@
 // counterpart: DefaultAuthorizer.
 #include <algorithm>
 
+#include "base/display_text.h"
+#include "base/logging.h"
 #include "rpc/acl_messages.h"
 #include "server/access/access_changes.h"
 #include "server/access/at_home.h"
@@ -118,6 +120,11 @@ Task<Result<proto::CreateAclsResponse>> create_acls(Services& services, rpc::Req
       co_await change_access(services, [&] { return plan_new_acls(*access.acls(), wanted, added); });
   audit_acls(access, context, "acl created", added, outcome);
   if (!outcome.ok()) co_return outcome.error();
+  for (const auth::Acl& acl : added) {
+    if (acl.host == auth::kWildcard || auth::canonical_ip(acl.host)) continue;
+    log_warn("auth", "ACL matches no client, expected an IP address or * as its host principal={} host={}",
+             printable(acl.principal.to_string()), printable(acl.host));
+  }
   co_return response;
 }
 

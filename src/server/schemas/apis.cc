@@ -3,6 +3,7 @@
 #include <set>
 
 #include "auth/access_control.h"
+#include "auth/kafka_permissions.h"
 #include "base/display_text.h"
 #include "coordinator/ingest/pipelines.h"
 #include "model/features.h"
@@ -78,7 +79,7 @@ class Registry {
 
   Task<Result<proto::ReadRegistryResponse>> read(proto::ReadRegistryRequest request, Session session) {
     STROM_CO_TRY(validate_subject_name(request.subject()));
-    if (!request.subject().empty()) STROM_CO_TRY(require_describe(session, resource_of(request.subject())));
+    if (!request.subject().empty()) STROM_CO_TRY(require_describe(session, request.subject()));
     if (request.ids_size() > kMaxReadIds)
       co_return registry_error(RegistryCode::kBadRequest, "the request has {} IDs, the limit is {}",
                                request.ids_size(), kMaxReadIds);
@@ -180,12 +181,20 @@ class Registry {
   }
 
   bool may_describe(const Session& session, const Subject& subject) const {
-    return facts_.access->allows(session, auth::Operation::kDescribe, resource_of(subject.name()));
+    return facts_.access->allows(session, auth::Operation::kDescribe, resource_of(subject.name())) ||
+           auth::topic_rule_covers_subject(*facts_.access, session, auth::Operation::kDescribe,
+                                           subject.name());
   }
 
-  Status require_describe(const Session& session, const Resource& resource) const {
-    return facts_.access->authorize(session, auth::Operation::kDescribe, resource,
-                                    rpc::api_name(rpc::ApiKey::kReadRegistry));
+  // The empty subject stands for the whole registry.
+  Status require(const Session& session, auth::Operation operation, std::string_view subject,
+                 rpc::ApiKey api) const {
+    if (auth::topic_rule_covers_subject(*facts_.access, session, operation, subject)) return {};
+    return facts_.access->authorize(session, operation, resource_of(subject), rpc::api_name(api));
+  }
+
+  Status require_describe(const Session& session, std::string_view subject) const {
+    return require(session, auth::Operation::kDescribe, subject, rpc::ApiKey::kReadRegistry);
   }
 
   // An import can use up IDs, which all subjects share.
@@ -193,14 +202,10 @@ class Registry {
     using enum auth::Operation;
     const bool imports = request.mode() == "IMPORT" || addition_of(request).schema().id() != kUnclaimedId;
     const bool alters = imports || request.has_mode() || request.has_compatibility() || request.has_config();
-    STROM_TRY(facts_.access->authorize(session,
-                                       alters                 ? kAlter
-                                       : request.has_remove() ? kDrop
-                                                              : kWrite,
-                                       imports ? Resource::cluster() : resource_of(request.subject()),
-                                       rpc::api_name(rpc::ApiKey::kAlterRegistry)));
+    const auth::Operation operation = alters ? kAlter : request.has_remove() ? kDrop : kWrite;
+    STROM_TRY(require(session, operation, imports ? "" : request.subject(), rpc::ApiKey::kAlterRegistry));
     for (const proto::PbSchemaReference& reference : addition_of(request).schema().references())
-      STROM_TRY(require_describe(session, resource_of(reference.subject())));
+      STROM_TRY(require_describe(session, reference.subject()));
     return {};
   }
 
