@@ -12,10 +12,10 @@ namespace strom::app {
 
 namespace {
 
-Status print_bucket_pages(tier::BucketRows& rows) {
+Status print_bucket_pages(const std::function<Result<std::vector<tier::EncodedLakeRow>>()>& next_page) {
   for (std::string next;;) {
     process::Message page = process::Message::array();
-    for (const tier::EncodedLakeRow& row : STROM_TRY(rows.next_page()))
+    for (const tier::EncodedLakeRow& row : STROM_TRY(next_page()))
       page.push_back(process::Message::array({to_hex(row.key), to_hex(row.value), row.timestamp}));
     if (!process::send_response({{"rows", std::move(page)}}) || !std::getline(std::cin, next)) return {};
   }
@@ -34,8 +34,14 @@ Result<process::Message> stream_bucket_rows(const process::Message& request) {
   const tier::Warehouse warehouse =
       STROM_TRY(tier::open_warehouse(runtime, table, STROM_TRY(parse_piped_options(request))));
   const auto lake = STROM_TRY(warehouse.catalog->open_table(table));
+  if (request.contains("records")) {
+    const auto wanted = request.at("records").get<std::map<int64_t, int64_t>>();
+    auto found = STROM_TRY(tier::find_bucket_records(*lake, bucket, wanted));
+    STROM_TRY(print_bucket_pages([&found] { return std::exchange(found, {}); }));
+    return process::Message();
+  }
   tier::BucketRows rows = STROM_TRY(tier::BucketRows::open(*lake, table, bucket));
-  STROM_TRY(print_bucket_pages(rows));
+  STROM_TRY(print_bucket_pages([&rows] { return rows.next_page(); }));
   return process::Message();
 }
 

@@ -19,6 +19,9 @@ namespace feature {
 inline constexpr std::string_view kMirrors = "mirrors";
 }  // namespace feature
 
+// The node of that feature has this content while no mirror has read topics.
+inline constexpr std::string_view kOnlyTableMirrors = "tables";
+
 // A pipeline sets it when it creates or claims a target, and only the coordinator removes it.
 inline constexpr std::string_view kMirrorKey = "table.mirror";
 

@@ -24,6 +24,13 @@ std::optional<ServerId> wal_stream_owner(std::string_view name) {
   return ServerId(server);
 }
 
+Offset WalTail::loss_offset(LeaderEpoch loss_epoch, Offset end) const {
+  if (loss_epoch.value < 0) return Offset(0);
+  if (loss_epoch > last_epoch()) return end;
+  // A restore or an undrop ends the tail with a span of the loss epoch, in which no server has led.
+  return std::min(end, loss_epoch == last_epoch() ? spans.back().start : lost_at);
+}
+
 void WalTail::attach(WalSpan span) {
   STROM_CHECK(span.epoch > last_epoch(), "INV-4: a span of epoch {} follows one of epoch {}", span.epoch,
               last_epoch());
@@ -48,6 +55,7 @@ std::string WalTail::to_json() const {
     list.push_back(Json{{"stream", span.stream}, {"epoch", span.epoch.value}, {"start", span.start.value}});
   Json json{{"consolidated", consolidated.value}, {"spans", std::move(list)}};
   if (home != kNoServer) json["home"] = home.value;
+  if (lost_at > Offset(0)) json["lost_at"] = lost_at.value;
   return dump_json(json);
 }
 
@@ -58,6 +66,7 @@ Result<WalTail> WalTail::parse_json(std::string_view json) {
   WalTail tail;
   tail.consolidated = Offset(STROM_TRY(object.int64("consolidated")));
   tail.home = ServerId(STROM_TRY(object.optional_int32("home")).value_or(kNoServer.value));
+  tail.lost_at = Offset(std::max<int64_t>(STROM_TRY(object.optional_int64("lost_at")).value_or(0), 0));
   const Json& list = *STROM_TRY(object.get("spans"));
   if (!list.is_array() || tail.consolidated < Offset(0))
     return make_error(kBadTail, "write-ahead tail: expected an offset and an array 'spans'");

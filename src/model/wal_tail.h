@@ -36,8 +36,11 @@ struct WalTail {
   Offset consolidated{0};           // earlier offsets are in the remote log, or have expired
   std::vector<WalSpan> spans = {};  // by epoch
   ServerId home = kNoServer;        // where the bucket returns to after a failover
+  Offset lost_at{0};                // of a topic: loss_offset(), as of the last span
 
   LeaderEpoch last_epoch() const { return spans.empty() ? LeaderEpoch(-1) : spans.back().epoch; }
+  // Returns the offset at which that loss epoch began, or 0 without one. The next span starts at `end`.
+  Offset loss_offset(LeaderEpoch loss_epoch, Offset end) const;
   // Adds a span of a later epoch. Batches of earlier epochs from its start on no longer count.
   void attach(WalSpan span);
   // Records that the remote log has reached `end`.

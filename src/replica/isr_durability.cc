@@ -29,6 +29,10 @@ Task<Status> IsrDurability::prepare_term(const model::LeaderAndIsr& role, async:
   co_return co_await replica_.skip_deleted_offsets();
 }
 
+Task<model::Offset> IsrDurability::find_loss(const model::LeaderAndIsr& role) {
+  return replica_.transaction_recovery().record_loss(role);
+}
+
 void IsrDurability::lead(bool new_term) {
   awaits_order_ = false;
   if (!new_term) return followers_->keep_only(replica_.replicas());
@@ -83,7 +87,8 @@ bool IsrDurability::can_serve_reads(model::ServerId follower) const {
 
 void IsrDurability::review_in_sync() {
   if (!replica_.is_leader() || awaits_order_ || isr_epoch_ == state_.leader_epoch) return;
-  if (!followers_->change(replica_.replicas(), state_, replica_.high_watermark(), now())) return;
+  if (!followers_->change(replica_.replicas(), state_, replica_.transaction_recovery().isr_floor(), now()))
+    return;
   isr_epoch_ = state_.leader_epoch;
   scope_.spawn(change_in_sync());
 }
@@ -153,7 +158,8 @@ Task<void> IsrDurability::change_in_sync() {
 
 std::optional<model::IsrChange> IsrDurability::next_isr_change() {
   followers_->settle();
-  auto isr = followers_->change(replica_.replicas(), state_, replica_.high_watermark(), now());
+  auto isr =
+      followers_->change(replica_.replicas(), state_, replica_.transaction_recovery().isr_floor(), now());
   if (!isr) return std::nullopt;
   followers_->ask(*isr);
   return model::IsrChange{.bucket = replica_.bucket(),

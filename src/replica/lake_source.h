@@ -3,8 +3,10 @@
 // docs/decisions/0045-recovery-from-the-lake.md.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "async/task.h"
@@ -24,10 +26,15 @@ struct LakeEnd {
 
 class LakeSource {
  public:
+  using Records = std::map<int64_t, int64_t>;  // commit timestamps by offset
+
   virtual ~LakeSource() = default;
   // Nothing if no snapshot covers the bucket. It does not matter whether the table's lake is enabled.
   virtual async::Task<Result<std::optional<LakeEnd>>> registered_end(model::TablePath path,
                                                                      model::TableBucket bucket) = 0;
+  // Returns the offsets of those records of a topic's bucket that the snapshot has.
+  virtual async::Task<Result<std::set<model::Offset>>> find_records(
+      std::shared_ptr<const model::TableInfo> table, model::BucketId bucket, LakeEnd end, Records wanted) = 0;
   // Makes a checkpoint in `directory`, which does not exist, with the bucket's rows in that snapshot. It may
   // use `scratch`. kLakeSnapshotNotExist if and only if the lake is at fault.
   virtual async::Task<Result<kv::StateMark>> checkpoint_rows(Leadership order,

@@ -82,6 +82,7 @@ Task<Status> Replica::lead_or_follow(Leadership leadership, async::StopSource& s
     tiers_.invalidate();
     if (leads) STROM_CO_TRY(co_await durability_->prepare_term(next, stop));
   }
+  co_await transaction_recovery_.prepare(next);
   if (leads) STROM_CO_TRY(co_await open_state(next, stop));
   // A leader that opened its state again may have heard meanwhile who is in sync now.
   if (next.bucket_epoch < state_.bucket_epoch) leadership.state = state_;
@@ -90,7 +91,6 @@ Task<Status> Replica::lead_or_follow(Leadership leadership, async::StopSource& s
   const bool new_term = new_epoch || !leads_;
   // Snapshots from before an unclean election may have been discarded.
   if (next.loss_epoch > state_.loss_epoch) min_retain_ = Offset(0);
-  if (next.loss_epoch > state_.loss_epoch && !is_diskless()) log_->set_lost_at(Offset(0));
   state_ = next;
   replicas_ = std::move(leadership.replicas);
   leads_ = leads;

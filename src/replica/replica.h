@@ -29,6 +29,7 @@
 #include "replica/rack_reader.h"
 #include "replica/table_schemas.h"
 #include "replica/traffic.h"
+#include "replica/transaction_recovery.h"
 #include "rpc/payload.h"
 
 namespace strom::replica {
@@ -135,6 +136,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
     bool has_only_copy = false;  // of some of its rows
     std::function<void(Error)> on_term_ended = [](const Error&) {};
     bool checks_transaction_numbers = true;  // A simulation clears this to show that it finds the anomalies.
+    const Inventory* inventory = nullptr;    // may be null
+    LakeSource* lake = nullptr;              // may be null
   };
   // `high_watermark` is what the checkpoint says; it is bounded by the log's end.
   Replica(async::EventLoop& loop, Config config, model::PhysicalTablePath path, std::unique_ptr<log::Log> log,
@@ -300,12 +303,12 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // errors but kInvalidTable (not a topic) call for a retry.
   async::Task<Status> append_marker(model::TransactionMarker marker, async::Instant deadline);
   // Aborts the transaction if it is still open at that offset, and returns whether it was. The marker uses no
-  // number and keeps the epoch. A leader whose epoch follows data loss aborts all open ones by itself, with
-  // the next epoch. Errors: those of append_marker().
+  // number and keeps the epoch. Errors: those of append_marker().
   async::Task<Result<bool>> abort_transaction(model::OpenTransaction transaction, async::Instant deadline);
   // Oldest first, with the appends in flight. Without any, this neither allocates nor searches. For all
   // producers, see log().writers().producers().
   std::vector<model::OpenTransaction> open_transactions() const;
+  const TransactionRecovery& transaction_recovery() const { return transaction_recovery_; }
 
   // --- of a topic that is or was mirrored (replica_mirror.cc)
   // Whether the mirror has left offsets without records, perhaps, from this one on.
@@ -336,6 +339,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
  private:
   // A Durability changes the replica only through this group of calls.
   friend class IsrDurability;
+  friend class TransactionRecovery;
   friend class WalDurability;
   async::Task<Status> recover_from_remote_log(const model::LeaderAndIsr& role);
   async::Task<Status> skip_deleted_offsets();
@@ -362,11 +366,11 @@ class Replica : public std::enable_shared_from_this<Replica> {
   Status admit_in_transaction(int64_t producer_id) const;
   Status admit_transactional(ByteView stored, std::optional<model::TransactionNumber> number);
   async::Task<Status> write_marker(model::TransactionMarker marker, async::Instant deadline);
-  // Makes the transactions known, and aborts those that data loss has left open.
+  // Makes the transactions known, and ends those that data loss has left open.
   void review_transactions();
   bool needs_transaction_repair() const;
   async::Task<void> repair_transactions();
-  async::Task<Status> repair_transactions_once();
+  async::Task<Status> rebuild_transactions();
   // replica_mirror.cc
   bool fills_start_offset(const model::LeaderAndIsr& role) const;
   void review_start_offset();
@@ -469,6 +473,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   std::unique_ptr<Durability> durability_;
   WriteTraffic writes_;
   LakeState lake_{*this};
+  TransactionRecovery transaction_recovery_{*this};
   async::TimerId ask_store_again_ = async::kNoTimer;
   async::TaskScope scope_;
 };

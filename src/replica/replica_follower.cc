@@ -62,7 +62,7 @@ Task<Status> Replica::take(CopyAnswer answer) {
   const Offset before = high_watermark_;
   high_watermark_ = trusts_watermark() ? std::max(high_watermark_, certain) : certain;
   watermark_epoch_ = leader_epoch();
-  // The leader may fail before it has aborted the transactions that the loss left open.
+  // A leader of an earlier release may admit this follower before it has ended what the loss left open.
   if (state_.loss_epoch == state_.leader_epoch) log_->set_lost_at(answer.leader.epoch_start);
   if (log_->transactions().is_used()) log_->note_committed(high_watermark_);
   has_all_committed_ = certain == answer.high_watermark;

@@ -15,7 +15,6 @@ void Replica::begin_term() {
   match_.reset();
   watermark_epoch_ = state_.leader_epoch;
   leader_start_ = log_->end_offset();
-  if (state_.loss_epoch == state_.leader_epoch) log_->set_lost_at(leader_start_);
   epochs_.begin({state_.leader_epoch, leader_start_}, state_.loss_epoch);
   STROM_CHECK(high_watermark_ <= leader_start_,
               "INV-1: bucket {} leads with high watermark {} past its end {}", bucket(), high_watermark_,

@@ -159,10 +159,8 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::open(const Leadership& order,
   const std::string state = directory.state_path(order.path, order.bucket);
   if (table->has_primary_key()) {
     const Status checked = co_await forget_lost_rows(states_, state, log->end_offset());
-    if (!checked.ok()) {
-      (void)co_await log->close();
-      co_return checked.error();
-    }
+    if (!checked.ok()) (void)co_await log->close();
+    STROM_CO_TRY(checked);
   }
   const model::Offset watermark = directory.high_watermarks().get(order.bucket).value_or(model::Offset(0));
   auto schemas = schemas_of(*table);
@@ -183,7 +181,9 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::open(const Leadership& order,
       .is_salvaged = is_salvaged(order.bucket),
       .has_only_copy = caches_.contains(order.bucket) && caches_.at(order.bucket).is_only_copy,
       .on_term_ended = std::bind_front(&ReplicaSet::end_term, this, order.bucket),
-      .checks_transaction_numbers = config_.checks_transaction_numbers};
+      .checks_transaction_numbers = config_.checks_transaction_numbers,
+      .inventory = config_.inventory.get(),
+      .lake = lake_};
   auto replica = std::make_shared<Replica>(loop_, config, order.path, std::move(log), std::move(table),
                                            std::move(schemas), watermark);
   if (const auto updated = updated_tables_.find(order.bucket.table); updated != updated_tables_.end())

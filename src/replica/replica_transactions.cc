@@ -22,7 +22,8 @@ using model::Producer;
 
 namespace {
 
-constexpr model::TransactionNumber kNoTransactionNumber{-1};
+// A lake that stays unreadable must not hold a topic's readers back.
+constexpr int kLakeOutcomeAttempts = 8;
 
 }  // namespace
 
@@ -92,6 +93,8 @@ Status Replica::admit_transactional(ByteView stored, std::optional<model::Transa
         "bucket {}; retry",
         producer.id, producer.epoch, open->producer.epoch, open->first_offset, bucket());
   }
+  if (open == nullptr)
+    transaction_recovery_.note_opening(producer, int64_t{batch.sequence.value} - batch.record_count + 1);
   const log::LastMarker* last = writers.last_marker(producer.id);
   const bool has_ended = number
                              ? config_.checks_transaction_numbers && last != nullptr && last->covers(*number)
@@ -138,7 +141,7 @@ Task<Result<bool>> Replica::abort_transaction(OpenTransaction transaction, async
 
 // It gets its offset before the first wait, so the caller's checks still hold then.
 Task<Status> Replica::write_marker(model::TransactionMarker marker, async::Instant deadline) {
-  // The leader's own aborts do not wait for a full ISR, since a restart would forget that they are due.
+  // The leader's own markers do not wait for a full ISR, since followers need them to join it.
   STROM_CO_TRY(durability_->admit(marker.number == kNoTransactionNumber ? Acks::kLeader : Acks::kAll));
   log_->note_committed(high_watermark_);
   const model::Timestamp now(log_->directory().runtime().clock().wall_ms());
@@ -169,14 +172,16 @@ void Replica::review_transactions() {
 bool Replica::needs_transaction_repair() const {
   const log::TransactionState& state = log_->transactions();
   if (closed_ || !table_->is_topic()) return false;
-  return !state.is_known() ||
-         (is_leader() && !state.open().empty() && state.open().begin()->first < log_->lost_at());
+  return !state.is_known() || (is_leader() && transaction_recovery_.has_cut_off());
 }
 
 Task<void> Replica::repair_transactions() {
   async::Backoff backoff({});
   while (needs_transaction_repair()) {
-    const Status repaired = co_await repair_transactions_once();
+    const bool is_last = std::cmp_greater_equal(backoff.attempts(), kLakeOutcomeAttempts);
+    auto step =
+        log_->transactions().is_known() ? transaction_recovery_.end_cut_off(is_last) : rebuild_transactions();
+    const Status repaired = co_await std::move(step);
     if (repaired.ok() || closed_) continue;
     if (backoff.attempts() == 0) {
       log_warn("replica", "failed to recover transactions, retrying bucket={} table={} reason={}", bucket(),
@@ -188,22 +193,7 @@ Task<void> Replica::repair_transactions() {
   repairs_transactions_ = false;
 }
 
-Task<Status> Replica::repair_transactions_once() {
-  if (log_->transactions().is_known()) {
-    const OpenTransaction open = log_->transactions().open().begin()->second;
-    log_warn("replica", "aborting a transaction after data loss bucket={} table={} producer={} offset={}",
-             bucket(), path_, open.producer.id, open.first_offset);
-    // The next epoch keeps the producer from continuing as if the bucket still had its earlier batches.
-    const Producer fenced{open.producer.id,
-                          static_cast<int16_t>(std::min(open.producer.epoch + 1, INT16_MAX))};
-    const model::TransactionMarker marker{.producer = fenced, .number = kNoTransactionNumber};
-    // Only memory says that the other aborts are due, so they do not wait until this one is committed.
-    const Status written = co_await write_marker(marker, loop_.now());
-    co_return written.code() == ErrorCode::kRequestTimeOut &&
-            log_->transactions().find_open(fenced.id) == nullptr
-        ? Status()
-        : written;
-  }
+Task<Status> Replica::rebuild_transactions() {
   const Offset start = log_->start_offset();
   remote::WriterRebuild request{.aborted_from = start, .end = start, .cancelled = [this] { return closed_; }};
   const log::WriterState writers =

@@ -69,6 +69,9 @@ class BucketTransactions : public ::testing::Test {
   static std::vector<model::AbortedRange> aborted(ReplicaSite& site) {
     return site.site.run(replica(site).tiers().aborted(Offset(0), replica(site).readable_end())).value();
   }
+  bool can_commit(Producer producer, Millis age = 1h) {
+    return replica(one_).transaction_recovery().can_commit(producer, age).value();
+  }
 
   ReplicaSite one_;
   ReplicaSite other_;
@@ -159,6 +162,7 @@ TEST_F(BucketTransactions, ANewerEpochWaitsForTheAbortOfAHangingTransaction) {
 TEST_F(BucketTransactions, DataLossAbortsAndFencesWhatWasOpen) {
   elect(one_, 0);
   ASSERT_EQ(send({7, 0}, 0, 1), ErrorCode::kNone);
+  one_.restart();
   elect(one_, 1, {0}, 0, 1);
   one_.site.world.run_for(1s);
   EXPECT_EQ(aborted(one_), (std::vector<model::AbortedRange>{{7, Offset(0), Offset(1)}}));
@@ -179,6 +183,66 @@ TEST_F(BucketTransactions, AbortsAfterDataLossSurviveALeaderThatCannotCommitThem
   one_.crash(async::Crash::kProcess);
   elect(one_, 2, {0}, 0, 1);
   EXPECT_EQ(replica(one_).log().transactions().history().aborted.size(), 2u);
+}
+
+TEST_F(BucketTransactions, ALaterTermAbortsWhatTheLossEpochLeftOpen) {
+  elect(one_, 0);
+  ASSERT_EQ(send({7, 0}, 0, 1), ErrorCode::kNone);
+  one_.restart();
+  elect(one_, 2, {0}, 0, 1);
+  one_.site.world.run_for(1s);
+  EXPECT_EQ(mark(one_, {7, 0}, 2), ErrorCode::kNone);
+  EXPECT_EQ(aborted(one_), (std::vector<model::AbortedRange>{{7, Offset(0), Offset(1)}}));
+  EXPECT_FALSE(can_commit({7, 0}));
+
+  ASSERT_EQ(send({8, 0}, 0, 1), ErrorCode::kNone);
+  one_.crash(async::Crash::kProcess);
+  elect(one_, 3, {0}, 0, 1);
+  one_.site.world.run_for(1s);
+  EXPECT_TRUE(can_commit({8, 0}));
+}
+
+TEST_F(BucketTransactions, AFollowerNeedsTheAbortsAndSparesLaterTransactions) {
+  elect(one_, 0);
+  ASSERT_EQ(send({7, 0}, 0, 1), ErrorCode::kNone);
+  one_.restart();
+  elect(one_, 2, {0, 1}, 0, 1);
+  one_.site.world.run_for(1s);
+  EXPECT_LT(replica(one_).high_watermark(), Offset(2));
+  EXPECT_EQ(replica(one_).transaction_recovery().isr_floor(), Offset(2));
+  ASSERT_EQ(send({8, 0}, 0, 1), ErrorCode::kNone);
+  elect(other_, 2, {0, 1}, 1, 1);
+  replicate(one_, other_);
+  other_.crash(async::Crash::kProcess);
+  elect(other_, 3, {0}, 0, 1);
+  other_.site.world.run_for(1s);
+  EXPECT_FALSE(replica(other_).has_open_transaction({7, 0}));
+  EXPECT_TRUE(replica(other_).has_open_transaction({8, 0}));
+}
+
+TEST_F(BucketTransactions, ALeaderThatSucceedsItselfVetoesButTakesADecidedCommit) {
+  elect(one_, 0);
+  ASSERT_EQ(send({7, 0}, 0, 1), ErrorCode::kNone);
+  EXPECT_TRUE(can_commit({7, 0}));
+  elect(one_, 1, {0}, 0, 1);
+  one_.site.world.run_for(1s);
+  EXPECT_FALSE(can_commit({7, 0}));
+  ASSERT_EQ(mark(one_, {7, 0}, 1), ErrorCode::kNone);
+  EXPECT_TRUE(aborted(one_).empty());
+}
+
+TEST_F(BucketTransactions, MissingBatchesVetoOnlyTransactionsFromBeforeALoss) {
+  elect(one_, 0);
+  EXPECT_TRUE(can_commit({7, 0}));
+  elect(one_, 1, {0}, 0, 1);
+  ASSERT_EQ(send({8, 0}, 3, 1), ErrorCode::kNone);
+  ASSERT_EQ(send({9, 0}, 0, 1), ErrorCode::kNone);
+  one_.site.world.run_for(10s);
+  for (const int64_t producer : {7, 8}) {
+    EXPECT_FALSE(can_commit({producer, 0}));
+    EXPECT_TRUE(can_commit({producer, 0}, 1s));
+  }
+  EXPECT_TRUE(can_commit({9, 0}));
 }
 
 }  // namespace

@@ -40,6 +40,11 @@ Task<Status> WalDurability::prepare_term(const model::LeaderAndIsr& role, async:
   co_return co_await log_.roll();
 }
 
+// WalRecovery has set it, unless the log was salvaged.
+Task<Offset> WalDurability::find_loss(const model::LeaderAndIsr& /*role*/) {
+  co_return config_.is_salvaged ? log_.end_offset() : log_.lost_at();
+}
+
 // INV-15: a successor continues at the remote log's end, so even expired rows must get there.
 Offset WalDurability::retain_from() const {
   const auto& copy = replica_.tiers().last_remote();

@@ -85,11 +85,12 @@ Task<Status> WalRecovery::recover() {
              "discarding cached rows that the write-ahead log lacks bucket={} table={} start={} end={}",
              request_.order.bucket, request_.order.path, verified_, log_->end_offset());
   }
-  // A restore or an undrop ends the tail with a span of the loss epoch, in which no server has led.
+  // A leader that succeeds itself with all its rows has lost no marker.
+  const bool has_own_rows = request_.own_end && verified_ >= *request_.own_end;
   const model::LeaderEpoch loss_epoch = request_.order.state.loss_epoch;
-  if (has_had_loss() && loss_epoch >= request_.tail.last_epoch())
-    log_->set_lost_at(loss_epoch == request_.tail.last_epoch() ? request_.tail.spans.back().start
-                                                               : verified_);
+  log_->set_lost_at(has_own_rows && loss_epoch > request_.tail.last_epoch()
+                        ? request_.tail.lost_at
+                        : request_.tail.loss_offset(loss_epoch, verified_));
   co_return co_await log_->truncate_to(verified_);
 }
 

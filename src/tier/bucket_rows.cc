@@ -14,6 +14,7 @@
 #include "format/kv_batch.h"
 #include "format/row/row_codec.h"
 #include "tier/descendant.h"
+#include "tier/lake_rows.h"
 #include "tier/table_reader.h"
 
 namespace strom::tier {
@@ -42,6 +43,30 @@ Result<std::vector<columnar::Split>> plan_bucket_snapshot(columnar::LakeTable& l
 }
 
 }  // namespace
+
+Result<std::vector<EncodedLakeRow>> find_bucket_records(columnar::LakeTable& lake,
+                                                        const RegisteredBucket& bucket,
+                                                        const std::map<int64_t, int64_t>& wanted) {
+  STROM_TRY(lake.refresh());
+  std::vector<EncodedLakeRow> found;
+  const auto search = [&](const columnar::Batch& rows) {
+    const RowPlaces places(*rows);
+    for (size_t row = 0; row < places.offsets.size(); ++row) {
+      const auto record = wanted.find(places.offsets[row]);
+      if (record != wanted.end() && record->second == places.timestamps[row] &&
+          places.buckets[row] == bucket.bucket)
+        append(found.emplace_back().key, as_bytes(fmt::to_string(record->first)));
+    }
+    return Status();
+  };
+  const std::vector<columnar::Split> splits = STROM_TRY(plan_bucket_snapshot(lake, bucket));
+  const model::TableInfo no_columns{};  // Only the system columns are read.
+  for (auto split = splits.rbegin(); split != splits.rend() && found.size() < wanted.size(); ++split) {
+    if (split->bucket < 0 || split->bucket == bucket.bucket)
+      STROM_TRY(read_lake_rows(no_columns, *split, search));
+  }
+  return found;
+}
 
 BucketRows::BucketRows(const model::TableInfo& table, format::KeyEncoder keys,
                        std::vector<columnar::Split> splits)

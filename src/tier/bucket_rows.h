@@ -2,6 +2,7 @@
 // KV store holds them. It reads one batch of one split at a time. Blocks.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -24,6 +25,12 @@ struct EncodedLakeRow {
   Buffer value;            // a format::KvValue in the schema of the table
   int64_t timestamp = -1;  // of its changelog record; negative if the lake does not know it
 };
+
+// Returns those rows of an unpartitioned log table's bucket that `wanted` names by offset and commit
+// timestamp. Each has only a key, which is its decimal offset.
+Result<std::vector<EncodedLakeRow>> find_bucket_records(columnar::LakeTable& lake,
+                                                        const RegisteredBucket& bucket,
+                                                        const std::map<int64_t, int64_t>& wanted);
 
 class BucketRows {
  public:

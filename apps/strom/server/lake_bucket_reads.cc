@@ -24,6 +24,7 @@ std::string bucket_rows_request(const coordinator::LakeBucketRead& read, const m
                            {"bucket_count", read.bucket_count},
                            {"snapshot", read.snapshot},
                            {"offsets_file", read.offsets_file}};
+  if (!read.records.empty()) request["records"] = read.records;
   if (read.partition) request["partition"] = *read.partition;
   return lake_table_request(std::move(request), *read.table, options);
 }

@@ -20,6 +20,20 @@ namespace {
 // Together with the exit of a worker, this stays below the request timeout of clients.
 constexpr Millis kIngestDropTimeout = std::chrono::seconds(20);
 
+// An empty node may stem from an earlier release's topic mirror, so only its creator marks it. The version
+// keeps that mark from replacing the write of a concurrent topic mirror.
+Task<Status> require_mirror_feature(Coordinator& coordinator, bool reads_topics) {
+  const std::string path = fmt::format("{}/{}", model::kFeaturesNode, model::feature::kMirrors);
+  const bool was_used = STROM_CO_TRY(co_await coordinator.store().get(path)).has_value();
+  STROM_CO_TRY(co_await require_feature(coordinator, model::feature::kMirrors));
+  if (was_used && !reads_topics) co_return Status();
+  std::vector<metastore::Operation> writes;
+  writes.push_back(reads_topics ? metastore::Operation::put(path, {})
+                                : metastore::Operation::set(path, to_buffer(model::kOnlyTableMirrors), 0));
+  STROM_CO_TRY(co_await coordinator.store().commit(std::move(writes)));
+  co_return Status();
+}
+
 // A table that was stopped before its first checkpoint is only in the report.
 std::vector<model::PipelineTable> known_tables(const PipelineRunner& runner) {
   std::vector<model::PipelineTable> tables;
@@ -177,7 +191,7 @@ Task<Result<IngestJobResult>> Pipelines::prepare(Pipeline& pipeline, const model
   found.notices = creation_notices(pipeline);
   if (change.dry_run) co_return found;
   if (pipeline.mirrors())
-    STROM_CO_TRY(co_await require_feature(context_.coordinator, model::feature::kMirrors));
+    STROM_CO_TRY(co_await require_mirror_feature(context_.coordinator, pipeline.reads_topics()));
   STROM_CO_TRY(co_await require_feature(context_.coordinator, model::feature::kIngest));
   if (!needs_repair_feature(pipeline)) co_return found;
   const Status repairs = co_await require_feature(context_.coordinator, model::feature::kIngestRepair);

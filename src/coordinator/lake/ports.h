@@ -67,6 +67,9 @@ struct LakeBucketRead {
   int32_t bucket_count = 0;  // of its partition
   int64_t snapshot = 0;
   std::string offsets_file;  // the name that identifies the snapshot; empty: only its ID does
+  // Of a log table: the commit timestamps of the wanted rows, by offset. A row has only its decimal offset as
+  // key.
+  std::map<int64_t, int64_t> records = {};
 };
 struct LakeRow {
   Buffer key;

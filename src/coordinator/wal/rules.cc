@@ -61,6 +61,8 @@ Plan plan_attach_spans(const State& state, const AttachSpans& event) {
       next.wal.consolidate(std::min(*attachment.salvaged_from, span.start));
     }
     if (!next.wal.spans.empty() && span.start < next.wal.spans.back().start) continue;
+    if (place->table->registration.properties.contains(model::kKafkaTopicKey))
+      next.wal.lost_at = next.wal.loss_offset(next.loss_epoch, span.start);
     next.wal.attach(span);
     STROM_CHECK(next.wal.consolidated <= span.start, "INV-15: bucket {} would reuse uploaded offsets",
                 bucket);

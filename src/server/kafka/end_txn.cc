@@ -1,26 +1,61 @@
 // EndTxn: commits or aborts, and responds when every participant has the marker (TXN-2).
-#include "coordinator/registrations.h"
+#include "base/display_text.h"
+#include "base/logging.h"
 #include "kafka/transaction/producer_messages.h"
+#include "model/features.h"
 #include "model/mirror.h"
 #include "server/kafka/requests.h"
 #include "server/kafka/transaction_requests.h"
+#include "server/transactions/markers.h"
 
 namespace strom::server {
 
 namespace {
 
-async::Task<Result<bool>> has_had_mirrors(Home& home) {
-  const model::Features used = STROM_CO_TRY(co_await coordinator::read_used_features(home.metastore));
-  co_return used.contains(model::feature::kMirrors);
+async::Task<Result<bool>> may_have_mirrored_topics(Home& home) {
+  const auto node = STROM_CO_TRY(
+      co_await home.metastore.get(fmt::format("{}/{}", model::kFeaturesNode, model::feature::kMirrors)));
+  co_return node.has_value() && as_text(node->data) != model::kOnlyTableMirrors;
 }
 
 // A Flink job that has moved here repeats the last commit of its savepoint, which the mirror's source
 // decided. Flink passes over a fenced producer, but fails at every start if the producer is unknown.
 async::Task<Result<kafka::TransactionReply>> refuse_unknown_commit(const Services& services) {
   const bool may_have_moved =
-      STROM_CO_TRY(co_await services.home([](Home& home) { return has_had_mirrors(home); }));
+      STROM_CO_TRY(co_await services.home([](Home& home) { return may_have_mirrored_topics(home); }));
   co_return kafka::TransactionReply{.code = may_have_moved ? kafka::Code::kProducerFenced
                                                            : kafka::Code::kInvalidProducerIdMapping};
+}
+
+bool would_commit(const kafka::TransactionRow& row, const kafka::TransactionEnd& end) {
+  return end.commits && row.state == kafka::TransactionState::kOngoing && row.producer == end.producer;
+}
+
+// TXN-6. A veto fences the producer, so that its commit fails however often it is repeated.
+async::Task<Result<kafka::TransactionReply>> decide_transaction(TransactionCall call,
+                                                                kafka::TransactionEnd end) {
+  std::string id = end.transactional_id;
+  std::optional<kafka::TransactionRow> seen;
+  if (end.commits) seen = STROM_CO_TRY(co_await read_transaction(call, id));
+  CommitVote vote = CommitVote::kUnknown;
+  if (seen && would_commit(*seen, end))
+    vote = co_await vote_on_commit(*call.services.tablet().transactions, *seen, call.deadline);
+  auto operation = [end = std::move(end), seen = std::move(seen), vote](
+                       kafka::TransactionSet& set, kafka::TransactionTime now,
+                       kafka::TransactionSet::Reply reply) mutable {
+    const kafka::TransactionRow* row = set.find(end.transactional_id);
+    if (row != nullptr && would_commit(*row, end)) {
+      if (vote == CommitVote::kUnknown || seen != *row)
+        return reply({.code = kafka::Code::kConcurrentTransactions, .is_certain = true});
+      if (vote == CommitVote::kAbort) {
+        log_warn("transactions", "refusing a commit, a participant was dropped or has lost data id={}",
+                 printable(row->id));
+        set.abort(end.transactional_id, std::nullopt, now, [](kafka::TransactionReply) {});
+      }
+    }
+    set.end(std::move(end), now, std::move(reply));
+  };
+  co_return co_await ask_transaction(call, std::move(id), std::move(operation));
 }
 
 async::Task<Result<kafka::EndTxnResponse>> end_txn(WriterIds& ids, KafkaCall call,
@@ -34,11 +69,7 @@ async::Task<Result<kafka::EndTxnResponse>> end_txn(WriterIds& ids, KafkaCall cal
                             .raises_epoch = call.header.version >= 5};
   if (end.raises_epoch && request.producer_epoch == kafka::kLastProducerEpoch)
     end.unused_id = STROM_CO_TRY(co_await next_producer_id(ids, target->deadline));
-  auto operation = [end = std::move(end)](kafka::TransactionSet& set, kafka::TransactionTime now,
-                                          kafka::TransactionSet::Reply reply) mutable {
-    set.end(std::move(end), now, std::move(reply));
-  };
-  auto reply = co_await ask_transaction(*target, std::move(request.transactional_id), std::move(operation));
+  auto reply = co_await decide_transaction(*target, std::move(end));
   if (request.commits && reply.ok() && reply->code == kafka::Code::kInvalidProducerIdMapping)
     reply = co_await refuse_unknown_commit(target->services);
   if (const kafka::Code code = transaction_code(call, reply, 2); code != kafka::Code::kNone)

@@ -1,5 +1,6 @@
 #include "server/lake/stored_lake.h"
 
+#include "base/parse_integer.h"
 #include "coordinator/lake/config.h"
 #include "coordinator/lake/ports.h"
 #include "coordinator/lake/snapshot_reader.h"
@@ -70,6 +71,20 @@ Task<Result<kv::StateMark>> load_from_lake(Home& home, const Services* services,
   co_return mark;
 }
 
+Task<Result<std::set<model::Offset>>> find_in_lake(Home& home, const ServerFacts& facts,
+                                                   coordinator::LakeBucketRead read) {
+  std::set<model::Offset> found;
+  if (facts.lake == nullptr) co_return found;
+  const coordinator::LakeConfig config(home.options->current(), facts.remote_data_dir, facts.standalone);
+  const auto collect = [&found](const coordinator::LakePage& page) {
+    for (const coordinator::LakeRow& row : page)
+      found.emplace(parse_integer<int64_t>(as_text(row.key)).value_or(-1));
+    return async::ready(Status());
+  };
+  STROM_CO_TRY(co_await facts.lake->read_bucket(std::move(read), config.child_options(), collect));
+  co_return found;
+}
+
 Task<Status> commit_lake_rows(KvSnapshots* snapshots, KvSnapshots::Imported imported) {
   if (snapshots == nullptr) co_return make_error(ErrorCode::kStorage, "the server is still starting");
   co_return co_await snapshots->import_checkpoint(std::move(imported));
@@ -133,6 +148,19 @@ Task<Result<std::optional<replica::LakeEnd>>> StoredLake::registered_end(model::
     co_return replica::LakeEnd{found->second, node.latest()->id, uri.substr(uri.rfind('/') + 1),
                                node.commit_time};
   }
+}
+
+Task<Result<std::set<model::Offset>>> StoredLake::find_records(std::shared_ptr<const model::TableInfo> table,
+                                                               model::BucketId bucket, replica::LakeEnd end,
+                                                               Records wanted) {
+  coordinator::LakeBucketRead read{.table = std::move(table),
+                                   .bucket = bucket,
+                                   .snapshot = end.snapshot,
+                                   .offsets_file = std::move(end.offsets_file),
+                                   .records = std::move(wanted)};
+  co_return co_await services_->home([&facts = services_->facts(), read = std::move(read)](Home& home) {
+    return find_in_lake(home, facts, read);
+  });
 }
 
 Task<Result<kv::StateMark>> StoredLake::checkpoint_rows(replica::Leadership order,
