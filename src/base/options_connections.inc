@@ -139,6 +139,9 @@ STROM_OPTION(kSaslJaasConfig, "security.sasl.plain.jaas.config", std::string, ""
              "security.sasl.listener.name.LISTENER.plain.jaas.config replaces it for one listener.")
 STROM_OPTION(kAuthorizerEnabled, "authorizer.enabled", bool, "false", kServer, {},
              "Whether requests are checked against ACLs. What no ACL allows is denied.")
+STROM_OPTION(kRemovalNeedsDrop, "strom.security.removal-needs-drop", bool, "false", kCoordinator, {},
+             "Whether dropping or purging a partition, and deleting rows of a log table, need DROP on the "
+             "table in addition to WRITE.")
 STROM_OPTION(kSuperUsers, "super.users", std::string, "", kServer, {},
              "Semicolon-separated list of principals that are exempt from ACLs, such as User:root;User:ops.")
 STROM_OPTION(kPrincipalIgnoreCase, "security.acl.principal.ignore-case", bool, "false", kServer, {},

@@ -11,6 +11,7 @@ namespace {
 constexpr auto kSwitchedDefaults = std::to_array<SwitchedDefault>({
     {"strom.lake.format-for-prefix-keys", "true"},
     {"strom.s3.read-only-clients", "true"},
+    {"strom.security.removal-needs-drop", "true"},
 });
 
 }  // namespace

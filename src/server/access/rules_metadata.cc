@@ -19,6 +19,7 @@
 #include "server/access/guard.h"
 #include "server/access/secret_properties.h"
 #include "server/convert/names.h"
+#include "server/metadata/dynamic_options.h"
 #include "server/metadata/metadata_reader.h"
 
 namespace strom::server {
@@ -189,6 +190,17 @@ Task<rpc::Response> guard_cluster_configs(GuardedCall call) {
   co_return co_await call.pass();
 }
 
+Result<bool> removal_needs_drop(Home& home) { return home.options->current().get(option::kRemovalNeedsDrop); }
+
+Task<rpc::Response> guard_drop_partition(GuardedCall call) {
+  const auto request = STROM_CO_TRY(rpc::parse_message<proto::DropPartitionRequest>(call.body));
+  const Resource resource = table_resource(request.table_path());
+  STROM_CO_TRY(call.require(resource));
+  if (STROM_CO_TRY(co_await call.services.home(removal_needs_drop)))
+    STROM_CO_TRY(call.require(resource, auth::Operation::kDrop));
+  co_return co_await call.pass();
+}
+
 // The count of a removal reveals what its predicate matches. Emptying a log table is like dropping it.
 Task<rpc::Response> guard_lake_removal(GuardedCall call) {
   using Request = proto::LakeRemoveRequest;
@@ -197,16 +209,18 @@ Task<rpc::Response> guard_lake_removal(GuardedCall call) {
   STROM_CO_TRY(call.require(resource));
   if (request.action() != Request::CHECK && request.action() != Request::START)
     co_return co_await call.pass();
-  if (request.has_predicate()) {
-    STROM_CO_TRY(call.require(resource, auth::Operation::kRead));
-  } else if (request.partition().empty()) {  // The empty name matches all rows of an unpartitioned table.
-    const auto read = [path = table_path(request.table_path())](Home& home) {
-      return read_table(home.metastore, path);
-    };
-    const auto table = STROM_CO_TRY(co_await call.services.home(read));
-    if (!table->has_primary_key() || table->table_id.value != request.table_id())
-      STROM_CO_TRY(call.require(resource, auth::Operation::kDrop));
-  }
+  if (request.has_predicate()) STROM_CO_TRY(call.require(resource, auth::Operation::kRead));
+  // The empty name matches all rows of an unpartitioned table.
+  const bool names_partition = !request.partition().empty();
+  const bool is_partial = names_partition || request.has_predicate();
+  if (is_partial && !STROM_CO_TRY(co_await call.services.home(removal_needs_drop)))
+    co_return co_await call.pass();
+  const auto read = [path = table_path(request.table_path())](Home& home) {
+    return read_table(home.metastore, path);
+  };
+  const auto table = STROM_CO_TRY(co_await call.services.home(read));
+  if (names_partition || !table->has_primary_key() || table->table_id.value != request.table_id())
+    STROM_CO_TRY(call.require(resource, auth::Operation::kDrop));
   co_return co_await call.pass();
 }
 
@@ -225,7 +239,7 @@ void add_metadata_rules(AccessRules& rules) {
   rules[kGetTableSchema] = guard_named<proto::GetTableSchemaRequest>;
   rules[kListPartitionInfos] = guard_named<proto::ListPartitionInfosRequest>;
   rules[kCreatePartition] = guard_named<proto::CreatePartitionRequest>;
-  rules[kDropPartition] = guard_named<proto::DropPartitionRequest>;
+  rules[kDropPartition] = guard_drop_partition;
   rules[kTruncateLog] = guard_named<proto::TruncateLogRequest>;
   rules[kGetLatestKvSnapshots] = guard_named<proto::GetLatestKvSnapshotsRequest>;
   rules[kGetLakeSnapshot] = guard_named<proto::GetLakeSnapshotRequest>;
