@@ -92,7 +92,6 @@ Status QueryWorker::respond(const WorkerRequest& request, const std::string& par
                                 .write = request.write,
                                 .acknowledged = &limits_.acknowledged(),
                                 // Most Flight SQL drivers hide warnings.
-                                .shows_warnings = request.format != "arrow",
                                 .time_zone = request.time_zone};
   if (engine_ == nullptr) {
     auto engine = sql::SqlEngine::open(*source_, options);

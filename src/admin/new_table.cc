@@ -9,6 +9,12 @@
 
 namespace strom::admin {
 
+void keep_rows_by_default(model::Properties& properties) {
+  const auto options = model::TableOptions::parse(properties);
+  if (!properties.contains(model::kLogTtlKey) && options.ok() && !options->lake_enabled)
+    properties.set(model::kLogTtlKey, "0ms");
+}
+
 std::optional<std::string> expiry_notice(const model::TableInfo& table) {
   const model::TableOptions& options = table.options;
   if (options.kv_ttl) {

@@ -1,4 +1,4 @@
-// Notices about a table that a command has made from a file or a query.
+// The retention of, and notices about, a table that a command makes from a file or a query.
 #pragma once
 
 #include <optional>
@@ -8,6 +8,10 @@
 #include "client/admin.h"
 
 namespace strom::admin {
+
+// Lets the rows of a log table never expire, unless its properties set a TTL or a lake. The client adds this
+// default, so that it also applies on older servers.
+void keep_rows_by_default(model::Properties& properties);
 
 // Says when the table's rows expire, and how to keep them. Returns nothing if they never expire.
 std::optional<std::string> expiry_notice(const model::TableInfo& table);

@@ -236,8 +236,10 @@ Status create_and_load(const model::TablePath& path, const model::TableDescripto
   std::fflush(stdout);
   STROM_TRY(check_before_creating(path, descriptor, input, session));
   if (input.arguments().dry_run) return {};
-  const std::string clash = STROM_TRY(
-      session.ask(&client::Admin::create_table_with_defaults, path, descriptor, client::IfExists::kFail));
+  model::TableDescriptor kept = descriptor;
+  if (!kept.has_primary_key()) admin::keep_rows_by_default(kept.properties);
+  const std::string clash =
+      STROM_TRY(session.ask(&client::Admin::create_table_with_defaults, path, kept, client::IfExists::kFail));
   if (!clash.empty()) fmt::print(stderr, "warning: {}\n", clash);
   const model::TableInfo table = STROM_TRY(table_of(session, path));
   if (const auto notice = admin::expiry_notice(table)) fmt::print(stderr, "warning: {}\n", *notice);

@@ -33,7 +33,6 @@ struct SqlOptions {
   bool write = false;              // Statements may change the cluster's tables, also in the sandbox.
   // If it is given, every write adds its acknowledged rows to it. It outlives the engine.
   std::atomic<int64_t>* acknowledged = nullptr;
-  bool shows_warnings = true;     // If the user sees none, a table that is made from a query keeps its rows.
   std::string time_zone = "UTC";  // Only begin_request() applies it.
 };
 

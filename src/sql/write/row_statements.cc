@@ -73,7 +73,7 @@ class RowStatement {
 
   Result<model::TableDescriptor> descriptor_for(CreateTableStatement create,
                                                 const arrow::Schema& result) const {
-    if (!context_.options().shows_warnings) keep_rows_by_default(create);
+    keep_rows_by_default(create);
     if (!create.columns.empty()) return table_descriptor(std::move(create));
     create.columns = STROM_TRY(columns_for(result));
     if (create.names.size() > create.columns.size()) {

@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "admin/new_table.h"
 #include "base/display_text.h"
 #include "base/options_dynamic.h"
 #include "base/parse_integer.h"
@@ -121,10 +122,7 @@ Result<model::TableDescriptor> table_descriptor(CreateTableStatement create) {
 }
 
 void keep_rows_by_default(CreateTableStatement& create) {
-  const auto options = model::TableOptions::parse(create.options);
-  if (create.primary_key.empty() && !create.options.contains(model::kLogTtlKey) && options.ok() &&
-      !options->lake_enabled)
-    create.options.set(model::kLogTtlKey, "0ms");
+  if (create.primary_key.empty()) admin::keep_rows_by_default(create.options);
 }
 
 Result<model::TableInfo> provisional_table(const model::TablePath& path,

@@ -23,8 +23,8 @@ Result<int32_t> parse_bucket_count(std::string_view text);
 // Returns a warning if the servers would store the option without acting on it.
 std::optional<std::string> custom_option_warning(std::string_view key);
 
-// Lets the rows of a log table never expire, unless it has a TTL or a lake. This is for Flight SQL, which
-// cannot tell the user when they would.
+// Lets the rows of a log table never expire, unless it has a TTL or a lake. This is for a table that is
+// made from a query or a data frame.
 void keep_rows_by_default(CreateTableStatement& create);
 
 }  // namespace strom::sql
