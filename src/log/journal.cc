@@ -59,6 +59,18 @@ void Journal::release(const void* log, Released released) {
   released(journaled ? Status(*failed) : Status());
 }
 
+void Journal::wipe(Released wiped) {
+  std::unique_lock lock(mutex_);
+  if ((end_ == 0 && stale_end_ == 0) || environment_.failure.get()) {
+    lock.unlock();
+    wiped(Status());
+    return;
+  }
+  wipes_ = true;
+  waiting_.push_back(std::move(wiped));
+  if (!checkpointing_) start_checkpoint();
+}
+
 bool Journal::empty() const {
   std::lock_guard lock(mutex_);
   return end_ == 0;
@@ -124,6 +136,15 @@ void Journal::finish_checkpoint(Status synced) {
   if (auto failed = environment_.failure.get()) synced = *failed;
   if (synced.ok()) synced = file_->write(0, Buffer(kJournalHeaderBytes));
   if (synced.ok()) synced = file_->sync();
+  uint64_t stale = 0;
+  {
+    const std::scoped_lock lock(mutex_);
+    stale_end_ = std::max(stale_end_, end_);
+    if (std::exchange(wipes_, false)) stale = std::exchange(stale_end_, 0);
+  }
+  // The header is durable first, so that a torn write cannot look like a corrupt record.
+  if (synced.ok() && stale > 0) synced = file_->write(0, Buffer(stale));
+  if (synced.ok() && stale > 0) synced = file_->sync();
   if (!synced.ok() && environment_.failure.set(synced.error()))
     log_error("log", "data directory is offline reason={}", synced.error().message);
   std::vector<Released> waiting;

@@ -46,6 +46,9 @@ class Journal {
   // Calls `released`, on any thread, once no replay can write to the files of `log`. Until then they may only
   // be appended to or deleted by retention.
   void release(const void* log, Released released);
+  // Makes a checkpoint that also overwrites the rows in the file, which would otherwise outlive their
+  // segments. Calls `wiped` on any thread; the journal must live until then.
+  void wipe(Released wiped);
   // True if every append in it has been fsynced in its segment.
   bool empty() const;
 
@@ -67,6 +70,8 @@ class Journal {
   std::set<std::string> segments_;
   std::set<const void*> logs_;
   bool checkpointing_ = false;
+  uint64_t stale_end_ = 0;  // Earlier generations have left rows up to here.
+  bool wipes_ = false;      // The next checkpoint to finish overwrites them.
   std::vector<Released> waiting_;
 };
 

@@ -1,6 +1,7 @@
 #include "log/log_directory.h"
 
 #include "async/boot_id.h"
+#include "async/completion.h"
 #include "base/logging.h"
 #include "base/uuid.h"
 #include "log/disk_properties.h"
@@ -268,6 +269,14 @@ async::Task<Status> LogDirectory::remove_bucket(async::EventLoop& loop, model::T
   co_return co_await async::run_on(runtime_.pool(), loop, [this, bucket, path = std::move(path)] {
     return remove_log_directory(bucket, path);
   });
+}
+
+async::Task<void> LogDirectory::wipe_journals(async::EventLoop& loop) {
+  for (const auto& journal : journals_) {
+    const auto wiped = std::make_shared<async::Completion<bool>>(loop);
+    journal->wipe([wiped](const Status&) { wiped->set(true); });
+    co_await wiped->get();
+  }
 }
 
 async::Task<Status> LogDirectory::shut_down(async::EventLoop& loop) {

@@ -116,6 +116,8 @@ class LogDirectory {
                          model::Timestamp now) const;
   // Blocks: deletes what was set aside on a day before `before`. Returns how many logs are left there.
   Result<size_t> remove_set_aside(model::Timestamp before);
+  // Loop: see Journal::wipe(). A failure takes the directory offline.
+  async::Task<void> wipe_journals(async::EventLoop& loop);
   // Loop: to be called at the end, when all logs are closed: writes the checkpoints and, if every log here is
   // known to be whole, the clean-shutdown marker.
   async::Task<Status> shut_down(async::EventLoop& loop);
