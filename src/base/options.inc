@@ -237,7 +237,9 @@ STROM_OPTION(kLogFlushOffsetCheckpointInterval, "log.flush.offset.checkpoint-int
 STROM_OPTION(kLogRetentionCheckInterval, "log.retention.check-interval", Duration, "5 min", kTablet,
              at_least(1), "Interval between checks for log segments that have exceeded their table's TTL.")
 STROM_OPTION(kLogRetentionRollActiveSegment, "log.retention.roll-active-segment.enabled", bool, "false",
-             kTablet, {}, "Whether an expired active segment is rolled so that retention can delete it.")
+             kTablet, {},
+             "Whether an expired active segment is rolled even in a table from before release 0.5. Other "
+             "tables roll their segments by age, unless this is explicitly set to false.")
 STROM_OPTION(
     kRemoteLogTaskInterval, "remote.log.task-interval-duration", Duration, "1 min", kTablet, at_least(0),
     "Interval between uploads of closed log segments to remote.data.dir; 0 disables uploads. Nothing "

@@ -60,6 +60,8 @@ Result<model::TableInfo> info_of(const model::TablePath& path, const proto::GetT
   info.created = model::Timestamp(response.created_time());
   info.modified = model::Timestamp(response.modified_time());
   info.bucket_count_epoch = response.bucket_count_epoch();
+  info.enforces_ttl = response.enforces_ttl();
+  info.purged = model::Timestamp(response.purged());
   return info;
 }
 

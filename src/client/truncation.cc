@@ -3,6 +3,7 @@
 #include "client/call.h"
 #include "client/lake.h"
 #include "client/table_offsets.h"
+#include "rpc/proto/table.pb.h"
 #include "rpc/proto/truncate_log.pb.h"
 
 namespace strom::client {
@@ -160,6 +161,13 @@ Task<Result<PartitionPurge>> purge_partition(Connection& connection, model::Tabl
   }
   purge.lake_rows = removed->rows;
   co_return purge;
+}
+
+Task<Status> purge_deleted_rows(Connection& connection, model::TablePath path, Deadline deadline) {
+  proto::PurgeRowsRequest request;
+  set_path(request.mutable_table_path(), path);
+  co_return co_await order<rpc::ApiKey::kPurgeRows>(connection, std::move(request), Repeat::kAlways,
+                                                    deadline);
 }
 
 Task<std::optional<std::string>> kept_rows_warning(Connection& connection, model::TableInfo table,

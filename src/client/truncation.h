@@ -32,6 +32,11 @@ struct PartitionPurge {
 async::Task<Result<PartitionPurge>> purge_partition(Connection& connection, model::TableInfo table,
                                                     model::PartitionSpec spec, async::Deadline deadline);
 
+// Has the servers rewrite a primary-key table's KV stores, indexes and snapshots in the background, without
+// the rows that were deleted or replaced before the call. kUnsupportedVersion before release 0.5.
+async::Task<Status> purge_deleted_rows(Connection& connection, model::TablePath path,
+                                       async::Deadline deadline);
+
 // The warning for a user who has dropped a partition, if the lake may still have rows of it. `remedy` says
 // how to purge it. The warning for a disabled lake has no remedy, and applies to any deletion.
 async::Task<std::optional<std::string>> kept_rows_warning(Connection& connection, model::TableInfo table,

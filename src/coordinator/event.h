@@ -59,6 +59,7 @@ struct CreateTable {
   std::optional<LakeDdl> applied = std::nullopt;       // what the lake catalog has done for this event
   std::vector<std::vector<ServerId>> assignment = {};  // the replicas of each bucket of a topic; empty: any
   bool with_defaults = false;                          // See plan/table_defaults.h.
+  bool enforces_ttl = false;                           // See model::TableRegistration.
 };
 // Another bucket count for the partitions that are created from now on, or more buckets for a topic. See
 // rescale.h.
@@ -85,6 +86,8 @@ struct AlterTable {
   std::optional<Rescale> rescale = std::nullopt;  // excludes all other changes
   uint64_t mirror = 0;  // the pipeline that asks as the table's mirror; 0 for a user
   std::optional<MarkChange> mark = std::nullopt;  // excludes all other changes
+  bool enforces_ttl = false;                      // True turns it on; see model::TableRegistration.
+  bool purges = false;  // This raises TableRegistration::purged, and excludes all other changes.
 };
 // The leaders of these epochs have their whole logs in the lake or the remote log, and reject writes.
 struct PartitionSeal {

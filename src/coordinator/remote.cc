@@ -86,7 +86,8 @@ Task<Status> Remote::commit(model::KvSnapshot snapshot, LeaderEpoch leader_epoch
                           .metadata_path = snapshot.document(),
                           .bytes = snapshot.total_bytes(),
                           .added_bytes = snapshot.incremental_bytes,
-                          .widened_to = snapshot.widened_to},
+                          .widened_to = snapshot.widened_to,
+                          .purged = snapshot.purged},
                          leader_epoch,
                          coordinator_epoch};
   // A leader that got no response deletes the files three minutes later, so a slow store must not commit

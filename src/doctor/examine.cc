@@ -103,12 +103,41 @@ class Examination {
     co_return Status();
   }
 
+  Task<Result<bool>> has_overdue_records(const model::TableInfo& table) {
+    const auto cutoff =
+        model::Timestamp(connection_.runtime().clock().wall_ms()) - table.options.log_ttl.count();
+    if (!table.keeps_overdue_records() || table.created >= cutoff) co_return false;
+    client::Admin admin(connection_);
+    std::vector<model::PhysicalTablePath> paths;
+    if (table.is_partitioned()) {
+      for (const auto& one :
+           STROM_CO_TRY(co_await admin.list_partitions(table.path, {}, within(kStatusTimeout))))
+        paths.push_back({table.path, one.partition.name()});
+    } else {
+      paths.push_back({table.path, std::nullopt});
+    }
+    for (const model::PhysicalTablePath& path : paths) {
+      const auto recent =
+          STROM_CO_TRY(co_await admin.offsets(path, client::Position::time(cutoff), within(kProbeTimeout)));
+      const auto first =
+          STROM_CO_TRY(co_await admin.offsets(path, client::Position::earliest(), within(kProbeTimeout)));
+      if (!std::ranges::equal(recent, first, std::less_equal())) co_return true;
+    }
+    co_return false;
+  }
+
   Task<Status> read_table(const client::TableStatus& table) {
     if (may_be_skewed(table)) STROM_CO_TRY(co_await read_bucket_rows(table));
-    if (!needs_table_options(evidence_, table)) co_return Status();
+    const bool has_records = table.usage.local_log_bytes + table.usage.remote_log_bytes > 0 &&
+                             table.path.database != model::kSystemDatabase;
+    if (!has_records && !needs_table_options(evidence_, table)) co_return Status();
     const auto info =
         STROM_CO_TRY(co_await client::Admin(connection_).table(table.path, within(request_timeout_)));
     evidence_.table_options.emplace(table.path, info.options);
+    if (!has_records) co_return Status();
+    const Result<bool> overdue = co_await has_overdue_records(info);
+    if (!overdue.ok()) note_skipped("the oldest records of " + table.path.to_string(), overdue.error());
+    if (overdue.ok() && *overdue) evidence_.overdue_tables.emplace(table.path, info.options.log_ttl);
     co_return Status();
   }
 

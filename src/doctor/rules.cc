@@ -54,6 +54,7 @@ Findings diagnose(const Evidence& evidence, const Thresholds& limits) {
   check_bucket_counts(evidence, limits, found);
   check_skew(evidence, found);
   check_tiering_lag(evidence, limits, found);
+  check_overdue_rows(evidence, found);
   check_misrouted_keys(evidence, found);
   check_clients(evidence, found);
   check_pipelines(evidence, found);

@@ -24,6 +24,8 @@ struct Evidence {
   // Why a server's advertised address does not lead to it from this machine.
   std::map<model::ServerId, std::string> probe_errors;
   std::vector<model::PipelineStatus> pipelines = {};
+  // The TTLs of the tables that do not enforce them, and have older records.
+  std::map<model::TablePath, Millis> overdue_tables = {};
 };
 
 struct Thresholds {
@@ -70,6 +72,7 @@ bool may_be_skewed(const client::TableStatus& table);
 bool needs_table_options(const Evidence& evidence, const client::TableStatus& table);
 void check_skew(const Evidence& evidence, Findings& findings);
 void check_tiering_lag(const Evidence& evidence, const Thresholds& limits, Findings& findings);
+void check_overdue_rows(const Evidence& evidence, Findings& findings);
 void check_misrouted_keys(const Evidence& evidence, Findings& findings);
 void check_clients(const Evidence& evidence, Findings& findings);
 void check_pipelines(const Evidence& evidence, Findings& findings);

@@ -266,6 +266,21 @@ bool needs_table_options(const Evidence& evidence, const TableStatus& table) {
          std::ranges::any_of(reporting_members(evidence), saw_rust);
 }
 
+void check_overdue_rows(const Evidence& evidence, Findings& findings) {
+  for (const auto& [path, ttl] : evidence.overdue_tables) {
+    std::string value = format_duration(ttl);
+    std::erase(value, ' ');
+    findings.push_back(
+        {Level::kNote, "overdue-rows",
+         fmt::format("the log of {} has records that are older than its TTL of {}; a table from before "
+                     "release 0.5 keeps them until their segment is full",
+                     path, format_duration(ttl)),
+         fmt::format("To delete them, and later ones on time, run `strom table alter {0} --set {1}={2}`. To "
+                     "keep them, run `strom table alter {0} --set {1}=0ms`.",
+                     path, model::kLogTtlKey, value)});
+  }
+}
+
 void check_misrouted_keys(const Evidence& evidence, Findings& findings) {
   for (const TableStatus& table : evidence.tables) {
     if (table.misrouted_keys == 0) continue;

@@ -78,6 +78,17 @@ Task<void> Index::await_opening() {
   while (opening_) co_await changed_.wait(async::Deadline{});
 }
 
+Task<Status> Index::rebuild(async::StopSource& stop) {
+  co_await await_opening();
+  maintained_ = false;
+  error_.clear();
+  changed_.notify_all();
+  while (wanted_ && !is_complete() && error_.empty() && !stop.stop_requested()) co_await poll();
+  if (!wanted_ || is_complete()) co_return Status();
+  co_return make_error(ErrorCode::kKvStorage, "the index in {} was not rebuilt: {}", directory_,
+                       error_.empty() ? "the bucket is closing" : error_);
+}
+
 void Index::fail(const Error& error) {
   log_warn("kv", "rebuilding secondary index bucket={} table={} path={} reason={}", site_.log.bucket(),
            site_.table->info()->path, directory_, error.message);

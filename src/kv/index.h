@@ -57,6 +57,10 @@ class Index : public std::enable_shared_from_this<Index> {
   // Returns once the first attempt to open its store has ended.
   async::Task<void> await_opening();
 
+  // Deletes its store, and returns once a new one is complete, or the index is dropped. Lookups scan
+  // meanwhile.
+  async::Task<Status> rebuild(async::StopSource& stop);
+
   // Adds the entries of a put that the rows' store is about to get. The only error is kStorageBackpressure.
   // The call may be repeated, which adds nothing.
   Status apply(const BufferedPut& put);

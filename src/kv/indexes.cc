@@ -64,6 +64,11 @@ Task<void> Indexes::flush() {
   for (const std::shared_ptr<Index>& index : snapshot()) co_await index->flush();
 }
 
+Task<Status> Indexes::rebuild(async::StopSource& stop) {
+  for (const std::shared_ptr<Index>& index : snapshot()) STROM_CO_TRY(co_await index->rebuild(stop));
+  co_return Status();
+}
+
 Task<void> Indexes::close(bool flush) {
   co_await site_.scope.stop();
   for (const std::shared_ptr<Index>& index : snapshot()) co_await index->close(flush);

@@ -29,6 +29,8 @@ class Indexes {
   float pressure() const;
 
   async::Task<void> flush();
+  // Rebuilds one index after the other, which leaves no entry of a deleted row in their files.
+  async::Task<Status> rebuild(async::StopSource& stop);
   // Before the rows' store is closed.
   async::Task<void> close(bool flush);
 

@@ -183,6 +183,7 @@ Task<void> KvTablet::stop_calls() {
   closing_ = true;
   co_await scans_.close();
   co_await sweeper_.stop();
+  co_await purger_.stop();
   while (calls_ > 0) co_await idle_.wait(async::Deadline{});
 }
 

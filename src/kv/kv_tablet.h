@@ -80,6 +80,8 @@ class KvTablet : public std::enable_shared_from_this<KvTablet> {
     std::string directory;  // model::local_paths::kv_dir() below the data directory
     std::shared_ptr<Table> table;
     Changelog* changelog = nullptr;  // for recovery; null: the local log is all there is
+    // A standby replaces a store whose StateMark::purged is lower with the newest snapshot.
+    model::Timestamp purged = model::kNoTimestamp;
   };
   // Opens the state, from the newest snapshot when it is not here, and reads what follows of the changelog
   // into the store, and above `watermark` into the buffer. Nobody appends to `log` meanwhile; it outlives the
@@ -143,6 +145,11 @@ class KvTablet : public std::enable_shared_from_this<KvTablet> {
   bool is_widening() const { return mark_.widened_to < spec_.table->schemas().widened_to(); }
   // Rows deleted or rewritten without a changelog record since the tablet was opened.
   uint64_t swept_rows() const { return swept_rows_; }
+  // Rewrites the store and its indexes in the background, without the rows that are deleted, replaced or
+  // expired now, and then raises mark().purged to `purged`. A failure is logged.
+  void start_purge(model::Timestamp purged);
+  // Whether a purge is working, rather than waiting for an older scan to end.
+  bool is_purging() const { return purger_.running() > 0 && !purge_waits_; }
 
   // --- kv_tablet_index.cc
   // One page of the rows that match, by the index if that is complete, and otherwise by a scan.
@@ -200,6 +207,9 @@ class KvTablet : public std::enable_shared_from_this<KvTablet> {
   async::Task<void> run_sweeper();
   async::Task<Status> sweep();
   async::Task<Status> await_earlier_puts();
+  void store_newest_mark();
+  async::Task<void> run_purge(model::Timestamp purged);
+  async::Task<Status> purge();
   async::Task<Result<std::optional<Buffer>>> sweep_from(Buffer from,
                                                         std::shared_ptr<const ValueCodec> values);
 
@@ -223,6 +233,9 @@ class KvTablet : public std::enable_shared_from_this<KvTablet> {
   uint64_t swept_rows_ = 0;
   async::WaitList table_changed_;
   async::TaskScope sweeper_;
+  async::Turns sweeps_{around_.loop};
+  bool purge_waits_ = false;
+  async::TaskScope purger_{around_.loop};
 };
 
 }  // namespace strom::kv

@@ -1,8 +1,9 @@
 // The background work of a KvTablet: a sweep (sweep.h) after a column was widened, and periodically under a
-// row TTL. Puts go on meanwhile.
+// row TTL, and a purge on request. Puts go on meanwhile.
 #include <algorithm>
 
 #include "base/logging.h"
+#include "kv/indexes.h"
 #include "kv/kv_tablet_call.h"
 #include "kv/sweep.h"
 
@@ -61,21 +62,59 @@ Task<void> KvTablet::run_sweeper() {
 }
 
 Task<Status> KvTablet::sweep() {
+  const auto turn = co_await sweeps_.next();
   const std::shared_ptr<Table> table = spec_.table;
   const bool widens = needs_widening();
   if (widens) STROM_CO_TRY(co_await await_earlier_puts());
   std::optional<Buffer> from = Buffer();
   while (from) from = STROM_CO_TRY(co_await sweep_from(*std::move(from), table->values()));
   if (!widens) co_return Status();
-  // Through the buffer, because the marks of the puts in it would undo this one.
   newest_.widened_to = table->schemas().widened_to();
+  store_newest_mark();
+  log_info("kv", "widened the stored rows bucket={} table={} schema={}", log_.bucket(), spec_.path,
+           table->schemas().latest_id());
+  co_return Status();
+}
+
+// Through the buffer, because the marks of the puts in it would undo this one.
+void KvTablet::store_newest_mark() {
   const size_t before = buffer_.bytes();
   buffer_.add(ChangeCopier().finish(newest_));
   track_buffer(before);
   apply_until(mark_.applied);
-  log_info("kv", "widened the stored rows bucket={} table={} schema={}", log_.bucket(), spec_.path,
-           table->schemas().latest_id());
-  co_return Status();
+}
+
+void KvTablet::start_purge(model::Timestamp purged) {
+  if (usable().ok() && purged > newest_.purged && purger_.running() == 0) purger_.spawn(run_purge(purged));
+}
+
+Task<void> KvTablet::run_purge(model::Timestamp purged) {
+  const Status done = co_await purge();
+  if (!usable().ok()) co_return;
+  if (!done.ok()) {
+    log_warn("kv", "KV purge failed, retrying bucket={} table={} reason={}", log_.bucket(), spec_.path,
+             done.error().message);
+    co_return;
+  }
+  STROM_CHECK(purged > newest_.purged, "two purges of bucket {} ran at once", log_.bucket());
+  newest_.purged = purged;
+  store_newest_mark();
+  log_info("kv", "purged KV store bucket={} table={} bytes={}", log_.bucket(), spec_.path, store_bytes());
+}
+
+Task<Status> KvTablet::purge() {
+  constexpr async::Duration kScanPoll = std::chrono::milliseconds(500);
+  // DELETE does not find an expired row.
+  if (spec_.table->info()->options.kv_ttl) STROM_CO_TRY(co_await sweep());
+  for (StorePurgeStep step; !step.done;) {
+    STROM_CO_TRY(usable());
+    auto work = [&] { return store_->purge(step); };
+    step = STROM_CO_TRY(co_await async::run_on(around_.runtime.pool(), around_.loop, work));
+    purge_waits_ = step.waits;
+    if (step.waits) co_await async::sleep_for(around_.loop, kScanPoll, &purger_.stop_source());
+  }
+  if (indexes_ == nullptr || closing_) co_return usable();
+  co_return co_await indexes_->rebuild(purger_.stop_source());
 }
 
 // Puts that began under the previous schema may still bring narrow rows into the store.

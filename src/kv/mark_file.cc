@@ -63,6 +63,8 @@ Result<FileMarks> parse_marks(std::string_view json) {
     if (schema > INT32_MAX) return malformed("a schema ID 'widened_to'");
     marks.holds.widened_to = model::SchemaId(static_cast<int32_t>(schema));
   }
+  if (document.contains("purged"))
+    marks.holds.purged = model::Timestamp(STROM_TRY(number(document, "purged", 0)));
   return marks;
 }
 
@@ -88,6 +90,8 @@ Status MarkFile::write(const FileMarks& marks) const {
   }
   if (marks.holds.widened_to > model::SchemaId(1))
     json += fmt::format(R"(,"widened_to":{})", marks.holds.widened_to);
+  if (marks.holds.purged > model::kNoTimestamp)
+    json += fmt::format(R"(,"purged":{})", marks.holds.purged.value);
   return replace(std::move(json));
 }
 

@@ -169,6 +169,11 @@ class MemoryStore final : public Store {
     return values;
   }
 
+  Result<StorePurgeStep> purge(StorePurgeStep) override {
+    STROM_TRY(flush());
+    return StorePurgeStep{.done = true};
+  }
+
   Status flush() override {
     std::lock_guard flushing(flush_mutex_);
     std::unique_lock lock(mutex_);

@@ -158,6 +158,7 @@ class Recovery {
     std::swap(state_, state);
     Status done;
     if (state_.store == nullptr || state_.applied.applied < log_.start_offset()) done = co_await prepare();
+    if (done.ok() && state_.applied.purged < spec_.purged) done = co_await take_purged_snapshot();
     if (done.ok()) {
       co_await open_indexes();
       done = co_await replay();
@@ -177,6 +178,7 @@ class Recovery {
   Task<void> open_indexes();
   Task<void> close();
   Task<Status> take_snapshot();
+  Task<Status> take_purged_snapshot();
   Task<bool> snapshot_pays();
   Task<Offset> changelog_start();
   Task<Result<std::optional<StateMark>>> download(bool has_gap);
@@ -318,6 +320,19 @@ Task<Status> Recovery::take_snapshot() {
                                     start, spec_.directory, had,
                                     mark ? "the latest snapshot also ends before the changelog starts"
                                          : "there is no snapshot"));
+}
+
+// The snapshot may be behind the store, since the local changelog has the rest. If it is unavailable, the
+// store stays.
+Task<Status> Recovery::take_purged_snapshot() {
+  const auto mark = co_await download(false);
+  if (mark.ok() && *mark && (*mark)->purged >= spec_.purged && (*mark)->applied >= log_.start_offset())
+    co_return co_await install(**mark);
+  if (!stop_.stop_requested()) {
+    log_warn("kv", "KV purge failed, retrying bucket={} table={} reason={}", log_.bucket(), spec_.path,
+             mark.ok() ? "no purged snapshot is usable" : mark.error().message);
+  }
+  co_return co_await on_directory(&StoreDirectory::remove_leftovers);
 }
 
 Task<Result<std::optional<StateMark>>> Recovery::download(bool has_gap) {

@@ -38,6 +38,7 @@ class RocksStore final : public Store, private FlushedStore {
     marks_->on_corruption(std::move(handler));
   }
   Result<StoreScrubStep> scrub(StoreScrubStep last) override;
+  Result<StorePurgeStep> purge(StorePurgeStep last) override;
   void mark_corrupt(std::string_view reason) override;
 
  private:
@@ -48,6 +49,10 @@ class RocksStore final : public Store, private FlushedStore {
   Status verify_live_file(uint64_t number, uint64_t size, VerifyDepth depth);
   Status verify_live_manifest();
   Status verify_sizes_and_manifest();
+
+  // --- rocks_store_purge.cc
+  Status note_rewritten(const rocksdb::Status& status);
+  Status replace_manifest();
 
   size_t open_bytes() const override;
   uint64_t writes() const override;

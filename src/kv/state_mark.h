@@ -23,6 +23,8 @@ struct StateMark {
   std::optional<int64_t> row_count{0};  // nothing: not known, as with the changelog image WAL or row TTL
   std::optional<IdRange> ids;
   model::SchemaId widened_to{1};  // no row has a narrower column type than this schema
+  // No file has a row that was deleted or replaced before this model::TableRegistration::purged.
+  model::Timestamp purged = model::kNoTimestamp;
   friend bool operator==(const StateMark&, const StateMark&) = default;
 };
 

@@ -84,6 +84,14 @@ struct StoreScrubStep {
   bool done = false;
 };
 
+// Progress of a purge, which rewrites one range of keys per step. A default value is the start.
+struct StorePurgeStep {
+  std::optional<uint64_t> version = std::nullopt;  // of the files at the start
+  std::string from = {};                           // the first key of the next step
+  bool waits = false;  // The step did nothing, because a cursor from before the start is still open.
+  bool done = false;
+};
+
 class Store {
  public:
   // Closes it, which may wait for the disk; what was not flushed is lost, as after a crash. No call is
@@ -120,6 +128,8 @@ class Store {
   virtual Result<StateMark> checkpoint(const std::string& directory) = 0;
   // Verifies the next file on the disk. A corrupt file makes the store corrupt.
   virtual Result<StoreScrubStep> scrub(StoreScrubStep last) = 0;
+  // After the last step, no file has a key or value that was deleted or replaced before the first.
+  virtual Result<StorePurgeStep> purge(StorePurgeStep last) = 0;
   // Fails all further writes and checkpoints; the next open discards the store.
   virtual void mark_corrupt(std::string_view reason) = 0;
 };

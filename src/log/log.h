@@ -137,9 +137,7 @@ class Log {
   const WriterState& writers() const { return writers_; }
   const TransactionState& transactions() const { return writers_.transactions(); }
   // These work like those of TransactionState.
-  void note_committed(model::Offset high_watermark) {
-    writers_.transactions().note_committed(high_watermark);
-  }
+  void note_committed(model::Offset end) { writers_.transactions().note_committed(end); }
   void mark_transactions_known(bool had_aborts) { writers_.transactions().mark_known(had_aborts); }
   // The log may have lost data at this offset, and so the markers of transactions that began before it. The
   // owner sets it, and it is not stored.
@@ -205,6 +203,7 @@ class Log {
   void set_segment_bytes(std::optional<uint64_t> bytes) {
     segment_config_.segment_bytes = bytes.value_or(spec_.config.segment_bytes);
   }
+  uint64_t segment_bytes() const { return segment_config_.segment_bytes; }
   // Ends the active segment, if it has batches.
   async::Task<Status> roll();
   // Syncs what was written when it was called, and moves the recovery point.

@@ -137,6 +137,7 @@ std::string KvSnapshot::to_json() const {
   if (row_count) json["row_count"] = *row_count;
   if (!ids.empty()) json["auto_inc_id_range"] = json_of(ids);
   if (widened_to > SchemaId(1)) json["widened_to"] = widened_to.value;
+  if (purged != kNoTimestamp) json["purged"] = purged.value;
   if (tagged_values) json["value_layout"] = kTaggedValueLayout;
   return dump_json(json);
 }
@@ -155,6 +156,7 @@ Result<KvSnapshot> KvSnapshot::parse_json(std::string_view text) {
                       .log_offset = Offset(STROM_TRY(document.int64("log_offset"))),
                       .row_count = STROM_TRY(document.optional_int64("row_count")),
                       .ids = STROM_TRY(ids_from(document))};
+  if (document.find("purged") != nullptr) snapshot.purged = Timestamp(STROM_TRY(document.int64("purged")));
   if (document.find("widened_to") != nullptr)
     snapshot.widened_to = SchemaId(STROM_TRY(document.int32("widened_to")));
   if (snapshot.widened_to < SchemaId(1))

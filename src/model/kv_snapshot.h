@@ -45,8 +45,9 @@ struct KvSnapshot {
   Offset log_offset;                      // the changelog goes on from here
   std::optional<int64_t> row_count;
   std::vector<KvSnapshotIds> ids;
-  SchemaId widened_to{1};      // no row has a narrower column type than this schema
-  bool tagged_values = false;  // table.kv.value-layout-version is 2
+  SchemaId widened_to{1};           // no row has a narrower column type than this schema
+  bool tagged_values = false;       // table.kv.value-layout-version is 2
+  Timestamp purged = kNoTimestamp;  // See kv::StateMark.
 
   std::vector<KvSnapshotFile> files() const;  // shared and exclusive
   uint64_t total_bytes() const;               // of all files that it refers to

@@ -14,11 +14,12 @@ namespace strom::model {
 
 struct KvSnapshotNode {
   int64_t id = 0;
-  Offset log_offset;          // the changelog goes on from here
-  std::string metadata_path;  // URI of the KvSnapshot document
-  uint64_t bytes = 0;         // of all its files; 0 in nodes that Fluss wrote
-  uint64_t added_bytes = 0;   // of those that no snapshot before it had; likewise
-  SchemaId widened_to{1};     // see KvSnapshot
+  Offset log_offset;                // the changelog goes on from here
+  std::string metadata_path;        // URI of the KvSnapshot document
+  uint64_t bytes = 0;               // of all its files; 0 in nodes that Fluss wrote
+  uint64_t added_bytes = 0;         // of those that no snapshot before it had; likewise
+  SchemaId widened_to{1};           // see KvSnapshot
+  Timestamp purged = kNoTimestamp;  // See kv::StateMark.
 
   std::string to_json() const;
   static Result<KvSnapshotNode> parse_json(std::string_view json);  // kUnknownServerError

@@ -60,6 +60,8 @@ std::string TableRegistration::to_json() const {
   json["bucket_count"] = bucket_count;
   if (bucket_count_epoch > 0) json["bucket_count_epoch"] = bucket_count_epoch;
   if (initial_bucket_count) json["initial_bucket_count"] = *initial_bucket_count;
+  if (enforces_ttl) json["enforces_ttl"] = true;
+  if (purged != kNoTimestamp) json["purged"] = purged.value;
   json["properties"] = json_of(properties);
   json["custom_properties"] = json_of(custom_properties);
   if (remote_data_dir) json["remote_data_dir"] = *remote_data_dir;
@@ -80,6 +82,8 @@ Result<TableRegistration> TableRegistration::parse_json(std::string_view json) {
   if (object.find("bucket_count_epoch") != nullptr)
     table.bucket_count_epoch = STROM_TRY(object.int64("bucket_count_epoch"));
   table.initial_bucket_count = STROM_TRY(object.optional_int32("initial_bucket_count"));
+  table.enforces_ttl = STROM_TRY(object.boolean_or("enforces_ttl", false));
+  if (object.find("purged") != nullptr) table.purged = Timestamp(STROM_TRY(object.int64("purged")));
   table.properties = STROM_TRY(object.properties("properties"));
   table.custom_properties = STROM_TRY(object.properties("custom_properties"));
   table.remote_data_dir = STROM_TRY(object.optional_text("remote_data_dir"));

@@ -48,6 +48,11 @@ struct TableRegistration {
   int64_t bucket_count_epoch = 0;  // above 0: partitions may differ in their bucket counts
   // Before the first rescale: the count of the partitions that store none.
   std::optional<int32_t> initial_bucket_count = std::nullopt;
+  // Whether segments are closed by their age. A table from before release 0.5 may have rows that have
+  // outlived its TTL, so it gets this only when a user sets the TTL.
+  bool enforces_ttl = false;
+  // The time of the latest DELETE with PURGE of a primary-key table. Each one raises it.
+  Timestamp purged = kNoTimestamp;
 
   // The descriptor must have a bucket count (kInvalidTable): system defaults are applied before.
   static Result<TableRegistration> make(TableId id, const TableDescriptor& descriptor,

@@ -31,7 +31,9 @@ Result<TableInfo> make_table_info(TablePath path, const TableRegistration& regis
                    .created = registration.created,
                    .modified = registration.modified,
                    .bucket_count_epoch = registration.bucket_count_epoch,
-                   .initial_bucket_count = registration.initial_bucket_count};
+                   .initial_bucket_count = registration.initial_bucket_count,
+                   .enforces_ttl = registration.enforces_ttl,
+                   .purged = registration.purged};
 }
 
 }  // namespace strom::model

@@ -35,6 +35,9 @@ struct TableInfo {
   Timestamp modified = kNoTimestamp;
   int64_t bucket_count_epoch = 0;
   std::optional<int32_t> initial_bucket_count = std::nullopt;  // only if read from the metadata store
+  // TableRegistration describes these two.
+  bool enforces_ttl = false;
+  Timestamp purged = kNoTimestamp;
 
   bool has_primary_key() const { return schema.has_primary_key(); }
   bool has_bucket_key() const { return !bucket_keys.empty(); }
@@ -42,6 +45,15 @@ struct TableInfo {
   bool is_topic() const { return !options.topic.name.empty(); }
   bool is_diskless() const { return options.storage == TableStorage::kObject; }
   bool is_auto_partitioned() const { return is_partitioned() && options.auto_partition.enabled; }
+  // Whether log segments expire by their age.
+  bool has_log_ttl() const {
+    return options.topic.deletes && options.log_ttl > Millis(0) && options.log_local_ttl != Millis(0);
+  }
+  // Whether records can outlive that TTL indefinitely. Topics and diskless tables always close their
+  // segments.
+  bool keeps_overdue_records() const {
+    return has_log_ttl() && !enforces_ttl && !is_topic() && !is_diskless();
+  }
   // Whether a partition may have another bucket count than the table.
   bool is_rescaled() const { return bucket_count_epoch > 0; }
   // Of a table that was read from the metadata store.

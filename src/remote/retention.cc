@@ -1,5 +1,7 @@
 #include "remote/retention.h"
 
+#include <utility>
+
 namespace strom::remote {
 
 using model::Offset;
@@ -76,6 +78,23 @@ Offset size_bound(std::span<const log::SegmentInfo> local, const model::RemoteLo
     // The size of a file that overlaps another one would count some rows twice.
     if (segment->start == segment->logical_start && segment->end == segment->logical_end)
       newer += segment->bytes;
+  }
+  return Offset(0);
+}
+
+Offset tail_start(std::span<const log::SegmentInfo> local, const model::RemoteLogManifest* remote,
+                  uint64_t segment_bytes) {
+  uint64_t newer = 0;
+  const auto overflows = [&](uint64_t bytes) {
+    return std::exchange(newer, newer + bytes) > 0 && newer > segment_bytes;
+  };
+  for (auto segment = local.rbegin(); segment != local.rend(); ++segment) {
+    if (overflows(segment->bytes)) return segment->end_offset;
+  }
+  if (remote == nullptr) return Offset(0);
+  for (auto segment = remote->segments.rbegin(); segment != remote->segments.rend(); ++segment) {
+    if (segment->logical_end <= local.front().base_offset && overflows(segment->bytes))
+      return segment->logical_end;
   }
   return Offset(0);
 }

@@ -77,4 +77,10 @@ struct Retention {
 model::Offset size_bound(std::span<const log::SegmentInfo> local, const model::RemoteLogManifest* remote,
                          uint64_t bytes);
 
+// Returns the start of the newest segments that together fit into one of `segment_bytes`, which would still
+// be active had nothing closed them early. They include the last record. `remote` may be null or stale, which
+// can only lower the result.
+model::Offset tail_start(std::span<const log::SegmentInfo> local, const model::RemoteLogManifest* remote,
+                         uint64_t segment_bytes);
+
 }  // namespace strom::remote

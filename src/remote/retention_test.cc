@@ -40,5 +40,37 @@ TEST(SizeBound, KeepsTheLimitAndLessThanOneMoreSegment) {
   }
 }
 
+TEST(TailStart, KeepsWhatOneActiveSegmentWouldHold) {
+  using model::Offset;
+  constexpr uint64_t kSegmentBytes = 100;
+  std::mt19937_64 random(26);
+  for (int round = 0; round < 2000; ++round) {
+    std::vector<log::SegmentInfo> by_size(1, {Offset(0), Offset(0)});
+    std::vector<log::SegmentInfo> early = by_size;
+    const auto roll = [](auto& log) { log.push_back({log.back().end_offset, log.back().end_offset}); };
+    for (uint64_t batches = 1 + (random() % 20); batches > 0; --batches) {
+      const uint64_t bytes = 1 + (random() % (random() % 8 == 0 ? 150 : 30));
+      const bool is_full = by_size.back().bytes + bytes > kSegmentBytes;
+      for (auto* log : {&by_size, &early}) {
+        if (is_full && log->back().bytes > 0) roll(*log);
+        log->back().bytes += bytes;
+        log->back().end_offset = log->back().end_offset + 1;
+      }
+      if (random() % 3 == 0) roll(early);
+    }
+    ASSERT_EQ(tail_start(by_size, nullptr, kSegmentBytes), by_size.back().base_offset) << round;
+    const Offset tail = tail_start(early, nullptr, kSegmentBytes);
+    ASSERT_LE(tail, by_size.back().base_offset) << round;
+    const size_t uploaded = random() % early.size();
+    model::RemoteLogManifest manifest;
+    for (const log::SegmentInfo& one : std::span(early).first(uploaded)) {
+      manifest.segments.push_back(
+          {"", one.base_offset, one.end_offset, one.base_offset, one.end_offset, {}, one.bytes});
+    }
+    ASSERT_EQ(tail_start(std::span(early).subspan(uploaded), &manifest, kSegmentBytes), tail) << round;
+    ASSERT_LE(tail_start(std::span(early).subspan(uploaded), nullptr, kSegmentBytes), tail) << round;
+  }
+}
+
 }  // namespace
 }  // namespace strom::remote

@@ -17,7 +17,8 @@ kv::StateMark mark_of(const KvSnapshot& snapshot) {
   kv::StateMark mark{.applied = snapshot.log_offset,
                      .row_count = snapshot.row_count,
                      .ids = std::nullopt,
-                     .widened_to = snapshot.widened_to};
+                     .widened_to = snapshot.widened_to,
+                     .purged = snapshot.purged};
   if (!snapshot.ids.empty()) {
     const model::KvSnapshotIds& ids = snapshot.ids.front();  // a table has one such column at most
     mark.ids = kv::IdRange{ids.column_id, ids.start, ids.end + 1};

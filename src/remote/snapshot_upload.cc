@@ -60,7 +60,8 @@ class Upload {
                  .log_offset = what_.mark.applied,
                  .row_count = what_.mark.row_count,
                  .widened_to = what_.mark.widened_to,
-                 .tagged_values = what_.tagged_values};
+                 .tagged_values = what_.tagged_values,
+                 .purged = what_.mark.purged};
     if (const auto& ids = what_.mark.ids) snapshot_.ids.push_back({ids->column_id, ids->next, ids->end - 1});
     Status done = co_await copy_all();
     if (done.ok()) co_return std::move(snapshot_);

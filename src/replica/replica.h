@@ -24,6 +24,7 @@
 #include "replica/ingest_holds.h"
 #include "replica/lake_state.h"
 #include "replica/leadership.h"
+#include "replica/log_ages.h"
 #include "replica/metrics.h"
 #include "replica/ports.h"
 #include "replica/rack_reader.h"
@@ -256,6 +257,9 @@ class Replica : public std::enable_shared_from_this<Replica> {
   const kv::KvTablet* state_if_open() const { return kv_.get(); }
   // Up to where the KV store of a standby has the changelog; nothing unless such a store is open.
   std::optional<model::Offset> standby_offset() const;
+  // Returns what owns the KV files of a follower, even if that is no standby. Returns null until the follower
+  // has caught up with a leader.
+  Standby* follower_store();
   // May read the store's mark file.
   async::Task<StoreReadiness> store_readiness();
   // Opens a state whose store has failed. Not while lead_or_follow() runs; errors and `stop` as there.
@@ -376,7 +380,6 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void review_start_offset();
   async::Task<void> fill_start_offset();
   void apply_mirror_rules(remote::Retention& retention, model::Offset& size_bound) const;
-  async::Task<bool> is_mirrored_and_expired(log::SegmentInfo active, remote::Retention rule);
   // replica_topic.cc
   async::Task<Result<log::ReadResult>> read_topic(log::ReadRequest request, ReadSchema target,
                                                   rpc::Payload& records);
@@ -406,7 +409,6 @@ class Replica : public std::enable_shared_from_this<Replica> {
   async::Task<Status> cut(MatchStep step, std::string writers);
   // replica_tiers.cc
   void apply_topic_options();
-  bool is_due_to_roll(const log::SegmentInfo& active, model::Timestamp now);
   // replica_kv.cc
   Result<std::shared_ptr<kv::KvTablet>> open_kv() const;
   async::Task<Status> open_state(const model::LeaderAndIsr& role, async::StopSource& stop);
@@ -415,6 +417,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   model::Offset apply_until(model::Offset end);
   // replica_standby.cc
   bool is_standby() const;
+  void create_standby();
   void update_standby();
   // From where retention keeps the changelog of a primary-key table.
   model::Offset changelog_needed_from() const;
@@ -466,8 +469,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   model::Offset min_retain_{0};       // of a primary-key table
   model::Offset deleted_before_{0};   // by DeleteRecords, or in the source of a mirror
   bool fills_start_ = false;          // fill_start_offset() runs
-  // The active segment of a topic, as it was when a retention check first found records in it.
-  std::optional<log::SegmentInfo> first_seen_active_;
+  TopicSegmentAge active_age_;
+  model::Offset expirable_end_{0};        // The server's options let overdue rows expire up to here.
   std::vector<model::Offset> overtaken_;  // the first offsets of those that are is_overtaken
   bool repairs_transactions_ = false;     // repair_transactions() runs
   std::unique_ptr<Durability> durability_;

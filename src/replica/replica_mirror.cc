@@ -52,15 +52,4 @@ void Replica::apply_mirror_rules(remote::Retention& retention, Offset& size_boun
   }
 }
 
-// The commit times of mirrored records say nothing of their age, so the active segment needs its index too.
-Task<bool> Replica::is_mirrored_and_expired(log::SegmentInfo active, remote::Retention rule) {
-  if (active.bytes == 0 || rule.ttl <= Millis(0) ||
-      active.end_offset > std::min({rule.mirrored.end, rule.source_start, high_watermark_}))
-    co_return false;
-  const auto spans = co_await log_->record_times(active.base_offset, {});
-  if (!spans.ok()) co_return false;
-  active.max_record_time = log::max_record_time(*spans);
-  co_return rule.is_expired(rule.aged_from(active));
-}
-
 }  // namespace strom::replica

@@ -74,7 +74,7 @@ ReplicaSet::ReplicaSet(async::EventLoop& loop, Surroundings around, Config confi
       config_(std::move(config)),
       server_(config_.fetch.server),
       idle_(loop),
-      standby_limits_(config_.standby_stores ? std::make_shared<StandbyLimits>(loop) : nullptr),
+      standby_limits_(std::make_shared<StandbyLimits>(loop, config_.standby_stores)),
       fetcher_(states_.runtime, loop, around.peers, config_.fetch,
                [this](std::shared_ptr<Replica> replica, Error reason) {
                  scope_.spawn(fail_later(std::move(replica), std::move(reason)));

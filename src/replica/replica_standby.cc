@@ -12,7 +12,8 @@ using async::Task;
 using model::Offset;
 
 bool Replica::is_standby() const {
-  return config_.standby_limits != nullptr && table_->has_primary_key() && !leads_ && !closed_ &&
+  return config_.standby_limits != nullptr && config_.standby_limits->keeps_stores &&
+         table_->has_primary_key() && !leads_ && !closed_ &&
          contains(state_.standby_replicas, config_.server);
 }
 
@@ -20,12 +21,22 @@ std::optional<Offset> Replica::standby_offset() const {
   return standby_ != nullptr ? standby_->offset() : std::nullopt;
 }
 
+void Replica::create_standby() {
+  if (standby_ != nullptr) return;
+  standby_ = std::make_shared<Standby>(*config_.states, *config_.standby_limits, *log_,
+                                       [this] { return standby_spec(); });
+}
+
+Standby* Replica::follower_store() {
+  if (!next_copy() || match_ || !had_all_committed_) return nullptr;
+  if (!is_standby()) create_standby();
+  return standby_.get();
+}
+
 // Only with a watermark that the leader has confirmed: rows below it are never truncated (INV-6).
 void Replica::update_standby() {
   if (!is_standby()) return;
-  if (standby_ == nullptr)
-    standby_ = std::make_shared<Standby>(*config_.states, *config_.standby_limits, *log_,
-                                         [this] { return standby_spec(); });
+  create_standby();
   standby_->follow(high_watermark_);
   standby_->release(min_retain_);
 }

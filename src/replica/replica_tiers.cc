@@ -23,10 +23,13 @@ remote::Retention Replica::retention(model::Timestamp now) const {
                               .released = deleted_before_,
                               .base_end = tiers_.base_end()};
   Offset excess(0);
-  if (options.topic.deletes && options.topic.retention_bytes >= 0) {
-    const auto& copy = tiers_.last_remote();
-    excess = remote::size_bound(log_->segments(), copy != nullptr ? &copy->manifest : nullptr,
-                                static_cast<uint64_t>(options.topic.retention_bytes));
+  const auto* copy = tiers_.last_remote() != nullptr ? &tiers_.last_remote()->manifest : nullptr;
+  if (options.topic.deletes && options.topic.retention_bytes >= 0)
+    excess = remote::size_bound(log_->segments(), copy, static_cast<uint64_t>(options.topic.retention_bytes));
+  // A backup or a full disk closes segments early, which must not delete the only copy of overdue rows.
+  if (table_->keeps_overdue_records() && !table_->has_primary_key() && !options.lake_enabled) {
+    const Offset tail = remote::tail_start(log_->segments(), copy, log_->segment_bytes());
+    retention.lake_end = std::max({tail, deleted_before_, expirable_end_});
   }
   if (table_->is_topic()) apply_mirror_rules(retention, excess);
   retention.released = std::max(retention.released, excess);
@@ -58,27 +61,21 @@ void Replica::apply_topic_options() {
   if (table_->is_topic()) tiers_.set_kind(topic.compacts ? Kind::kCompactedTopic : Kind::kTopic);
 }
 
-// A segment does not store when it began, so its age counts from the newest record that the first check saw.
-bool Replica::is_due_to_roll(const log::SegmentInfo& active, model::Timestamp now) {
-  if (!table_->is_topic() || active.max_timestamp == model::kNoTimestamp) return false;
-  if (!first_seen_active_ || first_seen_active_->base_offset != active.base_offset)
-    first_seen_active_ = active;
-  return now - first_seen_active_->max_timestamp >= table_->options.topic.segment_age.count();
-}
-
 Task<Status> Replica::expire_segments(model::Timestamp now, bool roll_active) {
   auto self = shared_from_this();
   if (closed_) co_return Status();
   if (standby_ != nullptr) standby_->release(min_retain_);
+  if (roll_active) expirable_end_ = high_watermark_;
   const log::SegmentInfo active = log_->segments().back();
   const remote::Retention rule = retention(now);
   roll_active = roll_active || table_->is_topic();  // Kafka empties an idle partition too.
   // Only closed segments are deleted, so released rows must not stay in the active one.
   bool rolls =
-      (active.base_offset < rule.released && active.bytes > 0) || is_due_to_roll(active, now) ||
+      (active.base_offset < rule.released && active.bytes > 0) ||
+      (table_->is_topic() && active_age_.has_reached(table_->options.topic.segment_age, active, now)) ||
       (roll_active && rule.is_locally_expired(active.max_timestamp) && active.end_offset <= high_watermark_);
   if (!rolls && rule.mirrored.end > active.base_offset) {
-    rolls = co_await is_mirrored_and_expired(active, rule);
+    rolls = co_await is_mirrored_and_expired(*log_, active, rule);
     if (closed_) co_return Status();
   }
   if (rolls) STROM_CO_TRY(co_await log_->roll());

@@ -5,6 +5,7 @@
 #include "async/backoff.h"
 #include "base/logging.h"
 #include "kv/indexes.h"
+#include "kv/mark_file.h"
 #include "kv/sweep.h"
 
 namespace strom::replica {
@@ -49,6 +50,11 @@ void Standby::refresh() {
   changed_.notify_all();
 }
 
+void Standby::request_purge(model::Timestamp purged) {
+  requested_purge_ = purged;
+  changed_.notify_all();
+}
+
 void Standby::retire() {
   target_.reset();
   interrupt();
@@ -66,7 +72,15 @@ Task<void> Standby::run() {
       co_await close_store(true);
       continue;
     }
-    const bool is_due = states_.loop.now() >= purge_at_ || needs_flush() || (table_changed_ && offset_);
+    const bool needs_purge = requested_purge_ > purged_;
+    if (!target_ && needs_purge) {
+      if (const Status removed = co_await remove_unpurged_store(); !removed.ok())
+        log_warn("replica", "KV purge failed, retrying bucket={} reason={}", log_.bucket(),
+                 removed.error().message);
+      continue;
+    }
+    const bool is_due =
+        states_.loop.now() >= purge_at_ || needs_flush() || (table_changed_ && offset_) || needs_purge;
     if (!target_ || (*target_ <= offset_.value_or(Offset(0)) && !is_due)) {
       co_await changed_.wait({target_ ? purge_at_ : async::Instant::never(), &scope_.stop_source()});
       continue;
@@ -89,7 +103,9 @@ Task<void> Standby::run() {
 Task<Status> Standby::catch_up() {
   table_changed_ = false;
   auto spec = STROM_CO_TRY(co_await make_spec_());
-  const bool rebuilds = !offset_ || *offset_ < log_.start_offset();
+  spec.purged = std::exchange(requested_purge_, model::kNoTimestamp);
+  replacing_ = offset_ && spec.purged > purged_;
+  const bool rebuilds = !offset_ || *offset_ < log_.start_offset() || replacing_;
   StandbyLimits::Slots& slots = rebuilds ? limits_.rebuilding : limits_.tailing;
   while (slots.free == 0 && !scope_.stopping()) co_await slots.freed.wait(scope_.until_stopped());
   Status done;
@@ -102,6 +118,7 @@ Task<Status> Standby::catch_up() {
     round_.reset();
     offset_ = state_.store != nullptr ? std::optional(state_.applied.applied) : std::nullopt;
     if (offset_ && rebuilds) durable_ = state_.store->opened_at().applied;
+    if (offset_) purged_ = state_.applied.purged;
     tailing_ = !rebuilds;
   }
   if (slots.free > 0) slots.freed.notify_one();
@@ -150,6 +167,24 @@ Task<Status> Standby::purge(std::shared_ptr<kv::Table> table, int64_t replayed) 
   co_return Status();
 }
 
+// A former leader or standby has left it. The snapshot and the changelog have all its current rows.
+Task<Status> Standby::remove_unpurged_store() {
+  STROM_CHECK(state_.store == nullptr);
+  const model::Timestamp wanted = std::exchange(requested_purge_, model::kNoTimestamp);
+  const std::string directory = STROM_CO_TRY(co_await make_spec_()).directory;
+  auto work = [&]() -> Status {
+    const kv::MarkFile file(states_.runtime.disk(), directory);
+    if (!states_.runtime.disk().may_exist(directory)) return {};
+    if (!file.exists()) return states_.stores.remove(directory);
+    const auto marks = file.read();
+    if (!marks.ok() && marks.code() != ErrorCode::kCorruptRecord) return marks.error();
+    return marks.ok() && marks->holds.purged >= wanted ? Status() : states_.stores.remove(directory);
+  };
+  STROM_CO_TRY(co_await async::run_on(states_.runtime.pool(), states_.loop, work));
+  purged_ = wanted;
+  co_return Status();
+}
+
 Task<void> Standby::note_failure(Error error) {
   if (++failures_ <= kToleratedStandbyFailures) co_return;
   log_warn("replica", "standby KV store failed, retrying bucket={} reason={}", log_.bucket(), error.message);
@@ -174,7 +209,7 @@ Task<void> Standby::close_store(bool flush) {
 Task<void> Standby::finish(async::StopSource& stop) {
   async::StopCallback with_server;
   with_server.arm(&stop, [](void* self) { static_cast<Standby*>(self)->interrupt(); }, this);
-  if (stop.stop_requested()) interrupt();
+  if (stop.stop_requested() || replacing_) interrupt();
   co_await scope_.stop();
   if (failures_ > 0) co_await close_store(true);
 }

@@ -21,11 +21,12 @@ struct StandbyLimits {
     size_t free;
     async::WaitList freed;
   };
-  explicit StandbyLimits(async::EventLoop& loop)
-      : rebuilding{2, async::WaitList(loop)}, tailing{8, async::WaitList(loop)} {}
+  StandbyLimits(async::EventLoop& loop, bool keeps)
+      : rebuilding{2, async::WaitList(loop)}, tailing{8, async::WaitList(loop)}, keeps_stores(keeps) {}
 
   Slots rebuilding;  // opening a store and catching up, which may take minutes
   Slots tailing;
+  bool keeps_stores;  // If false, no follower on this server opens a store.
 };
 
 class Standby {
@@ -42,6 +43,11 @@ class Standby {
   void release(model::Offset offset);
   // The table has changed. Its indexes follow, even if no write comes.
   void refresh();
+  // A committed snapshot below the high watermark has this StateMark::purged. It replaces a store with a
+  // lower one. If the standby is retired, such a store is deleted. The caller repeats this until purged()
+  // agrees.
+  void request_purge(model::Timestamp purged);
+  model::Timestamp purged() const { return purged_; }
   // Closes the store in the background, until the next follow(). Its files stay.
   void retire();
   // Nothing while no store is open.
@@ -66,6 +72,7 @@ class Standby {
   bool needs_flush() const { return offset_ && durable_ < released_ && released_ <= *offset_; }
   async::Task<Status> flush();
   async::Task<Status> purge(std::shared_ptr<kv::Table> table, int64_t replayed);
+  async::Task<Status> remove_unpurged_store();
   async::Task<void> note_failure(Error error);
   async::Task<void> close_store(bool flush);
   void interrupt();
@@ -78,6 +85,9 @@ class Standby {
   std::optional<model::Offset> offset_;
   model::Offset durable_{0};
   model::Offset released_{0};
+  model::Timestamp purged_ = model::kNoTimestamp;
+  model::Timestamp requested_purge_ = model::kNoTimestamp;
+  bool replacing_ = false;  // The catch_up() in progress downloads a purged snapshot.
   bool table_changed_ = false;
   bool tailing_ = false;                    // the last catch_up() was no rebuild
   std::optional<model::Offset> target_;     // nothing: retired

@@ -141,6 +141,7 @@ STROM_API(kBackupHold, 20073, "STROM_BACKUP_HOLD", 0, 0, kCoordinator, kAdmin, k
 STROM_API(kDeleteRecords, 20075, "STROM_DELETE_RECORDS", 0, 0, kCoordinator, kControl, kInternal, kCluster,
           DeleteRecords)
 STROM_API(kTruncateLog, 20076, "STROM_TRUNCATE_LOG", 0, 0, kCoordinator, kAdmin, kDrop, kTable, TruncateLog)
+STROM_API(kPurgeRows, 20077, "STROM_PURGE_ROWS", 0, 0, kCoordinator, kAdmin, kWrite, kTable, PurgeRows)
 STROM_API(kListTableOffsets, 20080, "STROM_LIST_TABLE_OFFSETS", 0, 0, kTablet, kRead, kDescribe, kTable,
           ListTableOffsets)
 STROM_API(kListGroups, 20090, "STROM_LIST_GROUPS", 0, 0, kTablet, kAdmin, kDescribe, kGroup, ListGroups)

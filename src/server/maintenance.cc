@@ -7,6 +7,7 @@
 #include "server/lake/clearance.h"
 #include "server/metadata/cached_reads.h"
 #include "server/storage/ingest_holds.h"
+#include "server/storage/kv_purges.h"
 #include "server/tablet/lake_offsets.h"
 
 namespace strom::server {
@@ -28,6 +29,14 @@ Task<bool> flush(TabletShard& shard) {
 
 Task<bool> expire(TabletShard& shard, model::Timestamp now, bool roll_active) {
   co_await shard.replicas.expire_segments(now, roll_active);
+  co_return true;
+}
+
+Task<bool> roll_aged_segments(TabletShard& shard, model::Timestamp now) {
+  std::vector<std::shared_ptr<replica::Replica>> all;
+  for (const auto& [bucket, replica] : shard.replicas.replicas()) all.push_back(replica);
+  // A log reports its own failures.
+  for (const auto& one : all) (void)co_await replica::roll_aged_segment(one, now);
   co_return true;
 }
 
@@ -72,6 +81,7 @@ void Maintenance::start(rpc::Channel& coordinator, std::function<void()> checkpo
   scope_.spawn(repeat(options_.get(option::kScannerExpirationInterval), &Maintenance::expire_scanners));
   scope_.spawn(repeat(options_.get(option::kLogRetentionCheckInterval), &Maintenance::remove_orphans));
   scope_.spawn(remove_orphans());
+  scope_.spawn(repeat(options_.get(option::kLogRetentionCheckInterval), &Maintenance::purge_stores));
   scope_.spawn(check_logs());  // one may have failed before
   scope_.spawn(follow_lake_offsets(services_, scope_));
   scope_.spawn(follow_ingest_holds(services_, options_, scope_));
@@ -164,10 +174,16 @@ Task<void> Maintenance::expire_segments() {
   const model::Timestamp now = services_.now();
   const bool roll = options_.get(option::kLogRetentionRollActiveSegment);
   for (size_t shard = 0; shard < services_.tablet_shards(); ++shard) {
+    if (roll || !options_.is_set(option::kLogRetentionRollActiveSegment))
+      co_await services_.tablet(
+          shard, [now](TabletShard& tablet) { return roll_aged_segments(tablet, now); }, false);
     co_await services_.tablet(
         shard, [now, roll](TabletShard& tablet) { return expire(tablet, now, roll); }, false);
   }
+  for (const auto& directory : directories_.all()) co_await directory->wipe_journals(scope_.loop());
 }
+
+Task<void> Maintenance::purge_stores() { return purge_kv_stores(services_, scope_); }
 
 Task<void> Maintenance::expire_scanners() {
   for (size_t shard = 0; shard < services_.tablet_shards(); ++shard) {

@@ -36,6 +36,7 @@ class Maintenance {
   async::Task<void> review_in_sync();
   async::Task<void> expire_writers();
   async::Task<void> expire_segments();
+  async::Task<void> purge_stores();
   async::Task<void> expire_scanners();
   async::Task<void> remove_orphans();
   async::Task<void> flush_idle_states();

@@ -150,11 +150,9 @@ Result<Plan> alter_properties(const State& state, const Settings& settings, cons
   STROM_TRY(validate_alter_properties(current, table_keys));
   STROM_TRY(check_bucket_count_property(table, event.set));
   STROM_TRY(alter_sequence_groups(altered, event));
+  if (event.enforces_ttl) altered.registration.enforces_ttl = true;
   Plan plan;
-  if (altered.registration.properties == table.registration.properties &&
-      altered.registration.custom_properties == table.registration.custom_properties) {
-    return plan;
-  }
+  if (altered.registration == table.registration) return plan;
   // Descriptors are ordered by this time, so it must not follow a clock that goes back.
   altered.registration.modified = std::max(now, table.registration.modified);
   // Checked before table_info(), which expects properties that can be read.
@@ -184,6 +182,19 @@ Result<Plan> alter_properties(const State& state, const Settings& settings, cons
   return plan;
 }
 
+Result<Plan> raise_purge_time(const State& state, TableState table, Timestamp now) {
+  if (!table.schema.has_primary_key())
+    return make_error(ErrorCode::kNonPrimaryKeyTable,
+                      "table {} has no primary key, so it has no KV stores to purge", table.path);
+  table.registration.purged = std::max(now, table.registration.purged + 1);
+  Plan plan;
+  plan.writes.push_back(
+      Operation::set(model::node_paths::table(table.path), to_buffer(table.registration.to_json())));
+  tell_table(state, table, plan);
+  plan.changes.push_back(PutTable{std::move(table)});
+  return plan;
+}
+
 }  // namespace
 
 Plan plan_alter_table(const State& state, const Settings& settings, const AlterTable& event, Timestamp now) {
@@ -198,6 +209,7 @@ Plan plan_alter_table(const State& state, const Settings& settings, const AlterT
   const bool sets_starts = event.mirror != 0 && event.set.contains(model::kStartOffsetsKey);
   auto made = event.mark              ? plan_mark_change(state, *table, *event.mark, now)
               : event.rescale         ? plan_rescale(state, settings, *table, event, now)
+              : event.purges          ? raise_purge_time(state, *table, now)
               : sets_starts           ? plan_start_offsets(state, *table, event)
               : event.columns.empty() ? alter_properties(state, settings, *table, event, now)
                                       : alter_columns(state, settings, *table, event);

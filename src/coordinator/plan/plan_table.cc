@@ -96,6 +96,7 @@ Plan plan_create_table(const State& state, const Settings& settings, const Creat
       descriptor->is_partitioned() ? settings.remote_data_dir : take_remote_dir(state, settings, plan);
   auto registration = model::TableRegistration::make(id, *descriptor, remote_dir, input.now);
   if (!registration.ok()) return refuse(registration.error());
+  registration->enforces_ttl = event.enforces_ttl;
   std::map<BucketId, std::vector<ServerId>> assignment;
   if (!descriptor->is_partitioned()) {
     auto options = model::TableOptions::parse(descriptor->properties);

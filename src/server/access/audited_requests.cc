@@ -96,7 +96,8 @@ bool is_audited(const rpc::ApiRow& row) {
   return operation == kCreate || operation == kDrop || operation == kAlter ||
          (operation == kWrite && resource == rpc::Resource::kCluster) ||
          row.key == rpc::ApiKey::kCreatePartition || row.key == rpc::ApiKey::kDropPartition ||
-         row.key == rpc::ApiKey::kLakeSync || row.key == rpc::ApiKey::kAbortTransaction;
+         row.key == rpc::ApiKey::kPurgeRows || row.key == rpc::ApiKey::kLakeSync ||
+         row.key == rpc::ApiKey::kAbortTransaction;
 }
 
 auth::AuditFields audit_fields(rpc::ApiKey api, const Slice& body) {
@@ -115,6 +116,7 @@ auth::AuditFields audit_fields(rpc::ApiKey api, const Slice& body) {
       {kCreatePartition, add_audit_subject<proto::CreatePartitionRequest>},
       {kDropPartition, add_audit_subject<proto::DropPartitionRequest>},
       {kLakeSync, add_audit_subject<proto::LakeSyncRequest>},
+      {kPurgeRows, add_audit_subject<proto::PurgeRowsRequest>},
       {kTruncateLog, add_audit_subject<proto::TruncateLogRequest>},
       {kDeleteGroup, add_audit_subject<proto::DeleteGroupRequest>},
       {kAbortTransaction, add_audit_subject<proto::AbortTransactionRequest>},

@@ -240,6 +240,7 @@ void add_metadata_rules(AccessRules& rules) {
   rules[kListPartitionInfos] = guard_named<proto::ListPartitionInfosRequest>;
   rules[kCreatePartition] = guard_named<proto::CreatePartitionRequest>;
   rules[kDropPartition] = guard_drop_partition;
+  rules[kPurgeRows] = guard_named<proto::PurgeRowsRequest>;
   rules[kTruncateLog] = guard_named<proto::TruncateLogRequest>;
   rules[kGetLatestKvSnapshots] = guard_named<proto::GetLatestKvSnapshotsRequest>;
   rules[kGetLakeSnapshot] = guard_named<proto::GetLakeSnapshotRequest>;

@@ -39,6 +39,8 @@ async::Task<Result<proto::GetTableInfoResponse>> get(Services& services, proto::
   response.set_created_time(table->created.value);
   response.set_modified_time(table->modified.value);
   if (table->is_rescaled()) response.set_bucket_count_epoch(table->bucket_count_epoch);
+  if (table->enforces_ttl) response.set_enforces_ttl(true);
+  if (table->purged != model::kNoTimestamp) response.set_purged(table->purged.value);
   const ReportedRoots roots = STROM_CO_TRY(co_await reported_roots(services));
   response.set_remote_data_dir(roots.root(table->remote_data_dir));
   co_return response;

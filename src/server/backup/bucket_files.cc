@@ -157,7 +157,8 @@ Task<Result<model::KvSnapshotNode>> BucketSearch::check_snapshot(std::string dir
                                   .metadata_path = document,
                                   .bytes = snapshot.total_bytes(),
                                   .added_bytes = snapshot.incremental_bytes,
-                                  .widened_to = snapshot.widened_to};
+                                  .widened_to = snapshot.widened_to,
+                                  .purged = snapshot.purged};
 }
 
 // Incomplete uploads and half-deleted snapshots are normal, and are skipped.

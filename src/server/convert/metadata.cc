@@ -15,6 +15,8 @@ void write(const model::TableInfo& table, proto::PbTableMetadata& message) {
   message.set_modified_time(table.modified.value);
   if (table.remote_data_dir) message.set_remote_data_dir(*table.remote_data_dir);
   if (table.is_rescaled()) message.set_bucket_count_epoch(table.bucket_count_epoch);
+  if (table.enforces_ttl) message.set_enforces_ttl(true);
+  if (table.purged != model::kNoTimestamp) message.set_purged(table.purged.value);
 }
 
 void write(model::TableId table, std::string_view name, model::PartitionId id,
@@ -42,6 +44,8 @@ Result<model::TableInfo> table_info(const proto::PbTableMetadata& message) {
                                                                model::Timestamp(message.created_time())));
   registration.modified = model::Timestamp(message.modified_time());
   registration.bucket_count_epoch = message.bucket_count_epoch();
+  registration.enforces_ttl = message.enforces_ttl();
+  registration.purged = model::Timestamp(message.purged());
   return model::make_table_info(table_path(message.table_path()), registration,
                                 {model::SchemaId(message.schema_id()), std::move(descriptor.schema)});
 }

@@ -1,4 +1,5 @@
-// ALTER_TABLE: the options or the columns of a table.
+// ALTER_TABLE: the options or the columns of a table. STROM_PURGE_ROWS: the time of its latest purge.
+#include "base/contains.h"
 #include "rpc/proto/table.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/column_changes.h"
@@ -21,6 +22,8 @@ Result<coordinator::AlterTable> alteration(const proto::AlterTableRequest& reque
   auto options = STROM_TRY(option_changes(request.config_changes()));
   event.set = std::move(options.set);
   event.reset = std::move(options.reset);
+  event.enforces_ttl = event.mirror == 0 &&
+                       (event.set.contains(model::kLogTtlKey) || contains(event.reset, model::kLogTtlKey));
   const int column_count = request.add_columns_size() + request.drop_columns_size() +
                            request.rename_columns_size() + request.modify_columns_size();
   STROM_TRY(check_change_count(column_count));
@@ -55,10 +58,19 @@ Task<Result<proto::AlterTableResponse>> alter(Services& services, std::string cl
   co_return proto::AlterTableResponse();
 }
 
+Task<Result<proto::PurgeRowsResponse>> submit_row_purge(Services& services, std::string client,
+                                                        proto::PurgeRowsRequest request) {
+  coordinator::AlterTable event{.path = table_path(request.table_path()), .purges = true};
+  STROM_CO_TRY(event.path.validate());
+  STROM_CO_TRY(co_await submit(services, std::move(event), std::move(client)));
+  co_return proto::PurgeRowsResponse();
+}
+
 }  // namespace
 
 void serve_alter_table(rpc::Dispatcher& dispatcher, Services& services) {
   serve_with_client<rpc::ApiKey::kAlterTable>(dispatcher, services, alter);
+  serve_with_client<rpc::ApiKey::kPurgeRows>(dispatcher, services, submit_row_purge);
 }
 
 }  // namespace strom::server

@@ -36,6 +36,7 @@ async::Task<Result<proto::CreateTableResponse>> create(Services& services, std::
   STROM_CO_TRY(check_descriptor_bytes(ErrorCode::kInvalidTable, request.table_json().size()));
   event.descriptor = STROM_CO_TRY(model::TableDescriptor::parse_json(request.table_json()));
   event.ignore_if_exists = request.ignore_if_exists();
+  event.enforces_ttl = true;
   event.with_defaults =
       request.with_defaults() || event.descriptor.custom_properties.contains(model::kLakeReadyKey);
   event.descriptor.custom_properties.erase(model::kLakeReadyKey);

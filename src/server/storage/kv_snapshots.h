@@ -17,6 +17,7 @@
 #include "base/metrics.h"
 #include "base/options.h"
 #include "model/kv_snapshot.h"
+#include "model/kv_snapshot_node.h"
 #include "rpc/channel.h"
 #include "server/core/context.h"
 
@@ -97,7 +98,7 @@ class KvSnapshots {
     model::SchemaId snapshot_widened_to{1};  // no snapshot needs replacing for a widening up to here
     async::Instant widening_retry{};
     model::Offset released_to{0};
-    int32_t owed_snapshots = 0;  // to release_changelog(), even without a change
+    int32_t owed_snapshots = 0;  // to displace older ones, even without a change
     size_t idle_looks = 0;       // It starts at a different number for each bucket.
   };
   using BucketRef = std::shared_ptr<Bucket>;
@@ -114,6 +115,8 @@ class KvSnapshots {
   async::Task<Status> take_if_changed(Bucket& bucket, Occasion occasion);
   async::Task<Status> take(Bucket& bucket, std::string directory);
   async::Task<Status> tidy(Bucket& bucket, model::LeaderEpoch epoch);
+  // Schedules as many snapshots as displace those from before a purge. `committed` has the newest first.
+  void owe_purged_snapshots(Bucket& bucket, const std::vector<model::KvSnapshotNode>& committed) const;
   async::Task<Status> remove_orphans(model::TableBucket id, std::vector<fs::FileEntry> orphans);
   async::Task<Status> commit(const model::KvSnapshot& snapshot, model::LeaderEpoch epoch, Bucket& bucket);
   async::Task<Status> check_root(std::string root) const;

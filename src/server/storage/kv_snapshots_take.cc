@@ -13,6 +13,7 @@
 #include "model/server_registration.h"
 #include "remote/snapshot_directory.h"
 #include "remote/snapshot_upload.h"
+#include "replica/log_ages.h"
 #include "replica/source_positions.h"
 #include "rpc/proto/snapshot.pb.h"
 #include "rpc/proto/wal.pb.h"
@@ -56,9 +57,11 @@ struct Progress {
   uint64_t swept_rows = 0;
   model::SchemaId widened_to;
   bool is_widening = false;
+  model::Timestamp purged;
+  bool holds_expired_log = false;
 };
 
-Result<Progress> progress_of(TabletShard& shard, const TableBucket& bucket) {
+Result<Progress> progress_of(TabletShard& shard, const TableBucket& bucket, model::Timestamp now) {
   const auto replica = STROM_TRY(shard.replicas.find(bucket));
   const auto state = STROM_TRY(replica->kv());
   return Progress{.applied = state->mark().applied,
@@ -67,7 +70,9 @@ Result<Progress> progress_of(TabletShard& shard, const TableBucket& bucket) {
                   .store = state,
                   .swept_rows = state->swept_rows(),
                   .widened_to = state->mark().widened_to,
-                  .is_widening = state->is_widening()};
+                  .is_widening = state->is_widening(),
+                  .purged = state->mark().purged,
+                  .holds_expired_log = replica::snapshot_holds_expired_log(*replica, now)};
 }
 
 Task<Result<Checkpoint>> make_checkpoint(TabletShard& shard, TableBucket bucket, std::string directory) {
@@ -160,7 +165,9 @@ bool same(const std::weak_ptr<const void>& a, const std::weak_ptr<const void>& b
 Task<Status> KvSnapshots::take_if_changed(Bucket& bucket, Occasion occasion) {
   const size_t owner = services_.owner(bucket.id);
   const auto progress = co_await services_.tablet(
-      owner, [id = bucket.id](TabletShard& shard) { return progress_of(shard, id); }, Services::stopping);
+      owner,
+      [id = bucket.id, now = services_.now()](TabletShard& shard) { return progress_of(shard, id, now); },
+      Services::stopping);
   if (!progress.ok()) co_return Status();  // it is not led any more, or not ready yet
   // Clients could not read it, and it might replace one that an earlier leader has already widened.
   if (progress->is_widening) co_return Status();
@@ -168,12 +175,20 @@ Task<Status> KvSnapshots::take_if_changed(Bucket& bucket, Occasion occasion) {
     bucket.tidy_in.reset();
   const bool is_routine = occasion == Occasion::kInterval && bucket.tidy_in == progress->epoch;
   STROM_CO_TRY(co_await tidy(bucket, progress->epoch));
+  // An idle bucket takes no snapshot that would replace the older ones.
+  if (is_routine && progress->holds_expired_log && bucket.base &&
+      bucket.base->log_offset == progress->applied && bucket.released_to < progress->applied) {
+    bucket.released_to = progress->applied;
+    bucket.owed_snapshots = std::max(bucket.owed_snapshots, options_.get(option::kKvSnapshotsRetained) - 1);
+  }
   const auto is_narrow = [&] { return bucket.base && bucket.base->widened_to < progress->widened_to; };
   const auto is_outdated = [&] {
     const bool changed = progress->applied > (bucket.base ? bucket.base->log_offset : model::Offset(0));
     // Clients that read a snapshot see its expired rows.
     const uint64_t swept_before = same(bucket.store, progress->store) ? bucket.swept_rows : 0;
-    return changed || (bucket.base && progress->swept_rows > swept_before) || bucket.owed_snapshots > 0;
+    return changed ||
+           (bucket.base && (progress->swept_rows > swept_before || progress->purged > bucket.base->purged)) ||
+           bucket.owed_snapshots > 0;
   };
   bool replace = false;
   if (!is_routine || is_narrow() || is_outdated() || is_idle_check_due(bucket))
@@ -236,7 +251,19 @@ Task<Status> KvSnapshots::take(Bucket& bucket, std::string directory) {
   const auto retained = co_await services_.home(
       [id = bucket.id](Home& home) { return coordinator::read_kv_snapshots(home.metastore, id); });
   if (retained.ok() && !retained->empty()) co_await keep_log_from(bucket.id, retained->back().log_offset);
+  if (retained.ok()) owe_purged_snapshots(bucket, *retained);
+  if (!retained.ok()) bucket.tidy_in.reset();
   co_return Status();
+}
+
+void KvSnapshots::owe_purged_snapshots(Bucket& bucket,
+                                       const std::vector<model::KvSnapshotNode>& committed) const {
+  const auto unpurged = std::ranges::find_if(
+      committed, [&](const auto& node) { return node.purged < committed.front().purged; });
+  if (unpurged == committed.end()) return;
+  const auto purged = static_cast<int32_t>(unpurged - committed.begin());
+  bucket.owed_snapshots =
+      std::max(bucket.owed_snapshots, options_.get(option::kKvSnapshotsRetained) - purged);
 }
 
 Task<Status> KvSnapshots::import_checkpoint(Imported imported) {
@@ -283,6 +310,7 @@ Task<Status> KvSnapshots::tidy(Bucket& bucket, model::LeaderEpoch epoch) {
   }
   // The log is kept for each of them: the newest may turn out to be damaged, and clients read the others.
   if (!committed.empty()) co_await keep_log_from(bucket.id, committed.back().log_offset);
+  owe_purged_snapshots(bucket, committed);
   const int64_t latest = committed.empty() ? -1 : committed.front().id;
   auto [base, orphans] = co_await remote::survey_directory(*services_.facts().remote, scope_.loop(),
                                                            bucket.id, std::move(there), std::move(committed));

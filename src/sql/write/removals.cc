@@ -136,6 +136,33 @@ Result<int64_t> delete_keyed_rows(StatementContext& context, const ClusterStatem
                     deleted, removal_remedy(statement));
 }
 
+// It runs even if no row was deleted, since an earlier statement or another client may have deleted it.
+Status purge_server_copies(StatementContext& context, const TableInfo& table) {
+  const query::Source& source = context.catalog().source();
+  if (table.has_primary_key()) {
+    const Status purged = source.ask([&](client::Admin&, Deadline until) {
+      return client::purge_deleted_rows(source.connection, table.path, until);
+    });
+    if (purged.code() == ErrorCode::kUnsupportedVersion) {
+      warn_of_removal(
+          source,
+          fmt::format("the KV stores of {} keep deleted values; upgrade the servers and repeat the statement",
+                      table.path));
+      return {};
+    }
+    if (!purged.ok())
+      return in_context(purged.error(),
+                        "the rows were deleted, but KV stores may keep their values; repeat the statement");
+  }
+  if (!table.is_topic() && (!table.has_log_ttl() || table.keeps_overdue_records()) &&
+      !(table.options.lake_enabled && table.options.lake_release_log_after)) {
+    warn_of_removal(source, fmt::format("the log of {0} keeps the deleted values without a deadline; to set "
+                                        "one, run `strom table alter {0} --set {1}=7d`",
+                                        table.path, model::kLogTtlKey));
+  }
+  return {};
+}
+
 Result<int64_t> count_partition_rows(StatementContext& context, const TableInfo& table,
                                      const model::PartitionSpec& spec) {
   const auto scan = STROM_TRY(query::UnionScan::open(
@@ -170,8 +197,11 @@ bool deletes_rows(const ClusterStatement& statement) {
 }
 
 Result<int64_t> delete_rows(StatementContext& context, const ClusterStatement& statement) {
-  return statement.table->has_primary_key() ? delete_keyed_rows(context, statement)
-                                            : delete_log_rows(context, statement);
+  const int64_t rows = STROM_TRY(statement.table->has_primary_key() ? delete_keyed_rows(context, statement)
+                                                                    : delete_log_rows(context, statement));
+  const auto* change = std::get_if<ChangeStatement>(&statement.body);
+  if (change != nullptr && change->purge) STROM_TRY(purge_server_copies(context, *statement.table));
+  return rows;
 }
 
 Result<columnar::SchemaPtr> parameters_of_deletion(StatementContext& context,

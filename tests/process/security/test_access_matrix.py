@@ -105,6 +105,7 @@ def requests(table):
         "STROM_LAKE_VERIFY": Request(path + number(2, 0)),
         "STROM_LAKE_PAUSE": Request(path + number(2, 0) + number(3, 0)),
         "STROM_LAKE_REMOVE": Request(path + number(2, 0) + number(3, 2)),
+        "STROM_PURGE_ROWS": Request(path),
         "STROM_TRUNCATE_LOG": Request(path + number(2, 0)),
         "STROM_LIST_DROPPED_TABLES": Request(b"", has(1)),
         "STROM_UNDROP_TABLE": Request(path + number(2, 999)),
