@@ -287,6 +287,7 @@ export interface Rows extends Incomplete {
   earlier: Int64;
   scanned: Int64;
   at_end: boolean;
+  hides_records?: boolean;
 }
 
 export interface Result {

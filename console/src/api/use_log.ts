@@ -58,10 +58,12 @@ export function useLog(table: Table, view: LogView, live: boolean): Log {
     const start = paused ? { before: paused.cursor } : view.start;
     let last: Rows | undefined;
     return poll(async (signal) => {
-      const read = (query: Query) =>
-        table.topic
+      const read = (position: Query) => {
+        const query = { ...position, removed: "hide" };
+        return table.topic
           ? get<TopicRecords>(tableUrl(table, "records", { ...query, where: view.filter.where }), signal).then(recordRows)
           : get<Rows>(tableUrl(table, "rows", { ...query, ...view.filter }), signal);
+      };
       let deadline = !live && (view.filter.where || view.filter.key.length > 0) ? Date.now() + SEARCH_MS : 0;
       const stopSearch = () => {
         deadline = 0;

@@ -83,7 +83,9 @@ Task<Result<model::TableInfo>> ApiCall::table(model::TablePath path) {
                              .remote_data_dir = found.remote_data_dir(),
                              .created = model::Timestamp(found.created_time()),
                              .modified = model::Timestamp(found.modified_time()),
-                             .bucket_count_epoch = found.bucket_count_epoch()};
+                             .bucket_count_epoch = found.bucket_count_epoch(),
+                             .enforces_ttl = found.enforces_ttl(),
+                             .purged = model::Timestamp(found.purged())};
 }
 
 Task<Result<model::Schema>> ApiCall::schema(model::TablePath path, model::SchemaId id) {

@@ -3,7 +3,10 @@
 #include <numeric>
 
 #include "async/join.h"
+#include "client/call.h"
 #include "http/api/bucket_status.h"
+#include "model/lake_table_node.h"
+#include "rpc/proto/lake_record.pb.h"
 #include "rpc/proto/log.pb.h"
 
 namespace strom::http {
@@ -28,6 +31,8 @@ class LogSeek {
     if (query_.by_key && found.code() == ErrorCode::kPartitionNotExists) co_return start_;
     buckets_ = STROM_CO_TRY(std::move(found));
     choose_buckets();
+    if (STROM_CO_TRY(call_.choice("removed", {"show", "hide"})) == "hide")
+      hidden_until_ = STROM_CO_TRY(co_await last_removal());
     if (table_.is_rescaled() && table_.is_partitioned()) {
       const auto partitions = STROM_CO_TRY(co_await call_.partitions(table_.path));
       for (const client::PartitionInfo& partition : partitions)
@@ -52,6 +57,18 @@ class LogSeek {
   bool is_new(const model::TableBucket& key) const {
     if (key.partition) return *key.partition > query_.cursor.newest_partition;
     return query_.cursor.next.size() < kMaxCursorBuckets;
+  }
+
+  // The condition of a removal is not stored, so any record up to this time may have a removed row.
+  Task<Result<model::Timestamp>> last_removal() {
+    if (table_.has_primary_key() || !table_.options.lake_format) co_return table_.purged;
+    proto::LakeRecordRequest request;
+    request.set_node_only(true);
+    client::set_path(request.mutable_table_path(), table_.path);
+    const auto record = STROM_CO_TRY(
+        co_await call_.session.call<rpc::ApiKey::kLakeRecord>(std::move(request), call_.deadline));
+    const auto node = STROM_CO_TRY(model::LakeTableNode::parse_json(record.node()));
+    co_return node.removal ? node.removal->time : model::kNoTimestamp;
   }
 
   void choose_buckets() {
@@ -142,6 +159,12 @@ class LogSeek {
           table_.path, key.bucket);
     }
     BucketLog log = co_await describe_log(bucket);
+    if (hidden_until_ != model::kNoTimestamp && log.all.from < log.all.to) {
+      const auto found = co_await list_offset(log.all, hidden_until_.value + 1, call_.deadline);
+      if (!found.ok() && found.code() != ErrorCode::kInvalidTimestamp) co_return found.error();
+      const Offset first = found.ok() ? std::clamp(*found, log.all.from, log.all.to) : log.all.to;
+      if (std::exchange(log.all.from, first) < first) start_.hides_records = true;
+    }
     if (query_.start == RowQuery::Start::kTime) {
       const auto found = co_await list_offset(log.all, query_.offset_or_time, call_.deadline);
       if (!found.ok() && found.code() != ErrorCode::kInvalidTimestamp) co_return found.error();
@@ -182,6 +205,7 @@ class LogSeek {
   async::Deadline log_start_deadline_;
   int64_t expired_ = 0;
   int32_t truncated_ = 0;
+  model::Timestamp hidden_until_ = model::kNoTimestamp;
 };
 
 }  // namespace

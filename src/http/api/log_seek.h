@@ -22,6 +22,7 @@ struct LogStart {
   Cursor cursor;
   std::vector<BucketLog> logs;  // the cursor's buckets that can be read now, in its order
   size_t omitted_buckets = 0;   // The cursor has no room for these.
+  bool hides_records = false;   // The parameter `removed` has left some out.
 
   bool is_complete() const { return logs.size() == cursor.next.size(); }
 };

@@ -224,6 +224,7 @@ class RowReader {
             {"scanned", std::to_string(scanned_)},
             {"at_end", start_.is_complete() && (forwards ? remaining : earlier) == 0},
             {"omitted_buckets", start_.omitted_buckets},
+            {"hides_records", start_.hides_records},
             {"missing", call_.missing}};
   }
 

@@ -26,8 +26,9 @@ Task<Result<proto::LakeRecordResponse>> read_lake_record(Home& home, fs::FileSys
   }
   const std::string cluster = STROM_CO_TRY(co_await coordinator::read_cluster_id(home.metastore));
   const coordinator::LakeOffsetsFiles files(home.loop, remote, table->path, table->table_id);
-  const auto read =
-      STROM_CO_TRY(co_await files.read_registration(home.metastore, {.readable = request.readable()}));
+  coordinator::LakeSnapshotQuery query{.readable = request.readable()};
+  if (request.node_only()) query.id = INT64_MIN;  // No snapshot has this ID, so no offsets file is read.
+  const auto read = STROM_CO_TRY(co_await files.read_registration(home.metastore, query));
   response.set_table_id(table->table_id.value);
   response.set_owner(model::lake_owner(cluster, table->table_id, table->created));
   response.set_node(read.node.to_json());

@@ -7,7 +7,7 @@ import { findUpdates, oneLinePerUpdate, type Update } from "../../lib/changes";
 import { plural, tableName, timestamp } from "../../lib/format";
 import { setQuery } from "../../lib/router";
 import { toRow } from "../../lib/row_edit";
-import { Badge, Card, Empty, Fact, type Tone } from "../../ui/basics";
+import { Badge, Card, Empty, Fact, Notice, type Tone } from "../../ui/basics";
 import { NumberFilter } from "../../ui/filters";
 import { Check } from "../../ui/form";
 import { Icon } from "../../ui/icon";
@@ -112,6 +112,7 @@ function NoRecords({ table, log, page, live, filtered }: RecordsProps & { filter
   if (filtered && !page.at_end) return <Empty title="No match so far">Go to the next page to continue the search.</Empty>;
   if (filtered) return <Empty title="No record matches">The log holds only the records within the table's retention.</Empty>;
   if (page.earlier !== "0" || page.remaining !== "0") return <Empty title="No records at this position" />;
+  if (page.hides_records) return <Empty title="No records since rows were erased" />;
   if (table.topic) return <Empty title="No records" command={`strom produce ${tableName(table)} --value hello`} />;
   return (
     <Empty title="No records" command={`strom ${table.kind === "log" ? "append" : "upsert"} ${tableName(table)} rows.csv`} />
@@ -188,6 +189,11 @@ export function LogTab({ table, query }: TabProps) {
           {live ? "Pause" : "Live tail"}
         </button>
       </div>
+      {log.data?.hides_records && (
+        <Notice tone="warn" title="Older records are hidden">
+          <p class="text">They may contain rows that were erased since. A SQL query returns all remaining rows.</p>
+        </Notice>
+      )}
       <Loaded resource={log}>{(page) => <Records table={table} query={query} log={log} page={page} live={live} />}</Loaded>
     </>
   );
