@@ -22,6 +22,18 @@ async::Task<Result<Election>> elect(Connection& connection, model::TableBucket b
   co_return election;
 }
 
+async::Task<Result<Elections>> elect_without(Connection& connection, std::vector<model::ServerId> servers,
+                                             async::Deadline deadline) {
+  proto::ElectLeaderRequest request;
+  rpc::set_table_bucket(*request.mutable_table_bucket(),
+                        {model::TableId(-1), std::nullopt, model::BucketId(0)});
+  request.set_accept_loss(true);
+  for (const model::ServerId server : servers) request.add_without_servers(server.value);
+  const auto response = STROM_CO_TRY(co_await ask_coordinator<rpc::ApiKey::kElectLeader>(
+      connection, std::move(request), Repeat::kAlways, deadline));
+  co_return Elections{response.elected_buckets(), response.waiting_buckets()};
+}
+
 async::Task<Result<model::Offset>> leader_offset(Connection& connection, model::PhysicalTablePath path,
                                                  model::BucketId bucket, LeaderOffset which,
                                                  async::Deadline deadline) {

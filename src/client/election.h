@@ -21,6 +21,16 @@ struct Election {
 async::Task<Result<Election>> elect(Connection& connection, model::TableBucket bucket, ElectLeader options,
                                     async::Deadline deadline);
 
+struct Elections {
+  int64_t elected_buckets = 0;
+  int64_t waiting_buckets = 0;  // They wait for other servers, or have an incomplete log.
+};
+
+// Holds the elections that wait only for these servers, as after a restore, and so gives up the rows that
+// only they have. A coordinator of an earlier release reports an unknown bucket.
+async::Task<Result<Elections>> elect_without(Connection& connection, std::vector<model::ServerId> servers,
+                                             async::Deadline deadline);
+
 enum class LeaderOffset : int32_t {
   kLogStart = 0,
   kEpochStart = 3,  // where the log ended when this leader took over

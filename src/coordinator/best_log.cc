@@ -16,6 +16,7 @@ using LogRank = std::tuple<model::Offset, bool, model::Offset>;
 LogRank rank_log(const BucketState& bucket, ServerId server, const std::map<ServerId, LogEnd>& ends,
                  Elector elector) {
   const LogEnd& log = ends.at(server);
+  if (log.superseded.value_or(false)) return {model::Offset(-1), false, log.offset};
   if (!log.committed) return {log.offset, true, log.offset};
   const model::Offset committed = *log.committed;
   model::Offset kept = log.offset;
@@ -29,16 +30,30 @@ LogRank rank_log(const BucketState& bucket, ServerId server, const std::map<Serv
     const auto other = ends.find(member);
     return other != ends.end() && other->second.committed.value_or(committed) > committed;
   };
-  if (!contains(last_isr, server) && std::ranges::any_of(last_isr, has_committed_more))
+  if (!log.superseded.has_value() && !contains(last_isr, server) &&
+      std::ranges::any_of(last_isr, has_committed_more))
     kept = std::min(kept, committed);
   return {kept, stays, log.offset};
 }
 
 }  // namespace
 
+std::pair<LeaderEpoch, bool> log_recency(const BucketState& bucket, const ReplicaLogs& logs,
+                                         ServerId server) {
+  constexpr LeaderEpoch kUnknown(-1);
+  if (logs.at(server).offset == model::Offset(0)) return {kUnknown, false};
+  const bool all_have_epochs = std::ranges::all_of(logs, [&](const auto& log) {
+    return log.second.incomplete || log.second.offset == model::Offset(0) || log.second.epoch > kUnknown;
+  });
+  return {all_have_epochs ? logs.at(server).epoch.value_or(kUnknown) : kUnknown,
+          contains(bucket.leadership.unclean, server)};
+}
+
 ServerId best_log(const BucketState& bucket, const std::vector<ServerId>& candidates,
                   const std::map<ServerId, LogEnd>& ends, Elector elector) {
-  const auto rank = [&](ServerId server) { return rank_log(bucket, server, ends, elector); };
+  const auto rank = [&](ServerId server) {
+    return std::pair(rank_log(bucket, server, ends, elector), log_recency(bucket, ends, server));
+  };
   ServerId best = model::kNoServer;
   for (const ServerId server : candidates) {
     if (!ends.contains(server)) continue;

@@ -63,6 +63,11 @@ class RecordingControl final : public ControlClient {
     }
     co_return found;
   }
+  async::Task<Result<int64_t>> ask_log(ServerId server, TableBucket, LogQuestion question,
+                                       model::Offset argument, async::Deadline) override {
+    if (!answer_of_log) co_return Error{ErrorCode::kStorage, "the release does not know the question"};
+    co_return answer_of_log(server, question, argument);
+  }
   async::Task<Result<ReplicaReports>> report_replicas(Receiver to, std::vector<TableBucket>,  // not recorded
                                                       async::Deadline) override {
     co_return reports[to.server];
@@ -92,7 +97,8 @@ class RecordingControl final : public ControlClient {
   std::set<ServerId> silent, slow;                    // no answers in time; slow: of who leads only
   std::vector<TableBucket> keeps;                     // replicas that can't be deleted
   std::set<Replica> damaged;                          // can't lead or follow
-  std::map<ServerId, LogEnd> ends;                    // of all logs of a server
+  std::function<Result<int64_t>(ServerId, LogQuestion, model::Offset)> answer_of_log;
+  std::map<ServerId, LogEnd> ends;  // of all logs of a server
   std::map<ServerId, ReplicaReports> reports;
   std::map<ServerId, std::optional<Findings>> findings;
   std::set<Replica> ahead;  // have changed their ISR before a notice arrives

@@ -62,8 +62,19 @@ struct LogEnd {
   // The log is known to be committed below this offset. Incomplete and diskless logs report none, nor do
   // earlier releases.
   std::optional<model::Offset> committed = std::nullopt;
+  // This is the answer to LogQuestion::kLeaderEpoch. Incomplete logs and earlier releases give none.
+  std::optional<LeaderEpoch> epoch = std::nullopt;
+  // A more recent log has other rows at the same offsets. It is unset unless LogSurvey has compared the logs.
+  std::optional<bool> superseded = std::nullopt;
 };
 using LogEnds = std::map<TableBucket, LogEnd>;
+
+// The values are offset types of LIST_OFFSETS, whose timestamp carries the argument.
+enum class LogQuestion : int16_t {
+  kLeaderEpoch = 1001,    // the last one in which the log matched its leader's, or -1
+  kBatchChecksum = 1002,  // of the batch with the given offset, or -1 if the local log lacks it
+  kIntactLength = 1003,   // see log::salvaged_length(); the argument is its max_start
+};
 
 // What a replica must do before it can serve as leader, from most to least.
 enum class StoreReadiness : uint8_t {
@@ -116,6 +127,8 @@ class ControlClient {
   // Where the logs of the server's replicas end; those that it can't tell are missing.
   virtual async::Task<Result<LogEnds>> log_ends(Receiver to, std::vector<TableBucket> buckets,
                                                 async::Deadline deadline) = 0;
+  virtual async::Task<Result<int64_t>> ask_log(ServerId server, TableBucket bucket, LogQuestion question,
+                                               model::Offset argument, async::Deadline deadline) = 0;
   // Replicas that the server has not opened yet are missing. Without buckets, it checks the connection.
   virtual async::Task<Result<ReplicaReports>> report_replicas(Receiver to, std::vector<TableBucket> buckets,
                                                               async::Deadline deadline) = 0;

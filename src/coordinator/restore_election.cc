@@ -2,36 +2,33 @@
 
 #include <algorithm>
 
-#include "coordinator/best_log.h"
+#include "base/contains.h"
 
 namespace strom::coordinator {
 
-namespace {
-
-// Ties go to the preferred replica.
-ServerId best_intact_log(const BucketState& bucket, std::vector<ServerId> among,
-                         const std::map<ServerId, LogEnd>& ends) {
-  std::erase_if(among, [&](ServerId server) { return ends.contains(server) && ends.at(server).incomplete; });
-  return best_log(bucket, among, ends, Elector::kCoordinator);
-}
-
-}  // namespace
-
-// A replica outside the ISR may be a deposed leader, whose log is longer but lacks acknowledged rows. It
-// leads only if the disks of the whole ISR are gone.
-ServerId elect_after_restore(const BucketState& bucket, const std::map<ServerId, LogEnd>& ends, bool waited) {
-  const auto have_reported = [&](const std::vector<ServerId>& servers) {
-    return std::ranges::all_of(servers, [&](ServerId server) { return ends.contains(server); });
-  };
+// A replica outside the ISR may have joined it since, or be a deposed leader, whose log is longer but lacks
+// acknowledged rows. Unless its log was compared, it leads only if the disks of the whole ISR are gone.
+ServerId elect_after_restore(const BucketState& bucket, const ReplicaLogs& logs) {
   const std::vector<ServerId>& in_sync = bucket.leadership.unclean;
-  const ServerId best = best_intact_log(bucket, in_sync, ends);
-  if (best != model::kNoServer && ends.at(best).offset > model::Offset(0))
-    return waited || have_reported(in_sync) ? best : model::kNoServer;
-  // An incomplete log may be the only copy, which an empty leader would replace.
-  const bool has_incomplete =
-      std::ranges::any_of(ends, [](const auto& end) { return end.second.incomplete; });
-  return have_reported(bucket.replicas) && !has_incomplete ? best_intact_log(bucket, bucket.replicas, ends)
-                                                           : model::kNoServer;
+  const auto is_intact = [&](ServerId server) {
+    return logs.contains(server) && !logs.at(server).incomplete;
+  };
+  const bool isr_has_rows = std::ranges::any_of(in_sync, [&](ServerId server) {
+    return is_intact(server) && logs.at(server).offset > model::Offset(0);
+  });
+  std::vector<ServerId> candidates = bucket.replicas;
+  std::erase_if(candidates, [&](ServerId server) {
+    return !is_intact(server) ||
+           (isr_has_rows && !contains(in_sync, server) && !logs.at(server).superseded.has_value());
+  });
+  const ServerId best = best_log(bucket, candidates, logs, Elector::kCoordinator);
+  if (best == model::kNoServer) return best;
+  const model::Offset kept =
+      std::max(logs.at(best).offset, bucket.remote_log ? bucket.remote_log->end : model::Offset(0));
+  const auto may_have_more = [&](const auto& log) {
+    return log.second.incomplete && (!isr_has_rows || log.second.offset > kept);
+  };
+  return std::ranges::any_of(logs, may_have_more) ? model::kNoServer : best;
 }
 
 }  // namespace strom::coordinator

@@ -2,8 +2,7 @@
 // Pure. Rationale: docs/decisions/0050-backup-and-restore.md.
 #pragma once
 
-#include "coordinator/ports.h"
-#include "coordinator/state.h"
+#include "coordinator/best_log.h"
 
 namespace strom::coordinator {
 
@@ -13,8 +12,9 @@ inline bool awaits_restore_election(const LeaderAndIsr& state) {
   return state.leader == model::kNoServer && state.isr.empty() && state.loss_epoch == state.leader_epoch;
 }
 
-// Returns the replica that has every acknowledged row that survived, or kNoServer while a replica that has
-// not reported its log end may have more. `waited` says that the others have had time to start.
-ServerId elect_after_restore(const BucketState& bucket, const std::map<ServerId, LogEnd>& ends, bool waited);
+// Returns the replica that has every acknowledged row of these logs, or kNoServer if an incomplete log may
+// have more. The caller waits for the logs of all replicas: any disk may be an old copy, and the ISR
+// outdated.
+ServerId elect_after_restore(const BucketState& bucket, const ReplicaLogs& logs);
 
 }  // namespace strom::coordinator

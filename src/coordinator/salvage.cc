@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "async/join.h"
+#include "base/contains.h"
 #include "base/logging.h"
-#include "coordinator/best_log.h"
+#include "coordinator/log_survey.h"
 #include "coordinator/restore_election.h"
 #include "coordinator/restored_ends.h"
 
@@ -15,137 +15,109 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr async::Duration kAskTimeout = 5s;
 constexpr async::Duration kAskAgainAfter = 1s;
-// After so many, those that answer are enough: the others may be damaged for good.
-constexpr int kMaxRounds = 10;
-// After a restore, the replicas that were in sync are awaited for this many.
-constexpr int kRestoreRounds = 30;
+
+bool has_no_whole_replica(const LeaderAndIsr& now) { return now.isr.empty() && now.eligible.empty(); }
 
 // Nobody may lead them by the rules, and some server is there that could.
-std::vector<TableBucket> lost_buckets(const State& state, bool only_restored) {
+std::vector<TableBucket> lost_buckets(const Coordinator& coordinator) {
+  const State& state = coordinator.state();
+  const bool only_restored = min_in_sync(state, coordinator.settings()) > 1;
   std::vector<TableBucket> lost;
   state.each_bucket([&](const BucketPlace& place, const TableBucket& bucket) {
     const LeaderAndIsr& now = place.bucket->leadership;
     if (only_restored && !awaits_restore_election(now)) return;
     const bool any_alive = std::ranges::any_of(
         place.bucket->replicas, [&](ServerId replica) { return state.is_usable(replica, bucket); });
-    if (now.isr.empty() && now.eligible.empty() && any_alive) lost.push_back(bucket);
+    if (has_no_whole_replica(now) && any_alive) lost.push_back(bucket);
   });
   return lost;
 }
 
-size_t count_alive(const State& state, const TableBucket& bucket) {
-  const auto place = state.find_bucket(bucket);
-  if (!place) return 0;
-  // A crash verdict must not hasten an unclean election: the server may restart with the longest log.
-  return static_cast<size_t>(std::ranges::count_if(place->bucket->replicas, [&](ServerId replica) {
-    return state.is_usable(replica, bucket) || state.crashed.contains(replica);
-  }));
+// A crash verdict must not hasten an unclean election: the server may restart with the longest log.
+bool is_awaited_replica(const State& state, const LeaderAndIsr& now, const Replica& replica) {
+  const auto& [server, bucket] = replica;
+  return awaits_restore_election(now) || contains(now.unclean, server) || state.is_usable(server, bucket) ||
+         state.crashed.contains(server);
 }
 
 // Without the replica that left the ISR last, more may be lost than the rows that were not fsynced.
-bool has_last_isr_member(const State& state, const TableBucket& bucket,
-                         const std::map<ServerId, LogEnd>& ends) {
-  const auto place = state.find_bucket(bucket);
-  if (!place || ends.empty()) return false;
-  const std::vector<ServerId>& unclean = place->bucket->leadership.unclean;
-  return unclean.empty() || ends.contains(unclean.back());
+ServerId elect_after_power_loss(const BucketState& bucket, ReplicaLogs logs) {
+  std::erase_if(logs, [](const auto& entry) { return entry.second.incomplete; });
+  const std::vector<ServerId>& unclean = bucket.leadership.unclean;
+  if (!unclean.empty() && !logs.contains(unclean.back())) return model::kNoServer;
+  return best_log(bucket, bucket.replicas, logs, Elector::kCoordinator);
 }
 
 }  // namespace
 
 Task<void> Salvage::run() {
   while (!scope_.stopping()) {
-    const State& state = coordinator_.state();
-    auto lost = lost_buckets(state, min_in_sync(state, coordinator_.settings()) > 1);
-    if (lost.empty()) {
-      rounds_.clear();
+    if (lost_buckets(coordinator_).empty()) {
+      waits_.clear();
       co_await coordinator_.changed().wait(scope_.until_stopped());
       continue;
     }
-    co_await elect_longest(std::move(lost), true);
+    const Result<size_t> elected = co_await elect_without({});
+    if (!elected.ok() && coordinator_.leads())
+      log_warn("coordinator", "unclean leader election postponed reason={}", elected.error().message);
     co_await async::sleep_for(loop_, kAskAgainAfter, &scope_.stop_source());
   }
 }
 
-Task<bool> Salvage::elect_longest(std::vector<TableBucket> buckets, bool automatic) {
-  Ends ends = co_await ask_ends(std::move(buckets));
-  ElectLeaders event{.accept_loss = true, .automatic = automatic};
-  const Elector elector = automatic ? Elector::kCoordinator : Elector::kOperator;
+Task<Result<size_t>> Salvage::elect_without(std::vector<ServerId> given_up) {
+  const State& state = coordinator_.state();
+  const LogSurvey survey{state, control_, scope_};
+  const auto found = co_await survey.ask(lost_buckets(coordinator_));
+  ElectLeaders event{.accept_loss = true, .automatic = true};
   std::vector<std::pair<TableBucket, model::Offset>> restored;
-  for (auto& [bucket, of_servers] : ends) {
-    const auto place = coordinator_.state().find_bucket(bucket);
-    if (automatic && place && awaits_restore_election(place->bucket->leadership)) {
-      // The wait for the others begins when there is a candidate.
-      if (elect_after_restore(*place->bucket, of_servers, true) == model::kNoServer) continue;
-      const ServerId leader =
-          elect_after_restore(*place->bucket, of_servers, ++rounds_[bucket] > kRestoreRounds);
-      if (leader == model::kNoServer) continue;
-      event.leaders[bucket] = leader;
-      restored.emplace_back(bucket, of_servers.at(leader).offset);
+  waits_.clear();
+  for (const auto& [name, logs] : found) {
+    const auto place = state.find_bucket(name);
+    if (!place || !has_no_whole_replica(place->bucket->leadership)) continue;
+    const BucketState& bucket = *place->bucket;
+    const bool is_restored = awaits_restore_election(bucket.leadership);
+    const ServerId leader =
+        is_restored ? elect_after_restore(bucket, logs) : elect_after_power_loss(bucket, logs);
+    if (leader == model::kNoServer && !is_restored) continue;
+    std::vector<ServerId> awaited = bucket.replicas;
+    std::erase_if(awaited, [&](ServerId server) {
+      return logs.contains(server) || contains(given_up, server) ||
+             !is_awaited_replica(state, bucket.leadership, {server, name});
+    });
+    if (leader == model::kNoServer || !awaited.empty()) {
+      waits_[name] = std::move(awaited);
       continue;
     }
-    if (automatic) {
-      std::erase_if(of_servers, [](const auto& entry) { return entry.second.incomplete; });
-      if (!has_last_isr_member(coordinator_.state(), bucket, of_servers)) continue;
-    }
-    const bool all_told = of_servers.size() >= count_alive(coordinator_.state(), bucket);
-    if (automatic && !all_told && ++rounds_[bucket] < kMaxRounds) continue;
-    std::vector<ServerId> reported;
-    for (const auto& entry : of_servers) reported.push_back(entry.first);
-    // The election reports a bucket that was dropped meanwhile.
-    event.leaders[bucket] =
-        place ? best_log(*place->bucket, reported, of_servers, elector) : reported.front();
+    STROM_CHECK(!logs.at(leader).incomplete, "INV-13: bucket {} would elect an incomplete log", name);
+    event.leaders[name] = leader;
+    if (is_restored) restored.emplace_back(name, logs.at(leader).offset);
   }
-  if (event.leaders.empty()) co_return false;
-  Status elected = co_await settle_restored_ends(coordinator_.store(), loop_, std::move(restored));
-  if (elected.ok()) elected = co_await coordinator_.submit(std::move(event));
-  if (!elected.ok() && coordinator_.leads())
-    log_warn("coordinator", "unclean leader election postponed reason={}", elected.error().message);
-  co_return elected.ok();
-}
-
-Task<Salvage::Ends> Salvage::ask_ends(std::vector<TableBucket> buckets) {
-  std::map<ServerId, std::vector<TableBucket>> questions;
-  const auto servers = coordinator_.state().servers;
-  for (const TableBucket& bucket : buckets) {
-    const auto place = coordinator_.state().find_bucket(bucket);
-    if (!place) continue;
-    for (ServerId replica : place->bucket->replicas) {
-      if (coordinator_.state().is_usable(replica, bucket) ||
-          coordinator_.state().is_incomplete(replica, bucket))
-        questions[replica].push_back(bucket);
-    }
-  }
-  std::vector<Task<Result<LogEnds>>> tasks;
-  std::vector<ServerId> asked;
-  for (auto& [server, of_server] : questions) {
-    asked.push_back(server);
-    tasks.push_back(control_.log_ends({server, servers.at(server).life.incarnation}, std::move(of_server),
-                                      scope_.deadline_after(kAskTimeout)));
-  }
-  const std::vector<Result<LogEnds>> answers = co_await async::when_all(loop_, std::move(tasks));
-  Ends ends;
-  for (size_t i = 0; i < answers.size(); ++i) {
-    if (!answers[i].ok()) continue;
-    for (const auto& [bucket, end] : *answers[i]) ends[bucket][asked[i]] = end;
-  }
-  co_return ends;
+  const size_t elected = event.leaders.size();
+  if (elected == 0) co_return elected;
+  STROM_CO_TRY(co_await settle_restored_ends(coordinator_.store(), loop_, std::move(restored)));
+  STROM_CO_TRY(co_await coordinator_.submit(std::move(event)));
+  co_return elected;
 }
 
 Task<Result<ServerId>> Salvage::elect(TableBucket bucket, ServerId leader, bool accept_loss) {
-  const auto before = coordinator_.state().find_bucket(bucket);
-  Ends ends;
-  if (before && awaits_restore_election(before->bucket->leadership)) ends = co_await ask_ends({bucket});
+  const LogSurvey survey{coordinator_.state(), control_, scope_};
+  auto place = coordinator_.state().find_bucket(bucket);
+  std::map<TableBucket, ReplicaLogs> ends;
+  if (place && awaits_restore_election(place->bucket->leadership)) ends = co_await survey.ask({bucket});
   Status done = co_await coordinator_.submit(ElectLeaders{{{bucket, leader}}, accept_loss});
   if (done.code() == ErrorCode::kIneligibleReplica && leader == model::kNoServer && accept_loss) {
-    const bool elected = co_await elect_longest({bucket}, false);
-    done = Status();
-    if (!elected) done = co_await coordinator_.submit(ElectLeaders{{{bucket, leader}}, accept_loss});
+    auto found = co_await survey.ask({bucket});
+    STROM_CO_TRY(co_await survey.measure_incomplete(bucket, found[bucket]));
+    place = coordinator_.state().find_bucket(bucket);
+    const ServerId best =
+        place ? best_log(*place->bucket, place->bucket->replicas, found[bucket], Elector::kOperator) : leader;
+    done = co_await coordinator_.submit(ElectLeaders{{{bucket, best}}, accept_loss});
+    // A replica with all rows may have returned meanwhile.
+    if (!done.ok()) done = co_await coordinator_.submit(ElectLeaders{{{bucket, leader}}, accept_loss});
   }
   if (!done.ok()) co_return done.error();
-  const auto place = coordinator_.state().find_bucket(bucket);
+  place = coordinator_.state().find_bucket(bucket);
   if (!place)
     co_return make_error(ErrorCode::kUnknownTableOrBucket, "bucket {} was dropped concurrently", bucket);
   const ServerId elected = place->bucket->leadership.leader;

@@ -18,21 +18,21 @@ class Salvage {
   // The operator's decision: `leader` shall lead, or the best there is (kNoServer). Who leads then.
   // kIneligibleReplica: rows would be lost, and that is not accepted; or the server can't lead.
   async::Task<Result<ServerId>> elect(TableBucket bucket, ServerId leader, bool accept_loss);
+  // Holds the elections that wait for no other servers than these. Returns the number of new leaders.
+  async::Task<Result<size_t>> elect_without(std::vector<ServerId> given_up);
+
+  // For each bucket whose election has a log to choose, the servers that may have more rows and have not
+  // answered. No timeout ends that wait. Without servers, only the operator can give up an incomplete log.
+  using Waits = std::map<TableBucket, std::vector<ServerId>>;
+  const Waits& waits() const { return waits_; }
 
  private:
-  // Ends of logs, by bucket and server.
-  using Ends = std::map<TableBucket, std::map<ServerId, LogEnd>>;
-
   async::Task<void> run();
-  // `automatic`: not before all replicas that are alive have told their ends, as long as that may be, and
-  // never an incomplete log. False: nobody was elected.
-  async::Task<bool> elect_longest(std::vector<TableBucket> buckets, bool automatic);
-  async::Task<Ends> ask_ends(std::vector<TableBucket> buckets);
 
   async::EventLoop& loop_;
   Coordinator& coordinator_;
   ControlClient& control_;
-  std::map<TableBucket, int> rounds_;  // in which some replica did not tell its end
+  Waits waits_;
   async::TaskScope scope_;
 };
 

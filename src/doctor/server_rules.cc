@@ -31,6 +31,9 @@ constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
      "Start a server that holds their replicas; diskless buckets need only intact object storage. If it "
      "runs, search its log for `bucket is offline`. If no replica can return, run `strom cluster elect "
      "DATABASE.TABLE BUCKET --accept-loss` for each, with `--partition KEY=VALUE` in a partitioned table."},
+    {"election_waiting",
+     "If an awaited server runs, search its log for `bucket is offline`. Accept the loss only if its disks "
+     "are gone."},
     {"under_min_isr_buckets",
      "Start the missing servers. If a table has fewer replicas than the minimum, raise "
      "table.replication.factor, or "

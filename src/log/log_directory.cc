@@ -49,6 +49,7 @@ Status LogDirectory::start() {
 
   recovery_points_lost_ = !load_checkpoint(recovery_points_);
   load_checkpoint(high_watermarks_);
+  load_checkpoint(leader_epochs_->file());
   STROM_TRY(remove_temporary_files());
   STROM_TRY(find_buckets());
   const Trust trust = started_clean_ ? Trust::kAll : kept_by_system_ ? Trust::kWritten : Trust::kSynced;
@@ -188,7 +189,7 @@ Status LogDirectory::set_stamp(model::Incarnation stamp) {
 // Half of a small file that a crash kept from taking its place.
 Status LogDirectory::remove_temporary_files() {
   for (std::string_view name : {paths::kDiskProperties, paths::kIncarnation, paths::kRecoveryPointCheckpoint,
-                                paths::kHighWatermarkCheckpoint}) {
+                                paths::kHighWatermarkCheckpoint, kLeaderEpochsFile}) {
     STROM_TRY(runtime_.disk().remove(join_path(path(), name) + ".tmp"));
   }
   return {};
@@ -261,7 +262,10 @@ async::Task<Status> LogDirectory::checkpoint_recovery_points(async::EventLoop& l
 }
 
 async::Task<Status> LogDirectory::checkpoint_high_watermarks(async::EventLoop& loop) {
-  return write_down(loop, [this] { return high_watermarks_.write(); });
+  return write_down(loop, [this]() -> Status {
+    STROM_TRY(high_watermarks_.write());
+    return leader_epochs_->file().write();
+  });
 }
 
 async::Task<Status> LogDirectory::remove_bucket(async::EventLoop& loop, model::TableBucket bucket,
@@ -287,6 +291,7 @@ async::Task<Status> LogDirectory::shut_down(async::EventLoop& loop) {
 Status LogDirectory::finish() {
   STROM_TRY(recovery_points_.write());
   STROM_TRY(high_watermarks_.write());
+  STROM_TRY(leader_epochs_->file().write());
   {
     std::lock_guard lock(logs_mutex_);
     for (const auto& [bucket, log] : logs_) {

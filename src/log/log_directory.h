@@ -23,6 +23,7 @@
 #include "log/file_cache.h"
 #include "log/incarnation.h"
 #include "log/journal_files.h"
+#include "log/leader_epochs.h"
 #include "log/log_loader.h"
 #include "model/local_paths.h"
 
@@ -102,6 +103,7 @@ class LogDirectory {
   OffsetCheckpoint& recovery_points() { return recovery_points_; }
   // The owner of a bucket keeps its watermark here. Not set: 0.
   OffsetCheckpoint& high_watermarks() { return high_watermarks_; }
+  LeaderEpochs& leader_epochs() { return *leader_epochs_; }
   // Loop: writes the files. The owner calls them on timers (log.flush.offset.checkpoint-interval, after it
   // flushed its logs; log.replica.high-watermark.checkpoint-interval).
   async::Task<Status> checkpoint_recovery_points(async::EventLoop& loop);
@@ -188,6 +190,7 @@ class LogDirectory {
   FailureLatch failure_;
   OffsetCheckpoint recovery_points_;
   OffsetCheckpoint high_watermarks_;
+  std::shared_ptr<LeaderEpochs> leader_epochs_ = std::make_shared<LeaderEpochs>(runtime_, config_.path);
   mutable std::mutex logs_mutex_;
   std::map<model::TableBucket, KnownLog> logs_;  // that are here
   size_t states_ = 0;                            // beside them

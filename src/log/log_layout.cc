@@ -152,6 +152,7 @@ Status LogDirectory::take_out(const model::TableBucket& bucket, const std::strin
   }
   recovery_points_.erase(bucket);
   high_watermarks_.erase(bucket);
+  leader_epochs_->file().erase(bucket);
   {
     std::lock_guard lock(logs_mutex_);
     const auto log = logs_.extract(bucket);

@@ -88,6 +88,19 @@ Status salvage_log(FileCache& files, const SalvageRequest& request) {
   return disk.sync_directory(request.path);
 }
 
+Result<model::Offset> salvaged_length(async::Disk& disk, const SalvageRequest& request,
+                                      model::Offset recorded_start) {
+  auto segments = STROM_TRY(list_segments(disk, request.path));
+  for (ScannedSegment& segment : segments)
+    segment.scan = STROM_TRY(scan_listed(disk, request.path, segment, true));
+  const SegmentRun kept = largest_run(segments, request.max_start);
+  if (kept.empty()) return model::Offset(0);
+  model::Offset needed = std::min(recorded_start, segments.front().base);
+  // Remote storage has the rows before a limit.
+  if (request.max_start != model::Offset(INT64_MAX)) needed = std::max(needed, request.max_start);
+  return kept.back().scan.end.offset - std::max<int64_t>(kept.front().base - needed, 0);
+}
+
 Result<model::Offset> last_segment_end(async::Disk& disk, const std::string& path) {
   const auto segments = STROM_TRY(list_segments(disk, path));
   if (segments.empty()) return model::Offset(0);

@@ -20,6 +20,11 @@ struct SalvageRequest {
 // segment at the first invalid batch.
 Status salvage_log(FileCache& files, const SalvageRequest& request);
 
+// Returns where the log would end after a salvage, less the number of offsets that it would lack at its
+// start. It should start at `recorded_start` or before. Nothing is changed.
+Result<model::Offset> salvaged_length(async::Disk& disk, const SalvageRequest& request,
+                                      model::Offset recorded_start);
+
 // Where the batch headers of the last segment end; 0 without a segment.
 Result<model::Offset> last_segment_end(async::Disk& disk, const std::string& path);
 

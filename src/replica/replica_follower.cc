@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/logging.h"
+#include "replica/matched_epoch.h"
 #include "replica/replica.h"
 
 namespace strom::replica {
@@ -61,7 +62,7 @@ Task<Status> Replica::take(CopyAnswer answer) {
   if (!trusts_watermark()) STROM_CO_TRY(co_await discard_state_above(certain));
   const Offset before = high_watermark_;
   high_watermark_ = trusts_watermark() ? std::max(high_watermark_, certain) : certain;
-  watermark_epoch_ = leader_epoch();
+  if (watermark_epoch_ != leader_epoch()) watermark_epoch_ = record_matched_epoch(*this);
   // A leader of an earlier release may admit this follower before it has ended what the loss left open.
   if (state_.loss_epoch == state_.leader_epoch) log_->set_lost_at(answer.leader.epoch_start);
   if (log_->transactions().is_used()) log_->note_committed(high_watermark_);

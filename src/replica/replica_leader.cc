@@ -3,6 +3,7 @@
 
 #include "base/contains.h"
 #include "base/logging.h"
+#include "replica/matched_epoch.h"
 #include "replica/replica.h"
 #include "replica/wal_port.h"
 
@@ -13,7 +14,7 @@ using model::Offset;
 
 void Replica::begin_term() {
   match_.reset();
-  watermark_epoch_ = state_.leader_epoch;
+  watermark_epoch_ = record_matched_epoch(*this);
   leader_start_ = log_->end_offset();
   epochs_.begin({state_.leader_epoch, leader_start_}, state_.loss_epoch);
   STROM_CHECK(high_watermark_ <= leader_start_,

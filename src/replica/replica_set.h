@@ -113,6 +113,8 @@ class ReplicaSet {
   // The same for writes and lookups, which clients repeat for ever while a bucket is only unknown:
   // kTableNotExist or kPartitionNotExists when this server had the bucket until it was dropped.
   Result<std::shared_ptr<Replica>> find_existing(const model::TableBucket& bucket) const;
+  const log::DataDirectories& directories() const { return directories_; }
+  const Inventory& inventory() const { return *config_.inventory; }
   // Where the log ends, if the replica is offline because its log is incomplete.
   std::optional<model::Offset> incomplete_end(const model::TableBucket& bucket) const;
   // The offset below which the replica's high watermark or inventory record shows its log to be committed.

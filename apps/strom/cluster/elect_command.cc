@@ -25,6 +25,7 @@ struct Arguments {
   std::vector<std::string> partition;  // key=value
   int32_t bucket = 0;
   std::optional<int32_t> leader;
+  std::vector<int32_t> without;
   bool accept_loss = false;
 };
 
@@ -119,7 +120,21 @@ void report_remote_loss(const client::AcceptedRemoteLoss& loss, Report& report) 
   report.end_list();
 }
 
+Status elect_without_servers(const Arguments& arguments, Session& session) {
+  const std::vector<model::ServerId> servers(arguments.without.begin(), arguments.without.end());
+  const client::Elections held = STROM_TRY(session.run(
+      [&](Deadline until) { return client::elect_without(session.connection(), servers, until); }));
+  Report report(arguments.output, stdout);
+  report.fact("elected_buckets", held.elected_buckets);
+  report.fact("waiting_buckets", held.waiting_buckets);
+  report.finish();
+  if (held.waiting_buckets == 0) return {};
+  return make_error(ErrorCode::kIneligibleReplica,
+                    "some elections still wait; `strom cluster health` says for what");
+}
+
 Status elect(const Arguments& arguments, Session& session) {
+  if (!arguments.without.empty()) return elect_without_servers(arguments, session);
   const ElectedBucket bucket = STROM_TRY(find_bucket(arguments, session));
   client::ElectLeader options{.accept_loss = arguments.accept_loss};
   if (arguments.leader) options.leader = model::ServerId(*arguments.leader);
@@ -178,6 +193,18 @@ std::pair<CLI::App*, Command> add_elect_command(CLI::App& cluster) {
   command->add_flag("--accept-loss", arguments->accept_loss,
                     "Allow unclean leader election: acknowledged rows that the new leader lacks are lost. "
                     "Also moves the start of the log past offsets that remote storage has lost.");
+  command
+      ->add_option(
+          "--without", arguments->without,
+          "In place of TABLE and BUCKET: comma-separated IDs of servers that elections stop waiting for, "
+          "as after a restore. Rows that only they have are lost.")
+      ->delimiter(',')
+      ->check(CLI::NonNegativeNumber)
+      ->needs("--accept-loss")
+      ->excludes("TABLE", "--partition", "--leader")
+      ->each([command](const std::string&) {
+        for (const char* name : {"TABLE", "BUCKET"}) command->get_option(name)->required(false);
+      });
   add_server_options(*command, arguments->server);
   add_output_option(*command, arguments->output);
   return with_session(command, arguments, elect);

@@ -5,6 +5,7 @@
 #include "log/checkpoint.h"
 #include "log/disk_properties.h"
 #include "log/journal_files.h"
+#include "log/leader_epochs.h"
 #include "log/writer_snapshot.h"
 #include "model/cluster_marker.h"
 #include "model/kv_snapshot.h"
@@ -45,7 +46,8 @@ enum class Kind {
 
 std::optional<Kind> kind_of_name(const Source& source, std::string_view name) {
   if (source.log_file) return static_cast<Kind>(source.log_file->kind);
-  if (name == local_paths::kRecoveryPointCheckpoint || name == local_paths::kHighWatermarkCheckpoint)
+  if (name == local_paths::kRecoveryPointCheckpoint || name == local_paths::kHighWatermarkCheckpoint ||
+      name == log::kLeaderEpochsFile)
     return Kind::kOffsetCheckpoint;
   if (name == local_paths::kDiskProperties) return Kind::kDiskProperties;
   if (name == local_paths::kIncarnation) return Kind::kIncarnation;

@@ -10,7 +10,8 @@ namespace strom::coordinator {
 namespace {
 
 // A second, then twice as long each time, up to five minutes. An incomplete replica waits for a leader, not
-// for a repair, and cannot join the ISR before its retry. The election after a restore waits only 30 s.
+// for a repair, and cannot join the ISR before its retry. The election after a restore waits for each
+// replica.
 Timestamp retry_at(Timestamp now, const Failure& failure, const LeaderAndIsr& leadership) {
   constexpr int64_t kFirst = 1000;
   const int64_t longest = failure.incomplete || awaits_restore_election(leadership) ? 16'000 : 300'000;

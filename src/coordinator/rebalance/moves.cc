@@ -2,6 +2,7 @@
 
 #include "base/contains.h"
 #include "coordinator/election.h"
+#include "coordinator/restore_election.h"
 #include "coordinator/wal/rules.h"
 #include "model/node_paths.h"
 
@@ -18,6 +19,7 @@ void Moves::add(const BucketPlace& place, const TableBucket& bucket, const std::
   LeaderAndIsr next = place.bucket->leadership;
   // A server may have had a replica before: what that one claimed must not pass for the new one.
   next.leader_epoch = next.leader_epoch.next();
+  if (awaits_restore_election(place.bucket->leadership)) next.loss_epoch = next.leader_epoch;
   next.bucket_epoch = next.bucket_epoch.next();
   next.coordinator_epoch = state_.epoch;
   put(place, bucket, std::move(replicas), std::move(next));

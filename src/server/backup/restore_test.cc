@@ -78,7 +78,6 @@ TEST(RestoreElection, ElectsAnIntactIsrMemberIfOneExists) {
     coordinator::BucketState bucket{.replicas = some_servers(random)};
     if (seed % 2 == 0) bucket.snapshots.emplace_back().log_offset = model::Offset(below(100));
     std::map<ServerId, coordinator::LogEnd> all;
-    std::map<ServerId, coordinator::LogEnd> reported;
     std::set<ServerId> intact;
     for (const ServerId server : bucket.replicas) {
       int64_t end = below(200);
@@ -89,18 +88,15 @@ TEST(RestoreElection, ElectsAnIntactIsrMemberIfOneExists) {
       }
       // A crash leaves an old high watermark.
       all[server] = {.offset = model::Offset(end), .committed = model::Offset(std::min(end, below(100)))};
-      if (random() % 3 != 0) reported[server] = all[server];
     }
-    const ServerId early = coordinator::elect_after_restore(bucket, reported, random() % 2 == 0);
-    const ServerId late = coordinator::elect_after_restore(bucket, all, false);
+    // SalvageTest checks that no election precedes the last report.
+    const ServerId late = coordinator::elect_after_restore(bucket, all);
     ASSERT_NE(late, model::kNoServer);
     if (intact.empty()) {
       for (const auto& [server, end] : all) EXPECT_GE(all[late].offset, end.offset);
-      EXPECT_TRUE(early == model::kNoServer || early == late);
     } else {
       EXPECT_TRUE(intact.contains(late));
       for (const ServerId server : intact) EXPECT_GE(all[late].offset, all[server].offset);
-      EXPECT_TRUE(early == model::kNoServer || intact.contains(early));
     }
   }
 }

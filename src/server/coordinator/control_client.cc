@@ -87,8 +87,8 @@ Task<Result<std::vector<TableBucket>>> RpcControlClient::stop_replicas(
   co_return stopped;
 }
 
-// Sends two requests for each table or partition, as a follower would: for the end of the log, and for the
-// offset up to which it is known to be committed.
+// Sends three requests for each table or partition, as a follower would: for the end of the log, the offset
+// up to which it is known to be committed, and its leader epoch.
 Task<Result<coordinator::LogEnds>> RpcControlClient::log_ends(coordinator::Receiver to,
                                                               std::vector<TableBucket> buckets,
                                                               async::Deadline deadline) {
@@ -102,26 +102,48 @@ Task<Result<coordinator::LogEnds>> RpcControlClient::log_ends(coordinator::Recei
   for (auto& [place, request] : requests) {
     const auto [table, partition] = place;
     request.set_follower_server_id(to.server.value);
-    request.set_offset_type(kLatest);
     request.set_table_id(table.value);
     if (partition) request.set_partition_id(partition->value);
-    proto::ListOffsetsRequest second = request;
-    second.set_offset_type(kKnownCommitted);
-    const auto response =
-        STROM_CO_TRY(co_await rpc::call<rpc::ApiKey::kListOffsets>(*server, std::move(request), deadline));
-    for (const auto& answer : response.buckets_resp()) {
-      if (!answer.has_offset()) continue;
-      ends[{table, partition, model::BucketId(answer.bucket_id())}] = {model::Offset(answer.offset()),
-                                                                       answer.has_error_code()};
+    coordinator::LogEnds found;
+    for (const int32_t type :
+         {kLatest, kKnownCommitted, static_cast<int32_t>(coordinator::LogQuestion::kLeaderEpoch)}) {
+      request.set_offset_type(type);
+      const auto response = co_await rpc::call<rpc::ApiKey::kListOffsets>(*server, request, deadline);
+      // With many tables, the next round goes on after those that have been elected.
+      if (!response.ok()) co_return ends;
+      for (const auto& answer : response->buckets_resp()) {
+        const TableBucket bucket{table, partition, model::BucketId(answer.bucket_id())};
+        if (!answer.has_offset() || (type != kLatest && !found.contains(bucket))) continue;
+        if (type == kLatest) {
+          found[bucket] = {model::Offset(answer.offset()), answer.has_error_code()};
+        } else if (type == kKnownCommitted) {
+          found[bucket].committed = model::Offset(answer.offset());
+        } else {
+          found[bucket].epoch = model::LeaderEpoch(static_cast<int32_t>(answer.offset()));
+        }
+      }
     }
-    const auto committed =
-        STROM_CO_TRY(co_await rpc::call<rpc::ApiKey::kListOffsets>(*server, std::move(second), deadline));
-    for (const auto& answer : committed.buckets_resp()) {
-      const auto end = ends.find(TableBucket{table, partition, model::BucketId(answer.bucket_id())});
-      if (answer.has_offset() && end != ends.end()) end->second.committed = model::Offset(answer.offset());
-    }
+    ends.merge(found);
   }
   co_return ends;
+}
+
+Task<Result<int64_t>> RpcControlClient::ask_log(model::ServerId server, TableBucket bucket,
+                                                coordinator::LogQuestion question, model::Offset argument,
+                                                async::Deadline deadline) {
+  rpc::Channel* to = STROM_CO_TRY(channel(server));
+  proto::ListOffsetsRequest request;
+  request.set_follower_server_id(server.value);
+  request.set_offset_type(static_cast<int32_t>(question));
+  request.set_table_id(bucket.table.value);
+  if (bucket.partition) request.set_partition_id(bucket.partition->value);
+  request.add_bucket_id(bucket.bucket.value);
+  request.set_starttimestamp(argument.value);
+  const auto response =
+      STROM_CO_TRY(co_await rpc::call<rpc::ApiKey::kListOffsets>(*to, std::move(request), deadline));
+  if (response.buckets_resp_size() == 1 && response.buckets_resp(0).has_offset())
+    co_return response.buckets_resp(0).offset();
+  co_return make_error(ErrorCode::kStorage, "server {} cannot read its log of bucket {}", server, bucket);
 }
 
 Task<Status> RpcControlClient::notify_snapshot(coordinator::Receiver to, model::CoordinatorEpoch epoch,

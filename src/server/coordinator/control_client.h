@@ -34,6 +34,9 @@ class RpcControlClient final : public coordinator::ControlClient {
   async::Task<Result<coordinator::LogEnds>> log_ends(coordinator::Receiver to,
                                                      std::vector<model::TableBucket> buckets,
                                                      async::Deadline deadline) override;
+  async::Task<Result<int64_t>> ask_log(model::ServerId server, model::TableBucket bucket,
+                                       coordinator::LogQuestion question, model::Offset argument,
+                                       async::Deadline deadline) override;
   async::Task<Status> notify_snapshot(coordinator::Receiver to, model::CoordinatorEpoch epoch,
                                       model::TableBucket bucket, model::Offset min_retained,
                                       async::Deadline deadline) override;

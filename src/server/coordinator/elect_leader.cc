@@ -1,4 +1,6 @@
 // STROM_ELECT_LEADER: the operator says who leads a bucket, also when acknowledged rows are lost by it.
+#include <fmt/ranges.h>
+
 #include "base/logging.h"
 #include "coordinator/table_names.h"
 #include "rpc/proto/replication.pb.h"
@@ -36,7 +38,36 @@ async::Task<Result<proto::ElectLeaderResponse>> elect_at_home(Home& home, model:
   co_return response;
 }
 
+async::Task<Result<proto::ElectLeaderResponse>> elect_without_at_home(Home& home,
+                                                                      proto::ElectLeaderRequest request) {
+  constexpr int kMaxGivenUp = 1000;
+  if (!request.accept_loss() || request.without_servers_size() > kMaxGivenUp) {
+    co_return make_error(ErrorCode::kInvalidConfig,
+                         "an election without servers must accept data loss, and name at most {}",
+                         kMaxGivenUp);
+  }
+  const auto salvage = home.salvage;
+  const auto active = home.coordinator;
+  if (salvage == nullptr || active == nullptr) co_return no_coordinator();
+  STROM_CO_TRY(co_await active->until_leads());
+  const std::vector<model::ServerId> servers(request.without_servers().begin(),
+                                             request.without_servers().end());
+  size_t elected = 0;
+  // One round may not reach all of many buckets.
+  for (size_t more = 1; more > 0; elected += more)
+    more = STROM_CO_TRY(co_await salvage->elect_without(servers));
+  log_warn("coordinator", "elected leaders without waiting for servers servers={} buckets={}",
+           fmt::join(servers, ","), elected);
+  proto::ElectLeaderResponse response;
+  response.set_leader(model::kNoServer.value);
+  response.set_elected_buckets(static_cast<int64_t>(elected));
+  response.set_waiting_buckets(std::ssize(salvage->waits()));
+  co_return response;
+}
+
 async::Task<Result<proto::ElectLeaderResponse>> elect(Services& services, proto::ElectLeaderRequest request) {
+  if (!request.without_servers().empty())
+    return services.home([request](Home& home) { return elect_without_at_home(home, request); });
   const model::ServerId wanted = request.has_leader() ? model::ServerId(request.leader()) : model::kNoServer;
   return services.home([bucket = table_bucket(request.table_bucket()), wanted, loss = request.accept_loss()](
                            Home& home) { return elect_at_home(home, bucket, wanted, loss); });

@@ -6,6 +6,7 @@
 #include "coordinator/leader_rack.h"
 #include "coordinator/topic_names.h"
 #include "coordinator/wal/rules.h"
+#include "replica/elect_command.h"
 #include "server/convert/names.h"
 #include "server/status/health.h"
 
@@ -79,13 +80,13 @@ class AffectedBuckets {
   }
 
   void report(Severity severity, std::string code, std::string_view what,
-              proto::GetClusterStatusResponse& response) const {
+              proto::GetClusterStatusResponse& response, std::string_view remedy = "") const {
     if (count_ == 0) return;
     const size_t more = count_ - names_.size();
-    proto::PbHealthIssue& issue =
-        add_issue(response, severity, std::move(code),
-                  fmt::format("{} {} {}: {}{}", count_, count_ == 1 ? "bucket has" : "buckets have", what,
-                              fmt::join(names_, ", "), more > 0 ? fmt::format(" and {} more", more) : ""));
+    proto::PbHealthIssue& issue = add_issue(
+        response, severity, std::move(code),
+        fmt::format("{} {} {}: {}{}{}", count_, count_ == 1 ? "bucket has" : "buckets have", what,
+                    fmt::join(names_, ", "), more > 0 ? fmt::format(" and {} more", more) : "", remedy));
     issue.set_count(static_cast<int64_t>(count_));
     if (table_ != nullptr) write(table_->path, *issue.mutable_table());
   }
@@ -270,6 +271,32 @@ proto::GetClusterStatusResponse view_cluster(const Coordinator& coordinator) {
   response.set_partitions(static_cast<int32_t>(partitions));
   response.set_rebalancing(state.is_rebalancing());
   return response;
+}
+
+void add_election_issues(const coordinator::State& state, const coordinator::Salvage::Waits& waits,
+                         proto::GetClusterStatusResponse& response) {
+  AffectedBuckets waiting;
+  AffectedBuckets incomplete;
+  std::set<model::ServerId> servers;
+  std::string command;
+  for (const auto& [id, awaited] : waits) {
+    const auto place = state.find_bucket(id);
+    if (!place || !place->bucket->leadership.isr.empty()) continue;
+    (awaited.empty() ? incomplete : waiting).add(*place, id);
+    servers.insert(awaited.begin(), awaited.end());
+    if (awaited.empty() && command.empty())
+      command = replica::elect_command(place->path(), id.bucket, coordinator::table_info(*place->table));
+  }
+  waiting.report(Severity::kRed, "election_waiting",
+                 fmt::format("no leader while waiting for tablet server{} {}, whose logs may have more rows",
+                             servers.size() == 1 ? "" : "s", fmt::join(servers, ", ")),
+                 response,
+                 fmt::format("; start each with its disks and remote storage, or give up those rows with "
+                             "`strom cluster elect --without {} --accept-loss`",
+                             fmt::join(servers, ",")));
+  incomplete.report(
+      Severity::kRed, "election_waiting", "no leader, because an incomplete log may have the most rows",
+      response, fmt::format("; restore its files, or accept the loss of each, starting with `{}`", command));
 }
 
 Result<proto::GetTableStatusResponse> view_tables(const Coordinator& coordinator,

@@ -174,6 +174,8 @@ Task<std::vector<proto::GetReplicaStatusResponse>> StatusService::ask_replicas(
 
 Task<proto::GetClusterStatusResponse> StatusService::coordinator_view(bool may_read_lake) {
   proto::GetClusterStatusResponse response = view_cluster(*active_coordinator());
+  if (home_.salvage != nullptr)
+    add_election_issues(active_coordinator()->state(), home_.salvage->waits(), response);
   response.set_standalone(services_.tablet_shards() > 0);
   proto::PbClusterServer& coordinator = *response.mutable_coordinator();
   coordinator.set_id(model::kNoServer.value);

@@ -3,6 +3,7 @@
 #include "rpc/proto/log.pb.h"
 #include "server/convert/names.h"
 #include "server/core/handlers.h"
+#include "server/tablet/log_questions.h"
 #include "server/tablet/record_times.h"
 #include "server/tablet/routing.h"
 
@@ -95,9 +96,16 @@ Task<Result<Offset>> find_offset(TabletShard& shard, Question question) {
 }
 
 Task<Result<Offset>> ask(Services& services, Question question) {
-  co_return co_await services.tablet(
-      services.owner(question.bucket),
-      [question](TabletShard& shard) { return find_offset(shard, question); }, Services::stopping);
+  using coordinator::LogQuestion;
+  const size_t owner = services.owner(question.bucket);
+  const auto answer = [question, &loop = services.runtime().loop(owner)](TabletShard& shard) {
+    if (!question.follower || question.type <= kKnownCommitted ||
+        question.type > std::to_underlying(LogQuestion::kIntactLength))
+      return find_offset(shard, question);
+    return answer_log_question(shard, loop, question.bucket, static_cast<LogQuestion>(question.type),
+                               Offset(question.timestamp.value_or(model::Timestamp(0)).value));
+  };
+  co_return co_await services.tablet(owner, answer, Services::stopping);
 }
 
 // For the coordinator, beside the error: the operator may have to elect the longest incomplete log.
