@@ -511,6 +511,8 @@ STROM_OPTION(kTestClockFile, "strom.test.clock-file", std::string, "", kServer, 
              "For tests: file from which the server reads the current time.")
 STROM_OPTION(kTestControlPort, "strom.test.control-port", int32_t, "0", kServer, between(0, 65535),
              "For tests: loopback port for inspecting replicas; 0 disables it.")
+STROM_OPTION(kTestSkipFenceWait, "strom.test.skip-fence-wait", bool, "false", kServer, {},
+             "For tests: a restore does not wait until running servers have noticed its fence.")
 STROM_OPTION(kStallTimeout, "strom.stall.timeout", Duration, "30 s", kServer, between(0, 86400000),
              "Time for which a tablet server or coordinator may make no progress before a healthy one takes "
              "over its work; 0s disables this. If not set, it is the metadata store's session timeout.")

@@ -24,7 +24,10 @@ class Round {
         async::StopSource& stop)
       : connection_(connection), coordinator_(connection), table_(table), lake_(lake), stop_(stop) {}
 
-  Task<Result<bool>> run(model::RemovalOrderPtr removal) {
+  Task<Result<bool>> run(model::RemovalOrderPtr removal, std::string worker) {
+    // An empty heartbeat asks for the release permit, without which a round must not expire snapshots.
+    const client::TieringHeartbeat permit{.worker = std::move(worker)};
+    STROM_CO_TRY(co_await coordinator_.heartbeat(permit, deadline()));
     STROM_CO_TRY(co_await reconcile());
     // Readers see the commits of other engines once a tiering snapshot follows them.
     const bool follows_others = seen_.current != seen_.snapshot;
@@ -46,6 +49,8 @@ class Round {
     if (!registered_) co_return written.more;
     // Expiry goes on while compaction fails.
     const Status compacted = co_await compact(written.commits || removes);
+    // A restore may have fenced the cluster during the round.
+    STROM_CO_TRY(co_await coordinator_.heartbeat(permit, deadline()));
     const Status cleaned = co_await lake_.clean_up(registered_->id);
     if (!compacted.ok()) co_return in_step("compaction failed", compacted.error());
     if (!cleaned.ok()) co_return in_step("snapshot expiry failed", cleaned.error());
@@ -189,9 +194,10 @@ class Round {
 }  // namespace
 
 Task<Result<bool>> run_round(client::Connection& connection, const model::TableInfo& table,
-                             TableTiering& lake, model::RemovalOrderPtr removal, async::StopSource& stop) {
+                             TableTiering& lake, model::RemovalOrderPtr removal, std::string worker,
+                             async::StopSource& stop) {
   Round round(connection, table, lake, stop);
-  Result<bool> outcome = co_await round.run(std::move(removal));
+  Result<bool> outcome = co_await round.run(std::move(removal), std::move(worker));
   co_await lake.abort();
   if (!outcome.ok()) {
     // An ALTER can fail any step. The next round has the new schema.

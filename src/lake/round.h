@@ -49,9 +49,9 @@ class TableTiering {
   virtual size_t cached_bytes() const = 0;
 };
 
-// Returns whether the table is due again at once. `removal` may be null.
+// Returns whether the table is due again at once. `removal` may be null. `worker` is the caller's name.
 async::Task<Result<bool>> run_round(client::Connection& connection, const model::TableInfo& table,
-                                    TableTiering& lake, model::RemovalOrderPtr removal,
+                                    TableTiering& lake, model::RemovalOrderPtr removal, std::string worker,
                                     async::StopSource& stop);
 
 }  // namespace strom::lake

@@ -145,11 +145,7 @@ Task<Result<bool>> Worker::open_and_run(client::TieringClaim claim) {
   table.info = std::move(info);
   table.previous = std::move(claim);
   if (may_skip && co_await table.lake->is_idle()) co_return false;
-  // An empty heartbeat asks for the release permit, without which a round must not expire snapshots.
-  const client::TieringHeartbeat empty{.worker = options_.name};
-  STROM_CO_TRY(
-      co_await client::LakeClient(connection_).heartbeat(empty, scope_.deadline_after(kHeartbeatTimeout)));
-  co_return co_await run_round(connection_, table.info, *table.lake, std::move(removal),
+  co_return co_await run_round(connection_, table.info, *table.lake, std::move(removal), options_.name,
                                scope_.stop_source());
 }
 

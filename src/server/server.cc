@@ -198,6 +198,7 @@ Task<Status> Server::start(Backends backends) {
   shards_[0]->scope.spawn(facts_.failed_deletions->run(*verified_remote_, *metastore_, shards_[0]->scope));
   if (tablet_ != nullptr && facts_.writes_descriptors) {
     write_fence_ = std::make_unique<backup::WriteFence>(facts_, *metastore_, shards_[0]->scope);
+    home_->await_fence_check = [this] { return write_fence_->await_check(); };
     STROM_CO_TRY(co_await write_fence_->start());
     shards_[0]->groups->scope.spawn(clamp_restored_groups(*shards_[0]->groups));
   }

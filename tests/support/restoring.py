@@ -61,6 +61,7 @@ def by_key(found):
 def try_restore(options, *arguments, directory):
     """Runs `strom cluster restore` with a configuration file, and returns the completed process."""
     config = directory / "restore.yaml"
+    options = {"strom.test.skip-fence-wait": "true", **options}
     config.write_text("".join(f"{key}: {value}\n" for key, value in options.items() if value != ""))
     command = [BINARY, "cluster", "restore", "--config", config, "--output", "json", *map(str, arguments)]
     return subprocess.run(command, capture_output=True, text=True, timeout=300, check=False)

@@ -19,6 +19,7 @@
 #include "model/local_paths.h"
 #include "server/backup/restore.h"
 #include "server/backup/restore_copy.h"
+#include "server/core/write_gate.h"
 #include "server/storage/remote_storage.h"
 #include "strom/backup/commands.h"
 #include "strom/backup/new_cluster.h"
@@ -68,6 +69,10 @@ std::string describe_target(const Options& options) {
   const bool has_data = std::filesystem::exists(directory / model::ClusterMarker::kFile, error);
   return fmt::format("standalone server in {}, {}", directory.string(),
                      has_data ? "with its local logs" : "which has no local logs");
+}
+
+async::Task<void> outwait_fence_checks(async::EventLoop& loop) {
+  co_await async::sleep_for(loop, server::kFenceCheckValidity);
 }
 
 class RestoreRun {
@@ -163,6 +168,9 @@ Result<backup::RestorePlan> RestoreRun::take_over(backup::RestorePlan plan) {
   auto taken = wait_for([&] {
     return backup::take_over_backup(*files_, runtime_.loop(0), request_, existing_, std::move(plan));
   });
+  // No server that still runs elsewhere acknowledges a write after this.
+  if (taken.ok() && !options_.get(option::kTestSkipFenceWait))
+    wait_for([&] { return outwait_fence_checks(runtime_.loop(0)); });
   if (taken.ok() && taken->is_copy) {
     const Status relocated =
         relocate_lake_tables(options_, files_->root(), *taken, false, arguments_.accept_loss);

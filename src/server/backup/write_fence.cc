@@ -23,6 +23,8 @@ constexpr async::Duration kFenceCheckTimeout = std::chrono::seconds(15);
 // Each check is a listing. A server is idle once it has had no write for the longer interval.
 constexpr async::Duration kBusyFenceInterval = std::chrono::seconds(5);
 constexpr async::Duration kIdleFenceInterval = std::chrono::minutes(1);
+// Writes wait for a check this long at most, so those of a busy server need not wait at all.
+constexpr async::Duration kFencePatience = kFenceCheckValidity - kBusyFenceInterval;
 
 }  // namespace
 
@@ -34,6 +36,7 @@ Task<Status> WriteFence::start() {
   STROM_CO_TRY(co_await read_verdict());
   scope_.spawn(
       metastore::follow(store_, std::string(kWriteRefusalNode), scope_, [this] { return read_verdict(); }));
+  facts_.write_gate->set_confirmed_until(checked_ + kFenceCheckValidity);
   scope_.spawn(run());
   co_return Status();
 }
@@ -44,17 +47,35 @@ Task<Status> WriteFence::read_verdict() {
   co_return Status();
 }
 
+Task<Status> WriteFence::await_check() {
+  const async::Instant now = scope_.loop().now();
+  if (facts_.write_gate->is_confirmed(now)) co_return Status();
+  wanted_.notify_all();
+  const async::Deadline deadline{(is_checking_ ? checked_ : now) + kFencePatience, &scope_.stop_source()};
+  // The store may be down, which must not slow down each write.
+  if (co_await finished_.wait(deadline) == async::WaitResult::kTimeout && is_checking_)
+    facts_.write_gate->set_confirmed_until(checked_ + kFenceCheckTimeout);
+  co_return Status();
+}
+
 Task<void> WriteFence::run() {
   async::Instant written = scope_.loop().now();
-  while (co_await async::sleep_for(scope_.loop(), kFenceTick, &scope_.stop_source()) ==
-         async::WaitResult::kTimeout) {
+  while (true) {
+    co_await wanted_.wait(scope_.deadline_after(kFenceTick));
+    if (scope_.stopping()) co_return;
     const async::Instant now = scope_.loop().now();
     if (facts_.write_gate->take_use() || facts_.write_gate->is_closed()) written = now;
     const bool is_idle = now >= written + kIdleFenceInterval;
     if (now < checked_ + (is_idle ? kIdleFenceInterval : kBusyFenceInterval)) continue;
+    is_checking_ = true;
     (void)co_await check_restores(scope_.deadline_after(kFenceCheckTimeout));
     if (!outdated_.empty()) (void)co_await compare_index(scope_.deadline_after(kFenceCheckTimeout));
+    is_checking_ = false;
     update_gate();
+    // After a slow check, the next one begins at the next tick.
+    facts_.write_gate->set_confirmed_until(
+        std::max(checked_ + kFenceCheckValidity, scope_.loop().now() + kFenceTick + kFencePatience));
+    finished_.notify_all();
   }
 }
 

@@ -12,12 +12,14 @@ class WriteFence {
  public:
   // All outlive it.
   WriteFence(const ServerFacts& facts, metastore::Metastore& store, async::TaskScope& scope)
-      : facts_(facts), store_(store), scope_(scope) {}
+      : facts_(facts), store_(store), scope_(scope), wanted_(scope.loop()), finished_(scope.loop()) {}
 
   // Checks once, which must precede the first write, and then until the scope stops.
   async::Task<Status> start();
   // Reads what the coordinator's comparison of all descriptors has found.
   async::Task<Status> read_verdict();
+  // Starts a check unless one is recent or running, and waits for it, but not through an outage of the store.
+  async::Task<Status> await_check();
 
  private:
   async::Task<void> run();
@@ -34,7 +36,10 @@ class WriteFence {
   std::string fenced_;
   std::string outdated_;
   std::string verdict_;
-  async::Instant checked_;
+  async::Instant checked_;  // The last check began then.
+  bool is_checking_ = false;
+  async::WaitList wanted_;
+  async::WaitList finished_;
 };
 
 }  // namespace strom::server::backup

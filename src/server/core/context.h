@@ -83,6 +83,7 @@ struct Home {
   std::shared_ptr<coordinator::Coordinator> coordinator = nullptr;
   std::shared_ptr<coordinator::Remote> remote = nullptr;
   std::shared_ptr<coordinator::Salvage> salvage = nullptr;
+  std::function<async::Task<Status>()> await_fence_check = nullptr;  // see backup::WriteFence
   std::shared_ptr<coordinator::Lake> lake = nullptr;
   std::shared_ptr<backup::Backup> backup = nullptr;
   std::shared_ptr<coordinator::Pipelines> pipelines = nullptr;

@@ -5,9 +5,14 @@
 #include <atomic>
 #include <mutex>
 
+#include "async/runtime.h"
 #include "base/result.h"
 
 namespace strom::server {
+
+// A check for restores covers the writes that are acknowledged within this time of its start. A restore waits
+// as long after it has recorded itself.
+inline constexpr async::Duration kFenceCheckValidity = std::chrono::seconds(7);
 
 class WriteGate {
  public:
@@ -29,7 +34,12 @@ class WriteGate {
   // Returns whether a write has arrived since the last call.
   bool take_use() { return used_.exchange(false); }
 
+  // Returns whether a write may be acknowledged without confirm_write().
+  bool is_confirmed(async::Instant now) const { return !closed_ && now.ns < confirmed_until_ns_; }
+  void set_confirmed_until(async::Instant until) { confirmed_until_ns_ = until.ns; }
+
  private:
+  std::atomic<int64_t> confirmed_until_ns_ = INT64_MAX;
   std::atomic<bool> used_ = false;
   std::atomic<bool> closed_ = false;
   std::mutex mutex_;

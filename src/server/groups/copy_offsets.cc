@@ -6,6 +6,7 @@
 #include "base/display_text.h"
 #include "model/topic.h"
 #include "rpc/typed.h"
+#include "server/core/confirm_write.h"
 #include "server/groups/coordinate.h"
 
 namespace strom::server {
@@ -116,7 +117,7 @@ Task<Result<proto::CopyOffsetsResponse>> copy_group_offsets(GroupShard& shard,
   }
   proto::CopyOffsetsResponse response;
   if (request.groups().empty()) co_return response;
-  STROM_CO_TRY(shard.services.facts().write_gate->admit());
+  STROM_CO_TRY(co_await confirm_write(shard.services));
   STROM_CO_TRY(co_await shard.ensure_table(deadline));
   std::map<model::BucketId, proto::CopyOffsetsRequest> parts;
   std::map<model::BucketId, std::vector<std::string>> ids;

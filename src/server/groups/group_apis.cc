@@ -6,6 +6,7 @@
 #include "rpc/typed.h"
 #include "server/access/guard.h"
 #include "server/convert/names.h"
+#include "server/core/confirm_write.h"
 #include "server/groups/coordinate.h"
 #include "server/groups/copy_offsets.h"
 #include "server/groups/group_report.h"
@@ -167,7 +168,7 @@ Task<Result<proto::CommitOffsetsResponse>> commit_any_offsets(GroupShard& shard,
                                                               proto::CommitOffsetsRequest request,
                                                               Deadline deadline) {
   STROM_CO_TRY(check_offset_commit(shard.services.metadata(), request));
-  STROM_CO_TRY(shard.services.facts().write_gate->admit());
+  STROM_CO_TRY(co_await confirm_write(shard.services));
   STROM_CO_TRY(co_await shard.ensure_table(deadline));
   STROM_CO_TRY(co_await shard.admit_group_id(request.group_id(), deadline));
   co_return co_await route_group_request<ApiKey::kCommitOffsets>(shard, std::move(request), deadline,

@@ -2,6 +2,7 @@
 // until its transaction ends. Both also need READ on each topic, and the latter WRITE on its transactional
 // ID.
 #include "kafka/group/offset_messages.h"
+#include "server/core/confirm_write.h"
 #include "server/kafka/group_calls.h"
 #include "server/kafka/requests.h"
 #include "server/transactions/transaction_calls.h"
@@ -54,7 +55,7 @@ void replace_offset_outcomes(std::vector<kafka::TopicOutcome>& outcomes, Code fr
 
 Task<Result<Code>> commit_plain_offsets(GroupCall target, const std::string& group, kafka::MemberClaim claim,
                                         std::vector<kafka::OffsetUpdate> updates) {
-  if (!target.services.facts().write_gate->admit().ok()) co_return Code::kCoordinatorNotAvailable;
+  if (!(co_await confirm_write(target.services)).ok()) co_return Code::kCoordinatorNotAvailable;
   STROM_CO_TRY(co_await admit_group_id(target, group));
   auto commit = [group, claim = std::move(claim), updates = std::move(updates)](
                     kafka::GroupSet& groups, kafka::GroupTime now) mutable {
@@ -80,7 +81,7 @@ Task<Result<kafka::OffsetCommitResponse>> handle_offset_commit(KafkaCall call,
 Task<Result<Code>> commit_transactional_offsets(GroupCall target,
                                                 const kafka::TxnOffsetCommitRequest& request, int16_t version,
                                                 std::vector<kafka::OffsetUpdate> updates) {
-  if (!target.services.facts().write_gate->admit().ok()) co_return Code::kCoordinatorNotAvailable;
+  if (!(co_await confirm_write(target.services)).ok()) co_return Code::kCoordinatorNotAvailable;
   STROM_CO_TRY(co_await admit_group_id(target, request.group));
   kafka::GroupAdmission admission{
       .transactional_id = request.transactional_id,

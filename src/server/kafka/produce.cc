@@ -120,7 +120,7 @@ class ProduceHandler {
       auto appending = must_queue ? append_in_turn(call, produce) : append(call, produce);
       record_all(call, produce, co_await std::move(appending), order);
     }
-    if (produce.first_error || !produce.provisional.empty())
+    if (produce.first_error || !produce.provisional.empty() || must_confirm_write(services_))
       co_return co_await respond_after_checks(call, produce);
     co_return respond(call, produce);
   }
@@ -130,6 +130,10 @@ class ProduceHandler {
 
   [[gnu::noinline]] Task<rpc::Response> respond_after_checks(const KafkaCall& call, KafkaProduce& produce) {
     if (!produce.provisional.empty()) co_await call.shard.claims->claim(std::move(produce.provisional));
+    const Status confirmed = co_await confirm_write(services_);
+    for (const ProduceTarget& target : produce.targets) {
+      if (!confirmed.ok()) fail(call, produce, target, confirmed.error());
+    }
     // A producer retries a timeout at the same server, without asking whether that still leads.
     if (produce.first_error && produce.first_error->code == ErrorCode::kRequestTimeOut) {
       if (!(co_await services_.home(check_not_cut_off)).ok()) co_return stale_metadata();

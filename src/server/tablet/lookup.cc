@@ -80,6 +80,7 @@ Task<Result<LookupResponse>> lookup(Services& services, rpc::RequestContext cont
                      historical_target(services, context, bucket.original_partition_name)});
   }
   auto found = co_await on_owners(services, context, std::move(parts), look_up_keys);
+  if (insert && must_confirm_write(services)) co_await confirm_writes(services, found);
   services.tablet().requests.lookup.count(found);
   for (size_t i = 0; i < found.size(); ++i) {
     if (found[i].ok()) {

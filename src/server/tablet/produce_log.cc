@@ -86,6 +86,7 @@ Task<Result<ProduceLogResponse>> produce_log(Services& services, rpc::RequestCon
     parts.back().rank = order.add(sequenced_batch(parts.back()));
   }
   auto answers = co_await on_owners(services, context, std::move(parts), append);
+  if (must_confirm_write(services)) co_await confirm_writes(services, answers);
   for (size_t i = 0; i < answers.size(); ++i) {
     order.settle(i, answers[i]);
     if (answers[i].ok()) {

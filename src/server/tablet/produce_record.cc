@@ -70,6 +70,7 @@ async::Task<Result<proto::ProduceRecordResponse>> produce_single_record(Services
   SingleRecord part{bucket, std::move(request), terms, services.now()};
   const auto appended = co_await on_owner(services, context, std::move(part), append_single_record);
   if (!appended.ok()) co_return services.metadata().with_table_name(appended.error(), bucket.table);
+  STROM_CO_TRY(co_await confirm_write(services));
   proto::ProduceRecordResponse response;
   response.set_offset(appended->base_offset.value);
   co_return response;

@@ -137,6 +137,7 @@ Task<Result<PutKvResponse>> put_kv(Services& services, rpc::RequestContext conte
     parts.back().rank = order.add(sequenced_batch(parts.back()));
   }
   auto outcomes = co_await on_owners(services, context, std::move(parts), put_rows);
+  if (must_confirm_write(services)) co_await confirm_writes(services, outcomes);
   services.tablet().requests.put_kv.count(outcomes);
   for (size_t i = 0; i < outcomes.size(); ++i) {
     order.settle(i, outcomes[i]);
@@ -179,6 +180,7 @@ Task<Result<rpc::PutIfResponse>> put_if(Services& services, rpc::RequestContext 
         {owner, std::move(part), request.checked_columns, std::move(request.expected[parts.size()])});
   }
   auto outcomes = co_await on_owners(services, context, std::move(parts), put_rows_if);
+  if (must_confirm_write(services)) co_await confirm_writes(services, outcomes);
   services.tablet().requests.put_kv.count(outcomes);
   response.skipped.resize(outcomes.size());
   for (size_t i = 0; i < outcomes.size(); ++i) {

@@ -5,7 +5,7 @@
 
 #include "replica/replica.h"
 #include "rpc/context.h"
-#include "server/core/context.h"
+#include "server/core/confirm_write.h"
 
 namespace strom::server {
 
