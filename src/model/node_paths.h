@@ -69,6 +69,8 @@ inline constexpr std::string_view kKvSnapshotLeases = "/leases/kv_snapshot";
 // Strom's own: which starts of servers are known (KnownServers), and remote files that are still to be
 // deleted (model/garbage.h).
 inline constexpr std::string_view kKnownServers = "/strom/servers";
+// A process that wants a registered server's ID creates a child with that ID, which a live server removes.
+inline constexpr std::string_view kServerClaims = "/strom/server_claims";
 inline constexpr std::string_view kGarbage = "/strom/garbage";
 std::string garbage(std::string_view name);
 std::string acl(std::string_view resource_type, std::string_view resource_name);

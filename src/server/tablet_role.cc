@@ -223,6 +223,7 @@ Task<void> TabletRole::close_inventory() {
 }
 
 Status TabletRole::health() const {
+  if (membership_ != nullptr) STROM_TRY(membership_->health());
   auto offline = directories_->offline();
   return offline ? Status(*offline) : Status();
 }

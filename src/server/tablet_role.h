@@ -71,7 +71,8 @@ class TabletRole {
   // After the metadata store was closed.
   async::Task<void> close_inventory();
 
-  // An error, with its reason, when no data directory takes writes any more. Any thread.
+  // An error, with its reason, when no data directory takes writes any more, or the server has lost its ID.
+  // Any thread.
   Status health() const;
   const log::DataDirectories& directories() const { return *directories_; }
 

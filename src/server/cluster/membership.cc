@@ -1,6 +1,7 @@
 #include "server/cluster/membership.h"
 
 #include "base/logging.h"
+#include "metastore/follow.h"
 #include "model/features.h"
 #include "model/node_paths.h"
 
@@ -12,6 +13,14 @@ using metastore::Operation;
 namespace {
 
 constexpr async::Duration kTryAgainAfter = std::chrono::seconds(1);
+// An entry of this data directory with other listeners is of a server that has moved, or whose disk was
+// cloned. It gets this long to prove alive.
+constexpr async::Duration kMovedServerPatience = std::chrono::seconds(2);
+
+model::TabletServerRegistration registration_in(const std::optional<metastore::Node>& entry) {
+  auto parsed = model::TabletServerRegistration::parse_json(entry ? as_text(entry->data) : "");
+  return parsed.ok() ? *std::move(parsed) : model::TabletServerRegistration();
+}
 
 }  // namespace
 
@@ -20,6 +29,7 @@ Membership::Membership(async::Runtime& runtime, metastore::Metastore& store, mod
     : runtime_(runtime),
       store_(store),
       path_(model::node_paths::tablet_server(server)),
+      claim_path_(fmt::format("{}/{}", model::node_paths::kServerClaims, server)),
       registration_(std::move(registration)),
       patience_(patience),
       changed_(runtime.loop(0)),
@@ -28,6 +38,7 @@ Membership::Membership(async::Runtime& runtime, metastore::Metastore& store, mod
 Task<Status> Membership::enter() {
   STROM_CO_TRY(co_await take_place());
   scope_.spawn(stay());
+  scope_.spawn(metastore::follow(store_, claim_path_, scope_, [this] { return refute_claim(); }));
   co_return Status();
 }
 
@@ -45,49 +56,79 @@ Task<void> Membership::stay() {
     lost_ = false;
     const Status taken = co_await take_place();
     if (taken.ok() || scope_.stopping()) continue;
+    if (displaced_) {
+      log_error("server", "lost the server ID, stop this process reason={}", taken.error().message);
+      co_return;
+    }
     log_warn("server", "failed to re-register, retrying reason={}", taken.error().message);
     lost_ = true;
     co_await async::sleep_for(scope_.loop(), kTryAgainAfter, &scope_.stop_source());
   }
 }
 
-Task<Status> Membership::take_place() {
-  const async::Deadline deadline = scope_.deadline_after(patience_);
-  while (true) {
-    bool changed = false;
-    const auto watch = store_.watch(path_, [this, &changed] {
-      changed = true;
-      changed_.notify_all();
-    });
-    const auto found = STROM_CO_TRY(co_await store_.get(path_));
-    if (!found || is_of_this_directory(*found)) {
-      registration_.registered = model::Timestamp(runtime_.clock().wall_ms());
-      const std::string document = model::with_supported_features(registration_.to_json());
-      std::vector<Operation> writes;
-      if (found) writes.push_back(Operation::remove(path_, found->version));
-      writes.push_back(Operation::create_ephemeral(path_, Buffer(document.begin(), document.end())));
-      auto outcome = STROM_CO_TRY(co_await store_.commit(std::move(writes)));
-      if (outcome.committed()) co_return Status();
-      continue;
-    }
-    log_warn("server", "server ID is already registered, waiting for that session to expire path={} entry={}",
-             path_, as_text(found->data));
-    auto waited = async::WaitResult::kReady;
-    while (!changed && waited == async::WaitResult::kReady) waited = co_await changed_.wait(deadline);
-    if (changed) continue;
-    // A watch is also silent if its connection has died.
-    if (!scope_.stopping() && !STROM_CO_TRY(co_await store_.get(path_))) continue;
-    co_return make_error(ErrorCode::kInvalidConfig,
-                         "another tablet server is registered at {}: {}. Give each its own tablet-server.id",
-                         path_, as_text(found->data));
-  }
+Status Membership::health() const { return displaced_ ? Status(duplicate(std::nullopt)) : Status(); }
+
+Error Membership::duplicate(const std::optional<metastore::Node>& entry) const {
+  return make_error(ErrorCode::kInvalidConfig,
+                    "another tablet server is registered at {}{}. Give each its own tablet-server.id", path_,
+                    entry ? fmt::format(": {}", as_text(entry->data)) : "");
 }
 
-// What uses a data directory has it alone: the process that made this entry is gone, or is this one.
-bool Membership::is_of_this_directory(const metastore::Node& entry) const {
-  const auto other = model::TabletServerRegistration::parse_json(as_text(entry.data));
-  return other.ok() && other->life.intact_since != model::kNoIncarnation &&
-         other->life.intact_since == registration_.life.intact_since;
+Task<Status> Membership::refute_claim() {
+  if (!STROM_CO_TRY(co_await store_.get(claim_path_))) co_return Status();
+  const auto entry = STROM_CO_TRY(co_await store_.get(path_));
+  if (registration_in(entry).life != registration_.life) co_return Status();
+  log_warn("server", "another process has asked for this server's ID path={}", path_);
+  std::vector writes{Operation::remove_tree(claim_path_)};
+  STROM_CO_TRY(co_await store_.commit(std::move(writes)));
+  co_return Status();
+}
+
+// The new entry also refutes the claims of other processes that wait.
+Task<Result<bool>> Membership::replace(std::optional<metastore::Node> entry) {
+  registration_.registered = model::Timestamp(runtime_.clock().wall_ms());
+  const std::string document = model::with_supported_features(registration_.to_json());
+  std::vector writes{Operation::remove_tree(claim_path_)};
+  if (entry) writes.push_back(Operation::remove(path_, entry->version));
+  writes.push_back(Operation::create_ephemeral(path_, Buffer(document.begin(), document.end())));
+  co_return STROM_CO_TRY(co_await store_.commit(std::move(writes))).committed();
+}
+
+Task<Status> Membership::take_place() {
+  const async::Instant began = scope_.loop().now();
+  for (bool has_claimed = false;;) {
+    bool changed = false;
+    const auto note_change = [this, &changed] {
+      changed = true;
+      changed_.notify_all();
+    };
+    const std::array watches{store_.watch(path_, note_change), store_.watch(claim_path_, note_change)};
+    const auto found = STROM_CO_TRY(co_await store_.get(path_));
+    if (has_claimed) displaced_ = !STROM_CO_TRY(co_await store_.get(claim_path_));
+    if (displaced_) co_return duplicate(found);
+    const model::TabletServerRegistration other = registration_in(found);
+    const bool is_own_directory = other.life.intact_since != model::kNoIncarnation &&
+                                  other.life.intact_since == registration_.life.intact_since;
+    const async::Deadline deadline{began + (is_own_directory ? kMovedServerPatience : patience_),
+                                   &scope_.stop_source()};
+    const bool has_waited = has_claimed && deadline.passed(scope_.loop());
+    // With the same directory and listeners, the process that made the entry is gone, or is this one.
+    if (!found || (is_own_directory && (has_waited || other.endpoints == registration_.endpoints))) {
+      if (STROM_CO_TRY(co_await replace(found))) co_return Status();
+      continue;
+    }
+    if (has_waited || scope_.stopping()) co_return duplicate(found);
+    if (!std::exchange(has_claimed, true)) {
+      log_warn("server",
+               "server ID is already registered, waiting for that session to expire path={} entry={}", path_,
+               as_text(found->data));
+      std::vector writes{Operation::put(claim_path_, {})};
+      has_claimed = STROM_CO_TRY(co_await store_.commit(std::move(writes))).committed();
+    }
+    // A watch is also silent if its connection has died, so the nodes are read again after a timeout.
+    auto waited = async::WaitResult::kReady;
+    while (!changed && waited == async::WaitResult::kReady) waited = co_await changed_.wait(deadline);
+  }
 }
 
 }  // namespace strom::server

@@ -3,6 +3,8 @@
 // shard. Upstream counterpart: TabletServer's registration.
 #pragma once
 
+#include <atomic>
+
 #include "async/runtime.h"
 #include "async/scope.h"
 #include "metastore/metastore.h"
@@ -23,19 +25,25 @@ class Membership {
   async::Task<Status> enter();
   // To be called when the session has ended.
   void renew();
+  // Fails permanently once another live process has taken the ID after the end of a session. Any thread.
+  Status health() const;
   async::Task<void> stop() { return scope_.stop(); }
 
  private:
   async::Task<void> stay();
   async::Task<Status> take_place();
-  bool is_of_this_directory(const metastore::Node& entry) const;
+  async::Task<Status> refute_claim();
+  async::Task<Result<bool>> replace(std::optional<metastore::Node> entry);
+  Error duplicate(const std::optional<metastore::Node>& entry) const;
 
   async::Runtime& runtime_;
   metastore::Metastore& store_;
   const std::string path_;
+  const std::string claim_path_;
   model::TabletServerRegistration registration_;
   const Patience patience_;
   bool lost_ = false;
+  std::atomic<bool> displaced_ = false;
   async::WaitList changed_;
   async::TaskScope scope_;
 };
