@@ -58,11 +58,12 @@ bool StallJudge::Server::is_recovering() const {
 }
 
 void StallJudge::track(const std::map<ServerId, model::Incarnation>& servers, async::Instant now) {
+  const auto joined = servers_.empty() ? std::nullopt : std::optional(now);
   std::erase_if(servers_, [&](const auto& entry) {
     const auto found = servers.find(entry.first);
     return found == servers.end() || found->second != entry.second.incarnation;
   });
-  for (const auto& [id, incarnation] : servers) servers_.try_emplace(id, Server{incarnation, now});
+  for (const auto& [id, incarnation] : servers) servers_.try_emplace(id, Server{incarnation, now, joined});
 }
 
 void StallJudge::hear(ServerId id, model::Incarnation incarnation, std::optional<Findings> findings,
@@ -100,7 +101,11 @@ void StallJudge::evaluate_probes(async::Instant now) {
       server.results[StallCause::kStore] = store_result(findings);
     }
   }
-  for (auto& [id, server] : servers_) server.results[StallCause::kUnreachable] = reachability(id);
+  for (auto& [id, server] : servers_) {
+    ProbeResult& result = server.results[StallCause::kUnreachable] = reachability(id);
+    // Peers know a server by its ID, so their findings may have begun with an earlier incarnation.
+    if (result.failing && server.joined) result.failing = std::min(*result.failing, now - *server.joined);
+  }
 }
 
 // One peer that gets answers clears the server, since the fault may lie with those that do not.

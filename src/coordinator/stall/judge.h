@@ -33,6 +33,7 @@ class StallJudge {
   struct Server {
     model::Incarnation incarnation;
     async::Instant last_answer;  // Until the first answer, this is when the polls began.
+    std::optional<async::Instant> joined = std::nullopt;  // It is unset if the server ran before the polls.
     std::optional<async::Instant> answering_since = std::nullopt;
     bool was_silent = false;  // It missed polls before `answering_since`.
     std::optional<Findings> findings = std::nullopt;
