@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "async/join.h"
+#include "coordinator/restore_election.h"
 
 namespace strom::coordinator {
 
@@ -14,8 +15,8 @@ namespace {
 constexpr async::Duration kLogEndsTimeout = std::chrono::seconds(5);
 constexpr async::Duration kLogReadsTimeout = std::chrono::seconds(15);
 
-// Logs that have diverged never have an equal batch again, so the last batch of the shorter one decides. If
-// either has deleted that batch, the longer one counts. Returns the server that failed to answer, if any.
+// Logs that have diverged never have an equal batch again, so the last batch of the shorter one decides.
+// Returns the server that failed to answer, if any.
 Task<ServerId> mark_superseded(ControlClient& control, TableBucket name, BucketState bucket,
                                ReplicaLogs& logs, async::Deadline deadline) {
   if (std::ranges::any_of(logs, [](const auto& log) { return !log.second.incomplete && !log.second.epoch; }))
@@ -33,6 +34,9 @@ Task<ServerId> mark_superseded(ControlClient& control, TableBucket name, BucketS
       const auto ours = co_await control.ask_log(server, name, LogQuestion::kBatchChecksum, last, deadline);
       if (!ours.ok()) co_return server;
       if (*ours >= 0 && *theirs >= 0 && *ours != *theirs) log.superseded = true;
+      // Only after a restore has the longer log been compared with the remote log, which has that batch.
+      if (*theirs < 0 && log.superseded != true && !awaits_restore_election(bucket.leadership))
+        log.superseded.reset();
     }
   }
   co_return model::kNoServer;

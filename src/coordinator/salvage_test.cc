@@ -60,15 +60,53 @@ TEST_F(SalvageTest, TheLongestLogLeads) {
   EXPECT_EQ(leadership().isr, std::vector{ServerId(1)});
 }
 
-// A replica that does not tell where its log ends is waited for, but not for ever.
-TEST_F(SalvageTest, ASilentReplicaIsNotWaitedForForEver) {
+// A replica that does not tell where its log ends is waited for until the operator gives it up.
+TEST_F(SalvageTest, ASilentReplicaIsAwaitedUntilItIsGivenUp) {
   lose_power("1");
   control_.silent = {ServerId(1)};
   for (int32_t id : {0, 1, 2}) server_up(id, started(2));
   world_.run_for(10s);
   EXPECT_EQ(leadership().leader, model::kNoServer);
   world_.run_for(2min);
+  EXPECT_EQ(leadership().leader, model::kNoServer);
+  EXPECT_EQ(salvage_->waits().at(bucket(0)), std::vector{ServerId(1)});
+  EXPECT_EQ(run(salvage_->elect_without({ServerId(0)})).value(), 0U);
+  EXPECT_GT(run(salvage_->elect_without({ServerId(1)})).value(), 0U);
   EXPECT_EQ(leadership().leader, ServerId(2));
+}
+
+TEST_F(SalvageTest, AFormerIsrMemberThatLeavesAgainIsAwaited) {
+  lose_power("1");
+  server_up(1, started(2));
+  servers_down({1});
+  for (const int32_t id : {0, 2}) server_up(id, started(2));
+  world_.run_for(2min);
+  EXPECT_EQ(leadership().leader, model::kNoServer);
+  server_up(1, started(3));
+  world_.run_for(2s);
+  EXPECT_EQ(leadership().leader, ServerId(1));
+}
+
+// Server 0 has the latest epoch. Server 2 continues its log, and server 1 has other rows.
+TEST_F(SalvageTest, TheLongestLogThatContinuesTheMostRecentOneLeads) {
+  lose_power("1");
+  for (auto& [server, log] : control_.ends) log.epoch = LeaderEpoch(server == ServerId(0) ? 5 : 4);
+  for (const int32_t id : {0, 1, 2}) server_up(id, started(2));
+  world_.run_for(2min);
+  EXPECT_EQ(leadership().leader, model::kNoServer) << "no batch can be read";
+  control_.answer_of_log = [](ServerId server, LogQuestion, model::Offset at) -> Result<int64_t> {
+    return at.value + (server == ServerId(1) ? 100 : 0);
+  };
+  world_.run_for(2s);
+  EXPECT_EQ(leadership().leader, ServerId(2));
+}
+
+TEST_F(SalvageTest, OnlyTheIntactRowsOfAnIncompleteLogCount) {
+  lose_power("2");
+  control_.ends[ServerId(1)].incomplete = true;
+  control_.answer_of_log = [](ServerId, LogQuestion, model::Offset) -> Result<int64_t> { return int64_t{3}; };
+  for (const int32_t id : {0, 1, 2}) server_up(id, started(2));
+  EXPECT_EQ(run(salvage_->elect(bucket(0), model::kNoServer, true)).value(), ServerId(2));
 }
 
 // More than the rows that were not fsynced is gone when the last ISR member has lost its log.

@@ -84,8 +84,7 @@ std::optional<model::Offset> ReplicaSet::sealed_end(const TableBucket& bucket) c
 }
 
 std::optional<model::LeaderEpoch> ReplicaSet::refused_epoch(const TableBucket& bucket) const {
-  const auto found = refusals_.find(bucket);
-  return found == refusals_.end() ? std::nullopt : std::optional(found->second.epoch);
+  return refusals_.contains(bucket) ? std::optional(refusals_.at(bucket).epoch) : std::nullopt;
 }
 
 }  // namespace strom::replica

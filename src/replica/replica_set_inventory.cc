@@ -148,8 +148,7 @@ model::Offset ReplicaSet::known_committed(const Replica& replica) const {
 }
 
 std::optional<model::Offset> ReplicaSet::incomplete_end(const TableBucket& bucket) const {
-  const auto found = incomplete_.find(bucket);
-  return found == incomplete_.end() ? std::nullopt : std::optional(found->second.end);
+  return incomplete_.contains(bucket) ? std::optional(incomplete_.at(bucket).end) : std::nullopt;
 }
 
 }  // namespace strom::replica

@@ -2,6 +2,10 @@
 
 #include <algorithm>
 
+#include "model/local_paths.h"
+#include "model/node_paths.h"
+#include "tests/sim/file_faults.h"
+
 namespace strom::sim {
 
 using async::Task;
@@ -142,6 +146,26 @@ void Auditor::read() {
   for (const TableBucket& bucket : buckets_) {
     for (int32_t server = 0; server < cluster_.size() && history_.ok(); ++server) read(server, bucket);
   }
+}
+
+void Auditor::expect_survivors(const std::set<int32_t>& given_up) {
+  std::map<TableBucket, Offset> ends;
+  for (const TableBucket& bucket : buckets_) {
+    const auto* remote = cluster_.metadata().tree().find(model::node_paths::remote_logs(bucket));
+    ends[bucket] =
+        remote != nullptr ? model::RemoteLogNode::parse_json(as_text(remote->node.data))->end : Offset(0);
+  }
+  for (int32_t server = 0; server < cluster_.size(); ++server) {
+    if (given_up.contains(server)) continue;
+    for (const auto& [path, content] : copy_files(cluster_.tablet_server(server), kDataDir)) {
+      if (!path.ends_with(".log") || path.contains(model::local_paths::kOrphanedLogs)) continue;
+      const auto log =
+          model::local_paths::parse_bucket_dir(async::parent_path(path).substr(kDataDir.size() + 1));
+      if (log && !log->is_kv && ends.contains(log->bucket))
+        ends[log->bucket] = std::max(ends[log->bucket], history_.known_end_in(log->bucket, content));
+    }
+  }
+  for (const auto& [bucket, end] : ends) history_.log_ends(bucket, end, Loss::kUnsynced);
 }
 
 std::string Auditor::out_of_sync() {

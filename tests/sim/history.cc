@@ -120,6 +120,19 @@ Offset History::known_end(const TableBucket& bucket) const {
   return log == logs_.end() ? Offset(0) : log->second.end;
 }
 
+Offset History::known_end_in(const TableBucket& bucket, ByteView segment) {
+  const auto& placed = logs_[bucket].placed;
+  Offset end(0);
+  for (format::LogBatchIterator batches(segment, format::PartialTail::kAllowed); batches.next().value();) {
+    const format::LogBatchView& batch = batches.batch();
+    const auto known = placed.find(batch.base_offset());
+    if (known != placed.end() && known->second.id == BatchId{batch.writer(), batch.sequence()} &&
+        known->second.timestamp.value_or(batch.commit_timestamp()) == batch.commit_timestamp())
+      end = batch.next_offset();
+  }
+  return end;
+}
+
 void History::synced_before(async::Instant time) {
   for (auto& [bucket, log] : logs_) {
     for (auto& [base, placed] : log.placed) placed.synced |= placed.known_at < time;

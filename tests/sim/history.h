@@ -55,6 +55,8 @@ class History {
   std::optional<async::Instant> acked_at(const model::TableBucket& bucket, model::Offset base) const;
   // Behind all that anybody was told of the bucket.
   model::Offset known_end(const model::TableBucket& bucket) const;
+  // Returns the end of the last batch of a segment that anybody was told of, or 0.
+  model::Offset known_end_in(const model::TableBucket& bucket, ByteView segment);
   // Batches that were acknowledged or read since the start of the run.
   size_t batches() const { return batches_; }
 

@@ -245,5 +245,17 @@ TEST(StallJudgeTest, RandomFaultsGiveFewVerdictsWithLastingFaultsAndHealthySucce
   EXPECT_GT(checked, 1000u);
 }
 
+TEST(StallJudge, AReplacementDoesNotInheritWhatPeersFoundOfItsPredecessor) {
+  JudgedCluster cluster(3);
+  cluster.set_fault(1, StallCause::kUnreachable);
+  cluster.run(1min);
+  ASSERT_TRUE(cluster.stalls.contains(ServerId(1)));
+  cluster.servers[ServerId(1)] = model::Incarnation(2);
+  cluster.run(1s);
+  const async::Duration waited = cluster.time_until_stalled(1);
+  EXPECT_GE(waited, kJudgedTimeout - 1s);
+  EXPECT_LE(waited, 2 * kJudgedTimeout);
+}
+
 }  // namespace
 }  // namespace strom::coordinator

@@ -89,7 +89,7 @@ TEST(RestoreElection, ElectsAnIntactIsrMemberIfOneExists) {
       // A crash leaves an old high watermark.
       all[server] = {.offset = model::Offset(end), .committed = model::Offset(std::min(end, below(100)))};
     }
-    // SalvageTest checks that no election precedes the last report.
+    // tests/sim/restore_election_test.cc checks that no election precedes the last report.
     const ServerId late = coordinator::elect_after_restore(bucket, all);
     ASSERT_NE(late, model::kNoServer);
     if (intact.empty()) {

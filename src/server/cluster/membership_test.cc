@@ -49,9 +49,10 @@ class TogetherTest : public ::testing::Test {
 class MembershipTest : public TogetherTest {
  protected:
   // A start of a server whose data directory is intact since `directory`.
-  std::unique_ptr<Membership> start(metastore::Metastore& store, int64_t incarnation, int64_t directory) {
+  std::unique_ptr<Membership> start(metastore::Metastore& store, int64_t incarnation, int64_t directory,
+                                    const std::string& host = "host") {
     const model::TabletServerRegistration registration{
-        .endpoints = {{"FLUSS", "host", 9123}}, .life = {Incarnation(incarnation), Incarnation(directory)}};
+        .endpoints = {{"FLUSS", host, 9123}}, .life = {Incarnation(incarnation), Incarnation(directory)}};
     return std::make_unique<Membership>(*runtime_, store, model::ServerId(3), registration, 10s);
   }
   int64_t registered() {
@@ -83,13 +84,39 @@ TEST_F(MembershipTest, D101TakesThePlaceOfTheProcessBefore) {
   world_.run_for(1s);
 }
 
-// The entry of a server with other data stays as long as that lives; whoever wants its id waits, and is
-// refused.
+TEST_F(MembershipTest, ALiveServerRefutesAnEmptyDiskAndAClone) {
+  const auto session = connect();
+  const auto there = start(*session, 100, 50);
+  begin(there->enter());
+  world_.run_for(1s);
+  const auto other_session = connect();
+  for (const int64_t directory : {150, 50}) {
+    const auto duplicate = start(*other_session, 200, directory, "other");
+    const auto& answer = begin(duplicate->enter());
+    world_.run_for(1s);
+    EXPECT_TRUE(answer && answer->code() == ErrorCode::kInvalidConfig);
+    EXPECT_EQ(registered(), 100);
+    scope_.spawn(duplicate->stop());
+    world_.run_for(1s);
+  }
+  // It crashes, and restarts on another host.
+  scope_.spawn(there->stop());
+  const auto moved = start(*other_session, 300, 50, "other");
+  begin(moved->enter());
+  world_.run_for(3s);
+  EXPECT_EQ(registered(), 300);
+  scope_.spawn(moved->stop());
+  world_.run_for(1s);
+}
+
+// The entry of a silent server with other data stays as long as its session; whoever wants its id waits, and
+// is refused.
 TEST_F(MembershipTest, LeavesTheEntryOfAnotherServer) {
   const auto session = connect();
   const auto there = start(*session, 100, 50);
   begin(there->enter());
   world_.run_for(1s);
+  scope_.spawn(there->stop());
   const auto other_session = connect();
   const auto refused = start(*other_session, 200, 150);
   const auto& answer = begin(refused->enter());

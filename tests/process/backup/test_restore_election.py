@@ -1,0 +1,170 @@
+"""No timeout, outdated ISR or second process decides which log leads, and a fenced server acknowledges nothing."""
+
+import json
+import re
+import shlex
+import shutil
+
+import pytest
+
+from cli import failure, run, strom, write
+from harness import expect, find, poll
+from restoring import COLUMNS, keys, refused_write, restore, rows, storage, unmounted, wait_until_green
+from role_deployment import deployed
+from status_api import issues, status
+
+KINDS = {"append": [], "upsert": ["--primary-key", "k"]}
+
+
+@pytest.fixture
+def cluster(tmp_path):
+    with deployed(tmp_path) as deployment:
+        no_checkpoint = {"log.replica.high-watermark.checkpoint-interval": "1h"}
+        deployment.configure(storage(tmp_path, backup=False) | no_checkpoint)
+        yield deployment
+
+
+def start_with_tables(cluster, count):
+    """Each table is named after the command that writes it."""
+    cluster.start(*range(count))
+    for table, flags in KINDS.items():
+        strom(cluster, "table", "create", table, *COLUMNS, "--buckets", 1, "--set", f"table.replication.factor={count}", *flags)
+    fill(cluster, 0, 100)
+
+
+def fill(cluster, first, end):
+    for table in KINDS:
+        write(cluster, table, table, rows(first, end))
+
+
+def check(cluster, end):
+    for table in KINDS:
+        assert keys(cluster, table) == list(range(end))
+
+
+def data_of(cluster, number):
+    return cluster.tablets[number].directory / "data"
+
+
+def lose_metadata(cluster):
+    cluster.kill()
+    cluster.start_store()
+    restore(cluster.coordinator)
+
+
+def has_leaders(cluster):
+    return all("leader" in bucket for bucket in status(cluster.port, "Bucket")["buckets"])
+
+
+def await_remedy(cluster, *phrases):
+    """Returns the arguments of the command that health prints."""
+    messages = []
+
+    def is_reported():
+        assert not has_leaders(cluster), "the election has not waited"
+        messages.append(issues(cluster).get("election_waiting", ""))
+        return all(phrase in messages[-1] for phrase in phrases)
+
+    poll(is_reported, f"health does not say {phrases}", 120, 0.2)
+    return shlex.split(re.search("`strom (.*?)`", messages[-1])[1])
+
+
+def restore_with_old_disk(cluster, directory):
+    """Server 0 was in sync, but returns with 100 of 300 rows."""
+    start_with_tables(cluster, 3)
+    cluster.tablets[0].stop()
+    shutil.copytree(data_of(cluster, 0), directory / "old")
+    cluster.start(0)
+    wait_until_green(cluster)
+    fill(cluster, 100, 300)
+    cluster.kill()
+    shutil.rmtree(data_of(cluster, 0))
+    (directory / "old").rename(data_of(cluster, 0))
+    lose_metadata(cluster)
+    cluster.start(0)
+    await_remedy(cluster, "2 buckets", "tablet servers 1, 2,")
+
+
+def test_an_old_disk_waits_for_late_servers_and_failed_mounts(cluster, tmp_path):
+    restore_with_old_disk(cluster, tmp_path)
+    shutil.rmtree(data_of(cluster, 1))
+    cluster.tablets[2].with_options({"data.dirs": f"{tmp_path / 'second'},{data_of(cluster, 2)}"})
+    with unmounted(data_of(cluster, 2)):
+        cluster.start(1, 2)
+        poll(lambda: "bucket is offline" in cluster.tablets[2].text(), "the replica has not failed")
+        await_remedy(cluster, "2 buckets", "tablet server 2,")
+        cluster.tablets[2].stop()
+    cluster.start(2)
+    check(cluster, 300)
+
+
+def test_the_printed_command_gives_up_a_server(cluster, tmp_path):
+    restore_with_old_disk(cluster, tmp_path)
+    expect(run(cluster, "cluster", "elect", "--without", "1,2").stderr, "--accept-loss")
+    expect(run(cluster, "cluster", "elect", "--accept-loss").stderr, "TABLE")
+    expect(failure(cluster, "cluster", "elect", "--without", "2", "--accept-loss"), "still wait")
+    cluster.start(1)
+    report = strom(cluster, *await_remedy(cluster, "2 buckets", "tablet server 2,"), "--output", "json")
+    assert json.loads(report) == {"elected_buckets": 2, "waiting_buckets": 0}
+    fill(cluster, 300, 310)
+    check(cluster, 310)
+
+
+def test_a_replica_that_joined_the_isr_during_an_outage_leads(cluster, tmp_path):
+    start_with_tables(cluster, 2)
+    cluster.tablets[1].stop()
+    descriptors = tmp_path / "remote/strom/descriptors"
+
+    def shrunk():
+        return sum(b'"isr":[0]' in path.read_bytes() for path in find(descriptors, "*") if path.suffix != ".tmp")
+
+    poll(lambda: shrunk() == len(KINDS), "remote storage lacks the smaller ISR")
+    with unmounted(tmp_path / "remote"):
+        cluster.start(1)
+        poll(lambda: "under_replicated_buckets" not in issues(cluster), "the replica has not joined", 60)
+        cluster.tablets[0].stop()
+        write(cluster, "append", "append", rows(100, 300))
+        cluster.kill()
+    lose_metadata(cluster)
+    cluster.start(0, 1)
+    assert keys(cluster, "append") == list(range(300))
+
+
+@pytest.mark.parametrize("restored", [False, True])
+def test_accepting_a_loss_prefers_a_shorter_log_with_more_intact_rows(cluster, restored):
+    cluster.configure({"log.segment.file-size": "8kb", "remote.log.task-interval-duration": "0s"})
+    cluster.start(0, 1)
+    strom(cluster, "table", "create", "t", *COLUMNS, "--buckets", 1, "--set", "table.replication.factor=2",
+          "--set", "table.log.format=indexed")
+    for first in range(0, 1000, 200):
+        if first == 800:
+            cluster.tablets[1].stop()
+        write(cluster, "append", "t", rows(first, first + 200))
+    cluster.tablets[0].stop()
+    segments = sorted(find(data_of(cluster, 0), "fluss/t-*/log-0/*.log"))
+    assert len(segments) >= 3
+    segments[len(segments) // 2].unlink()
+    if restored:
+        lose_metadata(cluster)
+    cluster.start(0, 1)
+    poll(lambda: "the log is incomplete" in cluster.tablets[0].text(), "the gap is not noticed")
+    poll(lambda: status(cluster.port, "Bucket")["buckets"][0].get("offline_replicas") == [0], "the gap is not reported")
+    strom(cluster, *(await_remedy(cluster, "incomplete") if restored else ["cluster", "elect", "t", 0, "--accept-loss"]))
+    assert keys(cluster, "t") == list(range(800))
+
+
+def test_a_second_process_with_a_used_id_exits_and_a_crashed_server_returns(cluster):
+    start_with_tables(cluster, 1)
+    expect(cluster.role("tablet", {"tablet-server.id": 0}).refusal(), "another tablet server is registered")
+    expect(cluster.tablets[0].text(), "another process has asked for this server's ID")
+    cluster.tablets[0].kill()
+    cluster.start(0)
+    check(cluster, 100)
+
+
+def test_no_write_is_acknowledged_once_a_restore_elsewhere_has_returned(make_server, tmp_path):
+    old = make_server(storage(tmp_path, backup=False)).start()
+    strom(old, "table", "create", "t", *COLUMNS, "--buckets", 1)
+    write(old, "append", "t", rows(0, 1))
+    restore(make_server(storage(tmp_path, backup=False) | {"strom.test.skip-fence-wait": "false"}))
+    expect(refused_write(old, "append", "t"), "a newer copy of this cluster")
