@@ -1,6 +1,7 @@
 #include "tests/sim/sim_cluster.h"
 
 #include "model/node_paths.h"
+#include "model/node_table.h"
 
 namespace strom::sim {
 
@@ -19,6 +20,16 @@ SimCluster::SimCluster(async::SimWorld& world, int32_t tablet_servers, ServerSet
   for (settings.id = 0; settings.id < tablet_servers; ++settings.id) {
     settings.machine = fmt::format("server-{}", settings.id);
     tablet_servers_.push_back(std::make_unique<SimServer>(world, settings, &metadata_));
+  }
+}
+
+SimCluster::~SimCluster() {
+  for (std::vector<std::string> pending{""}; !pending.empty();) {
+    const std::string path = std::move(pending.back());
+    pending.pop_back();
+    STROM_CHECK(path.empty() || model::is_listed_node(path), "{} has no row in model/node_table.cc", path);
+    for (const std::string& name : metadata_.tree().find(path.empty() ? "/" : path)->children)
+      pending.push_back(fmt::format("{}/{}", path, name));
   }
 }
 

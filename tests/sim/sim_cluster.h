@@ -16,6 +16,8 @@ class SimCluster final : public Whereabouts {
  public:
   // `settings` are those of each server, but for what tells it from the others.
   SimCluster(async::SimWorld& world, int32_t tablet_servers, ServerSettings settings = {});
+  // Aborts if the servers have written a node that model/node_table.h does not list.
+  ~SimCluster() override;
 
   // The coordinators first. Returns when the one that leads knows all tablet servers.
   Status start();
