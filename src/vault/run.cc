@@ -182,6 +182,16 @@ Task<Result<Expired>> Run::expire(const Checkpoint& committed, Millis keep) {
       kept.push_back(time);
       continue;
     }
+    // Earlier releases let a restored copy write into the directory of its original.
+    const auto old = co_await vault_.read(loop_, time);
+    if (!old.ok() && old.code() != ErrorCode::kCorruptRecord) co_return old.error();
+    if (old.ok() && !Identity(committed).owns(*old)) {
+      warnings_.push_back(
+          fmt::format("{} belongs to cluster {}, and does not expire; delete it once it is no longer needed",
+                      vault_.path_of(time), Identity(*old).name()));
+      spare(*old);
+      continue;
+    }
     STROM_CO_TRY(co_await remove_file(vault_.path_of(time)));
     ++expired.checkpoints;
   }

@@ -39,7 +39,8 @@ class Run {
                             std::function<void()> on_progress);
   // Raises the checkpoint's time if the vault has a later one, since the newest must be this one.
   async::Task<Status> commit(Checkpoint& checkpoint);
-  // Deletes the checkpoints that are older than `keep`, and then the objects that no checkpoint lists.
+  // Deletes the cluster's checkpoints that are older than `keep`, and then the objects that no checkpoint
+  // lists.
   async::Task<Result<Expired>> expire(const Checkpoint& committed, Millis keep);
 
   const std::vector<std::string>& warnings() const { return warnings_; }

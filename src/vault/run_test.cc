@@ -34,8 +34,8 @@ class RunModel {
         random_(seed) {}
 
   Task<void> play() {
-    EXPECT_TRUE((co_await vault_.claim(loop_, "c")).ok());
-    EXPECT_EQ((co_await vault_.claim(loop_, "other")).code(), ErrorCode::kInvalidConfig);
+    EXPECT_TRUE((co_await vault_.claim(loop_, Identity("c", {}, ""))).ok());
+    EXPECT_EQ((co_await vault_.claim(loop_, Identity("other", {}, ""))).code(), ErrorCode::kInvalidConfig);
     for (now_ = 1; now_ <= 25; ++now_) {
       change_files();
       steps_ = static_cast<int64_t>(random_() % 30);

@@ -21,6 +21,9 @@ using model::Timestamp;
 namespace {
 
 constexpr std::string_view kCheckpointSuffix = ".checkpoint";
+constexpr std::string_view kTakeOverAdvice =
+    ". If this cluster was restored from that one, which will never run again, you can instead stop the "
+    "servers and run `strom cluster restore --take-over`";
 
 std::string utc_text(Timestamp time) {
   const std::time_t seconds = time.value / 1000;
@@ -116,20 +119,21 @@ Task<Result<std::optional<std::string>>> Vault::owner(async::EventLoop& loop) co
   co_return std::optional(marker->id);
 }
 
-Task<Status> Vault::claim(async::EventLoop& loop, std::string cluster) const {
+Task<Status> Vault::claim(async::EventLoop& loop, Identity cluster) const {
   std::optional<std::string> found = STROM_CO_TRY(co_await owner(loop));
   if (!found) {
     const auto entries = STROM_CO_TRY(co_await files_->list(loop, root()));
     // The checkpoints of a copy that has lost its marker name their cluster too.
     const auto times = STROM_CO_TRY(co_await list(loop));
     if (!times.empty()) {
-      found = STROM_CO_TRY(co_await read(loop, times.back())).cluster;
+      const Checkpoint newest = STROM_CO_TRY(co_await read(loop, times.back()));
+      found = Identity(newest).name();
     } else if (const auto other = std::ranges::find_if(entries, is_foreign); other != entries.end()) {
       co_return make_error(ErrorCode::kInvalidConfig,
                            "{} contains {} and is not a copy of a backup; choose an empty directory", root(),
                            other->name);
     }
-    const std::string marker = model::ClusterMarker{found.value_or(cluster)}.to_json();
+    const std::string marker = model::ClusterMarker{found.value_or(cluster.name())}.to_json();
     const std::string path = async::join_path(root(), kMarkerFile);
     const Buffer content(marker.begin(), marker.end());
     const Result<bool> created = co_await files_->create(loop, path, content);
@@ -141,10 +145,18 @@ Task<Status> Vault::claim(async::EventLoop& loop, std::string cluster) const {
     }
     found = STROM_CO_TRY(co_await owner(loop));
   }
-  if (found != cluster) {
-    co_return make_error(ErrorCode::kInvalidConfig,
-                         "{} holds copies of cluster {}, expected {}; give each cluster its own directory",
-                         root(), found.value_or("unknown"), cluster);
+  const std::string name = found.value_or("unknown");
+  if (!cluster.answers_to(name)) {
+    // Under earlier releases, a restored copy marked its directory with the ID of its original.
+    const bool is_original = cluster.name().starts_with(name + "/");
+    const auto newest = co_await choose(loop, std::nullopt);
+    if (is_original && !newest.ok() && newest.code() != ErrorCode::kInvalidConfig) co_return newest.error();
+    if (!is_original || !newest.ok() || !cluster.owns(*newest)) {
+      co_return make_error(
+          ErrorCode::kInvalidConfig,
+          "{} holds copies of cluster {}, expected {}; give each cluster its own directory{}", root(), name,
+          cluster.name(), is_original ? kTakeOverAdvice : "");
+    }
   }
   // A copy holds secrets and rows. Existing directories keep their mode, and the writes report failures.
   if (const auto local = fs::local_path(root()); local.ok()) {
@@ -197,6 +209,18 @@ Task<Result<Checkpoint>> Vault::choose(async::EventLoop& loop, std::optional<Tim
                          utc_text(times.back()));
   }
   co_return co_await read(loop, *std::prev(after));
+}
+
+Task<Result<std::optional<Checkpoint>>> Vault::last_of(async::EventLoop& loop, Identity cluster,
+                                                       Timestamp time) const {
+  std::vector<Timestamp> times = STROM_CO_TRY(co_await list(loop));
+  for (; !times.empty(); times.pop_back()) {
+    if (times.back() >= time) continue;
+    auto checkpoint = co_await read(loop, times.back());
+    if (!checkpoint.ok() && checkpoint.code() != ErrorCode::kCorruptRecord) co_return checkpoint.error();
+    if (checkpoint.ok() && cluster.owns(*checkpoint)) co_return std::optional(*std::move(checkpoint));
+  }
+  co_return std::optional<Checkpoint>();
 }
 
 Task<Status> Vault::write(async::EventLoop& loop, const Checkpoint& checkpoint) const {

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "base/options.h"
-#include "vault/checkpoint.h"
+#include "vault/identity.h"
 
 namespace strom::vault {
 
@@ -38,10 +38,10 @@ class Vault {
   std::string path_of(const File& file) const;
   std::string path_of(model::Timestamp checkpoint) const;
 
-  // Returns the ID of the cluster whose copies it holds, or nothing if it has no marker.
+  // Returns the Identity::name() of the cluster whose copies it holds, or nothing if it has no marker.
   async::Task<Result<std::optional<std::string>>> owner(async::EventLoop& loop) const;
   // Marks an empty directory. Fails with kInvalidConfig if it has other files or another cluster's marker.
-  async::Task<Status> claim(async::EventLoop& loop, std::string cluster) const;
+  async::Task<Status> claim(async::EventLoop& loop, Identity cluster) const;
 
   // Returns the times of its checkpoints, oldest first.
   async::Task<Result<std::vector<model::Timestamp>>> list(async::EventLoop& loop) const;
@@ -50,6 +50,9 @@ class Vault {
   // Reads the last checkpoint that was taken at or before `at`, or else the newest. Fails with
   // kInvalidConfig, and says which times there are, if there is none.
   async::Task<Result<Checkpoint>> choose(async::EventLoop& loop, std::optional<model::Timestamp> at) const;
+  // Reads the last intact checkpoint before `time` that the cluster owns, if there is one.
+  async::Task<Result<std::optional<Checkpoint>>> last_of(async::EventLoop& loop, Identity cluster,
+                                                         model::Timestamp time) const;
   Error no_checkpoint() const;
   async::Task<Status> write(async::EventLoop& loop, const Checkpoint& checkpoint) const;
 

@@ -94,6 +94,7 @@ class StateCapture {
 
   Status attempt() {
     const ClusterState before = STROM_TRY(read_state());
+    if (attempt_ == 1) STROM_TRY(context_.admit(before.nodes));
     pin_lakes(before);
     STROM_TRY(context_.hold.upload_rows());
     const ClusterState after = STROM_TRY(read_state());

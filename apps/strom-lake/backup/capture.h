@@ -13,6 +13,8 @@ struct CaptureContext {
   PinnedLakes& lakes;
   const vault::Original& original;
   std::vector<std::string>& warnings;
+  std::function<Status(const vault::Nodes&)>
+      admit;  // It sees the first checkpoint, before anything is pinned.
 };
 
 struct CapturedState {

@@ -78,10 +78,14 @@ class BackupCopy {
                          const Options& options) {
     const auto files = STROM_TRY(open_original(cluster, options));
     const vault::Original original{*files, loop(), cluster.roots};
-    STROM_TRY(wait_for([&] { return vault.claim(loop(), cluster.cluster); }));
-    std::ranges::for_each(ownership_warnings_, request_.warn);
+    const auto claim = [&](const vault::Nodes& nodes) -> Status {
+      const vault::Identity identity(cluster.cluster, nodes, cluster.roots.at(0));
+      STROM_TRY(wait_for([&] { return vault.claim(loop(), identity); }));
+      std::ranges::for_each(ownership_warnings_, request_.warn);
+      return {};
+    };
     std::vector<std::string> warnings;
-    CapturedState state = STROM_TRY(capture_state({hold_, lakes_, original, warnings}, cluster));
+    CapturedState state = STROM_TRY(capture_state({hold_, lakes_, original, warnings, claim}, cluster));
     std::ranges::for_each(warnings, request_.warn);
     vault::Checkpoint& checkpoint = state.checkpoint;
     captured_at_ = checkpoint.time;

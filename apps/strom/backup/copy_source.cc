@@ -1,5 +1,7 @@
 #include "strom/backup/copy_source.h"
 
+#include <fmt/ranges.h>
+
 #include "admin/log_positions.h"
 #include "base/contains.h"
 #include "cli/commands.h"
@@ -63,7 +65,35 @@ Result<CopySource> CopySource::open(async::Runtime& runtime, const CopyArguments
       contains(STROM_TRY(async::run_blocking(loop, [&] { return source.vault_.list(loop); })), *preferred))
     at = preferred;
   source.checkpoint_ = STROM_TRY(async::run_blocking(loop, [&] { return source.vault_.choose(loop, at); }));
+  source.is_named_exactly_ = at == source.checkpoint_.time;
   return source;
+}
+
+void CopySource::warn_of_relative(std::string_view expected) const {
+  fmt::print(stderr,
+             "warning: the checkpoint of {} belongs to cluster {} in {}, not to {}; --at chooses another\n",
+             time_text(checkpoint_.time), vault::Identity(checkpoint_).name(),
+             fmt::join(checkpoint_.roots, ", "), expected);
+}
+
+Result<bool> CopySource::prefer_checkpoint_of(const vault::Identity& cluster) {
+  if (cluster.owns(checkpoint_) || !cluster.name().starts_with(checkpoint_.cluster)) return false;
+  std::optional<vault::Checkpoint> own;
+  if (!is_named_exactly_)
+    own = STROM_TRY(
+        async::run_blocking(loop_, [&] { return vault_.last_of(loop_, cluster, checkpoint_.time); }));
+  if (!own) {
+    warn_of_relative(cluster.name());
+    return false;
+  }
+  checkpoint_ = *std::move(own);
+  return true;
+}
+
+void CopySource::warn_of_guest() const {
+  const auto marker = async::run_blocking(loop_, [&] { return vault_.owner(loop_); });
+  const std::string owner = marker.ok() ? marker->value_or("") : "";
+  if (!owner.empty() && !vault::Identity(checkpoint_).answers_to(owner)) warn_of_relative(owner);
 }
 
 Result<std::vector<std::string>> CopySource::verify(server::backup::CopiedTables& tables) const {

@@ -33,6 +33,13 @@ class CopySource {
   const vault::Vault& vault() const { return vault_; }
   const vault::Checkpoint& checkpoint() const { return checkpoint_; }
 
+  // Earlier releases let a restored copy write into the directory of its original. If the checkpoint is of
+  // such a relative of `cluster`, and --at did not name it exactly, this goes back to the cluster's own and
+  // returns true. Where it keeps a relative's, it prints a warning.
+  Result<bool> prefer_checkpoint_of(const vault::Identity& cluster);
+  // Prints a warning unless the checkpoint is of the cluster that has marked the directory.
+  void warn_of_guest() const;
+
   // These two show their progress on a terminal. See CopiedTables.
   Result<std::vector<std::string>> verify(server::backup::CopiedTables& tables) const;
   Status write(server::backup::CopiedTables& tables) const;
@@ -46,10 +53,13 @@ class CopySource {
   CopySource(async::EventLoop& loop, std::string address, vault::Vault vault)
       : loop_(loop), address_(std::move(address)), vault_(std::move(vault)) {}
 
+  void warn_of_relative(std::string_view expected) const;
+
   async::EventLoop& loop_;
   std::string address_;
   vault::Vault vault_;
   vault::Checkpoint checkpoint_;
+  bool is_named_exactly_ = false;
 };
 
 }  // namespace strom::app

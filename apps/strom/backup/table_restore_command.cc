@@ -14,6 +14,7 @@
 #include "model/features.h"
 #include "model/lake_lineage.h"
 #include "model/node_paths.h"
+#include "server/backup/restore_copy.h"
 #include "server/backup/restore_subjects.h"
 #include "server/backup/restore_tables.h"
 #include "strom/backup/commands.h"
@@ -125,7 +126,6 @@ class TableRestoreRun {
 };
 
 Status TableRestoreRun::choose_table() {
-  source_.emplace(STROM_TRY(CopySource::open(runtime_, arguments_.copy, options_)));
   const vault::Checkpoint& checkpoint = source_->checkpoint();
   const model::TablePath old = STROM_TRY(find_table_or_topic(checkpoint, arguments_.table));
   const std::string& name = arguments_.new_name;
@@ -138,7 +138,9 @@ Status TableRestoreRun::choose_table() {
         time_text(checkpoint.time), old);
   }
   old_ = STROM_TRY(backup::table_info_in(checkpoint.nodes, old));
-  return {};
+  const auto renamed = STROM_TRY(backup::TableRebase::make(
+      checkpoint.nodes, old_->path, {.path = path_, .id = old_->table_id, .root = "", .lake_root = ""}));
+  return send(AttachStep::kCheck, STROM_TRY(renamed.nodes(checkpoint.nodes)));
 }
 
 // The coordinator says where the files go, and the configuration only how to reach them.
@@ -236,11 +238,6 @@ Status TableRestoreRun::discard_abandoned_lakes() {
 }
 
 Status TableRestoreRun::verify() {
-  const vault::Checkpoint& checkpoint = source_->checkpoint();
-  const auto renamed = STROM_TRY(backup::TableRebase::make(
-      checkpoint.nodes, old_->path, {.path = path_, .id = old_->table_id, .root = "", .lake_root = ""}));
-  STROM_TRY(send(AttachStep::kCheck, STROM_TRY(renamed.nodes(checkpoint.nodes))));
-  STROM_TRY(open_storage());
   STROM_TRY(place_table());
   if (const auto schemas = subjects()) subject_names_ = STROM_TRY(schemas->check());
   const std::vector<std::string> damage = STROM_TRY(source_->verify(*tables_));
@@ -308,7 +305,12 @@ Status TableRestoreRun::report() {
 }
 
 Status TableRestoreRun::run() {
+  source_.emplace(STROM_TRY(CopySource::open(runtime_, arguments_.copy, options_)));
   STROM_TRY(choose_table());
+  STROM_TRY(open_storage());
+  const vault::Identity cluster =
+      STROM_TRY(wait_for([&] { return backup::read_identity(*files_, runtime_.loop(0), status_.cluster); }));
+  if (STROM_TRY(source_->prefer_checkpoint_of(cluster))) STROM_TRY(choose_table());
   STROM_TRY(verify());
   if (!arguments_.dry_run) STROM_TRY(restore());
   return report();

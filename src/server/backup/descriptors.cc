@@ -353,11 +353,12 @@ Task<Status> Descriptors::write_index(fs::ReleasePermit permit) {
   has_uploads_ = false;
   const int64_t previous =
       STROM_CO_TRY(co_await reserve_range(coordinator_.store(), std::string(node_paths::kIndexVersion), 1));
-  const std::string originals = STROM_CO_TRY(
-      co_await coordinator::read_node(coordinator_.store(), std::string(node_paths::kOriginalRoots)));
-  const coordinator::State& state = coordinator_.state();
   Nodes index = identity();
-  if (!originals.empty()) index[std::string(node_paths::kOriginalRoots)] = originals;
+  for (const std::string_view path : {node_paths::kOriginalRoots, node_paths::kIdentities}) {
+    std::string data = STROM_CO_TRY(co_await coordinator::read_node(coordinator_.store(), std::string(path)));
+    if (!data.empty()) index[std::string(path)] = std::move(data);
+  }
+  const coordinator::State& state = coordinator_.state();
   const Options& options = coordinator_.settings().options;
   const auto altered = options.altered(state.config.entries);
   index[std::string(kLocationsNode)] =

@@ -6,13 +6,16 @@
 #include <fmt/ranges.h>
 
 #include "base/contains.h"
+#include "base/object_stores.h"
 #include "base/options_dynamic.h"
+#include "base/strings.h"
 #include "coordinator/lake/config.h"
 #include "model/cluster_marker.h"
 #include "model/lake_table_node.h"
 #include "model/node_paths.h"
 #include "model/server_registration.h"
 #include "model/store_settings.h"
+#include "s3/s3_file_system.h"
 #include "server/backup/descriptor_files.h"
 #include "server/backup/directory.h"
 #include "server/storage/original_roots.h"
@@ -46,6 +49,14 @@ Result<Locations> roots_named_in(const Nodes& nodes, const fs::FileSystem& files
       add(partition.remote_data_dir);
   }
   return roots;
+}
+
+// A replica in another store may have the original's bucket name.
+bool is_at_new_endpoint(const fs::FileSystem& files, const Nodes& nodes) {
+  const auto* store = dynamic_cast<const s3::S3FileSystem*>(&files);
+  const std::string used(model::node_paths::kS3Endpoints);
+  return store != nullptr && is_object_uri(files.root()) && nodes.contains(used) &&
+         !nodes.contains(used + "/" + percent_encode(store->config().endpoint.url()));
 }
 
 bool is_location_option(std::string_view key) {
@@ -83,6 +94,7 @@ class Separation {
   Task<Result<Locations>> leave_original(Locations roots, std::vector<std::string> written);
   Task<Status> check_not_shared(const Locations& roots, const std::vector<std::string>& written) const;
   Status mark_shared_lakes(const std::vector<std::string>& written);
+  void record_identity(const Nodes& index, const std::string& own, bool is_copy);
 
   fs::FileSystem& files_;
   async::EventLoop& loop_;
@@ -162,6 +174,20 @@ Task<Result<Locations>> Separation::leave_original(Locations roots, std::vector<
   co_return roots;
 }
 
+// The index stays the original's until the copy starts, so a repeated restore makes no copy of a copy.
+void Separation::record_identity(const Nodes& index, const std::string& own, bool is_copy) {
+  const bool is_stored = index.empty() || (!is_copy && nodes_.contains(model::node_paths::kIdentities));
+  vault::Identity identity(cluster_of(nodes_), is_stored ? nodes_ : index, primary_.empty() ? own : primary_);
+  if (is_copy) identity.branch(own, request_.now.value_or(model::kNoTimestamp), request_.take_over);
+  if (request_.take_over) identity.take_over();
+  identity.store_in(nodes_);
+  if (is_copy && !request_.take_over && nodes_.contains(model::node_paths::kLastCopy)) {
+    findings_.warnings.emplace_back(
+        "the restored cluster needs a new directory for its backup copies; only with --take-over does it "
+        "continue in the original's");
+  }
+}
+
 Task<Result<std::vector<std::string>>> Separation::run() {
   const auto file = co_await read_archive(files_, loop_, index_path_in(request_.remote_roots.front()));
   // The merge of the descriptors has reported a corrupt index.
@@ -193,6 +219,7 @@ Task<Result<std::vector<std::string>>> Separation::run() {
     roots.erase(canonical_location(files_, configured));
     spared.erase(canonical_location(files_, configured));
   }
+  record_identity(index, own, (is_copy && !roots.empty()) || is_at_new_endpoint(files_, nodes_));
   if (is_copy) spared.merge(STROM_CO_TRY(co_await leave_original(std::move(roots), std::move(written))));
   nodes_.erase(std::string(model::node_paths::kOriginalRoots));
   if (!spared.empty())
@@ -243,6 +270,13 @@ Status remove_location_options(Nodes& nodes, std::string_view consequence,
   std::erase_if(config.entries, [](const auto& entry) { return is_location_option(entry.first); });
   node->second = config.to_json();
   return {};
+}
+
+Task<Result<vault::Identity>> read_identity(fs::FileSystem& files, async::EventLoop& loop,
+                                            std::string cluster) {
+  const auto index = co_await read_archive(files, loop, index_path_in(files.root()));
+  if (!index.ok() && index.code() != ErrorCode::kCorruptRecord) co_return index.error();
+  co_return vault::Identity(cluster, index.ok() ? index->value_or(Nodes()) : Nodes(), files.root());
 }
 
 Task<RootUse> probe_root(fs::FileSystem& files, async::EventLoop& loop, std::string root,

@@ -4,6 +4,7 @@
 
 #include "base/options.h"
 #include "server/backup/restore.h"
+#include "vault/identity.h"
 
 namespace strom::server::backup {
 
@@ -21,6 +22,10 @@ std::map<model::LakeFormat, std::string> lake_locations(const Options& options, 
 Status remove_location_options(Nodes& nodes, std::string_view consequence,
                                std::vector<std::string>& warnings);
 
+// Returns the identity of the cluster whose remote.data.dir is the root of `files`.
+async::Task<Result<vault::Identity>> read_identity(fs::FileSystem& files, async::EventLoop& loop,
+                                                   std::string cluster);
+
 enum class RootUse : uint8_t {
   kUnknown,    // It has returned an error, or no response within a few seconds.
   kNone,       // It has neither descriptors nor the cluster's marker.
@@ -37,9 +42,10 @@ async::Task<Status> check_apart_from_original(fs::FileSystem& files, async::Even
                                               metastore::Metastore& store,
                                               std::vector<std::string> locations);
 
-// Returns the locations that the restored cluster must not change, and records them in `nodes`.
-// Without `take_over`, this also removes the dynamic options that lead to the original's files, and fails
-// with kInvalidConfig if the request names a location of an original that may be in use. It changes no file.
+// Returns the locations that the restored cluster must not change, and records them and its identity in
+// `nodes`. Without `take_over`, this also removes the dynamic options that lead to the original's files, and
+// fails with kInvalidConfig if the request names a location of an original that may be in use. It changes no
+// file.
 async::Task<Result<std::vector<std::string>>> separate_from_original(fs::FileSystem& files,
                                                                      async::EventLoop& loop,
                                                                      const RestoreRequest& request,

@@ -1,0 +1,50 @@
+#include "vault/identity.h"
+
+#include <random>
+#include <set>
+
+#include <gtest/gtest.h>
+
+#include "model/node_paths.h"
+
+namespace strom::vault {
+namespace {
+
+// All copies are restored into one directory, and read their identities back elsewhere.
+TEST(Identity, ACopyAnswersOnlyToItselfAndToWhatItHasTakenOver) {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    std::mt19937_64 random(seed);
+    std::vector<Identity> clusters{Identity("c", {}, "/production")};
+    std::vector<std::set<size_t>> owned{{0}};
+    for (size_t i = 1; i < 12; ++i) {
+      const size_t original = random() % i;
+      const bool is_heir = random() % 3 == 0;
+      Identity copy = clusters[original];
+      copy.branch("/staging", model::Timestamp(static_cast<int64_t>(i)), is_heir);
+      owned.push_back(is_heir ? owned[original] : std::set<size_t>());
+      owned[i].insert(i);
+      if (random() % 3 == 0) {
+        copy.take_over();
+        owned[i].insert(original);
+      }
+      Nodes nodes;
+      copy.store_in(nodes);
+      clusters.emplace_back("c", nodes, "/moved");
+    }
+    for (size_t i = 0; i < clusters.size(); ++i) {
+      for (size_t j = 0; j < clusters.size(); ++j)
+        EXPECT_EQ(clusters[i].answers_to(clusters[j].name()), owned[i].contains(j)) << "seed " << seed;
+    }
+  }
+}
+
+TEST(Identity, CopiesOfEarlierReleasesDifferByTheirDirectories) {
+  const Nodes nodes{{std::string(model::node_paths::kOriginalRoots), "s3://production/data"}};
+  const Identity copy("c", nodes, "s3://staging/data");
+  EXPECT_FALSE(copy.answers_to("c"));
+  EXPECT_FALSE(copy.answers_to(Identity("c", nodes, "s3://test/data").name()));
+  EXPECT_EQ(copy.name(), Identity("c", nodes, "s3a://staging/data").name());
+}
+
+}  // namespace
+}  // namespace strom::vault

@@ -1,0 +1,123 @@
+"""A cluster that is restored from replicated storage neither restores nor expires the backup copies of its original."""
+
+import shutil
+
+import pytest
+
+from cli import failure, run, strom, write
+from copy_restores import config_of, restore_table, take_copy
+from harness import expect, find
+from restoring import COLUMNS, ON_DEMAND, fingerprint, keys, restore, rows, storage
+from s3_relay import RecordingRelay
+
+REFUSAL = "give each cluster its own directory"
+
+
+def with_table(server):
+    strom(server.start(), "table", "create", "t", *COLUMNS, "--buckets", 1)
+    write(server, "append", "t", rows(0, 100))
+    strom(server, "backup", "now")
+    return server
+
+
+def restored_keys(server, vault, name, *arguments):
+    restore_table(server, "t", vault, "--as", name, *arguments)
+    return keys(server, name)
+
+
+@pytest.fixture
+def production(make_server, tmp_path):
+    """Has 500 rows, of which the directory `replica` has 100."""
+    server = with_table(make_server(storage(tmp_path / "production") | ON_DEMAND))
+    server.stop()
+    shutil.copytree(tmp_path / "production", tmp_path / "replica")
+    write(server.start(), "append", "t", rows(100, 500))
+    return server
+
+
+@pytest.fixture
+def make_copy(production, make_server, tmp_path):
+    def make(name, *arguments):
+        shutil.copytree(tmp_path / "replica", tmp_path / name)
+        server = make_server(storage(tmp_path / name) | ON_DEMAND)
+        restore(server, *arguments)
+        write(server.start(), "append", "t", rows(100, 101))
+        return server
+
+    return make
+
+
+def test_a_directory_takes_the_copies_of_only_one_of_them(production, make_copy, tmp_path):
+    staging, vault, own = make_copy("staging"), tmp_path / "vault", tmp_path / "own"
+    take_copy(production, vault)
+    take_copy(staging, own)
+    before = fingerprint(vault, own)
+    attempt = run(staging, "backup", "copy", vault, "--keep", "0s")
+    assert restored_keys(production, vault, "back") == list(range(500))
+    expect(attempt.stderr, REFUSAL, "strom cluster restore --take-over")
+    expect(failure(make_copy("sibling"), "backup", "copy", own), REFUSAL)
+    (own / ".strom_copy").unlink()
+    expect(failure(production, "backup", "copy", own), REFUSAL)
+    assert fingerprint(vault, own) == before
+
+    # Reading the other's directory is allowed.
+    refresh = run(staging, "table", "restore", "t", "--from", vault, "--as", "fresh", "--config", config_of(staging))
+    expect(refresh.stderr, "warning: the checkpoint of", str(tmp_path / "production"))
+    assert keys(staging, "fresh") == list(range(500))
+
+    production.stop()
+    staging.stop()
+    restore(staging, "--take-over")
+    staging.start()
+    for directory in (vault, own):
+        strom(staging, "backup", "copy", directory, "--keep", "0s")
+        assert len(find(directory, "checkpoints/*")) == 1
+
+
+def test_a_successor_keeps_its_directories_through_a_restore_from_descriptors(production, make_copy, make_server, tmp_path):
+    take_copy(production, tmp_path / "vault")
+    production.stop()
+    successor = make_copy("successor", "--take-over")
+    take_copy(successor, tmp_path / "own")
+    successor.stop()
+    again = make_server(storage(tmp_path / "successor", backup=False) | ON_DEMAND)
+    restore(again)
+    again.with_options({"strom.backup.dir": tmp_path / "new-backup"}).start()
+    for name in ("vault", "own"):
+        take_copy(again, tmp_path / name)
+        assert restored_keys(again, tmp_path / name, name) == list(range(101))
+
+
+def test_each_finds_its_own_checkpoints_in_a_directory_that_both_have_written(production, make_copy, make_server, tmp_path):
+    """Earlier releases left such directories."""
+    staging, vault = make_copy("staging"), tmp_path / "vault"
+    take_copy(production, vault)
+    time = take_copy(staging, tmp_path / "own")["checkpoint"]
+    shutil.copytree(tmp_path / "own", vault, dirs_exist_ok=True, ignore=shutil.ignore_patterns(".strom_copy"))
+    assert restored_keys(production, vault, "newest") == list(range(500))
+    assert restored_keys(production, vault, "named", "--at", time) == list(range(101))
+    plan = restore(make_server(storage(tmp_path / "new")), "--from", vault, "--dry-run")
+    expect(plan["stderr"], "warning: the checkpoint of", str(tmp_path / "staging"))
+    for writer, other, count in ((staging, production, 500), (production, staging, 101)):
+        expect(run(writer, "backup", "copy", vault, "--keep", "0s").stderr, "does not expire")
+        assert restored_keys(other, vault, "spared") == list(range(count))
+    expect(failure(staging, "backup", "copy", vault), REFUSAL)
+    min(find(vault, "checkpoints/*")).unlink()
+    strom(production, "backup", "copy", vault, "--keep", "0s")
+    assert len(find(vault, "checkpoints/*")) == 1
+
+
+def test_a_bucket_of_the_same_name_at_another_endpoint_is_a_copy(make_server, minio, tmp_path):
+    options, vault = {"strom.backup.dir": minio.root("backup"), **ON_DEMAND}, tmp_path / "vault"
+    server = with_table(make_server(minio.options() | options))
+    take_copy(server, vault)
+    server.stop()
+    restore(server)
+    take_copy(server.start(), vault)
+    server.stop()
+    with RecordingRelay(minio) as relay:
+        staging = make_server(relay.options() | options)
+        warnings = restore(staging)["stderr"]
+        expect(failure(staging.start(), "backup", "copy", vault, "--config", config_of(staging)), REFUSAL)
+        expect(warnings, "needs a new directory for its backup copies")
+        staging.stop()
