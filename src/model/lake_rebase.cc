@@ -25,6 +25,7 @@ LakeTableNode rebased_lake_node(const LakeTableNode& node, std::string_view remo
   rebased.prepared.clear();
   rebased.holds_writes = false;
   rebased.is_shared = false;
+  rebased.is_foreign = false;
   const LakeSnapshotEntry* latest = node.latest();
   if (latest == nullptr) return rebased;
   // The name has the number that orders this snapshot among later ones, so it stays.

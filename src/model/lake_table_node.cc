@@ -85,6 +85,7 @@ Status parse_own_lake_members(const JsonObject& own, LakeTableNode& node) {
   node.prepared_count = STROM_TRY(own.optional_int64("prepared_count")).value_or(0);
   node.lake_only_since = STROM_TRY(own.optional_int64("lake_only_since")).value_or(0);
   node.holds_writes = own.find("holds_writes") != nullptr;
+  node.is_foreign = own.find("foreign") != nullptr;
   node.is_shared = own.find("shared") != nullptr;
   if (const Json* removal = own.find("removal"))
     node.removal = STROM_TRY(parse_prepared_removal(JsonObject(*removal, kLakeNodeError, kLakeNodeName)));
@@ -108,6 +109,7 @@ Json own_lake_members(const LakeTableNode& node) {
   if (node.prepared_count != 0) own["prepared_count"] = node.prepared_count;
   if (node.lake_only_since != 0) own["lake_only_since"] = node.lake_only_since;
   if (node.holds_writes) own["holds_writes"] = true;
+  if (node.is_foreign) own["foreign"] = true;
   if (node.is_shared) own["shared"] = true;
   if (const std::optional<PreparedRemoval>& removal = node.removal) {
     own["removal"] = {{"id", removal->id},

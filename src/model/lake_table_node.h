@@ -61,6 +61,8 @@ struct LakeTableNode {
   bool is_shared = false;
   // The latest removal of at least one row. Older log records and lake snapshots may still have such rows.
   std::optional<PreparedRemoval> removal = std::nullopt;
+  // The last verification has found the lake table of another table or cluster under this name.
+  bool is_foreign = false;
 
   // Null if there is none.
   const LakeSnapshotEntry* latest() const { return snapshots.empty() ? nullptr : &snapshots.back(); }

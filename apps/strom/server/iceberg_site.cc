@@ -19,16 +19,14 @@ Result<catalog::TableSite> iceberg_site(const server::ServerFacts& facts, const 
   // Only Paimon tables can have another name in the lake.
   const std::string directory =
       fmt::format("{}/{}/{}", layout.iceberg_warehouse, table.path.database, table.path.table);
-  const auto scope = server::token_scope({.tables = {std::make_shared<const model::TableInfo>(table)}},
-                                         layout, server::RemoteLogs::kExcluded);
   const model::Properties settings = lake.child_options();
   model::Properties store = model::store_settings(settings, kFormat);
   if (const std::string* token = settings.find("datalake.iceberg.s3.session-token"))
     store.set("s3.session-token", *token);
-  return catalog::TableSite{
-      .directory = directory,
-      .exclusive = std::ranges::count(scope.listable, directory) > 0 && !layout.covers(facts.backup_dir),
-      .store = std::move(store)};
+  return catalog::TableSite{.directory = directory,
+                            .exclusive = layout.lake_directory(table.path, table.properties) == directory &&
+                                         !layout.covers(facts.backup_dir),
+                            .store = std::move(store)};
 }
 
 }  // namespace strom::app

@@ -310,6 +310,7 @@ Task<Status> LakeRegistry::commit(TableId table, model::LakeSnapshotEntry entry,
   }
   const model::PreparedOffsets* prepared = before.find_prepared(model::offsets_file_name(entry.tiered_file));
   STROM_CHECK(after.latest() != nullptr, "a commit leaves table {} without a lake snapshot", table);
+  after.is_foreign = false;
   if (prepared != nullptr && prepared->is_repair) after.holds_writes = false;
   if (prepared != nullptr) after.complete_removal(prepared->name);
   STROM_CO_TRY(co_await coordinator_.submit(CommitLakeSnapshot{
@@ -335,6 +336,15 @@ Task<Status> LakeRegistry::take_over(TableId table) {
   after.is_shared = false;
   STROM_CO_TRY(co_await coordinator_.submit(CommitLakeSnapshot{table, before, std::move(after)}));
   co_return Status();
+}
+
+Task<Status> LakeRegistry::mark_foreign(TableId table, bool is_foreign) {
+  const auto turn = co_await changing_.next();
+  const model::LakeTableNode before = STROM_CO_TRY(find(table))->lake.value_or(model::LakeTableNode());
+  if (before.is_foreign == is_foreign) co_return Status();
+  model::LakeTableNode after = before;
+  after.is_foreign = is_foreign;
+  co_return co_await coordinator_.submit(CommitLakeSnapshot{table, before, std::move(after)});
 }
 
 Task<Status> LakeRegistry::hold_writes(TableId table, bool hold) {

@@ -46,6 +46,8 @@ class LakeRegistry {
   async::Task<Result<model::LakeRecord>> record(TableId table);
   // Makes the table's leaders refuse or accept writes. A repair's commit also ends the hold.
   async::Task<Status> hold_writes(TableId table, bool hold);
+  // Sets LakeTableNode::is_foreign, which the next commit clears.
+  async::Task<Status> mark_foreign(TableId table, bool is_foreign);
   // Clears LakeTableNode::is_shared.
   async::Task<Status> take_over(TableId table);
   // Frees the cache of dropped tables.

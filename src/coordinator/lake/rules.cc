@@ -73,6 +73,11 @@ bool is_lake_enabled(const Properties& properties) {
   return value != nullptr && model::equal_ignoring_case(*value, "true");
 }
 
+bool owns_lake(const Properties& properties, const std::optional<model::LakeTableNode>& node) {
+  if (node && node->is_foreign) return false;
+  return is_lake_enabled(properties) || (node && node->latest() != nullptr);
+}
+
 bool has_deletion_vectors(const TableState& table) {
   return model::has_paimon_vectors(table.registration.custom_properties);
 }
@@ -115,7 +120,8 @@ Status complete_lake_alteration(const LakeConfig& config, const TableState& tabl
     }
   }
   const TablePath lake_path = model::lake_path(table.path, table.registration.properties);
-  if ((is_lake_table(table) || table.lake) && model::lake_path(table.path, properties) != lake_path) {
+  const bool has_written = table.lake && *table.lake != model::LakeTableNode{.is_foreign = true};
+  if ((is_lake_table(table) || has_written) && model::lake_path(table.path, properties) != lake_path) {
     return make_error(ErrorCode::kInvalidAlterTable,
                       "'{}' and '{}' cannot be altered: table {} already has the lake table {}",
                       model::kLakeDatabaseNameKey, model::kLakeTableNameKey, table.path, lake_path);

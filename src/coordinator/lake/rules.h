@@ -11,6 +11,9 @@ namespace strom::coordinator {
 LakeConfig lake_config(const State& state, const Settings& settings);
 bool is_lake_enabled(const model::Properties& properties);
 inline bool is_lake_table(const TableState& table) { return is_lake_enabled(table.registration.properties); }
+// Returns whether the lake table of a table's name is that table's. The catalog checks this when the lake is
+// enabled, and a registered snapshot reserves the name while it is disabled.
+bool owns_lake(const model::Properties& properties, const std::optional<model::LakeTableNode>& node);
 // Readers of such a table see new rows only after a compaction, whose lower offsets the Flink job registers.
 bool has_deletion_vectors(const TableState& table);
 // Changes whenever a bucket of the table accepts a loss or has an unclean election.

@@ -115,7 +115,8 @@ Task<Result<LakeVerifier::Finding>> LakeVerifier::look(TableId table, Depth dept
 Task<void> LakeVerifier::settle_hold(TableId table, const Finding& finding, bool is_first) {
   const auto tiering = schedule_.tables().find(table);
   if (tiering == schedule_.tables().end() || tiering->second.paused_until > scope_.loop().now()) co_return;
-  // If either fails, the next verification of this or the next term tries again.
+  // If one of these fails, the next verification of this or the next term tries again.
+  (void)co_await registry_.mark_foreign(table, finding.lineage == LakeLineage::kForeign);
   if (is_first && finding.lineage == LakeLineage::kAhead) (void)co_await registry_.hold_writes(table, true);
   // A leader may have started without the offsets, relying on the hold.
   if (model::is_sound(finding.lineage) && (co_await registry_.tiered(table)).ok())

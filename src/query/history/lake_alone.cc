@@ -45,6 +45,10 @@ Result<model::LakeRecord> open_lake_alone(const Source& source, const model::Tab
   model::LakeLineage lineage = model::judge_lineage(record, record, sighted.seen);
   if (!model::is_sound(lineage))
     lineage = model::judge_lineage(record, STROM_TRY(read_registration(source, table)), sighted.seen);
+  // Only enabling the lake adopts a lake table that names no owner.
+  if (!table.options.lake_enabled && record.node.latest() == nullptr && sighted.seen.has_snapshots &&
+      sighted.seen.owner.empty())
+    lineage = model::LakeLineage::kForeign;
   // Splits fail by themselves for a column that they cannot resolve.
   if (plan.lake != nullptr) sighted.seen.damage.clear();
   const Status sound = model::check_lineage(lineage, record, sighted.seen);

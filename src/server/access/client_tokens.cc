@@ -3,7 +3,7 @@
 #include "auth/access_control.h"
 #include "base/object_stores.h"
 #include "s3/s3_file_system.h"
-#include "server/access/token_scope.h"
+#include "server/access/owned_lakes.h"
 #include "server/metadata/dynamic_options.h"
 #include "server/metadata/metadata_reader.h"
 #include "server/storage/remote_storage.h"
@@ -17,8 +17,8 @@ namespace {
 
 // Far more than a session policy holds. It bounds the metadata reads of one request.
 constexpr size_t kMaxScopedGrants = 256;
-// With remote logs, without them, and none.
-constexpr int kScopeChoices = 3;
+// With itemized lakes, without them, without remote logs too, and none.
+constexpr int kScopeChoices = 4;
 
 // From the metadata store, which has a table as soon as it is created.
 Task<Result<ReadableData>> read_granted(metastore::Metastore& store, auth::Grants grants) {
@@ -43,7 +43,8 @@ Error cannot_scope(const rpc::Session& session) {
       session.principal());
 }
 
-// Remote logs are the first thing to leave out, because the server can read them for the client.
+// Itemized lakes are left out first, because a client can get a token for each. Remote logs follow, because
+// the server can read them for the client.
 Task<Result<fs::TokenScope>> scope_of(const Services& services, rpc::Session session, StorageLayout layout) {
   const ServerFacts& facts = services.facts();
   auth::Grants grants = facts.access->grants(session, auth::Operation::kRead);
@@ -52,10 +53,15 @@ Task<Result<fs::TokenScope>> scope_of(const Services& services, rpc::Session ses
                                          rpc::api_name(rpc::ApiKey::kGetFileSystemSecurityToken)));
   }
   if (has_too_many(grants)) co_return cannot_scope(session);
-  const ReadableData data = STROM_CO_TRY(co_await services.home(
+  ReadableData data = STROM_CO_TRY(co_await services.home(
       [grants = std::move(grants)](Home& home) { return read_granted(home.metastore, grants); }));
+  const OwnedLakes lakes = STROM_CO_TRY(co_await owned_lakes(services, data, layout));
+  data.lakes = lakes.granted;
   fs::TokenScope scope = token_scope(data, layout, RemoteLogs::kIncluded);
+  std::ranges::copy(lakes.itemized, std::back_inserter(scope.listable));
   if (data.everything || facts.remote->can_scope(scope)) co_return scope;
+  scope.listable = lakes.granted;
+  if (facts.remote->can_scope(scope)) co_return scope;
   scope = token_scope(data, layout, RemoteLogs::kExcluded);
   if (facts.remote->can_scope(scope) && !(scope.readable.empty() && scope.listable.empty())) co_return scope;
   co_return cannot_scope(session);
@@ -128,6 +134,13 @@ Task<bool> token_covers_remote_logs(const Services& services, rpc::Session sessi
   }
   const auto layout = co_await storage_layout(services);
   if (!layout.ok()) co_return false;
+  // No client gets this token. It has every lake that the client's may have, so that a fetch reads no
+  // metadata.
+  for (const std::string& database : data.databases)
+    std::ranges::copy(layout->lake_directories(database), std::back_inserter(data.lakes));
+  for (const auto& table : data.tables)
+    data.lakes.push_back(layout->lake_directory(table->path, table->properties));
+  std::erase(data.lakes, "");
   fs::TokenScope scope = token_scope(data, *layout, RemoteLogs::kIncluded);
   scope.principal = session.principal_name;
   // The client may have asked another server for its token, and only STS knows whether the policy fits.

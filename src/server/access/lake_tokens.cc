@@ -6,6 +6,7 @@
 #include "model/store_settings.h"
 #include "s3/s3_file_system.h"
 #include "server/access/client_tokens.h"
+#include "server/access/owned_lakes.h"
 #include "server/metadata/dynamic_options.h"
 #include "server/metadata/metadata_reader.h"
 
@@ -40,8 +41,8 @@ async::Task<Result<fs::AccessToken>> LakeTokens::issue(rpc::Session session, mod
   data.tables.push_back(
       STROM_CO_TRY(co_await services_.home([path](Home& home) { return read_table(home.metastore, path); })));
   const StorageLayout layout = STROM_CO_TRY(co_await storage_layout(services_));
-  const fs::TokenScope scope{
-      session.principal_name, {}, token_scope(data, layout, RemoteLogs::kExcluded).listable};
+  const OwnedLakes lakes = STROM_CO_TRY(co_await owned_lakes(services_, data, layout));
+  const fs::TokenScope scope{session.principal_name, {}, lakes.granted};
   const std::optional<model::LakeFormat> format = data.tables.front()->options.lake_format;
   if (!format || scope.listable.empty() || !is_object_uri(scope.listable.front())) {
     co_return make_error(ErrorCode::kSecurityToken,

@@ -1,5 +1,6 @@
 // Access rules of the admin requests that name tables by ID: snapshots, leases, producer offsets and lake
 // commits. A request that names several tables needs the permission on each.
+#include "coordinator/lake/rules.h"
 #include "rpc/proto/lake.pb.h"
 #include "rpc/proto/producer.pb.h"
 #include "rpc/proto/remote_log.pb.h"
@@ -155,9 +156,24 @@ Task<rpc::Response> guard_delete_producer(GuardedCall call) {
   co_return co_await call.pass();
 }
 
+// A snapshot gives a table's readers the lake table of its name, whose rows may be those of any other table.
+Task<Status> require_lake_writer(const GuardedCall& call, TableIds tables) {
+  STROM_CO_TRY(co_await require_tables(call, tables, IfDropped::kFail));
+  if (call.access().grants(call.session(), auth::Operation::kRead).all) co_return Status();
+  const auto takes_over = [tables = std::move(tables)](const coordinator::State& state) {
+    return std::ranges::any_of(tables, [&](TableId id) {
+      const coordinator::TableState* table = state.find_table(id);
+      return table != nullptr && table->registration.properties.contains(model::kLakeFormatKey) &&
+             !coordinator::owns_lake(table->registration.properties, table->lake);
+    });
+  };
+  if (!STROM_CO_TRY(co_await read_coordinator_state(call.services, takes_over))) co_return Status();
+  co_return call.require(Resource::cluster(), auth::Operation::kRead);
+}
+
 Task<rpc::Response> guard_prepare_lake_snapshot(GuardedCall call) {
   const auto request = STROM_CO_TRY(rpc::parse_message<proto::PrepareLakeTableSnapshotRequest>(call.body));
-  STROM_CO_TRY(co_await require_tables(call, table_ids_in(request.bucket_offsets()), IfDropped::kFail));
+  STROM_CO_TRY(co_await require_lake_writer(call, table_ids_in(request.bucket_offsets())));
   co_return co_await call.pass();
 }
 
@@ -167,7 +183,7 @@ Task<rpc::Response> guard_commit_lake_snapshot(GuardedCall call) {
   for (const auto& table : request.tables_req()) {
     if (table.has_table_id()) tables.emplace(table.table_id());
   }
-  STROM_CO_TRY(co_await require_tables(call, std::move(tables), IfDropped::kFail));
+  STROM_CO_TRY(co_await require_lake_writer(call, std::move(tables)));
   co_return co_await call.pass();
 }
 

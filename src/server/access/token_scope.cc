@@ -35,14 +35,14 @@ bool overlaps_other_data(const std::string& directory, const std::string& wareho
 }
 
 // `table` is empty for the whole database.
-void add_lake_directory(fs::TokenScope& scope, const StorageLayout& layout, LakeFormat format,
-                        const model::TablePath& path) {
+std::string lake_directory_named(const StorageLayout& layout, LakeFormat format,
+                                 const model::TablePath& path) {
   const bool paimon = format == LakeFormat::kPaimon;
   const std::string& warehouse = paimon ? layout.paimon_warehouse : layout.iceberg_warehouse;
-  if (warehouse.empty() || (!paimon && format != LakeFormat::kIceberg)) return;
+  if (warehouse.empty() || (!paimon && format != LakeFormat::kIceberg)) return "";
   std::string directory =
       fmt::format("{}/{}{}/{}", warehouse, path.database, paimon ? ".db" : "", path.table);
-  if (!overlaps_other_data(directory, warehouse, layout)) scope.listable.push_back(std::move(directory));
+  return overlaps_other_data(directory, warehouse, layout) ? "" : directory;
 }
 
 std::string directory_warehouse(const coordinator::LakeConfig& lake, LakeFormat format,
@@ -67,6 +67,22 @@ bool StorageLayout::covers(const std::string& directory) const {
          contains_it(iceberg_warehouse);
 }
 
+std::string StorageLayout::lake_directory(const model::TablePath& table,
+                                          const model::Properties& properties) const {
+  const auto options = model::TableOptions::parse(properties);
+  const auto format = options.ok() ? options->lake_format : std::nullopt;
+  if (!format || !properties.contains(model::kLakeEnabledKey)) return "";
+  return lake_directory_named(*this, *format, model::lake_path(table, properties));
+}
+
+std::vector<std::string> StorageLayout::lake_directories(const std::string& database) const {
+  if (model::invalid_name_reason(database)) return {};
+  std::vector directories{lake_directory_named(*this, LakeFormat::kPaimon, {database, ""}),
+                          lake_directory_named(*this, LakeFormat::kIceberg, {database, ""})};
+  std::erase(directories, "");
+  return directories;
+}
+
 fs::TokenScope token_scope(const ReadableData& data, const StorageLayout& layout, RemoteLogs logs) {
   fs::TokenScope scope;
   if (data.everything) {
@@ -83,17 +99,12 @@ fs::TokenScope token_scope(const ReadableData& data, const StorageLayout& layout
   for (const std::string& database : data.databases) {
     if (model::invalid_name_reason(database)) continue;  // no such database can exist
     add(database, true);
-    for (const LakeFormat format : {LakeFormat::kPaimon, LakeFormat::kIceberg})
-      add_lake_directory(scope, layout, format, {database, ""});
   }
   for (const auto& table : data.tables) {
     // With the ID, because a pattern for any ID of table `t` would also match table `t-1`.
     add(model::local_paths::table_dir(table->path, table->table_id), table->has_primary_key());
-    // A table that has never had a lake leaves a dropped table's files in the directory of its name.
-    if (table->options.lake_format && table->properties.contains(model::kLakeEnabledKey))
-      add_lake_directory(scope, layout, *table->options.lake_format,
-                         model::lake_path(table->path, table->properties));
   }
+  scope.listable = data.lakes;
   return scope;
 }
 

@@ -17,6 +17,7 @@ struct ReadableData {
   bool everything = false;
   std::vector<std::string> databases = {};
   std::vector<std::shared_ptr<const model::TableInfo>> tables = {};  // granted singly
+  std::vector<std::string> lakes = {};                               // See owned_lakes.h.
 };
 
 struct StorageLayout {
@@ -24,6 +25,11 @@ struct StorageLayout {
   static StorageLayout of(std::vector<std::string> roots, const coordinator::LakeConfig& lake);
   // Whether a token for everything reaches this S3 directory.
   bool covers(const std::string& directory) const;
+  // Returns the directory that has the name of the table's lake table, whoever owns it. It is empty if no
+  // token can be restricted to one.
+  std::string lake_directory(const model::TablePath& table, const model::Properties& properties) const;
+  // Returns those of a database, each with a final slash.
+  std::vector<std::string> lake_directories(const std::string& database) const;
 
   std::vector<std::string> roots;
   // Empty where the catalog chooses the tables' locations.
