@@ -98,6 +98,7 @@ constexpr auto kNodeKinds = std::to_array<NodeKind>({
     {kActiveCoordinator, 0, kOmitted, kRemoved, kUnrelated},
     {kCoordinatorProbes, 1, kOmitted, kRemoved, kUnrelated},
     {kTabletServerIds, 1, kOmitted, kRemoved, kUnrelated},
+    {kServerClaims, 1, kOmitted, kRemoved, kUnrelated},
     {kInventory, 2, kOmitted, kRemoved, kUnrelated},
 });
 
