@@ -277,6 +277,27 @@ TEST_P(MergerTest, AggregationOfOldRows) {
   EXPECT_EQ(key.remove(), Merged::Kind::kRemoved);
 }
 
+TEST_P(MergerTest, PartialAggregationNeverLeavesANullInANotNullColumn) {
+  const model::Schema schema = model::SchemaBuilder()
+                                   .column("k", DataType::integer())
+                                   .column("a", DataType::string().not_null())
+                                   .column("b", DataType::string())
+                                   .primary_key({"k"})
+                                   .build()
+                                   .value();
+  model::TableOptions with_deletes = options(MergeEngine::kAggregation);
+  with_deletes.delete_behavior = DeleteBehavior::kAllow;
+  TestTable table(schema, {3}, with_deletes);
+  EXPECT_EQ(make_merger(table.rows, {.target_columns = {0, 2}}).code(), ErrorCode::kInvalidTargetColumn);
+  Key key(table);
+  key.put({{int32_t{1}, "old", "kept"}});
+  key.use({.target_columns = {0, 1}});
+  key.put({{int32_t{1}, "new", "ignored"}});
+  key.remove();
+  EXPECT_EQ(key.error.code, ErrorCode::kInvalidTargetColumn);
+  EXPECT_EQ(key.row(), (RowValue{{int32_t{1}, "new", "kept"}}));
+}
+
 // What is no bitmap can't be merged; the error is one that clients don't answer with the same row again.
 TEST_P(MergerTest, AggregationRefusesWhatIsNoBitmap) {
   const model::Schema schema =

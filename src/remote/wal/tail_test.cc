@@ -19,6 +19,22 @@ TEST(WalTail, HasThePinnedText) {
   EXPECT_EQ(WalTail::parse_json(tail.to_json()).value(), tail);
 }
 
+TEST(WalTail, KeepsTheLossOffsetThroughLaterTerms) {
+  const LeaderEpoch loss(3);
+  for (const int32_t first : {2, 3}) {
+    WalTail tail{Offset(0), {{"", LeaderEpoch(first), Offset(9)}}};
+    EXPECT_EQ(tail.loss_offset(LeaderEpoch(-1), Offset(9)), Offset(0));
+    for (int32_t epoch = 4; epoch < 8; ++epoch) {
+      const Offset end(5 + epoch);
+      tail.lost_at = tail.loss_offset(loss, end);
+      EXPECT_EQ(tail.lost_at, Offset(9));
+      tail.attach({"", LeaderEpoch(epoch), end});
+      tail.consolidate(end);
+      tail = WalTail::parse_json(tail.to_json()).value();
+    }
+  }
+}
+
 TEST(WalTail, RejectsUnorderedSpansAndInvalidStreamNames) {
   const WalSpan first{"", LeaderEpoch(1), Offset(2)};
   for (const WalSpan& second :

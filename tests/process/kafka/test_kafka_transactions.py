@@ -252,12 +252,13 @@ def test_a_restart_keeps_open_transactions_timeouts_and_finished_ids(listener, t
     assert listener.values(topic) == [b"done", b"open"]
 
 
-def test_a_deleted_topic_does_not_hold_up_a_commit(listener, topic):
+def test_a_deleted_topic_fails_a_commit_and_holds_up_nothing(listener, topic):
     for name in (topic, "doomed"):
         listener.create(name)
-    job = Job(listener, topic).begin(topic, b"kept").add("doomed", b"lost")
+    job = Job(listener, topic).begin(topic, b"torn").add("doomed", b"lost")
     result(listener.admin.delete_topics(["doomed"]))
-    job.commit()
+    assert error_of(job.commit).fatal()
+    Job(listener, topic).begin(topic, b"kept").commit()
     assert listener.values(topic) == [b"kept"]
 
 
