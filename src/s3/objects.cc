@@ -136,8 +136,10 @@ Task<Result<bool>> Objects::is_written_by(const Location& object, std::string wr
   Request request = context_.protocol.inspect(object);
   request.may_hedge = true;
   const Response response = STROM_CO_TRY(co_await send("inspect", object, std::move(request)));
-  if (!response.succeeded() && response.status != 404) co_return rejected("inspect", object, response);
-  co_return response.succeeded() && context_.protocol.writer_of(response) == writer;
+  if (response.succeeded()) co_return context_.protocol.writer_of(response) == writer;
+  // A writer that has lost deletes its files. A proxy can return 404 too, and only a read has an error code.
+  if (response.status == 404 && !STROM_CO_TRY(co_await get(object, 0, 1, "", Hedging::kOn))) co_return false;
+  co_return rejected("inspect", object, response);
 }
 
 Task<Result<bool>> Objects::is_missing(std::string_view verb, const Location& object,
