@@ -1,5 +1,6 @@
 #include "kv/rocks_verify.h"
 
+#include <rocksdb/db.h>
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/table.h>
 
@@ -9,7 +10,7 @@ namespace strom::kv {
 namespace {
 
 Status verify_exists(async::Disk& disk, const std::string& path) {
-  if (disk.exists(path)) return {};
+  if (disk.may_exist(path)) return {};
   return make_error(ErrorCode::kCorruptRecord, "{} is missing", path);
 }
 
@@ -50,6 +51,26 @@ Status verify_sst(const std::string& path) {
   if (status.IsIOError())
     return make_error(ErrorCode::kKvStorage, "failed to verify {}: {}", path, status.ToString());
   return make_error(ErrorCode::kCorruptRecord, "{} is corrupt: {}", path, status.ToString());
+}
+
+Status read_stored_values(const std::string& directory, const std::function<void(ByteView)>& visit) {
+  struct Silent final : rocksdb::Logger {
+    using Logger::Logv;
+    void Logv(const char*, va_list) override {}
+  };
+  rocksdb::Options options;
+  options.info_log = std::make_shared<Silent>();
+  rocksdb::DB* opened = nullptr;
+  rocksdb::Status status = rocksdb::DB::OpenForReadOnly(options, directory, &opened);
+  if (status.ok()) {
+    const std::unique_ptr<rocksdb::DB> db(opened);
+    const std::unique_ptr<rocksdb::Iterator> each(db->NewIterator(rocksdb::ReadOptions()));
+    for (each->SeekToFirst(); each->Valid(); each->Next()) visit(as_bytes(each->value().ToStringView()));
+    status = each->status();
+  }
+  if (status.ok()) return {};
+  return make_error(status.IsCorruption() ? ErrorCode::kCorruptRecord : ErrorCode::kKvStorage,
+                    "failed to read the KV store in {}: {}", directory, status.ToString());
 }
 
 Status verify_size(async::Disk& disk, const std::string& path, uint64_t size) {

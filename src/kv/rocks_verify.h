@@ -15,6 +15,9 @@ std::string manifest_name(uint64_t number);
 // Verifies the checksum of every block of an SST file.
 Status verify_sst(const std::string& path);
 
+// Calls `visit` with each stored value of the RocksDB in `directory`, without changing a file.
+Status read_stored_values(const std::string& directory, const std::function<void(ByteView)>& visit);
+
 // The file exists and has this size.
 Status verify_size(async::Disk& disk, const std::string& path, uint64_t size);
 

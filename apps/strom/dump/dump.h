@@ -9,6 +9,7 @@
 
 #include "async/disk.h"
 #include "cli/output/report.h"
+#include "cli/session.h"
 #include "model/local_paths.h"
 #include "model/table_options.h"
 
@@ -26,10 +27,13 @@ struct RowOptions {
   bool wanted = false;
   std::string schema_file;                     // JSON of a schema; else the metadata store is asked
   std::optional<model::LogFormat> log_format;  // of the table, beside schema_file; ARROW if it is not said
+  bool live_schema = false;                    // The servers are asked for the schemas and formats.
+  ServerArguments server = {};
 };
 
 // True when all of the file is what it should be.
 Result<bool> segment(const Source& source, const RowOptions& rows, Report& report);
+Result<bool> kv_store(const Source& source, const RowOptions& rows, Report& report);
 Result<bool> offset_index(const Source& source, Report& report);
 Result<bool> time_index(const Source& source, Report& report);
 Result<bool> record_times(const Source& source, Report& report);

@@ -40,6 +40,7 @@ enum class Kind {
   kClusterMarker,
   kMarker,
   kKvSnapshot,
+  kKvStore,
   kMetadataStore,
   kMetadataArchive,
 };
@@ -78,6 +79,7 @@ Result<Kind> recognise(const Source& source, std::string_view name) {
   // Only a directory can be listed.
   if (source.disk.list(source.path).ok()) {
     if (source.disk.exists(async::join_path(source.path, "CURRENT"))) return Kind::kMetadataStore;
+    if (source.disk.exists(async::join_path(source.path, "db/CURRENT"))) return Kind::kKvStore;
     return make_error(ErrorCode::kInvalidConfig,
                       "{} is a directory: specify one of its files, or a metadata store ({})", source.path,
                       local_paths::kMetadataStore);
@@ -121,6 +123,8 @@ Result<bool> print(const Arguments& arguments, Kind kind, const Source& source, 
       return dump::marker(source, report);
     case Kind::kKvSnapshot:
       return dump::kv_snapshot(source, report);
+    case Kind::kKvStore:
+      return dump::kv_store(source, arguments.rows, report);
     case Kind::kMetadataStore:
       return dump::metadata_store(source, report);
     case Kind::kMetadataArchive:
@@ -137,8 +141,9 @@ Result<bool> run(const Arguments& arguments) {
   const std::string name = path.substr(path.rfind('/') + 1);
   const Source source{*disk, path, local_paths::parse_log_file(name)};
   const Kind kind = STROM_TRY(recognise(source, name));
-  if (arguments.rows.wanted && kind != Kind::kSegment)
-    return make_error(ErrorCode::kInvalidConfig, "--rows requires a log segment, found {}", path);
+  if (arguments.rows.wanted && kind != Kind::kSegment && kind != Kind::kKvStore)
+    return make_error(ErrorCode::kInvalidConfig, "--rows requires a log segment or a KV store, found {}",
+                      path);
   Report report(arguments.output, stdout);
   const bool whole = STROM_TRY(print(arguments, kind, source, report));
   report.finish();
@@ -153,15 +158,20 @@ Command add_dump_command(CLI::App& app) {
       "dump", "Print a file from a Strom or Fluss data directory. Exits with status 1 if it is corrupt.");
   command
       ->add_option("FILE", arguments->path,
-                   "Path of a segment, index, snapshot, checkpoint, journal or metadata store.")
+                   "Path of a segment, index, snapshot, checkpoint, journal, KV store or metadata store.")
       ->required();
   add_output_option(*command, arguments->output);
-  command->add_flag("--rows", arguments->rows.wanted, "Also print the rows in a segment's batches.");
+  command->add_flag("--rows", arguments->rows.wanted, "Also print the rows of a segment or a KV store.");
   command
       ->add_option("--schema", arguments->rows.schema_file,
                    "File with the table's schema in Fluss's JSON format, for --rows. Default: the schema in "
                    "the data directory's metadata store.")
       ->check(CLI::ExistingFile);
+  command
+      ->add_flag("--live-schema", arguments->rows.live_schema,
+                 "Get the schemas for --rows from the running cluster at --server.")
+      ->excludes("--schema");
+  add_server_options(*command, arguments->rows.server);
   const std::map<std::string, model::LogFormat> formats{{"arrow", model::LogFormat::kArrow},
                                                         {"indexed", model::LogFormat::kIndexed},
                                                         {"compacted", model::LogFormat::kCompacted}};

@@ -3,9 +3,11 @@
 #include <filesystem>
 
 #include "format/arrow/reader.h"
+#include "format/kv_batch.h"
 #include "format/log_batch_records.h"
 #include "format/row/row_codec.h"
 #include "kafka/arrow_batches.h"
+#include "kv/store.h"
 #include "metastore/embedded.h"
 #include "model/node_paths.h"
 #include "model/registration.h"
@@ -20,24 +22,29 @@ namespace node_paths = model::node_paths;
 namespace {
 
 constexpr std::string_view kGiveSchema =
-    "specify the table's JSON schema with --schema and its log format with --log-format";
+    "specify the table's JSON schema with --schema and its log format with --log-format, or use "
+    "--live-schema";
 
-// The table of a segment, and the metadata store of the data directory in which it lies.
+// The bucket of a file, and the metadata store of its data directory, if that has one.
 struct Place {
-  model::TablePath table;
+  local_paths::BucketDir bucket;
   std::string store;
 };
 
-// DATA/DATABASE/TABLE-ID/[PARTITION-pID/]log-BUCKET/FILE: the data directory is three or four levels up.
+// The path is DATA/[orphaned.logs/DAY/[copy.N/]]DATABASE/TABLE-ID/[PARTITION-pID/]log-BUCKET/FILE, or that of
+// a kv-BUCKET, or of a directory in one.
 std::optional<Place> find_place(const Source& source) {
   std::error_code ignored;
-  const std::filesystem::path log = std::filesystem::absolute(source.path, ignored).parent_path();
+  std::filesystem::path log = std::filesystem::absolute(source.path, ignored).lexically_normal();
+  if (!log.filename().string().starts_with("kv-")) log = log.parent_path();
   std::filesystem::path data = log.parent_path().parent_path();
   for (int level = 0; level < 2; ++level) {
     data = data.parent_path();
-    const std::string store = data / local_paths::kMetadataStore;
     const auto bucket = local_paths::parse_bucket_dir(log.lexically_relative(data).string());
-    if (bucket && source.disk.exists(store)) return Place{bucket->path.path, store};
+    if (!bucket) continue;
+    const std::string root = data.string().substr(0, data.string().rfind(local_paths::kOrphanedLogs));
+    const std::string store = async::join_path(root, local_paths::kMetadataStore);
+    return Place{*bucket, source.disk.exists(store) ? store : ""};
   }
   return std::nullopt;
 }
@@ -103,25 +110,53 @@ Result<RowReader> RowReader::make(const Source& source, const RowOptions& option
     return reader;
   }
   const auto place = find_place(source);
-  if (!place) {
+  if (place && options.live_schema) {
+    STROM_TRY(reader.ask_servers(options.server, place->bucket));
+    return reader;
+  }
+  if (!place || place->store.empty()) {
     return make_error(ErrorCode::kInvalidConfig, "{} is not in a data directory with a metadata store: {}",
                       source.path, kGiveSchema);
   }
   const auto nodes = STROM_TRY(metastore::read_embedded(place->store));
-  const auto table = nodes.find(node_paths::table(place->table));
+  const auto table = nodes.find(node_paths::table(place->bucket.path.path));
   if (table == nodes.end()) {
     return make_error(ErrorCode::kInvalidConfig, "{} has no table {}, which may have been dropped: {}",
-                      place->store, place->table, kGiveSchema);
+                      place->store, place->bucket.path.path, kGiveSchema);
   }
   const auto registration = STROM_TRY(model::TableRegistration::parse_json(as_text(table->second.data)));
-  reader.format_ =
-      options.log_format.value_or(STROM_TRY(model::TableOptions::parse(registration.properties)).log_format);
+  reader.table_ = STROM_TRY(model::TableOptions::parse(registration.properties));
+  reader.format_ = options.log_format.value_or(reader.table_.log_format);
   for (const auto& [path, node] : nodes) {
     const auto schema = node_paths::parse_schema(path);
-    if (!schema || schema->path != place->table) continue;
+    if (!schema || schema->path != place->bucket.path.path) continue;
     reader.row_types_[schema->id] = STROM_TRY(model::Schema::parse_json(as_text(node.data))).row_type();
   }
   return reader;
+}
+
+Status RowReader::ask_servers(const ServerArguments& servers, const local_paths::BucketDir& bucket) {
+  const auto session = STROM_TRY(open_session(servers));
+  const model::TableInfo table = STROM_TRY(admin::table_of(*session, bucket.path.path));
+  if (table.table_id != bucket.bucket.table) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "table {} has the ID {}, expected {}: specify the dropped table's schema with --schema",
+                      table.path, table.table_id, bucket.bucket.table);
+  }
+  table_ = table.options;
+  format_ = table_.log_format;
+  for (model::SchemaId id(1); id <= table.schema_id; id = id.next())
+    row_types_[id] = STROM_TRY(session->ask(&client::Admin::schema, table.path, id)).schema.row_type();
+  return {};
+}
+
+Result<Json> RowReader::stored_row(ByteView value) const {
+  if (table_.kv_value_layout == model::kTaggedValueLayout)
+    value = value.subspan(std::min(value.size(), kv::kValueTagSize));
+  const format::KvValue stored = STROM_TRY(format::KvValue::parse(value));
+  const model::DataType& type = *STROM_TRY(row_type(stored.schema));
+  format::RowValue row = STROM_TRY(decode_row(format::row_format(table_.kv_format), type, stored.row));
+  return text::json_of(format::Value(std::move(row)), type);
 }
 
 Result<const model::DataType*> RowReader::row_type(model::SchemaId schema) const {

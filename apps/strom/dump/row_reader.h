@@ -19,10 +19,14 @@ class RowReader {
 
   // {"offset":0,"change":"+A","row":{"a":1}} for each. `batch` is a whole one.
   Result<std::vector<Json>> rows(ByteView batch) const;
+  // Returns {"a":1} for a value of a KV store.
+  Result<Json> stored_row(ByteView value) const;
 
  private:
+  Status ask_servers(const ServerArguments& servers, const model::local_paths::BucketDir& bucket);
   Result<const model::DataType*> row_type(model::SchemaId schema) const;
 
+  model::TableOptions table_;
   model::LogFormat format_ = model::LogFormat::kArrow;
   std::map<model::SchemaId, model::DataType> row_types_;
   std::optional<model::DataType> given_;  // by the user, for batches of any schema
