@@ -289,6 +289,8 @@ class PosixDisk final : public Disk {
     for (; files != std::filesystem::directory_iterator(); files.increment(error)) {
       std::error_code no_type;
       entries.push_back({files->path().filename().string(), files->is_directory(no_type)});
+      if (no_type && !means_absent(no_type.value()))
+        return system_error("failed to stat", files->path().string(), no_type.value());
     }
     // An iterator that fails equals the end.
     if (error) return system_error("failed to list", path, error.value());

@@ -201,7 +201,7 @@ class SimDisk final : public Disk {
   }
 
   bool exists(const std::string& path) override {
-    if (image_.is_broken(path)) return false;
+    if (!image_.check(false, "failed to stat", path).ok()) return false;
     return image_.names_.contains(path) || image_.directories_.contains(path);
   }
 
@@ -285,7 +285,7 @@ bool SimDiskImage::is_broken(const std::string& path) const {
 
 Status SimDiskImage::check(bool crashed, std::string_view what, const std::string& path) const {
   if (crashed) return disk_error(what, path, "the machine has crashed");
-  if (is_broken(path))
+  if (is_broken(path) || (fails && fails(what, path)))
     return make_error(ErrorCode::kLogStorage, Cause::kIo, "{} {}: Input/output error", what, path);
   return {};
 }

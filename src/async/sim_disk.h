@@ -34,6 +34,8 @@ class SimDiskImage {
   void break_directory(std::string path) { broken_ = std::move(path); }
   // Files whose names end like this cannot be opened, but can be renamed and removed. Empty ends the fault.
   void deny_opening(std::string suffix) { denied_suffix_ = std::move(suffix); }
+  // If set, it decides whether a call fails with an I/O error. `what` is such as "failed to list".
+  std::function<bool(std::string_view what, const std::string& path)> fails;
   void flip_bit(const std::string& path, uint64_t byte, int bit);
   // How often read_cached() does not find data in the page cache.
   double cache_miss_chance = 0.2;

@@ -502,7 +502,7 @@ STROM_OPTION(kLogSyncThreads, "strom.log.sync-threads", int32_t, "32", kTablet, 
              "Number of additional threads per data directory that fsync the files of a group commit "
              "concurrently. They exist only with strom.log.sync-before-ack.")
 STROM_OPTION(kOrphansKeepTime, "strom.orphans.keep-time", Duration, "7 d", kServer, at_least(0),
-             "Retention time for logs in orphaned.logs, and for KV snapshots that an accepted loss discards.")
+             "Retention time for the logs, KV stores and KV snapshots that recovery sets aside.")
 STROM_OPTION(kScrubInterval, "strom.scrub.interval", Duration, "7 d", kTablet, at_least(0),
              "Interval at which logs, KV stores and snapshots are checked for corruption; 0 disables it.")
 STROM_OPTION(kScrubRate, "strom.scrub.rate", MemorySize, "10mb", kTablet, at_least(1024),

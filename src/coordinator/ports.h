@@ -29,7 +29,8 @@ struct ReplicaStop {
   TableBucket bucket;
   bool delete_data = false;  // of this server
   LeaderEpoch leader_epoch;
-  bool is_dropped = false;  // the bucket is gone, and with it what it has in the remote directory
+  bool is_dropped = false;     // the bucket is gone, and with it what it has in the remote directory
+  LeaderEpoch loss_epoch{-1};  // of a bucket that has moved to other servers
   friend bool operator==(const ReplicaStop&, const ReplicaStop&) = default;
 };
 

@@ -74,6 +74,9 @@ constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
     {"peer_mismatch", "Check DNS and advertised.listeners. Servers reconnect by themselves."},
     {"server_refused", "Stop that server, and start the current release of Strom in its place."},
     {"directory_offline", "Repair or replace the disk, then restart the server."},
+    {"rows_set_aside",
+     "Within strom.orphans.keep-time, print the rows with `strom dump --rows --live-schema PATH`, for a "
+     "segment or a kv-BUCKET directory. Delete the day's directory to end this notice sooner."},
     {"remote_log_lost",
      "Put the files back, or export the rows that are still readable and run that command. Find out what "
      "changed the files, such as a lifecycle rule."},

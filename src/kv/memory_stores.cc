@@ -98,10 +98,11 @@ class MemoryStore final : public Store {
   Result<bool> load() {
     if (on_disk_.may_hold == model::Offset(0)) return true;
     const std::string current = async::join_path(directory_.files(), kCurrent);
-    if (!disk_.exists(current)) return on_disk_.holds.applied == model::Offset(0);  // the first flush failed
+    if (!disk_.may_exist(current))
+      return on_disk_.holds.applied == model::Offset(0);  // the first flush failed
     file_ = to_string(STROM_TRY(disk_.read_file(current)));
     const std::string path = async::join_path(directory_.files(), file_);
-    if (!disk_.exists(path)) return false;
+    if (!disk_.may_exist(path)) return false;
     auto rows = decode(STROM_TRY(disk_.read_file(path, SIZE_MAX)));
     if (!rows) return false;
     rows_ = std::make_shared<Rows>(*std::move(rows));
@@ -219,8 +220,9 @@ class MemoryStore final : public Store {
     std::unique_lock flushing(flush_mutex_);
     if (file_.empty()) return StoreScrubStep{.done = true};
     const std::string path = async::join_path(directory_.files(), file_);
-    const Status verified = disk_.exists(path) ? verify_rows_file(disk_, path)
-                                               : make_error(ErrorCode::kCorruptRecord, "{} is missing", path);
+    const Status verified = disk_.may_exist(path)
+                                ? verify_rows_file(disk_, path)
+                                : make_error(ErrorCode::kCorruptRecord, "{} is missing", path);
     flushing.unlock();
     if (verified.ok()) return StoreScrubStep{.done = true};
     if (verified.code() == ErrorCode::kCorruptRecord) mark_corrupt(verified.error().message);

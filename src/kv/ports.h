@@ -47,6 +47,11 @@ class SnapshotSource {
                                                                 model::TableBucket bucket,
                                                                 std::string directory, model::Offset log_end,
                                                                 async::StopSource* stop) = 0;
+  // Returns once no restore can adopt a snapshot of the bucket that an accepted loss has discarded. A source
+  // without remote storage has nothing to do.
+  virtual async::Task<Status> mark_discarded(model::PhysicalTablePath, model::TableBucket) {
+    co_return Status();
+  }
 };
 
 // A bucket's changelog including the part that is only in remote storage.

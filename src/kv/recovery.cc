@@ -196,6 +196,7 @@ class Recovery {
   async::StopSource& stop_;
   RecoveredState state_;
   bool is_standby_ = false;
+  bool has_discarded_ = false;
   uint64_t restored_bytes_ = 0;
   Status remote_log_;  // After an error, the changelog may start before the local log.
 };
@@ -209,7 +210,9 @@ Task<Status> Recovery::prepare() {
     if (!removed.ok())
       log_warn("kv", "failed to delete secondary index path={} reason={}", spec_.directory,
                removed.error().message);
-    return StoreDirectory(disk, spec_.directory).remove_leftovers();
+    const StoreDirectory directory(disk, spec_.directory);
+    has_discarded_ = disk.exists(directory.discarded());
+    return directory.remove_download();
   };
   co_return co_await async::run_on(around_.runtime.pool(), around_.loop, clean);
 }
@@ -339,7 +342,9 @@ Task<Result<std::optional<StateMark>>> Recovery::download(bool has_gap) {
   const std::string staging = StoreDirectory(around_.runtime.disk(), spec_.directory).restore_directory();
   auto restored = co_await around_.snapshots.restore(spec_.path, log_.bucket(), staging, end(), &stop_);
   if (restored.code() != ErrorCode::kDiskWriteLocked || !has_gap || !remote_log_.ok()) co_return restored;
-  // There is no room for both, and the local files can't be brought up to date.
+  // There is no room for both, and the local files can't be brought up to date. A standby's leader has
+  // their rows. On a leader, they would be the last copy if the snapshot turned out to be corrupt.
+  if (!is_standby_) co_return restored;
   co_await close();
   STROM_CO_TRY(co_await on_directory(&StoreDirectory::remove));
   STROM_CO_TRY(co_await open());
@@ -378,6 +383,8 @@ Task<Status> Recovery::replay() {
     (void)co_await next.join();
     co_return applied;
   }
+  // Only the complete replay proves that the rows of a discarded store are stored elsewhere.
+  if (has_discarded_) STROM_CO_TRY(co_await on_directory(&StoreDirectory::remove_leftovers));
   co_return Status();
 }
 

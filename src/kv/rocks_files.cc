@@ -22,7 +22,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
   IOStatus Read(uint64_t offset, size_t size, const IOOptions&, rocksdb::Slice* result, char* scratch,
                 IODebugContext*) const override {
     const auto file = files_.open(path_);
-    if (!file.ok() && !files_.disk().exists(path_)) return IOStatus::Corruption(path_, "is missing");
+    if (!file.ok() && !files_.disk().may_exist(path_)) return IOStatus::Corruption(path_, "is missing");
     if (!file.ok()) return IOStatus::IOError(file.error().message);
     const auto count = (*file)->read(offset, {reinterpret_cast<uint8_t*>(scratch), size});
     if (!count.ok()) return IOStatus::IOError(count.error().message);
@@ -150,8 +150,8 @@ IOStatus RocksFiles::NewRandomAccessFile(const std::string& path, const FileOpti
                                          IODebugContext*) {
   const auto opened = files_.open(path);
   if (!opened.ok())
-    return files_.disk().exists(path) ? IOStatus::IOError(opened.error().message)
-                                      : IOStatus::PathNotFound(opened.error().message);
+    return files_.disk().may_exist(path) ? IOStatus::IOError(opened.error().message)
+                                         : IOStatus::PathNotFound(opened.error().message);
   *file = std::make_unique<TableFile>(files_, path);
   return IOStatus::OK();
 }

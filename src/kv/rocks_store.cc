@@ -45,8 +45,13 @@ RocksStore::RocksStore(std::shared_ptr<RocksShared> shared, log::FileCache& file
   options.listeners = {marks_, pressure_};
   // Else missing files would pass for an empty store.
   options.create_if_missing = marks.may_hold == model::Offset(0);
-  const bool has_last =
-      files.disk().exists(async::join_path(directory_.files(), fmt::format("{:06}.sst", marks.last_file)));
+  const auto last =
+      files.disk().status(async::join_path(directory_.files(), fmt::format("{:06}.sst", marks.last_file)));
+  if (!last.ok()) {
+    opened = rocksdb::Status::IOError(last.error().message);
+    return;
+  }
+  const bool has_last = last->has_value();
   rocksdb::DB* db = nullptr;
   opened = rocksdb::DB::Open(options, directory_.files(), &db);
   if (!opened.ok()) return;

@@ -11,6 +11,17 @@ bool is_damage(const rocksdb::Status& status) {
   return status.IsCorruption() || status.IsNotFound() || status.IsPathNotFound();
 }
 
+// RocksDB also reports a file that it cannot stat or open as corruption.
+Status check_files_readable(async::Disk& disk, const std::string& directory) {
+  for (const async::DirectoryEntry& entry : STROM_TRY(disk.list(directory))) {
+    const std::string path = async::join_path(directory, entry.name);
+    std::array<uint8_t, 1> byte{};
+    if (!entry.is_directory && STROM_TRY(disk.status(path)))
+      STROM_TRY(STROM_TRY(disk.open(path, async::OpenMode::kRead))->read(0, byte));
+  }
+  return {};
+}
+
 class RocksStores final : public Stores {
  public:
   RocksStores(log::FileCache& files, async::Worker& pool, const RocksConfig& config)
@@ -25,7 +36,7 @@ class RocksStores final : public Stores {
     if (shared_->is_open(path))
       return make_error(ErrorCode::kKvStorage, "the KV store in {} is already open", path);
     FileMarks marks = STROM_TRY(directory.prepare(log_end));
-    if (marks.may_hold > model::Offset(0) && !disk_.exists(async::join_path(directory.files(), "CURRENT")))
+    if (marks.may_hold > model::Offset(0) && !disk_.may_exist(async::join_path(directory.files(), "CURRENT")))
       marks = STROM_TRY(directory.empty("its CURRENT file is missing"));
     // Before the open, which deletes the files that the MANIFEST does not list.
     if (marks.manifest.number != 0) {
@@ -40,6 +51,8 @@ class RocksStores final : public Stores {
     auto store = std::make_unique<RocksStore>(shared_, files_, path, marks, opened);
     if (is_damage(opened)) {
       store.reset();
+      if (const Status read = check_files_readable(disk_, directory.files()); !read.ok())
+        return store_error(path, read.error());
       const FileMarks none = STROM_TRY(directory.empty(opened.ToString()));
       store = std::make_unique<RocksStore>(shared_, files_, path, none, opened);
     }

@@ -72,13 +72,7 @@ Result<FileMarks> StoreDirectory::empty(std::string_view reason) {
 }
 
 Result<FileMarks> StoreDirectory::start_empty() {
-  if (const Status kept = set_aside(); !kept.ok()) {
-    // Only a full disk is a reason to delete files that may be the last copy of their rows.
-    constexpr uint64_t kFullDiskBytes = 1 << 20;
-    const auto space = disk_.space(path_);
-    if (!space.ok() || space->free_bytes > kFullDiskBytes) return store_error(path_, kept.error());
-    log_warn("kv", "failed to keep the discarded KV store path={} reason={}", path_, kept.error().message);
-  }
+  if (const Status kept = set_aside(); !kept.ok()) return store_error(path_, kept.error());
   STROM_TRY(remove_except(discarded()));
   // A power loss must not bring the store back after the changelog has reused its offsets.
   if (Status synced = disk_.sync_directory(path_); !synced.ok()) return store_error(path_, synced.error());
@@ -89,7 +83,7 @@ Result<FileMarks> StoreDirectory::start_empty() {
 // there stay: nothing was rebuilt since.
 Status StoreDirectory::set_aside() {
   const std::string kept = async::join_path(discarded(), "db");
-  if (!disk_.may_exist(files()) || disk_.exists(kept)) return {};
+  if (!STROM_TRY(disk_.status(files())) || STROM_TRY(disk_.status(kept))) return {};
   STROM_TRY(disk_.create_directories(discarded()));
   if (mark_.exists()) {
     STROM_TRY(disk_.rename(async::join_path(path_, MarkFile::kName),
@@ -104,7 +98,7 @@ Status StoreDirectory::remove_except(const std::string& kept) {
     STROM_TRY(disk_.remove(async::join_path(path_, MarkFile::kName)));
     for (const async::DirectoryEntry& entry : STROM_TRY(disk_.list(path_))) {
       const std::string path = async::join_path(path_, entry.name);
-      if (path != kept) STROM_TRY(disk_.remove_all(path));
+      if (path != kept && path != discarded()) STROM_TRY(disk_.remove_all(path));
     }
     return {};
   };
@@ -122,6 +116,12 @@ Status StoreDirectory::replace_with_restored() {
   };
   if (Status moved = move_up(); !moved.ok()) return store_error(path_, moved.error());
   return {};
+}
+
+Status StoreDirectory::remove_download() const {
+  if (!disk_.exists(restore_directory())) return {};
+  const Status removed = disk_.remove_all(restore_directory());
+  return removed.ok() ? removed : store_error(path_, removed.error());
 }
 
 Status StoreDirectory::remove_leftovers() {
@@ -159,6 +159,7 @@ Status StoreDirectory::adopt(const StateMark& mark) {
     STROM_TRY(disk_.create_directories(files()));
     for (const async::DirectoryEntry& entry : entries) {
       const std::string from = async::join_path(path_, entry.name);
+      if (from == discarded()) continue;
       // They were copied here a moment ago, and a power loss could still take them.
       STROM_TRY(STROM_TRY(disk_.open(from, async::OpenMode::kReadWrite))->sync());
       STROM_TRY(disk_.rename(from, async::join_path(files(), entry.name)));

@@ -4,7 +4,7 @@
 //     index/        the stores of its secondary indexes, which go when it is emptied or replaced
 //     next.sst      one that is being written and is not among them yet
 //     restore/      a snapshot that is being downloaded
-//     discarded/    a store that can't be used, until there is something to rebuild it from
+//     discarded/    a store that can't be used, until it has been rebuilt
 // Blocks. Format: docs/formats/kv-state.md.
 #pragma once
 
@@ -24,6 +24,7 @@ class StoreDirectory {
   std::string indexes() const { return async::join_path(path_, "index"); }
   std::string next_file() const { return async::join_path(path_, "next.sst"); }
   std::string restore_directory() const { return async::join_path(path_, "restore"); }
+  std::string discarded() const { return async::join_path(path_, "discarded"); }
   async::Disk& disk() const { return disk_; }
   const MarkFile& mark() const { return mark_; }
 
@@ -37,9 +38,11 @@ class StoreDirectory {
   void distrust(std::string_view reason);
   // The directory holds a copy's files themselves; they become the store's, with this mark.
   Status adopt(const StateMark& mark);
-  // Replaces everything with the files in restore_directory(), ready for adopt(). The store is not open.
+  // Replaces all but discarded/ with the files in restore_directory(), ready for adopt(). The store is not
+  // open.
   Status replace_with_restored();
-  // Deletes restore/ and discarded/.
+  Status remove_download() const;
+  // Deletes restore/ and discarded/. The store must have been rebuilt.
   Status remove_leftovers();
 
  private:
@@ -47,7 +50,6 @@ class StoreDirectory {
   Result<FileMarks> start_empty();
   Status set_aside();
   Status remove_except(const std::string& kept);
-  std::string discarded() const { return async::join_path(path_, "discarded"); }
   Result<FileMarks> make();
   Result<bool> has_tables();
 

@@ -114,7 +114,8 @@ Status OffsetCheckpoint::load() {
     if (parsed.ok()) {
       offsets = *std::move(parsed);
     } else {
-      status = make_error(ErrorCode::kLogStorage, "failed to load {}: {}", path_, parsed.error().message);
+      status = make_error(ErrorCode::kLogStorage, parsed.cause(), "failed to load {}: {}", path_,
+                          parsed.error().message);
     }
   }
   std::lock_guard lock(mutex_);

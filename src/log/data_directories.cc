@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "base/logging.h"
+#include "log/discard.h"
 
 namespace strom::log {
 
@@ -29,7 +30,7 @@ Result<std::unique_ptr<DataDirectories>> DataDirectories::open(async::Runtime& r
   }
   if (all->directories_.empty()) return all->missing_.front().reason;
   STROM_TRY(all->join());
-  STROM_TRY(all->set_old_copies_aside(model::Timestamp(runtime.clock().wall_ms())));
+  STROM_TRY(all->set_old_copies_aside());
   return all;
 }
 
@@ -55,7 +56,7 @@ Status DataDirectories::join() {
 }
 
 // A directory that was away may have logs that were made anew elsewhere meanwhile.
-Status DataDirectories::set_old_copies_aside(model::Timestamp now) {
+Status DataDirectories::set_old_copies_aside() {
   std::vector<LogDirectory*> newest_first;
   for (const auto& directory : directories_) newest_first.push_back(directory.get());
   std::ranges::sort(newest_first, std::greater(), &LogDirectory::last_start);
@@ -64,7 +65,7 @@ Status DataDirectories::set_old_copies_aside(model::Timestamp now) {
     for (const FoundBucket& found : directory->found_buckets()) {
       if (seen.insert(found.bucket).second) continue;
       log_warn("log", "moving a stale copy of a log aside bucket={} path={}", found.bucket, found.path);
-      STROM_TRY(directory->set_aside(found, now));
+      STROM_TRY(discard_log(*directory, found.bucket, {.reason = "another data directory has a later copy"}));
     }
   }
   return {};

@@ -63,7 +63,7 @@ class DataDirectories {
  private:
   DataDirectories() = default;
   Status join();
-  Status set_old_copies_aside(model::Timestamp now);
+  Status set_old_copies_aside();
 
   std::vector<std::unique_ptr<LogDirectory>> directories_;
   std::vector<Missing> missing_;

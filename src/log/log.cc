@@ -61,7 +61,9 @@ LoadRequest Log::load_request() const {
           .config = spec_.config,
           .recovery_point_lost = directory_.recovery_points_lost(),
           .write_again = directory_.failed_before(),
-          .now = model::Timestamp(clock_.wall_ms())};
+          .now = model::Timestamp(clock_.wall_ms()),
+          .data_directory = directory_.path(),
+          .high_watermark = directory_.high_watermarks().get(spec_.bucket).value_or(Offset(0))};
 }
 
 void Log::take(LoadedLog loaded) {

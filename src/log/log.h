@@ -111,6 +111,7 @@ class Log {
   const model::TableBucket& bucket() const { return spec_.bucket; }
   const std::string& path() const { return spec_.path; }
   LogDirectory& directory() const { return directory_; }
+  async::EventLoop& loop() const { return loop_; }
   model::Offset start_offset() const { return segments_.front()->base(); }
   // After the last batch that was written; with group commit also synced. Appends in flight don't count.
   model::Offset end_offset() const { return end_; }
@@ -210,10 +211,12 @@ class Log {
   async::Task<Status> flush();
   // Removes the batch that contains `offset` and all later ones; without effect behind the end.
   //   before  [10 11 12][13 14][15]      truncate_to(14)      after  [10 11 12]
-  async::Task<Status> truncate_to(model::Offset offset);
+  // The directory `aside`, if given, receives the batches. Recovery calls both truncations through discard.h.
+  async::Task<Status> truncate_to(model::Offset offset, std::string aside = "");
   // Removes everything; the next append is at `offset`. `writers`: what writers_at_start() of the log that is
   // copied said. kCorruptMessage when it is none for that offset; then nothing is changed.
-  async::Task<Status> truncate_fully_and_start_at(model::Offset offset, std::string writers = "");
+  async::Task<Status> truncate_fully_and_start_at(model::Offset offset, std::string writers = "",
+                                                  std::string aside = "");
   // Removes segments from the oldest on while they end at or before `bound` and `may_delete` agrees; never
   // the active one. Returns how many.
   async::Task<Result<size_t>> delete_segments_before(model::Offset bound,

@@ -47,9 +47,9 @@ Status LogDirectory::start() {
     STROM_TRY(disk.sync_directory(path()));
   }
 
-  recovery_points_lost_ = !load_checkpoint(recovery_points_);
-  load_checkpoint(high_watermarks_);
-  load_checkpoint(leader_epochs_->file());
+  recovery_points_lost_ = !STROM_TRY(load_checkpoint(recovery_points_));
+  STROM_TRY(load_checkpoint(high_watermarks_));
+  STROM_TRY(load_checkpoint(leader_epochs_->file()));
   STROM_TRY(remove_temporary_files());
   STROM_TRY(find_buckets());
   const Trust trust = started_clean_ ? Trust::kAll : kept_by_system_ ? Trust::kWritten : Trust::kSynced;
@@ -195,8 +195,10 @@ Status LogDirectory::remove_temporary_files() {
   return {};
 }
 
-bool LogDirectory::load_checkpoint(OffsetCheckpoint& checkpoint) {
+Result<bool> LogDirectory::load_checkpoint(OffsetCheckpoint& checkpoint) {
   Status status = checkpoint.load();
+  // The file may be intact, and without it recovery or an election could give up committed rows.
+  if (status.cause() == Cause::kIo || status.cause() == Cause::kDenied) return status.error();
   if (!status.ok()) log_warn("log", "ignoring unreadable checkpoint reason={}", status.error().message);
   return status.ok();
 }

@@ -25,6 +25,7 @@
 #include "log/journal_files.h"
 #include "log/leader_epochs.h"
 #include "log/log_loader.h"
+#include "log/set_aside.h"
 #include "model/local_paths.h"
 
 namespace strom::log {
@@ -113,9 +114,10 @@ class LogDirectory {
   async::Task<Status> remove_bucket(async::EventLoop& loop, model::TableBucket bucket, std::string path);
   // Blocks: moves a log that belongs to no table to orphaned.logs/DAY, where it can still be taken back from.
   Status set_aside(const FoundBucket& orphan, model::Timestamp now);
-  // Blocks: an unused path below orphaned.logs/DAY for the files of a log.
-  std::string aside_path(const model::PhysicalTablePath& table, const model::TableBucket& bucket,
-                         model::Timestamp now) const;
+  // Blocks: moves a closed log and its KV store to a path that aside() has reserved.
+  Status move_log_directory(const model::TableBucket& bucket, const std::string& path,
+                            const std::string& target);
+  SetAside aside() const { return {runtime_.disk(), path(), model::Timestamp(runtime_.clock().wall_ms())}; }
   // Blocks: deletes what was set aside on a day before `before`. Returns how many logs are left there.
   Result<size_t> remove_set_aside(model::Timestamp before);
   // Loop: see Journal::wipe(). A failure takes the directory offline.
@@ -157,7 +159,7 @@ class LogDirectory {
   size_t writer_count() const;
   Status start_writers();
   Status note_checked();
-  bool load_checkpoint(OffsetCheckpoint& checkpoint);
+  Result<bool> load_checkpoint(OffsetCheckpoint& checkpoint);
   Status remove_temporary_files();
   Status finish();
   void note_failure();

@@ -1,10 +1,10 @@
 // The logs of a data directory: which there are, and how their directories are found, made, moved and
 // removed.
-#include <chrono>
 #include <set>
 #include <utility>
 
 #include "base/logging.h"
+#include "log/discard.h"
 #include "log/log_directory.h"
 
 namespace strom::log {
@@ -14,21 +14,18 @@ using async::join_path;
 
 namespace {
 
-// "2026-01-31", UTC: days in the order of their names.
-std::string day_of(model::Timestamp time) {
-  const std::chrono::sys_time<std::chrono::milliseconds> moment{std::chrono::milliseconds(time.value)};
-  const std::chrono::year_month_day day{std::chrono::floor<std::chrono::days>(moment)};
-  return fmt::format("{:04}-{:02}-{:02}", static_cast<int>(day.year()), static_cast<unsigned>(day.month()),
-                     static_cast<unsigned>(day.day()));
-}
-
 // Other entries, such as lost+found, are not the server's and may be unreadable.
 bool is_database(std::string_view name) { return !model::invalid_name_reason(name); }
+
+struct FoundDirectories {
+  std::vector<FoundBucket> logs;
+  std::vector<std::string> missing_logs;  // These paths have a KV store beside them.
+};
 
 // Logs below `root`/`relative`. What a crash kept from being deleted is deleted. `sync`: the last process may
 // have died between making a directory and syncing the one above.
 Status find_below(async::Disk& disk, const std::string& root, const std::string& relative, int depth,
-                  bool sync, std::vector<FoundBucket>& into) {
+                  bool sync, FoundDirectories& into) {
   constexpr int kMaxDepth = 3;  // database / table / partition / bucket
   const std::string here = relative.empty() ? root : join_path(root, relative);
   if (sync) STROM_TRY(disk.sync_directory(here));
@@ -40,9 +37,9 @@ Status find_below(async::Disk& disk, const std::string& root, const std::string&
     } else if (auto found = paths::parse_bucket_dir(child)) {
       const std::string bucket = join_path(root, child);
       if (!found->is_kv) {
-        into.push_back({found->path, found->bucket, bucket});
+        into.logs.push_back({found->path, found->bucket, bucket});
       } else if (!disk.may_exist(paths::log_dir_beside(bucket))) {
-        STROM_TRY(disk.remove_all(bucket));  // a state can't go on without its changelog
+        into.missing_logs.push_back(paths::log_dir_beside(bucket));
       }
     } else if (depth < kMaxDepth) {
       STROM_TRY(find_below(disk, root, child, depth + 1, sync, into));
@@ -54,7 +51,12 @@ Status find_below(async::Disk& disk, const std::string& root, const std::string&
 }  // namespace
 
 Status LogDirectory::find_buckets() {
-  return find_below(runtime_.disk(), path(), "", 0, !started_clean_, found_);
+  FoundDirectories found;
+  STROM_TRY(find_below(runtime_.disk(), path(), "", 0, !started_clean_, found));
+  found_ = std::move(found.logs);
+  for (const std::string& log_path : found.missing_logs)
+    STROM_TRY(discard_store(*this, log_path, {.reason = "the KV store beside it has lost its changelog"}));
+  return {};
 }
 
 std::optional<std::string> LogDirectory::find(const model::TableBucket& bucket) const {
@@ -139,7 +141,7 @@ Status LogDirectory::sync_new_entries() {
 }
 
 // Renames a log's directory, durably, and forgets the bucket. The state beside it went before: one without a
-// log is removed at the next start.
+// log is discarded at the next start.
 Status LogDirectory::take_out(const model::TableBucket& bucket, const std::string& log_path,
                               const std::string& target) {
   async::Disk& disk = runtime_.disk();
@@ -180,41 +182,35 @@ Status LogDirectory::remove_log_directory(const model::TableBucket& bucket, cons
   return remove_empty_parents(log_path);
 }
 
-std::string LogDirectory::aside_path(const model::PhysicalTablePath& table, const model::TableBucket& bucket,
-                                     model::Timestamp now) const {
-  const std::string day = join_path(join_path(path(), paths::kOrphanedLogs), day_of(now));
-  std::string target = join_path(day, paths::log_dir(table, bucket));
-  for (int copy = 2; runtime_.disk().exists(target); ++copy)
-    target = join_path(join_path(day, fmt::format("copy.{}", copy)), paths::log_dir(table, bucket));
-  return target;
+Status LogDirectory::set_aside(const FoundBucket& orphan, model::Timestamp now) {
+  const SetAside of_day{runtime_.disk(), path(), now};
+  return move_log_directory(orphan.bucket, orphan.path, STROM_TRY(of_day.reserve(orphan.path, "")));
 }
 
-Status LogDirectory::set_aside(const FoundBucket& orphan, model::Timestamp now) {
-  async::Disk& disk = runtime_.disk();
-  const std::string target = aside_path(orphan.table, orphan.bucket, now);
-  STROM_TRY(disk.create_directories(async::parent_path(target)));
-  const std::string state = paths::kv_dir_beside(orphan.path);
-  if (disk.may_exist(state)) STROM_TRY(disk.rename(state, paths::kv_dir_beside(target)));
-  STROM_TRY(take_out(orphan.bucket, orphan.path, target));
-  return remove_empty_parents(orphan.path);
+Status LogDirectory::move_log_directory(const model::TableBucket& bucket, const std::string& log_path,
+                                        const std::string& target) {
+  STROM_TRY(aside().move_store(log_path, target));
+  STROM_TRY(take_out(bucket, log_path, target));
+  STROM_TRY(runtime_.disk().sync_directory(async::parent_path(target)));
+  return remove_empty_parents(log_path);
 }
 
 Result<size_t> LogDirectory::remove_set_aside(model::Timestamp before) {
   async::Disk& disk = runtime_.disk();
   const std::string orphans = join_path(path(), paths::kOrphanedLogs);
   if (!disk.exists(orphans)) return size_t{0};
-  const std::string first_kept = day_of(before);
-  std::vector<FoundBucket> left;
+  const std::string first_kept = SetAside{disk, path(), before}.day();
+  FoundDirectories left;
   for (const async::DirectoryEntry& day : STROM_TRY(disk.list(orphans))) {
     const std::string directory = join_path(orphans, day.name);
-    if (day.name.size() == first_kept.size() && day.name < first_kept) {
+    if (directory.size() == first_kept.size() && directory < first_kept) {
       STROM_TRY(disk.remove_all(directory));
       log_info("log", "removed logs of dropped tables path={}", directory);
     } else if (day.is_directory) {
       STROM_TRY(find_below(disk, directory, "", 0, false, left));
     }
   }
-  return left.size();
+  return left.logs.size();
 }
 
 }  // namespace strom::log

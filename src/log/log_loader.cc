@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/logging.h"
+#include "log/discard.h"
 #include "log/log_reader.h"
 #include "log/segment_loader.h"
 #include "log/writer_snapshot.h"
@@ -30,6 +31,7 @@ class Loader {
       std::erase(bases_, base);
     }
     STROM_TRY(look_at_writers());
+    STROM_TRY(keep_invalid_end());
     STROM_TRY(repair());
     if (loaded_.checked_bytes > 0) {
       log_info("log", "recovered bucket={} checked_bytes={} checked_segments={} segments={} end={}",
@@ -137,6 +139,45 @@ class Loader {
         if (walk.header().base_offset >= from) writers_.replay(walk.header());
       }
     }
+    return {};
+  }
+
+  // A write that a crash has interrupted leaves the beginning of one batch, or zeros. It was not
+  // acknowledged.
+  Result<bool> ends_in_partial_write(const LoadedSegment& last) const {
+    const auto file = STROM_TRY(disk_.open(last.segment->paths()->log, async::OpenMode::kRead));
+    uint64_t at = last.segment->assigned_bytes();
+    Buffer bytes(size_t{64} << 10);
+    bytes.resize(STROM_TRY(file->read(at, bytes)));
+    if (const auto header = format::LogBatchHeader::parse(bytes); header.ok())
+      return header->size > last.file_bytes - at;
+    if (bytes.size() < format::kMaxLogBatchHeaderSize) return true;
+    while (!bytes.empty() && std::ranges::max(bytes) == 0) {
+      at += bytes.size();
+      bytes.resize(STROM_TRY(file->read(at, bytes)));
+    }
+    return bytes.empty();
+  }
+
+  Status keep_invalid_end() {
+    if (loaded_.segments.empty()) return {};
+    const LoadedSegment& last = loaded_.segments.back();
+    const uint64_t valid = last.segment->assigned_bytes();
+    if (valid >= last.file_bytes && loaded_.dropped.empty()) return {};
+    const bool is_partial = loaded_.dropped.empty() && STROM_TRY(ends_in_partial_write(last));
+    const Evidence evidence{
+        .reason = fmt::format("after a crash, the log is invalid from offset {} on", loaded_.end),
+        .proof = is_partial ? Proof::kUnacknowledged : Proof::kNone,
+        .from = loaded_.end,
+        .high_watermark = request_.high_watermark};
+    if (STROM_TRY(decide_discard(evidence)) == Disposal::kDelete) return {};
+    const SetAside aside{disk_, request_.data_directory, request_.now};
+    const std::string target = STROM_TRY(aside.reserve(request_.path, evidence.reason));
+    if (valid < last.file_bytes)
+      STROM_TRY(copy_segment_tail(disk_, last.segment->paths()->log, valid,
+                                  segment_paths(target, loaded_.end)->log));
+    for (const Offset base : loaded_.dropped)
+      STROM_TRY(move_segment(disk_, segment_paths(request_.path, base)->log, target));
     return {};
   }
 

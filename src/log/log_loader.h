@@ -35,6 +35,9 @@ struct LoadRequest {
   bool recovery_point_lost = false;
   bool write_again = false;  // what is checked may be in memory only; see LogDirectory::failed_before()
   model::Timestamp now;      // writers are expired by it
+  // An invalid end that may hold acknowledged rows is set aside in this directory, which contains `path`.
+  std::string data_directory = "/";
+  model::Offset high_watermark{0};
 };
 
 struct LoadedLog {

@@ -50,18 +50,6 @@ SegmentRun largest_run(SegmentRun segments, model::Offset max_start) {
   return best;
 }
 
-Status copy_segment(async::Disk& disk, const std::string& from, const std::string& to) {
-  const auto source = STROM_TRY(disk.open(from, async::OpenMode::kRead));
-  const auto target = STROM_TRY(disk.open(to, async::OpenMode::kCreate));
-  Buffer piece(size_t{1} << 20);
-  for (uint64_t at = 0;;) {
-    const size_t count = STROM_TRY(source->read(at, piece));
-    if (count == 0) return target->sync();
-    STROM_TRY(target->write(at, ByteView(piece).first(count)));
-    at += count;
-  }
-}
-
 }  // namespace
 
 Status salvage_log(FileCache& files, const SalvageRequest& request) {
@@ -71,20 +59,20 @@ Status salvage_log(FileCache& files, const SalvageRequest& request) {
     segment.scan = STROM_TRY(scan_listed(disk, request.path, segment, true));
   const SegmentRun kept = largest_run(segments, request.max_start);
   if (kept.empty() || (kept.size() == segments.size() && !kept.back().scan.reason)) return {};
-  STROM_TRY(disk.create_directories(request.aside));
+  const std::string aside = STROM_TRY(request.aside.reserve(
+      request.path, "the operator has accepted the loss of a corrupt or incomplete log"));
   for (const ScannedSegment& segment : segments) {
     const std::string from = async::join_path(request.path, segment.name);
-    const std::string to = async::join_path(request.aside, segment.name);
     if (segment.base < kept.front().base || segment.base > kept.back().base) {
       files.forget(from);
-      STROM_TRY(disk.rename(from, to));
+      STROM_TRY(move_segment(disk, from, aside));
     } else if (segment.scan.reason) {
-      STROM_TRY(copy_segment(disk, from, to));
+      STROM_TRY(copy_segment_tail(disk, from, 0, async::join_path(aside, segment.name)));
+      STROM_TRY(STROM_TRY(files.open(from))->truncate(segment.scan.end.position));
     }
   }
   log_warn("log", "salvaged log path={} start={} end={} rest={}", request.path, kept.front().base,
-           kept.back().scan.end.offset, request.aside);
-  STROM_TRY(disk.sync_directory(request.aside));
+           kept.back().scan.end.offset, aside);
   return disk.sync_directory(request.path);
 }
 

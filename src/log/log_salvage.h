@@ -6,18 +6,18 @@
 #include <string>
 
 #include "log/file_cache.h"
+#include "log/set_aside.h"
 #include "model/ids.h"
 
 namespace strom::log {
 
 struct SalvageRequest {
   std::string path;         // of the log
-  std::string aside;        // receives every segment that loses data; created if there is one
+  SetAside aside;           // receives every segment that loses data
   model::Offset max_start;  // the log must not start after this offset as a result
 };
 
-// The log must then be opened with Trust::kSynced and without a recovery point, which truncates its last
-// segment at the first invalid batch.
+// The log must then be opened with Trust::kSynced and without a recovery point.
 Status salvage_log(FileCache& files, const SalvageRequest& request);
 
 // Returns where the log would end after a salvage, less the number of offsets that it would lack at its

@@ -10,10 +10,11 @@ namespace paths = model::local_paths;
 
 namespace {
 
-Status remove_files(FileCache& files, const std::vector<std::string>& names) {
+Status remove_files(FileCache& files, const std::vector<std::string>& names, const std::string& aside = "") {
   for (const std::string& path : names) {
     files.forget(path);
-    STROM_TRY(files.disk().remove(path));
+    const bool is_kept = !aside.empty() && path.ends_with(paths::kLogSuffix);
+    STROM_TRY(is_kept ? move_segment(files.disk(), path, aside) : files.disk().remove(path));
   }
   return {};
 }
@@ -44,9 +45,27 @@ Result<std::vector<std::string>> files_newest_first(async::Disk& disk, const std
   return names;
 }
 
+// Finds the batch that contains `offset`. A copy that fails here, as on a full disk, leaves the log usable.
+Result<BatchPosition> locate_cut(FileCache& files, const SegmentView& view, Offset offset,
+                                 const std::string& aside) {
+  SegmentIo io(files, SegmentIo::Mode::kBlocking);
+  const BatchPosition cut = STROM_TRY(locate(io, view, offset));
+  if (!aside.empty())
+    STROM_TRY(copy_segment_tail(files.disk(), view.paths->log, cut.position,
+                                segment_paths(aside, cut.offset)->log));
+  return cut;
+}
+
+Status cut_segment(FileCache& files, const std::string& path, uint64_t position) {
+  STROM_TRY(files.disk().sync_directory(async::parent_path(path)));
+  auto file = STROM_TRY(files.open(path));
+  STROM_TRY(file->truncate(position));
+  return file->sync();
+}
+
 }  // namespace
 
-async::Task<Status> Log::truncate_to(Offset offset) {
+async::Task<Status> Log::truncate_to(Offset offset, std::string aside) {
   Operation operation(*this);
   STROM_CO_TRY(co_await begin_maintenance());
   Maintenance maintenance(*this);
@@ -58,9 +77,8 @@ async::Task<Status> Log::truncate_to(Offset offset) {
 
   const size_t index = index_of(offset);
   FileCache& files = directory_.files();
-  auto find = [&files, view = segments_[index]->view(end_of(index), true), offset] {
-    SegmentIo io(files, SegmentIo::Mode::kBlocking);
-    return locate(io, view, offset);
+  auto find = [&files, view = segments_[index]->view(end_of(index), true), offset, aside] {
+    return locate_cut(files, view, offset, aside);
   };
   const BatchPosition cut =
       STROM_CO_TRY(co_await async::run_on(directory_.runtime().pool(), loop_, std::move(find)));
@@ -70,18 +88,15 @@ async::Task<Status> Log::truncate_to(Offset offset) {
     for (std::string& path : all_of(*segments_[i]->paths())) doomed.push_back(std::move(path));
     doomed.push_back(segments_[i]->paths()->record_times);
   }
-  auto change = [&files, doomed = std::move(doomed), cut, directory = spec_.path,
+  auto change = [&files, doomed = std::move(doomed), cut, aside,
                  path = segments_[index]->paths()->log]() -> Status {
-    STROM_TRY(remove_files(files, doomed));
-    STROM_TRY(files.disk().sync_directory(directory));
-    auto file = STROM_TRY(files.open(path));
-    STROM_TRY(file->truncate(cut.position));
-    return file->sync();
+    STROM_TRY(remove_files(files, doomed, aside));
+    return cut_segment(files, path, cut.position);
   };
   co_return co_await change_files(std::min(recovery_point(), cut.offset), std::move(change));
 }
 
-async::Task<Status> Log::truncate_fully_and_start_at(Offset offset, std::string writers) {
+async::Task<Status> Log::truncate_fully_and_start_at(Offset offset, std::string writers, std::string aside) {
   Operation operation(*this);
   if (!writers.empty()) STROM_CO_TRY(parse_writer_snapshot(writers, offset));
   STROM_CO_TRY(co_await begin_maintenance());
@@ -90,10 +105,10 @@ async::Task<Status> Log::truncate_fully_and_start_at(Offset offset, std::string 
   co_await drain();
   STROM_CO_TRY(usable());
   FileCache& files = directory_.files();
-  auto change = [&files, directory = spec_.path, first = segment_paths(spec_.path, offset),
+  auto change = [&files, aside, directory = spec_.path, first = segment_paths(spec_.path, offset),
                  snapshot = snapshot_path(spec_.path, offset), writers = std::move(writers)]() -> Status {
     auto doomed = STROM_TRY(files_newest_first(files.disk(), directory));
-    STROM_TRY(remove_files(files, doomed));
+    STROM_TRY(remove_files(files, doomed, aside));
     // Nothing of the old log may come back beside the new one.
     STROM_TRY(files.disk().sync_directory(directory));
     if (!writers.empty()) STROM_TRY(files.disk().replace_file(snapshot, as_bytes(writers)));

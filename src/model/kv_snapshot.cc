@@ -139,6 +139,7 @@ std::string KvSnapshot::to_json() const {
   if (widened_to > SchemaId(1)) json["widened_to"] = widened_to.value;
   if (purged != kNoTimestamp) json["purged"] = purged.value;
   if (tagged_values) json["value_layout"] = kTaggedValueLayout;
+  if (last_commit_time) json["last_commit_time"] = last_commit_time->value;
   return dump_json(json);
 }
 
@@ -162,6 +163,8 @@ Result<KvSnapshot> KvSnapshot::parse_json(std::string_view text) {
   if (snapshot.widened_to < SchemaId(1))
     return make_error(kCode, "snapshot: invalid 'widened_to': {}", snapshot.widened_to);
   snapshot.tagged_values = STROM_TRY(document.optional_int64("value_layout")) == kTaggedValueLayout;
+  if (const auto time = STROM_TRY(document.optional_int64("last_commit_time")))
+    snapshot.last_commit_time = Timestamp(*time);
   return snapshot;
 }
 

@@ -48,6 +48,7 @@ struct KvSnapshot {
   SchemaId widened_to{1};           // no row has a narrower column type than this schema
   bool tagged_values = false;       // table.kv.value-layout-version is 2
   Timestamp purged = kNoTimestamp;  // See kv::StateMark.
+  std::optional<Timestamp> last_commit_time = std::nullopt;  // of the change before `log_offset`
 
   std::vector<KvSnapshotFile> files() const;  // shared and exclusive
   uint64_t total_bytes() const;               // of all files that it refers to

@@ -57,6 +57,7 @@ class LogAudit {
   void suspect(const model::RemoteSegment& segment, model::Offset offset);
   // Records the outcome of loading the manifest.
   void set_lost_manifest(std::optional<LostManifest> lost) { lost_manifest_ = std::move(lost); }
+  const std::optional<LostManifest>& lost_manifest() const { return lost_manifest_; }
   bool is_manifest_lost() const { return lost_manifest_.has_value(); }
   // Succeeds if the manifest failed to load because it is missing or corrupt, and not because of an outage.
   async::Task<Status> confirm_lost_manifest(Error failure);

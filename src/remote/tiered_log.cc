@@ -5,6 +5,7 @@
 
 #include "base/contains.h"
 #include "base/logging.h"
+#include "log/discard.h"
 #include "log/writer_snapshot.h"
 #include "model/remote_log_paths.h"
 #include "remote/log_audit.h"
@@ -259,7 +260,11 @@ Task<Status> TieredLog::restart_at(Offset remote_end) {
   if (writers.empty() && committed.ok() && (*committed)->manifest.copied_end == remote_end &&
       log::parse_writer_snapshot((*committed)->manifest.inline_writers, remote_end).ok())
     writers = (*committed)->manifest.inline_writers;
-  co_return co_await local_.truncate_fully_and_start_at(remote_end, std::move(writers));
+  // Above its high watermark, the KV store may differ from the remote changelog.
+  co_return co_await log::discard_and_start_at(
+      local_, {remote_end, std::move(writers)},
+      {.reason = fmt::format("the log ends before the remote log, and continues at offset {}", remote_end)},
+      log::WithStore::kYes);
 }
 
 }  // namespace strom::remote

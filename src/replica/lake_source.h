@@ -12,6 +12,7 @@
 #include "async/task.h"
 #include "kv/state_mark.h"
 #include "kv/table.h"
+#include "replica/batch_stamp.h"
 #include "replica/leadership.h"
 
 namespace strom::replica {
@@ -35,6 +36,8 @@ class LakeSource {
   // Returns the offsets of those records of a topic's bucket that the snapshot has.
   virtual async::Task<Result<std::set<model::Offset>>> find_records(
       std::shared_ptr<const model::TableInfo> table, model::BucketId bucket, LakeEnd end, Records wanted) = 0;
+  // Returns the stamps of the bucket's lake copy and newest KV snapshot, as far as they have any.
+  virtual async::Task<Result<std::vector<BatchStamp>>> stamps(Leadership order) = 0;
   // Makes a checkpoint in `directory`, which does not exist, with the bucket's rows in that snapshot. It may
   // use `scratch`. kLakeSnapshotNotExist if and only if the lake is at fault.
   virtual async::Task<Result<kv::StateMark>> checkpoint_rows(Leadership order,

@@ -5,6 +5,7 @@
 
 #include "base/contains.h"
 #include "base/logging.h"
+#include "log/discard.h"
 #include "log/log_salvage.h"
 #include "remote/tiered_log.h"
 #include "replica/elect_command.h"
@@ -59,6 +60,11 @@ Task<Result<std::unique_ptr<log::Log>>> LogOpener::open() {
   Status done = co_await verify();
   if (done.ok() && loss_) done = co_await repair();
   if (done.ok() && log_ == nullptr) done = co_await open_log();
+  // New rows are about to take the offsets of the snapshots that the loss has discarded.
+  const model::LeaderEpoch served_in =
+      std::max(request_.record.value_or(LogRecord()).served_in, model::LeaderEpoch(-1));
+  if (done.ok() && leads() && request_.table->has_primary_key() && served_in < order_.state.loss_epoch)
+    done = co_await states_.snapshots.mark_discarded(order_.path, order_.bucket);
   if (done.ok()) co_return std::move(log_);
   co_await close_log();
   co_return done.error();
@@ -101,6 +107,7 @@ Task<Status> LogOpener::verify() {
     const std::string path = directories_.find(order_.bucket)->bucket_path(order_.path, order_.bucket);
     auto find_end = [&] { return log::last_segment_end(states_.runtime.disk(), path); };
     const auto end = co_await async::run_on(states_.runtime.pool(), states_.loop, find_end);
+    if (end.cause() == Cause::kIo || end.cause() == Cause::kDenied) co_return end.error();
     if (end.ok()) end_ = *end;
   }
   if (!loss_ && end_ < request_.claimed_end)
@@ -205,7 +212,7 @@ Task<Status> LogOpener::accept_loss() {
     if (request_.record && request_.record->start > max_start) max_start = Offset(INT64_MAX);
     if (request_.table->has_primary_key()) max_start = std::min(max_start, order_.snapshot_offset);
     const log::SalvageRequest salvage{.path = directory->bucket_path(order_.path, order_.bucket),
-                                      .aside = directory->aside_path(order_.path, order_.bucket, now()),
+                                      .aside = directory->aside(),
                                       .max_start = max_start};
     auto work = [&]() -> Status {
       directory->begin_open(order_.bucket, salvage.path);  // the next open verifies every batch
@@ -295,16 +302,11 @@ Task<Result<bool>> LogOpener::continue_at_snapshot(Offset least) {
   co_return usable;
 }
 
-Task<Status> LogOpener::replace_with_empty_log() {
-  const bool is_empty = log_ != nullptr && log_->end_offset() == Offset(0);
+Task<Status> LogOpener::replace_with_empty_log(std::string reason) {
   co_await close_log();
   if (log::LogDirectory* directory = directories_.find(order_.bucket)) {
-    const log::FoundBucket old{order_.path, order_.bucket,
-                               directory->bucket_path(order_.path, order_.bucket)};
-    auto work = [&] {
-      return is_empty ? directory->remove_log_directory(old.bucket, old.path)
-                      : directory->set_aside(old, now());
-    };
+    if (reason.empty()) reason = "the log is incomplete: " + loss_.value_or("");
+    auto work = [&] { return log::discard_log(*directory, order_.bucket, {.reason = reason}); };
     STROM_CO_TRY(co_await async::run_on(states_.runtime.pool(), states_.loop, work));
   }
   for (const auto& directory : directories_.all()) directory->high_watermarks().erase(order_.bucket);

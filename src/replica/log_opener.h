@@ -4,7 +4,7 @@
 //     sole replica, a KV snapshot has every recorded row   continues at the snapshot's offset
 //     leader, the operator accepted the loss               keeps what is valid, or continues at a snapshot
 // A follower never continues with a shorter log in a leader epoch in which its process has followed.
-// After a restore, a log with other rows than the remote log is moved aside; an outage delays that check.
+// After a restore, a log with other rows than remote storage is moved aside; an outage delays that check.
 // One object per attempt. Lives on: the bucket's shard. Rationale: docs/decisions/0017-log-inventory.md.
 // Fluss has no counterpart.
 #pragma once
@@ -68,7 +68,7 @@ class LogOpener {
   async::Task<Status> continue_without_rows();
   // False if no intact snapshot reaches `least`; the log is then unchanged.
   async::Task<Result<bool>> continue_at_snapshot(model::Offset least);
-  async::Task<Status> replace_with_empty_log();
+  async::Task<Status> replace_with_empty_log(std::string reason = "");  // The default is the loss.
   std::string staging_directory(const std::string& root) const;
   async::Task<Status> set_aside_if_forked();  // log_opener_fork.cc
   // log_opener_lake.cc

@@ -109,9 +109,8 @@ struct FetchAnswer {
 };
 
 // INV-6: a loss of power may take the end of a log, and leave what its state has of it. Before other rows get
-// these offsets, such a state is emptied.
-async::Task<Status> forget_lost_rows(const kv::TabletSurroundings& states, std::string directory,
-                                     model::Offset end);
+// these offsets, such a state is set aside. One that is only past `end` is emptied.
+async::Task<Status> forget_lost_rows(const log::Log& log, model::Offset end);
 
 class Replica : public std::enable_shared_from_this<Replica> {
  public:

@@ -2,6 +2,8 @@
 #include <algorithm>
 
 #include "base/logging.h"
+#include "log/discard.h"
+#include "replica/inventory.h"
 #include "replica/matched_epoch.h"
 #include "replica/replica.h"
 
@@ -10,6 +12,29 @@ namespace strom::replica {
 using async::Task;
 using model::Offset;
 using Kind = MatchStep::Kind;
+
+namespace {
+
+// A follower's high watermark lags, so after a loss the rows past it may have been acknowledged too.
+Task<Status> discard_for_leader(Replica& replica, MatchStep step, std::string writers,
+                                const Inventory* inventory) {
+  const auto record = inventory != nullptr ? inventory->find(replica.bucket()) : std::nullopt;
+  const bool is_trusted = replica.trusts_watermark();
+  const bool has_missed_loss =
+      !is_trusted && record.value_or(LogRecord()).served_in < replica.state().loss_epoch;
+  log::Evidence evidence{
+      .reason = fmt::format(
+          "after a loss, the log of leader {} {} offset {}; this one ended at {}", replica.state().leader,
+          step.kind == Kind::kCut ? "lacks the rows from" : "starts at", step.at, replica.log().end_offset()),
+      .proof = has_missed_loss ? log::Proof::kNone : log::Proof::kUnacknowledged,
+      .from = step.at,
+      .high_watermark = replica.high_watermark()};
+  const log::WithStore store = is_trusted ? log::WithStore::kNo : log::WithStore::kYes;
+  if (step.kind == Kind::kCut) return log::discard_from(replica.log(), step.at, std::move(evidence), store);
+  return log::discard_and_start_at(replica.log(), {step.at, std::move(writers)}, std::move(evidence), store);
+}
+
+}  // namespace
 
 // INV-3: up to where the log is that of the leader has to be found out in each epoch, and after each start.
 void Replica::begin_to_follow() {
@@ -116,9 +141,8 @@ Task<Status> Replica::cut(MatchStep step, std::string writers) {
   }
   tiers_.invalidate();
   // After a loss the state may hold rows that are gone.
-  if (!trusts_watermark()) STROM_CO_TRY(co_await close_state(true));
-  STROM_CO_TRY(co_await (all ? log_->truncate_fully_and_start_at(step.at, std::move(writers))
-                             : log_->truncate_to(step.at)));
+  if (!trusts_watermark()) STROM_CO_TRY(co_await close_state(false));
+  STROM_CO_TRY(co_await discard_for_leader(*this, step, std::move(writers), config_.inventory));
   high_watermark_ = all ? step.at : std::min(high_watermark_, log_->end_offset());
   review_transactions();
   co_return Status();

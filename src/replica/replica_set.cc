@@ -5,9 +5,11 @@
 #include "async/join.h"
 #include "base/contains.h"
 #include "base/logging.h"
+#include "log/discard.h"
 #include "model/historical.h"
 #include "replica/log_opener.h"
 #include "replica/standby.h"
+#include "replica/wal_recovery.h"
 
 namespace strom::replica {
 
@@ -57,6 +59,32 @@ Task<Status> flush_log(std::shared_ptr<Replica> replica) {
     log_warn("replica", "flush failed bucket={} reason={}", replica->bucket(), flushed.error().message);
   }
   co_return flushed;
+}
+
+void count_replica(Replica& replica, ReplicaCounts& counts) {
+  if (replica.is_leader()) {
+    const size_t in_sync = replica.state().isr.size();
+    ++counts.leaders;
+    counts.under_replicated += in_sync < replica.replicas().size();
+    counts.under_min_isr += in_sync < replica.min_in_sync();
+    counts.at_min_isr += in_sync == replica.min_in_sync();
+  }
+  counts.writers += replica.log().writer_count();
+  counts.log_bytes += replica.log().size_bytes();
+  counts.damaged_segments += replica.log().damaged_segments();
+  if (const kv::KvTablet* state = replica.state_if_open())
+    counts.max_pressure = std::max(counts.max_pressure, state->pressure());
+}
+
+// Blocks. A replica that has not served since the bucket's last loss may have the only copy of the lost rows.
+Status discard_stopped(log::LogDirectory& directory, const ReplicaStop& stop, model::LeaderEpoch served_in) {
+  bool has_missed_loss = stop.loss_epoch > std::max(served_in, model::LeaderEpoch(-1));
+  if (const auto path = directory.find(stop.bucket); path && has_missed_loss)
+    has_missed_loss = STROM_TRY(cached_epoch(directory.runtime().disk(), *path)) < stop.loss_epoch;
+  return log::discard_log(
+      directory, stop.bucket,
+      {.reason = "the bucket has had a loss since this replica served, and has moved away",
+       .proof = has_missed_loss ? log::Proof::kNone : log::Proof::kStoredElsewhere});
 }
 
 }  // namespace
@@ -158,7 +186,7 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::open(const Leadership& order,
   log::LogDirectory& directory = log->directory();
   const std::string state = directory.state_path(order.path, order.bucket);
   if (table->has_primary_key()) {
-    const Status checked = co_await forget_lost_rows(states_, state, log->end_offset());
+    const Status checked = co_await forget_lost_rows(*log, log->end_offset());
     if (!checked.ok()) (void)co_await log->close();
     STROM_CO_TRY(checked);
   }
@@ -237,6 +265,11 @@ Task<Status> ReplicaSet::carry_out(ReplicaStop stop) {
     dropped_.insert({stop.bucket.table, stop.bucket.partition});
     if (dropped_.size() > kMaxDropped) dropped_.erase(dropped_.begin());
   }
+  if (found != replicas_.end() && stop.loss_epoch >= model::LeaderEpoch(0) &&
+      (!found->second->trusts_watermark() || found->second->state().loss_epoch < stop.loss_epoch)) {
+    co_await close_replica(found->second);
+    found = replicas_.end();
+  }
   if (stop.delete_data) closed_logs_.erase(stop.bucket);
   if (found == replicas_.end()) {
     offline_.erase(stop.bucket);
@@ -245,8 +278,7 @@ Task<Status> ReplicaSet::carry_out(ReplicaStop stop) {
     incomplete_.erase(stop.bucket);
     refusals_.erase(stop.bucket);
     caches_.erase(stop.bucket);
-    config_.inventory->erase(stop.bucket);
-    co_return co_await remove_left_over(stop.bucket);
+    co_return co_await remove_left_over(stop);
   }
   auto replica = found->second;
   replicas_.erase(found);
@@ -267,7 +299,10 @@ Task<Status> ReplicaSet::carry_out(ReplicaStop stop) {
   co_return closed;
 }
 
-Task<Status> ReplicaSet::remove_left_over(TableBucket bucket) {
+Task<Status> ReplicaSet::remove_left_over(ReplicaStop stop) {
+  const TableBucket bucket = stop.bucket;
+  const model::LeaderEpoch served_in = config_.inventory->find(bucket).value_or(LogRecord()).served_in;
+  config_.inventory->erase(bucket);
   auto failed = left_over_.find(bucket);
   if (failed != left_over_.end()) {
     const LeftOver left = failed->second;
@@ -278,7 +313,8 @@ Task<Status> ReplicaSet::remove_left_over(TableBucket bucket) {
   log::LogDirectory* directory = directories_.find(bucket);
   if (directory == nullptr) co_return Status();
   directory->high_watermarks().erase(bucket);
-  co_return co_await directory->remove_bucket(loop_, bucket, directory->find(bucket).value());
+  co_return co_await async::run_on(states_.runtime.pool(), loop_,
+                                   [&] { return discard_stopped(*directory, stop, served_in); });
 }
 
 void ReplicaSet::update_table(std::shared_ptr<const model::TableInfo> table) {
@@ -338,20 +374,7 @@ ReplicaCounts ReplicaSet::counts() const {
                        .buffered_bytes = states_.buffers.used_bytes,
                        .cached_row_bytes = states_.rows.bytes(),
                        .refused_puts = states_.buffers.refused_puts};
-  for (const auto& [bucket, replica] : replicas_) {
-    if (replica->is_leader()) {
-      const size_t in_sync = replica->state().isr.size();
-      ++counts.leaders;
-      counts.under_replicated += in_sync < replica->replicas().size();
-      counts.under_min_isr += in_sync < replica->min_in_sync();
-      counts.at_min_isr += in_sync == replica->min_in_sync();
-    }
-    counts.writers += replica->log().writer_count();
-    counts.log_bytes += replica->log().size_bytes();
-    counts.damaged_segments += replica->log().damaged_segments();
-    if (const kv::KvTablet* state = replica->state_if_open())
-      counts.max_pressure = std::max(counts.max_pressure, state->pressure());
-  }
+  for (const auto& [bucket, replica] : replicas_) count_replica(*replica, counts);
   return counts;
 }
 

@@ -24,7 +24,8 @@ struct ReplicaStop {
   model::TableBucket bucket;
   bool delete_data = false;
   model::LeaderEpoch leader_epoch;
-  bool is_dropped = false;  // its table or partition is gone for good
+  bool is_dropped = false;            // its table or partition is gone for good
+  model::LeaderEpoch loss_epoch{-1};  // of a bucket that has moved to other servers
 };
 
 // A bucket and what went wrong with it.
@@ -191,7 +192,7 @@ class ReplicaSet {
   // These two keep the files of a dropped table's replica.
   async::Task<void> close_and_keep(std::shared_ptr<Replica> replica);
   async::Task<void> recover_kept_log(model::TableBucket bucket);
-  async::Task<Status> remove_left_over(model::TableBucket bucket);
+  async::Task<Status> remove_left_over(ReplicaStop stop);
   std::shared_ptr<TableSchemas> schemas_of(const model::TableInfo& table);
   // replica_set_activation.cc
   // The orders for one bucket that run or wait.

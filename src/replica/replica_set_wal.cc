@@ -37,7 +37,7 @@ Task<Result<std::unique_ptr<log::Log>>> ReplicaSet::recover_log(const Leadership
        .is_cache_damaged = incomplete_.contains(bucket) && incomplete_.at(bucket).damage.has_value(),
        .own_end = caches_.contains(bucket) ? caches_.at(bucket).end : std::nullopt});
   auto log = co_await recovery.run();
-  incomplete_.erase(bucket);
+  if (log.ok() || log.code() == ErrorCode::kCorruptRecord) incomplete_.erase(bucket);
   if (recovery.has_only_copy()) caches_.at(bucket).is_only_copy = true;
   // A term of this server that took no write may still have been waiting for its upload.
   if (log.ok() && tail.spans.size() > 1 && (*log)->end_offset() == tail.spans.back().start &&

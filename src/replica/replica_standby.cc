@@ -3,6 +3,7 @@
 
 #include "base/contains.h"
 #include "kv/store_directory.h"
+#include "log/discard.h"
 #include "replica/replica.h"
 #include "replica/standby.h"
 
@@ -76,13 +77,24 @@ Task<void> Replica::close_standby(bool flush) {
   standby_ = nullptr;
 }
 
-Task<Status> forget_lost_rows(const kv::TabletSurroundings& states, std::string directory,
-                              model::Offset end) {
-  auto work = [&disk = states.runtime.disk(), directory = std::move(directory), end]() -> Status {
-    if (disk.may_exist(directory)) STROM_TRY(kv::StoreDirectory(disk, directory).prepare(end));
+Task<Status> forget_lost_rows(const log::Log& log, Offset end) {
+  auto work = [&directory = log.directory(), path = log.path(), log_end = log.end_offset(), end]() -> Status {
+    kv::StoreDirectory store(directory.runtime().disk(), model::local_paths::kv_dir_beside(path));
+    if (!store.disk().may_exist(store.path())) return {};
+    const auto marks = store.mark().exists() ? store.mark().read() : kv::FileMarks();
+    if (!marks.ok() && marks.code() != ErrorCode::kCorruptRecord)
+      return kv::store_error(store.path(), marks.error());
+    if (marks.ok() && marks->may_hold > log_end) {
+      return log::discard_store(
+          directory, path,
+          {.reason = fmt::format(
+               "the KV store beside it may hold changes up to offset {}, but the changelog ends at {}",
+               marks->may_hold, log_end)});
+    }
+    STROM_TRY(store.prepare(end));
     return {};
   };
-  co_return co_await async::run_on(states.runtime.pool(), states.loop, std::move(work));
+  co_return co_await async::run_on(log.directory().runtime().pool(), log.loop(), std::move(work));
 }
 
 // After an unclean election, rows that were committed may be uncommitted again, and be truncated later.
@@ -90,7 +102,7 @@ Task<Status> Replica::discard_state_above(Offset committed) {
   if (!table_->has_primary_key() || committed >= log_->end_offset()) co_return Status();
   co_await close_standby(true);
   if (closed_) co_return Status();
-  co_return co_await forget_lost_rows(*config_.states, config_.state_directory, committed);
+  co_return co_await forget_lost_rows(*log_, committed);
 }
 
 }  // namespace strom::replica

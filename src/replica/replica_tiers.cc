@@ -97,8 +97,7 @@ Task<Status> Replica::recover_from_remote_log(const model::LeaderAndIsr& role) {
   leads_ = false;
   wake();
   STROM_CO_TRY(co_await stop_leading());
-  // Above its high watermark, the KV store may differ from the remote changelog.
-  STROM_CO_TRY(co_await close_state(true));
+  STROM_CO_TRY(co_await close_state(false));
   STROM_CO_TRY(co_await tiers_.restart_at(*end));
   high_watermark_ = *end;
   co_return Status();

@@ -4,6 +4,8 @@
 #include <charconv>
 
 #include "base/logging.h"
+#include "log/discard.h"
+#include "log/log_salvage.h"
 #include "remote/log_audit.h"
 #include "remote/tiered_log.h"
 #include "remote/writer_rebuild.h"
@@ -17,15 +19,6 @@ namespace {
 
 constexpr std::string_view kCacheEpochFile = "leader-epoch";
 
-// Blocks. Returns -1 if the epoch is unknown.
-model::LeaderEpoch cached_epoch(async::Disk& disk, const std::string& directory) {
-  const auto bytes = disk.read_file(async::join_path(directory, kCacheEpochFile));
-  const std::string text = bytes.ok() ? to_string(*bytes) : "";
-  int32_t epoch = -1;
-  std::from_chars(text.data(), text.data() + text.size(), epoch);
-  return model::LeaderEpoch(epoch);
-}
-
 // Whether no row has been consolidated since that loss epoch began.
 bool is_at_loss(const model::WalTail& tail, model::LeaderEpoch loss_epoch) {
   if (loss_epoch != tail.last_epoch() || tail.spans.empty()) return loss_epoch > tail.last_epoch();
@@ -33,6 +26,15 @@ bool is_at_loss(const model::WalTail& tail, model::LeaderEpoch loss_epoch) {
 }
 
 }  // namespace
+
+Result<model::LeaderEpoch> cached_epoch(async::Disk& disk, const std::string& directory) {
+  const std::string path = async::join_path(directory, kCacheEpochFile);
+  if (!STROM_TRY(disk.status(path))) return model::LeaderEpoch(-1);
+  const std::string text = to_string(STROM_TRY(disk.read_file(path)));
+  int32_t epoch = -1;
+  std::from_chars(text.data(), text.data() + text.size(), epoch);
+  return model::LeaderEpoch(epoch);
+}
 
 Task<Status> label_cache(async::EventLoop& loop, const log::Log& log, model::LeaderEpoch epoch) {
   async::Runtime& runtime = log.directory().runtime();
@@ -55,7 +57,7 @@ Task<Result<std::unique_ptr<log::Log>>> WalRecovery::run() {
 Task<Status> WalRecovery::recover() {
   const Offset consolidated = request_.tail.consolidated;
   if (request_.order.accept_loss) STROM_CO_TRY(co_await seal_last_span());
-  if (!co_await open_cache()) {
+  if (!STROM_CO_TRY(co_await open_cache())) {
     request_.own_end.reset();
     STROM_CO_TRY(co_await discard_cache());
     STROM_CO_TRY(co_await open_log());
@@ -91,7 +93,14 @@ Task<Status> WalRecovery::recover() {
   log_->set_lost_at(has_own_rows && loss_epoch > request_.tail.last_epoch()
                         ? request_.tail.lost_at
                         : request_.tail.loss_offset(loss_epoch, verified_));
-  co_return co_await log_->truncate_to(verified_);
+  const bool is_after_loss = !has_own_rows && loss_epoch > request_.tail.last_epoch();
+  co_return co_await log::discard_from(
+      *log_, verified_,
+      {.reason = fmt::format("after a loss, the write-ahead log ends at offset {}", verified_),
+       .proof = is_after_loss ? log::Proof::kNone : log::Proof::kUnacknowledged,
+       .from = verified_,
+       .high_watermark = log_->directory().high_watermarks().get(log_->bucket()).value_or(Offset(0))},
+      log::WithStore::kNo);
 }
 
 Task<Status> WalRecovery::open_log() {
@@ -106,13 +115,18 @@ Task<Status> WalRecovery::open_log() {
 
 // The log of the last term is the bucket's history, up to any offset that is known to have committed. An
 // older one, as on a disk that was rolled back, may differ from it.
-Task<bool> WalRecovery::open_cache() {
+Task<Result<bool>> WalRecovery::open_cache() {
   const Leadership& order = request_.order;
   const model::WalTail& tail = request_.tail;
   if (request_.is_cache_damaged || tail.spans.empty() || directories_.find(order.bucket) == nullptr ||
       model::wal_stream_owner(tail.spans.back().stream) != order.state.leader)
     co_return false;
-  if (!(co_await open_log()).ok()) co_return false;
+  // A directory that is offline stays so until a restart, and the bucket can continue in another.
+  if (directories_.find(order.bucket)->offline()) co_return false;
+  if (const Status opened = co_await open_log(); !opened.ok()) {
+    STROM_CO_TRY(log::decide_discard({.reads = opened}));
+    co_return false;
+  }
   const Offset checkpoint = log_->directory().high_watermarks().get(order.bucket).value_or(Offset(0));
   verified_ =
       std::min(log_->end_offset(),
@@ -120,24 +134,48 @@ Task<bool> WalRecovery::open_cache() {
   if (log_->start_offset() > tail.consolidated || verified_ < tail.consolidated) co_return false;
   // A crash right after a roll leaves no writer snapshot, without which a segment cannot be consolidated.
   async::Runtime& runtime = log_->directory().runtime();
-  co_return co_await async::run_on(runtime.pool(), remote_.loop(), [&, segments = log_->segments()] {
-    return cached_epoch(runtime.disk(), log_->path()) >= tail.last_epoch() &&
-           std::ranges::all_of(segments, [&](const log::SegmentInfo& segment) {
-             return segment.base_offset <= tail.consolidated ||
-                    runtime.disk().exists(log::snapshot_path(log_->path(), segment.base_offset));
-           });
-  });
+  co_return co_await async::run_on(
+      runtime.pool(), remote_.loop(), [&, segments = log_->segments()]() -> Result<bool> {
+        for (const log::SegmentInfo& segment : segments) {
+          if (segment.base_offset <= tail.consolidated) continue;
+          if (!STROM_TRY(runtime.disk().status(log::snapshot_path(log_->path(), segment.base_offset))))
+            return false;
+        }
+        return STROM_TRY(cached_epoch(runtime.disk(), log_->path())) >= tail.last_epoch();
+      });
 }
 
+// The cache stays in place until a replay without a log has shown what the write-ahead log has.
 Task<Status> WalRecovery::discard_cache() {
   if (log_ != nullptr) (void)co_await log_->close();  // Its files are about to go.
   log_.reset();
   const Leadership& order = request_.order;
+  if (log::LogDirectory* directory = directories_.find(order.bucket)) {
+    verified_ = request_.tail.consolidated;
+    log::Evidence evidence{.reason = "the write-ahead log may lack rows of this cache",
+                           .proof = log::Proof::kUnacknowledged};
+    evidence.reads = co_await replay_spans();
+    evidence.from = verified_;
+    evidence.high_watermark = directory->high_watermarks().get(order.bucket).value_or(Offset(0));
+    async::Disk& disk = directory->runtime().disk();
+    const std::string path = directory->bucket_path(order.path, order.bucket);
+    auto discard = [&]() -> Status {
+      const Offset end = disk.may_exist(path) ? STROM_TRY(log::last_segment_end(disk, path)) : Offset(0);
+      const model::LeaderEpoch led = STROM_TRY(cached_epoch(disk, path));
+      // Each attempt on a damaged stream leaves such a cache, which has nothing past the damage.
+      if (evidence.reads.code() == ErrorCode::kCorruptRecord && led.value < 0 && end <= verified_)
+        evidence.reads = {};
+      // The checkpoint lags, so a loss may have taken any row of the cache.
+      if (led.value >= 0 && led < order.state.loss_epoch) {
+        evidence.from = std::min(verified_, request_.tail.loss_offset(order.state.loss_epoch, verified_));
+        evidence.high_watermark = std::max(evidence.high_watermark, end);
+      }
+      return log::discard_log(*directory, order.bucket, evidence);
+    };
+    STROM_CO_TRY(co_await async::run_on(directory->runtime().pool(), remote_.loop(), discard));
+  }
   for (const auto& directory : directories_.all()) directory->high_watermarks().erase(order.bucket);
-  log::LogDirectory* directory = directories_.find(order.bucket);
-  if (directory == nullptr) co_return Status();
-  co_return co_await directory->remove_bucket(remote_.loop(), order.bucket,
-                                              directory->bucket_path(order.path, order.bucket));
+  co_return Status();
 }
 
 // Without the state of the writers, a batch that a client repeats would be appended twice (INV-5).
@@ -209,12 +247,20 @@ Task<Status> WalRecovery::replay_spans() {
 Task<Status> WalRecovery::take(Slice batches) {
   if (stop_.stop_requested())
     co_return make_error(ErrorCode::kFencedLeaderEpoch, "the recovery was interrupted");
+  if (log_ == nullptr) {
+    format::LogBatchIterator each(batches.view(), format::PartialTail::kError);
+    while (STROM_CO_TRY(each.next())) verified_ = each.batch().next_offset();
+    co_return Status();
+  }
   while (!batches.empty() && verified_ < log_->end_offset()) {
     const auto cached = co_await log_->read(
         {.from = verified_, .upper_bound = log_->end_offset(), .max_bytes = batches.size()});
     if (!cached.ok() || cached->records.empty() ||
         !as_text(batches.view()).starts_with(as_text(cached->records.view()))) {
-      STROM_CO_TRY(co_await log_->truncate_to(verified_));
+      log::Evidence evidence{
+          .reason = fmt::format("the cache differs from the write-ahead log at offset {}", verified_)};
+      if (!cached.ok() && log_->damaged_segments() == 0) evidence.reads = cached.error();
+      STROM_CO_TRY(co_await log::discard_from(*log_, verified_, std::move(evidence), log::WithStore::kNo));
       break;
     }
     batches = batches.sub(cached->records.size(), batches.size() - cached->records.size());

@@ -13,6 +13,8 @@ namespace strom::replica {
 
 // Records that the log has been recovered for this epoch.
 async::Task<Status> label_cache(async::EventLoop& loop, const log::Log& log, model::LeaderEpoch epoch);
+// Blocks. Returns that epoch for the log in `directory`, or -1 if it has none.
+Result<model::LeaderEpoch> cached_epoch(async::Disk& disk, const std::string& directory);
 
 class WalRecovery {
  public:
@@ -40,7 +42,7 @@ class WalRecovery {
  private:
   async::Task<Status> recover();
   async::Task<Status> open_log();
-  async::Task<bool> open_cache();
+  async::Task<Result<bool>> open_cache();
   async::Task<Status> discard_cache();
   async::Task<Result<std::string>> read_writers();
   async::Task<Status> seal_last_span();

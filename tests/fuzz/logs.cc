@@ -25,7 +25,7 @@ using model::local_paths::LogFileKind;
 
 namespace {
 
-const std::string kFolder = "/log";
+const std::string kFolder = "/log-0";
 
 // A disk in memory with the directory of a log.
 struct Machine {

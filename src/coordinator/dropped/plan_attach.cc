@@ -166,7 +166,8 @@ void publish_table(const State& state, TableState table, Plan& plan) {
       leaders.push_back({path, name, bucket.replicas, bucket.leadership});
       for (const ServerId server : bucket.leadership.strays) {
         if (state.servers.contains(server) && !awaits_recovery(table, bucket.leadership))
-          strays[server].push_back({name, true, bucket.leadership.leader_epoch});
+          strays[server].push_back(
+              {name, true, bucket.leadership.leader_epoch, false, bucket.leadership.loss_epoch});
       }
     }
   };

@@ -28,7 +28,7 @@ void stop_left_over(const State& state, ServerId server, Plan& plan) {
   state.each_bucket([&](const BucketPlace& place, const TableBucket& bucket) {
     const LeaderAndIsr& now = place.bucket->leadership;
     if (contains(now.strays, server) && !awaits_recovery(*place.table, now))
-      stop.replicas.push_back({bucket, true, now.leader_epoch});
+      stop.replicas.push_back({bucket, true, now.leader_epoch, false, now.loss_epoch});
   });
   for (const auto& [key, deletion] : state.deletions) {
     for (const auto& [bucket, replica] : deletion.remaining) {

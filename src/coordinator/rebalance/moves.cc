@@ -69,7 +69,7 @@ void Moves::put(const BucketPlace& place, const TableBucket& bucket, std::vector
     if (awaits_recovery(*place.table, leadership)) continue;
     StopReplicas& stop = stops_[server];
     stop.server = server;
-    stop.replicas.push_back({bucket, true, leadership.leader_epoch});
+    stop.replicas.push_back({bucket, true, leadership.leader_epoch, false, leadership.loss_epoch});
   }
   news_.push_back(told);
   assignments_[{bucket.table, bucket.partition}][bucket.bucket] = replicas;

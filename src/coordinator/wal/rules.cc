@@ -69,7 +69,8 @@ Plan plan_attach_spans(const State& state, const AttachSpans& event) {
     if (state.is_incomplete(next.leader, bucket))
       plan.changes.emplace_back(EraseFailure{{next.leader, bucket}});
     for (const ServerId stray : next.strays) {
-      if (state.servers.contains(stray)) stops[stray].push_back({bucket, true, next.leader_epoch});
+      if (state.servers.contains(stray))
+        stops[stray].push_back({bucket, true, next.leader_epoch, false, next.loss_epoch});
     }
     put_leadership(*place, bucket, std::move(next), plan);
   }

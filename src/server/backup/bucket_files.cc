@@ -182,6 +182,9 @@ Task<Status> BucketSearch::find_snapshots() {
       co_return snapshot.error();
     } else if (id == query_.named_snapshot) {
       reason = snapshot.error().message;
+      if (found_.snapshots.empty())
+        found_.given_up[id] = fmt::format("{}/{}/{}", directory, remote_paths::snapshot_dir(id),
+                                          remote_paths::kSnapshotDocument);
     }
   }
   if (query_.named_snapshot &&
@@ -203,8 +206,9 @@ void BucketSearch::check_kv_store() {
   const Offset reach = std::max(found_.log->end, *query_.lake_end);
   const auto usable =
       std::ranges::find_if(snapshots, [&](const auto& one) { return one.log_offset <= reach; });
-  if ((usable == snapshots.end() ? Offset(0) : usable->log_offset) >= log_start_)
-    snapshots.erase(snapshots.begin(), usable);
+  if ((usable == snapshots.end() ? Offset(0) : usable->log_offset) < log_start_) return;
+  for (const auto& one : std::span(snapshots.begin(), usable)) found_.given_up[one.id] = one.metadata_path;
+  snapshots.erase(snapshots.begin(), usable);
 }
 
 }  // namespace

@@ -28,6 +28,8 @@ struct BucketFiles {
   std::vector<model::KvSnapshotNode> snapshots;  // newest first
   int64_t next_snapshot_id = 0;                  // past every snapshot directory
   std::vector<std::string> damage;
+  std::map<int64_t, std::string> given_up =
+      {};  // These are the documents of newer, unusable snapshots, by ID.
 
   // Returns the offset up to which these files restore the bucket.
   model::Offset end() const;

@@ -236,6 +236,12 @@ Status TableRestore::adopt(const TableBucket& bucket, BucketFiles found) {
   if (found.log) nodes_[node_paths::remote_logs(bucket)] = found.log->to_json();
   for (const model::KvSnapshotNode& snapshot : found.snapshots)
     nodes_[node_paths::snapshot(bucket, snapshot.id)] = snapshot.to_json();
+  for (const auto& [id, document] : found.given_up) {
+    if (!request_.now || request_.is_new_cluster) break;  // The backup copy still has them.
+    const int64_t keep_ms = std::min<int64_t>(request_.keep_time.count(), INT64_MAX / 2);
+    const model::SnapshotGarbage garbage{bucket, id, document, *request_.now + keep_ms};
+    nodes_[node_paths::garbage(model::garbage_name(garbage))] = model::garbage_to_json(garbage);
+  }
   const std::string counter = node_paths::snapshot_id_counter(bucket);
   const int64_t next = std::max(found.next_snapshot_id, STROM_TRY(counter_of(old_, counter)));
   if (next > 0) set_counter(nodes_, counter, next + kSnapshotIdMargin);

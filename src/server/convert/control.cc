@@ -37,7 +37,8 @@ Result<std::vector<replica::ReplicaStop>> replica_stops(const proto::StopReplica
   std::vector<replica::ReplicaStop> stops;
   for (const auto& message : request.stop_replicas_req()) {
     stops.push_back({table_bucket(message.table_bucket()), message.delete_(),
-                     model::LeaderEpoch(message.leader_epoch()), message.deleteremote()});
+                     model::LeaderEpoch(message.leader_epoch()), message.deleteremote(),
+                     model::LeaderEpoch(message.has_loss_epoch() ? message.loss_epoch() : -1)});
   }
   return stops;
 }

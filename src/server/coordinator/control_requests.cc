@@ -117,6 +117,7 @@ proto::StopReplicaRequest stop_replicas_request(model::CoordinatorEpoch epoch,
     message.set_leader_epoch(replica.leader_epoch.value);
     message.set_delete_(replica.delete_data);
     message.set_deleteremote(replica.is_dropped);
+    if (replica.loss_epoch.value >= 0) message.set_loss_epoch(replica.loss_epoch.value);
   }
   return request;
 }

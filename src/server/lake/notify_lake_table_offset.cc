@@ -6,6 +6,7 @@
 #include "server/convert/names.h"
 #include "server/coordinator/control_client.h"
 #include "server/core/handlers.h"
+#include "server/storage/batch_stamps.h"
 #include "server/tablet/lake_offsets.h"
 
 namespace strom::server {
@@ -28,7 +29,8 @@ bool set_lake_ends(TabletShard& shard, const model::LakeOffsets& offsets, model:
   return true;
 }
 
-Task<Status> flush_for_lake(TabletShard& shard, TableBucket bucket) {
+Task<Status> flush_for_lake(TabletShard& shard, TableBucket bucket, model::Offset end) {
+  STROM_CO_TRY(co_await store_lake_stamp(shard, bucket, end));
   const auto replica = shard.replicas.find(bucket);
   co_return replica.ok() ? co_await (*replica)->log().flush() : Status();
 }
@@ -91,8 +93,10 @@ Task<Result<proto::NotifyLakeTableOffsetResponse>> notify_lake_offsets(
   STROM_CO_TRY(co_await services.fence(model::CoordinatorEpoch(request.coordinator_epoch())));
   std::vector<TableBucket> buckets;
   std::map<size_t, model::LakeOffsets> offsets;  // by shard
+  model::LakeOffsets prepared;
   for (const auto& entry : request.notify_buckets_req()) {
     const TableBucket bucket = buckets.emplace_back(table_bucket(entry));
+    prepared[bucket] = model::Offset(entry.prepared_offset());
     if (entry.has_log_end_offset() && entry.log_end_offset() >= 0)
       offsets[services.owner(bucket)][bucket] = model::Offset(entry.log_end_offset());
   }
@@ -112,9 +116,12 @@ Task<Result<proto::NotifyLakeTableOffsetResponse>> notify_lake_offsets(
   if (request.reload() && !buckets.empty()) STROM_CO_TRY(co_await reload_lake_node(services, buckets));
   if (is_historical) (void)co_await reload_lake_node(services, buckets);  // A lookup reads it too.
   if (request.flush()) {
-    const auto flush = [&services](TableBucket bucket) {
+    const auto flush = [&](TableBucket bucket) {
       return services.tablet(
-          services.owner(bucket), [bucket](TabletShard& shard) { return flush_for_lake(shard, bucket); },
+          services.owner(bucket),
+          [bucket, end = prepared.at(bucket)](TabletShard& shard) {
+            return flush_for_lake(shard, bucket, end);
+          },
           Services::stopping);
     };
     for (Status& flushed : co_await async::for_each(services.loop(), buckets, kLakeBucketsAtOnce, flush))
@@ -153,6 +160,7 @@ Task<Result<std::vector<TableBucket>>> RpcControlClient::notify_lake(coordinator
       auto* entry = request.add_notify_buckets_req();
       rpc::set_table_bucket(*entry, bucket);
       entry->set_snapshot_id(notice.snapshot_id);
+      if (notice.flush) entry->set_prepared_offset(offset.value);
       if (!notice.flush && !notice.seal && !notice.reload) entry->set_log_end_offset(offset.value);
     }
     rpc::Channel* server = STROM_CO_TRY(channel(to.server));

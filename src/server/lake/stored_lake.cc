@@ -11,6 +11,7 @@
 #include "server/core/context.h"
 #include "server/core/id_ranges.h"
 #include "server/metadata/dynamic_options.h"
+#include "server/storage/batch_stamps.h"
 #include "server/storage/kv_snapshots.h"
 
 namespace strom::server {
@@ -161,6 +162,10 @@ Task<Result<std::set<model::Offset>>> StoredLake::find_records(std::shared_ptr<c
   co_return co_await services_->home([&facts = services_->facts(), read = std::move(read)](Home& home) {
     return find_in_lake(home, facts, read);
   });
+}
+
+Task<Result<std::vector<replica::BatchStamp>>> StoredLake::stamps(replica::Leadership order) {
+  return read_stamps(*services_, *this, std::move(order));
 }
 
 Task<Result<kv::StateMark>> StoredLake::checkpoint_rows(replica::Leadership order,

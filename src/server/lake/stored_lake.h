@@ -28,6 +28,7 @@ class StoredLake final : public replica::LakeSource {
   async::Task<Result<std::set<model::Offset>>> find_records(std::shared_ptr<const model::TableInfo> table,
                                                             model::BucketId bucket, replica::LakeEnd end,
                                                             Records wanted) override;
+  async::Task<Result<std::vector<replica::BatchStamp>>> stamps(replica::Leadership order) override;
   async::Task<Result<kv::StateMark>> checkpoint_rows(replica::Leadership order,
                                                      std::shared_ptr<kv::Table> table, replica::LakeEnd end,
                                                      std::string directory, std::string scratch) override;

@@ -173,6 +173,16 @@ void write_catalog_issue(const Services& services, proto::PbServerStatus& status
       sts.error().message));
 }
 
+// It is a notice, because the buckets are healthy again, and a rolling restart waits for green health.
+void write_set_aside_issue(model::ServerId server, const std::string& places, proto::PbServerStatus& status) {
+  proto::PbHealthIssue& issue = *status.add_issues();
+  issue.set_code("rows_set_aside");
+  issue.set_severity("green");
+  issue.set_server_id(server.value);
+  issue.set_message(
+      fmt::format("tablet server {} has set aside rows that a table may lack, in {}", server, places));
+}
+
 // Returns when the certificates in each file expire, those for etcd included. Blocks briefly.
 std::map<std::string, int64_t> certificate_expiries(const ServerTls& own, const tls::Settings& etcd) {
   std::map<std::string, int64_t> found = own.expiries();
@@ -252,8 +262,12 @@ async::Task<Status> LocalStatus::add_storage(proto::PbServerStatus& status) cons
     message.set_write_locked(services_.tablet().disks[directory.get()].locked());
     if (const auto reason = directory->offline()) message.set_offline_reason(reason->message);
     if (!may_use_pool(home_)) continue;
-    const auto space = co_await async::run_on(services_.runtime().pool(), services_.loop(),
-                                              [&disk, path = directory->path()] { return disk.space(path); });
+    Result<std::string> kept = std::string();
+    const auto space = co_await async::run_on(services_.runtime().pool(), services_.loop(), [&] {
+      kept = directory->aside().describe();
+      return disk.space(directory->path());
+    });
+    if (kept.ok() && !kept->empty()) write_set_aside_issue(services_.facts().server, *kept, status);
     if (!space.ok()) continue;
     message.set_total_bytes(static_cast<int64_t>(space->total_bytes));
     message.set_free_bytes(static_cast<int64_t>(space->free_bytes));

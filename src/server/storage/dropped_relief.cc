@@ -25,7 +25,7 @@ std::string dropped_directory(const log::LogDirectory& directory, const proto::P
 // The disk is judged again only when a table's replicas are gone, or the next table would go needlessly.
 Task<void> await_removal(async::Runtime& runtime, async::TaskScope& scope, std::string path) {
   const async::Instant limit = scope.loop().now() + kEarlyDeletionTimeout;
-  const auto exists = [&] { return runtime.disk().exists(path); };
+  const auto exists = [&] { return runtime.disk().may_exist(path); };
   while (!scope.stopping() && scope.loop().now() < limit) {
     if (!co_await async::run_on(runtime.pool(), scope.loop(), exists)) break;
     co_await async::sleep_for(scope.loop(), kEarlyExpiryPause, &scope.stop_source());

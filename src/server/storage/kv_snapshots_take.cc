@@ -6,7 +6,6 @@
 #include "coordinator/load.h"
 #include "coordinator/snapshot_files.h"
 #include "model/assignment.h"
-#include "model/garbage.h"
 #include "model/local_paths.h"
 #include "model/node_paths.h"
 #include "model/remote_paths.h"
@@ -20,9 +19,11 @@
 #include "rpc/typed.h"
 #include "server/cluster/cluster_id.h"
 #include "server/core/id_ranges.h"
+#include "server/storage/batch_stamps.h"
 #include "server/storage/failed_deletions.h"
 #include "server/storage/kv_snapshots.h"
 #include "server/storage/remote_storage.h"
+#include "server/storage/stored_snapshots.h"
 
 namespace strom::server {
 
@@ -47,6 +48,7 @@ struct Checkpoint {
   std::weak_ptr<const void> store;
   uint64_t swept_rows = 0;
   bool tagged_values = false;
+  std::optional<model::Timestamp> last_commit_time = std::nullopt;
 };
 
 struct Progress {
@@ -82,7 +84,8 @@ Task<Result<Checkpoint>> make_checkpoint(TabletShard& shard, TableBucket bucket,
   const uint64_t swept_rows = state->swept_rows();
   const kv::StateMark mark =
       STROM_CO_TRY(co_await replica::checkpoint_with_sources(replica, std::move(directory)));
-  co_return Checkpoint{mark, epoch, state, swept_rows, state->table()->values()->is_tagged()};
+  const auto time = STROM_CO_TRY(co_await stamp_time(shard, bucket, mark.applied));
+  co_return Checkpoint{mark, epoch, state, swept_rows, state->table()->values()->is_tagged(), time};
 }
 
 Task<Status> verify_checkpoint_file(TabletShard& shard, TableBucket bucket, std::string path) {
@@ -139,21 +142,6 @@ Task<Status> check_no_later_snapshot(Home& home, fs::FileSystem& files, TableBuc
         directory, model::remote_paths::snapshot_dir(reserved));
   }
   co_return Status();
-}
-
-// Whether the coordinator keeps a snapshot that an accepted loss has discarded. Its document may be lost, so
-// any file that looks like an orphan may belong to it.
-Task<Result<bool>> has_discarded_snapshot(metastore::Metastore& store, TableBucket bucket) {
-  const std::string prefix = model::snapshot_garbage_prefix(bucket);
-  const auto names = STROM_CO_TRY(co_await store.children(std::string(node_paths::kGarbage)));
-  for (const std::string& name : names) {
-    if (!name.starts_with(prefix)) continue;
-    const auto node = STROM_CO_TRY(co_await store.get(node_paths::garbage(name)));
-    if (!node) continue;
-    const model::Garbage garbage = STROM_CO_TRY(model::parse_garbage(as_text(node->data)));
-    if (std::get<model::SnapshotGarbage>(garbage).not_before != model::kNoTimestamp) co_return true;
-  }
-  co_return false;
 }
 
 bool same(const std::weak_ptr<const void>& a, const std::weak_ptr<const void>& b) {
@@ -228,6 +216,7 @@ Task<Status> KvSnapshots::take(Bucket& bucket, std::string directory) {
        .same_store = same(bucket.store, checkpoint.store),
        .stop = &scope_.stop_source(),
        .verify = std::bind_front(&KvSnapshots::verify_local, this, bucket.id)}));
+  snapshot.last_commit_time = checkpoint.last_commit_time;
   // From here on, whatever is not known to be committed is for tidy().
   bucket.tidy_in.reset();
   STROM_CO_TRY(co_await services_.tablet(
@@ -330,8 +319,9 @@ Task<Status> KvSnapshots::tidy(Bucket& bucket, model::LeaderEpoch epoch) {
 // Without buckets, STROM_UPDATE_WAL_TAILS only asks for a release permit. If a coordinator is too old to have
 // that API, the orphans stay until the next leader epoch.
 Task<Status> KvSnapshots::remove_orphans(TableBucket id, std::vector<fs::FileEntry> orphans) {
-  const auto ask = [id](Home& home) { return has_discarded_snapshot(home.metastore, id); };
-  if (STROM_CO_TRY(co_await services_.home(ask))) co_return Status();
+  // The document of a discarded snapshot may be lost, so any file that looks like an orphan may belong to it.
+  const auto ask = [id](Home& home) { return discarded_snapshots(home.metastore, id); };
+  if (!STROM_CO_TRY(co_await services_.home(ask)).empty()) co_return Status();
   auto permitted = co_await rpc::call<rpc::ApiKey::kUpdateWalTails>(
       coordinator_, proto::UpdateWalTailsRequest(), scope_.deadline_after(kCommitTime));
   if (permitted.code() == ErrorCode::kUnsupportedVersion) co_return Status();

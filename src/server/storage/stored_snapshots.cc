@@ -1,7 +1,10 @@
 #include "server/storage/stored_snapshots.h"
 
+#include "coordinator/discard_marker.h"
 #include "coordinator/load.h"
 #include "model/cluster_marker.h"
+#include "model/garbage.h"
+#include "model/node_paths.h"
 #include "model/remote_paths.h"
 #include "remote/segment_files.h"
 #include "remote/snapshot_restore.h"
@@ -29,20 +32,61 @@ Status verify_restored(const kv::Stores& stores, const std::vector<model::KvSnap
   return {};
 }
 
-// Files are also absent while their root is not mounted. `bucket_dir` begins and ends with a slash.
-Task<Status> confirm_lost_snapshot(fs::FileSystem& files, async::EventLoop& loop, std::string description,
-                                   std::string bucket_dir) {
+// Returns the current URI of a document whose root may have moved. Fails if that root is not mounted, when
+// all files are absent. `bucket_dir` begins and ends with a slash.
+Task<Result<std::string>> locate_snapshot(fs::FileSystem& files, async::EventLoop& loop,
+                                          std::string description, std::string bucket_dir) {
   const size_t at = description.rfind(bucket_dir);
-  if (at == std::string::npos) co_return Status();
+  if (at == std::string::npos) co_return description;
   bucket_dir.pop_back();
   const bool is_here = !STROM_CO_TRY(co_await files.list(loop, files.root() + bucket_dir)).empty();
   const std::string root = is_here ? files.root() : description.substr(0, at);
   const auto marker =
       STROM_CO_TRY(co_await files.read(loop, async::join_path(root, model::ClusterMarker::kFile)));
-  co_return marker ? Status() : Status(remote::unmarked_root(root + bucket_dir));
+  if (!marker) co_return remote::unmarked_root(root + bucket_dir);
+  co_return root + description.substr(at);
+}
+
+Task<Status> write_discard_marker(fs::FileSystem& files, async::EventLoop& loop, std::string description,
+                                  std::string bucket_dir) {
+  const std::string document =
+      STROM_CO_TRY(co_await locate_snapshot(files, loop, std::move(description), std::move(bucket_dir)));
+  const std::string marker = coordinator::discard_marker(document);
+  if (STROM_CO_TRY(co_await files.read(loop, marker))) co_return Status();
+  co_return co_await files.write(loop, marker, Buffer());
 }
 
 }  // namespace
+
+Task<Result<std::vector<std::string>>> discarded_snapshots(metastore::Metastore& store,
+                                                           model::TableBucket bucket) {
+  std::vector<std::string> documents;
+  const std::string prefix = model::snapshot_garbage_prefix(bucket);
+  const auto names = STROM_CO_TRY(co_await store.children(std::string(model::node_paths::kGarbage)));
+  for (const std::string& name : names) {
+    if (!name.starts_with(prefix)) continue;
+    const auto node = STROM_CO_TRY(co_await store.get(model::node_paths::garbage(name)));
+    if (!node) continue;
+    const model::Garbage garbage = STROM_CO_TRY(model::parse_garbage(as_text(node->data)));
+    const auto& snapshot = std::get<model::SnapshotGarbage>(garbage);
+    if (snapshot.not_before != model::kNoTimestamp) documents.push_back(snapshot.metadata_path);
+  }
+  co_return documents;
+}
+
+Task<Status> StoredSnapshots::mark_discarded(model::PhysicalTablePath path, model::TableBucket bucket) {
+  const auto documents = STROM_CO_TRY(
+      co_await services_->home([bucket](Home& home) { return discarded_snapshots(home.metastore, bucket); }));
+  const std::string bucket_dir = "/" + model::remote_paths::kv_dir(path, bucket) + "/";
+  for (const std::string& document : documents) {
+    const Status marked =
+        co_await write_discard_marker(*services_->facts().remote, services_->loop(), document, bucket_dir);
+    if (!marked.ok())
+      co_return make_error(ErrorCode::kStorage, "failed to mark a discarded snapshot: {}",
+                           marked.error().message);
+  }
+  co_return Status();
+}
 
 Task<Result<std::optional<kv::SnapshotExtent>>> StoredSnapshots::newest(model::TableBucket bucket,
                                                                         model::Offset log_end) {
@@ -80,8 +124,8 @@ Task<Result<std::optional<kv::StateMark>>> StoredSnapshots::restore(model::Physi
       co_await remote::restore_newest(services_->runtime(), files, services_->loop(), std::move(restore));
   if (mark.ok() && log_end == kv::kNoChangelog && !committed.empty() &&
       (!*mark || (*mark)->applied < committed.front().log_offset)) {
-    const Status lost =
-        co_await confirm_lost_snapshot(files, services_->loop(), committed.front().metadata_path, bucket_dir);
+    const auto lost =
+        co_await locate_snapshot(files, services_->loop(), committed.front().metadata_path, bucket_dir);
     if (!lost.ok()) mark = lost.error();
   }
   auto& failures = services_->tablet().failed_restores;

@@ -6,10 +6,15 @@
 
 #include "kv/ports.h"
 #include "kv/store.h"
+#include "metastore/metastore.h"
 
 namespace strom::server {
 
 class Services;
+
+// Returns the documents of the bucket's snapshots that a loss has discarded, and that the coordinator keeps.
+async::Task<Result<std::vector<std::string>>> discarded_snapshots(metastore::Metastore& store,
+                                                                  model::TableBucket bucket);
 
 class StoredSnapshots final : public kv::SnapshotSource {
  public:
@@ -25,6 +30,7 @@ class StoredSnapshots final : public kv::SnapshotSource {
                                                             model::TableBucket bucket, std::string directory,
                                                             model::Offset log_end,
                                                             async::StopSource* stop) override;
+  async::Task<Status> mark_discarded(model::PhysicalTablePath path, model::TableBucket bucket) override;
 
  private:
   const Services* services_ = nullptr;

@@ -20,7 +20,8 @@ Task<Result<Offset>> intact_length_of(const replica::ReplicaSet& replicas, async
   const Offset start = record ? record->start : Offset(INT64_MAX);
   async::Runtime& runtime = directory->runtime();
   co_return co_await async::run_on(runtime.pool(), loop, [&] {
-    return log::salvaged_length(runtime.disk(), {.path = *path, .max_start = max_start}, start);
+    return log::salvaged_length(runtime.disk(),
+                                {.path = *path, .aside = directory->aside(), .max_start = max_start}, start);
   });
 }
 
