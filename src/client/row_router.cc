@@ -1,37 +1,16 @@
 #include "client/row_router.h"
 
 #include "format/bucketing.h"
+#include "format/partition_check.h"
 #include "model/partition.h"
 
 namespace strom::client {
 
-using format::Value;
-using model::TypeRoot;
-
-namespace {
-
-// Nothing for a value that is not of the type.
-std::optional<std::string> name_of(const Value& value, TypeRoot type) {
-  if (const auto* text = value.get_if<std::string>()) return *text;
-  if (const auto* flag = value.get_if<bool>()) return model::partition_value_of_bool(*flag);
-  if (const auto* bytes = value.get_if<Buffer>()) return model::partition_value_of_bytes(*bytes);
-  if (const auto* number = value.get_if<int8_t>()) return std::to_string(*number);
-  if (const auto* number = value.get_if<int16_t>()) return std::to_string(*number);
-  if (const auto* number = value.get_if<int64_t>()) return std::to_string(*number);
-  if (const auto* number = value.get_if<float>()) return model::partition_value_of_float(*number);
-  if (const auto* number = value.get_if<double>()) return model::partition_value_of_double(*number);
-  if (const auto* time = value.get_if<format::Timestamp>()) {
-    return model::partition_value_of_timestamp(time->millis, time->nanos_of_milli);
-  }
-  if (const auto* number = value.get_if<int32_t>()) {
-    if (type == TypeRoot::kDate) return model::partition_value_of_date(*number);
-    if (type == TypeRoot::kTime) return model::partition_value_of_time(*number);
-    return std::to_string(*number);
-  }
-  return std::nullopt;
+bool has_other_buckets(const model::TableInfo& table) {
+  return table.has_bucket_key() && (table.bucket_count > 1 || table.is_rescaled()) &&
+         table.path.database != model::kSystemDatabase &&
+         format::bucket_key_encoding(table.options.lake_format) == format::KeyEncoding::kCompacted;
 }
-
-}  // namespace
 
 Result<RowRouter> RowRouter::make(const model::TableInfo& table) {
   RowRouter router;
@@ -60,7 +39,7 @@ Status RowRouter::check_width(const format::RowValue& row) const {
 Result<std::string> RowRouter::partition(const format::RowValue& row) const {
   std::string name;
   for (const PartitionColumn& column : partition_columns_) {
-    const auto value = name_of(row.fields.at(column.position), column.type.root);
+    const auto value = format::partition_value_name(row.fields.at(column.position), column.type.root);
     if (!value) {
       return make_error(ErrorCode::kPartitionSpecInvalid, "partition column {} requires a value of type {}",
                         column.name, column.type);

@@ -13,6 +13,9 @@
 
 namespace strom::client {
 
+// Whether a row of the table can be in its RowRouter::other_bucket().
+bool has_other_buckets(const model::TableInfo& table);
+
 class RowRouter {
  public:
   // kInvalidTable when the table's keys can't be encoded.

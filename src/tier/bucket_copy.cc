@@ -7,6 +7,7 @@
 
 #include "tier/historical_rows.h"
 #include "tier/lake_rows.h"
+#include "tier/misplaced_rows.h"
 
 namespace strom::tier {
 
@@ -76,7 +77,7 @@ Status ChunkWriter::flush() {
   batches_.clear();
   bytes_ = 0;
   if (writer_ == nullptr) {
-    bucket_.partition = STROM_TRY(partition_of(table_, *chunk));
+    if (bucket_.partition.empty()) bucket_.partition = STROM_TRY(partition_of(table_, *chunk));
     writer_ = STROM_TRY(transaction_.write_bucket(bucket_, mode_));
   }
   return writer_->write(chunk);
@@ -100,6 +101,7 @@ Result<Copied> copy_bucket(const BucketCopy& copy, const BucketPlan& plan,
                              STROM_TRY(copy.reader.read_log(plan.source, plan.from, plan.source.end))}
                : STROM_TRY(copy.reader.read_state(plan.source));
   Copied copied{.reached = source.offset};
+  MisplacedRows misplaced(copy.table, plan.source);
   for (std::optional<model::Offset> read_to;;) {
     Result<Batch> next = source.rows();
     // The rows before a lost segment are safer in the lake. The next round reports the error.
@@ -112,6 +114,8 @@ Result<Copied> copy_bucket(const BucketCopy& copy, const BucketPlan& plan,
     if (copy.cancelled) return make_error(ErrorCode::kFencedTieringEpoch, "the round was cancelled");
     if (batch->num_rows() == 0) continue;
     copied.records += batch->num_rows();
+    STROM_TRY(misplaced.add(*batch));
+    chunks.set_partition(misplaced.partition());
     STROM_TRY(chunks.add(batch));
     if (from_log) read_to = model::Offset(RowPlaces(*batch).offsets.back() + 1);
     // A stream's batch ends where a log batch does, so the two records of an update stay together.
@@ -120,6 +124,7 @@ Result<Copied> copy_bucket(const BucketCopy& copy, const BucketPlan& plan,
       break;
     }
   }
+  misplaced.report();
   if (expectation) STROM_TRY(expectation->check_still_valid(copy.clock.wall_ms()));
   STROM_TRY(chunks.finish());
   return copied;

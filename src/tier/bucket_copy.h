@@ -31,6 +31,8 @@ class ChunkWriter {
   ChunkWriter(const model::TableInfo& table, columnar::Transaction& transaction, columnar::LakeBucket bucket,
               columnar::WriteMode mode, size_t chunk_bytes);
 
+  // Unless it is empty, this takes precedence over the first row, which may be misplaced.
+  void set_partition(std::vector<format::Value> values) { bucket_.partition = std::move(values); }
   Status add(columnar::Batch batch);
   Status flush();
   Status finish();

@@ -29,6 +29,12 @@ Error corrupt_columns(std::string_view what) {
   return make_error(ErrorCode::kCorruptRecord, "corrupt Arrow record batch: {}", what);
 }
 
+void ColumnReader::skip(const DataType& type) {
+  const Layout layout = layout_of(type);
+  node_ = std::min(node_ + layout.nodes, message_.metadata.nodes.size());
+  buffer_ = std::min(buffer_ + layout.buffers, message_.metadata.buffers.size());
+}
+
 Result<ByteView> ColumnReader::next_buffer(Buffer& storage) {
   if (buffer_ == message_.metadata.buffers.size())
     return corrupt_columns("it has fewer buffers than its schema requires");

@@ -1,4 +1,4 @@
-// ColumnReader: takes columns from a record batch message in the order of its nodes and buffers. For arrow/
+// ColumnReader: takes columns from a record batch message in the order of its nodes and buffers. For format/
 // only. Any thread. Format: docs/formats/arrow.md. Upstream counterpart: record/FlussVectorLoader.
 #pragma once
 
@@ -22,6 +22,8 @@ class ColumnReader {
 
   // The first `count` values of the next column, a null Value for each null.
   Result<std::vector<Value>> read(const model::DataType& type, size_t count);
+  // Passes the next column without looking at it.
+  void skip(const model::DataType& type);
   bool at_end() const {
     return node_ == message_.metadata.nodes.size() && buffer_ == message_.metadata.buffers.size();
   }
