@@ -101,7 +101,8 @@ TableStatus from_status_message(const proto::PbTableStatus& message) {
           .counts = from_status_message(message.counts()),
           .usage = std::move(usage),
           .max_bucket_bytes = message.usage().max_bucket_bytes(),
-          .misrouted_keys = message.usage().misrouted_keys()};
+          .misrouted_keys = message.usage().misrouted_keys(),
+          .misrouted_lookups = message.usage().misrouted_lookups()};
 }
 
 LeaderStatus from_status_message(const proto::PbReplicaStatus& message) {

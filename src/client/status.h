@@ -145,7 +145,8 @@ struct TableStatus {
   BucketCounts counts = {};
   StorageUsage usage = {};
   int64_t max_bucket_bytes = 0;
-  int64_t misrouted_keys = 0;  // written to the wrong bucket since the servers started
+  int64_t misrouted_keys = 0;     // written to the wrong bucket since the servers started
+  int64_t misrouted_lookups = 0;  // looked up in the wrong bucket since the servers started
 };
 
 struct LeaderStatus {

@@ -283,6 +283,15 @@ void check_overdue_rows(const Evidence& evidence, Findings& findings) {
 
 void check_misrouted_keys(const Evidence& evidence, Findings& findings) {
   for (const TableStatus& table : evidence.tables) {
+    if (table.misrouted_lookups > 0) {
+      findings.push_back(
+          {Level::kWarning, "misrouted-lookups",
+           fmt::format("{} lookups in {} went to the wrong bucket since the servers started, where they miss "
+                       "the rows that Java, Flink and strom wrote",
+                       table.misrouted_lookups, table.path),
+           "The Python and Rust clients 1.0.0 hash some keys differently from Java. Look them up over HTTP "
+           "or SQL, or copy the rows into a table with table.datalake.format=paimon."});
+    }
     if (table.misrouted_keys == 0) continue;
     const auto options = evidence.table_options.find(table.path);
     const std::string remedy =

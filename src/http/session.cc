@@ -43,7 +43,8 @@ async::Address local_address(const Host& host) {
 serve::LocalServer local_server_for(const Host& host, const serve::ClientIdentity& identity) {
   if (host.look_up == nullptr || (identity.user.empty() && host.access.authorizes())) return {};
   rpc::ConnectionInfo info{.peer = "this process",
-                           .listener = host.options.get(option::kInternalListenerName)};
+                           .listener = host.options.get(option::kInternalListenerName),
+                           .client_software = "strom"};
   if (!identity.user.empty()) info.session = {.principal_name = identity.user, .host = identity.host};
   return {*host.tablet_server,
           [&host, connection = std::make_shared<const rpc::ConnectionInfo>(std::move(info))](

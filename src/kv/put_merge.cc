@@ -91,6 +91,7 @@ Status PutMerge::check_routing(const format::KvRecord& record, const Key& key) {
   if (!record.is_delete()) fields = made_.new_fields;
   const auto bucket = table_.router().bucket_of(record.key, fields, routing_.bucket_count, made_.key);
   if (!bucket || *bucket == routing_.bucket) return {};
+  if (record.is_delete() && !routing_.checks_deletes) return {};
   if (routing_.misrouted_keys != nullptr) ++*routing_.misrouted_keys;
   // A row that is already in the wrong bucket can only be deleted there.
   if (!table_.info()->options.kv_reject_misrouted_keys || (record.is_delete() && key.row)) return {};

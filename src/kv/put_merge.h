@@ -35,6 +35,7 @@ struct KeyRouting {
   model::BucketId bucket{};
   int32_t bucket_count = 0;           // of the table or partition; below 2: no check
   int64_t* misrouted_keys = nullptr;  // incremented for each record of another bucket
+  bool checks_deletes = true;         // Strom's client deletes in another bucket on purpose.
 };
 
 class PutMerge {

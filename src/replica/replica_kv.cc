@@ -23,10 +23,11 @@ int64_t rows_in_put(const kv::PutRequest& request) {
   return batch.ok() ? batch->record_count() : 0;
 }
 
-kv::KeyRouting key_routing_of(const Replica& replica) {
+kv::KeyRouting key_routing_of(const Replica& replica, bool checks_deletes = true) {
   return {.bucket = replica.bucket().bucket,
           .bucket_count = replica.bucket_count(),
-          .misrouted_keys = &replica.table_traffic().misrouted_keys};
+          .misrouted_keys = &replica.table_traffic().misrouted_keys,
+          .checks_deletes = checks_deletes};
 }
 
 }  // namespace
@@ -148,7 +149,7 @@ Task<Result<kv::PutResult>> Replica::put(kv::PutRequest request, Acks acks, asyn
   STROM_CO_TRY(admit_write(acks, request.source));
   const LakeState::RunningWrite running(lake_);
   const WalRequest waiting(durability_->wal_load(), request.records.size());
-  request.routing = key_routing_of(*this);
+  request.routing = key_routing_of(*this, request.routing.checks_deletes);
   auto put = co_await kv->put(std::move(request));
   if (!put.ok()) {
     wake_followers();  // A write that fails may still have reached the log.

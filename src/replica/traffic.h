@@ -73,6 +73,7 @@ struct Traffic {
     bytes_out += other.bytes_out;
     rows_out += other.rows_out;
     misrouted_keys += other.misrouted_keys;
+    misrouted_lookups += other.misrouted_lookups;
     fetches.add(other.fetches);
     lookups.add(other.lookups);
     indexes.add(other.indexes);
@@ -85,6 +86,7 @@ struct Traffic {
   LatencyHistogram fetches;    // of reads that found records
   LatencyHistogram lookups;
   IndexTraffic indexes;
+  int64_t misrouted_lookups = 0;  // keys and prefixes that were looked up in another bucket than their own
 };
 
 // Counts one write for its bucket and its table. It has failed unless succeed() is called.

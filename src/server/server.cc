@@ -28,6 +28,7 @@
 #include "server/cluster/server_tls.h"
 #include "server/cluster/store_moves.h"
 #include "server/core/batch_order.h"
+#include "server/core/client_faults.h"
 #include "server/core/costs.h"
 #include "server/core/fetch_session_pool.h"
 #include "server/core/handlers.h"
@@ -165,6 +166,7 @@ Task<Result<std::unique_ptr<Server>>> Server::start(async::Runtime& runtime, con
 
 Task<Status> Server::start(Backends backends) {
   facts_.standalone = roles_.both();
+  facts_.client_faults = std::make_shared<ClientFaults>();
   facts_.batch_order = std::make_shared<BatchOrder>(facts_.standalone);
   if (roles_.tablet_server) {
     facts_.fetch_sessions = std::make_shared<FetchSessionPool>(

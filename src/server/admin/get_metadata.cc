@@ -10,6 +10,8 @@
 #include "server/convert/metadata.h"
 #include "server/convert/names.h"
 #include "server/convert/servers.h"
+#include "server/core/client_errors.h"
+#include "server/core/client_faults.h"
 #include "server/core/handlers.h"
 #include "server/metadata/metadata_reader.h"
 #include "server/metadata/server_list.h"
@@ -24,6 +26,7 @@ namespace {
 
 constexpr async::Duration kStartupHold = std::chrono::seconds(10);
 constexpr async::Duration kStartupPollInterval = std::chrono::milliseconds(50);
+constexpr async::Duration kMissingPartitionDelay = std::chrono::milliseconds(100);
 
 Task<Result<RegisteredServers>> servers_at_home(Home& home) {
   return home.servers != nullptr ? home.servers->read() : read_servers(home.metastore);
@@ -137,6 +140,15 @@ Task<Result<PhysicalTablePath>> resolve(Services& services, std::vector<TablePat
   });
 }
 
+// The Python and Rust clients ask again without a pause until a partition that they write to exists.
+bool waits_for_partition(const Services& services, const rpc::ConnectionInfo& client,
+                         const PhysicalTablePath& path) {
+  const MetadataCache::Table* table = services.metadata().find(path.path);
+  return !routes_like_java(client) && table != nullptr && table->info->is_partitioned() && path.partition &&
+         services.facts().client_faults->missed_partition(client, *table->info, *path.partition,
+                                                          services.loop().now());
+}
+
 Task<Result<proto::MetadataResponse>> get_metadata(Services& services, rpc::RequestContext context,
                                                    proto::MetadataRequest request,
                                                    async::Instant hold_until) {
@@ -159,8 +171,13 @@ Task<Result<proto::MetadataResponse>> get_metadata(Services& services, rpc::Requ
   for (int64_t id : request.partitions_id()) {
     partitions.insert(STROM_CO_TRY(co_await resolve(services, tables, model::PartitionId(id))));
   }
-  for (const PhysicalTablePath& path : partitions)
-    STROM_CO_TRY(co_await add_partition(services, path, response));
+  for (const PhysicalTablePath& path : partitions) {
+    const Status added = co_await add_partition(services, path, response);
+    if (added.code() == ErrorCode::kPartitionNotExists &&
+        waits_for_partition(services, *context.connection, path))
+      co_await async::sleep_for(services.loop(), kMissingPartitionDelay, context.deadline.stop);
+    if (!added.ok()) co_return added.error();
+  }
   STROM_CO_TRY(co_await write_servers(services, context.connection->listener, response));
   co_return response;
 }

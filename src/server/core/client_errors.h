@@ -7,6 +7,7 @@
 
 #include "base/result.h"
 #include "rpc/context.h"
+#include "rpc/identity.h"
 
 namespace strom::server {
 
@@ -24,6 +25,17 @@ ClientKind client_kind(const rpc::RequestContext& context, const std::vector<Buc
   if (software == "fluss-rust") return ClientKind::kRust;
   const bool is_old = !buckets.empty() && !buckets.front().routing_bucket_count;
   return software == "fluss" && is_old ? ClientKind::kOldJava : ClientKind::kOther;
+}
+
+inline bool is_strom_client(const rpc::ConnectionInfo& connection) {
+  const std::string_view software = connection.client_software;
+  return software == "strom" || software == rpc::kMemberSoftware;
+}
+
+// Whether the client is known to choose the partition and bucket of each row as Java does, and to create
+// missing partitions.
+inline bool routes_like_java(const rpc::ConnectionInfo& connection) {
+  return is_strom_client(connection) || connection.client_software == rpc::kFlussSoftware;
 }
 
 // A bucket's error in a write. Clients that do not know DISK_WRITE_LOCKED would fail the write, so they get

@@ -55,6 +55,7 @@ class DeferredDeletions;
 }  // namespace backup
 
 class AccessStore;
+class ClientFaults;
 class DroppedTables;
 class DynamicOptions;
 class FailedDeletions;
@@ -174,6 +175,7 @@ struct ServerFacts {
   bool writes_descriptors = false;                             // see Backends
   coordinator::IngestPort* ingest = nullptr;                   // home shard; may be null
   std::shared_ptr<BatchOrder> batch_order = nullptr;           // never null in a started server
+  std::shared_ptr<ClientFaults> client_faults = nullptr;       // never null in a started server
   StoreActivity* store_activity = nullptr;                     // of `remote`
   std::shared_ptr<FetchSessionPool> fetch_sessions = nullptr;  // never null in a started tablet server
   // It grows whenever this process learns of a changed table or partition. Any thread.

@@ -80,6 +80,7 @@ void write_table_usage(model::TableId id, const TableSample& table, proto::PbTab
   usage.set_bytes_out(table.traffic.bytes_out);
   usage.set_rows_out(table.traffic.rows_out);
   if (table.has_primary_key) usage.set_misrouted_keys(table.traffic.misrouted_keys);
+  if (table.traffic.misrouted_lookups > 0) usage.set_misrouted_lookups(table.traffic.misrouted_lookups);
 }
 
 async::Task<Result<proto::GetReplicaStatusResponse>> get_replica_status(

@@ -10,6 +10,7 @@
 #include "s3/s3_file_system.h"
 #include "server/cluster/identity.h"
 #include "server/cluster/server_tls.h"
+#include "server/core/client_faults.h"
 #include "server/core/costs.h"
 #include "server/lake/catalog_listener.h"
 #include "server/metadata/dynamic_options.h"
@@ -159,6 +160,15 @@ void write_identity_issues(const Services& services, proto::PbServerStatus& stat
   issue.set_message(deletions->issue());
 }
 
+void write_client_faults(const Services& services, proto::PbServerStatus& status) {
+  for (auto& fault : services.facts().client_faults->issues(services.metadata(), services.loop().now())) {
+    proto::PbHealthIssue& issue =
+        add_issue(status, Severity::kYellow, std::string(fault.code), std::move(fault.message));
+    if (fault.is_notice) issue.set_severity("green");
+    issue.set_server_id(services.facts().server.value);
+  }
+}
+
 void write_catalog_issue(const Services& services, proto::PbServerStatus& status) {
   const CatalogListener* catalog = services.facts().catalog;
   const Status sts = catalog != nullptr ? catalog->sts_status(services.loop().now()) : Status();
@@ -293,6 +303,7 @@ async::Task<Status> LocalStatus::add_storage(proto::PbServerStatus& status) cons
   std::vector<KvSnapshots::Lost> lost;
   if (home_.kv_snapshots != nullptr) lost = home_.kv_snapshots->lost();
   co_await add_remote_loss_issues(services_, std::move(lost), status);
+  write_client_faults(services_, status);
   add_future_timestamps_issue(services_, sample, status);
   if (TransactionShard* transactions = services_.tablet().transactions)
     add_transaction_issues(co_await sample_transactions(*transactions), status);

@@ -44,6 +44,8 @@ void merge_table_usage(const proto::PbTableUsage& part, proto::PbTableUsage& sum
   sum.set_rows_in(sum.rows_in() + part.rows_in());
   sum.set_rows_out(sum.rows_out() + part.rows_out());
   if (part.has_misrouted_keys()) sum.set_misrouted_keys(sum.misrouted_keys() + part.misrouted_keys());
+  if (part.has_misrouted_lookups())
+    sum.set_misrouted_lookups(sum.misrouted_lookups() + part.misrouted_lookups());
 }
 
 void set_listener_address(std::string_view listener, proto::PbClusterServer& server) {

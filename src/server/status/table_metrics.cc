@@ -124,10 +124,11 @@ void TableMetrics::count_uploads(const ServerSample& sample) {
 // Here the counts of all shards meet, so that each table gets one warning.
 void TableMetrics::warn_of_misrouted_keys(const ServerSample& sample) {
   for (const auto& [id, table] : sample.tables) {
-    if (table.traffic.misrouted_keys == 0 || std::exchange(tables_[id].warned_of_misrouted_keys, true))
+    if (table.traffic.misrouted_keys + table.traffic.misrouted_lookups == 0 ||
+        std::exchange(tables_[id].warned_of_misrouted_keys, true))
       continue;
-    log_warn("server", "keys were sent to the wrong bucket, run strom doctor table={} keys={}", table.path,
-             table.traffic.misrouted_keys);
+    log_warn("server", "keys were sent to the wrong bucket, run strom doctor table={} keys={} lookups={}",
+             table.path, table.traffic.misrouted_keys, table.traffic.misrouted_lookups);
   }
 }
 

@@ -97,6 +97,9 @@ void write_traffic_families(const TableFamilies& all, const TableFamilies& keyed
   keyed.counter("misroutedKeysTotal",
                 "Number of upserts and deletes that clients sent to another bucket than their key's.",
                 [](const TableSeries& t) { return t.traffic.misrouted_keys; });
+  keyed.counter("misroutedLookupsTotal",
+                "Number of keys and prefixes that clients looked up in another bucket than their own.",
+                [](const TableSeries& t) { return t.traffic.misrouted_lookups; });
   all.histogram("writeTimeMs",
                 "Latency of an append or put to one bucket, with replication, in milliseconds.",
                 [](const TableSeries& t) { return t.traffic.writes.latency; });

@@ -48,6 +48,26 @@ void count_lookup(const replica::Replica& replica, async::Instant began, const k
   traffic.bytes_out += static_cast<int64_t>(found.bytes);
 }
 
+void count_misrouted_keys(const replica::Replica& replica, const kv::Table& table,
+                          std::span<const Slice> keys) {
+  if (replica.bucket_count() < 2) return;
+  Buffer scratch;
+  replica.table_traffic().misrouted_lookups += std::ranges::count_if(keys, [&](const Slice& key) {
+    const auto bucket = table.router().bucket_of(key.view(), {}, replica.bucket_count(), scratch);
+    return bucket && *bucket != replica.bucket().bucket;
+  });
+}
+
+void count_misrouted_prefixes(const replica::Replica& replica, std::span<const Slice> prefixes) {
+  // Only in this encoding is a prefix the encoded bucket key.
+  const format::KeyEncoding encoding = format::bucket_key_encoding(replica.table().options.lake_format);
+  if (encoding != format::KeyEncoding::kCompacted) return;
+  replica.table_traffic().misrouted_lookups += std::ranges::count_if(prefixes, [&](const Slice& prefix) {
+    const auto bucket = format::bucket_of(encoding, prefix.view(), replica.bucket_count());
+    return bucket.ok() && *bucket != replica.bucket().bucket;
+  });
+}
+
 Status check_not_behind_lake(const replica::Replica& replica) {
   if (!replica.lake().holds_writes()) return {};
   return make_error(ErrorCode::kInvalidTable,

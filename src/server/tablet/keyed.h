@@ -17,6 +17,11 @@ Result<std::shared_ptr<replica::Replica>> find_keyed(const TabletShard& shard,
 void count_lookup(const replica::Replica& replica, async::Instant began, const kv::StoredValues& values);
 void count_lookup(const replica::Replica& replica, async::Instant began, const kv::PrefixTotals& found);
 
+// Count the keys, or the prefixes, that belong in another bucket than the replica's.
+void count_misrouted_keys(const replica::Replica& replica, const kv::Table& table,
+                          std::span<const Slice> keys);
+void count_misrouted_prefixes(const replica::Replica& replica, std::span<const Slice> prefixes);
+
 // A table whose lake is ahead of its KV store would answer with missing or outdated rows.
 Status check_not_behind_lake(const replica::Replica& replica);
 

@@ -24,6 +24,7 @@ struct LookupPart {
   std::optional<WriteTerms> insert;  // of keys that have no row
   RoutingCount routing;
   std::shared_ptr<const HistoricalTarget> historical;
+  bool may_be_misrouted;
 };
 
 Task<Result<kv::StoredValues>> look_up_keys(TabletShard& shard, LookupPart part) {
@@ -47,6 +48,7 @@ Task<Result<kv::StoredValues>> look_up_keys(TabletShard& shard, LookupPart part)
   } else {
     STROM_CO_TRY(check_not_behind_lake(*replica));
     auto tablet = STROM_CO_TRY(co_await replica->caught_up_kv());
+    if (part.may_be_misrouted) count_misrouted_keys(*replica, *tablet->table(), part.keys);
     values = STROM_CO_TRY(co_await tablet->lookup(std::move(part.keys)));
   }
   count_lookup(*replica, began, values);
@@ -77,7 +79,8 @@ Task<Result<LookupResponse>> lookup(Services& services, rpc::RequestContext cont
                      context.version,
                      insert,
                      bucket.routing_bucket_count,
-                     historical_target(services, context, bucket.original_partition_name)});
+                     historical_target(services, context, bucket.original_partition_name),
+                     !routes_like_java(*context.connection)});
   }
   auto found = co_await on_owners(services, context, std::move(parts), look_up_keys);
   if (insert && must_confirm_write(services)) co_await confirm_writes(services, found);

@@ -22,6 +22,7 @@ struct PrefixPart {
   rpc::ApiVersion version;
   RoutingCount routing;
   int64_t max_bytes;
+  bool may_be_misrouted;
 };
 
 struct ValueListSink final : kv::PrefixSink {
@@ -40,6 +41,7 @@ Task<Result<rpc::Payload>> look_up_prefixes(TabletShard& shard, PrefixPart part)
   const async::Instant began = replica->loop().now();
   STROM_CO_TRY(check_not_behind_lake(*replica));
   auto tablet = STROM_CO_TRY(co_await replica->caught_up_kv());
+  if (part.may_be_misrouted) count_misrouted_prefixes(*replica, part.prefixes);
   ValueListSink sink;
   sink.room = part.max_bytes;
   const kv::PrefixTotals found = STROM_CO_TRY(co_await tablet->prefix_lookup(std::move(part.prefixes), sink));
@@ -61,7 +63,8 @@ Task<Result<PrefixLookupResponse>> prefix_lookup(Services& services, rpc::Reques
                      std::move(bucket.prefixes),
                      context.version,
                      bucket.routing_bucket_count,
-                     request.max_bucket_bytes.value_or(INT64_MAX)});
+                     request.max_bucket_bytes.value_or(INT64_MAX),
+                     !routes_like_java(*context.connection)});
   }
   auto found = co_await on_owners(services, context, std::move(parts), look_up_prefixes);
   services.tablet().requests.prefix_lookup.count(found);

@@ -8,6 +8,7 @@
 #include "server/core/handlers.h"
 #include "server/tablet/buckets.h"
 #include "server/tablet/historical.h"
+#include "server/tablet/partition_rows.h"
 #include "server/tablet/routing.h"
 #include "server/tablet/source_positions.h"
 #include "server/tablet/writes.h"
@@ -29,6 +30,7 @@ struct AppendPart {
   std::shared_ptr<const HistoricalTarget> historical;
   std::optional<model::SourceCondition> source;
   BatchRank rank = BatchRank::kUnknown;
+  std::shared_ptr<const CheckedWriter> checked = nullptr;
 };
 
 BatchOrder::Batch sequenced_batch(const AppendPart& part) {
@@ -46,6 +48,13 @@ Error not_appended(Error error, TabletShard& shard, const AppendPart& part) {
   return shard.stale_writes.error_for(write, std::move(error), shard.metadata);
 }
 
+Task<Result<replica::AppendAnswer>> append_checked(std::shared_ptr<replica::Replica> replica,
+                                                   AppendPart part) {
+  STROM_CO_TRY(co_await check_partition_rows(*replica, WriteKind::kAppend, part.records, part.checked));
+  co_return co_await replica->append(std::move(part.records), part.terms.acks, part.terms.deadline,
+                                     part.source, may_resume(part.rank, replica->leader_epoch()));
+}
+
 // Not a coroutine: each append in flight would have one frame more.
 Task<Result<replica::AppendAnswer>> append(TabletShard& shard, AppendPart part) {
   auto replica = shard.replicas.find_existing(part.bucket);
@@ -60,6 +69,7 @@ Task<Result<replica::AppendAnswer>> append(TabletShard& shard, AppendPart part) 
   if (part.historical != nullptr)
     return append_historical(*replica, std::move(part.historical), std::move(part.records), part.terms,
                              resumes);
+  if (part.checked != nullptr) return append_checked(*replica, std::move(part));
   return (*replica)->append(std::move(part.records), part.terms.acks, part.terms.deadline, part.source,
                             resumes);
 }
@@ -83,6 +93,7 @@ Task<Result<ProduceLogResponse>> produce_log(Services& services, rpc::RequestCon
                      bucket.routing_bucket_count,
                      historical_target(services, context, bucket.original_partition_name),
                      bucket.source});
+    if (bucket.partition) parts.back().checked = checked_writer(services, context);
     parts.back().rank = order.add(sequenced_batch(parts.back()));
   }
   auto answers = co_await on_owners(services, context, std::move(parts), append);

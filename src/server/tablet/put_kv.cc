@@ -14,6 +14,7 @@
 #include "server/tablet/buckets.h"
 #include "server/tablet/historical.h"
 #include "server/tablet/keyed.h"
+#include "server/tablet/partition_rows.h"
 #include "server/tablet/source_positions.h"
 #include "server/tablet/writes.h"
 
@@ -39,6 +40,7 @@ struct PutPart {
   RoutingCount routing;
   std::shared_ptr<const HistoricalTarget> historical;
   BatchRank rank = BatchRank::kUnknown;
+  std::shared_ptr<const CheckedWriter> checked = nullptr;
 };
 
 struct ConditionalPart {
@@ -59,6 +61,11 @@ BatchOrder::Batch sequenced_batch(const PutPart& part) {
   return {batch->writer(), std::hash<model::TableBucket>{}(part.bucket), batch->sequence()};
 }
 
+void choose_routing_checks(const Services& services, const rpc::RequestContext& context, PutPart& part) {
+  if (part.bucket.partition) part.checked = checked_writer(services, context);
+  part.rows.routing.checks_deletes = !is_strom_client(*context.connection);
+}
+
 Error not_put(Error error, TabletShard& shard, const PutPart& part) {
   StaleWrites::Write write{.bucket = part.bucket, .client = part.client};
   if (const auto batch = format::KvBatchView::parse(part.rows.records.view()); batch.ok()) {
@@ -74,6 +81,8 @@ Task<Result<kv::PutResult>> put_rows(TabletShard& shard, PutPart part) {
   const auto replica = std::move(found).value();
   STROM_CO_TRY(check_historical_write(shard, *replica, part.historical.get(), true));
   STROM_CO_TRY(take_room(shard, *replica, part.rows.records.size()));
+  if (part.checked && !part.historical)
+    STROM_CO_TRY(co_await check_partition_rows(*replica, WriteKind::kPut, part.rows.records, part.checked));
   part.rows.may_resume = may_resume(part.rank, replica->leader_epoch());
   if (part.historical)
     co_return co_await put_historical(shard, replica, part.historical, std::move(part.rows), part.terms);
@@ -134,6 +143,7 @@ Task<Result<PutKvResponse>> put_kv(Services& services, rpc::RequestContext conte
                      client,
                      bucket.routing_bucket_count,
                      historical_target(services, context, bucket.original_partition_name)});
+    choose_routing_checks(services, context, parts.back());
     parts.back().rank = order.add(sequenced_batch(parts.back()));
   }
   auto outcomes = co_await on_owners(services, context, std::move(parts), put_rows);
@@ -174,6 +184,7 @@ Task<Result<rpc::PutIfResponse>> put_if(Services& services, rpc::RequestContext 
                  ClientKind::kOther,
                  bucket.routing_bucket_count,
                  historical_target(services, context, bucket.original_partition_name)};
+    choose_routing_checks(services, context, part);
     part.rank = order.add(sequenced_batch(part));
     const model::TableBucket owner = part.bucket;
     parts.push_back(
