@@ -57,7 +57,9 @@ Task<Status> ConditionalWriter::write(ConditionalChange change, Deadline deadlin
   std::string partition = STROM_CO_TRY(router_.partition(change.row));
   BatchSender::Target* to = sender_.ready_target(partition);
   if (to == nullptr) to = STROM_CO_TRY(co_await sender_.target(std::move(partition), deadline));
-  const model::BucketId bucket = STROM_CO_TRY(router_.bucket(change.row, to->placement->bucket_count()));
+  const int32_t count = to->placement->bucket_count();
+  model::BucketId bucket = STROM_CO_TRY(router_.bucket(change.row, count));
+  if (change.in_other_bucket) bucket = STROM_CO_TRY(router_.other_bucket(change.row, count)).value_or(bucket);
   const auto type = change.remove ? format::ChangeType::kDelete : format::ChangeType::kUpdateAfter;
   STROM_CO_TRY(protocol_.prepare(change));
   const Status added = sender_.add(*to, bucket, change.row, type);

@@ -37,7 +37,8 @@ struct ConditionalChange {
   // The values of ConditionalOptions::checked, in that order. Nullopt expects that the key has no row.
   // Nulls equal each other, and floating-point numbers are compared by their bits.
   std::optional<format::RowValue> expected;
-  bool remove = false;  // It deletes the row, of which only the key matters. `expected` must be set.
+  bool remove = false;           // It deletes the row, of which only the key matters. `expected` must be set.
+  bool in_other_bucket = false;  // It changes the row that a lookup with KeyBuckets::kOther has found.
 };
 
 // Counts of acknowledged changes.

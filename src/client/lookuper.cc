@@ -118,6 +118,8 @@ Lookuper::Lookuper(Connection& connection, model::TableInfo table, std::vector<m
       columns_(std::move(columns)),
       keys_(std::move(keys)),
       prefixes_(TableKeys::prefixes(table_)),
+      buckets_(options.buckets == KeyBuckets::kBoth && !has_other_buckets(table_) ? KeyBuckets::kOwn
+                                                                                  : options.buckets),
       rows_(connection, table_, columns_),
       whole_(connection, asking_keys(std::nullopt), limits_of(options)),
       inserting_(connection, asking_keys(connection.server_timeout()), limits_of(options)),
@@ -138,7 +140,9 @@ Task<Result<std::optional<RowValue>>> Lookuper::lookup(RowValue key, Deadline de
 
 Task<Result<std::vector<std::optional<RowValue>>>> Lookuper::lookup_all(std::vector<RowValue> keys,
                                                                         Deadline deadline) {
-  const Values found = STROM_CO_TRY(co_await find(&keys_, &whole_, std::move(keys), deadline));
+  Values found = STROM_CO_TRY(co_await find(&keys_, &whole_, keys, deadline, first_route()));
+  if (buckets_ == KeyBuckets::kBoth)
+    STROM_CO_TRY(co_await find_missing(&whole_, &keys, &found, deadline, &to_other_buckets_));
   auto decoded = STROM_CO_TRY(co_await decode(joined(found), deadline));
   std::vector<std::optional<RowValue>> rows(found.size());
   auto next = decoded.begin();
@@ -163,7 +167,17 @@ Task<Result<std::vector<RowValue>>> Lookuper::lookup_or_insert_all(std::vector<R
         "table {} is partitioned: insert-if-not-exists lookups are not supported; upsert the rows instead",
         table_.path);
   }
-  const Values found = STROM_CO_TRY(co_await find(&keys_, &inserting_, std::move(keys), deadline));
+  Values found(keys.size());
+  if (buckets_ == KeyBuckets::kBoth) {
+    found = STROM_CO_TRY(co_await find(&keys_, &whole_, keys, deadline, &to_other_buckets_));
+    if (!joined(found).empty()) {
+      Values own = STROM_CO_TRY(co_await find(&keys_, &whole_, keys, deadline));
+      for (size_t i = 0; i < own.size(); ++i) {
+        if (!own[i].empty()) found[i] = std::move(own[i]);
+      }
+    }
+  }
+  STROM_CO_TRY(co_await find_missing(&inserting_, &keys, &found, deadline, nullptr));
   std::vector<Slice> values = joined(found);
   if (values.size() < found.size()) {
     co_return make_error(ErrorCode::kUnsupportedVersion,
@@ -187,7 +201,7 @@ Task<Result<std::vector<RowValue>>> Lookuper::lookup_in_every_bucket(std::vector
     for (int32_t bucket = 0; bucket < count; ++bucket) buckets.emplace_back(bucket);
   }
   Route route{.buckets = &buckets};
-  const Values found = STROM_CO_TRY(co_await find(&keys_, &whole_, std::move(copies), deadline, &route));
+  const Values found = STROM_CO_TRY(co_await find(&keys_, &whole_, copies, deadline, &route));
   co_return co_await decode(joined(found), deadline);
 }
 
@@ -195,7 +209,10 @@ Task<Result<std::vector<RowValue>>> Lookuper::prefix_lookup(RowValue prefix, Dea
   if (!prefixes_.ok()) co_return prefixes_.error();
   std::vector<RowValue> one;
   one.push_back(std::move(prefix));
-  Values found = STROM_CO_TRY(co_await find(&*prefixes_, &by_prefix_, std::move(one), deadline));
+  if (buckets_ == KeyBuckets::kBoth) one.push_back(one.front());
+  Route route{.first_copy = buckets_ == KeyBuckets::kOther ? 0U : 1U};
+  Values found = STROM_CO_TRY(co_await find(&*prefixes_, &by_prefix_, one, deadline, &route));
+  if (found.size() > 1) found[0].insert(found[0].end(), found[1].begin(), found[1].end());
   co_return co_await decode(std::move(found.front()), deadline);
 }
 
@@ -209,7 +226,7 @@ Task<Result<Matches>> Lookuper::match(std::vector<RowValue> keys, MatchOptions o
   }
   const TableKeys* encoder = options.by_prefix ? &*prefixes_ : &keys_;
   LookupSender* sender = options.by_prefix ? &by_small_prefix_ : &whole_;
-  const Values found = STROM_CO_TRY(co_await find(encoder, sender, std::move(keys), deadline, &route));
+  const Values found = STROM_CO_TRY(co_await find(encoder, sender, keys, deadline, &route));
   Matches matches{.rows = {}, .lacks_partition = route.lacks_partition};
   for (size_t i = 0; i < count; ++i) {
     if (found[i].empty() && (found.size() == count || found[count + i].empty())) ++matches.keys_without_rows;
@@ -230,9 +247,25 @@ Task<Result<Matches>> Lookuper::match(std::vector<RowValue> keys, MatchOptions o
   co_return matches;
 }
 
+Task<Status> Lookuper::find_missing(LookupSender* sender, const std::vector<RowValue>* keys, Values* found,
+                                    Deadline deadline, Routing routing) {
+  STROM_CHECK(keys->size() == found->size(), "{} results for {} keys", found->size(), keys->size());
+  std::vector<RowValue> missing;
+  for (size_t i = 0; i < keys->size(); ++i) {
+    if ((*found)[i].empty()) missing.push_back((*keys)[i]);
+  }
+  if (missing.empty()) co_return Status();
+  Values more = STROM_CO_TRY(co_await find(&keys_, sender, missing, deadline, routing));
+  auto next = more.begin();
+  for (std::vector<Slice>& values : *found) {
+    if (values.empty()) values = std::move(*next++);
+  }
+  co_return Status();
+}
+
 // The values of each key. Asks again for those whose bucket gave none for a reason that may pass.
 Task<Result<Lookuper::Values>> Lookuper::find(const TableKeys* keys, LookupSender* sender,
-                                              std::vector<RowValue> rows, Deadline deadline,
+                                              const std::vector<RowValue>& rows, Deadline deadline,
                                               Routing routing) {
   auto round = std::make_shared<LookupRound>(connection_.loop(), rows.size());
   Backoff backoff(connection_.options().retry);

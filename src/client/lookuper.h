@@ -18,12 +18,20 @@
 
 namespace strom::client {
 
+// Where a key is looked for. Fluss's Python and Rust clients may have put it into RowRouter::other_bucket().
+enum class KeyBuckets : uint8_t {
+  kBoth,  // The row in the key's own bucket takes precedence.
+  kOwn,   // This is the row that an upsert would replace.
+  kOther,
+};
+
 struct LookupOptions {
   std::vector<std::string> columns = {};  // in the order of the rows; empty: all of the newest schema
   // At least 1 each.
-  size_t request_keys = 1000;     // at most, of one request
-  size_t in_flight = 8;           // requests to one server
-  size_t waiting_keys = 100'000;  // for one server; whoever asks for more waits
+  size_t request_keys = 1000;              // at most, of one request
+  size_t in_flight = 8;                    // requests to one server
+  size_t waiting_keys = 100'000;           // for one server; whoever asks for more waits
+  KeyBuckets buckets = KeyBuckets::kBoth;  // It does not apply to match() and lookup_in_every_bucket().
 };
 
 struct MatchOptions {
@@ -73,7 +81,7 @@ class Lookuper {
   // Fails if a key's partition does not exist.
   async::Task<Result<std::vector<format::RowValue>>> lookup_in_every_bucket(
       std::vector<format::RowValue> keys, async::Deadline deadline);
-  // All rows whose keys begin so, in the order of their encoded keys.
+  // All rows whose keys begin so, in the order of their encoded keys. Those of the other bucket come last.
   async::Task<Result<std::vector<format::RowValue>>> prefix_lookup(format::RowValue prefix,
                                                                    async::Deadline deadline);
   // The rows that a scan of the KV stores has for these distinct keys or prefixes, whichever of Fluss's
@@ -98,8 +106,13 @@ class Lookuper {
            const LookupOptions& options);
 
   async::Task<Result<Values>> find(const TableKeys* keys, LookupSender* sender,
-                                   std::vector<format::RowValue> rows, async::Deadline deadline,
+                                   const std::vector<format::RowValue>& rows, async::Deadline deadline,
                                    Routing routing = nullptr);
+  // Returns the route to the buckets that are tried first.
+  Routing first_route() { return buckets_ == KeyBuckets::kOther ? &to_other_buckets_ : nullptr; }
+  // Asks again for the keys without a value in `found`, and adds what it finds.
+  async::Task<Status> find_missing(LookupSender* sender, const std::vector<format::RowValue>* keys,
+                                   Values* found, async::Deadline deadline, Routing routing);
   async::Task<Status> ask(const TableKeys* keys, LookupSender* sender,
                           const std::vector<format::RowValue>* rows, std::shared_ptr<LookupRound> round,
                           async::Deadline deadline, Routing routing);
@@ -120,6 +133,8 @@ class Lookuper {
   const std::vector<model::Column> columns_;
   const TableKeys keys_;
   const Result<TableKeys> prefixes_;
+  const KeyBuckets buckets_;
+  Route to_other_buckets_{.first_copy = 0};
   StoredRows rows_;
   std::map<std::string, std::shared_ptr<const Placement>> places_;  // by partition name, "" for the table
   LookupSender whole_;

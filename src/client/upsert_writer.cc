@@ -3,6 +3,7 @@
 #include "client/admin.h"
 #include "client/batch_sender_target.h"
 #include "client/kv_batch_encoder.h"
+#include "client/other_bucket_deletes.h"
 #include "client/written_columns.h"
 #include "rpc/messages/put_kv.h"
 #include "rpc/typed.h"
@@ -71,6 +72,17 @@ Task<Result<std::unique_ptr<UpsertWriter>>> UpsertWriter::open(Connection& conne
     co_return make_error(ErrorCode::kNonPrimaryKeyTable,
                          "table {} has no primary key: it supports append, but not upsert or delete", path);
   }
+  std::shared_ptr<OtherBucketDeletes> other_deletes;
+  if (has_other_buckets(table))
+    other_deletes = std::make_shared<OtherBucketDeletes>(connection, table, options);
+  auto writer = STROM_CO_TRY(co_await start(connection, std::move(table), std::move(options), deadline));
+  writer->other_deletes_ = std::move(other_deletes);
+  co_return writer;
+}
+
+Task<Result<std::unique_ptr<UpsertWriter>>> UpsertWriter::start(Connection& connection,
+                                                                model::TableInfo table, UpsertOptions options,
+                                                                Deadline deadline) {
   WrittenColumns written = STROM_CO_TRY(WrittenColumns::make(table, options.columns));
   Plan plan{
       .router = STROM_CO_TRY(RowRouter::make(table)), .left_out = written.left_out, .protocol = nullptr};
@@ -90,11 +102,23 @@ UpsertWriter::UpsertWriter(Connection& connection, model::TableInfo table, Plan 
 Task<Status> UpsertWriter::write(format::RowValue row, ChangeType change, Deadline deadline) {
   STROM_CO_TRY(router_.check_width(row));
   for (const size_t position : left_out_) row.fields[position] = format::Value();
+  const bool deletes_twice = change == ChangeType::kDelete && other_deletes_ != nullptr;
+  if (deletes_twice && other_deletes_->is_full()) STROM_CO_TRY(co_await other_deletes_->flush(deadline));
   std::string partition = STROM_CO_TRY(router_.partition(row));
   BatchSender::Target* to = sender_.ready_target(partition);
   if (to == nullptr) to = STROM_CO_TRY(co_await sender_.target(std::move(partition), deadline));
-  const model::BucketId bucket = STROM_CO_TRY(router_.bucket(row, to->placement->bucket_count()));
-  co_return sender_.add(*to, bucket, row, change);
+  const int32_t count = to->placement->bucket_count();
+  model::BucketId bucket = STROM_CO_TRY(router_.bucket(row, count));
+  if (to_other_buckets_) bucket = STROM_CO_TRY(router_.other_bucket(row, count)).value_or(bucket);
+  STROM_CO_TRY(sender_.add(*to, bucket, row, change));
+  if (deletes_twice && STROM_CO_TRY(router_.other_bucket(row, count))) other_deletes_->add(std::move(row));
+  co_return Status();
+}
+
+Task<Status> UpsertWriter::flush(Deadline deadline) {
+  STROM_CO_TRY(co_await sender_.flush(deadline));
+  if (other_deletes_ != nullptr) STROM_CO_TRY(co_await other_deletes_->flush(deadline));
+  co_return Status();
 }
 
 Task<Status> UpsertWriter::upsert(format::RowValue row, Deadline deadline) {

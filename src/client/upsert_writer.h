@@ -45,23 +45,31 @@ class UpsertWriter {
   // Takes rows in their order, up to the first that does not fit.
   async::Task<Status> upsert_rows(std::vector<format::RowValue> rows, async::Deadline deadline);
   // Deletes the row of this key, if there is one. A row as above, of which only the primary key matters. When
-  // single columns are written, these become null, and the row goes with its last value.
+  // single columns are written, these become null, and the row goes with its last value. A row that Fluss's
+  // Python or Rust client has put into another bucket is deleted by the next flush() at the latest.
   async::Task<Status> remove(format::RowValue row, async::Deadline deadline);
   async::Task<Status> remove_rows(std::vector<format::RowValue> rows, async::Deadline deadline);
 
   // Sends what waits and returns when all that was taken before is acknowledged.
-  async::Task<Status> flush(async::Deadline deadline) { return sender_.flush(deadline); }
+  async::Task<Status> flush(async::Deadline deadline);
   // Gives up what is not acknowledged. Must run to its end before the writer goes away.
   async::Task<void> close() { return sender_.close(); }
 
  private:
   struct Plan;
+  class OtherBucketDeletes;
+  static async::Task<Result<std::unique_ptr<UpsertWriter>>> start(Connection& connection,
+                                                                  model::TableInfo table,
+                                                                  UpsertOptions options,
+                                                                  async::Deadline deadline);
   UpsertWriter(Connection& connection, model::TableInfo table, Plan plan, WriterOptions options);
   async::Task<Status> write(format::RowValue row, format::ChangeType change, async::Deadline deadline);
 
   const RowRouter router_;
   const std::vector<size_t> left_out_;  // columns that are not written
   BatchSender sender_;
+  std::shared_ptr<OtherBucketDeletes> other_deletes_;  // It is null unless the table has_other_buckets().
+  bool to_other_buckets_ = false;
 };
 
 }  // namespace strom::client

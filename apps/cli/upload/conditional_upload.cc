@@ -12,6 +12,7 @@ namespace {
 
 using async::Deadline;
 using async::Task;
+using client::KeyBuckets;
 
 // The row was parsed and looked up with the columns of `table`.
 Status check_same_table(const model::TableInfo& table, const model::TableInfo& opened) {
@@ -22,11 +23,13 @@ Status check_same_table(const model::TableInfo& table, const model::TableInfo& o
 
 Task<Result<std::optional<format::RowValue>>> stored_row(client::Connection* connection,
                                                          const model::TableInfo* table,
-                                                         const format::RowValue* row, Deadline deadline) {
+                                                         const format::RowValue* row, KeyBuckets buckets,
+                                                         Deadline deadline) {
   format::RowValue key;
   for (const std::string& name : table->schema.primary_key())
     key.fields.push_back(row->fields[table->schema.index_of(name).value()]);
-  const auto lookuper = STROM_CO_TRY(co_await client::Lookuper::open(*connection, table->path, {}, deadline));
+  const auto lookuper =
+      STROM_CO_TRY(co_await client::Lookuper::open(*connection, table->path, {.buckets = buckets}, deadline));
   auto found = co_await lookuper->lookup(std::move(key), deadline);
   co_await lookuper->close();
   STROM_CO_TRY(check_same_table(*table, lookuper->table()));
@@ -51,8 +54,9 @@ Result<bool> is_stored_already(const UploadJob& job, const model::TableInfo& tab
                                const format::RowValue& row, admin::Session& session) {
   if (!job.if_exists || job.action == "delete" || !table.properties.contains(model::kSequenceGroupsKey))
     return false;
-  const auto stored = STROM_TRY(
-      session.run([&](Deadline until) { return stored_row(&session.connection(), &table, &row, until); }));
+  const auto stored = STROM_TRY(session.run([&](Deadline until) {
+    return stored_row(&session.connection(), &table, &row, KeyBuckets::kBoth, until);
+  }));
   if (!stored) return false;
   const std::string tag = STROM_TRY(client::row_tag(table, *stored));
   if (!job.if_match.empty() && !contains(job.if_match, tag)) return false;
@@ -87,9 +91,19 @@ Result<std::optional<std::string>> write_if_matching(const UploadJob& job, const
   options.writer.short_lived = true;
   options.writer.create_partitions = job.if_absent;
   client::ConditionalChange change{std::move(row), std::nullopt, job.action == "delete"};
+  const auto stored_in = [&](KeyBuckets buckets) {
+    return session.run([&](Deadline until) {
+      return stored_row(&session.connection(), &table, &change.row, buckets, until);
+    });
+  };
+  std::optional<format::RowValue> stored;
+  if (job.if_exists) stored = STROM_TRY(stored_in(KeyBuckets::kOwn));
+  if (!stored && client::has_other_buckets(table)) {
+    stored = STROM_TRY(stored_in(KeyBuckets::kOther));
+    change.in_other_bucket = stored.has_value();
+    if (stored && job.if_absent) return Conflict("a row with this key already exists");
+  }
   if (job.if_exists) {
-    auto stored = STROM_TRY(session.run(
-        [&](Deadline until) { return stored_row(&session.connection(), &table, &change.row, until); }));
     if (!stored) return Conflict("no row has this key");
     change.expected.emplace();
     if (!job.if_match.empty()) {

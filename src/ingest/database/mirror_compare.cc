@@ -69,7 +69,7 @@ async::Task<Result<std::vector<std::optional<format::RowValue>>>> Mirror::look_u
   STROM_CO_TRY(co_await writer_->flush(worker_.deadline()));
   const model::TableInfo& target = writer_->table();
   const size_t width = columns.empty() ? schema().columns().size() : columns.size();
-  client::LookupOptions options{.columns = std::move(columns)};
+  client::LookupOptions options{.columns = std::move(columns), .buckets = client::KeyBuckets::kOwn};
   const auto lookuper = STROM_CO_TRY(co_await client::Lookuper::open(worker_.connection(), target.path,
                                                                      std::move(options), worker_.deadline()));
   auto found = co_await lookuper->lookup_all(std::move(keys), worker_.deadline());

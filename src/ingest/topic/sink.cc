@@ -80,7 +80,8 @@ bool Sink::replays(const Message& message) const {
 Task<Result<bool>> Sink::has_row(const Message& message, const Change& update) {
   // An earlier run has checked this, and may have deleted the row since.
   if (replays(message)) co_return true;
-  const client::LookupOptions options{.columns = columns_.schema().primary_key()};
+  const client::LookupOptions options{.columns = columns_.schema().primary_key(),
+                                      .buckets = client::KeyBuckets::kOwn};
   if (lookuper_ == nullptr)
     lookuper_ = STROM_CO_TRY(co_await client::Lookuper::open(worker_.connection(), rows_->table().path,
                                                              options, worker_.deadline()));

@@ -81,8 +81,14 @@ class ChangeRun {
   bool looks_first() const { return lake_has_more_ || !writer_.is_conditional(); }
 
   Status change_all() {
+    // With __bucket in its condition, a statement may mean only one of two equal rows.
+    const bool in_both = plan_.action == WritePlan::Action::kDelete &&
+                         client::has_other_buckets(plan_.table) && !looks_first() &&
+                         !reads_metadata_columns(std::get<ChangeStatement>(statement_.body));
+    if (in_both) writer_.delete_in_both_buckets();
     Conflicts conflicts(context_, statement_, control_, plan_,
-                        {options_.utc, options_.limits, !looks_first()});
+                        {options_.utc, options_.limits, !looks_first(),
+                         in_both ? client::KeyBuckets::kBoth : client::KeyBuckets::kOwn});
     const auto send = [&](TableRows rows) -> Status {
       STROM_TRY(check_versions(plan_, rows));
       return conflicts.add(STROM_TRY(writer_.write(std::move(rows))));

@@ -60,6 +60,11 @@ Status ChangeWriter::open(size_t batch_bytes) {
 
 bool ChangeWriter::is_conditional() const { return writer_->is_supported(); }
 
+void ChangeWriter::delete_in_both_buckets() {
+  STROM_CHECK(plan_.action == WritePlan::Action::kDelete && looked_up_.empty(), "expected a plain delete");
+  in_other_buckets_.emplace(control_, plan_, std::vector<size_t>(), client::KeyBuckets::kOther);
+}
+
 int64_t ChangeWriter::applied() const { return static_cast<int64_t>(writer_->totals().applied); }
 
 Task<Status> ChangeWriter::collect(Task<Status> call, TableRows* skipped) {
@@ -74,6 +79,8 @@ Result<TableRows> ChangeWriter::write(TableRows rows) {
   STROM_TRY(control_.check_running());
   CurrentRows::Found found;
   if (!looked_up_.empty()) found = STROM_TRY(current_.find_rows(rows));
+  CurrentRows::Found misrouted;
+  if (in_other_buckets_) misrouted = STROM_TRY(in_other_buckets_->find_rows(rows));
   const size_t width = plan_.table.schema.columns().size();
   std::vector<size_t> read_and_copied;  // indexes into WritePlan::read
   for (size_t i = 0; i < plan_.read.size(); ++i) {
@@ -97,6 +104,8 @@ Result<TableRows> ChangeWriter::write(TableRows rows) {
       fields[looked_up_[column]] = found[i]->fields[column];
       expected.fields.push_back(std::move(found[i]->fields[column]));
     }
+    if (!misrouted.empty() && misrouted[i])
+      changes.push_back({.row = rows[i], .expected = expected, .remove = true, .in_other_bucket = true});
     changes.push_back({std::move(rows[i]), std::move(expected), plan_.action == WritePlan::Action::kDelete});
   }
   STROM_TRY(control_.run(

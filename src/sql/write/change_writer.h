@@ -27,6 +27,9 @@ class ChangeWriter {
   bool has_overflowed() const { return has_overflowed_; }
   // False for servers without conditional writes, which apply every row.
   bool is_conditional() const;
+  // Sends each delete also to the key's other bucket, if that has the key. The leaders delete only rows with
+  // the values that the statement has read.
+  void delete_in_both_buckets();
   // Buffers rows of the table, each followed by the values of WritePlan::read. Like flush(), it returns the
   // keys of the rows that were found to be changed or deleted since the last call.
   Result<TableRows> write(TableRows rows);
@@ -44,6 +47,7 @@ class ChangeWriter {
   const WritePlan& plan_;
   std::vector<size_t> looked_up_;  // the copied columns that the query does not return
   CurrentRows current_;
+  std::optional<CurrentRows> in_other_buckets_;
   std::unique_ptr<client::ConditionalWriter> writer_;
   bool has_overflowed_ = false;
   bool flush_failed_ = false;

@@ -23,7 +23,7 @@ Conflicts::Conflicts(StatementContext& context, const ClusterStatement& statemen
       control_(control),
       plan_(plan),
       options_(options),
-      current_(control, plan, plan.read) {
+      current_(control, plan, plan.read, options.buckets) {
   const std::vector<model::Column>& columns = plan.table.schema.columns();
   std::vector<model::DataField> key;
   for (const size_t position : plan.read) columns_.push_back(columns[position]);

@@ -20,6 +20,7 @@ class Conflicts {
     bool utc = true;  // See RowConverter::make().
     StagedRows::Limits limits;
     bool may_be_misrouted = true;  // Nothing has shown yet that the keys were in their own buckets.
+    client::KeyBuckets buckets = client::KeyBuckets::kOwn;  // The changes are sent to these.
   };
   // Takes rows as ChangeWriter::write() does. It may call add().
   using Send = std::function<Status(TableRows)>;

@@ -3,7 +3,6 @@
 #include <map>
 
 #include "base/display_text.h"
-#include "client/lookuper.h"
 #include "client/table_keys.h"
 #include "sql/query_errors.h"
 
@@ -20,8 +19,9 @@ RowValue key_of(const WritePlan& plan, const RowValue& row) {
   return key;
 }
 
-CurrentRows::CurrentRows(const WriteControl& control, const WritePlan& plan, std::vector<size_t> columns)
-    : control_(control), plan_(plan), columns_(std::move(columns)) {}
+CurrentRows::CurrentRows(const WriteControl& control, const WritePlan& plan, std::vector<size_t> columns,
+                         client::KeyBuckets buckets)
+    : control_(control), plan_(plan), columns_(std::move(columns)), buckets_(buckets) {}
 
 CurrentRows::~CurrentRows() {
   if (lookuper_ != nullptr)
@@ -30,7 +30,7 @@ CurrentRows::~CurrentRows() {
 
 Task<Status> CurrentRows::open(Deadline deadline) {
   const model::TableInfo& table = plan_.table;
-  client::LookupOptions options;
+  client::LookupOptions options{.buckets = buckets_};
   for (const size_t position : columns_) options.columns.push_back(table.schema.columns()[position].name);
   for (const size_t position : plan_.key) options.columns.push_back(table.schema.columns()[position].name);
   lookuper_ = STROM_CO_TRY(
@@ -73,7 +73,7 @@ Task<Status> CurrentRows::search_buckets(TableRows keys, Deadline deadline) {
     co_return make_error(
         kQueryInvalid,
         "the key {} of {} is misrouted: another client hashed it to the wrong bucket; delete "
-        "it with that client",
+        "it by its key, or with that client, and write it again",
         excerpt(format::debug_text(suspects[i])), plan_.table.path);
   }
   co_return Status();

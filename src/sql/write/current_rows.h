@@ -5,12 +5,9 @@
 #include <memory>
 #include <optional>
 
+#include "client/lookuper.h"
 #include "sql/write/row_converter.h"
 #include "sql/write/write_control.h"
-
-namespace strom::client {
-class Lookuper;
-}
 
 namespace strom::sql {
 
@@ -23,7 +20,8 @@ class CurrentRows {
 
   // A found row has the columns at these positions, and then those of the key. `control` and `plan` outlive
   // the object, which looks nothing up until a call needs it.
-  CurrentRows(const WriteControl& control, const WritePlan& plan, std::vector<size_t> columns);
+  CurrentRows(const WriteControl& control, const WritePlan& plan, std::vector<size_t> columns,
+              client::KeyBuckets buckets = client::KeyBuckets::kOwn);
   ~CurrentRows();
 
   Result<Found> find(TableRows keys);
@@ -41,6 +39,7 @@ class CurrentRows {
   const WriteControl& control_;
   const WritePlan& plan_;
   const std::vector<size_t> columns_;
+  const client::KeyBuckets buckets_;
   std::unique_ptr<client::Lookuper> lookuper_;
 };
 
