@@ -1,7 +1,7 @@
 #include "ingest/database/column_links.h"
 
 #include "ingest/database/conversion.h"
-#include "ingest/database/exclusions.h"
+#include "ingest/exclusions.h"
 #include "ingest/names.h"
 #include "model/names.h"
 #include "model/schema_mapping.h"

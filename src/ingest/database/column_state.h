@@ -3,7 +3,7 @@
 #pragma once
 
 #include "ingest/database/column_links.h"
-#include "ingest/database/exclusions.h"
+#include "ingest/exclusions.h"
 #include "model/json.h"
 
 namespace strom::ingest::database {

@@ -4,8 +4,8 @@
 
 #include "base/display_text.h"
 #include "ingest/database/conversion.h"
-#include "ingest/database/exclusions.h"
 #include "ingest/database/key_types.h"
+#include "ingest/exclusions.h"
 #include "model/names.h"
 #include "model/schema_mapping.h"
 #include "text/value_text.h"

@@ -1,11 +1,11 @@
-#include "ingest/database/exclusions.h"
+#include "ingest/exclusions.h"
 
 #include <algorithm>
 
 #include "base/crc32c.h"
 #include "base/strings.h"
 
-namespace strom::ingest::database {
+namespace strom::ingest {
 
 namespace {
 
@@ -301,4 +301,4 @@ bool Exclusions::hides(const SourceTable& logged, size_t column, const SourceTab
   return find(logged.columns[column].name) != nullptr || std::ranges::any_of(hidden, may_be);
 }
 
-}  // namespace strom::ingest::database
+}  // namespace strom::ingest

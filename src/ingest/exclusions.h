@@ -7,7 +7,7 @@
 #include "ingest/source.h"
 #include "model/pipeline_rules.h"
 
-namespace strom::ingest::database {
+namespace strom::ingest {
 
 struct HiddenColumn {
   std::string name;
@@ -62,4 +62,4 @@ inline model::RuleTable in_rules(const SourceName& name) { return {name.schema, 
 // Whether a rule has no wildcard.
 bool names_one_column(const model::TableRule& rule);
 
-}  // namespace strom::ingest::database
+}  // namespace strom::ingest
