@@ -1,6 +1,7 @@
 #include "ingest/excluded_tables.h"
 
 #include <algorithm>
+#include <charconv>
 
 #include <fmt/ranges.h>
 
@@ -13,6 +14,8 @@ namespace {
 
 // A source that rotates excluded tables must not fill the checkpoint with their names.
 constexpr size_t kMaxRotatedNames = 1000;
+// This entry of Record::ids stands for the tables that did not fit.
+constexpr const char* kOtherIds = "*";
 
 constexpr std::string_view kWorkWords =
     " BACKUP BAK BUILD COPY DBT DEL GHO IMPORT LHMA LHMN LOAD MIGRATION NEW NEXT OLD OSC PARTITIONED PGOSC"
@@ -109,14 +112,28 @@ bool is_first_build(const model::Pipeline& pipeline, const SourceName& shadow, c
          is_named_after(shadow.table, name.table, /*is_work=*/true);
 }
 
+int64_t numeric_id(const ListedTable& table) {
+  int64_t id = 0;
+  std::from_chars(table.id.data(), table.id.data() + table.id.size(), id);
+  return id;
+}
+
 }  // namespace
 
 ExcludedTables::ExcludedTables(const model::Pipeline& pipeline, std::vector<model::PipelineTable> owned,
                                Record record)
-    : pipeline_(pipeline), owned_(std::move(owned)), record_(in_use() ? std::move(record) : Record()) {
+    : pipeline_(pipeline),
+      owned_(std::move(owned)),
+      columns_(model::PipelineRules::of(pipeline), std::exchange(record.columns, {})),
+      record_(in_use() ? std::move(record) : Record()) {
   const auto is_released = [this](const auto& entry) { return !excludes(entry.second); };
   std::erase_if(record_.names, is_released);
   std::erase_if(record_.ids, is_released);
+}
+
+void ExcludedTables::add_mirrored(const SourceName& name, const std::optional<std::string>& id) {
+  mirrored_.insert(name);
+  columns_.add_mirrored(name, id);
 }
 
 bool ExcludedTables::excludes(const SourceName& name) const {
@@ -150,7 +167,37 @@ void ExcludedTables::withhold(const SourceName& name, const SourceName& origin) 
   record_.names[name.to_string()] = origin;
 }
 
+// A table such as orders_p2024 was built to become a partition of `orders`.
+void ExcludedTables::withhold_partitioned(const SourceName& name, const SourceName& origin) {
+  const bool is_named_for_it =
+      origin.table.starts_with(name.table) &&
+      trim(std::string_view(origin.table).substr(name.table.size()), "_0123456789pyqmwd").empty() &&
+      origin.table.find_first_of("0123456789", name.table.size()) != std::string::npos;
+  if (!is_named_for_it) withhold(name, origin);
+}
+
+void ExcludedTables::withhold_new(const std::set<SourceName>& existing, const SourceName& absent) {
+  for (const SourceName& name : existing) {
+    if (is_new(name) && !origin(name)) withhold(name, absent);
+  }
+}
+
+void ExcludedTables::drop(const SourceName& name) {
+  columns_.drop_table(name);
+  if (name.table.empty())
+    std::erase_if(record_.ids, [&](const auto& entry) { return entry.first.starts_with(name.to_string()); });
+  record_.ids.erase(name.to_string());
+  if (origin(name) && departed_.size() < kMaxIds) departed_.insert(name);
+}
+
+void ExcludedTables::share_rows(const SourceName& from, const SourceName& to) {
+  columns_.share_rows(from, to);
+  if (const std::optional<SourceName> excluded = origin(from)) withhold_partitioned(to, *excluded);
+}
+
 void ExcludedTables::rename(const SourceName& from, const SourceName& to) {
+  columns_.rename_table(from, to);
+  if (from != to) drop(from);
   if (const std::optional<SourceName> excluded = origin(from)) {
     if (excludes(from)) record_.names.erase(from.to_string());
     return withhold(to, *excluded);
@@ -159,15 +206,40 @@ void ExcludedTables::rename(const SourceName& from, const SourceName& to) {
   if (mirrored_.contains(from)) record_.names.erase(to.to_string());
 }
 
+void ExcludedTables::classify(std::vector<ListedTable>& tables) const {
+  for (ListedTable& table : tables) {
+    table.is_selected = !table.root && selects_table(pipeline_, table.name);
+    table.was_created = record_.progress.newest_id != 0 && numeric_id(table) > record_.progress.newest_id;
+    table.is_new = table.was_created || (table.is_selected ? is_new(table.name) : record_.progress.has_gap);
+  }
+}
+
+void ExcludedTables::follow_names(const std::set<SourceName>& existing) {
+  std::map<std::string, SourceName> absent = std::exchange(record_.ids, {});
+  for (const SourceName& name : existing) absent.erase(name.to_string());
+  for (const auto& [name, excluded] : absent) {
+    if (!is_excluded_as_work(pipeline_, excluded)) withhold_new(existing, excluded);
+  }
+  close_gap(existing);
+  for (const SourceName& name : existing) {
+    if (const auto excluded = origin(name);
+        excluded && !departed_.contains(name) && record_.ids.size() < kMaxIds)
+      record_.ids[name.to_string()] = *excluded;
+  }
+  departed_.clear();
+}
+
 void ExcludedTables::follow_ids(const std::string& server, const std::vector<ListedTable>& tables) {
   std::map<std::string, SourceName> earlier = std::exchange(record_.ids, {});
-  if (const std::string former = std::exchange(progress().server, server);
-      !former.empty() && former != server) {
+  const std::string former = std::exchange(progress().server, server);
+  const bool has_moved = !former.empty() && former != server;
+  if (has_moved) {
     earlier.clear();
     progress().has_gap = true;
   }
   std::set<SourceName> existing;
   for (const ListedTable& table : tables) {
+    if (table.root) continue;
     existing.insert(table.name);
     if (excludes(table.name) && !progress().has_gap) record_.names.erase(table.name.to_string());
     const SourceName first{table.name.schema, table.created_as};
@@ -175,13 +247,25 @@ void ExcludedTables::follow_ids(const std::string& server, const std::vector<Lis
       withhold(table.name, known->second);
     } else if (!first.table.empty() && excludes(first) && is_new(table.name)) {
       withhold(table.name, first);
+    } else if (earlier.contains(kOtherIds) && !table.was_created && is_new(table.name)) {
+      withhold(table.name, earlier.at(kOtherIds));
     }
   }
-  close_gap(existing);
   for (const ListedTable& table : tables) {
-    if (const auto excluded = origin(table.name); excluded && record_.ids.size() < kMaxIds)
-      record_.ids[table.id] = *excluded;
+    if (table.root && earlier.contains(table.id) && !origin(*table.root))
+      withhold_partitioned(*table.root, earlier.at(table.id));
   }
+  close_gap(existing);
+  progress().newest_id = 1;
+  for (const ListedTable& table : tables) {
+    progress().newest_id = std::max(progress().newest_id, numeric_id(table));
+    if (const auto excluded = origin(table.root.value_or(table.name)))
+      record_.ids[record_.ids.size() < kMaxIds ? table.id : kOtherIds] = *excluded;
+  }
+  for (const auto& [name, entry] : columns_.entries()) {
+    if (!existing.contains(name)) columns_.drop_table(name);
+  }
+  columns_.follow(tables, has_moved);
 }
 
 void ExcludedTables::close_gap(const std::set<SourceName>& existing) {
@@ -195,9 +279,7 @@ void ExcludedTables::close_gap(const std::set<SourceName>& existing) {
       return matches_pattern(pattern, name) || matches_pattern(pattern, origin(name).value_or(name));
     };
     if (absent.table.contains('*') || std::ranges::any_of(existing, matches)) continue;
-    for (const SourceName& name : existing) {
-      if (is_new(name) && !origin(name)) withhold(name, absent);
-    }
+    withhold_new(existing, absent);
   }
 }
 

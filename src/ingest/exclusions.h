@@ -4,6 +4,8 @@
 // docs/formats/pipelines.md.
 #pragma once
 
+#include <set>
+
 #include "ingest/source.h"
 #include "model/pipeline_rules.h"
 
@@ -27,14 +29,21 @@ struct Exclusions {
   std::vector<HiddenColumn> hidden = {};  // Dropped columns stay, and so do earlier names without IDs.
   // These describe the table at the last follow(), if anything is hidden.
   std::string table_id = {};
-  std::vector<uint32_t> layout = {};  // a hash of each column's name
-  std::string unmatched = {};         // a rule whose column was never seen; only the key is mirrored
+  std::vector<uint32_t> layout = {};       // a hash of each column's name
+  std::string unmatched = {};              // a rule whose column was never seen; only the key is mirrored
+  std::set<SourceName> former_names = {};  // The rules for these names of the table still apply.
 
-  // Applies new rules to the columns that a target has, which the source may have renamed since.
-  void recall(const SourceTable& mirrored, const model::PipelineRules& rules);
-  // Takes each description from the catalog. Returns whether a hidden column has become visible.
-  bool follow(const SourceTable& table, const model::PipelineRules& rules);
-  // Takes the renames of one statement. Repeating them reveals no excluded column.
+  // Applies new rules to the columns that a target has, which the source may have renamed since. Returns
+  // whether that hides further columns.
+  bool recall(const SourceTable& mirrored, const model::PipelineRules& rules);
+  // Takes each description from the catalog. Returns whether a hidden column has become visible. After a gap,
+  // renames may have been missed.
+  bool follow(const SourceTable& table, const model::PipelineRules& rules, bool after_gap = false);
+  // Does the same, but leaves all suspicion to `known`, which has followed this description.
+  bool follow(const SourceTable& table, const model::PipelineRules& rules, Exclusions known);
+  // Also hides what `other` hides.
+  void merge(const Exclusions& other);
+  // Takes the renames of one statement, before the description that shows them.
   void rename(const SourceName& table, const std::vector<ColumnRename>& renames,
               const model::PipelineRules& rules);
   // Takes a definition from the log, which may have an excluded column that no catalog reading has shown.
@@ -47,6 +56,10 @@ struct Exclusions {
   // Whether a new table may be this one under another name, or a copy of it. If it is `related`, as by its
   // name, it needs only a hidden column or most of the columns, and otherwise all.
   bool resembles(const SourceTable& table, bool related) const;
+  // Whether nothing is hidden, or the table has the expected columns.
+  bool has_layout(const SourceTable& table) const;
+  // Whether the rule matches the table's present name or a former one.
+  bool is_subject_to(const model::TableRule& rule, const SourceName& name) const;
   // Whether the rule's column has existed in the table.
   bool has_seen(const model::TableRule& rule) const;
   const HiddenColumn* find(std::string_view name) const;

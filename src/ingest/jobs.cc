@@ -45,11 +45,12 @@ async::Task<Result<model::IngestJobResult>> check_any_source(Worker& worker) {
   auto checked = co_await worker.blocking([&worker, &excluded]() -> Result<database::CheckedSource> {
     std::set<SourceName> existing;
     const auto source = STROM_TRY(open_database(worker, excluded, &existing));
-    return database::check_source(*source, worker.pipeline(), worker.checkpoint(), existing);
+    return database::check_source(*source, worker.pipeline(), worker.checkpoint(), existing,
+                                  excluded.columns());
   });
   if (!checked.ok()) co_return checked.error();
   model::IngestJobResult result = STROM_CO_TRY(co_await database::plan_tables(worker, *std::move(checked)));
-  // An excluded table may be renamed before the first worker runs.
+  // An excluded table or column may be renamed before the first worker runs.
   if (excluded.in_use() && worker.checkpoint().tables.empty()) {
     const database::State first{.source = {}, .tables = {}, .excluded = excluded.record()};
     result.state = first.to_json();

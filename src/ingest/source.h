@@ -59,6 +59,8 @@ struct SourceColumn {
 struct ColumnRename {
   std::string from;
   std::string to;
+
+  friend bool operator==(const ColumnRename&, const ColumnRename&) = default;
 };
 
 // A source takes the key that the pipeline names for a table, else its primary key, else a unique key whose

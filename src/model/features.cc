@@ -7,6 +7,7 @@
 #include "model/json.h"
 #include "model/lake_layout.h"
 #include "model/mirror.h"
+#include "model/pipeline_rules.h"
 #include "model/table_index.h"
 
 namespace strom::model {
@@ -21,7 +22,7 @@ const Features& supported_features() {
       std::string(feature::kSequenceGroups),    std::string(feature::kSecondaryIndexes),
       std::string(feature::kKafkaTransactions), std::string(feature::kKafkaAcls),
       std::string(feature::kRegistryMetadata),  std::string(feature::kKafkaTimestamps),
-      std::string(feature::kMirrors),
+      std::string(feature::kMirrors),           std::string(feature::kIngestColumnLists),
   };
   return features;
 }

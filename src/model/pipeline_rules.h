@@ -19,11 +19,18 @@ inline constexpr std::string_view kVerifyEvery = "verify-every";  // off, or a d
 inline constexpr std::string_view kKey = "key";                         // TABLE=COLUMN[,COLUMN...]
 inline constexpr std::string_view kAppendOnly = "append-only";          // TABLE
 inline constexpr std::string_view kExcludeColumns = "exclude-columns";  // TABLE.COLUMN
+inline constexpr std::string_view kIncludeColumns = "include-columns";  // TABLE.COLUMN
 inline constexpr std::string_view kColumnType = "column-type";          // TABLE.COLUMN=TYPE
 inline constexpr std::string_view kNullBadValues = "null-bad-values";   // TABLE.COLUMN
 
-inline constexpr std::array kTableRules = {kKey, kAppendOnly, kExcludeColumns, kColumnType, kNullBadValues};
+inline constexpr std::array kTableRules = {kKey,        kAppendOnly,   kExcludeColumns, kIncludeColumns,
+                                           kColumnType, kNullBadValues};
 }  // namespace pipeline_setting
+
+namespace feature {
+// A pipeline may have --include-columns, without which an older worker would mirror every column.
+inline constexpr std::string_view kIngestColumnLists = "ingest-column-lists";
+}  // namespace feature
 
 inline constexpr size_t kMaxPipelineRules = 2000;
 inline constexpr size_t kMaxPipelineRuleBytes = 1000;
@@ -56,6 +63,11 @@ struct TableRule {
 
   bool matches(RuleTable name) const { return matches_table_pattern(table, name); }
   bool matches(RuleTable name, std::string_view column_name) const;
+  bool matches_column(std::string_view name) const;
+  // Whether the rule keeps columns out of their target.
+  bool limits_columns() const {
+    return flag == pipeline_setting::kExcludeColumns || flag == pipeline_setting::kIncludeColumns;
+  }
 
   // Fails with kInvalidConfig.
   static Result<TableRule> parse(std::string_view flag, std::string_view text);
@@ -76,6 +88,7 @@ struct PipelineRules {
   // Returns the columns that --key names, or none.
   std::vector<std::string> key(RuleTable name) const;
   bool append_only(RuleTable name) const;
+  // Whether --exclude-columns names the column, or --include-columns names only others of its table.
   bool excludes(RuleTable name, std::string_view column) const;
   std::optional<DataType> column_type(RuleTable name, std::string_view column) const;
   // This is also true under --on-bad-value null.

@@ -25,6 +25,8 @@ constexpr auto kRuleFlags = std::to_array<RuleFlag>({
     {setting::kAppendOnly, "TABLE",
      "Table whose inserts go to a log table, so it needs no key; may be repeated.", true},
     {setting::kExcludeColumns, "TABLE.COLUMN", "Column whose values are left out; may be repeated.", true},
+    {setting::kIncludeColumns, "TABLE.COLUMN",
+     "Column to mirror, which leaves out the unlisted columns of its table; may be repeated.", true},
     {setting::kColumnType, "TABLE.COLUMN=TYPE",
      "Type of a column in its target, such as 'fees.amount=DECIMAL(38,15)'; may be repeated."},
     {setting::kNullBadValues, "TABLE.COLUMN",
@@ -92,15 +94,16 @@ Status apply_rule_flags(const RuleFlags& flags, model::Pipeline& pipeline) {
 }
 
 Status check_has_exclusions(const RuleFlags& flags, const model::Pipeline& existing) {
-  const RuleFlag& flag = *std::ranges::find(kRuleFlags, setting::kExcludeColumns, &RuleFlag::key);
   std::vector<TableRule> rules = STROM_TRY(model::PipelineRules::parse(existing)).rules;
   const size_t known = rules.size();
-  for (const std::string& text : flags.added.at(flag.key)) STROM_TRY(add_rules(flag, text, rules));
+  for (const RuleFlag& flag : kRuleFlags) {
+    if (flag.key != setting::kExcludeColumns && flag.key != setting::kIncludeColumns) continue;
+    for (const std::string& text : flags.added.at(flag.key)) STROM_TRY(add_rules(flag, text, rules));
+  }
   if (rules.size() == known) return {};
-  return make_error(
-      ErrorCode::kInvalidConfig,
-      "pipeline {0} already exists without --exclude-columns {1}; add it with `strom ingest alter {0}`",
-      existing.name, rules[known].text);
+  return make_error(ErrorCode::kInvalidConfig,
+                    "pipeline {0} already exists without --{2} {1}; add it with `strom ingest alter {0}`",
+                    existing.name, rules[known].text, rules[known].flag);
 }
 
 }  // namespace strom::app

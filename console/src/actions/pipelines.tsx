@@ -43,6 +43,7 @@ function CreateForm({ onClose }: { onClose: () => void }) {
     name: "",
     from: "",
     include: "",
+    columns: "",
     database: "",
     file: "",
     format: "json",
@@ -59,11 +60,15 @@ function CreateForm({ onClose }: { onClose: () => void }) {
   const topics = readsTopics(from);
   const mode = draft.mode === "mirror" && !from ? "append" : draft.mode;
   const mirrorsTopics = topics && mode === "mirror";
+  const readsDatabase = !topics && !from.startsWith("fluss:");
   const run = async () => {
+    // A comma between double quotes is part of a name.
+    const columns = draft.columns.trim().replace(/("[^"]*")|\s*,\s*/g, (_, quoted?: string) => quoted ?? "\n");
     const patterns = (topics ? [include] : include.split(",")).map((pattern) => pattern.trim()).filter(Boolean);
     const settings = {
       ...(topics && (mirrorsTopics ? { mode, ...(groups && { groups }), ...(registry && { registry }) } : { format, mode })),
       ...(from && file && { "password-file": file }),
+      ...(readsDatabase && columns && { "include-columns": columns }),
     };
     const body = { name, from, database: (!mirrorsTopics && database) || undefined, include: patterns, settings };
     const { warnings } = await send<Warned>("POST", apiUrl(["pipelines"]), body);
@@ -85,6 +90,13 @@ function CreateForm({ onClose }: { onClose: () => void }) {
         hint={topics ? "A regular expression." : "Comma-separated, such as public.*. Leave it empty for all."}
         {...field("include")}
       />
+      {readsDatabase && (
+        <TextField
+          label="Allowed columns"
+          hint="Comma-separated, such as users.id, users.name. A table that is named here gets no other column."
+          {...field("columns")}
+        />
+      )}
       {topics && <Select label="Mode" choices={from ? [...MODES, MIRROR_MODE] : MODES} {...field("mode")} value={mode} />}
       {topics && !mirrorsTopics && <Select label="Format" choices={FORMATS} {...field("format")} />}
       {mirrorsTopics && (

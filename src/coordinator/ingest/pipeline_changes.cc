@@ -8,6 +8,7 @@
 #include "coordinator/ingest/repair_rules.h"
 #include "coordinator/ingest/rules.h"
 #include "coordinator/ingest/targets.h"
+#include "model/pipeline_rules.h"
 
 namespace strom::coordinator {
 
@@ -193,6 +194,8 @@ Task<Result<IngestJobResult>> Pipelines::prepare(Pipeline& pipeline, const model
   if (pipeline.mirrors())
     STROM_CO_TRY(co_await require_mirror_feature(context_.coordinator, pipeline.reads_topics()));
   STROM_CO_TRY(co_await require_feature(context_.coordinator, model::feature::kIngest));
+  if (pipeline.settings.contains(model::pipeline_setting::kIncludeColumns))
+    STROM_CO_TRY(co_await require_feature(context_.coordinator, model::feature::kIngestColumnLists));
   if (!needs_repair_feature(pipeline)) co_return found;
   const Status repairs = co_await require_feature(context_.coordinator, model::feature::kIngestRepair);
   if (repairs.ok()) co_return found;
@@ -254,6 +257,8 @@ Task<Result<IngestJobResult>> Pipelines::alter(PipelineRunner& runner, model::Pi
     found.notices = departure_notices(next, runner.checkpoint().tables, found);
   }
   if (change.dry_run) co_return found;
+  if (next.settings.contains(model::pipeline_setting::kIncludeColumns))
+    STROM_CO_TRY(co_await require_feature(context_.coordinator, model::feature::kIngestColumnLists));
   if (needs_repair_feature(next))
     STROM_CO_TRY(co_await require_feature(context_.coordinator, model::feature::kIngestRepair));
   if (current.source() == model::PipelineSource::kPostgres && current.from != next.from) {

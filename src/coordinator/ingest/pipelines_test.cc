@@ -206,6 +206,25 @@ TEST_F(PipelinesTest, NoRuleIsStoredWhileAnOlderCoordinatorCouldTakeOver) {
               (model::Properties{{"repair", "auto"}, {"on-truncate", "delete"}}));
 }
 
+TEST_F(PipelinesTest, NoOlderProcessIgnoresAListOfAllowedColumns) {
+  const std::string standby = model::node_paths::coordinator_id("old");
+  const model::CoordinatorAddress address{"old", {{"FLUSS", "standby", 9123}}};
+  change_at_once(metastore::Operation::put(
+      standby,
+      to_buffer(model::FeatureList{model::Features{"ingest", "ingest-repair"}}.added_to(address.to_json()))));
+  ASSERT_TRUE(change(PipelineAction::kCreate, "a"));
+  const model::Pipeline listed{"b", "postgres://h/d", "db", {}, {}, {{"include-columns", "t.c"}}};
+  EXPECT_EQ(run(pipelines_->change({PipelineAction::kCreate, listed})).code(),
+            ErrorCode::kUnsupportedVersion);
+  EXPECT_EQ(alter(listed.settings).code(), ErrorCode::kUnsupportedVersion);
+
+  change_at_once(metastore::Operation::remove(standby));
+  ASSERT_TRUE(alter(listed.settings).ok());
+  EXPECT_FALSE(alter({}).ok());
+  EXPECT_TRUE(alter({}, {.knows_rules = false}).ok());
+  EXPECT_TRUE(port_.workers.at("a").to_json().contains(R"("format":4)"));
+}
+
 TEST_F(PipelinesTest, AnExclusionEndsOnlyOnPurpose) {
   ASSERT_TRUE(change(PipelineAction::kCreate, "a"));
   ASSERT_TRUE(alter({{"exclude-columns", "t.c"}}).ok());

@@ -44,15 +44,18 @@ Result<model::Properties> altered_settings(const Pipeline& current, const model:
     }
     return settings;
   }
-  const std::string* before = current.settings.find(setting::kExcludeColumns);
-  if (before == nullptr || change.force) return settings;
-  const std::string after = change.pipeline.setting(setting::kExcludeColumns);
-  const std::vector<std::string_view> kept = split(after, '\n');
-  for (const std::string_view rule : split(*before, '\n')) {
-    if (contains(kept, rule)) continue;
-    return make_error(ErrorCode::kInvalidConfig,
-                      "the change would end the exclusion of {} from pipeline {}; use --remove-rule for that",
-                      excerpt(rule), current.name);
+  for (const std::string_view flag : {setting::kExcludeColumns, setting::kIncludeColumns}) {
+    const std::string* before = current.settings.find(flag);
+    if (before == nullptr || change.force) continue;
+    const std::string after = change.pipeline.setting(flag);
+    const std::vector<std::string_view> kept = split(after, '\n');
+    for (const std::string_view rule : split(*before, '\n')) {
+      if (contains(kept, rule)) continue;
+      return make_error(
+          ErrorCode::kInvalidConfig, "the change would {} {} from pipeline {}; use --remove-rule for that",
+          flag == setting::kExcludeColumns ? "end the exclusion of" : "remove --include-columns",
+          excerpt(rule), current.name);
+    }
   }
   return settings;
 }

@@ -73,16 +73,24 @@ void check_excluded_tables(CheckedSource& checked, const model::Pipeline& pipeli
 }
 
 // A rule that has applied before is no typo, even if its table is gone.
-bool excludes_from_unknown_table(const model::TableRule& rule, const std::set<SourceName>& existing,
-                                 const State& stored) {
-  return rule.flag == model::pipeline_setting::kExcludeColumns && names_one_column(rule) &&
-         std::ranges::none_of(existing,
-                              [&](const SourceName& name) { return rule.matches(in_rules(name)); }) &&
+bool limits_unknown_table(const model::TableRule& rule, const std::set<SourceName>& existing,
+                          const State& stored, const ExcludedColumns& excluded) {
+  const auto matches = [&](const SourceName& name) { return rule.matches(in_rules(name)); };
+  return rule.limits_columns() && !rule.table.contains('*') && !excluded.knows_table(rule) &&
+         std::ranges::none_of(existing, matches) &&
          std::ranges::none_of(
              stored.tables, [&](const TableState& table) { return table.columns.exclusions.has_seen(rule); });
 }
 
 void check_exposed_column(CheckedSource& checked, model::TableRule rule, const model::PipelineRules& rules) {
+  if (rule.flag == model::pipeline_setting::kIncludeColumns) {
+    checked.problems.add(
+        {fmt::format("--include-columns '{}' names no table; correct or remove the rule, or for a future "
+                     "table, end the table's name with *",
+                     rule.text)});
+    return;
+  }
+  if (!names_one_column(rule)) return;
   rule.table = "*";
   for (const SourceTable& table : checked.tables) {
     for (const SourceColumn& column : table.columns) {
@@ -99,12 +107,13 @@ void check_exposed_column(CheckedSource& checked, model::TableRule rule, const m
   }
 }
 
-void apply_column_rules(CheckedSource& checked, const model::PipelineRules& rules, const State& stored) {
+void apply_column_rules(CheckedSource& checked, const model::PipelineRules& rules, const State& stored,
+                        const ExcludedColumns& excluded) {
   for (const SourceTable& table : checked.tables) {
     for (const SourceColumn& column : table.columns)
       checked.excluded_columns[table.name].push_back(column.name);
   }
-  add_findings(checked, check_column_rules(checked.tables, rules, stored));
+  add_findings(checked, check_column_rules(checked.tables, rules, stored, excluded));
   for (const SourceTable& table : checked.tables) {
     for (const SourceColumn& column : table.columns)
       std::erase(checked.excluded_columns[table.name], column.name);
@@ -115,7 +124,7 @@ void apply_column_rules(CheckedSource& checked, const model::PipelineRules& rule
 
 Result<CheckedSource> check_source(Source& source, const model::Pipeline& pipeline,
                                    const model::PipelineCheckpoint& checkpoint,
-                                   const std::set<SourceName>& existing) {
+                                   const std::set<SourceName>& existing, const ExcludedColumns& excluded) {
   const model::SourceUrl url = STROM_TRY(model::SourceUrl::parse(pipeline.from));
   const model::PipelineRules rules = model::PipelineRules::of(pipeline);
   State stored = STROM_TRY(State::parse_json(checkpoint.state));
@@ -142,9 +151,9 @@ Result<CheckedSource> check_source(Source& source, const model::Pipeline& pipeli
   check_patterns(checked, pipeline, rules);
   check_excluded_tables(checked, pipeline, existing, stored);
   for (const model::TableRule& rule : rules.rules) {
-    if (excludes_from_unknown_table(rule, existing, stored)) check_exposed_column(checked, rule, rules);
+    if (limits_unknown_table(rule, existing, stored, excluded)) check_exposed_column(checked, rule, rules);
   }
-  apply_column_rules(checked, rules, stored);
+  apply_column_rules(checked, rules, stored, excluded);
   if (!checked.problems.empty()) return checked;
   const bool confined = url.kind == model::PipelineSource::kMySql && !url.database.empty();
   STROM_TRY(check_same_source(source, pipeline, confined ? checked.tables.front().name.schema : "",

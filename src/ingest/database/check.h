@@ -5,7 +5,7 @@
 #include <map>
 #include <set>
 
-#include "ingest/source.h"
+#include "ingest/excluded_columns.h"
 #include "model/problem_list.h"
 
 namespace strom::ingest::database {
@@ -24,7 +24,7 @@ struct CheckedSource {
 // each table that it sees to `existing`, selected or not.
 Result<CheckedSource> check_source(Source& source, const model::Pipeline& pipeline,
                                    const model::PipelineCheckpoint& checkpoint,
-                                   const std::set<SourceName>& existing);
+                                   const std::set<SourceName>& existing, const ExcludedColumns& excluded);
 
 model::SourceWarning skipped_warning(const SourceTable& table);
 

@@ -42,14 +42,17 @@ bool has_column_for(const model::TableRule& rule, const SourceTable& table) {
 }
 
 void check_column_rule(const model::TableRule& rule, const std::vector<SourceTable>& tables,
-                       const State& stored, SourceFindings& findings) {
+                       const State& stored, const ExcludedColumns& excluded, SourceFindings& findings) {
   bool matched = false;
   for (const SourceTable& table : tables) {
-    if (!rule.matches(in_rules(table.name))) continue;
-    const auto known = std::ranges::find(stored.tables, table.name, &TableState::name);
-    const bool is_new = known == stored.tables.end();
+    if (!rule.matches(in_rules(table.name))) {
+      const auto entry = excluded.entries().find(table.name);
+      matched = matched || (rule.limits_columns() && entry != excluded.entries().end() &&
+                            entry->second.exclusions.is_subject_to(rule, table.name));
+      continue;
+    }
     const bool excludes = rule.flag == model::pipeline_setting::kExcludeColumns;
-    if (has_column_for(rule, table) || (excludes && !is_new && known->columns.exclusions.has_seen(rule))) {
+    if (has_column_for(rule, table) || (excludes && excluded.of(table).has_seen(rule))) {
       matched = true;
     } else if (names_one_column(rule) && (excludes || stored.tables.empty()) && !table.columns.empty()) {
       constexpr size_t kMaxListBytes = 300;
@@ -74,15 +77,15 @@ std::string column_argument(const SourceName& table, std::string_view column, st
 }
 
 SourceFindings check_column_rules(std::vector<SourceTable>& tables, const model::PipelineRules& rules,
-                                  const State& stored) {
+                                  const State& stored, const ExcludedColumns& excluded) {
   SourceFindings findings;
   for (const model::TableRule& rule : rules.rules) {
-    if (!rule.column.empty()) check_column_rule(rule, tables, stored, findings);
+    if (!rule.column.empty()) check_column_rule(rule, tables, stored, excluded, findings);
   }
   for (SourceTable& table : tables) {
     const auto known = std::ranges::find(stored.tables, table.name, &TableState::name);
     Exclusions exclusions = known == stored.tables.end() ? Exclusions() : known->columns.exclusions;
-    exclusions.follow(table, rules);
+    exclusions.follow(table, rules, excluded.of(table));
     const std::string problem = table.problem;
     table = exclusions.visible(std::move(table));
     if (table.problem != problem) findings.problems.push_back(std::exchange(table.problem, problem));

@@ -5,10 +5,10 @@
 
 namespace strom::ingest::database {
 
-// Checks --exclude-columns, --column-type and --null-bad-values against the catalog, and removes the excluded
+// Checks the rules for columns against the catalog, and removes the excluded
 // columns from `tables`. A rule may outlive its column.
 SourceFindings check_column_rules(std::vector<SourceTable>& tables, const model::PipelineRules& rules,
-                                  const State& stored);
+                                  const State& stored, const ExcludedColumns& excluded);
 // Names each number that becomes a string, and each column that gets another name.
 std::vector<model::SourceWarning> column_notes(const SourceTable& table, const model::PipelineRules& rules);
 // Names each column that is left out although no rule names it, and each type that cannot be given.

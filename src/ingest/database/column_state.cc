@@ -98,6 +98,9 @@ void ColumnState::settle(const SourceTable& catalog) {
 void ColumnState::write(model::Json& json, const SourceName& table) const {
   if (links.target_id >= 0) json["links"] = links_json(links);
   if (!exclusions.unmatched.empty()) json["unmatched"] = exclusions.unmatched;
+  for (const SourceName& name : exclusions.former_names) {
+    for (const std::string& part : {name.schema, name.table}) json["former"].push_back(part);
+  }
   if (exclusions.hidden.empty()) return;
   for (const HiddenColumn& column : exclusions.hidden) json["hidden"].push_back(hidden_json(column, table));
   json["hidden_in"] = exclusions.table_id;
@@ -109,6 +112,8 @@ Result<ColumnState> ColumnState::parse(const model::JsonObject& object, const So
   if (const model::Json* stored = object.find("links")) state.links = STROM_TRY(parse_links(*stored));
   Exclusions& result = state.exclusions;
   result.unmatched = STROM_TRY(object.optional_text("unmatched")).value_or("");
+  const std::vector<std::string> former = STROM_TRY(object.texts_or_none("former"));
+  for (size_t i = 0; i + 1 < former.size(); i += 2) result.former_names.insert({former[i], former[i + 1]});
   const model::Json* hidden = object.find("hidden");
   if (hidden == nullptr) return state;
   for (const model::Json& column : *hidden) result.hidden.push_back(STROM_TRY(parse_hidden(column, table)));

@@ -140,7 +140,7 @@ class Driver {
   void stop_if_all_are_lost(const std::vector<SourceTable>& described);
   void lose_table(Table& table);
   bool make_room_for_table();
-  Status add_table(SourceTable described, Exclusions inherited);
+  Status add_table(SourceTable described);
   async::Task<Status> follow_catalog(Table& table);
   // Stops a table whose open target has another key than `table.described`.
   bool check_key(Table& table);
@@ -168,8 +168,6 @@ class Driver {
   // driver_columns.cc
   // Removes the stored values of newly excluded columns. It precedes the first catalog reading.
   async::Task<Status> erase_excluded(Table& table);
-  // Returns for each new or replaced table the exclusions of those that it may be, or may be a copy of.
-  std::map<SourceName, Exclusions> inherited_exclusions(const std::vector<SourceTable>& described) const;
   // Takes every description from the catalog. Copies and comparisons read the columns of `table.described`.
   void set_described(Table& table, SourceTable described);
   // Alters an open target to suit `table.described`.

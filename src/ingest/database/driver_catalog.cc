@@ -33,24 +33,21 @@ async::Task<Status> Driver::read_catalog() {
   stop_if_all_are_lost(described);
   std::map<SourceName, Table*> missing;
   for (Table& table : tables_) missing[table.state.name] = &table;
-  std::map<SourceName, Exclusions> inherited = inherited_exclusions(described);
   size_t surplus = 0;
   for (SourceTable& now : described) {
     const auto known = missing.extract(now.name);
-    Exclusions& exclusions = inherited[now.name];
     if (known && (known.mapped()->listed || known.mapped()->stopped())) {
-      if (now.id != known.mapped()->state.id && exclusions.empty()) {
+      if (now.id != known.mapped()->state.id) {
         const bool drains = STROM_CO_TRY(co_await must_drain(*known.mapped()));
         if (drains) continue;
       }
       forget_drain(*known.mapped());
-      if (!exclusions.empty()) known.mapped()->state.columns.exclusions = std::move(exclusions);
       set_described(*known.mapped(), std::move(now));
       STROM_CO_TRY(co_await follow_catalog(*known.mapped()));
     } else if (!make_room_for_table()) {
       ++surplus;
     } else {
-      STROM_CO_TRY(add_table(std::move(now), std::move(exclusions)));
+      STROM_CO_TRY(add_table(std::move(now)));
     }
   }
   for (const auto& [name, table] : missing) {
@@ -151,7 +148,7 @@ bool Driver::make_room_for_table() {
   return gone != tables_.end();
 }
 
-Status Driver::add_table(SourceTable described, Exclusions inherited) {
+Status Driver::add_table(SourceTable described) {
   const model::Pipeline& pipeline = worker_.pipeline();
   std::vector<model::PipelineTable> taken = worker_.checkpoint().tables;
   bool ambiguous = false;  // a dot in a name can give two tables the same text
@@ -174,7 +171,6 @@ Status Driver::add_table(SourceTable described, Exclusions inherited) {
                           [&](const Table& table) { return has_answered(table) || !table.active(); }))
     state.last_verify = {
         .time = model::Timestamp(worker_.wall_ms()), .request = request, .skipped = "it was added later"};
-  state.columns.exclusions = std::move(inherited);
   set_described(tables_.emplace_back(worker_, state), std::move(described));
   next_start_ = next_checkpoint_ = {};
   return {};

@@ -34,35 +34,13 @@ std::string guard_routes(std::vector<ColumnRoute>& routes, const SourceTable& lo
   return doubt;
 }
 
-// The same ID takes precedence over a related table, and that over one with only the same columns.
-Exclusions inherit_exclusions(const SourceTable& table, const std::vector<const TableState*>& donors,
-                              const std::vector<SourceTable>& described) {
-  Exclusions from_related;
-  Exclusions from_others;
-  for (const TableState* donor : donors) {
-    const Exclusions& exclusions = donor->columns.exclusions;
-    if (exclusions.table_id == table.id) return exclusions;
-    const bool vanished = !donor->gone &&
-                          std::ranges::count(described, donor->name, &SourceTable::name) == 0 &&
-                          std::ranges::count(described, exclusions.table_id, &SourceTable::id) == 0;
-    const bool related = vanished || table.name.table.contains(donor->name.table);
-    if (!exclusions.resembles(table, related)) continue;
-    Exclusions& result = related ? from_related : from_others;
-    result.layout = exclusions.layout;
-    for (const HiddenColumn& column : exclusions.hidden) {
-      if (result.find(column.name) == nullptr) result.hidden.emplace_back(column).certain = false;
-    }
-  }
-  return from_related.empty() ? from_others : from_related;
-}
-
 }  // namespace
 
 async::Task<Status> Driver::erase_excluded(Table& table) {
   const model::PipelineRules& rules = worker_.rules();
   TableState& state = table.state;
   const auto applies = [&](const model::TableRule& rule) {
-    return rule.flag == model::pipeline_setting::kExcludeColumns && rule.matches(in_rules(state.name));
+    return rule.limits_columns() && rule.matches(in_rules(state.name));
   };
   // A target that this pipeline has never written may be someone else's.
   if (state.count.value == 0 || std::ranges::none_of(rules.rules, applies)) co_return Status();
@@ -71,7 +49,9 @@ async::Task<Status> Driver::erase_excluded(Table& table) {
   ColumnLinks& links = state.columns.links;
   if (links.bind(*target, false) && state.needs_log())
     raise_doubt(table, {.reason = "a column of the target was dropped"});
-  state.columns.exclusions.recall({state.name, links.table_id, links.source_columns(target->schema)}, rules);
+  Exclusions& exclusions = state.columns.exclusions;
+  if (exclusions.recall({state.name, links.table_id, links.source_columns(target->schema)}, rules))
+    excluded_.columns().learn(state.name, state.id, exclusions);
   if (!may_change_layout(*target) || links.next_erasure(state.name, target->schema, rules).empty())
     co_return Status();
   STROM_CO_TRY(co_await checkpoint());
@@ -88,30 +68,10 @@ async::Task<Status> Driver::erase_excluded(Table& table) {
                    co_await table.mirror.writer().refresh_schema(target->schema_id, worker_.deadline()));
 }
 
-std::map<SourceName, Exclusions> Driver::inherited_exclusions(
-    const std::vector<SourceTable>& described) const {
-  std::vector<const TableState*> donors;
-  for (const Table& table : tables_) {
-    if (!table.state.columns.exclusions.hidden.empty()) donors.push_back(&table.state);
-  }
-  if (donors.empty()) return {};
-  std::map<SourceName, const Table*> known;
-  for (const Table& table : tables_) known[table.state.name] = &table;
-  std::map<SourceName, Exclusions> inherited;
-  for (const SourceTable& now : described) {
-    if (const Table* table = known[now.name]; table != nullptr && table->listed) {
-      const TableState& state = table->state;
-      const bool replaced = state.gone || (!state.id.empty() && state.id != now.id);
-      if (!replaced || !state.columns.exclusions.hidden.empty()) continue;
-    }
-    inherited[now.name] = inherit_exclusions(now, donors, described);
-  }
-  return inherited;
-}
-
 void Driver::set_described(Table& table, SourceTable described) {
   Exclusions& exclusions = table.state.columns.exclusions;
-  if (exclusions.follow(described, worker_.rules()) && table.state.needs_log())
+  if (exclusions.follow(described, worker_.rules(), excluded_.columns().of(described)) &&
+      table.state.needs_log())
     raise_doubt(table, {.reason = "a column is no longer excluded"});
   SourceTable catalog{described.name, described.id, described.columns, described.key};
   described = exclusions.visible(std::move(described));
@@ -206,17 +166,6 @@ async::Task<Status> Driver::refresh_catalog() {
 }
 
 async::Task<Status> Driver::follow_renames(const SourceEvent& event) {
-  const SourceName& altered = event.table->name;
-  for (Table& table : tables_) {
-    // Tools alter a copy with a name such as _orders_gho, which they then swap in.
-    const SourceName& name = table.state.name;
-    if (altered.schema != name.schema || !altered.table.contains(name.table)) continue;
-    Exclusions& exclusions = table.state.columns.exclusions;
-    const Exclusions before = exclusions;
-    exclusions.rename(name, event.renames, worker_.rules());
-    catalog_is_fresh_ = catalog_is_fresh_ && exclusions == before;
-    if (exclusions != before) table.mirror.rewind();
-  }
   STROM_CO_TRY(co_await refresh_catalog());
   if (Table* table = table_of(event); table != nullptr && table->columns.awaits_renames) {
     table->state.columns.links.rename(event.renames, table->mirror.schema());
@@ -230,13 +179,17 @@ async::Task<Status> Driver::adopt(Table& table, std::shared_ptr<const SourceTabl
   const SourceTable& catalog = table.columns.catalog;
   ColumnState& columns = table.state.columns;
   // Even with the same names, an excluded column may have taken the place of another.
-  if (!table.drains_to && (!same_columns(*definition, catalog) || !columns.exclusions.empty()))
+  if (!table.drains_to && (!same_columns(*definition, catalog) || !columns.exclusions.empty() ||
+                           excluded_.columns().may_hide(table.state.name)))
     STROM_CO_TRY(co_await refresh_catalog());
   if (table.drains_to) {
     adopt_while_draining(table, std::move(definition));
     co_return Status();
   }
-  if (columns.exclusions.notice(*definition, catalog, worker_.rules())) STROM_CO_TRY(co_await read_catalog());
+  if (columns.exclusions.notice(*definition, catalog, worker_.rules())) {
+    excluded_.columns().learn(catalog.name, catalog.id, columns.exclusions);
+    STROM_CO_TRY(co_await read_catalog());
+  }
   if (table.following && table.columns.awaits_renames && same_columns(*definition, catalog))
     STROM_CO_TRY(co_await alter_columns(table));
   if (!table.following) co_return Status();

@@ -91,7 +91,7 @@ async::Task<Status> Driver::start_target(Table& table, LogPosition position) {
   const bool repairs = state.held || state.unverified.resynced;
   state.phase = repairs ? Phase::kCopied : Phase::kEmptying;
   state.id = table.described.id;
-  excluded_.add_mirrored(state.name);
+  excluded_.add_mirrored(state.name, state.id);
   state.marker = table.described.marker;
   state.position = state.consistent_at = position;
   state.count = repairs ? era + 1 : era;
@@ -127,13 +127,16 @@ async::Task<Status> Driver::copy_some(Table& table) {
 
 async::Task<Result<std::optional<CopyPage>>> Driver::accept_page(Table& table, Result<CopyPage> page) {
   if (!page.ok() && page.code() != kTableBroken) co_return page.error();
-  if (!page.ok() || (!page->rows.empty() && !table.state.columns.exclusions.empty()) ||
+  const bool may_leak =
+      table.described.append_only ? !table.state.columns.exclusions.empty() : excluded_.in_use();
+  if (!page.ok() || (!page->rows.empty() && may_leak) ||
       std::ranges::any_of(page->rows, [](const SourceRow& row) { return !row.invalid.empty(); })) {
     // A column may have been widened since the catalog was read, or an excluded one may have taken its name.
     const SourceTable described = table.described;
     std::optional<SourceTable> now;
     if (page.ok()) now = STROM_CO_TRY(co_await ask(&Source::peek, described));
-    if (!now || now->columns != table.columns.catalog.columns || now->marker != described.marker)
+    if (!now || now->columns != table.columns.catalog.columns || now->marker != described.marker ||
+        excluded_.columns().of(*now).visible(*now).columns != described.columns)
       STROM_CO_TRY(co_await read_catalog());
     if (!table.active() || table.drains_to || table.state.phase == Phase::kNew ||
         table.described.columns != described.columns || table.described.marker != described.marker)

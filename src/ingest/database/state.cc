@@ -168,7 +168,33 @@ model::Json excluded_json(const ExcludedTables::Record& record) {
       for (const std::string& part : {key, origin.schema, origin.table}) json[member].push_back(part);
     }
   }
+  if (record.progress.newest_id != 0) json["newest"] = record.progress.newest_id;
+  for (const auto& [name, entry] : record.columns) {
+    model::Json table{{"schema", name.schema}, {"table", name.table}, {"id", entry.id}};
+    ColumnState{.exclusions = entry.exclusions}.write(table, name);
+    if (entry.last_column != 0) table["last"] = entry.last_column;
+    if (entry.departed) table["departed"] = true;
+    for (const ColumnRename& rename : entry.renames) {
+      for (const std::string& part : {rename.from, rename.to}) table["renames"].push_back(part);
+    }
+    json["columns"].push_back(std::move(table));
+  }
   return json;
+}
+
+Status parse_excluded_columns(const model::Json& json, ExcludedColumns::Entries& entries) {
+  const model::JsonObject object(json, ErrorCode::kInvalidConfig, "excluded columns of a checkpoint");
+  SourceName name;
+  name.schema = STROM_TRY(object.text("schema"));
+  name.table = STROM_TRY(object.text("table"));
+  ExcludedColumns::Entry& entry = entries[name];
+  entry.id = STROM_TRY(object.text("id"));
+  entry.exclusions = STROM_TRY(ColumnState::parse(object, name)).exclusions;
+  entry.last_column = STROM_TRY(object.optional_int32("last")).value_or(0);
+  entry.departed = STROM_TRY(object.boolean_or("departed", false));
+  const std::vector<std::string> parts = STROM_TRY(object.texts_or_none("renames"));
+  for (size_t i = 0; i + 1 < parts.size(); i += 2) entry.renames.push_back({parts[i], parts[i + 1]});
+  return {};
 }
 
 Result<ExcludedTables::Record> parse_excluded(const model::Json& json) {
@@ -180,6 +206,10 @@ Result<ExcludedTables::Record> parse_excluded(const model::Json& json) {
   for (const auto& [member, origins] : {std::pair("names", &record.names), std::pair("ids", &record.ids)}) {
     const std::vector<std::string> parts = STROM_TRY(object.texts_or_none(member));
     for (size_t i = 0; i + 2 < parts.size(); i += 3) (*origins)[parts[i]] = {parts[i + 1], parts[i + 2]};
+  }
+  record.progress.newest_id = STROM_TRY(object.optional_int64("newest")).value_or(0);
+  if (const model::Json* tables = object.find("columns")) {
+    for (const model::Json& table : *tables) STROM_TRY(parse_excluded_columns(table, record.columns));
   }
   return record;
 }
@@ -322,7 +352,15 @@ Result<ExcludedTables> load_excluded(const model::Pipeline& pipeline,
   if (!state.excluded) record.progress.has_gap = !state.tables.empty() && positions.empty();
   ExcludedTables excluded(pipeline, checkpoint.tables, std::move(record));
   for (const TableState& table : state.tables) {
-    if (table.count.value > 0) excluded.add_mirrored(table.name);
+    if (table.count.value > 0) {
+      const bool has_id = table.gone || !table.id.empty();
+      excluded.add_mirrored(table.name, has_id ? std::optional(table.id) : std::nullopt);
+    }
+    // The checkpoint may be of an earlier release, or the rule may be new.
+    const Exclusions& exclusions = table.columns.exclusions;
+    if (!excluded.columns().entries().contains(table.name))
+      excluded.columns().learn(table.name, table.id.empty() && !table.gone ? exclusions.table_id : table.id,
+                               exclusions);
   }
   return excluded;
 }

@@ -125,7 +125,12 @@ void follow_renames(ExcludedTables& excluded, BinlogDecoder& decoder, LogPositio
   LogPosition& known = excluded.progress().position;
   if (known < from) return;
   for (const TableRename& rename : renames) {
-    if (rename.position >= known) excluded.rename(rename.from, rename.to);
+    using enum TableRename::Kind;
+    if (rename.position < known) continue;
+    if (rename.kind == kTable) excluded.rename(rename.from, rename.to);
+    if (rename.kind == kPartition) excluded.share_rows(rename.from, rename.to);
+    if (rename.kind == kDrop) excluded.drop(rename.from);
+    if (rename.kind == kColumns) excluded.columns().rename_columns(rename.from, rename.columns);
   }
   known = std::max(known, decoder.boundary());
 }

@@ -29,7 +29,7 @@ Status BinlogDecoder::apply(const Statement& statement, const QueryEvent& query)
   for (const TableRename& rename : statement.table_renames) {
     SourceName from = STROM_TRY(catalog_.normalize(rename.from));
     SourceName to = STROM_TRY(catalog_.normalize(rename.to));
-    table_renames_.push_back({std::move(from), std::move(to), boundary_});
+    table_renames_.push_back({std::move(from), std::move(to), rename.kind, rename.columns, boundary_});
   }
   switch (statement.kind) {
     case kHarmless:
@@ -97,8 +97,7 @@ Status BinlogDecoder::apply_definition(const Statement& statement) {
   std::vector<ColumnRename> renames = statement.renames;
   for (const auto& [written, doubt] : statement.doubts) {
     const SourceName name = STROM_TRY(catalog_.normalize(written));
-    // An exclusion follows its column through the work table of a schema change, which need not be selected.
-    if (catalog_.selects(name) || !renames.empty()) emit_doubt(name, doubt, std::exchange(renames, {}));
+    if (catalog_.selects(name)) emit_doubt(name, doubt, std::exchange(renames, {}));
     // The catalog no longer shows the foreign keys through which earlier changes may have cascaded.
     if (doubt.kind == Doubt::Kind::kSwapped && statement.drops_trigger_or_view)
       STROM_TRY(doubt_any_cascade(name, "a table that it refers to was renamed or dropped"));

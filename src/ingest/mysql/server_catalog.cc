@@ -81,6 +81,23 @@ std::string index_fields(const Connection& connection) {
                      connection.is_mariadb() ? not_ignored : "IS_VISIBLE = 'YES'");
 }
 
+std::vector<ListedTable> list_tables(const auto& table_rows, const auto& column_rows) {
+  std::vector<ListedTable> tables;
+  std::map<SourceName, size_t> indexes;
+  for (const auto& row : table_rows) {
+    const SourceName name{row[0], row[1]};
+    if (indexes.emplace(name, tables.size()).second) tables.push_back({name, quote_table(name)});
+  }
+  for (const auto& row : column_rows) {
+    const auto found = indexes.find({row[0], row[1]});
+    if (found == indexes.end()) continue;
+    ListedTable& table = tables[found->second];
+    if (row[kKeyCell] == "PRI") table.key.push_back(table.columns.size());
+    table.columns.push_back({.name = row[kNameCell], .type = {}});
+  }
+  return tables;
+}
+
 }  // namespace
 
 Status ServerCatalog::load() {
@@ -172,10 +189,11 @@ Result<std::vector<CatalogTable>> ServerCatalog::read_tables(const std::string& 
   const auto key_rows = STROM_TRY(
       select(index_fields(connection_), 6, "STATISTICS", "AND NON_UNIQUE = 0 ORDER BY SEQ_IN_INDEX"));
 
+  if (condition == scope() && settings_.options.excluded->in_use())
+    listing_ = list_tables(table_rows, column_rows);
   std::map<SourceName, CatalogTable> by_name;
   for (const auto& row : table_rows) {
     const SourceName name{row[0], row[1]};
-    existing_.insert(name);
     if (selects(name)) by_name[name] = {name, row[2], row[3], parse_number<int64_t>(row[4]).value_or(0)};
   }
   for (const auto& row : column_rows) {
@@ -226,7 +244,6 @@ std::string ServerCatalog::scope() const {
 }
 
 Result<std::vector<CatalogTable>> ServerCatalog::selected_tables() {
-  existing_.clear();
   // A reading is no snapshot, and can miss a table that is being rebuilt. So a change must be seen twice,
   // except that new tables may keep appearing.
   for (int reading = 0; reading < kMaxCatalogReadings; ++reading) {

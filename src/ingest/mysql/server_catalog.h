@@ -3,6 +3,7 @@
 
 #include <set>
 
+#include "ingest/excluded_tables.h"
 #include "ingest/mysql/catalog_table.h"
 #include "ingest/mysql/dependencies.h"
 
@@ -16,8 +17,9 @@ class ServerCatalog final : public Catalog {
   // Must precede the other calls.
   Status load();
   Result<std::vector<CatalogTable>> selected_tables();
-  // Returns the tables that were seen since the last selected_tables() began, selected or not.
-  const std::set<SourceName>& existing() const { return existing_; }
+  // Returns all tables that the last selected_tables() saw, selected or not, if the pipeline excludes
+  // anything.
+  std::vector<ListedTable> take_listing() { return std::exchange(listing_, {}); }
   // Fails with kTableBroken if it does not exist. The caller holds a lock that keeps DDL out.
   Result<CatalogTable> table(const SourceName& name);
   Dependencies& dependencies() { return *dependencies_; }
@@ -63,7 +65,7 @@ class ServerCatalog final : public Catalog {
   std::map<std::string, Charset> charsets_;
   std::map<uint64_t, Charset*> collations_;
   std::map<SourceName, KnownColumns> known_;
-  std::set<SourceName> existing_;
+  std::vector<ListedTable> listing_;
   std::set<std::string> last_outline_;
   std::optional<Dependencies> dependencies_;
 };

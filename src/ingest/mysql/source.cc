@@ -191,7 +191,10 @@ class MySqlSource final : public Source {
     STROM_CHECK(decoder_.has_value(), "the stream was not started");
     if (!first_events_.empty()) return std::exchange(first_events_, {});
     const LogPosition from = decoder_->boundary();
-    if (excluded_.progress().position < from) STROM_TRY(scan());
+    // No row may pass a rename that the exclusions have not followed.
+    while (excluded_.progress().position < from) {
+      if (STROM_TRY(scan())) break;
+    }
     const Millis deadline = now() + wait;
     for (size_t count = 0; count < kMaxEventsPerCall && decoder_->output_bytes() <= max_bytes; ++count) {
       if (decoder_->has_more()) {
@@ -215,7 +218,10 @@ class MySqlSource final : public Source {
     follow_renames(excluded_, *decoder_, from);
     auto events = decoder_->take_output();
     const SourceTable* last = nullptr;
-    for (const SourceEvent& event : events) {
+    for (SourceEvent& event : events) {
+      // A table that has taken an excluded one as a partition must leave the stream at once.
+      if (event.kind == SourceEvent::Kind::kDoubt && event.table && excluded_.origin(event.table->name))
+        event.doubt = Doubt::Kind::kSwapped;
       if (event.kind != SourceEvent::Kind::kDoubt && event.table &&
           std::exchange(last, event.table.get()) != event.table.get())
         unlisted_.insert(last->name);
@@ -261,18 +267,29 @@ class MySqlSource final : public Source {
 
   // Returns whether no excluded table has taken this name so far. It is false while that is unknown.
   Result<bool> may_read(const SourceName& name) {
-    return STROM_TRY(scan()) && !excluded_.progress().has_gap && !excluded_.origin(name);
+    return STROM_TRY(scan()) && is_listed_ && !excluded_.progress().has_gap && !excluded_.origin(name);
   }
 
   // A scan needs a connection, so it runs only if the tables have changed. Its errors are left to may_read().
   void mark_excluded(std::vector<SourceTable>& tables) {
+    std::vector<ListedTable> listed = catalog_.take_listing();
+    excluded_.classify(listed);
     std::map<SourceName, std::vector<SourceColumn>> columns;
-    for (const SourceTable& table : tables) columns[table.name] = table.columns;
-    if (columns != scanned_columns_ || excluded_.progress().has_gap) {
-      if (const auto ended = scan(); ended.ok() && *ended) {
-        excluded_.close_gap(catalog_.existing());
-        scanned_columns_ = std::move(columns);
-      }
+    std::set<SourceName> existing;
+    for (const ListedTable& table : listed) {
+      columns[table.name] = table.columns;
+      existing.insert(table.name);
+    }
+    Result<bool> ended = true;
+    if (columns != scanned_columns_ || excluded_.progress().has_gap) ended = scan();
+    // Without the rest of the binlog, harmless columns would be suspected.
+    while (ended.ok() && !*ended && !excluded_.columns().explains(listed)) ended = scan();
+    if (excluded_.progress().has_gap) excluded_.classify(listed);
+    excluded_.columns().follow(listed, !ended.ok() || excluded_.progress().has_gap);
+    is_listed_ = ended.ok() && *ended;
+    if (is_listed_) {
+      excluded_.follow_names(existing);
+      scanned_columns_ = std::move(columns);
     }
     for (SourceTable& table : tables) excluded_.mark(table);
   }
@@ -356,6 +373,7 @@ class MySqlSource final : public Source {
   History history_{connection_, settings_, catalog_};
   ExcludedTables& excluded_ = *settings_.options.excluded;
   std::map<SourceName, std::vector<SourceColumn>> scanned_columns_;
+  bool is_listed_ = false;  // The exclusions have followed the last listing of the tables.
   std::optional<Snapshot> snapshot_;
   std::map<SourceName, Millis> next_lock_attempt_;
 

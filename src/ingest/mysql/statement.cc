@@ -88,13 +88,18 @@ class StatementClassifier {
     if (sql_.accept("ROLLBACK")) return sql_.empty() ? kRollback : kRollbackToSavepoint;
     if (sql_.accept("TRUNCATE TABLE|TRUNCATE"))
       return doubt_listed(kTruncated, "the source table was truncated");
-    if (sql_.accept("DROP TABLE|DROP TABLES")) return doubt_listed(kSwapped, "the source table was dropped");
+    if (sql_.accept("DROP TABLE|DROP TABLES")) {
+      doubt_listed(kSwapped, "the source table was dropped");
+      for (const SourceName& name : statement_.tables) note_drop(name);
+      return kDefines;
+    }
     if (sql_.accept("RENAME TABLE|RENAME TABLES")) return rename_tables();
     if (sql_.accept("REPAIR TABLE|REPAIR TABLES"))
       return doubt_listed(kDefinition, "the source table was repaired");
     if (sql_.accept("DROP DATABASE|DROP SCHEMA|CREATE OR REPLACE DATABASE|CREATE OR REPLACE SCHEMA")) {
       sql_.accept(kIfExists);
       statement_.tables.push_back({.schema = sql_.next()});
+      note_drop(statement_.tables.back());
       statement_.drops_trigger_or_view = true;
       return kDropsDatabase;
     }
@@ -155,6 +160,13 @@ class StatementClassifier {
     return kDefines;
   }
 
+  void note_drop(const SourceName& name) {
+    statement_.table_renames.push_back({name, {}, TableRename::Kind::kDrop});
+  }
+  void note_partition(const SourceName& from, const SourceName& to) {
+    statement_.table_renames.push_back({from, to, TableRename::Kind::kPartition});
+  }
+
   Statement::Kind rename_tables() {
     doubt_listed(kSwapped, kRenamedReason);
     for (size_t i = 1; i < statement_.tables.size(); i += 2)
@@ -186,6 +198,11 @@ class StatementClassifier {
     sql_.accept("NOWAIT");
     statement_.adds_unique_key = sql_.contains("UNIQUE");
     while (!sql_.empty() && !judge_last_clause()) judge_clause(sql_.next_clause());
+    if (!statement_.renames.empty()) {
+      statement_.table_renames.insert(
+          statement_.table_renames.begin(),
+          {statement_.tables.front(), {}, TableRename::Kind::kColumns, statement_.renames});
+    }
     for (const std::string& name : added_columns_) {
       if (altered_columns_.contains(to_lower(name)))
         doubt_altered(fmt::format("column {} was added with a default", name));
@@ -199,10 +216,15 @@ class StatementClassifier {
     if (sql_.at("DROP PARTITION|TRUNCATE PARTITION|CONVERT PARTITION") ||
         (sql_.at("REORGANIZE PARTITION") && sql_.contains("VALUES IN"))) {
       doubt_altered(kPartitionReason, kTruncated);
-      if (sql_.skip_past("TABLE")) doubt(add_table(sql_), kSwapped, kRenamedReason);
+      if (sql_.skip_past("TABLE")) {
+        doubt(add_table(sql_), kSwapped, kRenamedReason);
+        note_partition(statement_.tables.front(), statement_.tables.back());
+      }
     } else if (sql_.accept("EXCHANGE PARTITION")) {
       sql_.skip_past("TABLE");
       add_table(sql_);
+      note_partition(statement_.tables.back(), statement_.tables.front());
+      note_partition(statement_.tables.front(), statement_.tables.back());
       for (const SourceName& name : statement_.tables) {
         for (const Doubt::Kind kind : {kTruncated, kDefinition})
           doubt(name, kind, "a partition was exchanged");
@@ -210,6 +232,8 @@ class StatementClassifier {
     } else if (sql_.accept("CONVERT TABLE")) {
       doubt_altered("a table became a partition of the source table", kNewPartition);
       doubt(add_table(sql_), kSwapped, kRenamedReason);
+      note_partition(statement_.tables.back(), statement_.tables.front());
+      note_drop(statement_.tables.back());
     } else {
       return sql_.at(kHarmlessLastClauses) || sql_.at("REORGANIZE PARTITION");
     }

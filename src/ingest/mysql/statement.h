@@ -21,9 +21,18 @@ struct RestatedColumn {
   bool matches(const CatalogColumn& column) const;
 };
 
+// A step by which rows or columns get another name, or lose theirs.
 struct TableRename {
+  enum class Kind : uint8_t {
+    kTable,
+    kPartition,  // Rows of `from` move to `to`.
+    kDrop,       // `from` is a database if its table's name is empty.
+    kColumns,
+  };
   SourceName from;
-  SourceName to;
+  SourceName to = {};
+  Kind kind = Kind::kTable;
+  std::vector<ColumnRename> columns = {};
   LogPosition position = 0;  // The decoder sets it to the boundary before the statement.
 };
 

@@ -12,6 +12,39 @@ namespace {
 
 constexpr int kMaxTypeDepth = 32;
 
+// Adding a column writes its row and the table's, and a rename only the column's. So a column was altered if
+// its row is newer than the table's, or than that of a later column.
+constexpr std::string_view kListedColumnsQuery = R"(
+    SELECT attrelid, attnum, attname,
+           attnum = ANY ((SELECT indkey::int2[] FROM pg_index WHERE indrelid = attrelid AND indisunique
+                          ORDER BY NOT indisprimary, indexrelid LIMIT 1)::int2[]) AS in_key,
+           age(a.xmin) < greatest(age(c.xmin), max(age(a.xmin)) OVER (PARTITION BY attrelid ORDER BY attnum DESC))
+               AS altered
+    FROM pg_attribute a JOIN pg_class c ON c.oid = attrelid
+    WHERE attrelid IN ({}) AND attnum > 0 AND NOT attisdropped ORDER BY attnum)";
+
+Status read_listed_columns(Session& session, ExcludedTables& excluded, std::vector<ListedTable>& tables) {
+  std::map<std::string, ListedTable*> wanted;
+  std::vector<std::string_view> ids;
+  for (ListedTable& table : tables) {
+    if (!excluded.columns().needs_columns(table)) continue;
+    wanted[table.id] = &table;
+    ids.push_back(table.id);
+  }
+  if (ids.empty()) return {};
+  const auto columns = STROM_TRY(session.query(fmt::format(kListedColumnsQuery, fmt::join(ids, ","))));
+  for (const Record& column : columns) {
+    const auto found = wanted.find(column.text("attrelid"));
+    if (found == wanted.end()) continue;
+    ListedTable& table = *found->second;
+    if (column.flag("in_key")) table.key.push_back(table.columns.size());
+    if (column.flag("altered")) table.altered.push_back(table.columns.size());
+    table.columns.push_back(
+        {.name = column.text("attname"), .type = {}, .id = column.number<int32_t>("attnum")});
+  }
+  return {};
+}
+
 uint32_t name_hash(const SourceName& name) { return crc32c(as_bytes(name.to_string())); }
 
 Relation make_relation(const TableRecords& records) {
@@ -83,17 +116,19 @@ void add_storage(Relation& relation, const Record& storage) {
 }  // namespace
 
 Result<std::vector<SourceTable>> Catalog::read_all() {
-  const std::vector<Record> names = STROM_TRY(session_.query(R"(
-      SELECT c.oid, n.nspname, c.relname, substring(k.conname FROM '^(.+)_pkey[0-9]*$') AS created_as
+  const std::vector<Record> names = STROM_TRY(session_.query(fmt::format(R"(
+      SELECT c.oid, n.nspname, c.relname, substring(k.conname FROM '^(.+)_pkey[0-9]*$') AS created_as,
+             CASE WHEN c.relispartition THEN nullif(pg_partition_root(c.oid)::oid, c.oid) END AS root, c.relispartition
       FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
       LEFT JOIN pg_constraint k ON k.conrelid = c.oid AND k.contype = 'p'
-      WHERE c.relkind IN ('r', 'p') AND NOT c.relispartition AND c.relpersistence <> 't'
-        AND n.nspname NOT IN ('pg_catalog', 'information_schema') ORDER BY c.oid)"));
+      WHERE c.relkind IN ('r', 'p') AND (NOT c.relispartition OR {}) AND c.relpersistence <> 't'
+        AND n.nspname NOT IN ('pg_catalog', 'information_schema') ORDER BY c.oid)",
+                                                                         options_.excluded->in_use())));
   if (options_.excluded->in_use()) STROM_TRY(follow_excluded(names));
   std::map<std::string, SourceName> selected;
   for (const Record& record : names) {
     const SourceName name{record.text("nspname"), record.text("relname")};
-    if (options_.selects(name)) selected[record.text("oid")] = name;
+    if (!record.flag("relispartition") && options_.selects(name)) selected[record.text("oid")] = name;
   }
   relations_.clear();
   STROM_TRY(load(selected));
@@ -116,11 +151,18 @@ Status Catalog::follow_excluded(const std::vector<Record>& tables) {
   const Record server = STROM_TRY(session_.query_one(R"(
       SELECT concat(system_identifier, '/', oid) AS id FROM pg_control_system(), pg_database
       WHERE datname = current_database())"));
-  std::vector<ExcludedTables::ListedTable> listed;
-  listed.reserve(tables.size());
+  std::map<std::string, SourceName> names;
   for (const Record& table : tables)
-    listed.push_back(
-        {{table.text("nspname"), table.text("relname")}, table.text("oid"), table.text("created_as")});
+    names[table.text("oid")] = {table.text("nspname"), table.text("relname")};
+  std::vector<ListedTable> listed;
+  listed.reserve(tables.size());
+  for (const Record& table : tables) {
+    listed.push_back({names[table.text("oid")], table.text("oid"), table.text("created_as")});
+    if (const auto root = names.find(table.text("root")); root != names.end())
+      listed.back().root = root->second;
+  }
+  options_.excluded->classify(listed);
+  STROM_TRY(read_listed_columns(session_, *options_.excluded, listed));
   options_.excluded->follow_ids(server.text("id"), listed);
   return {};
 }

@@ -21,6 +21,8 @@ constexpr int64_t kPipelineFormat = 1;
 constexpr int64_t kJobWithRulesFormat = 2;
 // An older strom-lake refuses this one too. It would otherwise decode the records of a mirror's topics.
 constexpr int64_t kMirrorJobFormat = 3;
+// An older worker would ignore --include-columns.
+constexpr int64_t kColumnListJobFormat = 4;
 
 template <class T, class Wanted>
 concept Is = std::same_as<std::remove_const_t<T>, Wanted>;
@@ -505,11 +507,13 @@ Result<PipelineStatus> PipelineStatus::parse_json(std::string_view text) {
 
 std::string IngestJob::to_json() const {
   if (pipeline.mirrors()) return write_document(*this, kMirrorJobFormat);
+  if (pipeline.settings.contains(pipeline_setting::kIncludeColumns))
+    return write_document(*this, kColumnListJobFormat);
   const bool has_rules = std::ranges::any_of(pipeline.settings, is_rule_setting, &Properties::Entry::first);
   return write_document(*this, has_rules ? kJobWithRulesFormat : kPipelineFormat);
 }
 Result<IngestJob> IngestJob::parse_json(std::string_view text) {
-  IngestJob job = STROM_TRY(read_document<IngestJob>(text, "ingest job", kMirrorJobFormat));
+  IngestJob job = STROM_TRY(read_document<IngestJob>(text, "ingest job", kColumnListJobFormat));
   STROM_TRY(PipelineRules::parse(job.pipeline));
   return job;
 }

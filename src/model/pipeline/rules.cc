@@ -157,9 +157,12 @@ std::vector<std::string_view> split_rule(std::string_view text, char separator) 
 }
 
 bool TableRule::matches(RuleTable name, std::string_view column_name) const {
-  const bool same = ignores_column_case ? matches_wildcards(to_lower(column), to_lower(column_name))
-                                        : matches_wildcards(column, column_name);
-  return same && matches(name);
+  return matches_column(column_name) && matches(name);
+}
+
+bool TableRule::matches_column(std::string_view name) const {
+  return ignores_column_case ? matches_wildcards(to_lower(column), to_lower(name))
+                             : matches_wildcards(column, name);
 }
 
 Result<TableRule> TableRule::parse(std::string_view flag, std::string_view text) {
@@ -200,7 +203,9 @@ bool PipelineRules::append_only(RuleTable name) const {
 }
 
 bool PipelineRules::excludes(RuleTable name, std::string_view column) const {
-  return last_rule(rules, pipeline_setting::kExcludeColumns, name, column) != nullptr;
+  return last_rule(rules, pipeline_setting::kExcludeColumns, name, column) != nullptr ||
+         (last_rule(rules, pipeline_setting::kIncludeColumns, name) != nullptr &&
+          last_rule(rules, pipeline_setting::kIncludeColumns, name, column) == nullptr);
 }
 
 std::optional<DataType> PipelineRules::column_type(RuleTable name, std::string_view column) const {

@@ -1,0 +1,210 @@
+// No excluded value passes, whatever a model of a database does to its tables. Each column of the model knows
+// whether it has such values. The pipeline sees only listings and, without IDs, the statements between them.
+#include "ingest/excluded_columns.h"
+
+#include <random>
+
+#include <gtest/gtest.h>
+
+#include "ingest/database/state.h"
+
+namespace strom::ingest {
+namespace {
+
+model::Pipeline pipeline_with_rule(const std::string& flag, const std::string& rules) {
+  model::Pipeline pipeline{.name = "p", .from = "postgres://u@localhost/d"};
+  pipeline.settings.set(flag, rules);
+  return pipeline;
+}
+
+// A name that ends in `!` has excluded values, which `source_type` records. An empty one was dropped.
+ListedTable model_table(const std::string& name, int id, const std::vector<std::string>& columns) {
+  ListedTable table{.name = {"s", name}, .id = id == 0 ? name : std::to_string(id), .key = {0}};
+  int32_t number = 0;
+  for (const std::string& column : columns) {
+    number += id == 0 ? 0 : 1;
+    if (column.empty()) continue;
+    table.columns.push_back({.name = column.substr(0, column.find('!')),
+                             .type = {},
+                             .id = number,
+                             .source_type = column.ends_with('!') ? "secret" : ""});
+  }
+  return table;
+}
+
+void list_model(ExcludedTables& excluded, std::vector<ListedTable> tables, bool after_gap = false) {
+  excluded.classify(tables);
+  if (tables.front().columns.front().id != 0) return excluded.follow_ids("server", tables);
+  excluded.columns().follow(tables, after_gap);
+}
+
+std::string mirrored_names(ExcludedTables& excluded, const ListedTable& table) {
+  const SourceTable visible = excluded.columns().of(table.outline()).visible(table.outline());
+  std::string names;
+  for (const SourceColumn& column : visible.columns) {
+    EXPECT_EQ(column.source_type, "") << table.name.table << "." << column.name;
+    names += (names.empty() ? "" : " ") + column.name;
+  }
+  return names;
+}
+
+class DdlHistory {
+ public:
+  DdlHistory(uint32_t seed, model::Pipeline pipeline)
+      : random_(seed), has_ids_(seed % 2 == 0), pipeline_(std::move(pipeline)) {
+    tables_ = {model_table("users", next_table_id(), {"id", "a", "ssn!", "b"}),
+               model_table("shops", next_table_id(), {"id", "a", "b", "c"}),
+               model_table("bystander", next_table_id(), {"id", "a", "x"})};
+    excluded_.emplace(pipeline_, std::vector<model::PipelineTable>(), ExcludedTables::Record());
+  }
+
+  // Another worker takes over from the checkpoint, and selects other tables.
+  void restart() {
+    const database::State state{.source = {}, .tables = {}, .excluded = excluded_->record()};
+    const database::State parsed = database::State::parse_json(state.to_json()).value();
+    ASSERT_TRUE(parsed == state);
+    pipeline_.include = {"bystander", random_() % 2 == 0 ? "*" : "shops"};
+    excluded_.emplace(pipeline_, std::vector<model::PipelineTable>{{"s.bystander", "bystander"}},
+                      *parsed.excluded);
+  }
+
+  void change() {
+    for (auto left = random_() % 6; left > 0; --left) {
+      ListedTable& table = tables_[random_() % 2];
+      const auto choice = random_() % 6;
+      if (choice == 0) {
+        rebuild(table);
+      } else if (choice <= 2) {
+        rename(table, std::array{"users", "shops", "people", "tmp"}[random_() % 4]);
+      } else {
+        alter(table);
+      }
+    }
+  }
+
+  void check() {
+    SCOPED_TRACE(trace_ += "list; ");
+    list_model(*excluded_, tables_);
+    for (const ListedTable& table : tables_) mirrored_names(*excluded_, table);
+    EXPECT_EQ(mirrored_names(*excluded_, tables_.back()), "id a x");
+  }
+
+ private:
+  int next_table_id() { return has_ids_ ? ++last_id_ : 0; }
+
+  void rename(ListedTable& table, const std::string& name) {
+    const SourceName to{"s", name};
+    if (std::ranges::count(tables_, to, &ListedTable::name) > 0) return;
+    trace_ += fmt::format("{} to {}; ", table.name.table, name);
+    if (!has_ids_) {
+      excluded_->rename(table.name, to);
+      table.id = name;
+    }
+    table.name = to;
+  }
+
+  void alter(ListedTable& table) {
+    std::vector<SourceColumn>& columns = table.columns;
+    const std::string name = std::array{"a", "b", "c", "d", "ssn"}[random_() % 5];
+    const auto column = columns.begin() + static_cast<int64_t>(random_() % columns.size());
+    const auto holder = std::ranges::find(columns, name, &SourceColumn::name);
+    trace_ += fmt::format("{}.{} to {}; ", table.name.table, column->name, name);
+    if (column == columns.begin()) {
+      if (holder == columns.end())
+        columns.push_back({.name = name, .type = {}, .id = has_ids_ ? ++last_id_ : 0});
+      return;
+    }
+    if (column == holder) return;
+    std::vector<ColumnRename> renames{{std::exchange(column->name, name), name}};
+    if (holder != columns.end() && random_() % 2 == 0) {
+      holder->name = renames.front().from;
+      renames.push_back({name, holder->name});
+    } else if (holder != columns.end()) {
+      columns.erase(holder);
+    }
+    if (has_ids_) return;
+    excluded_->columns().rename_columns(table.name, renames);
+    if (random_() % 4 == 0) std::shuffle(columns.begin() + 1, columns.end(), random_);
+  }
+
+  // Alters a copy and swaps it in. No ID links a copy to a table that was never listed in that form.
+  void rebuild(ListedTable& table) {
+    if (has_ids_) check();
+    const std::string name = table.name.table;
+    ListedTable shadow = table;
+    shadow.name.table = random_() % 2 == 0 ? "_" + name + "_gho" : "fresh";
+    shadow.id = std::to_string(next_table_id());
+    for (int32_t id = 0; SourceColumn & column : shadow.columns) column.id = has_ids_ ? ++id : 0;
+    for (auto left = random_() % 4; left > 0; --left) alter(shadow);
+    rename(table, "old");
+    rename(shadow, name);
+    if (!has_ids_) excluded_->drop(table.name);
+    table = shadow;
+    if (has_ids_) check();
+  }
+
+  std::mt19937 random_;
+  bool has_ids_;
+  int last_id_ = 100;
+  model::Pipeline pipeline_;
+  std::vector<ListedTable> tables_;
+  std::optional<ExcludedTables> excluded_;
+  std::string trace_;
+};
+
+TEST(ExcludedColumns, NoValuePassesInRandomDdlHistories) {
+  const std::array pipelines{pipeline_with_rule("exclude-columns", "users.ssn"),
+                             pipeline_with_rule("exclude-columns", "*.ss*"),
+                             pipeline_with_rule("include-columns", "users.id\nusers.a\nusers.b")};
+  for (uint32_t seed = 0; seed < 600 && !HasFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    DdlHistory history(seed, pipelines[seed % pipelines.size()]);
+    history.check();
+    for (uint32_t round = 0; round < 5 && !HasFailure(); ++round) {
+      if ((seed + round) % 5 < 2) history.restart();
+      history.change();
+      history.check();
+    }
+  }
+}
+
+TEST(ExcludedColumns, WithholdsTheCandidatesAfterASwapOrAGap) {
+  struct Case {
+    bool has_ids;
+    std::vector<std::string> columns;
+    std::string mirrored;
+  };
+  const model::Pipeline pipeline = pipeline_with_rule("exclude-columns", "t.ssn");
+  for (const auto& [has_ids, columns, mirrored] :
+       std::vector<Case>{{true, {"id", "a", "ssn!", "b", "c", "x"}, "id a b c x"},
+                         {true, {"id", "a", "", "b", "c"}, "id a b c"},
+                         {true, {"id", "a", "tax!", "b", "c"}, "id a b c"},
+                         {true, {"id", "a", "b!", "c"}, "id c"},
+                         {false, {"id", "a", "ssn!", "b", "c"}, "id a b c"},
+                         {false, {"id", "a", "tax!", "b", "c"}, "id a b c"},
+                         {false, {"id", "a", "ssn", "b", "c", "old!"}, "id a b c"},
+                         {false, {"id", "a", "b", "c!"}, "id"}}) {
+    ExcludedTables excluded(pipeline, {}, {});
+    list_model(excluded, {model_table("t", has_ids ? 1 : 0, {"id", "a", "ssn!", "b", "c"})});
+    const ListedTable now = model_table("t", has_ids ? 2 : 0, columns);
+    list_model(excluded, {now}, /*after_gap=*/true);
+    EXPECT_EQ(mirrored_names(excluded, now), mirrored) << testing::PrintToString(columns);
+  }
+}
+
+TEST(ExcludedTables, SuspectsOlderTablesBeyondTheLimitOfIds) {
+  const model::Pipeline pipeline{.name = "p", .exclude = {"secret*"}};
+  ExcludedTables excluded(pipeline, {{"s.t", "t"}}, {});
+  std::vector<ListedTable> tables;
+  for (int id = 1; tables.size() <= ExcludedTables::kMaxIds; ++id)
+    tables.push_back(model_table(fmt::format("secret{}", id), id, {"id"}));
+  list_model(excluded, tables);
+  tables.back().name.table = "renamed";
+  tables.push_back(model_table("created", 20'000, {"id"}));
+  list_model(excluded, tables);
+  EXPECT_TRUE(excluded.origin({"s", "renamed"}));
+  EXPECT_FALSE(excluded.origin({"s", "created"}));
+}
+
+}  // namespace
+}  // namespace strom::ingest

@@ -1,0 +1,213 @@
+"""Excluded values stay out after renames that the stream does not deliver, and a list of allowed columns admits no other."""
+
+import contextlib
+import json
+import re
+import shlex
+
+import pytest
+
+import cli
+from harness import expect
+from http_api import Api
+from ingest_fixtures import INGEST_OPTIONS
+from mirrored import MYSQL, POSTGRES, new_mirror, new_source, on
+from server import Server
+
+pytestmark = pytest.mark.timeout(600)
+full = pytest.mark.full
+SECRET = "s3cr3t"
+
+
+def add_private(mirror, name, suffix=""):
+    """The key's name does not reveal the table's first name."""
+    columns = f"id int, v int, ssn varchar(20), note varchar(20), CONSTRAINT k_{name} PRIMARY KEY (id)"
+    mirror.execute(f"CREATE TABLE {name} ({columns}) {suffix}")
+    if not suffix:
+        mirror.execute(f"INSERT INTO {name} VALUES (0, 0, '{SECRET}', 'public')")
+
+
+def alter(mirror, table, *clauses):
+    mirror.execute(*(f"ALTER TABLE {table} {clause}" for clause in clauses))
+
+
+def disguise(mirror, table):
+    """Afterwards the table looks as if it had only lost `ssn`."""
+    alter(mirror, table, "DROP note", "RENAME COLUMN ssn TO note")
+
+
+@contextlib.contextmanager
+def paused(mirror):
+    mirror.pause()
+    yield
+    mirror.run("resume")
+
+
+def assert_private(mirror, *tables, without=()):
+    """Syncs, searches all changelogs, and compares these tables. Returns the printed warnings and errors."""
+    printed = cli.run(mirror.target, "ingest", "sync", mirror.name).stderr
+    leaked = [table for table in mirror.tables() if SECRET in json.dumps(mirror.changelog(table))]
+    assert leaked == []
+    if tables:
+        mirror.assert_equal(*tables, without=without)
+    return printed
+
+
+def run_remedy(mirror, text, pattern):
+    cli.strom(mirror.target, *shlex.split(re.search(f"`strom ([^`]*{pattern}[^`]*)`", text)[1]))
+
+
+def test_a_table_is_followed_while_it_is_not_selected(mirror):
+    mirror.add_table("other")
+    for name in ("users", "staff"):
+        add_private(mirror, name)
+    mirror.start("--tables", "other,users", "--exclude-columns", "users.ssn,staff.ss*")
+    mirror.run("alter", "--tables", "other,p*")
+    mirror.sync()
+    with mirror.writing("other", range(10)), paused(mirror):
+        alter(mirror, "users", "RENAME TO people")
+        alter(mirror, "staff", "RENAME TO crew")
+        disguise(mirror, "crew")
+    assert_private(mirror, "people", without=["people.ssn"])
+    mirror.run("alter", "--tables", "*")
+    printed = assert_private(mirror, "crew", "other", without=["crew.note"])
+    run_remedy(mirror, printed, "--exclude-columns [^`]*people")
+    run_remedy(mirror, printed, "--column-type [^`]*crew")
+    mirror.assert_equal(without=["people.ssn"])
+
+
+def test_a_column_takes_a_familiar_name_in_a_swap_or_before_a_resync(mirror):
+    for name in ("swapped", "resynced"):
+        add_private(mirror, name)
+    mirror.start("--exclude-columns", "*.ssn")
+    with paused(mirror):
+        like = "(LIKE swapped INCLUDING ALL)" if mirror.is_postgres else "LIKE swapped"
+        mirror.execute(f"CREATE TABLE fresh {like}", "INSERT INTO fresh SELECT * FROM swapped")
+        disguise(mirror, "fresh")
+        mirror.execute("DROP TABLE swapped", "ALTER TABLE fresh RENAME TO swapped")
+        disguise(mirror, "resynced")
+        mirror.run("resync")
+    printed = assert_private(mirror)
+    if mirror.is_postgres:  # No ID links the copy to its table, so the column's other neighbour is a candidate too.
+        run_remedy(mirror, printed, "--column-type [^`]*swapped.v")
+    assert_private(mirror, "swapped", "resynced", without=["swapped.note", "resynced.note"])
+
+
+@full
+def test_a_column_is_renamed_before_the_pipeline_sees_it(mirror):
+    mirror.add_table("filled", 1)
+    mirror.add_table("logged", 1, "note varchar(20)")
+    mirror.start("--exclude-columns", "*.ssn")
+    with paused(mirror):
+        alter(mirror, "filled", f"ADD ssn varchar(20) DEFAULT '{SECRET}'", "RENAME COLUMN ssn TO tax")
+        steps = ["ALTER TABLE logged ADD ssn varchar(20)", f"UPDATE logged SET ssn = '{SECRET}'", "ALTER TABLE logged DROP note"]
+        mirror.execute("BEGIN", *steps, "ALTER TABLE logged RENAME COLUMN ssn TO note", "COMMIT")
+        add_private(mirror, "created")
+        alter(mirror, "created", "RENAME COLUMN ssn TO tax")
+        mirror.add_table("plain", 1)
+        alter(mirror, "plain", "ADD a int DEFAULT 1", "ADD b int DEFAULT 2")
+    assert_private(mirror, *mirror.source_tables(), without=["filled.tax", "logged.note", "created.tax"])
+
+
+@full
+@on(*MYSQL)
+def test_a_column_is_renamed_during_the_copy(mirror):
+    add_private(mirror, "t")
+    mirror.execute(*(f"INSERT INTO t SELECT id + {1 << n}, v, ssn, note FROM t" for n in range(17)))
+    mirror.create(*mirror.arguments, "--exclude-columns", "t.ssn")
+    mirror.wait_for(lambda status: any(table["copied_rows"] > 0 for table in status["tables"]))
+    disguise(mirror, "t")
+    mirror.sync()
+    assert_private(mirror)
+
+
+@full
+@on(*MYSQL)
+def test_renames_in_a_lost_binlog(ingest_server, source_kind, tmp_path):
+    with new_source(source_kind, tmp_path) as source, new_mirror(ingest_server, source.start()) as mirror:
+        for name in ("inherited", "replaced", "same", "users"):
+            add_private(mirror, name)
+        mirror.start("--exclude-columns", "*.ssn", "--tables", "inherited,replaced,same,people")
+        with paused(mirror):
+            disguise(mirror, "inherited")
+            alter(mirror, "replaced", "CHANGE ssn old varchar(20) AFTER note", "ADD ssn varchar(20) AFTER v")
+            alter(mirror, "users", "RENAME COLUMN ssn TO tax", "RENAME TO people")
+            source.purge_binlog()
+        run_remedy(mirror, assert_private(mirror), "--column-type [^`]*inherited.v")
+        hidden = ["inherited.note", "replaced.ssn", "replaced.old", "same.ssn", "people.tax"]
+        assert_private(mirror, *mirror.source_tables(), without=hidden)
+
+
+def test_only_the_allowed_columns_arrive(mirror):
+    add_private(mirror, "users")
+    mirror.add_table("other")
+    for rules, error in (("users.v", "part of its key"), ("user.id", "names no table"), ("users.id,users.x", "names no column")):
+        expect(mirror.failure("create", *mirror.arguments, "--include-columns", rules), error)
+    mirror.start("--include-columns", "users.id,users.v,users.note")
+    assert list(mirror.column_types("users")) == ["id", "v", "note"]
+    alter(mirror, "users", "ADD copied varchar(20)", "ADD c int DEFAULT 7")
+    mirror.execute("UPDATE users SET copied = ssn")
+    disguise(mirror, "users")
+    mirror.run("alter", "--include-columns", "users.c")
+    assert_private(mirror, "users", "other", without=["users.note", "users.copied"])
+    alter(mirror, "users", "RENAME TO people")
+    alter(mirror, "people", f"ADD later varchar(20) DEFAULT '{SECRET}'")
+    assert_private(mirror, "people", without=["people.note", "people.copied", "people.later"])
+
+
+@full
+@on("postgres")
+def test_the_http_api_takes_a_list(tmp_path, shared_source, source_kind):
+    options = {**INGEST_OPTIONS, "strom.http.listen": "localhost:0", "strom.http.writes": "true"}
+    with Server(tmp_path).with_options(options) as server, new_mirror(server.start(), shared_source(source_kind)) as mirror:
+        add_private(mirror, "users")
+        flags = dict(zip(mirror.arguments[::2], map(str, mirror.arguments[1::2]), strict=True))
+        settings = {"password-file": flags["--password-file"], "include-columns": "users.id\nusers.n*"}
+        Api(server).change("POST", "pipelines", {"name": mirror.name, "from": flags["--from"], "settings": settings})
+        assert_private(mirror, "users", without=["users.v", "users.ssn"])
+
+
+@full
+def test_a_later_list_erases_the_other_columns(mirror):
+    add_private(mirror, "users")
+    mirror.start()
+    expect(mirror.failure("create", *mirror.arguments, "--if-not-exists", "--include-columns", "users.id"), "already exists")
+    mirror.run("alter", "--include-columns", "users.id")
+    assert_private(mirror, "users", without=["users.v", "users.ssn", "users.note"])
+    mirror.run("alter", "--remove-rule", "include-columns:users.id")
+    mirror.assert_equal()
+
+
+@full
+@on(*POSTGRES)
+def test_an_excluded_table_is_attached_or_loses_a_partition(mirror):
+    for name in ("events", "vault"):
+        add_private(mirror, name, "PARTITION BY RANGE (id)")
+    add_private(mirror, "secrets")
+    mirror.execute("CREATE TABLE piece PARTITION OF vault DEFAULT", "INSERT INTO vault TABLE secrets")
+    mirror.execute("CREATE TABLE events_p1 (LIKE events INCLUDING ALL)", "INSERT INTO events_p1 VALUES (1)")
+    mirror.start("--exclude", "secrets,vault,events_*")
+    alter(mirror, "events", "ATTACH PARTITION events_p1 FOR VALUES FROM (1) TO (2)")
+    alter(mirror, "vault", "DETACH PARTITION piece")
+    expect(assert_private(mirror, "events"), "piece is skipped")
+    mirror.execute("ALTER TABLE events ATTACH PARTITION secrets DEFAULT", "UPDATE events SET v = 1")
+    run_remedy(mirror, assert_private(mirror), "--tables [^`]*events")
+    mirror.assert_equal("events")
+
+
+@full
+@on(*MYSQL)
+def test_an_excluded_table_is_exchanged_or_renamed_without_a_log(mirror):
+    add_private(mirror, "events", "PARTITION BY HASH (id) PARTITIONS 1")
+    for name in ("secret_a", "secret_b", "secret_c"):
+        add_private(mirror, name)
+    mirror.start("--exclude", "secret_*")
+    with paused(mirror):
+        mirror.execute("DROP TABLE secret_c")
+        mirror.add_table("fresh")
+    assert_private(mirror, "fresh")
+    mirror.execute("SET sql_log_bin = 0", "RENAME TABLE secret_a TO unlogged")
+    expect(assert_private(mirror), "unlogged is skipped")
+    mirror.execute("ALTER TABLE events EXCHANGE PARTITION p0 WITH TABLE secret_b", "UPDATE events SET v = 1")
+    run_remedy(mirror, assert_private(mirror), "--tables [^`]*events")
+    mirror.assert_equal("events")
