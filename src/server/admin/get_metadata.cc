@@ -27,6 +27,8 @@ namespace {
 constexpr async::Duration kStartupHold = std::chrono::seconds(10);
 constexpr async::Duration kStartupPollInterval = std::chrono::milliseconds(50);
 constexpr async::Duration kMissingPartitionDelay = std::chrono::milliseconds(100);
+// Each lookup in a missing partition sends the same request as a waiting writer.
+constexpr async::Duration kMissingKeyedPartitionDelay = std::chrono::milliseconds(20);
 
 Task<Result<RegisteredServers>> servers_at_home(Home& home) {
   return home.servers != nullptr ? home.servers->read() : read_servers(home.metastore);
@@ -141,12 +143,18 @@ Task<Result<PhysicalTablePath>> resolve(Services& services, std::vector<TablePat
 }
 
 // The Python and Rust clients ask again without a pause until a partition that they write to exists.
-bool waits_for_partition(const Services& services, const rpc::ConnectionInfo& client,
-                         const PhysicalTablePath& path) {
+Task<void> slow_waiting_client(const Services& services, const rpc::RequestContext& context,
+                               PhysicalTablePath path) {
   const MetadataCache::Table* table = services.metadata().find(path.path);
-  return !routes_like_java(client) && table != nullptr && table->info->is_partitioned() && path.partition &&
-         services.facts().client_faults->missed_partition(client, *table->info, *path.partition,
-                                                          services.loop().now());
+  if (routes_like_java(*context.connection) || table == nullptr || !table->info->is_partitioned() ||
+      !path.partition)
+    co_return;
+  ClientFaults& faults = *services.facts().client_faults;
+  if (!faults.missed_partition(*context.connection, *table->info, *path.partition, services.loop().now()))
+    co_return;
+  const async::Duration delay =
+      table->info->has_primary_key() ? kMissingKeyedPartitionDelay : kMissingPartitionDelay;
+  co_await async::sleep_for(services.loop(), delay, context.deadline.stop);
 }
 
 Task<Result<proto::MetadataResponse>> get_metadata(Services& services, rpc::RequestContext context,
@@ -173,9 +181,7 @@ Task<Result<proto::MetadataResponse>> get_metadata(Services& services, rpc::Requ
   }
   for (const PhysicalTablePath& path : partitions) {
     const Status added = co_await add_partition(services, path, response);
-    if (added.code() == ErrorCode::kPartitionNotExists &&
-        waits_for_partition(services, *context.connection, path))
-      co_await async::sleep_for(services.loop(), kMissingPartitionDelay, context.deadline.stop);
+    if (added.code() == ErrorCode::kPartitionNotExists) co_await slow_waiting_client(services, context, path);
     if (!added.ok()) co_return added.error();
   }
   STROM_CO_TRY(co_await write_servers(services, context.connection->listener, response));

@@ -14,7 +14,7 @@ constexpr async::Duration kClientFaultLogInterval = std::chrono::minutes(1);
 constexpr async::Duration kClientFaultLifetime = std::chrono::hours(24);
 // A rolling restart waits for green health, so an older refusal is only a notice.
 constexpr async::Duration kRecentRefusal = std::chrono::minutes(5);
-constexpr async::Duration kLongestRetryGap = std::chrono::seconds(1);
+constexpr async::Duration kLongestRetryGap = std::chrono::milliseconds(500);
 
 std::string faulty_client_name(const rpc::ConnectionInfo& client) {
   return fmt::format("{}@{}", client.client_software.empty() ? "unknown" : excerpt(client.client_software),
