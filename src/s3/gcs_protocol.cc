@@ -178,12 +178,13 @@ class GcsProtocol final : public Protocol {
   }
 
   Request list(const Location& directory, const ListQuery& query) const override {
-    std::string target =
-        fmt::format("/storage/v1/b/{}/o?prefix={}", directory.bucket, percent_encode(directory.prefix()));
+    std::string target = fmt::format("/storage/v1/b/{}/o?prefix={}", directory.bucket,
+                                     percent_encode(query.own_key ? directory.key : directory.prefix()));
     if (!query.recursive) target += "&delimiter=%2F";
     if (!query.token.empty()) target += "&pageToken=" + percent_encode(query.token);
     if (!query.after.empty()) target += "&startOffset=" + percent_encode(query.after);
-    if (config_.page_files > 0) target += fmt::format("&maxResults={}", config_.page_files);
+    if (query.own_key) target += "&maxResults=1";
+    if (!query.own_key && config_.page_files > 0) target += fmt::format("&maxResults={}", config_.page_files);
     return gcs_request(config_, "GET", std::move(target));
   }
 

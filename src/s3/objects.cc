@@ -61,6 +61,27 @@ Task<Result<bool>> is_past_end(Objects& store, const Location& object, uint64_t 
   co_return found.succeeded() && parse_integer<uint64_t>(text).value_or(UINT64_MAX) <= offset;
 }
 
+// A listing may begin with empty pages.
+Task<Result<bool>> is_listed(Objects& store, const Location& object) {
+  constexpr int kMaxEmptyPages = 100;
+  ListQuery query{.recursive = true, .own_key = true};
+  for (int page = 0; page < kMaxEmptyPages; ++page) {
+    Request request = store.context().protocol.list(object, query);
+    request.is_listing = request.may_hedge = true;
+    const Response response = STROM_CO_TRY(co_await store.send("list", object, std::move(request)));
+    if (!response.succeeded()) co_return store.rejected("list", object, response);
+    const auto listing = store.context().protocol.listing_of(response);
+    if (!listing.ok()) {
+      co_return reword(listing.error(), "{}; check {}", listing.error().message,
+                       option_names(store.context().config.kind).endpoint);
+    }
+    if (!listing->objects.empty()) co_return listing->objects.front().key == object.key;
+    if (listing->next_token.empty()) co_return false;
+    query.token = listing->next_token;
+  }
+  co_return failed("list", object, {ErrorCode::kStorage, "the store returns only empty pages"});
+}
+
 }  // namespace
 
 Objects Objects::until(async::Deadline deadline) const {
@@ -149,8 +170,8 @@ Task<Result<bool>> Objects::is_missing(std::string_view verb, const Location& ob
   Error outage = rejected(verb, object, response);
   if (absence == Absence::kObjectOrBucket) {
     // A listing needs no permission on the bucket itself, and only one that parses proves a store.
-    const auto listed = co_await list(object, false, "");
-    if (listed.ok()) co_return true;
+    const auto listed = co_await is_listed(*this, object);
+    if (listed.ok()) co_return !*listed;
     outage = in_context(listed.error(), "failed to {} {}", verb, object.uri());
     if (deadline_.stopped()) co_return outage;
   }
@@ -184,7 +205,7 @@ Task<Result<std::optional<ObjectPart>>> Objects::get_range(Location object, uint
   // Stores parse the range as signed numbers.
   offset = std::min<uint64_t>(offset, INT64_MAX - length);
   request.headers["range"] = fmt::format("bytes={}-{}", offset, offset + length - 1);
-  auto sent = co_await send("read", object, std::move(request));
+  auto sent = co_await send("read", object, request);
   if (!sent.ok()) {
     // A refused login says nothing about the file, and must not make a snapshot look lost.
     Error error = sent.error();
@@ -194,6 +215,9 @@ Task<Result<std::optional<ObjectPart>>> Objects::get_range(Location object, uint
   }
   Response response = *std::move(sent);
   if (STROM_CO_TRY(co_await is_missing("read", object, response))) co_return std::optional<ObjectPart>();
+  // The listing has the object, which may have been written since the read.
+  if (context_.protocol.absence(response) == Absence::kObjectOrBucket)
+    response = STROM_CO_TRY(co_await send("read", object, std::move(request)));
   if (response.status == 416) {
     if (STROM_CO_TRY(co_await is_past_end(*this, object, offset, error_code_of(response))))
       co_return std::optional(ObjectPart());

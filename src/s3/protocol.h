@@ -26,6 +26,8 @@ struct ListQuery {
   bool recursive = false;  // Otherwise deeper keys are grouped into prefixes.
   std::string token = {};  // of the previous page
   std::string after = {};  // a key before which the first page may start; a store may ignore it
+  bool own_key =
+      false;  // With kObjectOrBucket, this lists the first key that starts with that of the location.
 };
 
 // The upload of one object in parts, which becomes visible when it is completed. Each call gets the Objects

@@ -43,8 +43,6 @@ class ReadStatuses : public FileSystemFixture, public ::testing::WithParamInterf
 
 TEST_P(ReadStatuses, NoStatusAloneIsALoss) {
   for (int status = 300; status < 600; ++status) {
-    // In a bucket that can be listed, this is how GCS says "no such object".
-    if (status == 404 && GetParam() == StoreKind::kGcs) continue;
     const std::string name = fmt::format("HTTP {}", status);
     SCOPED_TRACE(name);
     for (const char* body : {"", "<Error><Code>BlobArchived</Code></Error>"}) {
@@ -70,6 +68,22 @@ TEST_P(ReadStatuses, AStoreThatFailsEveryRequestHasLostNothing) {
     };
     expect_no_loss(read("file"), name);
     expect_no_loss(run(files_->list(loop(), path(""))), name);
+    expect_no_loss(run(files_->list_tree(loop(), path(""))), name);
+    expect_no_loss(run(files_->list_after(loop(), path(""), "a")), name);
+  }
+}
+
+// The response to the first attempt is lost, so the writer asks who has written the object.
+TEST_P(ReadStatuses, NoStatusMakesTheWinnerOfACreateALoser) {
+  settle_probes();
+  for (int status = 300; status < 600; ++status) {
+    store_->faults = [sent = 0](const Request&) mutable {
+      return sent++ == 0 ? SimulatedStore::Fault::kResponseLost : SimulatedStore::Fault::kNone;
+    };
+    store_->rewrite = [status](const Request& request, Response& response) {
+      if (request.method == "HEAD" || request.method == "GET") response = {.status = status};
+    };
+    EXPECT_FALSE(run(files_->create(loop(), path(fmt::to_string(status)), {})).ok()) << status;
   }
 }
 
