@@ -7,6 +7,7 @@ import random
 import pytest
 
 from limits.classes import large_classes, method_lines
+from limits.discards import unlisted_discards
 from limits.layers import misplaced_includes
 from limits.manual import excess_words
 
@@ -83,3 +84,11 @@ def test_a_layer_includes_only_earlier_ones(path, header, is_listed, expected):
 def test_each_page_and_the_manual_have_a_budget(words, total, expected):
     pages = {"docs/guides/a.md": "word\n" * words, "docs/install.md": "word " * 100, "docs/reference/b.md": "word " * 9999}
     assert_complaint(excess_words(pages, per_page=900, total=total), expected)
+
+
+@pytest.mark.parametrize("call", ["log_->truncate_to(0)", "disk().remove_all(path)", "disk_.remove(path)", "fs::release(permit)"])
+def test_a_call_that_deletes_must_be_listed(call):
+    record = "| `kv/a.cc` (1) | Temporary files |"
+    assert not list(unlisted_discards({"src/kv/a.cc": f"{call};  // {call}", "src/kv/b.cc": "changes.remove(key);"}, record))
+    for sources in ({"src/kv/a.cc": f"{call}; {call};"}, {"src/kv/a.cc": call, "src/replica/b.cc": call}, {}):
+        assert len(list(unlisted_discards(sources, record))) == 1
