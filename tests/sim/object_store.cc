@@ -82,6 +82,9 @@ void SimObjectStore::deliver(s3::Request request, s3::SimulatedStore::Fault faul
   if (request.method == "DELETE" && fault != Fault::kRefused && fault != Fault::kThrottled)
     before_delete("s3:/" + form_decode(request.target));
   store_.faults = [fault](const s3::Request&) { return fault; };
+  const bool reads = read_status && (request.method == "GET" || request.method == "HEAD");
+  if (const int status = reads ? read_status("s3:/" + form_decode(request.target)) : 0; status != 0)
+    done = [status, answer = std::move(done)](const auto&) { answer(s3::Response{.status = status}); };
   store_.send(std::move(request), std::move(done));
   store_.requests.clear();
 }

@@ -37,6 +37,8 @@ class SimObjectStore {
   std::string crash_scope = "root/log/";  // a part of the request's target
   // If set, it sees each request, and returns how long that takes to reach the store.
   std::function<async::Duration(const std::string& method, const std::string& uri)> travel_time;
+  // If set, it returns the HTTP status with which a GET or HEAD fails, or 0.
+  std::function<int(const std::string& uri)> read_status;
 
   // --- for auditors; takes no time
   const Buffer* find(std::string_view uri) const;

@@ -135,12 +135,17 @@ def issues_in(report):
 
 
 def issues(target):
-    return issues_in(status(target.port, "Cluster"))
+    """Omits the notice of set_aside_notices(), which outlasts a repair by days."""
+    return {code: text for code, text in issues_in(status(target.port, "Cluster")).items() if code != "rows_set_aside"}
+
+
+def set_aside_notices(target):
+    return issues_in(status(target.port, "Cluster")).get("rows_set_aside", "")
 
 
 def health_issues(port):
     """The codes of the reasons why the cluster is not green."""
-    return [issue["code"] for issue in status(port, "Cluster").get("issues", [])]
+    return [issue["code"] for issue in status(port, "Cluster").get("issues", []) if issue["code"] != "rows_set_aside"]
 
 
 def await_issue(target, code, *phrases):

@@ -241,6 +241,8 @@ Status TableRestore::adopt(const TableBucket& bucket, BucketFiles found) {
     const int64_t keep_ms = std::min<int64_t>(request_.keep_time.count(), INT64_MAX / 2);
     const model::SnapshotGarbage garbage{bucket, id, document, *request_.now + keep_ms};
     nodes_[node_paths::garbage(model::garbage_name(garbage))] = model::garbage_to_json(garbage);
+    findings_.warnings.push_back(
+        fmt::format("the KV snapshot {} is not used, and stays for strom.orphans.keep-time", document));
   }
   const std::string counter = node_paths::snapshot_id_counter(bucket);
   const int64_t next = std::max(found.next_snapshot_id, STROM_TRY(counter_of(old_, counter)));
