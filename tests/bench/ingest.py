@@ -92,7 +92,8 @@ class Side:
         try:
             if self.table_id is None:
                 self.table_id = self.client.table_id(TABLE)
-            request = wire.number(1, self.table_id) + wire.blob(2, wire.number(2, 0) + wire.blob(3, wire.varint(key)))
+            encoded = bytes(8) + key.to_bytes(8, "little")  # This is Paimon's key encoding.
+            request = wire.number(1, self.table_id) + wire.blob(2, wire.number(2, 0) + wire.blob(3, encoded))
             return bool(wire.one(wire.parse(wire.one(self.client.call(wire.LOOKUP, request, version=1), 1)), 5))
         except wire.ServerError:
             return False  # The table is being created.

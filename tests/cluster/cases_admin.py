@@ -33,7 +33,7 @@ def partitions_by_time(directory):
             poll(lambda: list(client.partitions("db.t")) == ["2024-03-31_01", "2024-03-31_03"], "no partitions ahead")
             first = client.partitions("db.t")["2024-03-31_01"]
             client.wait_until_served(table, 1, first)
-            client.produce(table, wire.indexed_batch([(1, "x")]), 1, first)
+            client.produce(table, wire.indexed_batch([(1, "2024-03-31_01")]), 1, first)
             files = lambda: {path.name for path in find(server.options["data.dir"], "db/t-*/*")}
             assert f"2024-03-31_01-p{first}" in files(), files()
             set_clock(clock, utc(2024, 3, 31, 2, 30))

@@ -176,9 +176,9 @@ def dropped_tables(directory):
             for name in ("gone", "left"):
                 client.create_partition("db.p", "b", name)
             partitions = client.partitions("db.p")
-            for partition in partitions.values():
+            for name, partition in partitions.items():
                 client.wait_until_served(parted, partition=partition)
-                client.produce(parted, wire.indexed_batch([(1, "x")]), partition=partition)
+                client.produce(parted, wire.indexed_batch([(1, name)]), partition=partition)
             server.kill()
         shutil.copytree(server.options["data.dir"], kept)
         server.start()

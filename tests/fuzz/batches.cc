@@ -5,8 +5,10 @@
 #include "format/arrow/reader.h"
 #include "format/batch_converter.h"
 #include "format/log_batch.h"
+#include "format/log_batch_builder.h"
 #include "format/log_batch_layout.h"
 #include "format/log_batch_records.h"
+#include "format/partition_check.h"
 #include "format/projection.h"
 #include "tests/fuzz/tables.h"
 
@@ -91,6 +93,15 @@ void arrow_messages(ByteView input) {
   Choices choices(input);
   const golden::Table& table = choose_table(choices);
   (void)format::arrow::read_rows(choices.rest(), table.row_type, kLimits);
+  format::LogBatchBuilder builder({});
+  builder.set_records(choices.rest(), 1);
+  const Buffer batch = std::move(builder).finish();
+  for (const model::Column& column : table.schema.columns()) {
+    for (const auto encoding :
+         {model::LogFormat::kArrow, model::LogFormat::kIndexed, model::LogFormat::kCompacted})
+      (void)format::check_partition(LogBatchView::parse(batch).value(), encoding, table.schema,
+                                    {{column.name}, {"1"}});
+  }
 }
 
 std::vector<Buffer> arrow_message_seeds() {

@@ -11,6 +11,7 @@ import pytest
 import wire
 from harness import expect, poll
 from ports import free_port
+from roles import handshake
 from tiering import LIST_REMOTE_LOG_MANIFESTS, ONE_LOCAL, TIERING, assert_whole, batch, wait_until_tiered
 
 BATCHES = 30
@@ -40,6 +41,7 @@ def clean(client, table):
 def fill(server):
     """Returns the ID and the partition of each table, once all closed segments are remote."""
     with server.client() as client:
+        handshake(client, "fluss")  # The server does not check the partition values in Java's rows.
         client.create_table("fluss.plain", properties=ONE_LOCAL)
         client.create_table("fluss.parted", partition_keys=["b"], properties=ONE_LOCAL)
         client.create_partition("fluss.parted", "b", "x")

@@ -32,7 +32,8 @@ def findings(server):
 def test_misrouted_keys_are_reported_and_can_be_rejected(make_server):
     http = free_port()
     server = make_server({"strom.http.listen": f"localhost:{http}"}).start()
-    strom(server, "table", "create", "t", "--column", "k STRING", "--column", "v STRING", "--primary-key", "k", "--buckets", 4)
+    strom(server, "table", "create", "t", "--column", "k STRING", "--column", "v STRING", "--primary-key", "k", "--buckets", 4,
+          "--set", "table.kv.format-version=2")
     write(server, "upsert", "t", [{"k": key, "v": "strom"} for key in KEYS])
     assert (counted(server), findings(server)) == (0, [])
 

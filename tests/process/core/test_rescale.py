@@ -77,7 +77,7 @@ def test_partitions_keep_their_counts_across_a_crash(make_server):
     assert page["missing"] == [] and {row["partition"] for row in page["rows"]} == {"tue"}
 
 
-def data_requests(table, partition, count):
+def data_requests(table, partition, count, day="mon"):
     """Each data request for bucket 0, as (API key, body, function that raises the bucket's error)."""
     number, blob = wire.number, wire.blob
     place, key = number(1, partition) + number(2, 0), blob(3, table.key((1,)))
@@ -88,7 +88,7 @@ def data_requests(table, partition, count):
     def first_bucket(error):
         return lambda response: wire.bucket_answer(wire.one(response, 1), error)
 
-    put = blob(5, place + blob(3, table.batch([(1, "mon")])) + routed(5))
+    put = blob(5, place + blob(3, table.batch([(1, day)])) + routed(5))
     fetch = number(1, table.id) + number(2, False) + blob(4, place + number(3, 0) + number(4, 1000) + routed(5))
     offsets = number(1, -1) + number(2, wire.LATEST) + number(3, table.id) + number(4, partition) + wire.packed(5, [0])
     scanned = blob(2, number(1, table.id) + number(2, partition) + number(3, 0) + routed(5)) + number(3, 0) + number(4, 1000)
@@ -128,7 +128,7 @@ def test_every_data_request_is_checked_against_its_partitions_count(server):
         server.wait_for(lambda: "cannot use a rescaled table table=fluss.t" in server.text(), "did not log the refusal")
         client.create_partition("fluss.t", "v", "tue")
         new = client.partitions("fluss.t")["tue"]
-        assert [outcomes(client, data_requests(table, new, count)) for count in (None, 2, 4)] == [{74}, {74}, {0}]
+        assert [outcomes(client, data_requests(table, new, count, "tue")) for count in (None, 2, 4)] == [{74}, {74}, {0}]
 
 
 @pytest.mark.parametrize("bucket_key", [["a"], []])

@@ -135,6 +135,7 @@ def test_a_compacted_topic_is_read_from_its_base_and_resynced(own, pipeline, top
     poll(lambda: len(scan(own.server, f"kafka.{topic}")) == 2, "the topic is not compacted", LIMIT_S, 0.1)
     pipeline.create("--topics", topic, "--mode", "upsert", "--buckets", "3").sync()
     assert pipeline.rows(topic, "key") == [{"key": "a", "n": 4}]
+    assert "table.datalake.format" in strom(own.server, "table", "info", f"{topic}.{topic}", "--output", "json")
 
     result(own.admin.delete_topics([topic]))
     own.create(topic, 2)

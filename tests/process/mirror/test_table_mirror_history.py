@@ -125,7 +125,8 @@ def test_a_key_in_the_wrong_bucket_stops_the_table_until_the_source_is_repaired(
         python = tool_output(ROOT / "tests/compat/python/interpreter")
         tool_output(python, ROOT / "tests/process/core/pyfluss_put.py", f"localhost:{old.port}", "t", action, *keys)
 
-    create(old, "fluss.t", "--primary-key", "k", "--buckets", 4, columns="k STRING, v STRING")
+    create(old, "fluss.t", "--primary-key", "k", "--buckets", 4, "--set", "table.kv.format-version=2",
+           columns="k STRING, v STRING")
     mirror = Mirror(new, "astray").of_tables(old, "fluss.t", "--buckets", 1)
     mirror.sync()
     misroute("upsert")

@@ -9,6 +9,7 @@ import wire
 from cli import scan, strom, write
 from harness import find, poll
 from ports import free_port
+from roles import handshake
 from rows import Table
 from status_api import Metrics, health_issues, metric, status
 from tiering import (
@@ -330,6 +331,7 @@ def test_drops_delete_remote_files(start, remote):
     server = start()
     tiered_table(server)
     with server.client() as client:
+        handshake(client, "fluss")  # The server does not check the partition values in Java's rows.
         client.create_table("fluss.p", partition_keys=["b"], properties=ONE_LOCAL)
         for value in ("x", "y"):
             client.create_partition("fluss.p", "b", value)
