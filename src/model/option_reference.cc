@@ -146,8 +146,8 @@ constexpr auto kDocumentedLakeOptions = std::to_array<DocumentedOption>({
      "Whether the table is tiered into the [lake](lakehouse.md)."},
     {kLakeFormatKey, table_member<&TableOptions::lake_format>,
      "Lake format: `paimon`, `iceberg` or `lance`. It must equal the server option `datalake.format` if that "
-     "is set, and otherwise defaults to `paimon`. A log table without a format and without a bucket key "
-     "gets one when its lake is enabled."},
+     "is set, and otherwise defaults to `paimon`. Strom's tools "
+     "[record it](tables.md#default-lake-format) for most tables with a key."},
     {kLakeFreshnessKey, table_member<&TableOptions::lake_freshness>,
      "Time within which a write should reach the lake, at least 1 ms."},
     {kLakeAutoCompactionKey, table_member<&TableOptions::lake_auto_compaction>,
