@@ -12,6 +12,7 @@
 #include "client/truncation.h"
 #include "client/upsert_writer.h"
 #include "coordinator/lake/ports.h"
+#include "coordinator/release_guard.h"
 #include "lake/tiering_snapshot.h"
 #include "lake/worker.h"
 #include "rpc/codec.h"
@@ -266,6 +267,27 @@ class LakeScenario {
     EXPECT_TRUE(cluster_.stop().ok());
   }
 
+  // A restore records itself while the worker is paused in a compaction.
+  void fence_a_round() {
+    std::string last_step;
+    lake_.on_step = [&](size_t, std::string_view step) { last_step = step; };
+    ASSERT_TRUE(cluster_.start().ok());
+    client_.start();
+    create_table();
+    workers_[0].start_worker(lake_, 0);
+    append(0, 20);
+    EXPECT_TRUE(world_.run_until([&] { return last_step == "compact"; }, 5min));
+    workers_[0].machine().pause();
+    const server::Services& home = cluster_.coordinator().server().services();
+    const coordinator::ReleaseGuard guard{*home.facts().remote, home.loop()};
+    run(world_, home.loop(), guard.record_restore(model::CoordinatorEpoch(99))).value();
+    workers_[0].machine().resume();
+    EXPECT_FALSE(world_.run_until([&] { return last_step == "clean up"; }, 2min));
+    workers_[0].stop();
+    client_.stop();
+    EXPECT_TRUE(cluster_.stop().ok());
+  }
+
  private:
   void append(int64_t first, int64_t end) {
     EXPECT_TRUE(client_.await(append_lake_rows(&client_.connection(), first, end)).ok());
@@ -383,6 +405,11 @@ TEST(LakeTiering, EveryRowIsInTheLakeOnceOverManySeeds) {
     LakeScenario(seed, false).play(faults);
   }
   if (many_seeds()) EXPECT_GE(faults.size(), 36);  // of 42 combinations of victim, fault and step
+}
+
+TEST(LakeTiering, ARoundExpiresNoSnapshotAfterARestore) {
+  set_up_logging();
+  LakeScenario(1, false).fence_a_round();
 }
 
 // A client removes rows meanwhile. No removal takes a row that was written after it had ended.
