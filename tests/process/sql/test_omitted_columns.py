@@ -80,15 +80,12 @@ def test_other_interfaces_refuse_what_the_leader_cannot_complete(site, engine):
 def test_two_writers_of_different_columns_lose_nothing(site, engine):
     print("seed", SEED)
     server, table = site[0], create(site, engine, "--buckets", "3")
-    keys = random.Random(SEED).sample(range(2**31), 2000)
-
-    def fill(column):
-        script = [f"INSERT INTO {table} (k, {column}, n) SELECT unnest({keys[part::40]}), '1', 0" for part in range(40)]
-        sql.values(server, "--write", ";".join(script))
-
+    keys = random.Random(SEED).sample(range(2**31), 100)
+    cli.write(server, "upsert", table, [row("old", 0, k) for k in keys])
+    statements = f"INSERT INTO {table} (k, n) SELECT k, 0 FROM {table};", f"UPDATE {table} SET s = s + 1;"
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        list(pool.map(fill, "vs"))
-    assert stored(server, table) == [row("1", 0, k) for k in sorted(keys)]
+        list(pool.map(lambda statement: sql.values(server, "--write", statement * 80), statements))
+    assert stored(server, table) == [row("old", 0, k) | {"s": 81} for k in sorted(keys)]
 
 
 def test_repeated_keys_are_aggregated_and_a_not_null_column_stays_required(site):
