@@ -1,5 +1,7 @@
 """A token covers only the lake tables that its tables own, whatever has their names. MinIO enforces the policies."""
 
+import contextlib
+
 import pytest
 
 import wire
@@ -21,6 +23,15 @@ class Site:
         self.minio, self.server = minio, start(make_server(SECURED | minio.options(root) | options))
         self.admin = User(self.server, "admin")
         self.admin.strom("database", "create", "hr")
+
+    @contextlib.contextmanager
+    def without_acls(self):
+        """Only then can a table get another name in the lake."""
+        self.server.stop()
+        start(self.server.with_options({"authorizer.enabled": "false"}))
+        yield
+        self.server.stop()
+        start(self.server.with_options({"authorizer.enabled": "true"}))
 
     def parquet(self):
         return {key for key in self.minio.objects("lake/") if key.endswith(".parquet")}
@@ -68,8 +79,9 @@ def test_a_new_table_gets_a_dropped_tables_lake_only_by_a_take_over(make_server,
 def test_the_name_of_a_lake_table_grants_nothing(make_server, minio):
     site = Site(make_server, minio, "paimon")
     in_hr = ["--set", "table.datalake.database-name=hr"]
-    pay, guest = site.tier("hr.pay"), site.tier("guest", *in_hr)
-    site.admin.fill("alias", ROWS, *DISABLED, *in_hr, "--set", "table.datalake.table-name=pay")
+    with site.without_acls():
+        pay, guest = site.tier("hr.pay"), site.tier("guest", *in_hr)
+        site.admin.fill("alias", ROWS, *DISABLED, *in_hr, "--set", "table.datalake.table-name=pay")
     site.admin.grant("alice", "read", "--table", "alias")
     site.admin.grant("bob", "read", "--database", "hr")
     site.admin.grant("carol", "read", "--table", "guest")
@@ -104,7 +116,8 @@ def test_a_lake_table_that_another_cluster_has_filled_is_left_out(make_server, m
     assert "another cluster" in site.admin.failure("lake", "sync", "hr.pay")
     poll(lambda: "lake not verified" in site.server.text(), "the lake is not verified", 60)
     assert site.reads("alice") == site.reads_for("alice", "hr.pay") == set()
-    for change in (DISABLED, ["--set", "table.datalake.table-name=own"], ENABLED):
-        site.admin.strom("table", "alter", "hr.pay", *change)
+    with site.without_acls():
+        for change in (DISABLED, ["--set", "table.datalake.table-name=own"], ENABLED):
+            site.admin.strom("table", "alter", "hr.pay", *change)
     site.admin.strom("lake", "sync", "hr.pay")
     assert site.reads("alice") == site.parquet() - theirs != set()
