@@ -68,6 +68,9 @@ class Message:
         if kind in FORMATS:
             return struct.unpack(">" + FORMATS[kind], source.read(struct.calcsize(FORMATS[kind])))[0]
         if kind not in ("string", "bytes") and not kind.startswith("[]"):
+            is_optional = kind == field["type"] and covers(field.get("nullableVersions", "none"), self.version)
+            if is_optional and self.read({}, "int8", source) < 0:
+                return None
             value = {one["name"]: self.read(one, one["type"], source) for one in self.fields(field)}
             for _ in range(self.read_varint(source) if self.flexible else 0):
                 self.read_varint(source)
