@@ -104,7 +104,8 @@ def test_a_new_table_reports_its_expiry_and_duplicate_keys(server, tmp_path):
     said = cli.run(server, "table", "create", "loaded", *from_file, "--primary-key", "k,p", "--partition-by", "p").stderr
     assert "keeps only 2 of them" in said
     assert "expire" not in said
-    for table, said in [("logged", warned(server, "CREATE TABLE logged AS SELECT 1 AS n")[1]),
+    from_file += ["--set", "table.log.ttl=7d"]
+    for table, said in [("logged", warned(server, "CREATE TABLE logged WITH ('table.log.ttl' = '7d') AS SELECT 1 AS n")[1]),
                         ("filed", cli.run(server, "table", "create", "filed", *from_file).stderr)]:
         assert f"the rows of fluss.{table} expire after 7 d" in said
         cli.strom(server, *shlex.split(re.search("`strom (.*)`", said)[1]))
