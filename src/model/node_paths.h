@@ -110,6 +110,7 @@ inline constexpr std::string_view kLastCopy = "/strom/backup_copy";
 // Counts the versions of the descriptors' index, which has a copy. Unlike an epoch, it does not grow when a
 // server restarts on older metadata.
 inline constexpr std::string_view kIndexVersion = "/strom/index_version";
+// Only in the store: why the coordinator has found that tablet servers must refuse writes.
 inline constexpr std::string_view kWriteRefusal = "/strom/write_refusal";
 // Holds the cluster ID while an import is under way.
 inline constexpr std::string_view kRestoring = "/strom/restoring";

@@ -30,7 +30,7 @@ Task<Status> check_nodes_for_fluss(metastore::Metastore& store, Findings& findin
   for (const std::string& name : STROM_CO_TRY(co_await store.children(std::string(model::kPipelinesNode))))
     findings.error("Fluss cannot run ingest pipeline {0}; run `strom ingest drop {0}`", name);
   const auto restoring = STROM_CO_TRY(co_await store.get(std::string(model::node_paths::kRestoring)));
-  const auto refusing = STROM_CO_TRY(co_await store.get(std::string(server::backup::kWriteRefusalNode)));
+  const auto refusing = STROM_CO_TRY(co_await store.get(std::string(model::node_paths::kWriteRefusal)));
   if (restoring || refusing)
     findings.error("a restore is needed or has not finished; complete it, and start Strom once");
   const auto users = STROM_CO_TRY(co_await store.children(std::string(auth::kUsersPath)));

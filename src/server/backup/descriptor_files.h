@@ -5,7 +5,6 @@
 
 #include <compare>
 
-#include "model/node_paths.h"
 #include "model/registration.h"
 #include "model/table_path.h"
 #include "server/storage/archive.h"
@@ -18,8 +17,6 @@ inline constexpr std::string_view kIndexFile = "index";
 inline constexpr std::string_view kLiveNode = "/strom/live";
 // Only in the index, and empty: it has all views. An index of an earlier release has none, whatever exists.
 inline constexpr std::string_view kViewsIndexedNode = "/strom/views_indexed";
-// Only in the store: why the coordinator has found that tablet servers must refuse writes.
-inline constexpr std::string_view kWriteRefusalNode = model::node_paths::kWriteRefusal;
 // Only in descriptors: the keys of the properties that were left out as secrets.
 inline constexpr std::string_view kOmittedNode = "/strom/omitted";
 

@@ -77,7 +77,7 @@ class Descriptors {
   uint64_t marks_ = 0;
   bool is_fenced_ = false;
   std::set<Subject> dropped_;           // They have a file, and the index says that they were dropped.
-  std::optional<std::string> verdict_;  // what kWriteRefusalNode is known to hold
+  std::optional<std::string> verdict_;  // what kWriteRefusal is known to hold
   bool index_changed_ = false;
   // The index says that a table below this ID was dropped, unless it is among those.
   int64_t indexed_next_table_ = 0;

@@ -27,7 +27,7 @@ Task<Status> Descriptors::publish_verdict(Status attempt) {
   }
   coordinator_.refuse_creation(attempt);
   metastore::Metastore& store = coordinator_.store();
-  const std::string node(kWriteRefusalNode);
+  const std::string node(model::node_paths::kWriteRefusal);
   const std::string reason = attempt.ok() ? "" : attempt.error().message;
   if (!verdict_) verdict_ = STROM_CO_TRY(co_await coordinator::read_node(store, node));
   if (verdict_ == reason) co_return Status();

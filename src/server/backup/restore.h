@@ -7,7 +7,6 @@
 #pragma once
 
 #include "metastore/metastore.h"
-#include "model/node_paths.h"
 #include "model/table_options.h"
 #include "model/table_path.h"
 #include "server/backup/directory.h"
@@ -73,8 +72,6 @@ async::Task<Result<Nodes>> read_stopped_store(metastore::Metastore& store, async
 async::Task<Status> import_nodes(metastore::Metastore& store, const Nodes& existing, const Nodes& nodes);
 
 // --- between the files of the restore
-
-inline constexpr std::string_view kInventoryRoot = model::node_paths::kInventory;
 
 // What is wrong with a backup. Any of `damage` stops a restore that does not accept loss.
 struct Findings {

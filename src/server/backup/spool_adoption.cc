@@ -79,7 +79,7 @@ Result<bool> Adoption::is_wanted(Subject subject, const std::string& name, const
   if (known == names_.end()) {
     if (subject.id < STROM_TRY(counter_of(nodes_, subject.counter_node()))) return false;  // It was dropped.
     // A table that was dropped during the outage yields its name, unless a server may have written to it.
-    bool fits = data_of(nodes_, name).empty() || !nodes_.contains(kInventoryRoot);
+    bool fits = data_of(nodes_, name).empty() || !nodes_.contains(node_paths::kInventory);
     if (subject.is_partition) {
       const auto partition = STROM_TRY(model::PartitionRegistration::parse_json(data_of(file, name)));
       const auto table = names_.find({.id = partition.table_id.value});

@@ -34,15 +34,15 @@ Task<Status> WriteFence::start() {
   // After an outage, the coordinator's verdict takes the place of this comparison.
   (void)co_await compare_index(scope_.deadline_after(kFenceStartTimeout));
   STROM_CO_TRY(co_await read_verdict());
-  scope_.spawn(
-      metastore::follow(store_, std::string(kWriteRefusalNode), scope_, [this] { return read_verdict(); }));
+  scope_.spawn(metastore::follow(store_, std::string(node_paths::kWriteRefusal), scope_,
+                                 [this] { return read_verdict(); }));
   facts_.write_gate->set_confirmed_until(checked_ + kFenceCheckValidity);
   scope_.spawn(run());
   co_return Status();
 }
 
 Task<Status> WriteFence::read_verdict() {
-  verdict_ = STROM_CO_TRY(co_await coordinator::read_node(store_, std::string(kWriteRefusalNode)));
+  verdict_ = STROM_CO_TRY(co_await coordinator::read_node(store_, std::string(node_paths::kWriteRefusal)));
   update_gate();
   co_return Status();
 }

@@ -145,7 +145,7 @@ def test_a_restored_cluster_keeps_all_options_and_gates_their_features(site, oth
     described.start()
     for name in NAMES:  # Descriptors have no pipelines, so the coordinator removes their marks.
         assert options(described, name, {"table.mirror"}) == options(site, name, {"table.mirror"}), name
-    assert gated - features(described) == {"backup-copies", "ingest", "ingest-repair"}
+    assert gated - features(described) == {"backup-copies", "ingest"}
 
 
 def test_an_undrop_keeps_all_options(site):
