@@ -335,7 +335,8 @@ Task<Status> Recovery::take_purged_snapshot() {
     log_warn("kv", "KV purge failed, retrying bucket={} table={} reason={}", log_.bucket(), spec_.path,
              mark.ok() ? "no purged snapshot is usable" : mark.error().message);
   }
-  co_return co_await on_directory(&StoreDirectory::remove_leftovers);
+  auto clean = [this] { return StoreDirectory(around_.runtime.disk(), spec_.directory).remove_download(); };
+  co_return co_await async::run_on(around_.runtime.pool(), around_.loop, clean);
 }
 
 Task<Result<std::optional<StateMark>>> Recovery::download(bool has_gap) {

@@ -123,6 +123,30 @@ void change_one_log(JournalSite& test) {
   }
 }
 
+async::Task<bool> wipe_journals_of(testing::SimSite& site) {
+  co_await site.directory->wipe_journals(site.loop());
+  co_return true;
+}
+
+TEST(JournalTest, AWipeLeavesOnlyZerosAndLosesNoBatch) {
+  for (uint64_t seed = 0; seed < 20; ++seed) {
+    SCOPED_TRACE(seed);
+    JournalSite test(seed, seed % 2 == 0 ? 3000 : kMaxJournalBytes);
+    const auto wipe = [&site = test.site] { site.run(wipe_journals_of(site)); };
+    for (uint64_t round = 0; round <= seed; ++round) test.round();
+    test.start_round();
+    wipe();
+    test.finish_round();
+    wipe();
+    const Buffer content = test.site.runtime->disk().read_file(journal_path("/data", 0)).value();
+    ASSERT_FALSE(content.empty());
+    EXPECT_EQ(content, Buffer(content.size()));
+    test.round();
+    test.crash(async::Crash::kPowerLoss);
+    test.restart_and_verify();
+  }
+}
+
 // No acknowledged batch is lost, and none returns after a truncation or a deletion of its log, whether the
 // crash meets a round, a checkpoint of a full journal or a failed fsync (INV-1).
 TEST(JournalTest, CrashesKeepExactlyTheAcknowledgedBatches) {
