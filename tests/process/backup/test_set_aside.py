@@ -13,6 +13,7 @@ from harness import poll
 from lost_logs import KEYED, data_of, flip_bit, log_of, refusal, run_remedy
 from restoring import COLUMNS, ON_DEMAND, by_key, keys, restore, rows, storage, wait_until_green
 from role_deployment import deployed
+from short_writers import set_clock
 from status_api import health_status, set_aside_notices, status
 
 DISKLESS = ("--set", "table.storage=object")
@@ -91,9 +92,8 @@ def test_a_replica_that_returns_after_an_accepted_loss_keeps_the_lost_rows(tmp_p
 
 @pytest.mark.parametrize("lost", ["directory", "end"])
 def test_a_kv_store_outlives_its_changelog_for_the_keep_time(make_server, tmp_path, lost):
-    clock, day = tmp_path / "clock", 86_400_000
-    clock.write_text(str(20_000 * day))
-    server = make_server({"strom.test.clock-file": clock, "kv.snapshot.interval": "0s"}).start()
+    day = 86_400_000
+    server = make_server(set_clock(tmp_path, 20_000 * day) | {"kv.snapshot.interval": "0s"}).start()
     create(server, *KEYED, *(("--set", "table.kv.ttl=30d") if lost == "end" else ()))
     write(server, "upsert", "t", rows(0, 10))
     log = log_of(data_of(server))
@@ -106,11 +106,11 @@ def test_a_kv_store_outlives_its_changelog_for_the_keep_time(make_server, tmp_pa
     run_remedy(server, refusal(server.start()))
     assert keys(server, "t") == list(range(10 if lost == "end" else 0))
     server.stop()
-    clock.write_text(str(20_007 * day))
+    set_clock(tmp_path, 20_007 * day)
     assert kept_rows(server.start(), data_of(server), "kv-0") == rows(0, 30)
     server.stop()
     assert "value 29.0" in strom(server, "dump", "--rows", *data_of(server).glob("orphaned.logs/**/kv-0"))
-    clock.write_text(str(20_008 * day))
+    set_clock(tmp_path, 20_008 * day)
     server.start().wait_for(lambda: not list(data_of(server).glob("orphaned.logs/*")), "keeps the store")
 
 
@@ -164,26 +164,30 @@ def copy_rows(server, copy, offset):
 @pytest.mark.parametrize("copy", ["snapshot", "lake", "segment", "manifest"])
 def test_a_restored_log_is_compared_with_the_only_copy_in_remote_storage(make_server, tmp_path, copy, has_forked):
     """Both servers have two rows, and remote storage knows of the second server's first."""
-    options = storage(tmp_path) | ON_DEMAND | {"kv.snapshot.interval": "0s"} | lake.lake_options("iceberg", tmp_path / "lake")
+    lost = {"segment": "*.manifest", "manifest": "*.log"}.get(copy)
+    options = storage(tmp_path, backup=bool(lost)) | ON_DEMAND | lake.lake_options("iceberg", tmp_path / "lake")
     old, new = make_server(options), make_server(options | {"kv.snapshot.interval": "100ms"})
     flags = {"snapshot": KEYED, "lake": ("--set", "table.datalake.enabled=true", "--set", "table.datalake.freshness=1h")}
     command = "upsert" if copy == "snapshot" else "append"
     create(old.start(), *flags.get(copy, ()))
-    strom(old, "backup", "now")
+    if lost:
+        strom(old, "backup", "now")
     for key in (10, 11):
         write(old, command, "t", rows(key, key + 1))
     old.kill()
     restore(new)
     write(new.start(), command, "t", rows(20, 21))
     copy_rows(new, copy, 1)
-    new.stop()
-    write(new.with_options({"kv.snapshot.interval": "0s"}).start(), command, "t", rows(21, 22))
+    if copy == "snapshot":
+        new.stop()
+        new.with_options({"kv.snapshot.interval": "0s"}).start()
+    write(new, command, "t", rows(21, 22))
     new.kill()
     server = old if has_forked else new
     restore(server)
-    for path in list(tmp_path.glob("remote/log/fluss/t-*/0/*/*" + (".log" if copy == "manifest" else ".manifest"))):
-        if copy in ("segment", "manifest"):
-            path.unlink()
+    assert any(tmp_path.glob("remote/log/**/*.log")) == bool(lost)
+    for path in list(tmp_path.glob(f"remote/log/**/{lost}")):
+        path.unlink()
     write(server.start(), command, "t", rows(30, 31))
     if not has_forked:
         assert (keys(server, "t"), set_aside_notices(server)) == ([20, 21, 30], "")

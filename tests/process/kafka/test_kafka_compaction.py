@@ -12,7 +12,7 @@ from http_api import ANY_PORT, Api
 from kafka_clients import LIMIT_S, Clients
 from lake import lake_options, sync
 from restoring import ON_DEMAND, restore, storage
-from status_api import Metrics, await_green, await_issue
+from status_api import Metrics, await_green, await_issue, set_aside_notices
 from tiering import remote_files, wait_until_tiered
 
 ROUNDS = {"remote.log.task-interval-duration": "50ms"}
@@ -180,6 +180,35 @@ def test_base_is_restored_and_compaction_continues(make_listener, topic, tmp_pat
     assert contents(clients, topic) == expected
     [offset] = clients.produce(topic, [{"key": "k0", "value": "new"}])
     await_contents(clients, topic, [*expected[:-1], (offset, b"k0", b"new")])
+
+
+@pytest.mark.parametrize("has_forked", [True, False])
+def test_a_restored_log_is_compared_with_the_base(make_listener, topic, tmp_path, has_forked):
+    """The disk that returns has either the records of the base, or more and other ones."""
+    clients = make_listener({"remote.log.task-interval-duration": "1h"} | storage(tmp_path) | ON_DEMAND)
+    server, data = clients.server, clients.server.directory / "data"
+    clients.create(topic, config=EAGER)
+    strom(server, "backup", "now")
+    records = updates(5, 3)
+    offsets = clients.produce(topic, records)
+    server.kill()
+    shutil.copytree(data, tmp_path / "old")
+    if has_forked:
+        shutil.rmtree(data)
+    restore(server)
+    clients = Clients(server.with_options(ROUNDS).start().kafka_address, server)
+    if has_forked:
+        records = updates(2, 3)
+        offsets = clients.produce(topic, records)
+    await_contents(clients, topic, latest(records, offsets))
+    strom(server, "backup", "now")
+    server.kill()
+    shutil.rmtree(data)
+    (tmp_path / "old").rename(data)
+    restore(server)
+    clients = Clients(server.start().kafka_address, server)
+    assert clients.produce(topic, [{"key": "next", "value": ""}]) == [len(records)]
+    assert bool(set_aside_notices(server)) == has_forked
 
 
 def test_lost_manifest_is_rebuilt_and_a_lost_base_is_reported(make_listener, topic, tmp_path):
