@@ -9,7 +9,7 @@ import pytest
 
 from cli import failure, run, strom, write
 from harness import expect, find, poll
-from restoring import COLUMNS, keys, refused_write, restore, rows, storage, unmounted, wait_until_green
+from restoring import COLUMNS, keys, refused_write, restore, rows, storage, unmounted
 from role_deployment import deployed
 from status_api import issues, status
 
@@ -52,6 +52,16 @@ def lose_metadata(cluster):
     restore(cluster.coordinator)
 
 
+def await_stored_isrs(directory, size):
+    """Waits until remote storage has an ISR of this size for each table."""
+
+    def sizes():
+        stored = b"".join(path.read_bytes() for path in find(directory, "remote/strom/descriptors/*") if "tmp" not in path.name)
+        return [len(json.loads(isr)) for isr in re.findall(rb'"isr":(\[.*?\])', stored)]
+
+    poll(lambda: sizes() == [size] * len(KINDS), "remote storage lacks the ISRs", 60, 0.1)
+
+
 def has_leaders(cluster):
     return all("leader" in bucket for bucket in status(cluster.port, "Bucket")["buckets"])
 
@@ -74,8 +84,9 @@ def restore_with_old_disk(cluster, directory):
     start_with_tables(cluster, 3)
     cluster.tablets[0].stop()
     shutil.copytree(data_of(cluster, 0), directory / "old")
+    await_stored_isrs(directory, 2)
     cluster.start(0)
-    wait_until_green(cluster)
+    await_stored_isrs(directory, 3)
     fill(cluster, 100, 300)
     cluster.kill()
     shutil.rmtree(data_of(cluster, 0))
@@ -113,12 +124,7 @@ def test_the_printed_command_gives_up_a_server(cluster, tmp_path):
 def test_a_replica_that_joined_the_isr_during_an_outage_leads(cluster, tmp_path):
     start_with_tables(cluster, 2)
     cluster.tablets[1].stop()
-    descriptors = tmp_path / "remote/strom/descriptors"
-
-    def shrunk():
-        return sum(b'"isr":[0]' in path.read_bytes() for path in find(descriptors, "*") if path.suffix != ".tmp")
-
-    poll(lambda: shrunk() == len(KINDS), "remote storage lacks the smaller ISR")
+    await_stored_isrs(tmp_path, 1)
     with unmounted(tmp_path / "remote"):
         cluster.start(1)
         poll(lambda: "under_replicated_buckets" not in issues(cluster), "the replica has not joined", 60)
