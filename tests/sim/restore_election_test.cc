@@ -16,7 +16,8 @@ class LateServers : public DisklessCluster {
  public:
   explicit LateServers(uint64_t seed)
       : DisklessCluster(seed, {.server = {.segment_bytes = seed % 4 < 2 ? "1kb" : "1mb",
-                                          .min_in_sync = 1 + static_cast<int32_t>(seed % 2)}}),
+                                          .options = {{"log.replica.min-in-sync-replicas-number",
+                                                       seed % 2 == 0 ? "1" : "2"}}}}),
         bucket_(create_replicated("t").front()) {
     append_some();
     for (int32_t id = 0; id < 3; ++id) {
