@@ -9,6 +9,8 @@ import sys
 import fluss
 import pandas as pd
 
+pd.options.future.infer_string = False  # pyfluss refuses the large strings of pandas 3.
+
 
 async def call(table, operation, argument):
     if operation in ("lookup", "prefix"):

@@ -18,7 +18,7 @@ KEYS = range(100, 300)
 
 @pytest.fixture
 def server(make_server):
-    return make_server(ANY_PORT).start()
+    return make_server({**ANY_PORT, "strom.http.writes": "true"}).start()
 
 
 def create(server, table, key="id"):

@@ -114,7 +114,7 @@ def test_repeated_requests_for_a_missing_partition_are_slowed(server):
 def test_pythons_own_spelling_of_each_partition_type_is_accepted(server):
     values = {"BOOLEAN": True, "TINYINT": -3, "BIGINT": 2**40, "FLOAT": 2.0, "DOUBLE": 1e10, "CHAR(3)": "ab", "BYTES": "00ff",
               "BINARY(2)": "0100", "DATE": "2030-01-02", "TIME(3)": "01:02:03.500", "TIMESTAMP(6)": "2030-01-02 03:04:05.12",
-              "TIMESTAMP_LTZ(3)": "1960-01-02 03:04:05.1Z"}
+              "TIMESTAMP_LTZ(3)": "1980-01-02 03:04:05.1Z"}
     row = {f"p{place}": value for place, value in enumerate(values.values())}
     columns = ", ".join(f"{name} {kind}" for name, kind in zip(row, values, strict=True)) + ", v INT"
     cli.strom(server, "table", "create", "source", "--column", columns)

@@ -24,7 +24,7 @@ def has_format(target, table):
 
 
 def test_python_finds_the_keys_of_a_new_table_which_can_get_a_lake(make_server, tmp_path):
-    server = make_server(ANY_PORT).start()
+    server = make_server({**ANY_PORT, "strom.http.writes": "true"}).start()
     (tmp_path / "rows.jsonl").write_text("\n".join(map(json.dumps, ROWS)))
     cli.strom(server, "table", "create", "command", *COLUMNS, *KEYED)
     cli.strom(server, "table", "create", "loaded", "--from", tmp_path / "rows.jsonl", *KEYED)

@@ -164,6 +164,7 @@ def test_clients_use_the_first_table(reader, standalone):
     reader.runners["java"] = run_java
     reader.run()
     assert scan(standalone, "temperatures") == [{"sensor": "roof", "celsius": 21.5}, {"sensor": "attic", "celsius": 25}]
+    assert scan(standalone, "by_sensor", "--where", "sensor = 'cellar'") == [{"sensor": "cellar", "celsius": 9}]
 
 
 @follows("reference/command-line", "reference/http-api", "reference/table-options")
