@@ -7,6 +7,11 @@ namespace strom::replica {
 using async::Task;
 using model::Offset;
 
+bool expires_logs_on_time(const Options& options) {
+  return options.get(option::kLogRetentionRollActiveSegment) ||
+         !options.is_set(option::kLogRetentionRollActiveSegment);
+}
+
 Task<Status> roll_aged_segment(std::shared_ptr<Replica> replica, model::Timestamp now) {
   constexpr int64_t kSegmentsPerTtl = 8;
   const model::TableInfo& table = replica->table();

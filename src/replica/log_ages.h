@@ -4,11 +4,15 @@
 
 #include <memory>
 
+#include "base/options.h"
 #include "remote/retention.h"
 
 namespace strom::replica {
 
 class Replica;
+
+// False if the operator has explicitly asked for Fluss's retention. The next two functions do not apply then.
+bool expires_logs_on_time(const Options& options);
 
 // If the table enforces its TTL, closes the active segment once its first record has an eighth of that age,
 // or in a topic segment.ms. It may read the segment's time index.

@@ -174,7 +174,7 @@ Task<void> Maintenance::expire_segments() {
   const model::Timestamp now = services_.now();
   const bool roll = options_.get(option::kLogRetentionRollActiveSegment);
   for (size_t shard = 0; shard < services_.tablet_shards(); ++shard) {
-    if (roll || !options_.is_set(option::kLogRetentionRollActiveSegment))
+    if (replica::expires_logs_on_time(options_))
       co_await services_.tablet(
           shard, [now](TabletShard& tablet) { return roll_aged_segments(tablet, now); }, false);
     co_await services_.tablet(

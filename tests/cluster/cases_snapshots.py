@@ -17,7 +17,8 @@ from server import Server
 PAIR = {"k": "INTEGER", "v": "STRING"}
 # Snapshots come soon, and so does the end of the changelog's segments that they replace: without a gap in it, a small
 # changelog is read from its beginning, and no snapshot is needed.
-QUICK = {"kv.snapshot.interval": "200 ms", "log.segment.file-size": "4kb", "log.retention.check-interval": "50 ms"}
+QUICK = {"kv.snapshot.interval": "200 ms", "log.segment.file-size": "4kb", "log.retention.check-interval": "50 ms",
+         "log.retention.roll-active-segment.enabled": "false"}  # The older snapshot and its changelog stay.
 READY_WITHIN_S = {"kill": 2, "loss": 10}  # with a million rows: from its own files, from a snapshot
 
 

@@ -7,7 +7,8 @@ from harness import find, poll
 from rows import Table
 
 GET_LATEST_KV_SNAPSHOTS, GET_KV_SNAPSHOT_METADATA = 1023, 1024
-QUICK = {"kv.snapshot.interval": "200 ms", "log.segment.file-size": "4kb", "log.retention.check-interval": "50 ms"}
+QUICK = {"kv.snapshot.interval": "200 ms", "log.segment.file-size": "4kb", "log.retention.check-interval": "50 ms",
+         "log.retention.roll-active-segment.enabled": "false"}  # The older snapshot and its changelog stay.
 ROWS = [(key, f"row {key} " + "x" * 30) for key in range(300)]
 
 

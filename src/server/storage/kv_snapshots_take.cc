@@ -164,7 +164,7 @@ Task<Status> KvSnapshots::take_if_changed(Bucket& bucket, Occasion occasion) {
   const bool is_routine = occasion == Occasion::kInterval && bucket.tidy_in == progress->epoch;
   STROM_CO_TRY(co_await tidy(bucket, progress->epoch));
   // An idle bucket takes no snapshot that would replace the older ones.
-  if (is_routine && progress->holds_expired_log && bucket.base &&
+  if (is_routine && replica::expires_logs_on_time(options_) && progress->holds_expired_log && bucket.base &&
       bucket.base->log_offset == progress->applied && bucket.released_to < progress->applied) {
     bucket.released_to = progress->applied;
     bucket.owed_snapshots = std::max(bucket.owed_snapshots, options_.get(option::kKvSnapshotsRetained) - 1);

@@ -8,7 +8,8 @@ from harness import find, poll
 from rows import Table
 
 # Old changelog segments are deleted as soon as a snapshot covers them.
-SHORT_CHANGELOG = {"log.segment.file-size": "4kb", "log.retention.check-interval": "50 ms"}
+SHORT_CHANGELOG = {"log.segment.file-size": "4kb", "log.retention.check-interval": "50 ms",
+                   "log.retention.roll-active-segment.enabled": "false"}  # The older snapshot and its changelog stay.
 
 
 def flip_bit(path, position, bit=2):

@@ -7,7 +7,8 @@ import pytest
 from cli import failure, run, scan, strom, write
 from harness import find, poll
 
-SHORT_CHANGELOG = {"kv.snapshot.interval": "200ms", "log.segment.file-size": "1kb", "log.retention.check-interval": "200ms"}
+SHORT_CHANGELOG = {"kv.snapshot.interval": "200ms", "log.segment.file-size": "1kb", "log.retention.check-interval": "200ms",
+                   "log.retention.roll-active-segment.enabled": "false"}  # The older snapshot and its changelog stay.
 
 
 def rows(first, end):

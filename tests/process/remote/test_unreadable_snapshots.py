@@ -15,7 +15,8 @@ from status_api import await_green, await_issue
 from store_relay import StoreRelay
 
 SNAPSHOTS = {"kv.snapshot.interval": "100ms"}
-TIERED = {"log.segment.file-size": "1kb", "remote.log.task-interval-duration": "200ms", "log.retention.check-interval": "100ms"}
+TIERED = {"log.segment.file-size": "1kb", "remote.log.task-interval-duration": "200ms", "log.retention.check-interval": "100ms",
+          "log.retention.roll-active-segment.enabled": "false"}  # The older snapshot and its changelog stay.
 ACCEPT = ("cluster", "elect", "t", 0, "--accept-loss")
 
 
