@@ -7,6 +7,15 @@ namespace strom::ingest {
 namespace {
 
 constexpr size_t kMaxKeptRenames = 100;
+constexpr size_t kMaxFollowedTables = 5000;
+
+// Estimates what an entry adds to a compressed checkpoint.
+size_t stored_size(const SourceName& name, const ExcludedColumns::Entry& entry) {
+  size_t bytes = 16 + name.table.size() + sizeof(uint32_t) * entry.exclusions.layout.size();
+  for (const HiddenColumn& column : entry.exclusions.hidden) bytes += 8 + column.name.size();
+  for (const ColumnRename& rename : entry.renames) bytes += rename.from.size() + rename.to.size();
+  return bytes;
+}
 
 // Takes a table's exclusions along to another name. A shadow is suspected because of the table that it
 // replaces, whose own entry judges the swap better.
@@ -61,7 +70,7 @@ void ExcludedColumns::rename_columns(const SourceName& table, const std::vector<
       return entry.second.exclusions.find(rename.from) != nullptr;
     };
     return rules_.excludes(in_rules(table), rename.from) ||
-           (entries_.size() < kMaxTables &&
+           (entries_.size() < kMaxFollowedTables &&
             (std::ranges::any_of(rules_.rules, names_it) || std::ranges::any_of(entries_, hides_it)));
   };
   if (!entries_.contains(table) && std::ranges::none_of(renames, matters)) return;
@@ -142,15 +151,21 @@ Exclusions ExcludedColumns::of_originals(const SourceTable& table, bool is_new,
     const bool related = is_new && (vanished.contains(name) || table.name.table.contains(name.table));
     Exclusions& result = related ? from_related : from_others;
     const auto is_covered = [&](const HiddenColumn& column) { return result.find(column.name) != nullptr; };
-    if (!related && std::ranges::all_of(entry.exclusions.hidden, is_covered)) continue;
+    // The same migrations have built both, as in a schema per tenant.
+    const bool is_twin = name.table == table.name.table && !vanished.contains(name) && renames.empty() &&
+                         (entry.last_column == 0 || entry.last_column == table.columns.back().id) &&
+                         entry.exclusions.has_layout(table);
+    const bool may_be_copy = related && !is_twin;
+    if (!may_be_copy && std::ranges::all_of(entry.exclusions.hidden, is_covered)) continue;
     Exclusions original = entry.exclusions;
     for (const ColumnRename& rename : renames) original.rename(name, {rename}, rules_);
     if (!original.resembles(table, related)) continue;
     original.former_names.clear();
-    if (!related) original.table_id.clear();  // Its columns' IDs say nothing about this table's.
+    if (!may_be_copy) original.table_id.clear();  // Its columns' IDs say nothing about this table's.
     for (HiddenColumn& column : original.hidden) column.certain = false;
     original.follow(table, rules_, after_gap && vanished.contains(name));
     result.merge(original);
+    result.follow(table, rules_);
   }
   return from_related.empty() ? from_others : from_related;
 }
@@ -209,6 +224,32 @@ void ExcludedColumns::suspect_unseen(const ListedTable& table, std::optional<int
   exclusions.follow(table.outline(), rules_);
 }
 
+// The tables that the pipeline reads keep their entries. The others share a third of the checkpoint, and
+// those come last whose hidden columns a rule for all tables would find again.
+void ExcludedColumns::limit_size(const std::vector<ListedTable>& tables) {
+  Entries kept;
+  for (const ListedTable& table : tables) {
+    if (table.is_selected && (mirrored_.contains(table.name) || kept.size() < model::kMaxPipelineTables))
+      kept.insert(entries_.extract(table.name));
+  }
+  std::vector<SourceName> names;
+  names.reserve(entries_.size());
+  for (const auto& [name, entry] : entries_) names.push_back(name);
+  std::ranges::partition(names, [&](const SourceName& name) {
+    const auto has_no_rule = [&](const HiddenColumn& column) {
+      return !rules_.excludes(in_rules(name), column.name);
+    };
+    return mirrored_.contains(name) || is_named_by_rule(name) ||
+           std::ranges::any_of(entries_.at(name).exclusions.hidden, has_no_rule);
+  });
+  size_t bytes = 0;
+  for (const SourceName& name : names) {
+    bytes += stored_size(name, entries_.at(name));
+    if (bytes <= model::kMaxPipelineCheckpointBytes / 3) kept.insert(entries_.extract(name));
+  }
+  entries_ = std::move(kept);
+}
+
 void ExcludedColumns::follow(const std::vector<ListedTable>& tables, bool after_gap) {
   if (!in_use_) return;
   std::map<SourceName, std::string> seen;
@@ -241,14 +282,14 @@ void ExcludedColumns::follow(const std::vector<ListedTable>& tables, bool after_
     if (table->root) share_rows(table->name, *table->root);
     suspect_unseen(*table, last_column);
   }
-  size_t unselected = 0;
   for (const auto& [table, last_column] : read) {
     const Entry& entry = entries_.at(table->name);
     const bool is_needed = entry.exclusions != Exclusions() || !entry.renames.empty() ||
                            is_named_by_rule(table->name) ||
                            (table->is_selected && entry.last_column > 0 && has_rule(table->name));
-    if (!is_needed || (!table->is_selected && ++unselected > kMaxTables)) entries_.erase(table->name);
+    if (!is_needed) entries_.erase(table->name);
   }
+  limit_size(tables);
   names_.clear();
   for (const auto& [name, entry] : entries_) names_[entry.id] = name;
   seen_ = std::move(seen);

@@ -30,9 +30,6 @@ struct ListedTable {
 
 class ExcludedColumns {
  public:
-  // The checkpoint must have room for this many unselected tables.
-  static constexpr size_t kMaxTables = 5000;
-
   struct Entry {
     std::string id = {};  // It is empty if the last listing lacked the table.
     Exclusions exclusions = {};
@@ -82,6 +79,7 @@ class ExcludedColumns {
   Exclusions of_originals(const SourceTable& table, bool is_new, const std::vector<ColumnRename>& renames,
                           const std::set<SourceName>& vanished, bool after_gap) const;
   void suspect_unseen(const ListedTable& table, std::optional<int32_t> last_column);
+  void limit_size(const std::vector<ListedTable>& tables);
   const Entries::value_type* find_id(const std::string& id) const;
 
   model::PipelineRules rules_;

@@ -192,6 +192,77 @@ TEST(ExcludedColumns, WithholdsTheCandidatesAfterASwapOrAGap) {
   }
 }
 
+TEST(ExcludedColumns, ANewTenantLosesNoColumnAndCostsAsMuchAsTheLast) {
+  const model::Pipeline pipeline = pipeline_with_rule("exclude-columns", "*.ssn");
+  ExcludedTables excluded(pipeline, {}, {});
+  std::vector<ListedTable> tables;
+  for (int id = 1; id <= 20; ++id) {
+    ListedTable& table = tables.emplace_back(model_table("users", id, {"id", "", "a", "ssn!"}));
+    table.name.schema = fmt::format("tenant{}", id);
+    list_model(excluded, tables);
+    EXPECT_EQ(mirrored_names(excluded, table), "id a");
+    EXPECT_LE(excluded.columns().entries().at(table.name).exclusions.hidden.size(), 2U);
+  }
+}
+
+TEST(ExcludedColumns, RepeatedSwapsDoNotGrowTheState) {
+  for (const char* rule : {"*.ssn", "load*.ssn"}) {
+    const model::Pipeline pipeline = pipeline_with_rule("exclude-columns", rule);
+    ExcludedTables excluded(pipeline, {}, {});
+    const auto table = [](const std::string& name, int id) {
+      return model_table(name, id, {"id", "a", "ssn!"});
+    };
+    for (int id = 10; id < 50; ++id) {
+      list_model(excluded, {table("users", id - 1), table(fmt::format("load{}", id), id)});
+      list_model(excluded, {table("users", id)});
+      EXPECT_EQ(mirrored_names(excluded, table("users", id)), "id a");
+    }
+    ASSERT_EQ(excluded.columns().entries().size(), 1U);
+    const Exclusions& stored = excluded.columns().entries().begin()->second.exclusions;
+    EXPECT_LE(stored.hidden.size() + stored.former_names.size(), 8U);
+  }
+}
+
+TEST(ExcludedColumns, WideUnselectedTablesLeaveRoomInTheCheckpoint) {
+  model::Pipeline pipeline = pipeline_with_rule("exclude-columns", "*.ssn\nusers.pin");
+  pipeline.include = {"other"};
+  ExcludedTables excluded(pipeline, {}, {});
+  std::vector<ListedTable> tables;
+  for (int id = 1; id <= 1000; ++id) {
+    std::vector<std::string> columns{"id", "ssn!"};
+    while (columns.size() < 150) columns.push_back(fmt::format("c{}_{}", id, columns.size()));
+    tables.push_back(model_table(fmt::format("t{}", id), id, columns));
+  }
+  tables.push_back(model_table("users", 2000, {"id", "pin!"}));
+  list_model(excluded, tables);
+  const database::State state{.source = {}, .tables = {}, .excluded = excluded.record()};
+  EXPECT_LT(state.to_compressed_json().size(), model::kMaxPipelineCheckpointBytes * 2 / 3);
+  EXPECT_EQ(mirrored_names(excluded, model_table("people", 2000, {"id", "code!"})), "id");
+}
+
+TEST(ExcludedColumns, AnUpgradeWithholdsNothingFromAMirroredLookalike) {
+  const model::Pipeline pipeline = pipeline_with_rule("exclude-columns", "users.ssn\n*.pin");
+  std::vector tables{model_table("users", 1, {"id", "a", "ssn!"}),
+                     model_table("users_old", 2, {"id", "a", "ssn"})};
+  tables.back().created_as = "users";
+  tables.back().altered = {1, 2};
+  database::State state{.source = "s", .tables = {}};
+  model::PipelineCheckpoint checkpoint;
+  for (const ListedTable& table : tables) {
+    database::TableState stored{.name = table.name, .target = table.name.table};
+    stored.id = table.id;
+    stored.count = model::SourcePosition{1};
+    stored.columns.exclusions.follow(table.outline(), model::PipelineRules::of(pipeline));
+    state.tables.push_back(stored);
+    checkpoint.tables.push_back({table.name.to_string(), stored.target});
+  }
+  checkpoint.state = state.to_json();
+  ExcludedTables excluded = database::load_excluded(pipeline, checkpoint).value();
+  list_model(excluded, tables);
+  EXPECT_EQ(mirrored_names(excluded, tables.front()), "id a");
+  EXPECT_EQ(mirrored_names(excluded, tables.back()), "id a ssn");
+}
+
 TEST(ExcludedTables, SuspectsOlderTablesBeyondTheLimitOfIds) {
   const model::Pipeline pipeline{.name = "p", .exclude = {"secret*"}};
   ExcludedTables excluded(pipeline, {{"s.t", "t"}}, {});

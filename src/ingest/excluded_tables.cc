@@ -51,7 +51,11 @@ bool has_only_work_words(std::string_view text, ShadowTraits traits = {}) {
 
 // Whether pg-osc, LHM, gh-ost, pt-online-schema-change or dbt puts these texts around a table's name.
 bool is_form_of_tool(std::string_view before, std::string_view after, bool is_cut) {
-  if (before == "pgosc_st_") return is_hex_word(trim(after, "_"));
+  if (before == "pgosc_st_") {
+    constexpr size_t kSuffixSize = 7;  // an underscore and six hexadecimal digits
+    return (is_cut ? after.size() <= kSuffixSize : after.size() == kSuffixSize) &&
+           (after.empty() || (after.front() == '_' && is_hex_word(after.substr(1))));
+  }
   if (before == "lhmn_") return after.empty();
   if (before.empty()) return after == "__dbt_tmp";
   if (!trim(before, "_").empty()) return false;

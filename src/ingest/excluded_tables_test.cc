@@ -52,7 +52,8 @@ TEST(ExcludedTables, OnlyAShadowReplacesAMirroredTable) {
         "pgosc_st_t_bcfade", "tmp_123", "tmp_bcfade", "tmp_bcfade_t", "_t_tmp_bcfade"})
     EXPECT_TRUE(replaces(name, "t")) << name;
   for (const char* name : {"secrets", "tokens", "secret", "t_2fa", "b2b_t", "backup", "t_decade", "t_st",
-                           "t_ne", "t_next_decade", "t_old_facade", "_facade", "_t_decade", "tmp_t_facade"})
+                           "t_ne", "t_next_decade", "t_old_facade", "_facade", "_t_decade", "tmp_t_facade",
+                           "pgosc_st_tab", "pgosc_st_t_2fa"})
     EXPECT_FALSE(replaces(name, "t")) << name;
   EXPECT_TRUE(replaces("_" + std::string(59, 'x') + "_gho", std::string(64, 'x')));
   EXPECT_FALSE(replaces(std::string(55, 'x') + "_secrets", std::string(55, 'x')));

@@ -220,6 +220,31 @@ void remove_duplicates(std::vector<HiddenColumn>& hidden) {
   for (HiddenColumn& column : std::exchange(hidden, {})) add_hidden(hidden, std::move(column));
 }
 
+// Each swap and each similar table adds a table's name. One stands for all that the same rules match.
+void forget_equivalent_tables(Exclusions& exclusions, const SourceName& own,
+                              const model::PipelineRules& rules) {
+  const auto equivalent = [&](const SourceName& a, const SourceName& b) {
+    return std::ranges::all_of(rules.rules, [&](const model::TableRule& rule) {
+      return !rule.limits_columns() || rule.matches(in_rules(a)) == rule.matches(in_rules(b));
+    });
+  };
+  std::set<SourceName>& former = exclusions.former_names;
+  for (const SourceName& name : std::exchange(former, {})) {
+    if (std::ranges::none_of(former, [&](const SourceName& kept) { return equivalent(kept, name); }))
+      former.insert(name);
+  }
+  for (const HiddenColumn& column : std::exchange(exclusions.hidden, {})) {
+    const auto stands_for_it = [&](const HiddenColumn& kept) {
+      return kept.name == column.name && kept.origin == column.origin && kept.id == column.id &&
+             kept.certain == column.certain && kept.typed == column.typed && kept.origin_table != own &&
+             equivalent(kept.origin_table, column.origin_table);
+    };
+    if (column.origin_table == own || former.contains(column.origin_table) ||
+        std::ranges::none_of(exclusions.hidden, stands_for_it))
+      exclusions.hidden.push_back(column);
+  }
+}
+
 // Removes the entries whose rule is gone, and those that the user has asked for. Returns whether there were
 // any.
 bool release_hidden(std::vector<HiddenColumn>& hidden, const SourceName& table,
@@ -287,6 +312,7 @@ bool Exclusions::follow(const SourceTable& table, const model::PipelineRules& ru
     for (const SourceColumn& column : table.columns) add_formerly_excluded(hidden, former, column, rules);
   }
   remove_duplicates(hidden);
+  forget_equivalent_tables(*this, table.name, rules);
   table_id = hidden.empty() ? "" : table.id;
   layout = hidden.empty() ? NameHashes() : hashes_of(table);
   const bool was_unmatched = !std::exchange(unmatched, "").empty();

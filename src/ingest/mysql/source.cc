@@ -53,7 +53,7 @@ class MySqlSource final : public Source {
       tables.push_back(STROM_TRY(inspect(table)));
       unlisted_.erase(table.name);
     }
-    mark_excluded(tables);
+    STROM_TRY(mark_excluded(tables));
     return tables;
   }
 
@@ -271,7 +271,7 @@ class MySqlSource final : public Source {
   }
 
   // A scan needs a connection, so it runs only if the tables have changed. Its errors are left to may_read().
-  void mark_excluded(std::vector<SourceTable>& tables) {
+  Status mark_excluded(std::vector<SourceTable>& tables) {
     std::vector<ListedTable> listed = catalog_.take_listing();
     excluded_.classify(listed);
     std::map<SourceName, std::vector<SourceColumn>> columns;
@@ -282,8 +282,13 @@ class MySqlSource final : public Source {
     }
     Result<bool> ended = true;
     if (columns != scanned_columns_ || excluded_.progress().has_gap) ended = scan();
-    // Without the rest of the binlog, harmless columns would be suspected.
-    while (ended.ok() && !*ended && !excluded_.columns().explains(listed)) ended = scan();
+    // Without the rest of the binlog, harmless columns would be suspected for good. So a failure counts as a
+    // gap only if it recurs while the source takes connections.
+    for (int retries = 2; !(ended.ok() && *ended) && !excluded_.columns().explains(listed); ended = scan()) {
+      if (ended.ok()) continue;
+      STROM_TRY(Connection::open(settings_));
+      if (retries-- == 0) break;
+    }
     if (excluded_.progress().has_gap) excluded_.classify(listed);
     excluded_.columns().follow(listed, !ended.ok() || excluded_.progress().has_gap);
     is_listed_ = ended.ok() && *ended;
@@ -292,6 +297,7 @@ class MySqlSource final : public Source {
       scanned_columns_ = std::move(columns);
     }
     for (SourceTable& table : tables) excluded_.mark(table);
+    return {};
   }
 
   Result<SourceTable> inspect(const CatalogTable& found) {
