@@ -1,6 +1,9 @@
 // Access rules of the admin requests that name tables by ID: snapshots, leases, producer offsets and lake
 // commits. A request that names several tables needs the permission on each.
+#include "base/strings.h"
 #include "coordinator/lake/rules.h"
+#include "model/lake_path.h"
+#include "model/store_settings.h"
 #include "rpc/proto/lake.pb.h"
 #include "rpc/proto/producer.pb.h"
 #include "rpc/proto/remote_log.pb.h"
@@ -157,18 +160,44 @@ Task<rpc::Response> guard_delete_producer(GuardedCall call) {
 }
 
 // A snapshot gives a table's readers the lake table of its name, whose rows may be those of any other table.
+// Those of a dropped table of the same name need only the rights of an undrop.
+auto rights_to_adopt(const coordinator::State& state, const TableIds& tables) {
+  const auto lake_name = [](const coordinator::TableState& table) {
+    const model::Properties& properties = table.registration.properties;
+    return std::pair(model::lake_path(table.path, properties),
+                     to_lower(model::setting_or(properties, model::kLakeFormatKey)));
+  };
+  std::vector<std::pair<Resource, auth::Operation>> rights;
+  for (const TableId id : tables) {
+    const coordinator::TableState* table = state.find_table(id);
+    if (table == nullptr || !table->registration.properties.contains(model::kLakeFormatKey) ||
+        coordinator::owns_lake(table->registration.properties, table->lake))
+      continue;
+    const auto precedes = [&](const auto& one) {
+      const coordinator::DroppedState& dropped = one.second;
+      return dropped.entry.has_lake && !dropped.entry.shares_lake && dropped.entry.path == table->path &&
+             lake_name(dropped.table) == lake_name(*table) &&
+             !(dropped.table.lake && dropped.table.lake->is_foreign);
+    };
+    if ((table->lake && table->lake->is_foreign) || std::ranges::none_of(state.dropped, precedes)) {
+      rights.emplace_back(Resource::cluster(), auth::Operation::kRead);
+    } else {
+      rights.emplace_back(Resource::table(table->path), auth::Operation::kDrop);
+      rights.emplace_back(Resource::database(table->path.database), auth::Operation::kCreate);
+    }
+  }
+  return rights;
+}
+
 Task<Status> require_lake_writer(const GuardedCall& call, TableIds tables) {
   STROM_CO_TRY(co_await require_tables(call, tables, IfDropped::kFail));
   if (call.access().grants(call.session(), auth::Operation::kRead).all) co_return Status();
-  const auto takes_over = [tables = std::move(tables)](const coordinator::State& state) {
-    return std::ranges::any_of(tables, [&](TableId id) {
-      const coordinator::TableState* table = state.find_table(id);
-      return table != nullptr && table->registration.properties.contains(model::kLakeFormatKey) &&
-             !coordinator::owns_lake(table->registration.properties, table->lake);
-    });
+  auto read = [tables = std::move(tables)](const coordinator::State& state) {
+    return rights_to_adopt(state, tables);
   };
-  if (!STROM_CO_TRY(co_await read_coordinator_state(call.services, takes_over))) co_return Status();
-  co_return call.require(Resource::cluster(), auth::Operation::kRead);
+  const auto rights = STROM_CO_TRY(co_await read_coordinator_state(call.services, std::move(read)));
+  for (const auto& [resource, operation] : rights) STROM_CO_TRY(call.require(resource, operation));
+  co_return Status();
 }
 
 Task<rpc::Response> guard_prepare_lake_snapshot(GuardedCall call) {

@@ -72,6 +72,9 @@ def test_a_new_table_gets_a_dropped_tables_lake_only_by_a_take_over(make_server,
     with User(site.server, "alice").client() as client:
         request = wire.blob(1, wire.number(1, client.table_id("hr.pay")) + wire.blob(2, wire.path("hr.pay")))
         assert error_of(lambda: client.call(PREPARE_LAKE_TABLE_SNAPSHOT, request)).code == AUTHORIZATION
+    admin.grant("bob", "all", "--database", "hr")  # This allows an undrop too.
+    with User(site.server, "bob").client() as client:
+        client.call(PREPARE_LAKE_TABLE_SNAPSHOT, request)
     admin.strom("lake", "repair", "hr.pay", "--take-over", "--yes", "--config", site.server.directory / "server.yaml")
     assert site.reads("alice") == site.reads_for("alice", "hr.pay") == old
 
