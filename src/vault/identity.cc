@@ -12,7 +12,11 @@ namespace strom::vault {
 
 Identity::Identity(const std::string& cluster, const Nodes& nodes, std::string_view root) {
   for (const std::string_view line : split(data_of(nodes, model::node_paths::kIdentities), '\n')) {
-    if (!line.empty()) names_.emplace_back(line);
+    if (line.starts_with('@')) {
+      original_lost_ms_ = parse_decimal(line.substr(1));
+    } else if (!line.empty()) {
+      names_.emplace_back(line);
+    }
   }
   if (!names_.empty()) return;
   names_.push_back(cluster);
@@ -26,21 +30,28 @@ Identity::Identity(const Checkpoint& checkpoint)
 
 bool Identity::answers_to(std::string_view name) const { return contains(names_, name); }
 
+bool Identity::may_follow(const Checkpoint& newest) const {
+  return owns(newest) || (original_lost_ms_ && newest.time.value < *original_lost_ms_ &&
+                          Identity(newest).name() == original());
+}
+
 void Identity::branch(std::string_view root, model::Timestamp now, bool is_heir) {
   const std::string origin = fmt::format("{} {}", canonical_uri(root), now.value);
   names_.insert(names_.begin(), fmt::format("{}/{:08x}", name(), crc32c(as_bytes(origin))));
   if (!is_heir) names_.resize(1);
+  original_lost_ms_.reset();
 }
 
 void Identity::take_over() {
-  std::string original = name().substr(0, name().rfind('/'));
-  if (!answers_to(original)) names_.push_back(std::move(original));
+  if (!answers_to(original())) names_.push_back(original());
 }
 
 void Identity::store_in(Nodes& nodes) const {
   STROM_CHECK(!names_.empty(), "a cluster has no name");
-  if (name().contains('/'))
-    nodes[std::string(model::node_paths::kIdentities)] = fmt::to_string(fmt::join(names_, "\n"));
+  if (!name().contains('/')) return;
+  std::string& lines = nodes[std::string(model::node_paths::kIdentities)];
+  lines = fmt::to_string(fmt::join(names_, "\n"));
+  if (original_lost_ms_) lines += fmt::format("\n@{}", *original_lost_ms_);
 }
 
 }  // namespace strom::vault

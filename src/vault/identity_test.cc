@@ -38,6 +38,23 @@ TEST(Identity, ACopyAnswersOnlyToItselfAndToWhatItHasTakenOver) {
   }
 }
 
+TEST(Identity, ACopyFollowsALostOriginalUntilThatReturns) {
+  Checkpoint newest;
+  newest.cluster = "c";
+  newest.time = model::Timestamp(5);
+  Identity copy("c", {}, "/production");
+  copy.branch("/standby", model::Timestamp(10), false);
+  EXPECT_FALSE(copy.may_follow(newest));
+  copy.presume_original_lost(model::Timestamp(10));
+  Nodes nodes;
+  copy.store_in(nodes);
+  const Identity stored("c", nodes, "/standby");
+  EXPECT_TRUE(stored.may_follow(newest));
+  EXPECT_FALSE(stored.owns(newest));
+  newest.time = model::Timestamp(11);
+  EXPECT_FALSE(stored.may_follow(newest));
+}
+
 TEST(Identity, CopiesOfEarlierReleasesDifferByTheirDirectories) {
   const Nodes nodes{{std::string(model::node_paths::kOriginalRoots), "s3://production/data"}};
   const Identity copy("c", nodes, "s3://staging/data");

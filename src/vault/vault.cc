@@ -147,11 +147,11 @@ Task<Status> Vault::claim(async::EventLoop& loop, Identity cluster) const {
   }
   const std::string name = found.value_or("unknown");
   if (!cluster.answers_to(name)) {
-    // Under earlier releases, a restored copy marked its directory with the ID of its original.
+    // A copy may continue for a lost original, and under earlier releases it used the original's ID.
     const bool is_original = cluster.name().starts_with(name + "/");
     const auto newest = co_await choose(loop, std::nullopt);
     if (is_original && !newest.ok() && newest.code() != ErrorCode::kInvalidConfig) co_return newest.error();
-    if (!is_original || !newest.ok() || !cluster.owns(*newest)) {
+    if (!is_original || !newest.ok() || !cluster.may_follow(*newest)) {
       co_return make_error(
           ErrorCode::kInvalidConfig,
           "{} holds copies of cluster {}, expected {}; give each cluster its own directory{}", root(), name,

@@ -121,6 +121,7 @@ Status RestoreRun::open_storage() {
   request_.lakes = backup::lake_locations(options_, *files_);
   request_.now = model::Timestamp(runtime_.clock().wall_ms());
   request_.keep_time = options_.get(option::kOrphansKeepTime);
+  request_.copy_dir = options_.get(option::kBackupCopyDir);
   request_.take_over = arguments_.take_over;
   request_.accept_loss = arguments_.accept_loss;
   for (const int32_t id : arguments_.servers) request_.servers.emplace_back(id);

@@ -28,6 +28,7 @@ struct RestoreRequest {
   std::map<model::LakeFormat, std::string> lakes = {};  // These are the lake_locations() among `locations`.
   bool is_new_cluster = false;  // Its nodes and files have just come from a backup copy, and are rebased.
   Millis keep_time{0};          // The files of the KV snapshots that are given up stay this long after `now`.
+  std::string copy_dir = {};    // This is the value of strom.backup.copy.dir.
 };
 
 struct RestoredTable {

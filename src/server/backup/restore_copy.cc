@@ -178,14 +178,25 @@ Task<Result<Locations>> Separation::leave_original(Locations roots, std::vector<
 void Separation::record_identity(const Nodes& index, const std::string& own, bool is_copy) {
   const bool is_stored = index.empty() || (!is_copy && nodes_.contains(model::node_paths::kIdentities));
   vault::Identity identity(cluster_of(nodes_), is_stored ? nodes_ : index, primary_.empty() ? own : primary_);
-  if (is_copy) identity.branch(own, request_.now.value_or(model::kNoTimestamp), request_.take_over);
-  if (request_.take_over) identity.take_over();
-  identity.store_in(nodes_);
-  if (is_copy && !request_.take_over && nodes_.contains(model::node_paths::kLastCopy)) {
+  const model::Timestamp now = request_.now.value_or(model::kNoTimestamp);
+  if (is_copy) identity.branch(own, now, request_.take_over);
+  const bool keeps_schedule =
+      !request_.copy_dir.empty() &&
+      contains(split_locations(data_of(index, kLocationsNode)),
+               canonical_location(files_, vault::Address::parse(request_.copy_dir).directory));
+  if (request_.take_over) {
+    identity.take_over();
+  } else if (is_copy && keeps_schedule) {  // check_not_shared() refuses this if it finds the original.
+    identity.presume_original_lost(now);
+    findings_.warnings.emplace_back(
+        "scheduled copies continue in the original's directory, unless the original adds another; its "
+        "checkpoints there expire only after a restore with --take-over");
+  } else if (is_copy && nodes_.contains(model::node_paths::kLastCopy)) {
     findings_.warnings.emplace_back(
         "the restored cluster needs a new directory for its backup copies; only with --take-over does it "
         "continue in the original's");
   }
+  identity.store_in(nodes_);
 }
 
 Task<Result<std::vector<std::string>>> Separation::run() {

@@ -6,7 +6,7 @@ import pytest
 
 from cli import failure, run, strom, write
 from copy_restores import config_of, restore_table, take_copy
-from harness import expect, find
+from harness import expect, find, poll
 from restoring import COLUMNS, ON_DEMAND, fingerprint, keys, restore, rows, storage
 from s3_relay import RecordingRelay
 
@@ -86,6 +86,28 @@ def test_a_successor_keeps_its_directories_through_a_restore_from_descriptors(pr
     for name in ("vault", "own"):
         take_copy(again, tmp_path / name)
         assert restored_keys(again, tmp_path / name, name) == list(range(101))
+
+
+def test_scheduled_copies_continue_until_a_lost_original_returns(make_server, tmp_path):
+    vault, home = tmp_path / "vault", tmp_path / "production"
+    schedule = ON_DEMAND | {"strom.backup.copy.dir": vault}
+    production = with_table(make_server(storage(home) | schedule))
+    take_copy(production, vault)
+    production.stop()
+    inherited = set(find(vault, "checkpoints/*.checkpoint"))
+    shutil.copytree(home, tmp_path / "standby")
+    hidden = home.rename(tmp_path / "hidden")
+    standby = make_server(storage(tmp_path / "standby") | schedule)
+    expect(restore(standby)["stderr"], "scheduled copies continue")
+    write(standby.start(), "append", "t", rows(100, 101))
+    poll(lambda: set(find(vault, "checkpoints/*.checkpoint")) > inherited, "no scheduled copy", 90)
+    strom(standby, "backup", "copy", vault, "--keep", "0s")
+    assert restored_keys(standby, vault, "back") == list(range(101))
+
+    hidden.rename(home)
+    assert restored_keys(production.start(), vault, "back") == list(range(100))
+    take_copy(production, vault)
+    expect(failure(standby, "backup", "copy", vault), REFUSAL)
 
 
 def test_each_finds_its_own_checkpoints_in_a_directory_that_both_have_written(production, make_copy, make_server, tmp_path):
