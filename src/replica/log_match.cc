@@ -48,7 +48,8 @@ Result<MatchStep> LogMatch::refused(OwnLog own, LeaderLog leader) {
   }
   next_ = leader.start;
   same_to_ = next_;
-  return MatchStep{Kind::kStartAnew, next_};
+  return MatchStep{
+      .kind = Kind::kStartAnew, .at = next_, .is_covered = back_ == 1 && leader.end >= watermark_};
 }
 
 Result<MatchStep> LogMatch::compare(OwnLog own, LeaderLog leader, ByteView ours, ByteView theirs) {

@@ -39,6 +39,8 @@ struct MatchStep {
   Kind kind;
   model::Offset at = {};
   size_t same_bytes = 0;  // of the leader's batches: the own log has them, and they are done with
+  // With kStartAnew: no batch was found to differ, and the leader's log reaches the own watermark.
+  bool is_covered = false;
 };
 
 class LogMatch {

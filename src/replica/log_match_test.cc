@@ -145,6 +145,25 @@ TEST(LogMatch, LogsBeginAnywhere) {
   EXPECT_EQ(follow({"abcd", "....ef", 8, 8, false}), "fetch -1, start anew 8, append 8: ....ef");
 }
 
+// Retention has passed the start of the leader's epoch, so no batch can be compared.
+TEST(LogMatch, TheLeaderCoversALogThatIsNeitherLongerNorDifferent) {
+  const OwnLog own{Offset(2), Offset(8)};
+  for (const int64_t end : {6, 8, 10}) {
+    LogMatch match(own, own.end, false);
+    const MatchStep step = match.refused(own, {Offset(4), Offset(end), Offset(0)}).value();
+    EXPECT_EQ(step.kind, Kind::kStartAnew);
+    EXPECT_EQ(step.is_covered, end >= 8);
+  }
+  LogMatch match(own, own.end, false);
+  const LeaderLog leader{Offset(4), Offset(8), Offset(8)};
+  match.refused(own, leader).value();
+  while (match.next() != kBeforeAll) {
+    const Offset from = match.next();
+    match.compare(own, leader, Batches(".XYZ").read(from, 1), Batches("..cd").read(from, 1)).value();
+  }
+  EXPECT_FALSE(match.refused(own, leader).value().is_covered);
+}
+
 // Damage on the way or at the leader is no difference: the own batches stay.
 TEST(LogMatch, DamageIsNoDifference) {
   const Batches log("abc");

@@ -29,6 +29,8 @@ Task<Status> discard_for_leader(Replica& replica, MatchStep step, std::string wr
       .proof = has_missed_loss ? log::Proof::kNone : log::Proof::kUnacknowledged,
       .from = step.at,
       .high_watermark = replica.high_watermark()};
+  // After every restart, a follower of a bucket that has ever had a loss may have to copy its log again.
+  if (!has_missed_loss && step.is_covered) evidence.proof = log::Proof::kStoredElsewhere;
   const log::WithStore store = is_trusted ? log::WithStore::kNo : log::WithStore::kYes;
   if (step.kind == Kind::kCut) return log::discard_from(replica.log(), step.at, std::move(evidence), store);
   return log::discard_and_start_at(replica.log(), {step.at, std::move(writers)}, std::move(evidence), store);
