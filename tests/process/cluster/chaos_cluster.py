@@ -119,11 +119,14 @@ class ChaosCluster(RoleCluster):
         return {bucket["leader"] for buckets in listings for bucket in buckets}
 
     def issues(self):
-        """Returns the messages of health, by their codes."""
+        """Returns the messages of health, by their codes. Only a restore may leave the notice of rows that were set aside."""
         done = self.admin.run("cluster", "health", "--output", "json", "--timeout", "5s")
         if not done.stdout:
             return {"no_response": done.stderr}
-        return issues_in(json.loads(done.stdout))
+        found = issues_in(json.loads(done.stdout))
+        if self.restores:
+            found.pop("rows_set_aside", None)
+        return found
 
     def await_health(self, condition, complaint):
         last = {}

@@ -64,7 +64,10 @@ TEST(DisklessUndrop, NeedsTheOperatorIfTheRowsWereNotUploaded) {
   EXPECT_EQ(cluster.undrop(bucket, false).code(), ErrorCode::kIneligibleReplica);
   ASSERT_TRUE(cluster.undrop(bucket, true).ok());
   EXPECT_GE(cluster.servers.leadership(bucket)->loss_epoch, model::LeaderEpoch(0));
-  cluster.wait_for("a leader", [&] { return cluster.health().empty(); });
+  cluster.wait_for("a leader that has kept the lost rows", [&] {
+    const std::string issues = cluster.health();
+    return issues.starts_with("rows_set_aside") && std::ranges::count(issues, '\n') == 1;
+  });
 }
 
 TEST(DisklessUndrop, FencesALeaderThatMissedTheDrop) {
