@@ -74,7 +74,9 @@ TEST(Discard, AFullDiskLeavesTheLogAsItIs) {
   auto log = site.log();
   testing::fill_ids(site, *log, 0, 35);
   site.disk().set_capacity(site.disk().used_bytes() + 300);
-  EXPECT_FALSE(site.run(discard_from(*log, Offset(1), {.reason = "a test"}, WithStore::kNo)).ok());
+  const Status refused = site.run(discard_from(*log, Offset(1), {.reason = "a test"}, WithStore::kNo));
+  ASSERT_FALSE(refused.ok());
+  EXPECT_THAT(refused.error().message, ::testing::EndsWith("free disk space"));
   EXPECT_EQ(testing::read_ids(site, *log).value(), testing::numbers(0, 35));
   site.disk().set_capacity(UINT64_MAX);
   site.run(discard_from(*log, Offset(1), {.reason = "a test"}, WithStore::kNo)).value();
@@ -100,6 +102,22 @@ TEST(Discard, RecoveryKeepsWhatFollowsACorruptBatchButNoPartialWrite) {
     EXPECT_EQ(ids_below(site, "/data/orphaned.logs/").size(), is_corrupt ? 6U : 0U);
     EXPECT_EQ(site.directory->aside().describe().value().empty(), !is_corrupt);
   }
+}
+
+TEST(Discard, RecoveryKeepsNeitherZerosNorEmptySegments) {
+  testing::SimSite site(1);
+  auto log = site.log();
+  testing::fill_ids(site, *log, 0, 10);
+  async::Disk& disk = site.runtime->disk();
+  const std::string path = site.path_of("00000000000000000000.log");
+  disk.open(path, async::OpenMode::kReadWrite).value()->write(log->size_bytes(), Buffer(500)).value();
+  disk.replace_file(site.path_of("00000000000000000020.log"), Buffer()).value();
+  site.disk().sync_all();
+  site.crash(async::Crash::kPowerLoss, std::move(log));
+  site.boot();
+  site.close(site.log());
+  EXPECT_EQ(ids_below(site, "/data/db/").size(), 10U);
+  EXPECT_FALSE(site.runtime->disk().exists("/data/orphaned.logs"));
 }
 
 }  // namespace

@@ -79,17 +79,21 @@ Result<bool> rewrite_entries(async::File& segment, std::span<const JournalEntry>
   return true;
 }
 
-Result<bool> replay_journals(async::Disk& disk, const std::string& directory, size_t count) {
+Result<bool> replay_journals(const SetAside& aside, size_t count) {
+  const std::string& directory = aside.data_directory;
   bool complete = true;
   for (size_t number = 0; number < std::min(count, kMaxJournals); ++number) {
     const std::string path = journal_path(directory, number);
-    if (disk.may_exist(path)) {
-      complete = STROM_TRY(replay_journal(disk, directory, path)) && complete;
+    if (aside.disk.may_exist(path)) {
+      if (STROM_TRY(replay_journal(aside.disk, directory, path))) continue;
+      const std::string target = STROM_TRY(aside.reserve(async::join_path(directory, "log-journal"),
+                                                         "the journal has rows that could not be replayed"));
+      STROM_TRY(copy_segment_tail(aside.disk, path, 0, journal_path(target, number)));
     } else {
       log_warn("log", "journal not found, rows that were not fsynced in their segments may be lost path={}",
                path);
-      complete = false;
     }
+    complete = false;
   }
   return complete;
 }

@@ -7,6 +7,7 @@
 
 #include "async/disk.h"
 #include "log/journal_record.h"
+#include "log/set_aside.h"
 
 namespace strom::log {
 
@@ -21,7 +22,8 @@ Result<bool> rewrite_entries(async::File& segment, std::span<const JournalEntry>
 
 // Writes the appends in the first `count` journals to their segments again, and fsyncs those. Returns false
 // if a journal is missing or corrupt, or a segment is too short, so that acknowledged rows may be lost.
-Result<bool> replay_journals(async::Disk& disk, const std::string& directory, size_t count);
+// Such a journal is copied to `aside`, which also names the data directory.
+Result<bool> replay_journals(const SetAside& aside, size_t count);
 
 // Returns one more than the highest number of a journal in the directory.
 Result<size_t> count_journals(async::Disk& disk, const std::string& directory);

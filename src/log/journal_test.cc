@@ -242,6 +242,10 @@ TEST(JournalTest, CorruptRecordCountsAsALoss) {
   test.crash(async::Crash::kPowerLoss);
   test.site.boot();
   EXPECT_EQ(test.site.directory->life().intact_since, test.site.directory->life().incarnation);
+  const SetAside aside = test.site.directory->aside();
+  const Buffer kept = aside.disk.read_file(journal_path(aside.day() + "/log-journal", 0)).value();
+  EXPECT_TRUE(find_journal_damage(kept).has_value());
+  EXPECT_TRUE(aside.describe().value().contains("could not be replayed"));
 }
 
 TEST(JournalTest, SegmentThatLostFsyncedBytesCountsAsALoss) {

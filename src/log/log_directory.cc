@@ -165,7 +165,7 @@ Status LogDirectory::recover_from_journals(std::optional<DirectoryLife>& last) {
   async::Disk& disk = runtime_.disk();
   const size_t found = STROM_TRY(count_journals(disk, path()));
   const size_t current = started_clean_ ? 0 : last ? last->journals : found;
-  if (!STROM_TRY(replay_journals(disk, path(), current)) && last) {
+  if (!STROM_TRY(replay_journals(aside(), current)) && last) {
     last->synced = false;  // This is recorded before the evidence is cleared.
     STROM_TRY(disk.replace_file(join_path(path(), paths::kIncarnation), as_bytes(last->to_json())));
   }

@@ -142,29 +142,37 @@ class Loader {
     return {};
   }
 
-  // A write that a crash has interrupted leaves the beginning of one batch, or zeros. It was not
-  // acknowledged.
+  // Whether the file has only zeros from `at` on, or nothing.
+  Result<bool> is_blank(const std::string& path, uint64_t at) const {
+    const auto file = STROM_TRY(disk_.open(path, async::OpenMode::kRead));
+    for (Buffer bytes(size_t{64} << 10);; at += bytes.size()) {
+      bytes.resize(STROM_TRY(file->read(at, bytes)));
+      if (bytes.empty() || std::ranges::max(bytes) != 0) return bytes.empty();
+    }
+  }
+
+  // A write that a crash has interrupted leaves the beginning of one batch. It was not acknowledged.
   Result<bool> ends_in_partial_write(const LoadedSegment& last) const {
     const auto file = STROM_TRY(disk_.open(last.segment->paths()->log, async::OpenMode::kRead));
-    uint64_t at = last.segment->assigned_bytes();
-    Buffer bytes(size_t{64} << 10);
+    const uint64_t at = last.segment->assigned_bytes();
+    Buffer bytes(format::kMaxLogBatchHeaderSize);
     bytes.resize(STROM_TRY(file->read(at, bytes)));
-    if (const auto header = format::LogBatchHeader::parse(bytes); header.ok())
-      return header->size > last.file_bytes - at;
-    if (bytes.size() < format::kMaxLogBatchHeaderSize) return true;
-    while (!bytes.empty() && std::ranges::max(bytes) == 0) {
-      at += bytes.size();
-      bytes.resize(STROM_TRY(file->read(at, bytes)));
-    }
-    return bytes.empty();
+    const auto header = format::LogBatchHeader::parse(bytes);
+    return header.ok() ? header->size > last.file_bytes - at : bytes.size() < format::kMaxLogBatchHeaderSize;
   }
 
   Status keep_invalid_end() {
     if (loaded_.segments.empty()) return {};
     const LoadedSegment& last = loaded_.segments.back();
     const uint64_t valid = last.segment->assigned_bytes();
-    if (valid >= last.file_bytes && loaded_.dropped.empty()) return {};
-    const bool is_partial = loaded_.dropped.empty() && STROM_TRY(ends_in_partial_write(last));
+    const bool has_tail = valid < last.file_bytes && !STROM_TRY(is_blank(last.segment->paths()->log, valid));
+    std::vector<std::string> later;
+    for (const Offset base : loaded_.dropped) {
+      const std::string path = segment_paths(request_.path, base)->log;
+      if (!STROM_TRY(is_blank(path, 0))) later.push_back(path);
+    }
+    if (!has_tail && later.empty()) return {};
+    const bool is_partial = later.empty() && STROM_TRY(ends_in_partial_write(last));
     const Evidence evidence{
         .reason = fmt::format("after a crash, the log is invalid from offset {} on", loaded_.end),
         .proof = is_partial ? Proof::kUnacknowledged : Proof::kNone,
@@ -173,11 +181,10 @@ class Loader {
     if (STROM_TRY(decide_discard(evidence)) == Disposal::kDelete) return {};
     const SetAside aside{disk_, request_.data_directory, request_.now};
     const std::string target = STROM_TRY(aside.reserve(request_.path, evidence.reason));
-    if (valid < last.file_bytes)
+    if (has_tail)
       STROM_TRY(copy_segment_tail(disk_, last.segment->paths()->log, valid,
                                   segment_paths(target, loaded_.end)->log));
-    for (const Offset base : loaded_.dropped)
-      STROM_TRY(move_segment(disk_, segment_paths(request_.path, base)->log, target));
+    for (const std::string& path : later) STROM_TRY(move_segment(disk_, path, target));
     return {};
   }
 

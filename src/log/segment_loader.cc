@@ -226,7 +226,7 @@ class SegmentLoader {
   }
 
   void drop(Offset base) {
-    log_warn("log", "deleting segment after a torn write bucket={} file={}", request_.name,
+    log_warn("log", "discarding segment after a torn write bucket={} file={}", request_.name,
              segment_paths(request_.path, base)->log);
     loaded_.dropped.push_back(base);
   }

@@ -28,6 +28,11 @@ Status make_durable_directory(async::Disk& disk, const std::string& path) {
 
 Status copy_bytes_from(async::Disk& disk, const std::string& from, uint64_t position, const std::string& to) {
   const auto source = STROM_TRY(disk.open(from, async::OpenMode::kRead));
+  // A disk that fills up, however briefly, stops all its buckets.
+  const uint64_t needed = 2 * (STROM_TRY(source->size()) - position);
+  if (STROM_TRY(disk.space(parent_path(to))).free_bytes < needed)
+    return make_error(ErrorCode::kLogStorage, "setting rows of {} aside needs {} free bytes; free disk space",
+                      from, needed);
   const auto target = STROM_TRY(disk.open(to, async::OpenMode::kCreate));
   Buffer piece(size_t{1} << 20);
   for (uint64_t at = 0;;) {
