@@ -161,8 +161,8 @@ Task<Status> TabletRole::enter_cluster(metastore::Metastore& metastore, const Se
   // The previous process may have had a longer timeout. A store also extends sessions when it restarts or
   // elects a leader, and can be seconds late in ending one, however short it is.
   const async::Duration patience = 2 * metastore::session_timeout(options_) + std::chrono::minutes(1);
-  membership_ =
-      std::make_unique<Membership>(runtime_, metastore, facts.server, std::move(registration), patience);
+  membership_ = std::make_unique<Membership>(runtime_, metastore, facts.server, std::move(registration),
+                                             patience, [this] { inventory_->rewrite(); });
   co_return co_await membership_->enter();
 }
 

@@ -25,13 +25,15 @@ model::TabletServerRegistration registration_in(const std::optional<metastore::N
 }  // namespace
 
 Membership::Membership(async::Runtime& runtime, metastore::Metastore& store, model::ServerId server,
-                       model::TabletServerRegistration registration, Patience patience)
+                       model::TabletServerRegistration registration, Patience patience,
+                       std::function<void()> on_claim)
     : runtime_(runtime),
       store_(store),
       path_(model::node_paths::tablet_server(server)),
       claim_path_(fmt::format("{}/{}", model::node_paths::kServerClaims, server)),
       registration_(std::move(registration)),
       patience_(patience),
+      on_claim_(std::move(on_claim)),
       changed_(runtime.loop(0)),
       scope_(runtime.loop(0)) {}
 
@@ -79,6 +81,7 @@ Task<Status> Membership::refute_claim() {
   const auto entry = STROM_CO_TRY(co_await store_.get(path_));
   if (registration_in(entry).life != registration_.life) co_return Status();
   log_warn("server", "another process has asked for this server's ID path={}", path_);
+  on_claim_();
   std::vector writes{Operation::remove_tree(claim_path_)};
   STROM_CO_TRY(co_await store_.commit(std::move(writes)));
   co_return Status();

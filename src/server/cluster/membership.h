@@ -17,9 +17,9 @@ class Membership {
   // How long the entry of another server with the same id may stay: the session of one that died lasts on.
   using Patience = async::Duration;
 
-  // `runtime` and `store` outlive it.
+  // `runtime` and `store` outlive it. `on_claim` is called when another process has asked for the ID.
   Membership(async::Runtime& runtime, metastore::Metastore& store, model::ServerId server,
-             model::TabletServerRegistration registration, Patience patience);
+             model::TabletServerRegistration registration, Patience patience, std::function<void()> on_claim);
 
   // Returns when the coordinator can know of this server. kInvalidConfig when another has its id.
   async::Task<Status> enter();
@@ -42,6 +42,7 @@ class Membership {
   const std::string claim_path_;
   model::TabletServerRegistration registration_;
   const Patience patience_;
+  std::function<void()> on_claim_;
   bool lost_ = false;
   std::atomic<bool> displaced_ = false;
   async::WaitList changed_;

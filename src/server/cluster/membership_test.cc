@@ -53,8 +53,10 @@ class MembershipTest : public TogetherTest {
                                     const std::string& host = "host") {
     const model::TabletServerRegistration registration{
         .endpoints = {{"FLUSS", host, 9123}}, .life = {Incarnation(incarnation), Incarnation(directory)}};
-    return std::make_unique<Membership>(*runtime_, store, model::ServerId(3), registration, 10s);
+    return std::make_unique<Membership>(*runtime_, store, model::ServerId(3), registration, 10s,
+                                        [this] { ++claims_; });
   }
+  int claims_ = 0;
   int64_t registered() {
     const auto* entry = service_.tree().find(kEntry);
     if (entry == nullptr) return -1;
@@ -99,6 +101,7 @@ TEST_F(MembershipTest, ALiveServerRefutesAnEmptyDiskAndAClone) {
     scope_.spawn(duplicate->stop());
     world_.run_for(1s);
   }
+  EXPECT_EQ(claims_, 2);
   // It crashes, and restarts on another host.
   scope_.spawn(there->stop());
   const auto moved = start(*other_session, 300, 50, "other");

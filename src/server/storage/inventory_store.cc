@@ -95,6 +95,11 @@ void InventoryStore::persist_in_background() {
   if (persisted_ < inventory_->version() && scope_.loop().now() >= throttled_until_) start_writing();
 }
 
+void InventoryStore::rewrite() {
+  must_rewrite_ = true;
+  start_writing();
+}
+
 void InventoryStore::start_writing() {
   if (writing_ || scope_.stopping()) return;
   writing_ = true;
@@ -102,6 +107,7 @@ void InventoryStore::start_writing() {
 }
 
 Task<void> InventoryStore::write() {
+  if (std::exchange(must_rewrite_, false)) persisted_ = 0;
   replica::Inventory::Changes changes = inventory_->changes(persisted_);
   Status done = co_await commit(std::move(changes.pages));
   if (done.ok()) persisted_ = changes.version;
@@ -110,6 +116,7 @@ Task<void> InventoryStore::write() {
   last_write_ = std::move(done);
   writing_ = false;
   written_.notify_all();
+  if (must_rewrite_) start_writing();
 }
 
 Task<Status> InventoryStore::commit(std::map<size_t, replica::InventoryPage> pages) {

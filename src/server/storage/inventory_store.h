@@ -25,6 +25,8 @@ class InventoryStore {
   async::Task<Status> persist(async::Duration timeout);
   // Starts to persist the changes, unless that would exceed the write rate limit.
   void persist_in_background();
+  // Starts to write the records again, because a process with a clone of the disks may have stamped them.
+  void rewrite();
   // After the metadata store was closed, which ends a commit that hangs.
   async::Task<void> stop() { return scope_.stop(); }
 
@@ -40,6 +42,7 @@ class InventoryStore {
   const std::string path_;
   std::shared_ptr<replica::Inventory> inventory_ = std::make_shared<replica::Inventory>();
   uint64_t persisted_ = 0;  // version of the inventory
+  bool must_rewrite_ = false;
   bool writing_ = false;
   Status last_write_;
   async::Instant throttled_until_;
