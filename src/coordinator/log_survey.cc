@@ -92,12 +92,11 @@ Task<Status> LogSurvey::measure_incomplete(TableBucket name, ReplicaLogs& logs) 
     if (!log.incomplete && !state.is_incomplete(server, name)) continue;
     const auto length =
         co_await control.ask_log(server, name, LogQuestion::kIntactLength, max_start, deadline);
-    if (length.code() == ErrorCode::kRequestTimeOut) {
-      co_return make_error(
-          ErrorCode::kIneligibleReplica,
-          "bucket {}: timed out counting the intact rows of the incomplete log on server {}; "
-          "retry, or choose a server with --leader",
-          name, server);
+    if (length.ok() ? *length < 0 : length.code() != ErrorCode::kStorage) {
+      co_return make_error(ErrorCode::kIneligibleReplica,
+                           "bucket {}: failed to count the intact rows of the incomplete log on server {}; "
+                           "retry, or choose a server with --leader",
+                           name, server);
     }
     // Earlier releases cannot count.
     if (length.ok()) log.offset = Offset(*length);

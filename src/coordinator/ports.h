@@ -74,7 +74,7 @@ using LogEnds = std::map<TableBucket, LogEnd>;
 enum class LogQuestion : int16_t {
   kLeaderEpoch = 1001,    // the last one in which the log matched its leader's, or -1
   kBatchChecksum = 1002,  // of the batch with the given offset, or -1 if the local log lacks it
-  kIntactLength = 1003,   // see log::salvaged_length(); the argument is its max_start
+  kIntactLength = 1003,   // log::salvaged_length() with the given max_start, or -1 if a read fails
 };
 
 // What a replica must do before it can serve as leader, from most to least.

@@ -34,11 +34,43 @@ std::vector<TableBucket> lost_buckets(const Coordinator& coordinator) {
   return lost;
 }
 
-// A crash verdict must not hasten an unclean election: the server may restart with the longest log.
-bool is_awaited_replica(const State& state, const LeaderAndIsr& now, const Replica& replica) {
-  const auto& [server, bucket] = replica;
-  return awaits_restore_election(now) || contains(now.unclean, server) || state.is_usable(server, bucket) ||
-         state.crashed.contains(server);
+// Reads the records of the servers that have not reported a log. A restore leaves none.
+Task<Result<std::map<ServerId, LogEnds>>> records_of_absent(const State& state,
+                                                            const std::map<TableBucket, ReplicaLogs>& found,
+                                                            const Salvage::ReadRecords& read) {
+  std::map<ServerId, LogEnds> records;
+  for (const auto& [name, logs] : found) {
+    const auto place = state.find_bucket(name);
+    if (!place || awaits_restore_election(place->bucket->leadership)) continue;
+    for (const ServerId server : place->bucket->replicas) {
+      if (!logs.contains(server)) records.try_emplace(server);
+    }
+  }
+  for (auto& entry : records) entry.second = STROM_CO_TRY(co_await read(entry.first));
+  co_return records;
+}
+
+// A replica that is still opening its log may have the most rows, so it is asked again.
+Task<Result<ReplicaLogs>> logs_of_all_online(LogSurvey survey, TableBucket name) {
+  constexpr async::Duration kPatience = 5s;
+  const async::Deadline deadline = survey.scope.deadline_after(kPatience);
+  while (true) {
+    auto found = co_await survey.ask({name});
+    ReplicaLogs logs = std::move(found[name]);
+    const auto place = survey.state.find_bucket(name);
+    if (!place || logs.empty()) co_return logs;
+    const auto silent = std::ranges::find_if(place->bucket->replicas, [&](ServerId server) {
+      return survey.state.is_usable(server, name) && !logs.contains(server);
+    });
+    if (silent == place->bucket->replicas.end()) co_return logs;
+    if (survey.scope.stopping() || deadline.passed(survey.scope.loop())) {
+      co_return make_error(ErrorCode::kIneligibleReplica,
+                           "bucket {}: server {} has not reported its log, which may have the most rows; "
+                           "retry, or choose a server with --leader",
+                           name, *silent);
+    }
+    co_await async::sleep_for(survey.scope.loop(), kAskAgainAfter, &survey.scope.stop_source());
+  }
 }
 
 // Without the replica that left the ISR last, more may be lost than the rows that were not fsynced.
@@ -55,6 +87,7 @@ Task<void> Salvage::run() {
   while (!scope_.stopping()) {
     if (lost_buckets(coordinator_).empty()) {
       waits_.clear();
+      origins_.clear();
       co_await coordinator_.changed().wait(scope_.until_stopped());
       continue;
     }
@@ -65,10 +98,22 @@ Task<void> Salvage::run() {
   }
 }
 
+// An empty log may be one that was deleted while its table was dropped.
+bool Salvage::may_skip_offline(TableId table, const LeaderAndIsr& now, const ReplicaLogs& logs) const {
+  if (!origins_.contains(table)) return false;
+  const auto has_reported = [&](ServerId server) { return logs.contains(server); };
+  const auto has_rows = [&](ServerId server) {
+    return has_reported(server) && logs.at(server).offset > model::Offset(0);
+  };
+  return origins_.at(table) == Origin::kCopy || std::ranges::any_of(now.unclean, has_rows) ||
+         std::ranges::all_of(now.unclean, has_reported);
+}
+
 Task<Result<size_t>> Salvage::elect_without(std::vector<ServerId> given_up) {
   const State& state = coordinator_.state();
   const LogSurvey survey{state, control_, scope_};
   const auto found = co_await survey.ask(lost_buckets(coordinator_));
+  auto records = STROM_CO_TRY(co_await records_of_absent(state, found, read_records_));
   ElectLeaders event{.accept_loss = true, .automatic = true};
   std::vector<std::pair<TableBucket, model::Offset>> restored;
   waits_.clear();
@@ -80,10 +125,19 @@ Task<Result<size_t>> Salvage::elect_without(std::vector<ServerId> given_up) {
     const ServerId leader =
         is_restored ? elect_after_restore(bucket, logs) : elect_after_power_loss(bucket, logs);
     if (leader == model::kNoServer && !is_restored) continue;
+    const auto may_have_more = [&](ServerId server) {
+      const LeaderAndIsr& now = bucket.leadership;
+      if (state.is_usable(server, name)) return true;
+      if (is_restored) return !may_skip_offline(name.table, now, logs);
+      // A crash verdict must not hasten an unclean election: the server may restart with the longest log.
+      if (contains(now.unclean, server) || state.crashed.contains(server)) return true;
+      // Servers that lose power together leave the ISR one by one, as their sessions end.
+      const LogEnd& record = records[server][name];
+      return record.epoch >= now.loss_epoch && record.offset > logs.at(leader).offset;
+    };
     std::vector<ServerId> awaited = bucket.replicas;
     std::erase_if(awaited, [&](ServerId server) {
-      return logs.contains(server) || contains(given_up, server) ||
-             !is_awaited_replica(state, bucket.leadership, {server, name});
+      return logs.contains(server) || contains(given_up, server) || !may_have_more(server);
     });
     if (leader == model::kNoServer || !awaited.empty()) {
       waits_[name] = std::move(awaited);
@@ -104,14 +158,16 @@ Task<Result<ServerId>> Salvage::elect(TableBucket bucket, ServerId leader, bool 
   const LogSurvey survey{coordinator_.state(), control_, scope_};
   auto place = coordinator_.state().find_bucket(bucket);
   std::map<TableBucket, ReplicaLogs> ends;
-  if (place && awaits_restore_election(place->bucket->leadership)) ends = co_await survey.ask({bucket});
+  const bool is_restored = place && awaits_restore_election(place->bucket->leadership);
+  if (is_restored) ends = co_await survey.ask({bucket});
   Status done = co_await coordinator_.submit(ElectLeaders{{{bucket, leader}}, accept_loss});
   if (done.code() == ErrorCode::kIneligibleReplica && leader == model::kNoServer && accept_loss) {
-    auto found = co_await survey.ask({bucket});
-    STROM_CO_TRY(co_await survey.measure_incomplete(bucket, found[bucket]));
+    ReplicaLogs logs = STROM_CO_TRY(co_await logs_of_all_online(survey, bucket));
+    if (is_restored) ends[bucket] = logs;
+    STROM_CO_TRY(co_await survey.measure_incomplete(bucket, logs));
     place = coordinator_.state().find_bucket(bucket);
     const ServerId best =
-        place ? best_log(*place->bucket, place->bucket->replicas, found[bucket], Elector::kOperator) : leader;
+        place ? best_log(*place->bucket, place->bucket->replicas, logs, Elector::kOperator) : leader;
     done = co_await coordinator_.submit(ElectLeaders{{{bucket, best}}, accept_loss});
     // A replica with all rows may have returned meanwhile.
     if (!done.ok()) done = co_await coordinator_.submit(ElectLeaders{{{bucket, leader}}, accept_loss});

@@ -9,9 +9,16 @@ namespace strom::coordinator {
 
 class Salvage {
  public:
-  // All outlive it.
-  Salvage(async::EventLoop& loop, Coordinator& coordinator, ControlClient& control)
-      : loop_(loop), coordinator_(coordinator), control_(control), scope_(loop) {}
+  // Returns the high watermarks, with their leader epochs, that a server has last recorded in its inventory.
+  using ReadRecords = std::function<async::Task<Result<LogEnds>>(ServerId)>;
+
+  // The references outlive it.
+  Salvage(async::EventLoop& loop, Coordinator& coordinator, ControlClient& control, ReadRecords read_records)
+      : loop_(loop),
+        coordinator_(coordinator),
+        control_(control),
+        read_records_(std::move(read_records)),
+        scope_(loop) {}
   void start() { scope_.spawn(run()); }
   async::Task<void> stop() { return scope_.stop(); }
 
@@ -21,6 +28,11 @@ class Salvage {
   // Holds the elections that wait for no other servers than these. Returns the number of new leaders.
   async::Task<Result<size_t>> elect_without(std::vector<ServerId> given_up);
 
+  // The table has just come from a backup copy, so no disk has its rows, or from an undrop that accepts a
+  // loss. Its first elections under this coordinator may then go without the replicas that are offline.
+  enum class Origin : uint8_t { kCopy, kUndrop };
+  void note_origin(TableId table, Origin origin) { origins_[table] = origin; }
+
   // For each bucket whose election has a log to choose, the servers that may have more rows and have not
   // answered. No timeout ends that wait. Without servers, only the operator can give up an incomplete log.
   using Waits = std::map<TableBucket, std::vector<ServerId>>;
@@ -28,10 +40,13 @@ class Salvage {
 
  private:
   async::Task<void> run();
+  bool may_skip_offline(TableId table, const LeaderAndIsr& now, const std::map<ServerId, LogEnd>& logs) const;
 
   async::EventLoop& loop_;
   Coordinator& coordinator_;
   ControlClient& control_;
+  ReadRecords read_records_;
+  std::map<TableId, Origin> origins_;
   Waits waits_;
   async::TaskScope scope_;
 };

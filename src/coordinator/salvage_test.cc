@@ -11,22 +11,30 @@ using namespace std::chrono_literals;
 class SalvageTest : public CoordinatorTest {
  protected:
   // Three servers with a replica of one bucket each, all of which lose power; the logs end at 7, 9 and 8.
-  void lose_power(const std::string& min_in_sync) {
+  void lose_power(const std::string& min_in_sync, bool one_by_one = false) {
     Settings settings;
     settings.options =
         Options::from_settings(
             std::vector<OptionSetting>{{"log.replica.min-in-sync-replicas-number", min_in_sync, "test"}})
             .value();
-    one_ = make(settings);
-    run(one_.coordinator->start()).value();
-    salvage_.emplace(loop(), *one_.coordinator, control_);
-    salvage_->start();
+    start_with_salvage(settings);
     for (int32_t id = 0; id < 3; ++id) server_up(id, started(1));
     run(one_.coordinator->submit(table("a", 3))).value();
-    servers_down({0, 1, 2});
+    if (one_by_one) {
+      for (const int32_t id : {0, 1, 2}) server_down(id);
+    } else {
+      servers_down({0, 1, 2});
+    }
     control_.ends = {{ServerId(0), {model::Offset(7)}},
                      {ServerId(1), {model::Offset(9)}},
                      {ServerId(2), {model::Offset(8)}}};
+  }
+  void start_with_salvage(const Settings& settings) {
+    one_ = make(settings);
+    run(one_.coordinator->start()).value();
+    salvage_.emplace(loop(), *one_.coordinator, control_,
+                     [this](ServerId server) { return records_of(server); });
+    salvage_->start();
   }
   void TearDown() override {
     std::optional<bool> ended;
@@ -42,7 +50,9 @@ class SalvageTest : public CoordinatorTest {
   const LeaderAndIsr& leadership() {
     return one_.coordinator->state().find_bucket(bucket(0))->bucket->leadership;
   }
+  async::Task<Result<LogEnds>> records_of(ServerId server) { co_return records_[server]; }
 
+  std::map<ServerId, LogEnds> records_;
   Instance one_;
   std::optional<Salvage> salvage_;
 };
@@ -85,6 +95,60 @@ TEST_F(SalvageTest, AFormerIsrMemberThatLeavesAgainIsAwaited) {
   server_up(1, started(3));
   world_.run_for(2s);
   EXPECT_EQ(leadership().leader, ServerId(1));
+}
+
+TEST_F(SalvageTest, AnUndropThatAcceptsALossSkipsAnOfflineReplicaOnceAnIsrMemberHasRows) {
+  Instance first = start();
+  for (const int32_t id : {0, 1, 2}) server_up(id, started(1));
+  run(first.coordinator->submit(table("a", 3))).value();
+  const DropTable drop{.path = {"fluss", "a"}, .keep = KeepDropped{.expires = Timestamp(int64_t{1} << 50)}};
+  run(first.coordinator->submit(drop)).value();
+  stop(first);
+  server_down(2);
+  // The drop's epoch is outside this range, as after an older release has run.
+  const model::KeepingEpochs epochs{CoordinatorEpoch(100), CoordinatorEpoch(100)};
+  change_at_once(
+      metastore::Operation::put(std::string(model::node_paths::kDroppedTables), to_buffer(epochs.to_json())));
+  start_with_salvage({});
+  control_.ends = {{ServerId(0), {model::Offset(0)}}, {ServerId(1), {model::Offset(0)}}};
+  run(one_.coordinator->submit(UndropTable{TableId(0), true})).value();
+  salvage_->note_origin(TableId(0), Salvage::Origin::kUndrop);
+  world_.run_for(1min);
+  EXPECT_EQ(leadership().leader, model::kNoServer);
+  control_.ends[ServerId(1)].offset = model::Offset(5);
+  world_.run_for(2s);
+  EXPECT_EQ(leadership().leader, ServerId(1));
+}
+
+// Server 0 never returns.
+TEST_F(SalvageTest, AReplicaOutsideTheIsrIsAwaitedOnlyIfItHasRecordedMoreRows) {
+  lose_power("1", true);
+  records_[ServerId(0)][bucket(0)] = {.offset = model::Offset(7), .epoch = LeaderEpoch(0)};
+  records_[ServerId(1)][bucket(0)] = {.offset = model::Offset(9), .epoch = LeaderEpoch(0)};
+  server_up(2, started(2));
+  world_.run_for(2min);
+  EXPECT_EQ(salvage_->waits().at(bucket(0)), std::vector{ServerId(1)});
+  server_up(1, started(2));
+  world_.run_for(2s);
+  EXPECT_EQ(leadership().leader, ServerId(1));
+}
+
+TEST_F(SalvageTest, AcceptingALossSkipsASilentReplicaOnlyForANamedLeader) {
+  lose_power("2");
+  for (const int32_t id : {0, 1, 2}) server_up(id, started(2));
+  control_.silent = {ServerId(1)};
+  EXPECT_EQ(run(salvage_->elect(bucket(0), model::kNoServer, true)).code(), ErrorCode::kIneligibleReplica);
+  EXPECT_EQ(run(salvage_->elect(bucket(0), ServerId(2), true)).value(), ServerId(2));
+}
+
+TEST_F(SalvageTest, AnIncompleteLogThatCannotBeReadDoesNotCountAsWhole) {
+  lose_power("2");
+  control_.ends[ServerId(1)].incomplete = true;
+  control_.answer_of_log = [](ServerId, LogQuestion, model::Offset) -> Result<int64_t> {
+    return int64_t{-1};
+  };
+  for (const int32_t id : {0, 1, 2}) server_up(id, started(2));
+  EXPECT_EQ(run(salvage_->elect(bucket(0), model::kNoServer, true)).code(), ErrorCode::kIneligibleReplica);
 }
 
 // Server 0 has the latest epoch. Server 2 continues its log, and server 1 has other rows.

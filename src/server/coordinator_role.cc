@@ -18,6 +18,7 @@
 #include "server/cluster/peers.h"
 #include "server/coordinator/control_client.h"
 #include "server/coordinator/dropped_tables.h"
+#include "server/coordinator/recorded_log.h"
 #include "server/stall/coordinator_monitor.h"
 #include "server/storage/sealed_logs.h"
 #include "server/wal/keeper.h"
@@ -93,7 +94,8 @@ struct CoordinatorRole::Term {
              [this] { return backup.await_descriptors(); }, [this] { return backup.check_not_outdated(); }}),
         remote(home.runtime(), home.loop(), *home.facts().remote, coordinator,
                remote_config(options, home.facts())),
-        salvage(home.loop(), coordinator, control),
+        salvage(home.loop(), coordinator, control,
+                [this](model::ServerId server) { return read_recorded_ends(coordinator.store(), server); }),
         leaders(home.loop(), coordinator, control,
                 {options.get(option::kPreferredLeaderDelay),
                  [&place](model::ServerId server) { return read_sealed_ends(place.metastore, server); }}),

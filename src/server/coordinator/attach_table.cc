@@ -174,7 +174,10 @@ Task<Status> Attachment::attach() {
   model::erase_options(properties, model::Restored::kWithCluster);
   if (!coordinator::check_leader_rack(active_->state(), properties).ok())
     properties.erase(model::kLeaderRackKey);
-  co_return co_await active_->submit(std::move(event), client_);
+  STROM_CO_TRY(co_await active_->submit(std::move(event), client_));
+  if (home_.salvage != nullptr)
+    home_.salvage->note_origin(reserved->table, coordinator::Salvage::Origin::kCopy);
+  co_return Status();
 }
 
 Task<Result<proto::AttachTableResponse>> Attachment::respond() {

@@ -11,21 +11,29 @@ namespace strom::server {
 
 namespace {
 
-async::Task<Result<std::optional<replica::LogRecord>>> read_inventory_record(metastore::Metastore& store,
-                                                                             model::ServerId server,
-                                                                             model::TableBucket bucket) {
+async::Task<Result<replica::InventoryPage>> read_whole_inventory(metastore::Metastore& store,
+                                                                 model::ServerId server) {
+  replica::InventoryPage all;
   const std::string path = fmt::format("{}/{}", model::node_paths::kInventory, server);
   for (const std::string& name : STROM_CO_TRY(co_await store.children(path))) {
     const auto node = STROM_CO_TRY(co_await store.get(fmt::format("{}/{}", path, name)));
     if (!node) continue;
-    const auto page = STROM_CO_TRY(replica::InventoryPage::parse_json(as_text(node->data)));
-    if (const auto found = page.records.find(bucket); found != page.records.end())
-      co_return std::optional(found->second);
+    auto page = STROM_CO_TRY(replica::InventoryPage::parse_json(as_text(node->data)));
+    all.records.merge(page.records);
   }
-  co_return std::optional<replica::LogRecord>();
+  co_return all;
 }
 
 }  // namespace
+
+async::Task<Result<coordinator::LogEnds>> read_recorded_ends(metastore::Metastore& store,
+                                                             model::ServerId server) {
+  const replica::InventoryPage inventory = STROM_CO_TRY(co_await read_whole_inventory(store, server));
+  coordinator::LogEnds ends;
+  for (const auto& [bucket, record] : inventory.records)
+    ends[bucket] = {.offset = record.committed, .epoch = record.served_in};
+  co_return ends;
+}
 
 async::Task<Result<std::optional<RecordedLog>>> read_recorded_log(metastore::Metastore& store,
                                                                   model::TableBucket bucket,
@@ -33,8 +41,8 @@ async::Task<Result<std::optional<RecordedLog>>> read_recorded_log(metastore::Met
   const model::LeaderAndIsr& leadership = state.leadership;
   std::map<model::ServerId, replica::LogRecord> records;
   for (const model::ServerId server : state.replicas) {
-    if (const auto record = STROM_CO_TRY(co_await read_inventory_record(store, server, bucket)))
-      records.emplace(server, *record);
+    const replica::InventoryPage inventory = STROM_CO_TRY(co_await read_whole_inventory(store, server));
+    if (inventory.records.contains(bucket)) records.emplace(server, inventory.records.at(bucket));
   }
   if (records.empty()) co_return std::optional<RecordedLog>();
   // What a replica recorded before the last unclean election has been given up already.

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "async/task.h"
+#include "coordinator/ports.h"
 #include "coordinator/state.h"
 #include "metastore/metastore.h"
 
@@ -21,5 +22,9 @@ struct RecordedLog {
 async::Task<Result<std::optional<RecordedLog>>> read_recorded_log(metastore::Metastore& store,
                                                                   model::TableBucket bucket,
                                                                   coordinator::BucketState state);
+
+// See coordinator::Salvage::ReadRecords.
+async::Task<Result<coordinator::LogEnds>> read_recorded_ends(metastore::Metastore& store,
+                                                             model::ServerId server);
 
 }  // namespace strom::server

@@ -89,6 +89,7 @@ Task<Result<UndropOutcome>> DroppedTables::undrop(TablePath path, std::optional<
   const coordinator::UndropTable event{outcome.entry.id, accept_loss};
   STROM_CO_TRY(coordinator_.check(event));
   STROM_CO_TRY(co_await attach(event, client));
+  if (outcome.may_lack_rows) salvage_.note_origin(event.table, coordinator::Salvage::Origin::kUndrop);
   co_return co_await await_leaders(outcome, accept_loss, std::move(client));
 }
 

@@ -19,10 +19,11 @@ Task<Result<Offset>> intact_length_of(const replica::ReplicaSet& replicas, async
   const auto record = replicas.inventory().find(bucket);
   const Offset start = record ? record->start : Offset(INT64_MAX);
   async::Runtime& runtime = directory->runtime();
-  co_return co_await async::run_on(runtime.pool(), loop, [&] {
+  const Result<Offset> length = co_await async::run_on(runtime.pool(), loop, [&] {
     return log::salvaged_length(runtime.disk(),
                                 {.path = *path, .aside = directory->aside(), .max_start = max_start}, start);
   });
+  co_return length.ok() ? *length : Offset(-1);
 }
 
 }  // namespace

@@ -8,6 +8,7 @@ import shutil
 import pytest
 
 from cli import failure, run, strom, write
+from copy_restores import config_of
 from harness import expect, find, poll
 from restoring import COLUMNS, keys, refused_write, restore, rows, storage, unmounted
 from role_deployment import deployed
@@ -165,6 +166,31 @@ def test_a_second_process_with_a_used_id_exits_and_a_crashed_server_returns(clus
     expect(cluster.tablets[0].text(), "another process has asked for this server's ID")
     cluster.tablets[0].kill()
     cluster.start(0)
+    check(cluster, 100)
+
+
+def test_a_refused_clone_leaves_the_logs_of_the_real_server_valid(cluster):
+    start_with_tables(cluster, 1)
+    clone = cluster.role("tablet", {"tablet-server.id": 0})
+    cluster.tablets[0].stop()
+    cluster.start(0)
+    check(cluster, 100)
+    shutil.copytree(data_of(cluster, 0), clone.directory / "data", dirs_exist_ok=True)
+    expect(clone.refusal(), "another tablet server is registered")
+    cluster.tablets[0].kill()
+    cluster.start(0)
+    check(cluster, 100)
+
+
+def test_a_table_restore_needs_no_third_server(cluster, tmp_path):
+    cluster.configure(storage(tmp_path))
+    start_with_tables(cluster, 3)
+    config = ["--config", config_of(cluster.coordinator)]
+    strom(cluster, "backup", "copy", tmp_path / "vault", *config)
+    cluster.tablets[2].kill()
+    for table in KINDS:
+        strom(cluster, "table", "drop", table)
+        strom(cluster, "table", "restore", table, "--from", tmp_path / "vault", *config)
     check(cluster, 100)
 
 
