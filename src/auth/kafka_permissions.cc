@@ -40,6 +40,10 @@ bool topic_rule_covers_subject(const AccessControl& access, const Session& sessi
   const size_t hyphen = subject.rfind('-');
   // Other subjects, such as a record's name or an imported file, may be shared between topics.
   if (hyphen == std::string_view::npos || subject.contains('/') || subject.ends_with(".proto")) return false;
+  // A subject such as "orders-archive" is more likely named after another topic than after a record.
+  const std::string_view suffix = subject.substr(hyphen + 1);
+  const bool names_record = suffix.contains('.') || (!suffix.empty() && suffix[0] >= 'A' && suffix[0] <= 'Z');
+  if (suffix != "key" && suffix != "value" && !names_record) return false;
   const std::string topic(subject.substr(0, hyphen));
   if (!model::validate_topic_name(topic).ok()) return false;
   const Operations allowed = access.allowed(session, Resource::topic(topic));

@@ -59,7 +59,7 @@ def test_rules_on_a_topic_cover_its_subjects_and_no_others(make_guarded):
     site = make_guarded(REGISTRY)
     admin, alice, bob = (Registry(site.server, name) for name in ("admin", "alice", "bob"))
     own = ["eu.orders-key", "eu.orders-shop.Row", "eu.orders-value"]
-    others = ["eu_orders-value", "eu.orders-old-value", "eu.orders", "eu.orders-common.proto"]
+    others = ["eu_orders-value", "eu.orders-old-value", "eu.orders-old", "eu.orders", "eu.orders-common.proto"]
     [hidden] = {admin.register(subject, record("secret")) for subject in others}
     site.grant(rule("alice", "write", "topic", "eu.orders"), rule("bob", "describe", "topic", "*"))
     [shown] = {alice.register(subject, record("a")) for subject in own}
