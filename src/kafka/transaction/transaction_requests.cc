@@ -168,6 +168,10 @@ void TransactionSet::end(TransactionEnd request, TransactionTime now, Reply repl
   reply_when_complete(*entry, now, std::move(reply), {.producer = row.producer});
 }
 
+void TransactionSet::postpone_timeout(const std::string& id, Millis period, TransactionTime now) {
+  if (Entry* entry = use(id, now)) entry->deadline = std::max(entry->deadline, now.monotonic + period);
+}
+
 void TransactionSet::abort(const std::string& id, std::optional<model::Timestamp> started,
                            TransactionTime now, Reply reply) {
   Entry* entry = use(id, now);

@@ -85,6 +85,8 @@ class TransactionSet {
   void init(ProducerInit request, TransactionTime now, Reply reply);
   void join(TransactionJoin request, TransactionTime now, Reply reply);
   void end(TransactionEnd request, TransactionTime now, Reply reply);
+  // Keeps the ID's ongoing transaction from timing out during the next `period`.
+  void postpone_timeout(const std::string& id, Millis period, TransactionTime now);
   // Aborts and fences the ongoing transaction, unless `started` is given and is not its start time.
   void abort(const std::string& id, std::optional<model::Timestamp> started, TransactionTime now,
              Reply reply);

@@ -98,6 +98,16 @@ TEST_F(TransactionSetTest, ABusyProducerNeedsTwoWritesForEachTransaction) {
   EXPECT_EQ(stored_["t"].state, TransactionState::kCompleteCommit);
 }
 
+TEST_F(TransactionSetTest, AVotePostponesTheTimeoutButNeverAdvancesIt) {
+  start_at(kFirst);
+  join(kFirst);
+  set_->postpone_timeout("t", 1s, now_);
+  EXPECT_TRUE(pass(9s).empty());
+  set_->postpone_timeout("t", 15s, now_);
+  EXPECT_TRUE(pass(14s).empty());
+  EXPECT_EQ(pass(1s).size(), 1U);
+}
+
 TEST_F(TransactionSetTest, TheNextTransactionWaitsForRepeatedMarkersAfterAFailover) {
   start_at(kFirst);
   join(kFirst);

@@ -12,6 +12,9 @@ namespace strom::server {
 
 namespace {
 
+// This covers a vote, and the pause before a client repeats its commit.
+constexpr Millis kCommitVoteGrace = std::chrono::seconds(15);
+
 async::Task<Result<bool>> may_have_mirrored_topics(Home& home) {
   const auto node = STROM_CO_TRY(
       co_await home.metastore.get(fmt::format("{}/{}", model::kFeaturesNode, model::feature::kMirrors)));
@@ -31,15 +34,31 @@ bool would_commit(const kafka::TransactionRow& row, const kafka::TransactionEnd&
   return end.commits && row.state == kafka::TransactionState::kOngoing && row.producer == end.producer;
 }
 
+// Returns the transaction if the request would commit it. A participant's failover must not make it time out.
+async::Task<Result<std::optional<kafka::TransactionRow>>> begin_commit_vote(TransactionCall call,
+                                                                            kafka::TransactionEnd end) {
+  const auto seen = std::make_shared<std::optional<kafka::TransactionRow>>();
+  TransactionRequest request{.id = end.transactional_id, .expected = Consistency::kImmediate};
+  request.operation = [seen, end = std::move(end)](kafka::TransactionSet& set, kafka::TransactionTime now,
+                                                   TransactionRequest::Finish finish) {
+    if (const auto* row = set.find(end.transactional_id); row != nullptr && would_commit(*row, end)) {
+      *seen = *row;
+      set.postpone_timeout(row->id, kCommitVoteGrace, now);
+    }
+    finish(Consistency::kImmediate);
+  };
+  STROM_CO_TRY(co_await coordinate_transaction(call, std::move(request)));
+  co_return std::move(*seen);
+}
+
 // TXN-6. A veto fences the producer, so that its commit fails however often it is repeated.
 async::Task<Result<kafka::TransactionReply>> decide_transaction(TransactionCall call,
                                                                 kafka::TransactionEnd end) {
   std::string id = end.transactional_id;
   std::optional<kafka::TransactionRow> seen;
-  if (end.commits) seen = STROM_CO_TRY(co_await read_transaction(call, id));
+  if (end.commits) seen = STROM_CO_TRY(co_await begin_commit_vote(call, end));
   CommitVote vote = CommitVote::kUnknown;
-  if (seen && would_commit(*seen, end))
-    vote = co_await vote_on_commit(*call.services.tablet().transactions, *seen, call.deadline);
+  if (seen) vote = co_await vote_on_commit(*call.services.tablet().transactions, *seen, call.deadline);
   auto operation = [end = std::move(end), seen = std::move(seen), vote](
                        kafka::TransactionSet& set, kafka::TransactionTime now,
                        kafka::TransactionSet::Reply reply) mutable {

@@ -60,6 +60,20 @@ def test_a_transaction_of_version_2_survives_its_coordinator(kafka_cluster, topi
 
 
 @pytest.mark.full
+def test_librdkafka_commits_across_the_death_of_a_participant(kafka_cluster, topic):
+    clients, tablets = kafka_cluster, kafka_cluster.server.tablets
+    clients.create(topic, PARTITIONS)
+    job = Job(clients, "job").begin(topic, b"kept")
+    for index in range(1, PARTITIONS):
+        job.add(topic, b"kept", partition=index)
+    victim = tablets[coordinator_of(tablets[0], "job") - 1]
+    victim.kill()
+    job.commit()
+    survivors = Clients(",".join(tablet.kafka_address for tablet in tablets if tablet is not victim))
+    assert [survivors.values(topic, index) for index in range(PARTITIONS)] == [[b"kept"]] * PARTITIONS
+
+
+@pytest.mark.full
 def test_librdkafka_commits_across_the_death_of_each_coordinator(kafka_cluster, topic):
     clients, cluster = kafka_cluster, kafka_cluster.server
     clients.create(topic, PARTITIONS)
