@@ -1,6 +1,7 @@
 #include "log/transaction_snapshot.h"
 
 #include <array>
+#include <set>
 
 #include "json/json.h"
 
@@ -90,17 +91,29 @@ std::string encode_transactions(const TransactionState& state) {
   json += R"(],"aborted":[)";
   for (const model::AbortedRange& range : history.aborted)
     fmt::format_to(out, "{}[{},{},{}]", comma(), range.producer_id, range.first_offset, range.marker_offset);
+  std::string_view separator = R"(],"resumed":[)";
+  for (const auto& [first, open] : state.open()) {
+    if (!open.is_resumed) continue;
+    fmt::format_to(out, "{}[{}]", separator, open.producer.id);
+    separator = ",";
+  }
   return json + "]}";
 }
 
 Result<TransactionState> decode_transactions(const nlohmann::json& member, Offset offset) {
   TransactionState state(STROM_TRY(decode_history(member, offset)));
+  std::set<int64_t> resumed;
+  const auto take_resumed = [&](const std::array<int64_t, 1>& row) { return resumed.insert(row[0]).second; };
+  if (member.contains("resumed")) STROM_TRY(read_number_rows<1>(member, "resumed", take_resumed));
   const auto take_open = [&](const std::array<int64_t, 4>& row) {
     const Offset first(row[2]);
     if (!is_producer_id(row[0]) || row[1] < 0 || row[1] > INT16_MAX || first.value < 0 || first >= offset ||
         state.find_open(row[0]) != nullptr || state.open().contains(first))
       return false;
-    state.open({{row[0], static_cast<int16_t>(row[1])}, first, model::Timestamp(row[3])});
+    state.open({.producer = {row[0], static_cast<int16_t>(row[1])},
+                .first_offset = first,
+                .started = model::Timestamp(row[3]),
+                .is_resumed = resumed.contains(row[0])});
     return true;
   };
   STROM_TRY(read_number_rows<4>(member, "open", take_open));

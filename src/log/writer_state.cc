@@ -89,7 +89,16 @@ void WriterState::append(model::WriterId writer, const WrittenBatch& batch, form
     const model::Producer producer = model::Producer::of(writer);
     if (role != format::TransactionRole::kData)
       return append_marker(producer, batch, role != format::TransactionRole::kCommit);
-    transactions_.open({producer, batch.base_offset(), batch.timestamp});
+    if (transactions_.find_open(producer.id) == nullptr) {
+      const model::BatchSequence first = first_sequence(writer, batch);
+      const auto known = windows_.find(window_key(writer));
+      const bool follows = known != windows_.end() && !known->second.empty() &&
+                           first == next_sequence(known->second.last().sequence);
+      transactions_.open({.producer = producer,
+                          .first_offset = batch.base_offset(),
+                          .started = batch.timestamp,
+                          .is_resumed = first.value != 0 && !follows});
+    }
   }
   WriterWindow& window = window_for(writer, {batch.last_offset, batch.timestamp});
   // After a gap or with an older epoch, the leader had forgotten the writer, and so does this log now.

@@ -34,6 +34,8 @@ struct OpenTransaction {
   Timestamp started;  // the commit timestamp of its first batch
   // The leader has refused a batch of a newer epoch because of it, so its marker is probably lost.
   bool is_overtaken = false;
+  // The log did not know the batch before its first one. The producer had expired, or has lost batches.
+  bool is_resumed = false;
 };
 
 // A Kafka producer that a bucket remembers.

@@ -22,7 +22,7 @@ class Durability {
   // Readies the log for a new leader epoch, before the replica takes that role.
   virtual async::Task<Status> prepare_term(const model::LeaderAndIsr& role, async::StopSource& stop) = 0;
   // Returns the log's lost_at() for a role in a loss epoch that is new to the replica.
-  virtual async::Task<model::Offset> find_loss(const model::LeaderAndIsr& role) = 0;
+  virtual async::Task<Result<model::Offset>> find_loss(const model::LeaderAndIsr& role) = 0;
   // Fails with kNotEnoughReplicas if the leader must not take such a write now.
   virtual Status admit(Acks acks) const = 0;
   // Whether the response to such a write waits for the high watermark.

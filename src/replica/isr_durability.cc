@@ -29,7 +29,7 @@ Task<Status> IsrDurability::prepare_term(const model::LeaderAndIsr& role, async:
   co_return co_await replica_.skip_deleted_offsets();
 }
 
-Task<model::Offset> IsrDurability::find_loss(const model::LeaderAndIsr& role) {
+Task<Result<model::Offset>> IsrDurability::find_loss(const model::LeaderAndIsr& role) {
   return replica_.transaction_recovery().record_loss(role);
 }
 

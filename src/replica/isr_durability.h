@@ -14,7 +14,7 @@ class IsrDurability final : public Durability {
       : replica_(replica), state_(replica.state()), config_(config), scope_(scope) {}
 
   async::Task<Status> prepare_term(const model::LeaderAndIsr& role, async::StopSource& stop) override;
-  async::Task<model::Offset> find_loss(const model::LeaderAndIsr& role) override;
+  async::Task<Result<model::Offset>> find_loss(const model::LeaderAndIsr& role) override;
   Status admit(Acks acks) const override;
   bool awaits_commit(Acks acks) const override { return acks == Acks::kAll; }
   std::string_view awaited() const override { return "replication"; }

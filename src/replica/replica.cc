@@ -82,7 +82,7 @@ Task<Status> Replica::lead_or_follow(Leadership leadership, async::StopSource& s
     tiers_.invalidate();
     if (leads) STROM_CO_TRY(co_await durability_->prepare_term(next, stop));
   }
-  co_await transaction_recovery_.prepare(next);
+  STROM_CO_TRY(co_await transaction_recovery_.prepare(next));
   if (leads) STROM_CO_TRY(co_await open_state(next, stop));
   // A leader that opened its state again may have heard meanwhile who is in sync now.
   if (next.bucket_epoch < state_.bucket_epoch) leadership.state = state_;

@@ -138,6 +138,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
     bool checks_transaction_numbers = true;  // A simulation clears this to show that it finds the anomalies.
     const Inventory* inventory = nullptr;    // may be null
     LakeSource* lake = nullptr;              // may be null
+    SettleTransactions settle_transactions = nullptr;
   };
   // `high_watermark` is what the checkpoint says; it is bounded by the log's end.
   Replica(async::EventLoop& loop, Config config, model::PhysicalTablePath path, std::unique_ptr<log::Log> log,

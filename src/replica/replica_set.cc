@@ -184,7 +184,6 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::open(const Leadership& order,
   auto opening = table->is_diskless() ? recover_log(order, table, stop) : open_log(order, table);
   auto log = STROM_CO_TRY(co_await std::move(opening));
   log::LogDirectory& directory = log->directory();
-  const std::string state = directory.state_path(order.path, order.bucket);
   if (table->has_primary_key()) {
     const Status checked = co_await forget_lost_rows(*log, log->end_offset());
     if (!checked.ok()) (void)co_await log->close();
@@ -199,7 +198,7 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::open(const Leadership& order,
       .isr = &isr_,
       .metrics = &config_.metrics,
       .states = &states_,
-      .state_directory = state,
+      .state_directory = directory.state_path(order.path, order.bucket),
       .on_corrupt_state = std::bind_front(&ReplicaSet::fail_corrupt_state, this, order.bucket),
       .standby_limits = standby_limits_,
       .remote_logs = remote_logs_,
@@ -211,7 +210,8 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::open(const Leadership& order,
       .on_term_ended = std::bind_front(&ReplicaSet::end_term, this, order.bucket),
       .checks_transaction_numbers = config_.checks_transaction_numbers,
       .inventory = config_.inventory.get(),
-      .lake = lake_};
+      .lake = lake_,
+      .settle_transactions = config_.settle_transactions};
   auto replica = std::make_shared<Replica>(loop_, config, order.path, std::move(log), std::move(table),
                                            std::move(schemas), watermark);
   if (const auto updated = updated_tables_.find(order.bucket.table); updated != updated_tables_.end())

@@ -14,6 +14,7 @@
 #include "replica/fetcher.h"
 #include "replica/inventory.h"
 #include "replica/replica_index.h"
+#include "replica/transaction_recovery.h"
 
 namespace strom::replica {
 
@@ -77,6 +78,7 @@ class ReplicaSet {
     // What the logs of this server must hold, and a call that returns when changes to that are durable.
     std::shared_ptr<Inventory> inventory = std::make_shared<Inventory>();
     std::function<async::Task<Status>()> persist_inventory = [] { return async::ready(Status()); };
+    SettleTransactions settle_transactions = nullptr;
   };
   // All outlive the set.
   struct Surroundings {

@@ -118,11 +118,13 @@ void ReplicaSite::open() {
   set = std::make_unique<ReplicaSet>(
       site.loop(),
       ReplicaSet::Surroundings{*site.directories, *tables, *states, leaders, isr,
-                               [this](const TableBucket& bucket) { return known.contains(bucket); }},
+                               [this](const TableBucket& bucket) { return known.contains(bucket); }, nullptr,
+                               lake},
       ReplicaSet::Config{.in_sync = {.min_in_sync = min_in_sync},
                          .log = site.config,
                          .fetch = {.server = ServerId(0), .incarnation = site.directory->life().incarnation},
-                         .failed = [this](ReplicaFailure failure) { failed.push_back(std::move(failure)); }});
+                         .failed = [this](ReplicaFailure failure) { failed.push_back(std::move(failure)); },
+                         .settle_transactions = settle_transactions});
 }
 
 void ReplicaSite::close() {

@@ -103,6 +103,9 @@ class ReplicaSite {
 
   log::testing::SimSite site;
   size_t min_in_sync;
+  // These two apply from the next start on.
+  LakeSource* lake = nullptr;
+  SettleTransactions settle_transactions;
   std::unique_ptr<MapTables> tables;
   std::set<TableBucket> known;  // to the metadata
   ScriptedLeaders leaders;

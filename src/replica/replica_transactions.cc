@@ -22,8 +22,7 @@ using model::Producer;
 
 namespace {
 
-// A lake that stays unreadable must not hold a topic's readers back.
-constexpr int kLakeOutcomeAttempts = 8;
+constexpr int kTransactionRepairsPerWarning = 16;
 
 }  // namespace
 
@@ -93,8 +92,6 @@ Status Replica::admit_transactional(ByteView stored, std::optional<model::Transa
         "bucket {}; retry",
         producer.id, producer.epoch, open->producer.epoch, open->first_offset, bucket());
   }
-  if (open == nullptr)
-    transaction_recovery_.note_opening(producer, int64_t{batch.sequence.value} - batch.record_count + 1);
   const log::LastMarker* last = writers.last_marker(producer.id);
   const bool has_ended = number
                              ? config_.checks_transaction_numbers && last != nullptr && last->covers(*number)
@@ -178,12 +175,11 @@ bool Replica::needs_transaction_repair() const {
 Task<void> Replica::repair_transactions() {
   async::Backoff backoff({});
   while (needs_transaction_repair()) {
-    const bool is_last = std::cmp_greater_equal(backoff.attempts(), kLakeOutcomeAttempts);
     auto step =
-        log_->transactions().is_known() ? transaction_recovery_.end_cut_off(is_last) : rebuild_transactions();
+        log_->transactions().is_known() ? transaction_recovery_.end_cut_off() : rebuild_transactions();
     const Status repaired = co_await std::move(step);
     if (repaired.ok() || closed_) continue;
-    if (backoff.attempts() == 0) {
+    if (backoff.attempts() % kTransactionRepairsPerWarning == 0) {
       log_warn("replica", "failed to recover transactions, retrying bucket={} table={} reason={}", bucket(),
                path_, repaired.error().message);
     }

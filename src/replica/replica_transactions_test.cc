@@ -1,10 +1,13 @@
 // Kafka transactions in one bucket: what its leader admits, and the last stable offset of each replica. There
 // are two servers, each server 0 for itself and server 1 for the other.
+#include <random>
+
 #include <gtest/gtest.h>
 
 #include "kafka/batch_builder.h"
 #include "kafka/error.h"
 #include "kafka/stored_batch.h"
+#include "replica/lake_source.h"
 #include "replica/replica_testing.h"
 
 namespace strom::replica {
@@ -18,6 +21,35 @@ using testing::ReplicaSite;
 
 constexpr ErrorCode kTransactionEnded = kafka::embed(kafka::Code::kInvalidTxnState);
 
+// A lake that ends after the record at offset 0.
+struct OneRecordLake final : LakeSource {
+  async::Task<Result<std::optional<LakeEnd>>> registered_end(model::TablePath /*path*/,
+                                                             model::TableBucket /*bucket*/) override {
+    co_return std::optional(LakeEnd{.offset = Offset(1), .offsets_file = ""});
+  }
+  async::Task<Result<std::set<Offset>>> find_records(std::shared_ptr<const model::TableInfo> /*table*/,
+                                                     model::BucketId /*bucket*/, LakeEnd /*end*/,
+                                                     Records /*wanted*/) override {
+    if (!is_readable) co_return make_error(ErrorCode::kStorage, "the lake is down");
+    co_return std::set{Offset(0)};
+  }
+  async::Task<Result<std::vector<BatchStamp>>> stamps(Leadership /*order*/) override {
+    co_return std::vector<BatchStamp>();
+  }
+  async::Task<Result<kv::StateMark>> checkpoint_rows(Leadership /*order*/,
+                                                     std::shared_ptr<kv::Table> /*table*/, LakeEnd /*end*/,
+                                                     std::string /*directory*/,
+                                                     std::string /*scratch*/) override {
+    co_return make_error(ErrorCode::kInvalidTable, "a topic has no KV store");
+  }
+  async::Task<Status> commit_snapshot(Leadership /*order*/, std::string /*directory*/, kv::StateMark /*mark*/,
+                                      bool /*tagged_values*/) override {
+    co_return Status();
+  }
+
+  bool is_readable = false;
+};
+
 class BucketTransactions : public ::testing::Test {
  protected:
   static void elect(ReplicaSite& site, int32_t epoch, std::vector<int32_t> isr = {0}, int32_t leader = 0,
@@ -25,6 +57,7 @@ class BucketTransactions : public ::testing::Test {
     auto& table = site.tables->tables[bucket().table];
     model::TableInfo topic = *table;
     topic.options.topic.name = "events";
+    topic.options.lake_enabled = site.lake != nullptr;
     table = std::make_shared<const model::TableInfo>(std::move(topic));
     Leadership order = ReplicaSite::order(bucket(), epoch, std::move(isr), leader);
     order.state.loss_epoch = model::LeaderEpoch(loss);
@@ -73,6 +106,17 @@ class BucketTransactions : public ::testing::Test {
     return replica(one_).transaction_recovery().can_commit(producer, age).value();
   }
 
+  void lose_marker_beside_unreadable_lake() {
+    elect(one_, 0);
+    ASSERT_EQ(send({7, 0}, 0, 1), ErrorCode::kNone);
+    one_.lake = &lake_;
+    one_.restart();
+    elect(one_, 1, {0}, 0, 1);
+    one_.site.world.run_for(2min);
+    ASSERT_TRUE(replica(one_).has_open_transaction({7, 0}));
+  }
+
+  OneRecordLake lake_;
   ReplicaSite one_;
   ReplicaSite other_;
   bool starts_at_zero_ = false;
@@ -244,6 +288,91 @@ TEST_F(BucketTransactions, MissingBatchesVetoOnlyTransactionsFromBeforeALoss) {
   }
   EXPECT_TRUE(can_commit({9, 0}));
 }
+
+TEST_F(BucketTransactions, LaterLeadersKnowThatAProducerLostItsFirstBatches) {
+  elect(one_, 1, {0, 1}, 0, 1);
+  elect(other_, 1, {0, 1}, 1, 1);
+  ASSERT_EQ(send({8, 0}, 3, 1), ErrorCode::kNone);
+  ASSERT_EQ(send({9, 0}, 0, 1), ErrorCode::kNone);
+  replicate(one_, other_);
+  for (const int32_t epoch : {2, 3}) {
+    elect(other_, epoch, {0}, 0, 1);
+    EXPECT_FALSE(replica(other_).transaction_recovery().can_commit({8, 0}, 1h).value());
+    EXPECT_TRUE(replica(other_).transaction_recovery().can_commit({9, 0}, 1h).value());
+    other_.site.run(replica(other_).log().roll()).value();
+    other_.restart();
+  }
+}
+
+TEST_F(BucketTransactions, AnUnreadableLakeDecidesNothing) {
+  lose_marker_beside_unreadable_lake();
+  lake_.is_readable = true;
+  one_.site.world.run_for(5s);
+  EXPECT_EQ(replica(one_).readable_end(), Offset(2));
+  EXPECT_TRUE(aborted(one_).empty());
+}
+
+TEST_F(BucketTransactions, DisablingALostLakeEndsTheWait) {
+  lose_marker_beside_unreadable_lake();
+  model::TableInfo altered = replica(one_).table();
+  altered.options.lake_enabled = false;
+  replica(one_).set_table(std::make_shared<const model::TableInfo>(std::move(altered)));
+  one_.site.world.run_for(5s);
+  EXPECT_EQ(aborted(one_).size(), 1u);
+}
+
+class SeededTransactionLoss : public BucketTransactions, public ::testing::WithParamInterface<int> {
+ protected:
+  // Writes some transactions, of which the last stays open, and chooses what its coordinator knows.
+  void write_history(Producer producer) {
+    const bool raises_epoch = random_() % 2 == 0;
+    const auto last = static_cast<int32_t>(1 + random_() % 3);
+    for (int32_t number = 1; number <= last; ++number) {
+      ASSERT_EQ(send(producer, raises_epoch ? 0 : number - 1, number), ErrorCode::kNone);
+      if (number == last) break;
+      if (raises_epoch) ++producer.epoch;
+      ASSERT_EQ(mark(one_, producer, number), ErrorCode::kNone);
+    }
+    const bool commits = random_() % 2 == 0;
+    if (!commits) must_abort_.insert(producer.id);
+    if (!commits && raises_epoch) ++producer.epoch;
+    // After a lost abort, the producer's next transaction may be committing.
+    if (commits || random_() % 2 == 0)
+      commits_.push_back({producer, model::TransactionNumber(commits ? last : last + 1), raises_epoch});
+  }
+
+  std::mt19937_64 random_{static_cast<uint64_t>(GetParam())};
+  std::vector<DecidedCommit> commits_;
+  std::set<int64_t> must_abort_;
+  bool has_coordinators_ = false;
+};
+
+TEST_P(SeededTransactionLoss, KeepsExactlyTheDecidedCommitsThroughCrashesAndOutages) {
+  elect(one_, 0);
+  for (int64_t id = 1; id <= 6; ++id) write_history({id, 0});
+  one_.settle_transactions = [this](model::TableBucket, const std::vector<Producer>&) {
+    using Commits = Result<std::vector<DecidedCommit>>;
+    return async::ready(has_coordinators_
+                            ? Commits(commits_)
+                            : Commits(make_error(ErrorCode::kLeaderNotAvailable, "no coordinator")));
+  };
+  one_.restart();
+  for (int32_t epoch = 1; epoch <= 3; ++epoch) {
+    has_coordinators_ = random_() % 3 == 0;
+    elect(one_, epoch, {0}, 0, 1);
+    one_.site.world.run_for(Millis(random_() % 2 == 0 ? 0 : 30'000));
+    if (random_() % 2 == 0) one_.crash(async::Crash::kProcess);
+  }
+  has_coordinators_ = true;
+  elect(one_, 4, {0}, 0, 1);
+  one_.site.world.run_for(5s);
+  EXPECT_TRUE(replica(one_).open_transactions().empty());
+  std::set<int64_t> found;
+  for (const model::AbortedRange& range : aborted(one_)) found.insert(range.producer_id);
+  EXPECT_EQ(found, must_abort_);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, SeededTransactionLoss, ::testing::Range(1, 21));
 
 }  // namespace
 }  // namespace strom::replica

@@ -18,31 +18,44 @@ using model::Offset;
 namespace {
 
 constexpr std::string_view kLossOffsetFile = "loss-offset";
-constexpr size_t kMaxLossOffsetBytes = 64;
+constexpr size_t kMaxLossOffsetBytes = 4096;
 // A transaction may be this much older than its coordinator says, since the request takes time.
 constexpr Millis kTransactionAgeMargin = std::chrono::seconds(5);
 
-// Blocks. Returns nothing unless the file has an offset for that loss epoch.
-std::optional<Offset> read_loss_offset(async::Disk& disk, const std::string& path, model::LeaderEpoch epoch) {
-  const auto bytes = disk.read_file(path, kMaxLossOffsetBytes);
-  const std::string prefix = fmt::format("{} ", epoch);
-  if (!bytes.ok() || !as_text(*bytes).starts_with(prefix)) return std::nullopt;
-  const auto offset = parse_integer<int64_t>(as_text(*bytes).substr(prefix.size()), 0);
-  return offset ? std::optional(Offset(*offset)) : std::nullopt;
+// Otherwise the open transaction may be an earlier one, whose abort is lost.
+bool is_commit_of(const DecidedCommit& commit, const model::OpenTransaction& open,
+                  const log::LastMarker* last) {
+  if (commit.producer != open.producer || (last != nullptr && last->covers(commit.number))) return false;
+  const model::TransactionNumber previous(commit.number.value - 1);
+  return commit.has_own_epoch || previous.value == 0 || (last != nullptr && last->covers(previous));
 }
 
 }  // namespace
 
-Task<void> TransactionRecovery::prepare(const model::LeaderAndIsr& role) {
-  if (role.loss_epoch <= loss_epoch_ || role.leader == model::kNoServer) co_return;
+std::optional<LossOffset> LossOffset::parse(std::string_view text) {
+  const size_t space = text.find(' ');
+  if (space == std::string_view::npos) return std::nullopt;
+  const auto loss_epoch = parse_integer<int32_t>(text.substr(0, space), 0);
+  const auto lost_at = parse_integer<int64_t>(text.substr(space + 1), 0);
+  if (!loss_epoch || !lost_at) return std::nullopt;
+  return LossOffset{model::LeaderEpoch(*loss_epoch), Offset(*lost_at)};
+}
+
+std::string LossOffset::to_string() const { return fmt::format("{} {}", epoch, offset); }
+
+Task<Status> TransactionRecovery::prepare(const model::LeaderAndIsr& role) {
+  if (role.loss_epoch <= loss_epoch_ || role.leader == model::kNoServer) co_return Status();
   loss_epoch_ = role.loss_epoch;
   learned_ = replica_.loop().now();
-  if (replica_.table().is_topic()) replica_.log().set_lost_at(co_await replica_.durability_->find_loss(role));
+  if (!replica_.table().is_topic()) co_return Status();
+  const Offset lost_at = STROM_CO_TRY(co_await replica_.durability_->find_loss(role));
+  replica_.log().set_lost_at(lost_at);
+  co_return Status();
 }
 
 // The file is written before the first append of a loss epoch. A leader without it is therefore the first
 // one, unless the inventory shows that an earlier release has served here.
-Task<Offset> TransactionRecovery::record_loss(const model::LeaderAndIsr& role) const {
+Task<Result<Offset>> TransactionRecovery::record_loss(const model::LeaderAndIsr& role) const {
   const Replica::Config& config = replica_.config_;
   const log::Log& log = replica_.log();
   const bool leads = role.leader == config.server;
@@ -54,29 +67,24 @@ Task<Offset> TransactionRecovery::record_loss(const model::LeaderAndIsr& role) c
   if (begins && replica_.leads_ && role.leader_epoch == replica_.leader_epoch().next()) found = log.lost_at();
   async::Runtime& runtime = log.directory().runtime();
   const std::string path = async::join_path(log.path(), kLossOffsetFile);
-  const Status stored = co_await async::run_on(runtime.pool(), replica_.loop(), [&]() -> Status {
-    const auto known = begins ? std::nullopt : read_loss_offset(runtime.disk(), path, role.loss_epoch);
-    if (!known)
-      return runtime.disk().replace_file(path, as_bytes(fmt::format("{} {}", role.loss_epoch, found)));
-    found = *known;
-    return {};
-  });
-  if (!stored.ok()) {
-    log_warn("replica", "failed to record the offset of a loss bucket={} reason={}", replica_.bucket(),
-             stored.error().message);
-  }
+  const auto load_or_store = [&, end = log.next_offset()]() -> Status {
+    if (!begins && runtime.disk().may_exist(path)) {
+      const Buffer text = STROM_TRY(runtime.disk().read_file(path, kMaxLossOffsetBytes));
+      const std::optional<LossOffset> known = LossOffset::parse(as_text(text));
+      if (known && known->epoch == role.loss_epoch) {
+        found = known->offset;
+        return {};
+      }
+      if (!known) found = end;  // Any open transaction may be cut off.
+    }
+    return runtime.disk().replace_file(path, as_bytes(LossOffset{role.loss_epoch, found}.to_string()));
+  };
+  STROM_CO_TRY(co_await async::run_on(runtime.pool(), replica_.loop(), load_or_store));
   co_return std::min(found, log.next_offset());
 }
 
 bool TransactionRecovery::may_have_lost_within(Millis period) const {
   return loss_epoch_.value >= 0 && replica_.loop().now() - learned_ <= period + kTransactionAgeMargin;
-}
-
-void TransactionRecovery::note_opening(model::Producer producer, int64_t sequence) {
-  if (loss_epoch_.value < 0) return;
-  const log::Log& log = replica_.log();
-  std::erase_if(resumed_, [&](int64_t id) { return log.transactions().find_open(id) == nullptr; });
-  if (sequence != 0 && !log.writers().epoch_of(producer.id)) resumed_.insert(producer.id);
 }
 
 Result<bool> TransactionRecovery::can_commit(model::Producer producer, Millis age) const {
@@ -90,7 +98,7 @@ Result<bool> TransactionRecovery::can_commit(model::Producer producer, Millis ag
   const model::OpenTransaction* open = log.transactions().find_open(producer.id);
   // Either the producer has written nothing here, or its batches are lost or aborted.
   if (open == nullptr || open->producer != producer) return !may_have_lost_within(age);
-  if (resumed_.contains(producer.id) && may_have_lost_within(age)) return false;
+  if (open->is_resumed && may_have_lost_within(age)) return false;
   // A log with an intact end may still have lost remote segments.
   const bool began_with_loss = loss_epoch_ == replica_.leader_epoch();
   return open->first_offset >= (began_with_loss ? replica_.leader_start() : log.lost_at());
@@ -112,6 +120,24 @@ Offset TransactionRecovery::isr_floor() const {
   return floor;
 }
 
+Task<Result<std::set<Offset>>> TransactionRecovery::committed_at_coordinators() {
+  std::set<Offset> committed;
+  const SettleTransactions& settle = replica_.config_.settle_transactions;
+  if (!settle) co_return committed;
+  const log::Log& log = replica_.log();
+  std::vector<model::Producer> producers;
+  for (const auto& [first, open] : log.transactions().open()) {
+    if (first < log.lost_at()) producers.push_back(open.producer);
+  }
+  const auto commits = STROM_CO_TRY(co_await settle(replica_.bucket(), std::move(producers)));
+  for (const DecidedCommit& commit : commits) {
+    const model::OpenTransaction* open = log.transactions().find_open(commit.producer.id);
+    if (open != nullptr && is_commit_of(commit, *open, log.writers().last_marker(commit.producer.id)))
+      committed.insert(open->first_offset);
+  }
+  co_return committed;
+}
+
 // Tiering copies only committed records (TXN-4), so a first record in the lake proves a commit.
 Task<Result<std::set<Offset>>> TransactionRecovery::committed_in_lake() {
   LakeSource* lake = replica_.config_.lake;
@@ -126,18 +152,21 @@ Task<Result<std::set<Offset>>> TransactionRecovery::committed_in_lake() {
   co_return co_await lake->find_records(replica_.table_, replica_.bucket().bucket, *end, std::move(wanted));
 }
 
-Task<Status> TransactionRecovery::end_cut_off(bool is_last_attempt) {
+Task<Status> TransactionRecovery::end_cut_off() {
   const model::LeaderEpoch term = replica_.leader_epoch();
-  const Result<std::set<Offset>> committed = co_await committed_in_lake();
-  if (!committed.ok()) {
-    if (!is_last_attempt) co_return committed.error();
-    log_warn("replica", "failed to look for commits in the lake bucket={} table={} reason={}",
-             replica_.bucket(), replica_.path(), committed.error().message);
+  const Offset lost_at = replica_.log().lost_at();
+  const std::set<Offset> decided = STROM_CO_TRY(co_await committed_at_coordinators());
+  const Result<std::set<Offset>> tiered = co_await committed_in_lake();
+  if (!tiered.ok()) {
+    co_return reword(tiered.error(),
+                     "failed to look for commits in the lake: {}; if the lake is lost, set {}=false",
+                     tiered.error().message, model::kLakeEnabledKey);
   }
   const log::Log& log = replica_.log();
-  while (replica_.is_leader() && replica_.leader_epoch() == term && has_cut_off()) {
+  while (replica_.is_leader() && replica_.leader_epoch() == term && log.lost_at() == lost_at &&
+         has_cut_off()) {
     const model::OpenTransaction open = log.transactions().open().begin()->second;
-    const bool commits = committed.ok() && committed->contains(open.first_offset);
+    const bool commits = decided.contains(open.first_offset) || tiered->contains(open.first_offset);
     log_warn("replica", "{} a transaction after data loss bucket={} table={} producer={} offset={}",
              commits ? "committing" : "aborting", replica_.bucket(), replica_.path(), open.producer.id,
              open.first_offset);

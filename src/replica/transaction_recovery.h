@@ -4,11 +4,14 @@
 // Format: docs/formats/transaction-log.md. Rationale: docs/decisions/0104-transactions-in-the-log.md.
 #pragma once
 
+#include <functional>
 #include <set>
+#include <vector>
 
 #include "async/event_loop.h"
 #include "async/task.h"
 #include "model/assignment.h"
+#include "model/table_bucket.h"
 #include "model/transaction_marker.h"
 
 namespace strom::replica {
@@ -20,38 +23,54 @@ class Replica;
 // A marker that the leader writes on its own has this number.
 inline constexpr model::TransactionNumber kNoTransactionNumber{-1};
 
+// A commit whose markers a coordinator is still delivering.
+struct DecidedCommit {
+  model::Producer producer;  // in its writes
+  model::TransactionNumber number;
+  bool has_own_epoch = false;  // as in protocol version 2
+};
+// Aborts these producers' undecided transactions in the bucket at their coordinators, and returns the decided
+// commits. It fails unless all coordinators respond.
+using SettleTransactions = std::function<async::Task<Result<std::vector<DecidedCommit>>>(
+    model::TableBucket, std::vector<model::Producer>)>;
+
+// The content of a log's file `loss-offset`.
+struct LossOffset {
+  model::LeaderEpoch epoch;
+  model::Offset offset;
+
+  static std::optional<LossOffset> parse(std::string_view text);
+  std::string to_string() const;
+};
+
 class TransactionRecovery {
  public:
   explicit TransactionRecovery(Replica& owner) : replica_(owner) {}
 
   // Sets the log's lost_at() for the role's loss epoch. It must end before the replica takes that role.
-  async::Task<void> prepare(const model::LeaderAndIsr& role);
+  async::Task<Status> prepare(const model::LeaderAndIsr& role);
   // Returns that offset for a replicated log, and stores it beside the log.
-  async::Task<model::Offset> record_loss(const model::LeaderAndIsr& role) const;
+  async::Task<Result<model::Offset>> record_loss(const model::LeaderAndIsr& role) const;
   // Returns false if the bucket has certainly lost nothing that it acknowledged during the last `period`.
   bool may_have_lost_within(Millis period) const;
-  // A batch with this first sequence is about to open a transaction.
-  void note_opening(model::Producer producer, int64_t sequence);
   // Returns whether the bucket has all that the producer's ongoing transaction, which began `age` ago, wrote
   // to it. Every error calls for a retry.
   Result<bool> can_commit(model::Producer producer, Millis age) const;
 
   bool has_cut_off() const;
-  // Appends a marker for each cut-off transaction. `is_last_attempt` accepts an unreadable lake.
-  async::Task<Status> end_cut_off(bool is_last_attempt);
+  // Appends a marker for each cut-off transaction. It fails while an outcome cannot be read.
+  async::Task<Status> end_cut_off();
   // Returns the offset that a follower must reach to join the ISR. It includes those markers, so a later
   // leader need not know where the loss was.
   model::Offset isr_floor() const;
 
  private:
+  async::Task<Result<std::set<model::Offset>>> committed_at_coordinators();
   async::Task<Result<std::set<model::Offset>>> committed_in_lake();
 
   Replica& replica_;
   model::LeaderEpoch loss_epoch_{-1};
   async::Instant learned_;  // when this process first heard of that epoch
-  // The producers that were unknown, but opened their transaction past sequence 0. Each had expired, or has
-  // lost batches.
-  std::set<int64_t> resumed_;
 };
 
 }  // namespace strom::replica

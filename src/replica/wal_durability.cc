@@ -41,7 +41,7 @@ Task<Status> WalDurability::prepare_term(const model::LeaderAndIsr& role, async:
 }
 
 // WalRecovery has set it, unless the log was salvaged.
-Task<Offset> WalDurability::find_loss(const model::LeaderAndIsr& /*role*/) {
+Task<Result<Offset>> WalDurability::find_loss(const model::LeaderAndIsr& /*role*/) {
   co_return config_.is_salvaged ? log_.end_offset() : log_.lost_at();
 }
 

@@ -36,7 +36,7 @@ class WalDurability final : public Durability {
       : replica_(replica), log_(replica.log()), config_(config), scope_(scope) {}
 
   async::Task<Status> prepare_term(const model::LeaderAndIsr& role, async::StopSource& stop) override;
-  async::Task<model::Offset> find_loss(const model::LeaderAndIsr& role) override;
+  async::Task<Result<model::Offset>> find_loss(const model::LeaderAndIsr& role) override;
   Status admit(Acks acks) const override;
   bool awaits_commit(Acks /*acks*/) const override { return true; }
   std::string_view awaited() const override { return "object storage"; }

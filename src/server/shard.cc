@@ -1,5 +1,7 @@
 #include "server/shard.h"
 
+#include "server/transactions/hanging_transactions.h"
+
 namespace strom::server {
 
 namespace {
@@ -19,6 +21,14 @@ Peers::Directory directory_of(const MetadataCache& metadata) {
               }};
 }
 
+// The shard gets its coordinators before its first replica.
+replica::ReplicaSet::Config with_transaction_coordinators(replica::ReplicaSet::Config config, Shard& shard) {
+  config.settle_transactions = [&shard](model::TableBucket bucket, std::vector<model::Producer> producers) {
+    return settle_cut_off(*shard.transactions, bucket, std::move(producers));
+  };
+  return config;
+}
+
 }  // namespace
 
 TabletParts::TabletParts(async::Runtime& runtime, size_t index, Shard& home, Storage storage,
@@ -33,7 +43,7 @@ TabletParts::TabletParts(async::Runtime& runtime, size_t index, Shard& home, Sto
           {storage.directories, tables, states, home.peers, isr,
            [&metadata = home.metadata](const model::TableBucket& bucket) { return metadata.knows(bucket); },
            &remote_logs, &lake, &wal},
-          config),
+          with_transaction_coordinators(config, home)),
       waits(home.loop),
       scanners(runtime, index),
       shared{home.metadata, replicas, waits, scanners, model::CoordinatorEpoch()} {}

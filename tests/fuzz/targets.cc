@@ -89,6 +89,7 @@ constexpr Target kTargets[] = {
     {"group_requests", group_requests, group_request_seeds},
     {"group_rows", group_rows, group_row_seeds},
     {"transaction_rows", transaction_rows, transaction_row_seeds},
+    {"loss_offsets", loss_offsets, loss_offset_seeds},
     {"catalog_inputs", catalog_inputs, catalog_seeds},
     {"http_bodies", http_bodies, http_body_seeds},
     {"http_requests", http_requests, http_request_seeds},

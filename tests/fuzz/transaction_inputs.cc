@@ -3,6 +3,7 @@
 #include "format/kv_batch.h"
 #include "kafka/transaction/transaction_rows.h"
 #include "kafka/transaction/transaction_set.h"
+#include "replica/transaction_recovery.h"
 
 namespace strom::fuzz {
 
@@ -65,6 +66,20 @@ std::vector<Buffer> transaction_row_seeds() {
   row.participants = {};
   seeds.push_back(stored_transaction_row(row));
   return seeds;
+}
+
+void loss_offsets(ByteView input) {
+  const auto loss = replica::LossOffset::parse(as_text(input));
+  if (!loss) return;
+  STROM_CHECK(loss->epoch.value >= 0 && loss->offset.value >= 0, "a loss has a negative epoch or offset");
+  const auto again = replica::LossOffset::parse(loss->to_string());
+  STROM_CHECK(again && again->epoch == loss->epoch && again->offset == loss->offset,
+              "a loss changes when it is stored");
+}
+
+std::vector<Buffer> loss_offset_seeds() {
+  return {seed({}, as_bytes(std::string_view("3 41"))),
+          seed({}, as_bytes(std::string_view("2147483647 9223372036854775807")))};
 }
 
 }  // namespace strom::fuzz

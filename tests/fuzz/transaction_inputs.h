@@ -1,4 +1,4 @@
-// The target for the stored rows of transactional IDs.
+// The targets for the stored state of transactions.
 #pragma once
 
 #include "tests/fuzz/target.h"
@@ -8,5 +8,9 @@ namespace strom::fuzz {
 // A row of the internal table. If it is accepted, its transaction must end, and its rows be readable again.
 void transaction_rows(ByteView input);
 std::vector<Buffer> transaction_row_seeds();
+
+// A log's file `loss-offset`.
+void loss_offsets(ByteView input);
+std::vector<Buffer> loss_offset_seeds();
 
 }  // namespace strom::fuzz

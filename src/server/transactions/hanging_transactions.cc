@@ -19,6 +19,8 @@ namespace {
 
 constexpr Millis kHangingSearchInterval = std::chrono::seconds(5);
 constexpr async::Duration kHangingRequestTimeout = std::chrono::seconds(10);
+// A fence is confirmed only after its markers, which a bucket with a cut-off transaction refuses.
+constexpr Millis kCutOffFenceWait{100};
 
 // What a coordinator says of an unfinished transaction.
 struct ListedTransaction {
@@ -27,6 +29,7 @@ struct ListedTransaction {
   model::TransactionNumber number;
   std::optional<int32_t> ongoing_epoch;
   kafka::Participants participants;
+  std::optional<replica::DecidedCommit> commit = std::nullopt;
 };
 using ListedTransactions = std::map<int64_t, ListedTransaction>;  // by producer ID
 
@@ -48,6 +51,10 @@ Task<Result<proto::FindTransactionsResponse>> find_own_transactions(TransactionS
     found.set_start_ms(row.started.value);
     found.set_number(row.number.value);
     if (row.state == kafka::TransactionState::kOngoing) found.set_ongoing_epoch(row.marker.epoch);
+    if (row.state == kafka::TransactionState::kPrepareCommit && row.previous) {
+      found.set_committed_epoch(row.previous->epoch);
+      found.set_has_own_epoch(row.previous != row.marker);
+    }
     write_participants(row.participants, *found.mutable_participants());
   }
   co_return response;
@@ -73,6 +80,7 @@ Task<Result<ListedTransactions>> find_listed(TransactionShard& shard, std::set<i
                                              Deadline deadline) {
   ListedTransactions listed;
   if (!STROM_CO_TRY(co_await shard.table.exists())) co_return listed;
+  if (deadline.stopped()) co_return Services::stopping();
   proto::FindTransactionsRequest request;
   for (const int64_t id : producer_ids) request.add_producer_ids(id);
   std::vector<Task<Result<proto::FindTransactionsResponse>>> requests;
@@ -92,6 +100,9 @@ Task<Result<ListedTransactions>> find_listed(TransactionShard& shard, std::set<i
           model::TransactionNumber(found.number()),
           found.has_ongoing_epoch() ? std::optional(found.ongoing_epoch()) : std::nullopt,
           participants_of(found.participants())};
+      if (!found.has_committed_epoch()) continue;
+      const model::Producer writer{found.producer_id(), static_cast<int16_t>(found.committed_epoch())};
+      listed[writer.id].commit = {writer, model::TransactionNumber(found.number()), found.has_own_epoch()};
     }
   }
   co_return listed;
@@ -104,6 +115,17 @@ const ListedTransaction* listing_of(const ListedTransactions& listed, const mode
   const auto found = listed.find(producer.id);
   if (found == listed.end() || !found->second.participants.buckets.contains(bucket)) return nullptr;
   return found->second.ongoing_epoch.value_or(producer.epoch) == producer.epoch ? &found->second : nullptr;
+}
+
+Task<Result<proto::FenceTransactionResponse>> fence_listed(TransactionShard& shard, ListedTransaction listing,
+                                                           Deadline deadline) {
+  if (deadline.stopped()) co_return Services::stopping();
+  proto::FenceTransactionRequest request;
+  request.set_transactional_id(listing.id);
+  request.set_start_ms(listing.started.value);
+  const CoordinatorLocation location = STROM_CO_TRY(shard.locate(listing.id));
+  co_return co_await rpc::call<rpc::ApiKey::kFenceTransaction>(shard.channel_to(location.server), request,
+                                                               deadline);
 }
 
 Task<Status> abort_unlisted(TransactionShard& shard, std::shared_ptr<replica::Replica> replica,
@@ -217,15 +239,34 @@ Task<Status> abort_in_bucket(TransactionShard& shard, model::TableBucket bucket,
       STROM_CO_TRY(co_await find_listed(shard, std::set<int64_t>{producer.id}, deadline));
   const ListedTransaction* listing = listing_of(listed, bucket, open->producer);
   if (listing == nullptr) co_return co_await abort_unlisted(shard, replica, *open);
-  proto::FenceTransactionRequest request;
-  request.set_transactional_id(listing->id);
-  request.set_start_ms(listing->started.value);
-  const CoordinatorLocation location = STROM_CO_TRY(shard.locate(listing->id));
-  const auto response = STROM_CO_TRY(co_await rpc::call<rpc::ApiKey::kFenceTransaction>(
-      shard.channel_to(location.server), request, deadline));
+  const auto response = STROM_CO_TRY(co_await fence_listed(shard, *listing, deadline));
   if (response.outcome() != static_cast<int32_t>(kafka::AbortOutcome::kCommitting)) co_return Status();
   co_return kafka::error(kafka::Code::kInvalidTxnState, "the transaction of '{}' has been committed",
                          excerpt(listing->id));
+}
+
+// A veto is not enough, since the previous leader may have voted for the commit.
+Task<Result<std::vector<replica::DecidedCommit>>> settle_cut_off(TransactionShard& shard,
+                                                                 model::TableBucket bucket,
+                                                                 std::vector<model::Producer> producers) {
+  std::set<int64_t> producer_ids;
+  for (const model::Producer producer : producers) producer_ids.insert(producer.id);
+  for (int pass = 0; pass < 2 && !shard.scope.stopping(); ++pass) {
+    const ListedTransactions listed = STROM_CO_TRY(
+        co_await find_listed(shard, producer_ids, shard.scope.deadline_after(kHangingRequestTimeout)));
+    std::vector<replica::DecidedCommit> commits;
+    std::vector<Task<Result<proto::FenceTransactionResponse>>> fences;
+    for (const model::Producer producer : producers) {
+      const ListedTransaction* listing = listing_of(listed, bucket, producer);
+      if (listing == nullptr) continue;
+      if (listing->commit) commits.push_back(*listing->commit);
+      if (listing->ongoing_epoch)
+        fences.push_back(fence_listed(shard, *listing, shard.scope.deadline_after(kCutOffFenceWait)));
+    }
+    if (fences.empty()) co_return commits;
+    (void)co_await async::when_all(shard.services.loop(), std::move(fences));
+  }
+  co_return make_error(ErrorCode::kRequestTimeOut, "a transaction coordinator has not confirmed an abort");
 }
 
 void serve_hanging_transactions(rpc::Dispatcher& dispatcher, TransactionShard& shard) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "model/transaction_marker.h"
+#include "replica/transaction_recovery.h"
 #include "rpc/dispatcher.h"
 #include "server/transactions/transaction_shard.h"
 
@@ -17,6 +18,10 @@ async::Task<void> watch_hanging_transactions(TransactionShard& home);
 // has a newer epoch, INVALID_TXN_STATE if the transaction commits, and temporary ones.
 async::Task<Status> abort_in_bucket(TransactionShard& shard, model::TableBucket bucket,
                                     model::Producer producer);
+
+// Implements replica::SettleTransactions.
+async::Task<Result<std::vector<replica::DecidedCommit>>> settle_cut_off(
+    TransactionShard& shard, model::TableBucket bucket, std::vector<model::Producer> producers);
 
 // Serves STROM_FIND_TRANSACTIONS and STROM_FENCE_TRANSACTION. `shard` outlives the dispatcher.
 void serve_hanging_transactions(rpc::Dispatcher& dispatcher, TransactionShard& shard);

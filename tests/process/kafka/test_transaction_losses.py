@@ -66,6 +66,7 @@ def remember_log(server, pattern="kafka/credit-*"):
 
 def check_only_the_next_transfer_arrives(bank):
     Job(bank).begin("debit", b"next").add("credit", b"next").commit()
+    poll(lambda: all(bank.values(topic) for topic in TOPICS), "a transaction hangs", LIMIT_S)
     assert [bank.values(topic) for topic in TOPICS] == [[b"next"]] * 2
 
 
@@ -115,6 +116,21 @@ def test_a_commit_fails_if_a_partition_has_lost_every_trace_of_it(make_bank, con
             assert write(wire, producer, "credit", sequence=1, version=11) == 0
         assert [commit(wire, producer, version=version)[0] for version in (3, 5)] == [FENCED] * 2
     check_only_the_next_transfer_arrives(bank)
+
+
+def test_a_new_leader_aborts_a_cut_off_transaction_at_its_coordinator(make_bank):
+    bank = make_bank()
+    with GroupWire(bank.address) as wire:
+        producer = start(wire)
+        assert [write(wire, producer, topic) for topic in TOPICS] == [0, 0]
+    roll_back = remember_log(bank.server)
+    with GroupWire(bank.address) as wire:
+        assert write(wire, producer, "credit", sequence=1) == 0
+    roll_back()
+    accept_loss(bank.server)
+    check_only_the_next_transfer_arrives(bank)
+    with GroupWire(bank.address) as wire:
+        assert commit(wire, producer)[0] == FENCED
 
 
 def test_a_commit_fails_if_its_group_has_lost_the_offsets(make_bank):
