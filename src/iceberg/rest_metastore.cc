@@ -85,13 +85,21 @@ std::string namespace_location(const RestResponse& response) {
   return location.ok() ? without_final_slashes(*location) : "";
 }
 
+// A proxy returns 404 too. Only the catalog sends Iceberg's error object, or a message that names the table.
+bool reports_missing_table(const model::TablePath& path, const RestResponse& response) {
+  if (response.status != 404 || response.body.contains("NoSuchWarehouse")) return false;
+  const auto body = parse_json(response.body);
+  return response.message.contains(fmt::format("{}.{}", path.database, path.table)) ||
+         (body.ok() && body->contains("error") && body->at("error").is_object());
+}
+
 // Some catalogs insist on deleting the files, and others refuse to.
 Status purge_rest_table(RestClient& client, const model::TablePath& path) {
   RestResponse response =
       STROM_TRY(client.send({.resource = table_resource(path) + "?purgeRequested=true", .deletes = true}));
   if (response.status == 400 || response.status == 403)
     response = STROM_TRY(client.send({.resource = table_resource(path), .deletes = true}));
-  if (response.succeeded() || response.status == 404) return {};
+  if (response.succeeded() || reports_missing_table(path, response)) return {};
   return client.failure(fmt::format("drop table {}", path), response);
 }
 
@@ -103,7 +111,7 @@ class RenamedTables final : public columnar::DroppedTables {
   Result<std::optional<Moved>> find(const columnar::DroppedName& name) override {
     const model::TablePath path = renamed(name);
     const RestResponse response = STROM_TRY(client_.send({table_resource(path)}));
-    if (response.status == 404 && !response.body.contains("NoSuchWarehouse")) return std::optional<Moved>();
+    if (reports_missing_table(path, response)) return std::optional<Moved>();
     if (!response.succeeded()) return client_.failure(fmt::format("load table {}", path), response);
     Json body = STROM_TRY(table_body(path, response));
     const Metadata metadata = STROM_TRY(naming_table(path, parse_metadata(std::move(body["metadata"]))));
@@ -257,7 +265,7 @@ class RestMetastore final : public Metastore {
     const RestResponse response = STROM_TRY(request_table(path, catalog));
     // A warehouse that was recreated may have another prefix.
     if (response.status / 100 == 4 && response.status != 429) client_.forget_settings();
-    if (response.status == 404 && !response.body.contains("NoSuchWarehouse"))
+    if (reports_missing_table(path, response))
       return make_error(ErrorCode::kTableNotExist, "table {} not found in the Iceberg REST catalog", path);
     if (!response.succeeded()) return client_.failure(fmt::format("load table {}", path), response);
     Json body = STROM_TRY(table_body(path, response));

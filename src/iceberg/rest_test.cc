@@ -254,6 +254,27 @@ TEST(IcebergRest, UsesOnlyListedEndpointsAndLoadsWithoutDelegationIfRefused) {
   for (const webclient::HttpRequest& request : catalog.requests) EXPECT_FALSE(request.body);
 }
 
+// A table that counts as missing is reported as lost, and a purge of it succeeds without deleting a file.
+TEST(IcebergRest, OnlyTheCatalogsOwnErrorMeansAMissingTable) {
+  const auto load_code = [](int status, const std::string& body) {
+    ScriptedCatalog catalog;
+    catalog.responses.assign(20, {status, body});
+    catalog.responses.push_front({200, "{}"});
+    return catalog.load().code();
+  };
+  for (int status = 300; status < 600; ++status) {
+    for (const char* body : {"", "<html>Not Found</html>", R"({"message":"no route matched"})"})
+      EXPECT_NE(load_code(status, body), ErrorCode::kTableNotExist) << status << body;
+  }
+  EXPECT_NE(load_code(404, R"({"error":{"type":"NoSuchWarehouseException"}})"), ErrorCode::kTableNotExist);
+  EXPECT_EQ(load_code(404, R"({"error":{"type":"NoSuchTableException"}})"), ErrorCode::kTableNotExist);
+  EXPECT_EQ(load_code(404, R"({"message":"table db.t not found"})"), ErrorCode::kTableNotExist);
+
+  ScriptedCatalog catalog;
+  catalog.responses = {{200, "{}"}, {404, ""}};
+  EXPECT_FALSE(catalog.metastore->purge(kServedPath, *served_metadata()).ok());
+}
+
 TEST(IcebergRest, TheLongestPrefixChoosesTheCredentials) {
   std::mt19937 random(1);
   const auto some_path = [&](size_t depth) {
