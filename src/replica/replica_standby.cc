@@ -29,7 +29,7 @@ void Replica::create_standby() {
 }
 
 Standby* Replica::follower_store() {
-  if (!next_copy() || match_ || !had_all_committed_) return nullptr;
+  if (!next_copy() || match_ || !had_all_committed_ || !trusts_watermark()) return nullptr;
   if (!is_standby()) create_standby();
   return standby_.get();
 }
