@@ -87,8 +87,9 @@ class OptionPlanner {
     // A server reports its catalog, which may include secrets, among the options.
     if (!model::is_known_table_option(key)) return false;
     const auto format = given_.lake_format ? given_.lake_format : source_.options.lake_format;
-    // With a format, the lake can be enabled later.
-    if (key == model::kLakeFormatKey) return has_lake_ || format == site_.default_lake_format;
+    // With a format, the lake can be enabled later. A source without a lake may have Paimon only by default.
+    const bool is_chosen = source_.options.lake_enabled || format != model::LakeFormat::kPaimon;
+    if (key == model::kLakeFormatKey) return (has_lake_ && is_chosen) || format == site_.default_lake_format;
     if (!has_lake_) return false;
     if (strom::contains(kIcebergOnlyOptions, key) && format != model::LakeFormat::kIceberg)
       return leave_out(key, value, "it needs the lake format iceberg");

@@ -292,6 +292,15 @@ def test_a_target_gets_a_lake_of_its_own_and_history_needs_consent(make_server, 
     assert rows(new, "copy.t") == numbered(3, 6, day="b") and len(rows(old, "lake.t", "--lake-only")) == 6
 
 
+def test_a_table_with_the_default_format_gets_a_lake_in_an_iceberg_cluster(make_server):
+    old, new = make_server().start(), make_server({"datalake.format": "iceberg"} | MIRROR_OPTIONS).start()
+    create(old, "shop.t", *KEY)
+    cli.write(old, "upsert", "shop.t", numbered(0, 3))
+    Mirror(new, "move").of_tables(old, "shop.*", *LAKE).sync()
+    sync(new, "shop.t")
+    assert rows(new, "shop.t", "--lake-only") == numbered(0, 3)
+
+
 @pytest.mark.full
 def test_a_dry_run_names_expired_rows_that_the_lake_keeps_and_deleted_ones_that_the_log_keeps(make_server, tmp_path):
     server = make_server(lake_options("paimon", tmp_path / "warehouse") | MIRROR_OPTIONS).start()
