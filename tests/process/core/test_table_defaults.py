@@ -53,6 +53,9 @@ def test_only_tables_that_need_a_format_get_one(make_server):
         (["--bucket-by", "id"], False),
         (["--buckets", 2], False),
         ([*KEYED, "--set", "table.kv.format-version=2"], False),
+        ([*KEYED, "--set", "table.datalake.enabled=false"], True),
+        (["--bucket-by", "id", "--buckets", 2, "--set", "table.datalake.enabled=false"], False),
+        ([*KEYED, "--set", "iceberg.format-version=3"], False),
         (prefixed, False),
     ]):
         cli.strom(server, "table", "create", f"t{number}", *COLUMNS, *flags)

@@ -34,10 +34,11 @@ def check(server, table, expected):
 
 
 def test_rows_that_pyfluss_wrote_are_found_in_the_log_and_the_kv_store(server):
-    tables = {"log": ["--bucket-by", "k"], "keyed": ["--primary-key", "k"],
+    tables = {"log": ["--bucket-by", "k", "--set", "table.datalake.enabled=false"],
+              "keyed": ["--primary-key", "k", "--set", "table.kv.format-version=2"],
               "prefixed": ["--primary-key", "k,n", "--bucket-by", "k"]}
     for table, layout in tables.items():
-        sql.create(server, table, COLUMNS, "--buckets", "5", "--set", "table.datalake.enabled=false", *layout)
+        sql.create(server, table, COLUMNS, "--buckets", "5", *layout)
     pyfluss(server, ["append", "log", rows(1)], ["upsert", "keyed", rows(1)], ["upsert", "prefixed", rows(1)])
     for table in tables:
         check(server, table, [(key, 1) for key in KEYS])
