@@ -188,7 +188,7 @@ def test_an_expired_row_of_a_lake_table_is_found(server):
 def test_rows_that_pyfluss_put_into_another_bucket_are_found(server):
     keys = [f"{'k' * length}{last}" for length in range(8) for last in "aüé€"]
     for table, layout in {"keyed": ["--primary-key", "k"], "prefixed": ["--primary-key", "k,n", "--bucket-by", "k"]}.items():
-        sql.create(server, table, ["k STRING", "n INT"], "--buckets", "7", *layout)
+        sql.create(server, table, ["k STRING", "n INT"], "--buckets", "7", "--set", "table.kv.format-version=2", *layout)
     writes = [["upsert", table, [{"k": key, "n": 1} for key in keys]] for table in ("keyed", "prefixed")]
     python = subprocess.check_output([ROOT / "tests/compat/python/interpreter"], text=True).strip()
     subprocess.run([python, sql.CLIENTS / "pyfluss_writer.py", f"localhost:{server.port}", json.dumps(writes)], check=True)
