@@ -208,13 +208,14 @@ Status RocksStore::write_table(const std::shared_ptr<SealedTable>& table) {
 }
 
 // Writes the file beside those of RocksDB, which then takes it.
-rocksdb::Status RocksStore::add_file(const MemTable& table) {
+rocksdb::Status RocksStore::add_file(const MemTable& table, bool hides_from_cursors) {
   const std::string path = directory_.next_file();
   rocksdb::Status status = write_file(path, table);
   if (status.ok()) {
     rocksdb::IngestExternalFileOptions adding;
     adding.move_files = true;
     adding.write_global_seqno = false;
+    adding.snapshot_consistency = hides_from_cursors;
     status = db_->IngestExternalFile({path}, adding);
   }
   if (!status.ok()) env_->DeleteFile(path).PermitUncheckedError();  // the disk may be full

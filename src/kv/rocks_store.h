@@ -70,7 +70,8 @@ class RocksStore final : public Store, private FlushedStore {
   // Tables whose last write has this number or a lower one.
   Status write_tables(uint64_t last_write);
   Status write_table(const std::shared_ptr<SealedTable>& table);
-  rocksdb::Status add_file(const MemTable& table);
+  // Without `hides_from_cursors`, open cursors may see the table, so it must change no row.
+  rocksdb::Status add_file(const MemTable& table, bool hides_from_cursors = true);
   rocksdb::Status write_file(const std::string& path, const MemTable& table) const;
   rocksdb::Options file_options(const Runs& runs) const;
 

@@ -79,7 +79,8 @@ Status RocksStore::replace_manifest() {
     tombstone.remove(as_bytes(key));
     MemTable table(shared_->table_bytes());
     table.add(std::move(tombstone).finish({}));
-    STROM_TRY(note_rewritten(add_file(table)));
+    // A cursor that could not see the tombstone would keep the compaction from dropping it.
+    STROM_TRY(note_rewritten(add_file(table, /*hides_from_cursors=*/false)));
     STROM_TRY(note_rewritten(rewrite_key_range(*db_, key, key)));
   }
   if (files_->manifest().number == before)

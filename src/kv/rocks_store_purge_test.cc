@@ -56,7 +56,9 @@ TEST(RocksStorePurge, LeavesOnlyTheCurrentRows) {
     StorePurgeStep step = store->purge({}).value();
     EXPECT_TRUE(step.waits);
     older.reset();
+    auto newer = seed % 4 < 2 ? store->cursor(CursorUse::kScan) : nullptr;
     while (!step.done) step = store->purge(step).value();
+    newer.reset();
     store.reset();
     EXPECT_EQ(entries_after_purge(site), rows.size());
     store = site.open();
