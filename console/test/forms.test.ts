@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defaultChoice, plotData } from "../src/lib/plot_data";
 import { MAX_STATEMENT_LENGTH, MAX_STATEMENTS, withStatement } from "../src/lib/sql_history";
-import { emptyDraft, nameFromFile, toNewTable } from "../src/lib/table_draft";
+import { emptyDraft, fileRetention, nameFromFile, toNewTable } from "../src/lib/table_draft";
 import { Random } from "./random";
 
 const columnsOf = (...types: string[]) => types.map((type) => ({ name: type, type }));
@@ -52,4 +52,12 @@ test("a retention that is given twice is refused", () => {
   const draft = { ...emptyDraft("db", []), retention: "1d" };
   assert.deepEqual(toNewTable(draft).options, { "table.log.ttl": "1d" });
   assert.throws(() => toNewTable({ ...draft, options: [["table.log.ttl", "90d"]] }), /Duplicate/);
+});
+
+test("only a plain log table from a file gets an unlimited retention", () => {
+  const draft = emptyDraft("db", [{ name: "n", type: "INT" }]);
+  assert.equal(fileRetention(draft), "0ms");
+  assert.equal(fileRetention({ ...draft, lake: true }), undefined);
+  assert.equal(fileRetention({ ...draft, options: [["table.log.ttl", "1d"]] }), undefined);
+  assert.equal(fileRetention(emptyDraft("db", [{ name: "n", type: "INT", primary: true }])), undefined);
 });

@@ -133,6 +133,15 @@ def test_a_file_is_previewed_and_checked_before_its_table_is_created(page, offic
     assert office.owner.rows("lookup", "price_list", 1) == [{"id": 1, "city": "New York", "net price": "7.750"}]
 
 
+def test_a_log_table_from_a_file_keeps_its_rows(page, office):
+    office.visit(page, "tables")
+    button(page, "Load file").click()
+    choose_file(page, "archived.csv", "n\n1\n")
+    expect(column(page, "Preview", 1)).to_have_text(["1"])
+    submit(page, "into fluss.archived")
+    assert "table.log.ttl=0ms" in office.owner.strom("table", "describe", "archived")
+
+
 def test_a_file_with_a_bad_row_loads_nothing_into_an_existing_table(page, office):
     office.create("readings", "n INT")
     office.visit(page, "tables/fluss/readings")

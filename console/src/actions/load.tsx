@@ -6,7 +6,7 @@ import type { ResultColumn, TablePath } from "../api/types";
 import { plural, tableName } from "../lib/format";
 import { tableHref } from "../lib/router";
 import { mergeEngine } from "../lib/row_edit";
-import { emptyDraft, nameFromFile, toNewTable } from "../lib/table_draft";
+import { emptyDraft, fileRetention, nameFromFile, toNewTable } from "../lib/table_draft";
 import { ActionForm } from "../ui/action";
 import { Notice, Sentences } from "../ui/basics";
 import { FileOptionFields, FilePicker, PreviewRows } from "./file_fields";
@@ -109,7 +109,7 @@ export function LoadNewTableForm({ databases, database, onClose }: NewTableFormP
     input.setFile(file);
   };
   const run = async () => {
-    const table = toNewTable(draft);
+    const table = toNewTable({ ...draft, retention: draft.retention.trim() || (fileRetention(draft) ?? "") });
     const sendFile = input.start();
     const create = async () => {
       const { parameters } = await sendFile<Preview>(

@@ -1,6 +1,6 @@
 // The form of a new table: name, columns, keys and options.
 import { useId } from "preact/hooks";
-import { COMMON_TYPES, type ColumnDraft, type TableDraft } from "../lib/table_draft";
+import { COMMON_TYPES, type ColumnDraft, fileRetention, type TableDraft } from "../lib/table_draft";
 import { Check, Select, Suggestions, TextField, VERBATIM } from "../ui/form";
 import { Icon } from "../ui/icon";
 
@@ -162,7 +162,7 @@ export function TableFields({ databases, ...props }: Props & { databases: string
         />
         <TextField
           label="Retention"
-          placeholder="7d"
+          placeholder={(props.inferred && fileRetention(draft)) || "7d"}
           hint={`Older ${expiring} are deleted; 0ms keeps all.`}
           value={draft.retention}
           onChange={(retention) => onChange({ retention })}

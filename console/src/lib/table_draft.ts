@@ -58,6 +58,13 @@ export function nameFromFile(file: string): string {
     .slice(0, 200);
 }
 
+/** The rows of a log table that is made from a file never expire, unless it has a lake or a retention. */
+export function fileRetention({ columns, lake, options }: TableDraft): string | undefined {
+  const decides = ([key, value]: [string, string]) =>
+    key.trim() === "table.log.ttl" || (key.trim() === "table.datalake.enabled" && value.toLowerCase() === "true");
+  return lake || columns.some(({ primary }) => primary) || options.some(decides) ? undefined : "0ms";
+}
+
 /** Throws if an option is set twice. */
 export function toNewTable(draft: TableDraft): NewTable {
   const names = (role: "primary" | "partition" | "bucket") =>
