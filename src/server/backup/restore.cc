@@ -16,9 +16,11 @@
 #include "model/features.h"
 #include "model/group_table.h"
 #include "model/lake_table_node.h"
+#include "model/mirror.h"
 #include "model/node_paths.h"
 #include "model/option_traits.h"
 #include "model/store_generation.h"
+#include "model/topic_options.h"
 #include "model/transaction_table.h"
 #include "server/backup/descriptor_files.h"
 #include "server/backup/rebase.h"
@@ -421,6 +423,9 @@ Status restore_features(Nodes& nodes, const std::string& cluster) {
   for (const auto& [path, table] : STROM_TRY(tables_in(nodes))) {
     for (const std::string& feature : model::features_of_options(table.properties, table.custom_properties))
       nodes.try_emplace(prefix + feature);
+    // The checkpoint may be older than the first mirror of a topic, and then has kOnlyTableMirrors.
+    if (table.properties.contains(model::kMirrorKey) && table.properties.contains(model::kKafkaTopicKey))
+      nodes[prefix + std::string(model::feature::kMirrors)].clear();
     if (path == model::group_table_path())
       nodes.try_emplace(prefix + std::string(model::feature::kConsumerGroups));
     if (path == model::transaction_table_path())

@@ -7,6 +7,9 @@
 
 #include "base/contains.h"
 #include "coordinator/restore_election.h"
+#include "model/features.h"
+#include "model/mirror.h"
+#include "model/topic_options.h"
 #include "server/backup/restore_tables.h"
 
 namespace strom::server::backup {
@@ -70,6 +73,21 @@ TEST(RestoreReassignment, KeepsSurvivorsAndTheReplicationFactor) {
 }
 
 // Members of the ISR have all 100 acknowledged rows or an empty disk. Other replicas have any length.
+TEST(RestoreFeatures, RecordsATopicMirrorThatIsNewerThanTheCheckpoint) {
+  const std::string feature = fmt::format("{}/{}", model::kFeaturesNode, model::feature::kMirrors);
+  for (const bool is_topic : {false, true}) {
+    model::TableRegistration table;
+    table.table_id = model::TableId(1);
+    table.bucket_count = 1;
+    table.properties.set(model::kMirrorKey, "move/1");
+    if (is_topic) table.properties.set(model::kKafkaTopicKey, "t");
+    Nodes nodes{{feature, std::string(model::kOnlyTableMirrors)},
+                {model::node_paths::table({"kafka", "t"}), table.to_json()}};
+    ASSERT_TRUE(restore_features(nodes, "c").ok());
+    EXPECT_EQ(nodes[feature], is_topic ? "" : model::kOnlyTableMirrors);
+  }
+}
+
 TEST(RestoreElection, ElectsAnIntactIsrMemberIfOneExists) {
   for (uint32_t seed = 0; seed < 2000; ++seed) {
     SCOPED_TRACE(seed);
