@@ -11,6 +11,8 @@ namespace {
 
 using Statements = std::vector<nlohmann::json>;
 
+constexpr char kDenialMark = '!';  // An entry of denied_keys() is !SUFFIX!URI.
+
 std::string bucket_arn(const std::string& bucket, const Config& config) {
   if (config.kind == StoreKind::kOss) return "acs:oss:*:*:" + bucket;
   std::string_view partition = "aws";
@@ -42,6 +44,19 @@ nlohmann::json allow_reading(const std::vector<Location>& directories, const Con
     objects.push_back(
         fmt::format("{}/{}", bucket_arn(directory.bucket, config), key_pattern(directory, config)));
   return allow_statement({config.kind == StoreKind::kOss ? "oss:GetObject" : "s3:GetObject"}, objects);
+}
+
+std::vector<std::string> denied_objects(const fs::TokenScope& scope, const Config& config) {
+  std::vector<std::string> objects;
+  for (const std::string& entry : scope.readable) {
+    if (!entry.starts_with(kDenialMark)) continue;
+    const size_t end = entry.find(kDenialMark, 1);
+    for (const Location& directory : outermost_locations({entry.substr(end + 1)}, config.kind)) {
+      objects.push_back(fmt::format("{}/{}{}", bucket_arn(directory.bucket, config),
+                                    key_pattern(directory, config), entry.substr(1, end - 1)));
+    }
+  }
+  return objects;
 }
 
 // STS accepts only Latin-1, so other characters are escaped.
@@ -84,12 +99,19 @@ std::vector<Location> outermost_locations(const std::vector<std::string>& direct
   return outermost;
 }
 
+std::string denied_keys(std::string_view directory, std::string_view suffix) {
+  STROM_CHECK(!suffix.contains(kDenialMark), "invalid suffix of denied keys: {}", suffix);
+  return fmt::format("{0}{1}{0}{2}", kDenialMark, suffix, directory);
+}
+
 std::string scoped_policy(const fs::TokenScope& scope, const Config& config) {
   std::vector<std::string> all = scope.readable;
   all.insert(all.end(), scope.listable.begin(), scope.listable.end());
   const std::vector<Location> readable = outermost_locations(all, config.kind);
   if (readable.empty()) return "";
   Statements statements{allow_reading(readable, config)};
+  if (const std::vector<std::string> denied = denied_objects(scope, config); !denied.empty())
+    statements.push_back({{"Effect", "Deny"}, {"Action", statements[0]["Action"]}, {"Resource", denied}});
   std::map<std::string, std::vector<std::string>> prefixes;  // by bucket
   for (const Location& directory : outermost_locations(scope.listable, config.kind))
     prefixes[directory.bucket].push_back(key_pattern(directory, config));

@@ -21,6 +21,10 @@ std::string read_only_policy(const std::vector<Location>& roots, const Config& c
 std::vector<Location> outermost_locations(const std::vector<std::string>& directories,
                                           StoreKind kind = StoreKind::kS3);
 
+// Returns an entry for TokenScope::readable that denies the keys below `directory` that end with `suffix`,
+// whatever the other entries allow. It is not a URI, so only scoped_policy() interprets it.
+std::string denied_keys(std::string_view directory, std::string_view suffix = "");
+
 // Reading and listing within `scope` only. Empty if none of its directories is in the store.
 std::string scoped_policy(const fs::TokenScope& scope, const Config& config);
 

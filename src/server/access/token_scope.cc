@@ -5,7 +5,9 @@
 #include "base/object_stores.h"
 #include "model/lake_path.h"
 #include "model/local_paths.h"
+#include "model/remote_paths.h"
 #include "s3/address.h"
+#include "s3/session_policy.h"
 
 namespace strom::server {
 
@@ -103,6 +105,14 @@ fs::TokenScope token_scope(const ReadableData& data, const StorageLayout& layout
   for (const auto& table : data.tables) {
     // With the ID, because a pattern for any ID of table `t` would also match table `t-1`.
     add(model::local_paths::table_dir(table->path, table->table_id), table->has_primary_key());
+  }
+  for (const std::string& directory : data.dropped.value_or(std::vector<std::string>())) {
+    if (std::ranges::any_of(scope.readable, [&](const auto& outer) { return is_within(directory, outer); }))
+      scope.readable.push_back(s3::denied_keys(directory));
+  }
+  for (const std::string& root : layout.roots) {
+    if (!data.dropped && !data.databases.empty())
+      scope.readable.push_back(s3::denied_keys(root + "/kv", model::remote_paths::kSnapshotDocument));
   }
   scope.listable = data.lakes;
   return scope;

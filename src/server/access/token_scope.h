@@ -18,6 +18,10 @@ struct ReadableData {
   std::vector<std::string> databases = {};
   std::vector<std::shared_ptr<const model::TableInfo>> tables = {};  // granted singly
   std::vector<std::string> lakes = {};                               // See owned_lakes.h.
+  // These are the directories of logs and KV snapshots in `databases` that belong to no existing table.
+  // Without the list, a token denies the documents of all KV snapshots, which clients do not download. They
+  // are the only way to the other files, whose names are random.
+  std::optional<std::vector<std::string>> dropped = std::nullopt;
 };
 
 struct StorageLayout {

@@ -99,14 +99,58 @@ def test_a_token_for_a_table_without_a_lake_does_not_read_a_dropped_tables_lake(
     assert not readable(minio, token(server, "alice")) & lake
 
 
+@pytest.mark.needs_minio("access policies")
+def test_a_token_for_a_database_does_not_read_its_dropped_tables(make_server, minio):
+    server = start(make_server(SECURED | minio.options() | DOWNLOAD | {"kv.snapshot.interval": "100ms"}))
+    admin = User(server, "admin")
+
+    def fill(name):
+        """Returns the directories of the table's remote log and KV snapshots."""
+        admin.fill(name, [{"k": k, "v": os.urandom(40).hex()} for k in range(80)], "--primary-key", "k")
+        admin.write(name, [{"k": 0, "v": "rolls the segment"}], "upsert")
+        with admin.client() as client:
+            own = f"{name.replace('.', '/')}-{client.table_id(name)}/"
+            wait_for_snapshot(client, 82, name)
+        poll(lambda: any(key.endswith(".manifest") for key in minio.objects(f"root/log/{own}")), "no remote log")
+        return f"root/log/{own}", f"root/kv/{own}"
+
+    def directories(keys):
+        return {"/".join(key.split("/")[:4]) + "/" for key in keys}
+
+    admin.strom("database", "create", "db")
+    old = fill("db.pay")
+    admin.strom("database", "drop", "db", "--cascade")
+    admin.strom("database", "create", "db")
+    admin.grant("bob", "read", "--database", "db")
+    keys = token(server, "bob")
+    new, rooms = fill("db.pay"), fill("db.rooms")
+    assert directories(minio.objects("root/")) >= set(old)
+    assert directories(readable(minio, keys)) == {*new, *rooms}
+    admin.strom("table", "drop", "db.rooms")
+    assert directories(readable(minio, token(server, "bob"))) == set(new)
+    admin.strom("table", "undrop", "db.rooms")
+    assert directories(readable(minio, token(server, "bob"))) == {*new, *rooms}
+
+    # These do not fit into the policy. Only the documents of snapshots have names that a client could know.
+    plant(minio, *(f"root/kv/db/{'n' * 190}-{number}/0/snap-0/_METADATA" for number in range(100, 112)))
+    found = readable(minio, token(server, "bob"))
+    assert directories(found) >= {*new, *rooms}
+    assert not [key for key in found if key.endswith("_METADATA")]
+    assert not any(listable(minio, token(server, "bob"), directory) for directory in old)
+
+
 @pytest.mark.parametrize("root", ["aéb", "a*?b"])
 @pytest.mark.needs_minio("access policies")
 def test_special_names_do_not_widen_a_token(make_server, minio, root):
     """The root is also the warehouse, in which the database `log` would hold all remote logs."""
     server = start(make_server(SECURED | minio.options(root) | {"datalake.iceberg.warehouse": minio.root(root)}))
     User(server, "admin").grant("alice", "read", "--database", "log")
-    own = plant(minio, f"{root}/log/log/t-1/x", f"{root}/kv/log/t-1/x")
-    plant(minio, f"{root}/log/db/t-2/x", "aXYb/log/log/t-1/x", f"{root}/kv/log2/t-3/x")
+    with User(server, "admin").client() as client:
+        client.create_database("log")
+        client.create_table("log.t")
+        table = f"t-{client.table_id('log.t')}"
+    own = plant(minio, f"{root}/log/log/{table}/x", f"{root}/kv/log/{table}/x")
+    plant(minio, f"{root}/log/db/t-2/x", f"aXYb/log/log/{table}/x", f"{root}/kv/log2/t-3/x", f"{root}/kv/log/t-99/x")
     found = readable(minio, token(server, "alice"))
     assert found == own or ("*" in root and not found)  # MinIO does not know IAM's escapes, and then denies
 
