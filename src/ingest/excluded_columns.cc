@@ -196,10 +196,11 @@ ExcludedColumns::Entry ExcludedColumns::followed(const ListedTable& listed,
 }
 
 // A rule may have matched a new table, or a column after `last_column`, under a name that no listing has
-// shown.
+// shown. The stream shows the name under which each change was made, but not the rows that a default filled.
 void ExcludedColumns::suspect_unseen(const ListedTable& table, std::optional<int32_t> last_column) {
   const bool is_new = !table.root && !seen_.contains(table.name) && has_appeared(table);
   if (!is_new && table.altered.empty()) return;
+  const bool is_streamed = streamed_.contains(table.id) && !rules_.append_only(in_rules(table.name));
   Exclusions& exclusions = entries_.at(table.name).exclusions;
   for (const model::TableRule& rule : rules_.rules) {
     if (rule.flag != model::pipeline_setting::kExcludeColumns || exclusions.find(rule.column) != nullptr)
@@ -213,7 +214,8 @@ void ExcludedColumns::suspect_unseen(const ListedTable& table, std::optional<int
     for (size_t i = 0; i < table.columns.size(); ++i) {
       const std::string& name = table.columns[i].name;
       if (std::ranges::count(table.key, i) > 0 || exclusions.find(name) != nullptr) continue;
-      const bool is_unseen = last_column && table.columns[i].id > *last_column;
+      const bool is_unseen =
+          last_column && table.columns[i].id > *last_column && (!is_streamed || table.columns[i].has_default);
       if (applies ? is_unseen && std::ranges::count(table.altered, i) > 0 : rule.matches_column(name))
         exclusions.hidden.push_back({.name = name,
                                      .origin = rule.column,

@@ -17,10 +17,10 @@ struct ListedTable {
   std::string id = {};
   std::string created_as = {};          // The name of its primary key suggests this one, unless it is empty.
   std::optional<SourceName> root = {};  // It is a partition of this table.
-  std::vector<SourceColumn> columns = {};  // Only names and IDs are set. It is empty if they were not read.
+  std::vector<SourceColumn> columns = {};  // They have no types. It is empty if they were not read.
   std::vector<size_t> key = {};
-  std::vector<size_t> altered =
-      {};  // These columns were altered, and perhaps renamed, after they were added.
+  std::vector<size_t> altered = {};  // These columns may have been renamed after they were added.
+  bool is_partitioned = false;       // Only MySQL sets it.
   bool is_selected = false;
   bool was_created = false;  // Its ID shows that it was created after the last listing.
   bool is_new = false;       // The checkpoint does not show that the table existed under this name.
@@ -48,6 +48,8 @@ class ExcludedColumns {
   // Notes that a table has a target, so its entry outlasts it. The ID is empty if the table is gone, and
   // absent if it is unknown.
   void add_mirrored(const SourceName& name, const std::optional<std::string>& id);
+  // Takes the IDs of the tables whose changes the stream delivers before their rows are read again.
+  void set_streamed(std::set<std::string> ids) { streamed_ = std::move(ids); }
   // Takes what only a checkpoint, a target or the stream has shown of a table.
   void learn(const SourceName& name, const std::string& id, const Exclusions& exclusions);
 
@@ -87,6 +89,7 @@ class ExcludedColumns {
   Entries entries_;
   std::map<std::string, SourceName> names_;  // of the entries, by ID
   std::set<SourceName> mirrored_;
+  std::set<std::string> streamed_;
   std::map<SourceName, std::string> seen_;  // the IDs in the last listing, or else in the checkpoint
   bool has_listed_ = false;
 };

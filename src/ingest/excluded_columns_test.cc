@@ -263,6 +263,42 @@ TEST(ExcludedColumns, AnUpgradeWithholdsNothingFromAMirroredLookalike) {
   EXPECT_EQ(mirrored_names(excluded, tables.back()), "id a ssn");
 }
 
+TEST(ExcludedColumns, AnAlteredColumnIsSuspectedOnlyIfTheStreamLacksItsValues) {
+  const model::Pipeline pipeline = pipeline_with_rule("exclude-columns", "*.ssn");
+  for (const bool is_streamed : {false, true}) {
+    ExcludedTables excluded(pipeline, {}, {});
+    list_model(excluded, {model_table("t", 1, {"id"})});
+    if (is_streamed) excluded.columns().set_streamed({"1"});
+    ListedTable table = model_table("t", 1, {"id", "a", "filled!"});
+    table.columns.back().has_default = true;
+    table.altered = {1, 2};
+    list_model(excluded, {table});
+    EXPECT_EQ(mirrored_names(excluded, table), is_streamed ? "id a" : "id");
+  }
+}
+
+TEST(ExcludedTables, OnlyATableWithoutRowsOfItsOwnMayBecomeAPartition) {
+  const model::Pipeline pipeline{.name = "p", .exclude = {"archive", "vault"}};
+  const SourceName archive{"s", "archive"};
+  const SourceName events{"s", "events"};
+  const auto stops = [&](const auto& change) {
+    ExcludedTables first(pipeline, {}, {});
+    first.add_mirrored(events);
+    first.note_empty(archive);
+    change(first);
+    const database::State state{.source = {}, .tables = {}, .excluded = first.record()};
+    ExcludedTables second(pipeline, {}, *database::State::parse_json(state.to_json()).value().excluded);
+    second.share_rows(archive, events);
+    return second.origin(events).has_value();
+  };
+  EXPECT_FALSE(stops([&](ExcludedTables& excluded) { excluded.note_write({"s", "vault"}); }));
+  EXPECT_FALSE(stops([&](ExcludedTables& excluded) { excluded.share_rows(events, archive); }));
+  EXPECT_TRUE(stops([&](ExcludedTables& excluded) { excluded.share_rows({"s", "other"}, archive); }));
+  EXPECT_TRUE(stops([&](ExcludedTables& excluded) { excluded.rename({"s", "vault"}, archive); }));
+  EXPECT_TRUE(stops([&](ExcludedTables& excluded) { excluded.note_write(archive); }));
+  EXPECT_TRUE(stops([&](ExcludedTables& excluded) { excluded.note_write({}); }));
+}
+
 TEST(ExcludedTables, SuspectsOlderTablesBeyondTheLimitOfIds) {
   const model::Pipeline pipeline{.name = "p", .exclude = {"secret*"}};
   ExcludedTables excluded(pipeline, {{"s.t", "t"}}, {});

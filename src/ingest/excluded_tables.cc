@@ -133,6 +133,7 @@ ExcludedTables::ExcludedTables(const model::Pipeline& pipeline, std::vector<mode
   const auto is_released = [this](const auto& entry) { return !excludes(entry.second); };
   std::erase_if(record_.names, is_released);
   std::erase_if(record_.ids, is_released);
+  std::erase_if(progress().empty, [this](const SourceName& name) { return !excludes(name); });
 }
 
 void ExcludedTables::add_mirrored(const SourceName& name, const std::optional<std::string>& id) {
@@ -188,6 +189,7 @@ void ExcludedTables::withhold_new(const std::set<SourceName>& existing, const So
 
 void ExcludedTables::drop(const SourceName& name) {
   columns_.drop_table(name);
+  note_write(name);
   if (name.table.empty())
     std::erase_if(record_.ids, [&](const auto& entry) { return entry.first.starts_with(name.to_string()); });
   record_.ids.erase(name.to_string());
@@ -196,11 +198,24 @@ void ExcludedTables::drop(const SourceName& name) {
 
 void ExcludedTables::share_rows(const SourceName& from, const SourceName& to) {
   columns_.share_rows(from, to);
-  if (const std::optional<SourceName> excluded = origin(from)) withhold_partitioned(to, *excluded);
+  const std::optional<SourceName> excluded = origin(from);
+  if (excluded ? progress().empty.contains(from) : mirrored_.contains(from)) return;
+  note_write(to);
+  if (excluded) withhold_partitioned(to, *excluded);
+}
+
+void ExcludedTables::note_empty(const SourceName& name) {
+  if (excludes(name) && progress().empty.size() < kMaxRotatedNames) progress().empty.insert(name);
+}
+
+void ExcludedTables::note_write(const SourceName& name) {
+  if (name.table.empty()) progress().empty.clear();
+  progress().empty.erase(name);
 }
 
 void ExcludedTables::rename(const SourceName& from, const SourceName& to) {
   columns_.rename_table(from, to);
+  note_write(to);
   if (from != to) drop(from);
   if (const std::optional<SourceName> excluded = origin(from)) {
     if (excludes(from)) record_.names.erase(from.to_string());

@@ -22,6 +22,8 @@ class ExcludedTables {
     LogPosition position = 0;  // Only MySQL has one, before which all renames were followed.
     bool has_gap = false;      // Renames may have been missed, so no table may start before a listing.
     int64_t newest_id = 0;     // Only PostgreSQL has one: the highest OID of a table in the last listing.
+    // In MySQL, these excluded tables have no rows at `position`, except those of a mirrored table.
+    std::set<SourceName> empty = {};
     friend bool operator==(const Progress&, const Progress&) = default;
   };
   // The checkpoint stores this. `names` and `ids` give origins.
@@ -52,6 +54,9 @@ class ExcludedTables {
   void drop(const SourceName& name);
   // Takes a move of rows into or out of a partition likewise.
   void share_rows(const SourceName& from, const SourceName& to);
+  // These take a table that has no rows, and a write to a table, or to any if the name is empty.
+  void note_empty(const SourceName& name);
+  void note_write(const SourceName& name);
 
   // Sets the flags of listed tables, which the calls below need.
   void classify(std::vector<ListedTable>& tables) const;

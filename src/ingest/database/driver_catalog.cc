@@ -24,10 +24,20 @@ void limit_table_warnings(std::vector<model::SourceWarning>& warnings) {
   }
 }
 
+std::set<std::string> streamed_ids(const auto& tables) {
+  std::set<std::string> ids;
+  for (const auto& table : tables) {
+    if (table.active() && table.state.phase == Phase::kCopied && !table.state.held)
+      ids.insert(table.state.id);
+  }
+  return ids;
+}
+
 }  // namespace
 
 async::Task<Status> Driver::read_catalog() {
   STROM_CO_TRY(co_await ask(&Source::unblock_writes));
+  excluded_.columns().set_streamed(streamed_ids(tables_));
   std::vector<SourceTable> described = STROM_CO_TRY(co_await ask(&Source::describe));
   std::vector<model::SourceWarning> warnings = skip_tables(described);
   stop_if_all_are_lost(described);
@@ -37,10 +47,7 @@ async::Task<Status> Driver::read_catalog() {
   for (SourceTable& now : described) {
     const auto known = missing.extract(now.name);
     if (known && (known.mapped()->listed || known.mapped()->stopped())) {
-      if (now.id != known.mapped()->state.id) {
-        const bool drains = STROM_CO_TRY(co_await must_drain(*known.mapped()));
-        if (drains) continue;
-      }
+      if (now.id != known.mapped()->state.id && STROM_CO_TRY(co_await must_drain(*known.mapped()))) continue;
       forget_drain(*known.mapped());
       set_described(*known.mapped(), std::move(now));
       STROM_CO_TRY(co_await follow_catalog(*known.mapped()));

@@ -169,6 +169,9 @@ model::Json excluded_json(const ExcludedTables::Record& record) {
     }
   }
   if (record.progress.newest_id != 0) json["newest"] = record.progress.newest_id;
+  for (const SourceName& name : record.progress.empty) {
+    for (const std::string& part : {name.schema, name.table}) json["empty"].push_back(part);
+  }
   for (const auto& [name, entry] : record.columns) {
     model::Json table{{"schema", name.schema}, {"table", name.table}, {"id", entry.id}};
     ColumnState{.exclusions = entry.exclusions}.write(table, name);
@@ -208,6 +211,8 @@ Result<ExcludedTables::Record> parse_excluded(const model::Json& json) {
     for (size_t i = 0; i + 2 < parts.size(); i += 3) (*origins)[parts[i]] = {parts[i + 1], parts[i + 2]};
   }
   record.progress.newest_id = STROM_TRY(object.optional_int64("newest")).value_or(0);
+  const std::vector<std::string> empty = STROM_TRY(object.texts_or_none("empty"));
+  for (size_t i = 0; i + 1 < empty.size(); i += 2) record.progress.empty.insert({empty[i], empty[i + 1]});
   if (const model::Json* tables = object.find("columns")) {
     for (const model::Json& table : *tables) STROM_TRY(parse_excluded_columns(table, record.columns));
   }

@@ -66,7 +66,13 @@ class BinlogDecoder {
   // The doubt follows all rows of the transaction, so that none of them overwrites its repair.
   void doubt_at_commit(const SourceName& name, std::string_view reason,
                        Doubt::Kind kind = Doubt::Kind::kUnlogged);
-  void doubt_all(std::string_view reason) { doubt_at_commit({}, reason); }
+  void doubt_all(std::string_view reason) {
+    note_write({});
+    doubt_at_commit({}, reason);
+  }
+  void note_write(const SourceName& name) {
+    table_renames_.push_back({name, {}, TableRename::Kind::kWritten, {}, boundary_});
+  }
   void doubt_rolled_back(bool only_after_savepoint);
 
   // These are in binlog_rows.cc.

@@ -36,13 +36,13 @@ Result<std::set<std::string>> untouched_columns(EventType type, ByteReader reade
 
 Status BinlogDecoder::on_table_map(ByteView body) {
   if (group_ != Group::kXa) group_ = Group::kTransaction;
-  if (skips_) return {};
   ByteReader reader(body);
   MappedTable& table = maps_[reader.little_endian(kTableIdBytes)];
   reader.take(2);  // These are flags.
   SourceName logged{read_terminated_name(reader), read_terminated_name(reader)};
   if (reader.failed()) return corrupt("table map");
   table.name = STROM_TRY(catalog_.normalize(std::move(logged)));
+  if (skips_) return {};
   const auto cached = cached_maps_.find(table.name);
   table.selected = cached == cached_maps_.end() ? catalog_.selects(table.name) : cached->second.selected;
   table.definition.assign(reader.rest().begin(), reader.rest().end());
@@ -60,7 +60,6 @@ Result<const TableMap*> BinlogDecoder::map_of(const MappedTable& table) {
 }
 
 Status BinlogDecoder::on_rows(EventType type, ByteView body) {
-  if (skips_) return {};
   ByteReader reader(body);
   const auto found = maps_.find(reader.little_endian(kTableIdBytes));
   const uint64_t flags = reader.little_endian(2);
@@ -69,6 +68,8 @@ Status BinlogDecoder::on_rows(EventType type, ByteView body) {
     return {};
   }
   const MappedTable& table = found->second;
+  if (!table.selected && row_change(type) != RowChange::kDelete) note_write(table.name);
+  if (skips_) return {};
   if ((flags & (kRowsWithoutForeignKeyChecks | (dialect_.mariadb ? 0 : kRowsWithLoggedCascades))) == 0)
     STROM_TRY(find_cascades(type, reader, table));
   if (!table.selected) return {};

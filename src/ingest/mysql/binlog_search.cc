@@ -22,6 +22,7 @@ Status scan_transactions(const BinlogFiles& files, Catalog& catalog, LogPosition
       const ByteView event = STROM_TRY(stream.read_event());
       STROM_TRY(decoder.decode(event));
     }
+    decoder.take_table_renames();
     for (const SourceEvent& event : decoder.take_output())
       relevant = relevant || event.kind != SourceEvent::Kind::kBoundary;
     for (const LoggedTransaction& transaction : decoder.take_transactions()) {
@@ -130,6 +131,8 @@ void follow_renames(ExcludedTables& excluded, BinlogDecoder& decoder, LogPositio
     if (rename.kind == kTable) excluded.rename(rename.from, rename.to);
     if (rename.kind == kPartition) excluded.share_rows(rename.from, rename.to);
     if (rename.kind == kDrop) excluded.drop(rename.from);
+    if (rename.kind == kEmptied) excluded.note_empty(rename.from);
+    if (rename.kind == kWritten) excluded.note_write(rename.from);
     if (rename.kind == kColumns) excluded.columns().rename_columns(rename.from, rename.columns);
   }
   known = std::max(known, decoder.boundary());

@@ -66,6 +66,7 @@ Status BinlogDecoder::apply(const Statement& statement, const QueryEvent& query)
       doubt_rolled_back(has_savepoint_);
       break;
     case kWrites:
+      note_write({});
       return skips_ ? Status() : apply_write(statement, query);
     case kUnknown:
       doubt_all(kStatementFormatReason);

@@ -86,7 +86,9 @@ std::vector<ListedTable> list_tables(const auto& table_rows, const auto& column_
   std::map<SourceName, size_t> indexes;
   for (const auto& row : table_rows) {
     const SourceName name{row[0], row[1]};
-    if (indexes.emplace(name, tables.size()).second) tables.push_back({name, quote_table(name)});
+    if (indexes.emplace(name, tables.size()).second)
+      tables.push_back(
+          {.name = name, .id = quote_table(name), .is_partitioned = row[5].contains("partitioned")});
   }
   for (const auto& row : column_rows) {
     const auto found = indexes.find({row[0], row[1]});
@@ -182,7 +184,7 @@ Result<std::vector<CatalogTable>> ServerCatalog::read_tables(const std::string& 
             ignores_case_ ? "LOWER" : "", fields, view, condition, rest),
         cells);
   };
-  const auto table_rows = STROM_TRY(select("TABLE_TYPE, ENGINE, TABLE_ROWS", 5, "TABLES",
+  const auto table_rows = STROM_TRY(select("TABLE_TYPE, ENGINE, TABLE_ROWS, CREATE_OPTIONS", 6, "TABLES",
                                            "AND TABLE_TYPE NOT IN ('VIEW', 'SEQUENCE', 'TEMPORARY')"));
   const auto column_rows =
       STROM_TRY(select(kColumnFields, kColumnCells, "COLUMNS", "ORDER BY ORDINAL_POSITION"));

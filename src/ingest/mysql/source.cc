@@ -294,10 +294,30 @@ class MySqlSource final : public Source {
     is_listed_ = ended.ok() && *ended;
     if (is_listed_) {
       excluded_.follow_names(existing);
+      find_empty_tables(listed);
       scanned_columns_ = std::move(columns);
     }
     for (SourceTable& table : tables) excluded_.mark(table);
     return {};
+  }
+
+  // Probes each excluded table once that could be exchanged with a partition. The binlog tells the rest.
+  void find_empty_tables(const std::vector<ListedTable>& listed) {
+    for (const ListedTable& table : listed) {
+      const auto fits = [&](const ListedTable& other) {
+        return other.is_partitioned && other.is_selected && other.columns == table.columns;
+      };
+      if (table.is_selected || table.is_partitioned || scanned_columns_.contains(table.name) ||
+          !excluded_.origin(table.name) || std::ranges::none_of(listed, fits))
+        continue;
+      // The lock keeps out an exchange between the scan and the query. An unreadable table counts as filled.
+      (void)connection_.with_fixed_definition(table.name, [&]() -> Status {
+        const std::string sql = fmt::format("SELECT 1 FROM {} LIMIT 1 LOCK IN SHARE MODE", table.id);
+        if (STROM_TRY(scan()) && STROM_TRY(connection_.query(sql, 1)).empty())
+          excluded_.note_empty(table.name);
+        return {};
+      });
+    }
   }
 
   Result<SourceTable> inspect(const CatalogTable& found) {

@@ -86,11 +86,14 @@ class StatementClassifier {
     if (sql_.accept("XA ROLLBACK")) return with_xid(kRollbackXa);
     if (sql_.accept("SAVEPOINT")) return kSavepoint;
     if (sql_.accept("ROLLBACK")) return sql_.empty() ? kRollback : kRollbackToSavepoint;
-    if (sql_.accept("TRUNCATE TABLE|TRUNCATE"))
-      return doubt_listed(kTruncated, "the source table was truncated");
+    if (sql_.accept("TRUNCATE TABLE|TRUNCATE")) {
+      doubt_listed(kTruncated, "the source table was truncated");
+      note(TableRename::Kind::kEmptied, statement_.tables.front());
+      return kDefines;
+    }
     if (sql_.accept("DROP TABLE|DROP TABLES")) {
       doubt_listed(kSwapped, "the source table was dropped");
-      for (const SourceName& name : statement_.tables) note_drop(name);
+      for (const SourceName& name : statement_.tables) note(TableRename::Kind::kDrop, name);
       return kDefines;
     }
     if (sql_.accept("RENAME TABLE|RENAME TABLES")) return rename_tables();
@@ -99,7 +102,7 @@ class StatementClassifier {
     if (sql_.accept("DROP DATABASE|DROP SCHEMA|CREATE OR REPLACE DATABASE|CREATE OR REPLACE SCHEMA")) {
       sql_.accept(kIfExists);
       statement_.tables.push_back({.schema = sql_.next()});
-      note_drop(statement_.tables.back());
+      note(TableRename::Kind::kDrop, statement_.tables.back());
       statement_.drops_trigger_or_view = true;
       return kDropsDatabase;
     }
@@ -160,8 +163,8 @@ class StatementClassifier {
     return kDefines;
   }
 
-  void note_drop(const SourceName& name) {
-    statement_.table_renames.push_back({name, {}, TableRename::Kind::kDrop});
+  void note(TableRename::Kind kind, const SourceName& name) {
+    statement_.table_renames.push_back({name, {}, kind});
   }
   void note_partition(const SourceName& from, const SourceName& to) {
     statement_.table_renames.push_back({from, to, TableRename::Kind::kPartition});
@@ -181,6 +184,7 @@ class StatementClassifier {
       const bool conditional = sql_.at(kIfExists);
       add_table(sql_);
       if (!conditional) doubt_altered("the source table was replaced", kSwapped);
+      if (!conditional) note(TableRename::Kind::kEmptied, statement_.tables.front());
       statement_.drops_trigger_or_view = replaces;
     }
     // The row format logs CREATE TABLE ... SELECT without its query, which could call a function that writes.
@@ -233,7 +237,7 @@ class StatementClassifier {
       doubt_altered("a table became a partition of the source table", kNewPartition);
       doubt(add_table(sql_), kSwapped, kRenamedReason);
       note_partition(statement_.tables.back(), statement_.tables.front());
-      note_drop(statement_.tables.back());
+      note(TableRename::Kind::kDrop, statement_.tables.back());
     } else {
       return sql_.at(kHarmlessLastClauses) || sql_.at("REORGANIZE PARTITION");
     }
@@ -267,6 +271,7 @@ class StatementClassifier {
       if (!clause.at(kIndexOrConstraint))
         doubt_altered(fmt::format("column {} was dropped", column_name(clause)));
     } else {
+      if (clause.at("IMPORT")) note(TableRename::Kind::kWritten, statement_.tables.front());
       doubt_altered(fmt::format("ALTER TABLE ... {} may have changed rows without logging them",
                                 to_upper(clause.next())));
     }

@@ -21,13 +21,15 @@ struct RestatedColumn {
   bool matches(const CatalogColumn& column) const;
 };
 
-// A step by which rows or columns get another name, or lose theirs.
+// A step by which rows or columns get a name, or lose theirs.
 struct TableRename {
   enum class Kind : uint8_t {
     kTable,
     kPartition,  // Rows of `from` move to `to`.
     kDrop,       // `from` is a database if its table's name is empty.
     kColumns,
+    kEmptied,
+    kWritten,  // Any table may have been written if the name is empty.
   };
   SourceName from;
   SourceName to = {};

@@ -13,14 +13,17 @@ namespace {
 constexpr int kMaxTypeDepth = 32;
 
 // Adding a column writes its row and the table's, and a rename only the column's. So a column was altered if
-// its row is newer than the table's, or than that of a later column.
+// its row is newer than the table's, or than that of a later column. It does not count if the same
+// transaction set a default or a named NOT NULL constraint. An identity column has no data of the user's.
 constexpr std::string_view kListedColumnsQuery = R"(
     SELECT attrelid, attnum, attname,
            attnum = ANY ((SELECT indkey::int2[] FROM pg_index WHERE indrelid = attrelid AND indisunique
                           ORDER BY NOT indisprimary, indexrelid LIMIT 1)::int2[]) AS in_key,
            age(a.xmin) < greatest(age(c.xmin), max(age(a.xmin)) OVER (PARTITION BY attrelid ORDER BY attnum DESC))
-               AS altered
-    FROM pg_attribute a JOIN pg_class c ON c.oid = attrelid
+               AND attidentity = '' AND (d.xmin = a.xmin) IS NOT TRUE AND NOT EXISTS (SELECT FROM pg_constraint k
+                   WHERE conrelid = attrelid AND contype = 'n' AND conkey[1] = attnum AND k.xmin = a.xmin) AS altered,
+           atthasdef AND (atthasmissing OR age(d.xmin) >= age(c.xmin)) AS filled
+    FROM pg_attribute a JOIN pg_class c ON c.oid = attrelid LEFT JOIN pg_attrdef d ON adrelid = attrelid AND adnum = attnum
     WHERE attrelid IN ({}) AND attnum > 0 AND NOT attisdropped ORDER BY attnum)";
 
 Status read_listed_columns(Session& session, ExcludedTables& excluded, std::vector<ListedTable>& tables) {
@@ -39,8 +42,10 @@ Status read_listed_columns(Session& session, ExcludedTables& excluded, std::vect
     ListedTable& table = *found->second;
     if (column.flag("in_key")) table.key.push_back(table.columns.size());
     if (column.flag("altered")) table.altered.push_back(table.columns.size());
-    table.columns.push_back(
-        {.name = column.text("attname"), .type = {}, .id = column.number<int32_t>("attnum")});
+    table.columns.push_back({.name = column.text("attname"),
+                             .type = {},
+                             .has_default = column.flag("filled"),
+                             .id = column.number<int32_t>("attnum")});
   }
   return {};
 }

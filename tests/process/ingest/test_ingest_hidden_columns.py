@@ -109,6 +109,46 @@ def test_a_column_is_renamed_before_the_pipeline_sees_it(mirror):
     assert_private(mirror, *mirror.source_tables(), without=["filled.tax", "logged.note", "created.tax"])
 
 
+def test_ordinary_changes_of_a_new_column_withhold_nothing(mirror):
+    require = "ALTER c SET NOT NULL" if mirror.is_postgres else "MODIFY c int NOT NULL"
+    migrations = {
+        "required": ["ADD c int", "SET c = 1", require],
+        "defaulted": ["ADD c int", "ALTER c SET DEFAULT 2", "SET c = 1", require],
+        "undefaulted": ["ADD c int NOT NULL DEFAULT 7", "ALTER c DROP DEFAULT"],
+        "redefaulted": ["ADD c int DEFAULT 7", "ALTER c SET DEFAULT 8"],
+        "renamed": ["ADD c int", "SET c = 1", "RENAME COLUMN c TO d"],
+        "hidden": ["ADD ssn varchar(20)", f"SET ssn = '{SECRET}'", "RENAME COLUMN ssn TO tax", "ALTER tax SET DEFAULT ''"],
+    }
+    for name in migrations:
+        mirror.add_table(name, 1)
+    mirror.start("--exclude-columns", "*.ssn")
+    with paused(mirror):
+        for name, steps in migrations.items():
+            mirror.execute(*(f"{'UPDATE' if step.startswith('SET') else 'ALTER TABLE'} {name} {step}" for step in steps))
+        mirror.add_table("created", 1)
+        alter(mirror, "created", "ALTER v SET DEFAULT 1")
+    assert_private(mirror, *mirror.source_tables(), without=["hidden.tax"])
+
+
+@full
+@on(*POSTGRES)
+def test_a_renamed_column_stays_out_if_the_stream_does_not_show_its_values(mirror):
+    names = ["generated", "resynced", "appended"]
+    for name in names:
+        mirror.add_table(name, 1)
+    mirror.start("--exclude-columns", "*.ssn", "--append-only", "appended")
+    with paused(mirror):
+        alter(mirror, "generated", f"ADD ssn text NOT NULL DEFAULT '{SECRET}' || random()")
+        for name in names[1:]:
+            mirror.execute(f"ALTER TABLE {name} ADD ssn text", f"UPDATE {name} SET ssn = '{SECRET}'")
+        for name in names:
+            alter(mirror, name, "RENAME COLUMN ssn TO tax")
+        mirror.run("resync", "resynced")
+    mirror.sync()
+    mirror.run("resync")
+    assert_private(mirror, *names, without=[f"{name}.tax" for name in names])
+
+
 @full
 @on(*MYSQL)
 def test_a_column_is_renamed_during_the_copy(mirror):
@@ -211,3 +251,59 @@ def test_an_excluded_table_is_exchanged_or_renamed_without_a_log(mirror):
     mirror.execute("ALTER TABLE events EXCHANGE PARTITION p0 WITH TABLE secret_b", "UPDATE events SET v = 1")
     run_remedy(mirror, assert_private(mirror), "--tables [^`]*events")
     mirror.assert_equal("events")
+
+
+def exchange(mirror, table, other):
+    alter(mirror, table, f"EXCHANGE PARTITION p0 WITH TABLE {other}")
+
+
+def add_partitioned(mirror, name):
+    add_private(mirror, name, "PARTITION BY HASH (id) PARTITIONS 2")
+    mirror.execute(f"INSERT INTO {name} (id) VALUES (0), (1)")
+
+
+def add_archive(mirror, name, like):
+    mirror.execute(f"CREATE TABLE {name} LIKE {like}", f"ALTER TABLE {name} REMOVE PARTITIONING")
+
+
+@on(*MYSQL)
+@pytest.mark.parametrize("meanwhile", [paused, pytest.param(contextlib.nullcontext, marks=full)])
+def test_a_partition_is_archived_into_an_empty_excluded_table(mirror, meanwhile):
+    names = ["old", "created", "truncated", "reused"]
+    for name in names:
+        add_partitioned(mirror, name)
+    for name in ("old", "reused"):
+        add_archive(mirror, f"archive_{name}", name)
+    add_private(mirror, "archive_truncated")
+    mirror.start("--exclude", "archive_*")
+    with meanwhile(mirror):
+        add_archive(mirror, "archive_created", "created")
+        exchange(mirror, "reused", "archive_reused")
+        mirror.execute("TRUNCATE archive_truncated", "DELETE FROM archive_reused", "INSERT INTO reused (id) VALUES (2)")
+        for name in names:
+            exchange(mirror, name, f"archive_{name}")
+    assert_private(mirror, *names)
+
+
+@full
+@on(*MYSQL)
+@pytest.mark.parametrize("meanwhile", [paused, contextlib.nullcontext])
+def test_an_excluded_table_is_filled_and_then_exchanged(mirror, meanwhile):
+    fills = {
+        "inserted": ["INSERT INTO archive_inserted SELECT * FROM archive_vault"],
+        "selected": ["CREATE TABLE archive_selected (PRIMARY KEY (id)) SELECT * FROM archive_vault"],
+        "replaced": ["RENAME TABLE archive_replaced TO archive_old, archive_vault TO archive_replaced"],
+        "stated": ["SET binlog_format = STATEMENT", "INSERT INTO archive_stated SELECT * FROM inserted WHERE id = 0"],
+    }
+    add_private(mirror, "archive_vault")
+    for name in fills:
+        add_partitioned(mirror, name)
+        if name != "selected":
+            add_archive(mirror, f"archive_{name}", name)
+    mirror.start("--exclude", "archive_*")
+    with meanwhile(mirror):
+        for name, statements in fills.items():
+            mirror.execute(*statements)
+            exchange(mirror, name, f"archive_{name}")
+    assert_private(mirror)
+    assert all("excluded table" in table["error"] for table in mirror.tables().values())
