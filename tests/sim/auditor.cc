@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "model/kv_snapshot_node.h"
 #include "model/local_paths.h"
 #include "model/node_paths.h"
 #include "tests/sim/file_faults.h"
@@ -154,6 +155,14 @@ void Auditor::expect_survivors(const std::set<int32_t>& given_up) {
     const auto* remote = cluster_.metadata().tree().find(model::node_paths::remote_logs(bucket));
     ends[bucket] =
         remote != nullptr ? model::RemoteLogNode::parse_json(as_text(remote->node.data))->end : Offset(0);
+    const std::string snapshots = model::node_paths::snapshots(bucket);
+    const auto* parent = cluster_.metadata().tree().find(snapshots);
+    if (parent == nullptr) continue;
+    for (const std::string& id : parent->children) {
+      const auto* snapshot = cluster_.metadata().tree().find(fmt::format("{}/{}", snapshots, id));
+      ends[bucket] = std::max(
+          ends[bucket], model::KvSnapshotNode::parse_json(as_text(snapshot->node.data)).value().log_offset);
+    }
   }
   for (int32_t server = 0; server < cluster_.size(); ++server) {
     if (given_up.contains(server)) continue;

@@ -32,8 +32,8 @@ class Auditor {
   void look();
   // And reads all rows that lie below the watermarks.
   void read();
-  // After disks were lost or replaced, while all servers are down: forgets the acknowledged rows that neither
-  // a disk nor the remote log has. All others must return. The disks of `given_up` do not count.
+  // After disks were lost or replaced, while all servers are down: forgets the acknowledged rows that no
+  // disk, remote log or KV snapshot has. All others must return. The disks of `given_up` do not count.
   void expect_survivors(const std::set<int32_t>& given_up = {});
 
   // Why not all replicas are in sync on servers that run; empty when they are.

@@ -1,5 +1,5 @@
 // All servers die, and return late and in any order, some with an old or empty disk. Every acknowledged row
-// that a disk or the remote log has must return, with or without a restore of the metadata.
+// that a disk, the remote log or a KV snapshot has must return, with or without a restore of the metadata.
 #include <gtest/gtest.h>
 
 #include "async/sim_net.h"
@@ -14,11 +14,12 @@ using namespace std::chrono_literals;
 
 class LateServers : public DisklessCluster {
  public:
-  explicit LateServers(uint64_t seed)
+  LateServers(uint64_t seed, bool is_keyed)
       : DisklessCluster(seed, {.server = {.segment_bytes = seed % 4 < 2 ? "1kb" : "1mb",
                                           .options = {{"log.replica.min-in-sync-replicas-number",
                                                        seed % 2 == 0 ? "1" : "2"}}}}),
-        bucket_(create_replicated("t").front()) {
+        is_keyed_(is_keyed),
+        bucket_(is_keyed ? create_keyed() : create_replicated("t").front()) {
     append_some();
     for (int32_t id = 0; id < 3; ++id) {
       server(id).stop().value();
@@ -46,12 +47,17 @@ class LateServers : public DisklessCluster {
     const auto machine = [&](int32_t step) { return server((deposed + step) % 3).machine().name(); };
     for (const int32_t step : {1, 2}) world.fabric().cut(machine(0), machine(step));
     std::vector<Batch> batches;
+    Putter unanswered = new_putter();
     for (int i = 0; i < 6; ++i) {
-      begin_send(deposed, batches.emplace_back(next_batch(bucket_)));
+      if (is_keyed_) {
+        EXPECT_FALSE(send_put(next_put(unanswered), 50ms));
+      } else {
+        begin_send(deposed, batches.emplace_back(next_batch(bucket_)));
+      }
       world.run_for(50ms);
     }
     server(deposed).crash(async::Crash::kProcess);
-    for (size_t i = 0, count = world.random(1, 6); i < count; ++i) deliver(batches[i]);
+    for (size_t i = 0, count = world.random(1, 6); i < count; ++i) is_keyed_ ? put() : deliver(batches[i]);
     kill_all();
     for (const int32_t step : {1, 2}) world.fabric().heal(machine(0), machine(step));
     store.end_outage();
@@ -79,6 +85,7 @@ class LateServers : public DisklessCluster {
   }
 
   void start_late(const std::set<int32_t>& given_up, bool is_restored) {
+    const model::Offset survived = history.known_end(bucket_);
     servers.coordinator().start().value();
     for (int32_t i = 0, first = any_server(); i < 3; ++i) {
       if (given_up.contains((first + i) % 3)) continue;
@@ -97,25 +104,117 @@ class LateServers : public DisklessCluster {
       server(id).start().value();
     }
     await_replicas();
-    inspector.read_all(Loss::kNothing);
+    is_keyed_ ? check_keys(survived) : inspector.read_all(Loss::kNothing);
     replicas.read();
   }
 
  private:
+  struct Putter {
+    model::WriterId id;
+    model::BatchSequence next{0};
+  };
+  struct Put {
+    model::WriterId writer;
+    model::BatchSequence sequence;
+    int32_t key = 0;
+    int64_t value = 0;
+  };
+
+  template <class T>
+  T call(async::Task<T> task) {
+    return sim::run(world, inspector.client().loop(), std::move(task));
+  }
+
+  // The inspector does not watch it, because a snapshot that outlives all logs leaves a gap in the changelog.
+  model::TableBucket create_keyed() {
+    SimClient& client = inspector.client();
+    const model::TablePath path{"sim", "t"};
+    client.set_table_properties({});
+    call(client.create_database(path.database)).value();
+    call(client.create_keyed_table(path, 1)).value();
+    const model::TableBucket bucket{call(client.table_id(path)).value(), std::nullopt, model::BucketId(0)};
+    replicas.watch({bucket});
+    return bucket;
+  }
+
+  Putter new_putter() {
+    Result<model::WriterId> id = Error{ErrorCode::kNetwork, "not requested"};
+    wait_for("a writer ID", [&] { return (id = call(inspector.client().init_writer())).ok(); });
+    return {id.value()};
+  }
+
+  // Values rise, and none deletes its row.
+  Put next_put(Putter& putter) {
+    history.sent_put(bucket_, putter.id, putter.next);
+    return {putter.id, std::exchange(putter.next, putter.next.next()),
+            static_cast<int32_t>(world.random(0, KeyedTable::kRows - 1)), last_value_ += 5};
+  }
+
+  // Returns whether it was acknowledged.
+  bool send_put(const Put& put, std::chrono::milliseconds timeout) {
+    rpc::PutKvRequest request{.acks = -1, .table = bucket_.table, .timeout = timeout};
+    request.buckets.push_back(
+        {.bucket = bucket_.bucket, .records = table_.batch(put.writer, put.sequence, put.key, put.value)});
+    const auto response = call(inspector.client().put(std::move(request)));
+    if (!response.ok() || response->buckets.at(0).error) return false;
+    const model::Offset end = response->buckets[0].log_end_offset.value();
+    history.acked_put(bucket_, put.writer, put.sequence, end);
+    acked_[end] = put;
+    return true;
+  }
+
+  void put() {
+    const Put next = next_put(putter_);
+    wait_for("an acknowledgement", [&] { return send_put(next, 3s); });
+  }
+
+  // A key has a later value than its last surviving put only if the changelog goes on after that.
+  void check_keys(model::Offset survived) {
+    rpc::LookupRequest request{.table = bucket_.table};
+    request.buckets.push_back({.bucket = bucket_.bucket});
+    for (int32_t key = 0; key < KeyedTable::kRows; ++key) request.buckets[0].keys.push_back(table_.key(key));
+    std::vector<int64_t> found;
+    wait_for("a lookup", [&] {
+      const auto response = call(inspector.client().lookup(request));
+      if (!response.ok() || response->buckets.at(0).error) return false;
+      for (const auto& row : response->buckets[0].values)
+        found.push_back(row ? table_.value(row->view()).value() : 0);
+      return true;
+    });
+    if (!history.ok()) return;
+    std::vector<int64_t> expected(found.size());
+    for (const auto& [end, put] : acked_) {
+      if (end <= survived) expected.at(static_cast<size_t>(put.key)) = put.value;
+    }
+    const model::Offset end = call(inspector.client().latest_offset(bucket_)).value();
+    EXPECT_GE(end, survived);
+    if (end == survived) EXPECT_EQ(found, expected);
+    for (size_t key = 0; key < found.size(); ++key) EXPECT_GE(found[key], expected[key]) << "key " << key;
+  }
+
   SimServer& server(int32_t id) { return servers.tablet_server(id); }
-  void append_some() { append(bucket_, static_cast<int>(world.random(1, 12))); }
+  void append_some() {
+    for (auto left = world.random(1, 12); left > 0; --left) is_keyed_ ? put() : append(bucket_);
+    // The history learns a changelog's batches by reading them, before they are tiered.
+    replicas.read();
+  }
   void await_replicas() {
     wait_for("equal replicas", [&] { return replicas.all_same(); });
   }
 
+  const bool is_keyed_;
   const model::TableBucket bucket_;
+  const KeyedTable table_;
+  Putter putter_ = new_putter();
+  int64_t last_value_ = 1;
+  std::map<model::Offset, Put> acked_;  // The key is the changelog's end after the put.
   std::map<int32_t, FileCopies> old_disks_;
 };
 
-TEST(LateServers, ARestoreKeepsEveryRowThatADiskHas) {
+void restore_late_servers(bool is_keyed) {
   for (const uint64_t seed : seeds(24, 1000)) {
     SCOPED_TRACE(run_again(seed));
-    LateServers cluster(seed);
+    LateServers cluster(seed, is_keyed);
     if (cluster.world.chance(0.6)) cluster.outdate_isr_and_diverge();
     cluster.kill_all();
     for (int32_t id = 0; id < 3; ++id) {
@@ -129,10 +228,13 @@ TEST(LateServers, ARestoreKeepsEveryRowThatADiskHas) {
   }
 }
 
+TEST(LateServers, ARestoreKeepsEveryRowThatADiskHas) { restore_late_servers(false); }
+TEST(LateServers, ARestoreKeepsEveryKeyThatADiskOrSnapshotHas) { restore_late_servers(true); }
+
 TEST(LateServers, ARestartWithOneOldDiskKeepsEveryRow) {
-  for (const uint64_t seed : seeds(8, 400)) {
+  for (const uint64_t seed : seeds(12, 400)) {
     SCOPED_TRACE(run_again(seed));
-    LateServers cluster(seed);
+    LateServers cluster(seed, seed % 3 == 0);
     cluster.kill_all();
     cluster.replace_disk(cluster.any_server());
     cluster.start_late({}, false);
