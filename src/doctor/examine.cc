@@ -117,8 +117,10 @@ class Examination {
       paths.push_back({table.path, std::nullopt});
     }
     for (const model::PhysicalTablePath& path : paths) {
-      const auto recent =
-          STROM_CO_TRY(co_await admin.offsets(path, client::Position::time(cutoff), within(kProbeTimeout)));
+      auto found = co_await admin.offsets(path, client::Position::time(cutoff), within(kProbeTimeout));
+      if (found.code() == ErrorCode::kInvalidTimestamp)  // The leader's clock is behind this one.
+        found = co_await admin.offsets(path, client::Position::latest(), within(kProbeTimeout));
+      const auto recent = STROM_CO_TRY(std::move(found));
       const auto first =
           STROM_CO_TRY(co_await admin.offsets(path, client::Position::earliest(), within(kProbeTimeout)));
       if (!std::ranges::equal(recent, first, std::less_equal())) co_return true;
