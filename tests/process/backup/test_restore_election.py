@@ -153,8 +153,10 @@ def test_accepting_a_loss_prefers_a_shorter_log_with_more_intact_rows(cluster, r
     segments[len(segments) // 2].unlink()
     if restored:
         lose_metadata(cluster)
-    cluster.start(0, 1)
-    poll(lambda: "the log is incomplete" in cluster.tablets[0].text(), "the gap is not noticed")
+    # A restore discards the inventory, so only the scrub finds the gap. The election waits for server 1 meanwhile.
+    cluster.start(0)
+    poll(lambda: "the log is incomplete" in cluster.tablets[0].text(), "the gap is not noticed", 90)
+    cluster.start(1)
     poll(lambda: status(cluster.port, "Bucket")["buckets"][0].get("offline_replicas") == [0], "the gap is not reported")
     strom(cluster, *(await_remedy(cluster, "incomplete") if restored else ["cluster", "elect", "t", 0, "--accept-loss"]))
     assert keys(cluster, "t") == list(range(800))
