@@ -63,7 +63,10 @@ def test_an_update_just_before_the_write_is_kept(site, engine):
     ways = ["insert"] + ["update"] * (engine != "first_row") + ["upsert", "http"] * (engine in KEPT_BY_LEADER)
     for n, way in enumerate(ways, 1):
         relay.steps = [lambda way=way, n=n: cli.write(server, "upsert", table, [row(way, n - 1)])]
+        if way == "http":  # The server's own client does not pass the relay.
+            relay.steps.pop()()
         write_n(server, table, way, n)
+        assert relay.steps == []
         assert stored(server, table) == [row("old", 0) if engine == "first_row" else row(way, n)]
 
 
