@@ -112,10 +112,10 @@ def test_a_purged_row_leaves_every_file(make_server, kind):
 def test_a_purged_row_leaves_standbys_and_former_leaders(make_cluster):
     cluster = make_cluster(QUICK | {"default.replication.factor": 3, "strom.etcd.session-timeout": "20s"})
     rows = fill(cluster)
-    for leader in range(3):
+    for leader in (1, 2, 0, 1):  # A leader flushes its store when it steps down.
         cluster.wait_until_in_sync()
         cli.strom(cluster, "cluster", "elect", "t", 0, "--leader", leader)
-        assert_rows(cluster, rows)
+        assert_rows(cluster, rows | {f"~{SECRET}": SECRET})
     await_copies(cluster.home, *(f"tablet-{number}/.*kv-0/db/" for number in range(3)))
     cluster.end("tablet-0")
     sql.rows(cluster, "--write", f"{ERASE}; ALTER TABLE t SET ('table.log.ttl' = '4s')")
