@@ -32,6 +32,18 @@ def test_a_second_server_on_the_warehouse_keeps_its_rows(site, make_server, keye
     assert other.keys() == list(range(10, 15))
 
 
+def test_a_table_with_a_disabled_lake_does_not_read_a_lake_table_without_an_owner(site):
+    site.create().other("insert", rows=[{"k": 1, "v": "salary"}])
+    cli.strom(site.server, "table", "drop", "t")
+    # The Flink job records no owner.
+    for document in [*site.location.rglob("schema-*"), *site.location.rglob("*.metadata.json")]:
+        document.write_text(document.read_text().replace("strom.owner", "other.note"))
+    columns = ["--column", "k INT", "--column", "v STRING"]
+    cli.strom(site.server, "table", "create", "t", *columns, "--set", "table.datalake.enabled=false")
+    for command in (["sql", 'SELECT * FROM "t$lake"'], ["lake", "snapshots", "t"]):
+        assert "belongs to a dropped table of this name or to another cluster" in cli.failure(site.server, *command)
+
+
 @pytest.mark.parametrize("keyed", [LOG, FULL_KEYED])
 def test_a_rollback_stops_sync_and_retention_until_it_is_repaired(site, keyed):
     first = site.create(keyed).round(range(3))
