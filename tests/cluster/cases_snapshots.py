@@ -1,11 +1,11 @@
 """Snapshots of primary-key tables: taken, committed, restored when the local state is lost."""
+import base64
 import json
 import os
 import pathlib
 import random
 import re
 import shutil
-import string
 import time
 
 import wire
@@ -136,7 +136,7 @@ def d8_no_room_for_a_state(directory):
     remote = {"remote.data.dir": f"{directory}/remote"}
     with small_disk(directory, 64) as disk, start(directory, **{"data.dir": str(disk / "data"), **remote}) as server:
         noise = random.Random(8)
-        rows = [(key, "".join(noise.choices(string.printable, k=MEGABYTE))) for key in range(12)]
+        rows = [(key, base64.b64encode(noise.randbytes(MEGABYTE * 3 // 4)).decode()) for key in range(12)]
         with server.client() as client:
             table = table_of(client)
             for row in rows:
