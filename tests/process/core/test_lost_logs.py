@@ -250,13 +250,16 @@ def test_snapshots_of_an_abandoned_history_are_discarded(make_server, tmp_path):
     assert keys(server, "t") == list(range(100, 130))
 
 
-def test_expired_segments_are_no_loss(make_server):
+@pytest.mark.parametrize("start", [80, 100], ids=["closed segments", "all segments"])
+def test_expired_segments_are_no_loss(make_server, start):
     options = {"log.retention.check-interval": "50 ms", "log.replica.high-watermark.checkpoint-interval": "1 h"}
+    if start == 80:
+        options["log.retention.roll-active-segment.enabled"] = "false"
     server = make_server({**SMALL_SEGMENTS, "log.retention.check-interval": "1 h"}).start()
     create(server, "t", "--set", "table.log.ttl=1s")
     fill(server, "t", 0, 100, batches=5)
     server.stop()
     server.with_options(options).start()
-    poll(lambda: len(segments(log_of(data_of(server)))) == 1, "the segments do not expire")
+    poll(lambda: [int(path.stem) for path in segments(log_of(data_of(server)))] == [start], "the segments do not expire")
     server.kill()
-    assert keys(server.start(), "t") == list(range(80, 100))
+    assert keys(server.start(), "t") == list(range(start, 100))
