@@ -152,6 +152,19 @@ def test_rows_expire_at_their_original_time(old, tables, lose_stores):
         assert_lookups(old, [sessions, tokens])
 
 
+def test_overdue_rows_stay_until_the_ttl_is_set_again(old, tables):
+    """The fixture's small segments, local and remote, stand for those that a backup has closed early."""
+    set_clock(old.directory, LAST_DAY_MS + 40_000 * format2.DAY_MS)
+    secured.start(old.with_options({"log.segment.file-size": "1gb", "log.retention.check-interval": "50ms",
+                                    "remote.log.task-interval-duration": "50ms"}))
+    for name in ("shop.arrow", "shop.indexed"):
+        assert_held(old, [tables[name]])
+        strom(old, "table", "alter", name, "--set", "table.log.ttl=36500d")
+        poll(lambda name=name: not find(old.directory, f"remote/log/{name.replace('.', '/')}-*/0/*/*.log"), "segments stay")
+        poll(lambda name=name: scan(old, name) == [], "the overdue rows do not expire")
+    assert_held(old, [tables["shop.compacted"], tables["shop.orders"], tables["shop.stock"]])
+
+
 def test_logins_and_acls_allow_and_refuse(old, tables, monkeypatch):
     @contextlib.contextmanager
     def login(user, password=None, mechanism="SCRAM-SHA-256"):
