@@ -70,7 +70,8 @@ def test_a_table_is_followed_while_it_is_not_selected(mirror):
         disguise(mirror, "crew")
     assert_private(mirror, "people", without=["people.ssn"])
     mirror.run("alter", "--tables", "*")
-    printed = assert_private(mirror, "crew", "other", without=["crew.note"])
+    assert_private(mirror, "crew", "other", without=["crew.note"])
+    printed = json.dumps(mirror.status()["warnings"])  # `sync` warns only of suspected columns.
     run_remedy(mirror, printed, "--exclude-columns [^`]*people")
     run_remedy(mirror, printed, "--column-type [^`]*crew")
     mirror.assert_equal(without=["people.ssn"])
