@@ -32,12 +32,12 @@ def frame(first, *regions):
 
 
 def test_a_frame_with_several_partitions_is_refused_and_reported(server):
-    tables = {name: ["--set", f"table.log.arrow.compression.type={name}"] for name in ("none", "zstd", "lz4_frame")}
+    tables = {name: ["--set", f"table.log.arrow.compression.type={name.upper()}"] for name in ("none", "zstd", "lz4_frame")}
     for table, flags in tables.items():
         create(server, table, *flags)
     mixed = [frame(100, "eu", "us", "us"), frame(200, *["eu"] * 500, "us"), frame(900, "us", None)]
     frames = [mixed[0], frame(1, "eu", "eu"), *mixed[1:], frame(3, "us"), frame(4, "eu")]
-    pyfluss(server, *(["frames", table, frames] for table in tables))
+    assert pyfluss(server, *(["frames", table, frames] for table in tables)) == ["ok"] * len(tables)
     for table in tables:
         assert sorted(tuple(row.values()) for row in cli.scan(server, table)) == [(1, "eu"), (2, "eu"), (3, "us"), (4, "eu")]
         await_issue(server, "batches_refused", f"fluss.{table} refused 3 batches", "fluss-rust@")

@@ -63,5 +63,5 @@ def test_only_tables_that_need_a_format_get_one(make_server):
     cli.strom(server, "cluster", "config", "--set", "strom.defaults=0.5")
     cli.strom(server, "table", "create", "prefixed", *COLUMNS, *prefixed)
     with server.client() as client:
-        client.create_table("fluss.foreign", buckets=2, primary_key=["a"])
+        client.create_table("fluss.foreign", buckets=2, primary_key=["a"], properties={"table.log.format": "ARROW"})
     assert (has_format(server, "prefixed"), has_format(server, "foreign")) == (True, False)
