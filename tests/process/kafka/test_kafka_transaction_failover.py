@@ -1,11 +1,10 @@
 """Transaction coordinators and the leaders of participants are killed on a cluster of three servers."""
 
-import contextlib
-
 import confluent_kafka as ck
 import pytest
 
 from group_clients import committed
+from group_wire import GroupWire
 from harness import poll
 from kafka_clients import LIMIT_S, Clients
 from kafka_transactions import TransactionWire, settled
@@ -78,18 +77,22 @@ def test_librdkafka_commits_across_the_death_of_each_coordinator(kafka_cluster, 
     clients, cluster = kafka_cluster, kafka_cluster.server
     clients.create(topic, PARTITIONS)
     job = Job(clients, "job")
-    with contextlib.ExitStack() as stack:
-        group = stack.enter_context(clients.consumer("readers")).consumer_group_metadata()
-        for number in range(3):
-            job.begin(topic, b"%d" % number)
-            for index in range(1, PARTITIONS):
-                job.add(topic, b"%d" % number, partition=index)
-            job.producer.send_offsets_to_transaction([ck.TopicPartition(topic, 0, number)], group, LIMIT_S)
-            victim = cluster.tablets[coordinator_of(cluster.tablets[0], "job")]
-            victim.kill()
-            job.commit()
-            cluster.start(victim)
-            await_green(cluster)
+    # librdkafka can wait ten minutes for a group coordinator that it has cached, so each round has its own group.
+    groups = [f"readers-{number}" for number in range(3)]
+    for number, name in enumerate(groups):
+        with GroupWire(cluster.tablets[0].kafka_address) as wire:
+            wire.await_coordinator(name)
+        with clients.consumer(name) as consumer:
+            group = consumer.consumer_group_metadata()
+        job.begin(topic, b"%d" % number)
+        for index in range(1, PARTITIONS):
+            job.add(topic, b"%d" % number, partition=index)
+        job.producer.send_offsets_to_transaction([ck.TopicPartition(topic, 0, number)], group, LIMIT_S)
+        victim = cluster.tablets[coordinator_of(cluster.tablets[0], "job")]
+        victim.kill()
+        job.commit()
+        cluster.start(victim)
+        await_green(cluster)
     clients.reconnect()
     assert [clients.values(topic, index) for index in range(PARTITIONS)] == [[b"0", b"1", b"2"]] * PARTITIONS
-    assert committed(clients, "readers") == {(topic, 0): 2}
+    assert [committed(clients, name) for name in groups] == [{(topic, 0): number} for number in range(3)]
