@@ -55,6 +55,8 @@ Task<Result<std::unique_ptr<log::Log>>> WalRecovery::run() {
 }
 
 Task<Status> WalRecovery::recover() {
+  // Without a directory for a new cache, the old one stays for the next start.
+  if (const auto offline = directories_.offline()) co_return *offline;
   const Offset consolidated = request_.tail.consolidated;
   if (request_.order.accept_loss) STROM_CO_TRY(co_await seal_last_span());
   if (!STROM_CO_TRY(co_await open_cache())) {
