@@ -7,14 +7,15 @@ import threading
 
 import pytest
 
-from cli import strom
+from cli import run, strom
 from group_wire import GroupWire
 from harness import find, poll
-from kafka_clients import LIMIT_S, error_of
+from kafka_clients import LIMIT_S, Clients, error_of
 from kafka_transactions import CONCURRENT, FENCED, settled
 from lake import lake_options
 from open_transactions import Job
 from restoring import storage
+from status_api import await_green
 
 KINDS = ["replicated", "object"]
 TOPICS = "debit", "credit"
@@ -97,6 +98,36 @@ def test_a_coordinator_on_another_server_hears_the_veto(kafka_cluster):
     accept_loss(kafka_cluster.server)
     assert all(error_of(job.commit).fatal() for job in jobs)
     check_only_the_next_transfer_arrives(kafka_cluster)
+
+
+@pytest.mark.full
+def test_a_new_leader_keeps_a_commit_whose_marker_was_on_its_way(kafka_cluster):
+    clients, cluster = kafka_cluster, kafka_cluster.server
+    clients.create("debit")
+    clients.create("credit", config={"min.insync.replicas": "3"})
+    job = Job(clients).begin("debit", b"kept").add("credit", b"kept")
+    leader = clients.admin.list_topics("credit", LIMIT_S).topics["credit"].partitions[0].leader
+    stale = cluster.tablets[leader - 1]
+    others = [tablet for tablet in cluster.tablets if tablet is not stale]
+    stale.kill()
+    survivors = Clients(",".join(tablet.kafka_address for tablet in others))
+
+    def is_decided():
+        assert error_of(lambda: job.producer.commit_transaction(1)).retriable()
+        return survivors.values("debit") == [b"kept"]
+
+    poll(is_decided, "the commit is not decided", LIMIT_S)
+    for tablet in others:
+        tablet.kill()
+    cluster.start(stale)
+    elect = "cluster", "elect", "kafka.credit", "0", "--accept-loss"
+    poll(lambda: run(cluster, *elect).returncode == 0, "the stale replica is not elected", LIMIT_S)
+    poll(lambda: "failed to recover transactions" in stale.text(), "the leader does not wait for the coordinators", LIMIT_S)
+    cluster.start(*others)
+    await_green(cluster)
+    assert "committing a transaction after data loss" in stale.text()
+    clients.reconnect()
+    assert [clients.values(topic) for topic in TOPICS] == [[b"kept"]] * 2
 
 
 @pytest.mark.parametrize("continues", [False, True])
