@@ -5,6 +5,7 @@ import json
 import pytest
 
 import cli
+import secured
 import sql
 from application_api import JSON, call, table_url
 from harness import expect, poll
@@ -75,6 +76,21 @@ def test_deletes_try_both_buckets(server, rejects):
         left = [row for row in left if not holds(row)]
         assert sorted(map(str, stored(server))) == sorted(map(str, left))
     assert findings(server, "misrouted-keys") == reported
+
+
+def test_a_user_who_may_only_write_deletes_in_both_buckets(make_server):
+    server = make_server().start()
+    create(server, "t")
+    pyfluss(server, ["upsert", "t", rows("python")])
+    cli.strom(server, "table", "alter", "t", "--set", "table.kv.reject-misrouted-keys=true")
+    server.stop()
+    server.options.update(secured.SECURED)
+    secured.start(server)
+    admin, alice = secured.User(server, "admin"), secured.User(server, "alice")
+    admin.grant("alice", "write", "--table", "t")
+    alice.failure("lookup", "t", 128)
+    alice.strom("delete", "t", *KEYS[1:], *range(1000, 1020))
+    assert admin.rows("scan", "t") == rows("python", KEYS[:1])
 
 
 def test_a_conditional_write_changes_the_row_that_a_lookup_has_found(server):

@@ -159,6 +159,17 @@ def test_work_tables_are_skipped_unless_they_are_named(mirror):
     assert len(mirror.rows(first.replace(".", "_"))) == 10
 
 
+@on("postgres")
+def test_a_target_with_the_defaults_can_get_a_lake_later(mirror):
+    mirror.execute("CREATE TABLE t (n bigint PRIMARY KEY)", insert(range(120, 140), "t"))
+    mirror.start(buckets=4)
+    mirror.sync()
+    table = f"{mirror.name}.t"
+    cli.strom(mirror.target, "table", "alter", table, "--set", "table.datalake.enabled=true")
+    lake.sync(mirror.target, table)
+    assert sorted(row["n"] for row in cli.scan(mirror.target, table, "--lake-only")) == list(range(120, 140))
+
+
 @pytest.mark.full
 @packaged
 @both_lakes
