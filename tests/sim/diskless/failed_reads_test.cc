@@ -46,7 +46,8 @@ class FailingReads : public DisklessCluster {
       const bool is_rows = path.ends_with("/log-0") || path.ends_with("/kv-0") || path.ends_with("/db");
       if (is_rows && !may_replace_cache && (what == "failed to rename" || what == "failed to remove"))
         history.violated("{} was discarded after '{}'", path, kind);
-      const bool fails = what == kind && world.chance(chance);
+      // That file is being written, and a cache without it is rightly replaced.
+      const bool fails = what == kind && !path.ends_with(".writer_snapshot.tmp") && world.chance(chance);
       failures += fails ? 1 : 0;
       return fails;
     };
