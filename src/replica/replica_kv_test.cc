@@ -128,6 +128,7 @@ TEST(ReplicaKv, OthersComeInSyncWhileTheStateIsOpened) {
   order.state.isr = {model::ServerId(0)};
   ASSERT_EQ(site.lead(order), ErrorCode::kNone);
   auto replica = site.find(kUsers);
+  site.site.world.run_for(1s);  // The leader epoch is recorded in the background, with an fsync.
   site.site.disk().fail_next_sync();
   EXPECT_FALSE(site.site.run(replica->kv().value()->checkpoint("/data/copy")).ok());
   site.site.disk().fail_next_sync(false);
