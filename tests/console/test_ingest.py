@@ -39,12 +39,13 @@ def test_a_pipeline_is_created_paused_and_dropped(page, make_server):
     server = make_server({"strom.http.writes": "true"})
     with Postgres() as postgres:
         source = postgres.start().database("shop")
-        source.execute("CREATE TABLE orders (id int PRIMARY KEY); CREATE TABLE secrets (id int PRIMARY KEY)")
+        source.execute("CREATE TABLE orders (id int PRIMARY KEY, v int, card text); CREATE TABLE secrets (id int PRIMARY KEY)")
         source.execute("INSERT INTO orders VALUES (1)")
         flags = dict(zip(source.arguments[::2], source.arguments[1::2], strict=True))
         visit(page, server, "ingest")
         button(page, "Create pipeline").click()
         fill(dialog(page), Name="shop", Source=flags["--from"], Password_file=flags["--password-file"], Tables="public.orders")
+        fill(dialog(page), Allowed_columns="orders.id, orders.v")
         submit(page, "Created the pipeline shop")
         expect(column(page, "Ingested tables", 3)).to_have_text(["Streaming"])
         button(page, "Pause").click()
@@ -58,6 +59,7 @@ def test_a_pipeline_is_created_paused_and_dropped(page, make_server):
         submit(page, "Dropped the pipeline shop", confirm="shop")
         expect(heading(page, "No pipelines")).to_be_visible()
         assert sorted(row["id"] for row in scan(server, "shop.orders")) == [1, 2]
+        assert list(scan(server, "shop.orders")[0]) == ["id", "v"]
 
 
 def test_a_mirror_shows_its_readiness_and_is_promoted(page, make_server):
