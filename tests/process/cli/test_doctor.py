@@ -184,7 +184,8 @@ def test_many_tiny_buckets(server):
 
 
 def test_clients_with_known_faults(server):
-    strom(server, "table", "create", "keyed", *COLUMNS, "--primary-key", "k", "--buckets", 2, "--set", "table.kv.format-version=2")
+    without_format = ("--set", "table.kv.format-version=2")
+    strom(server, "table", "create", "keyed", *COLUMNS, "--primary-key", "k", "--buckets", 2, *without_format)
     strom(server, "table", "create", "rows", *COLUMNS, "--set", "table.log.format=INDEXED")
     for lake in ("paimon", "iceberg"):
         layout = ["--primary-key", "k", "--buckets", 2, "--set", f"table.datalake.format={lake}"]
