@@ -29,7 +29,7 @@ TEST(Api, Versions) {
     ApiVersion expected = 0;
     if (row.key == ApiKey::kPutKv) expected = 3;
     for (const ApiKey key : {ApiKey::kLookup, ApiKey::kPrefixLookup, ApiKey::kProduceLog, ApiKey::kAlterTable,
-                             ApiKey::kGetKvSnapshotMetadata, ApiKey::kSourcePositions}) {
+                             ApiKey::kGetKvSnapshotMetadata, ApiKey::kSourcePositions, ApiKey::kPutIf}) {
       if (row.key == key) expected = 1;
     }
     EXPECT_EQ(row.min_version, 0) << row.name;
