@@ -79,7 +79,8 @@ def test_raising_the_limit_admits_the_row(make_server):
 
 
 def test_a_key_that_has_no_bucket_changes_nothing(small):
-    table = filled(small, "DISTRIBUTED BY (v) INTO 2 BUCKETS")
+    """Only a table without a lake format has no bucket for NULL."""
+    table = filled(small, "DISTRIBUTED BY (v) INTO 2 BUCKETS WITH ('table.datalake.enabled' = 'false')")
     assert "no rows were written" in refused(small, f"INSERT OVERWRITE {table} VALUES (1, 'd', NULL)")
     assert sizes(small, table) == (3000, 1)
 
