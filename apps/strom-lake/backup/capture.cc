@@ -23,7 +23,7 @@ struct ClusterState {
 
 class StateCapture {
  public:
-  explicit StateCapture(CaptureContext context) : context_(context) {}
+  explicit StateCapture(CaptureContext context) : context_(std::move(context)) {}
 
   Result<CapturedState> run(const client::HoldResponse& cluster) {
     vault::Checkpoint& checkpoint = captured_.checkpoint;
@@ -181,7 +181,7 @@ void CapturedState::remove_table(model::TableId table) {
 }
 
 Result<CapturedState> capture_state(CaptureContext context, const client::HoldResponse& cluster) {
-  return StateCapture(context).run(cluster);
+  return StateCapture(std::move(context)).run(cluster);
 }
 
 }  // namespace strom::app
