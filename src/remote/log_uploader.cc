@@ -9,8 +9,10 @@
 #include "fs/concurrent.h"
 #include "fs/limits.h"
 #include "fs/uri.h"
+#include "log/discard.h"
 #include "model/remote_log_paths.h"
 #include "remote/log_audit.h"
+#include "remote/manifest_rebuild.h"
 #include "remote/record_times.h"
 #include "remote/segment_files.h"
 #include "remote/segment_reader.h"
@@ -35,6 +37,43 @@ std::string file_name_of(const std::string& path) { return path.substr(path.rfin
 
 std::string manifest_dir_of(const RemoteLog& log) {
   return fmt::format("{}/{}", log.directory, model::remote_paths::kManifestDir);
+}
+
+// Two logs that have the same batch at an offset also have the same batches before it.
+Task<Result<bool>> has_batches_of(log::Log& local, SegmentReader& reader, Offset end) {
+  if (end > local.end_offset()) co_return false;
+  const auto remote = STROM_CO_TRY(co_await reader.header_of(end - 1));
+  const auto read = STROM_CO_TRY(co_await local.read({.from = end - 1, .upper_bound = end, .max_bytes = 1}));
+  const auto own = format::LogBatchHeader::parse(read.records.view());
+  co_return own.ok() && own->crc == remote.crc && own->commit_timestamp == remote.commit_timestamp;
+}
+
+// After a loss, an upload that was never committed may have the only copy of acknowledged rows.
+Task<Status> set_aside_if_unique(LogStore& store, log::Log& local, std::string directory, std::string id) {
+  const auto segment = STROM_CO_TRY(co_await describe_segment(store, directory, id));
+  if (!segment || segment->compacted || segment->end <= local.start_offset()) co_return Status();
+  SegmentReader reader(store.loop(), store.files(), nullptr, directory, *segment);
+  const Result<bool> is_copy = co_await has_batches_of(local, reader, segment->end);
+  const log::Evidence evidence{
+      .reason = fmt::format("the log lacks rows of the uncommitted upload {}/{}", directory, id),
+      .proof = is_copy.ok() && *is_copy ? log::Proof::kStoredElsewhere : log::Proof::kNone,
+      .reads = is_copy.ok() ? Status() : is_copy.error()};
+  if (STROM_CO_TRY(log::decide_discard(evidence)) == log::Disposal::kDelete) co_return Status();
+  const auto reserve = [&, aside = local.directory().aside()]() -> Result<std::string> {
+    if (STROM_TRY(aside.disk.space(local.path())).free_bytes >= 2 * segment->bytes)
+      return aside.reserve(local.path(), evidence.reason);
+    return make_error(ErrorCode::kStorage, "keeping {}/{}, because the disk has no room for it", directory,
+                      id);
+  };
+  const auto to = co_await async::run_on(local.directory().runtime().pool(), store.loop(), reserve);
+  if (!to.ok()) {
+    STROM_CO_TRY(
+        co_await store.files().write(store.loop(), fmt::format("{}/{}/{}", directory, id, kKeepMarker), {}));
+    co_return to.error();
+  }
+  const std::string from = segment_file(directory, *segment, LogFileKind::kLog);
+  STROM_CO_TRY(co_await store.files().download(store.loop(), {from, *to + "/" + file_name_of(from)}));
+  co_return Status();
 }
 
 }  // namespace
@@ -190,6 +229,8 @@ Task<Status> LogUploader::clean_up(bool has_work) {
   }
   if (!has_work && orphans.segments.empty() && orphans.manifests.empty()) co_return Status();
   const auto permit = STROM_CO_TRY(co_await commit(base_->manifest, {}));
+  for (const std::string& id : orphans.segments)
+    STROM_CO_TRY(co_await set_aside_if_unique(store_, log_.local(), base_->directory, id));
   if (!orphans.segments.empty()) {
     log_info("remote", "deleting orphaned remote segments bucket={} count={}", base_->manifest.bucket,
              orphans.segments.size());

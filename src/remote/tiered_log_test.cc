@@ -1,6 +1,7 @@
 #include "remote/tiered_log.h"
 
 #include <random>
+#include <set>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -63,6 +64,47 @@ TEST(TieredLog, EveryOffsetStaysReadableAndNoOrphanRemains) {
     EXPECT_EQ(tiering.local->segments().size(), 1u);
     const auto remote = tiering.committed();
     EXPECT_EQ(tiering.count_entries(remote->directory), remote->manifest.segments.size() + 1);
+  }
+}
+
+// The writer IDs of all batches in the segments below `directory`.
+void collect_ids(async::Disk& disk, const std::string& directory, std::set<int64_t>& ids) {
+  for (const async::DirectoryEntry& entry : disk.list(directory).value()) {
+    const std::string path = async::join_path(directory, entry.name);
+    if (entry.is_directory) collect_ids(disk, path, ids);
+    if (!path.ends_with(".log")) continue;
+    for (const auto& header : logs::headers_of(Slice::own(disk.read_file(path, 1 << 20).value())))
+      ids.insert(header.writer.value);
+  }
+}
+
+// A round uploads segments but commits none. The leader may then lose rows, and reuse their offsets.
+TEST(TieredLog, UncommittedUploadsAreSetAsideIfTheLogLacksTheirRows) {
+  for (uint64_t seed = 1; seed <= 12; ++seed) {
+    SCOPED_TRACE(seed);
+    std::mt19937_64 random(seed);
+    Tiering tiering(seed);
+    logs::fill_ids(tiering.site, *tiering.local, 0, 170);
+    const int64_t uploaded = tiering.local->segments().back().base_offset.value;
+    const auto reliable = tiering.commit;
+    tiering.commit = [&](const ManifestCommit& one) {
+      return one.end > Offset(0) ? CommitResult{Outcome::kUnknown} : reliable(one);
+    };
+    EXPECT_FALSE(tiering.round().ok());
+    tiering.commit = reliable;
+    const int64_t kept = seed % 3 == 0 ? 170 : static_cast<int64_t>(random() % 100);
+    tiering.site.run(tiering.local->truncate_to(Offset(kept))).value();
+    if (seed % 2 == 0) logs::fill_ids(tiering.site, *tiering.local, 1000, 1200);
+    tiering.round().value();
+
+    const auto remote = tiering.committed();
+    EXPECT_EQ(tiering.count_entries(remote->directory), remote->manifest.segments.size() + 1);
+    const log::SetAside aside = tiering.local->directory().aside();
+    EXPECT_EQ(aside.describe().value().empty(), kept == 170);
+    if (kept == 170) continue;
+    std::set<int64_t> ids;
+    collect_ids(aside.disk, aside.day(), ids);
+    EXPECT_THAT(ids, ::testing::IsSupersetOf(logs::numbers(kept, uploaded)));
   }
 }
 
