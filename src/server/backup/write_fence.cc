@@ -60,6 +60,7 @@ Task<Status> WriteFence::await_check() {
 
 Task<void> WriteFence::run() {
   async::Instant written = scope_.loop().now();
+  std::optional<async::Instant> unchecked_since;
   while (true) {
     co_await wanted_.wait(scope_.deadline_after(kFenceTick));
     if (scope_.stopping()) co_return;
@@ -68,7 +69,17 @@ Task<void> WriteFence::run() {
     const bool is_idle = now >= written + kIdleFenceInterval;
     if (now < checked_ + (is_idle ? kIdleFenceInterval : kBusyFenceInterval)) continue;
     is_checking_ = true;
-    (void)co_await check_restores(scope_.deadline_after(kFenceCheckTimeout));
+    const Status checked = co_await check_restores(scope_.deadline_after(kFenceCheckTimeout));
+    if (!checked.ok() && !unchecked_since && !scope_.stopping())
+      log_warn("backup", "failed to check for restores, retrying reason={}", checked.error().message);
+    if (!checked.ok() || scope_.loop().now() > now + kFencePatience)
+      unchecked_since = unchecked_since.value_or(now);
+    if (unchecked_since && !fenced_.empty() && !facts_.write_gate->is_closed()) {
+      log_error("backup",
+                "accepted writes without a check for restores; only this cluster has them seconds={}",
+                std::chrono::ceil<std::chrono::seconds>(scope_.loop().now() - *unchecked_since).count());
+    }
+    if (checked.ok()) unchecked_since.reset();
     if (!outdated_.empty()) (void)co_await compare_index(scope_.deadline_after(kFenceCheckTimeout));
     is_checking_ = false;
     update_gate();

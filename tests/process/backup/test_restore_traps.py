@@ -122,6 +122,21 @@ def test_a_fenced_server_refuses_writes_and_rejoins_the_history_in_remote_storag
     assert keys(old.start(), "t") == [10, 11, 13]
 
 
+def test_a_server_reports_the_writes_that_it_took_while_it_could_not_see_its_fence(make_server, tmp_path):
+    old, new = (make_server(storage(tmp_path) | ON_DEMAND) for _ in range(2))
+    create(old.start())
+    write(old, "append", "t", rows(10, 11))
+    strom(old, "backup", "now")
+    old.stop()
+    restore(new)
+    with unmounted(tmp_path / "remote"):
+        write(old.start(), "append", "t", rows(11, 12))
+        poll(lambda: "failed to check for restores" in old.text(), "the outage is not noticed")
+    poll(lambda: "accepted writes without a check for restores" in old.text(), "the writes are not reported", 60)
+    expect(refused_write(old, "append", "t"), "a newer copy of this cluster")
+    assert keys(old, "t") == [10, 11]
+
+
 @contextlib.contextmanager
 def failing(path):
     """A link to itself fails every access, as a stale mount does."""
