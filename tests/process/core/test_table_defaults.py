@@ -46,22 +46,37 @@ def test_python_finds_the_keys_of_a_new_table_which_can_get_a_lake(make_server, 
 
 def test_only_tables_that_need_a_format_get_one(make_server):
     server = make_server({"datalake.enabled": "false"}).start()
-    prefixed = ["--primary-key", "id,v", "--bucket-by", "id", "--buckets", 2]
+    bucketed = ["--bucket-by", "id", "--buckets", 2]
+    prefixed = ["--primary-key", "id,v", *bucketed]
     for number, (flags, expected) in enumerate([
         (["--primary-key", "id"], True),
-        (["--bucket-by", "id", "--buckets", 2], True),
-        (["--bucket-by", "id"], False),
-        (["--buckets", 2], False),
+        (bucketed, False),
         ([*KEYED, "--set", "table.kv.format-version=2"], False),
         ([*KEYED, "--set", "table.datalake.enabled=false"], True),
-        (["--bucket-by", "id", "--buckets", 2, "--set", "table.datalake.enabled=false"], False),
         ([*KEYED, "--set", "iceberg.format-version=3"], False),
         (prefixed, False),
     ]):
         cli.strom(server, "table", "create", f"t{number}", *COLUMNS, *flags)
         assert has_format(server, f"t{number}") == expected, flags
     cli.strom(server, "cluster", "config", "--set", "strom.defaults=0.5")
-    cli.strom(server, "table", "create", "prefixed", *COLUMNS, *prefixed)
+    for number, (flags, expected) in enumerate([
+        (prefixed, True),
+        (bucketed, True),
+        (["--bucket-by", "id"], False),
+        (["--buckets", 2], False),
+        ([*bucketed, "--set", "table.datalake.enabled=false"], False),
+    ]):
+        cli.strom(server, "table", "create", f"u{number}", *COLUMNS, *flags)
+        assert has_format(server, f"u{number}") == expected, flags
     with server.client() as client:
         client.create_table("fluss.foreign", buckets=2, primary_key=["a"], properties={"table.log.format": "ARROW"})
-    assert (has_format(server, "prefixed"), has_format(server, "foreign")) == (True, False)
+    assert not has_format(server, "foreign")
+
+
+def test_a_log_table_with_a_bucket_key_can_still_choose_lance(make_server, tmp_path):
+    server = make_server({"datalake.lance.warehouse": str(tmp_path / "lance")}).start()
+    cli.strom(server, "table", "create", "t", *COLUMNS, "--bucket-by", "id", "--buckets", 4)
+    cli.write(server, "append", "t", ROWS)
+    cli.strom(server, "table", "alter", "t", "--set", "table.datalake.format=lance", "--set", "table.datalake.enabled=true")
+    assert "lance" in cli.strom(server, "lake", "status")
+    assert sql.rows(server, "SELECT id, v FROM t WHERE id = 150") == [ROWS[50]]

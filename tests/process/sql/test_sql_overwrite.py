@@ -79,8 +79,7 @@ def test_raising_the_limit_admits_the_row(make_server):
 
 
 def test_a_key_that_has_no_bucket_changes_nothing(small):
-    """Only a table without a lake format has no bucket for NULL."""
-    table = filled(small, "DISTRIBUTED BY (v) INTO 2 BUCKETS WITH ('table.datalake.enabled' = 'false')")
+    table = filled(small, "DISTRIBUTED BY (v) INTO 2 BUCKETS")
     assert "no rows were written" in refused(small, f"INSERT OVERWRITE {table} VALUES (1, 'd', NULL)")
     assert sizes(small, table) == (3000, 1)
 
