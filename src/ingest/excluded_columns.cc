@@ -119,6 +119,15 @@ bool ExcludedColumns::needs_columns(const ListedTable& table) const {
          (names_.contains(table.id) || (!table.root && (has_appeared(table) || may_hide(table.name))));
 }
 
+// The stream shows the name under which each change was made, but not the rows that a default filled.
+bool ExcludedColumns::is_unseen(const ListedTable& table, const SourceColumn& column) const {
+  const bool is_streamed = streamed_.contains(table.id) && !rules_.append_only(in_rules(table.name));
+  if (!has_rule(table.name) || (is_streamed && !column.has_default)) return false;
+  const auto* same = find_id(table.id);
+  if (same != nullptr && same->second.last_column > 0) return column.id > same->second.last_column;
+  return table.was_created && !seen_.contains(table.name);
+}
+
 bool ExcludedColumns::explains(const std::vector<ListedTable>& tables) const {
   const auto must_exist = [](const auto& entry) {
     return !entry.second.id.empty() && !entry.second.departed;
@@ -195,12 +204,10 @@ ExcludedColumns::Entry ExcludedColumns::followed(const ListedTable& listed,
   return entry;
 }
 
-// A rule may have matched a new table, or a column after `last_column`, under a name that no listing has
-// shown. The stream shows the name under which each change was made, but not the rows that a default filled.
-void ExcludedColumns::suspect_unseen(const ListedTable& table, std::optional<int32_t> last_column) {
+// A rule may have matched a new table or column under a name that no listing has shown.
+void ExcludedColumns::suspect_unseen(const ListedTable& table, bool after_gap) {
   const bool is_new = !table.root && !seen_.contains(table.name) && has_appeared(table);
   if (!is_new && table.altered.empty()) return;
-  const bool is_streamed = streamed_.contains(table.id) && !rules_.append_only(in_rules(table.name));
   Exclusions& exclusions = entries_.at(table.name).exclusions;
   for (const model::TableRule& rule : rules_.rules) {
     if (rule.flag != model::pipeline_setting::kExcludeColumns || exclusions.find(rule.column) != nullptr)
@@ -214,9 +221,7 @@ void ExcludedColumns::suspect_unseen(const ListedTable& table, std::optional<int
     for (size_t i = 0; i < table.columns.size(); ++i) {
       const std::string& name = table.columns[i].name;
       if (std::ranges::count(table.key, i) > 0 || exclusions.find(name) != nullptr) continue;
-      const bool is_unseen =
-          last_column && table.columns[i].id > *last_column && (!is_streamed || table.columns[i].has_default);
-      if (applies ? is_unseen && std::ranges::count(table.altered, i) > 0 : rule.matches_column(name))
+      if (applies ? !after_gap && std::ranges::count(table.altered, i) > 0 : rule.matches_column(name))
         exclusions.hidden.push_back({.name = name,
                                      .origin = rule.column,
                                      .origin_table = applies ? table.name : named,
@@ -269,22 +274,18 @@ void ExcludedColumns::follow(const std::vector<ListedTable>& tables, bool after_
     if (exists || !entry.departed || mirrored_.contains(name))
       (next[name] = entry).id = exists ? entry.id : "";
   }
-  std::vector<std::pair<const ListedTable*, std::optional<int32_t>>> read;
+  std::vector<const ListedTable*> read;
   for (const ListedTable& table : tables) {
     if (table.columns.empty() || !(after_gap || needs_columns(table))) continue;
     next[table.name] = followed(table, vanished, after_gap);
-    std::optional<int32_t>& last_column = read.emplace_back(&table, std::nullopt).second;
-    if (after_gap) continue;
-    if (table.was_created && !seen_.contains(table.name)) last_column = 0;
-    if (const auto* same = find_id(table.id); same != nullptr && same->second.last_column > 0)
-      last_column = same->second.last_column;
+    read.push_back(&table);
   }
   entries_ = std::move(next);
-  for (const auto& [table, last_column] : read) {
+  for (const ListedTable* table : read) {
     if (table->root) share_rows(table->name, *table->root);
-    suspect_unseen(*table, last_column);
+    suspect_unseen(*table, after_gap);
   }
-  for (const auto& [table, last_column] : read) {
+  for (const ListedTable* table : read) {
     const Entry& entry = entries_.at(table->name);
     const bool is_needed = entry.exclusions != Exclusions() || !entry.renames.empty() ||
                            is_named_by_rule(table->name) ||

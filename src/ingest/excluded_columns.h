@@ -19,8 +19,9 @@ struct ListedTable {
   std::optional<SourceName> root = {};  // It is a partition of this table.
   std::vector<SourceColumn> columns = {};  // They have no types. It is empty if they were not read.
   std::vector<size_t> key = {};
-  std::vector<size_t> altered = {};  // These columns may have been renamed after they were added.
+  std::vector<size_t> altered = {};  // These unseen columns may have had values under another name.
   bool is_partitioned = false;       // Only MySQL sets it.
+  bool came_empty = false;           // It had no rows when it became a partition.
   bool is_selected = false;
   bool was_created = false;  // Its ID shows that it was created after the last listing.
   bool is_new = false;       // The checkpoint does not show that the table existed under this name.
@@ -61,6 +62,8 @@ class ExcludedColumns {
 
   // Whether follow() needs the table's columns.
   bool needs_columns(const ListedTable& table) const;
+  // Whether no listing has had this column, and the stream may not show under which name it got its values.
+  bool is_unseen(const ListedTable& table, const SourceColumn& column) const;
   // Whether the tables are as the statements so far have left them. If not, follow() must guess.
   bool explains(const std::vector<ListedTable>& tables) const;
   // Takes all tables. After a gap, neither IDs nor the statements so far identify them.
@@ -80,7 +83,7 @@ class ExcludedColumns {
   Entry followed(const ListedTable& listed, const std::set<SourceName>& vanished, bool after_gap) const;
   Exclusions of_originals(const SourceTable& table, bool is_new, const std::vector<ColumnRename>& renames,
                           const std::set<SourceName>& vanished, bool after_gap) const;
-  void suspect_unseen(const ListedTable& table, std::optional<int32_t> last_column);
+  void suspect_unseen(const ListedTable& table, bool after_gap);
   void limit_size(const std::vector<ListedTable>& tables);
   const Entries::value_type* find_id(const std::string& id) const;
 

@@ -34,6 +34,9 @@ ListedTable model_table(const std::string& name, int id, const std::vector<std::
 
 void list_model(ExcludedTables& excluded, std::vector<ListedTable> tables, bool after_gap = false) {
   excluded.classify(tables);
+  for (ListedTable& table : tables)
+    std::erase_if(table.altered,
+                  [&](size_t i) { return !excluded.columns().is_unseen(table, table.columns[i]); });
   if (tables.front().columns.front().id != 0) return excluded.follow_ids("server", tables);
   excluded.columns().follow(tables, after_gap);
 }

@@ -271,7 +271,7 @@ void ExcludedTables::follow_ids(const std::string& server, const std::vector<Lis
     }
   }
   for (const ListedTable& table : tables) {
-    if (table.root && earlier.contains(table.id) && !origin(*table.root))
+    if (table.root && !table.came_empty && earlier.contains(table.id) && !origin(*table.root))
       withhold_partitioned(*table.root, earlier.at(table.id));
   }
   close_gap(existing);

@@ -16,15 +16,39 @@ constexpr int kMaxTypeDepth = 32;
 // its row is newer than the table's, or than that of a later column. It does not count if the same
 // transaction set a default or a named NOT NULL constraint. An identity column has no data of the user's.
 constexpr std::string_view kListedColumnsQuery = R"(
-    SELECT attrelid, attnum, attname,
+    SELECT attrelid AS id, attnum, attname, attnotnull,
+           attrelid::regclass AS sql_name, format('num_nulls(%I) = 0', attname) AS condition, a.xmin AS xid,
            attnum = ANY ((SELECT indkey::int2[] FROM pg_index WHERE indrelid = attrelid AND indisunique
                           ORDER BY NOT indisprimary, indexrelid LIMIT 1)::int2[]) AS in_key,
            age(a.xmin) < greatest(age(c.xmin), max(age(a.xmin)) OVER (PARTITION BY attrelid ORDER BY attnum DESC))
                AND attidentity = '' AND (d.xmin = a.xmin) IS NOT TRUE AND NOT EXISTS (SELECT FROM pg_constraint k
                    WHERE conrelid = attrelid AND contype = 'n' AND conkey[1] = attnum AND k.xmin = a.xmin) AS altered,
-           atthasdef AND (atthasmissing OR age(d.xmin) >= age(c.xmin)) AS filled
+           atthasdef AND (atthasmissing OR age(d.xmin) >= age(c.xmin)) AS filled,
+           NOT atthasmissing AND adbin::text LIKE '%FUNCEXPR%' AS computed
     FROM pg_attribute a JOIN pg_class c ON c.oid = attrelid LEFT JOIN pg_attrdef d ON adrelid = attrelid AND adnum = attnum
     WHERE attrelid IN ({}) AND attnum > 0 AND NOT attisdropped ORDER BY attnum)";
+
+// The root has the rows of a partition, and needs no privilege on that.
+constexpr std::string_view kAttachmentQuery = R"(
+    SELECT {0} AS id, pg_partition_root({0}) AS sql_name, xmin AS xid,
+           coalesce(pg_get_partition_constraintdef({0}), 'true') AS condition
+    FROM pg_inherits WHERE inhrelid IN (SELECT pg_partition_ancestors({0})) ORDER BY age(xmin) LIMIT 1)";
+
+// Whether a row that meets the `condition` may be older than the transaction `xid`. Any row may be if the
+// table was rewritten since, or has had updates. The statistics show those late, but a missing first tuple
+// shows at once that all rows were replaced. A table that cannot be read counts as filled.
+Result<bool> has_older_rows(Session& session, const Record& change) {
+  const auto rows = session.query(fmt::format(R"(
+      SET LOCAL statement_timeout = '10s';
+      SELECT 1 FROM {1} WHERE ({2}) AND (age(xmin) NOT BETWEEN 0 AND age('{3}'::xid) - 1
+          OR (SELECT relfilenode <> oid AND age(xmin) < age('{3}'::xid) OR pg_stat_get_tuples_updated(oid) > 0
+              FROM pg_class WHERE oid = {0})
+          OR NOT EXISTS (SELECT FROM {1} WHERE tableoid = {0} AND ctid = '(0,1)')) LIMIT 1)",
+                                              change.text("id"), change.text("sql_name"),
+                                              change.text("condition"), change.text("xid")));
+  if (!rows.ok()) STROM_TRY(session.query("SELECT 1"));  // A lost connection says nothing about the table.
+  return !rows.ok() || !rows->empty();
+}
 
 Status read_listed_columns(Session& session, ExcludedTables& excluded, std::vector<ListedTable>& tables) {
   std::map<std::string, ListedTable*> wanted;
@@ -37,15 +61,21 @@ Status read_listed_columns(Session& session, ExcludedTables& excluded, std::vect
   if (ids.empty()) return {};
   const auto columns = STROM_TRY(session.query(fmt::format(kListedColumnsQuery, fmt::join(ids, ","))));
   for (const Record& column : columns) {
-    const auto found = wanted.find(column.text("attrelid"));
+    const auto found = wanted.find(column.text("id"));
     if (found == wanted.end()) continue;
     ListedTable& table = *found->second;
     if (column.flag("in_key")) table.key.push_back(table.columns.size());
-    if (column.flag("altered")) table.altered.push_back(table.columns.size());
     table.columns.push_back({.name = column.text("attname"),
                              .type = {},
                              .has_default = column.flag("filled"),
                              .id = column.number<int32_t>("attnum")});
+    // Before PostgreSQL 18, SET NOT NULL looks like a rename. It is how an existing table gets such a column.
+    const bool was_required = session.major_version() < 18 && column.flag("attnotnull") &&
+                              !table.was_created && !(column.flag("filled") && column.flag("computed"));
+    if (column.flag("altered") && !was_required &&
+        excluded.columns().is_unseen(table, table.columns.back()) &&
+        STROM_TRY(has_older_rows(session, column)))
+      table.altered.push_back(table.columns.size() - 1);
   }
   return {};
 }
@@ -167,6 +197,11 @@ Status Catalog::follow_excluded(const std::vector<Record>& tables) {
       listed.back().root = root->second;
   }
   options_.excluded->classify(listed);
+  for (ListedTable& table : listed) {
+    if (!options_.excluded->is_excluded_partition(table)) continue;
+    const Record attachment = STROM_TRY(session_.query_one(fmt::format(kAttachmentQuery, table.id)));
+    table.came_empty = !STROM_TRY(has_older_rows(session_, attachment));
+  }
   STROM_TRY(read_listed_columns(session_, *options_.excluded, listed));
   options_.excluded->follow_ids(server.text("id"), listed);
   return {};

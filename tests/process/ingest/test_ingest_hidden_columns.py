@@ -150,6 +150,51 @@ def test_a_renamed_column_stays_out_if_the_stream_does_not_show_its_values(mirro
     assert_private(mirror, *names, without=[f"{name}.tax" for name in names])
 
 
+@on(*POSTGRES)
+def test_migrations_that_the_stream_does_not_show_withhold_nothing(mirror):
+    migrations = {
+        "defaulted": ["ADD c int DEFAULT 7", "ALTER c SET NOT NULL"],
+        "dated": ["ADD c timestamptz DEFAULT now()", "ALTER c SET NOT NULL"],
+        "appended": ["ADD c int", "RENAME c TO d", "ADD e int", "SET e = 1", "ALTER e SET NOT NULL"],
+    }
+    for name in migrations:
+        mirror.add_table(name, 1)
+    mirror.start("--exclude-columns", "*.ssn", "--append-only", "appended")
+    with paused(mirror):
+        for name, steps in migrations.items():
+            mirror.execute(*(f"{'UPDATE' if step.startswith('SET') else 'ALTER TABLE'} {name} {step}" for step in steps))
+        mirror.add_table("created", 0, "c int")
+        alter(mirror, "created", "ALTER v SET NOT NULL", "RENAME c TO d")
+        mirror.execute("INSERT INTO created VALUES (1, 2, 3)")
+        # In these tables, no row is older than the rename.
+        for name, change in {"updated": "UPDATE {} SET v = 1", "rewritten": "ALTER TABLE {} ALTER v TYPE bigint"}.items():
+            add_private(mirror, name)
+            alter(mirror, name, "RENAME ssn TO tax")
+            mirror.execute(change.format(name))
+    assert_private(mirror, *mirror.source_tables(), without=["updated.tax", "rewritten.tax"])
+
+
+@on(*POSTGRES)
+def test_an_empty_excluded_table_is_attached(mirror):
+    for name in ("events", "updated", "nested"):
+        add_private(mirror, name, "PARTITION BY RANGE (id)")
+    for name in ("spare_idle", "spare_used", "spare_cleared", "spare_full"):
+        add_private(mirror, name)
+    add_private(mirror, "spare_tree", "PARTITION BY RANGE (id)")
+    mirror.execute("CREATE TABLE spare_leaf PARTITION OF spare_tree DEFAULT", "INSERT INTO spare_tree TABLE spare_full")
+    mirror.execute("TRUNCATE spare_idle, spare_used", "DELETE FROM spare_cleared")
+    mirror.start("--exclude", "spare_*")
+    with paused(mirror):
+        for first, name in enumerate(("spare_idle", "spare_used", "spare_cleared")):
+            alter(mirror, "events", f"ATTACH PARTITION {name} FOR VALUES FROM ({first}) TO ({first + 1})")
+        alter(mirror, "updated", "ATTACH PARTITION spare_full DEFAULT")
+        alter(mirror, "nested", "ATTACH PARTITION spare_tree DEFAULT")
+        mirror.execute("INSERT INTO events VALUES (1, 1)", "UPDATE updated SET v = 1")
+    assert_private(mirror)
+    assert sorted(name for name, table in mirror.tables().items() if table["state"] == "stopped") == ["nested", "updated"]
+    mirror.assert_equal("events", sync=False)
+
+
 @full
 @on(*MYSQL)
 def test_a_column_is_renamed_during_the_copy(mirror):
