@@ -3,6 +3,7 @@
 #include "coordinator/coordinator.h"
 #include "coordinator/topic_names.h"
 #include "model/lake_ready.h"
+#include "model/overdue_rows.h"
 #include "rpc/proto/table.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
@@ -36,7 +37,8 @@ async::Task<Result<proto::CreateTableResponse>> create(Services& services, std::
   STROM_CO_TRY(check_descriptor_bytes(ErrorCode::kInvalidTable, request.table_json().size()));
   event.descriptor = STROM_CO_TRY(model::TableDescriptor::parse_json(request.table_json()));
   event.ignore_if_exists = request.ignore_if_exists();
-  event.enforces_ttl = true;
+  event.enforces_ttl = !event.descriptor.custom_properties.contains(model::kKeepsOverdueRowsKey);
+  event.descriptor.custom_properties.erase(model::kKeepsOverdueRowsKey);
   event.with_defaults =
       request.with_defaults() || event.descriptor.custom_properties.contains(model::kLakeReadyKey);
   event.descriptor.custom_properties.erase(model::kLakeReadyKey);

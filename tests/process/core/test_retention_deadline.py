@@ -9,6 +9,7 @@ import pytest
 
 import cli
 import wire
+from mirror_fixtures import Mirror
 from restoring import storage
 from server import command
 
@@ -119,3 +120,19 @@ def test_a_table_from_a_file_or_query_keeps_its_rows(site, tmp_path):
     site.advance(30 * DAY_MS)
     site.await_retention()
     assert [len(cli.scan(site.server, table)) for table in ("filed", "queried", "expiring")] == [1, 1, 0]
+
+
+def test_a_mirror_keeps_overdue_rows_if_its_source_does(site):
+    for name in ("old", "limited"):
+        site.append(site.create(name))
+    site.store_as_earlier_release()
+    server = site.server.start()
+    site.append(site.create("new"))
+    for name, arguments in {"a": ["fluss.old,fluss.new"], "b": ["fluss.limited", "--set", "table.log.ttl=7d"]}.items():
+        Mirror(server, name).of_tables(None, *arguments).sync()
+    site.advance(30 * DAY_MS)
+    site.await_retention()
+    assert [len(cli.scan(server, table)) for table in ("a.old", "a.new", "b.limited")] == [1, 0, 0]
+    assert "overdue" not in cli.strom(server, "table", "describe", "a.old", "--output", "json")
+    cli.strom(server, *site.overdue()["a.old"][0].split())
+    server.wait_for(lambda: cli.scan(server, "a.old") == [], "the overdue rows did not expire")
