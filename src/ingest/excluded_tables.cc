@@ -116,6 +116,13 @@ bool is_first_build(const model::Pipeline& pipeline, const SourceName& shadow, c
          is_named_after(shadow.table, name.table, /*is_work=*/true);
 }
 
+// A table such as orders_p2024 was built to become a partition of `orders`.
+bool is_named_as_partition(const SourceName& part, const SourceName& name) {
+  return part.table.starts_with(name.table) &&
+         trim(std::string_view(part.table).substr(name.table.size()), "_0123456789pyqmwd").empty() &&
+         part.table.find_first_of("0123456789", name.table.size()) != std::string::npos;
+}
+
 int64_t numeric_id(const ListedTable& table) {
   int64_t id = 0;
   std::from_chars(table.id.data(), table.id.data() + table.id.size(), id);
@@ -159,11 +166,15 @@ std::optional<SourceName> ExcludedTables::origin(const SourceName& name) const {
   return found->second;
 }
 
+// A table that its shadow replaces stays what it was: mirrored, excluded or withheld.
+bool ExcludedTables::may_become(const SourceName& origin, const SourceName& name) const {
+  return name == origin || is_first_build(pipeline_, origin, name) ||
+         (is_shadow_name(pipeline_, origin, name) && (mirrored_.contains(name) || this->origin(name)));
+}
+
 void ExcludedTables::withhold(const SourceName& name, const SourceName& origin) {
   STROM_CHECK(excludes(origin), "a pattern matches each origin");
-  if (name == origin || is_first_build(pipeline_, origin, name)) return;
-  // A table that its shadow replaces stays what it was: mirrored, excluded or withheld.
-  if (is_shadow_name(pipeline_, origin, name) && (mirrored_.contains(name) || this->origin(name))) return;
+  if (may_become(origin, name)) return;
   // The origin is kept under an excluded name too, because a swap may pass through a shadow's name.
   if (excludes(name) && record_.names.size() >= kMaxRotatedNames &&
       std::ranges::none_of(mirrored_,
@@ -172,13 +183,10 @@ void ExcludedTables::withhold(const SourceName& name, const SourceName& origin) 
   record_.names[name.to_string()] = origin;
 }
 
-// A table such as orders_p2024 was built to become a partition of `orders`.
-void ExcludedTables::withhold_partitioned(const SourceName& name, const SourceName& origin) {
-  const bool is_named_for_it =
-      origin.table.starts_with(name.table) &&
-      trim(std::string_view(origin.table).substr(name.table.size()), "_0123456789pyqmwd").empty() &&
-      origin.table.find_first_of("0123456789", name.table.size()) != std::string::npos;
-  if (!is_named_for_it) withhold(name, origin);
+bool ExcludedTables::keeps_out(const SourceName& from, const SourceName& to) const {
+  const std::optional<SourceName> excluded = origin(from);
+  return excluded && !is_named_as_partition(*excluded, to) && !may_become(*excluded, to) &&
+         !selects_exactly(pipeline_, to);
 }
 
 void ExcludedTables::withhold_new(const std::set<SourceName>& existing, const SourceName& absent) {
@@ -201,7 +209,7 @@ void ExcludedTables::share_rows(const SourceName& from, const SourceName& to) {
   const std::optional<SourceName> excluded = origin(from);
   if (excluded ? progress().empty.contains(from) : mirrored_.contains(from)) return;
   note_write(to);
-  if (excluded) withhold_partitioned(to, *excluded);
+  if (excluded && !is_named_as_partition(*excluded, to)) withhold(to, *excluded);
 }
 
 void ExcludedTables::note_empty(const SourceName& name) {
@@ -271,8 +279,9 @@ void ExcludedTables::follow_ids(const std::string& server, const std::vector<Lis
     }
   }
   for (const ListedTable& table : tables) {
-    if (table.root && !table.came_empty && earlier.contains(table.id) && !origin(*table.root))
-      withhold_partitioned(*table.root, earlier.at(table.id));
+    if (table.root && !table.came_empty && earlier.contains(table.id) && !origin(*table.root) &&
+        !is_named_as_partition(earlier.at(table.id), *table.root))
+      withhold(*table.root, earlier.at(table.id));
   }
   close_gap(existing);
   progress().newest_id = 1;

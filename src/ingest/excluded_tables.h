@@ -72,14 +72,18 @@ class ExcludedTables {
 
   // Returns nothing unless the name is excluded or withheld. An exact name in --tables is never withheld.
   std::optional<SourceName> origin(const SourceName& name) const;
+  // Whether the rows of `from` must not arrive as a partition of `to`.
+  bool keeps_out(const SourceName& from, const SourceName& to) const;
+  // Whether the last listing had this excluded table, and no statement has removed it since.
+  bool has_listed(const SourceName& name) const { return record_.ids.contains(name.to_string()); }
   // Skips a selected table if it is withheld, and names the remedy.
   void mark(SourceTable& table) const;
 
  private:
   bool excludes(const SourceName& name) const;
   bool is_new(const SourceName& name) const;
+  bool may_become(const SourceName& origin, const SourceName& name) const;
   void withhold(const SourceName& name, const SourceName& origin);
-  void withhold_partitioned(const SourceName& name, const SourceName& origin);
   void withhold_new(const std::set<SourceName>& existing, const SourceName& absent);
   void close_gap(const std::set<SourceName>& existing);
 

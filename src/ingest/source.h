@@ -80,6 +80,7 @@ struct Doubt {
     // A rewrite that may have been a TRUNCATE. It counts as kUnlogged, and as kTruncated if keys are
     // missing.
     kMaybeTruncated,
+    kExchanged,      // An excluded table that the log shows as empty has become a partition.
     kIgnoredChange,  // Rows of an append-only table were updated or deleted, which only the status notes.
   };
   Kind kind = Kind::kDefinition;

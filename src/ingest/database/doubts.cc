@@ -21,7 +21,9 @@ Doubts Doubts::of(const Doubt& doubt) {
                 .truncated = doubt.kind == kTruncated || doubt.kind == kMaybeTruncated,
                 .cascaded = doubt.kind == kCascade,
                 .redefined = doubt.kind == kDefinition || doubt.kind == kSwapped,
-                .swapped = doubt.kind == kSwapped};
+                .swapped = doubt.kind == kSwapped,
+                .exchanged = doubt.kind == kExchanged,
+                .only_removed = doubt.kind == kExchanged || doubt.kind == kTruncated};
   if (doubt.kind == kNewPartition && doubt.partition != 0) doubts.partitions = {doubt.partition};
   return doubts;
 }
@@ -29,11 +31,13 @@ Doubts Doubts::of(const Doubt& doubt) {
 void Doubts::add(const Doubts& other) {
   if (other.empty()) return;
   const bool whole_table = other.partitions.empty() || (!empty() && partitions.empty());
+  only_removed = (empty() || only_removed) && other.only_removed;
   if (empty() || !partitions.empty() || (other.truncated && !truncated)) reason = other.reason;
   truncated = truncated || other.truncated;
   cascaded = cascaded || other.cascaded;
   redefined = redefined || other.redefined;
   swapped = swapped || other.swapped;
+  exchanged = exchanged || other.exchanged;
   resumed = resumed || other.resumed;
   resynced = resynced || other.resynced;
   for (const uint32_t partition : other.partitions) {

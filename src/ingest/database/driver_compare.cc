@@ -154,6 +154,11 @@ async::Task<Result<bool>> Driver::resolve_differences(Table& table) {
       stop_until_resync(table, fmt::format("{}, which changed {}", table.state.doubts().reason, first));
     co_return false;
   }
+  if (differences.count(Differences::Kind::kMissing) > 0 && table.state.doubts().forbid_new_rows() &&
+      !table.mirror.writer().table().options.kv_ttl) {
+    stop_until_resync(table, kExcludedRowsReason);
+    co_return false;
+  }
   if (pass.claimed) {
     const int64_t rows = differences.size();
     const Result<bool> written = co_await table.mirror.repair(table.state.count);

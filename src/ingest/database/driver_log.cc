@@ -174,6 +174,8 @@ void Driver::settle_log_pass(Table& table, RowTally::Totals found) {
       raise_doubt(table, {Doubt::Kind::kUnlogged, "a scheduled verification found differences"});
     return finish_pass(table);
   }
+  if (found.missing > 0 && doubts.forbid_new_rows() && !state.ignored_changes)
+    return stop_until_resync(table, kExcludedRowsReason);
   if (!state.earlier_form && state.first_new_column < table.mirror.next_column_id() &&
       doubts.allow_writes(rules) && must_keep_earlier_form(found, doubts, state.keeps_rows)) {
     state.earlier_form = true;

@@ -17,11 +17,13 @@ constexpr int32_t kCompressedStateVersion = 2;
 constexpr size_t kMaxExpandedStateBytes = 16 << 20;
 
 // Only the flags that are set are stored, as words, since a checkpoint of 1,000 tables must stay small.
-constexpr std::array<std::pair<const char*, bool Doubts::*>, 6> kDoubtFlags = {
+constexpr std::array<std::pair<const char*, bool Doubts::*>, 8> kDoubtFlags = {
     {{"truncated", &Doubts::truncated},
      {"cascaded", &Doubts::cascaded},
      {"redefined", &Doubts::redefined},
      {"swapped", &Doubts::swapped},
+     {"exchanged", &Doubts::exchanged},
+     {"only_removed", &Doubts::only_removed},
      {"resumed", &Doubts::resumed},
      {"resynced", &Doubts::resynced}}};
 constexpr std::array<std::pair<const char*, bool TableState::*>, 7> kTableFlags = {

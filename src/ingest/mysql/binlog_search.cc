@@ -121,21 +121,23 @@ Result<std::optional<LoggedTransaction>> find_transaction(const BinlogFiles& fil
   return found;
 }
 
-void follow_renames(ExcludedTables& excluded, BinlogDecoder& decoder, LogPosition from) {
-  const std::vector<TableRename> renames = decoder.take_table_renames();
+std::vector<TableRename> follow_renames(ExcludedTables& excluded, BinlogDecoder& decoder, LogPosition from) {
+  std::vector<TableRename> renames = decoder.take_table_renames();
   LogPosition& known = excluded.progress().position;
-  if (known < from) return;
+  if (known < from) return renames;
   for (const TableRename& rename : renames) {
     using enum TableRename::Kind;
     if (rename.position < known) continue;
     if (rename.kind == kTable) excluded.rename(rename.from, rename.to);
     if (rename.kind == kPartition) excluded.share_rows(rename.from, rename.to);
     if (rename.kind == kDrop) excluded.drop(rename.from);
-    if (rename.kind == kEmptied) excluded.note_empty(rename.from);
+    if (rename.kind == kEmptied || (rename.kind == kEnsured && !excluded.has_listed(rename.from)))
+      excluded.note_empty(rename.from);
     if (rename.kind == kWritten) excluded.note_write(rename.from);
     if (rename.kind == kColumns) excluded.columns().rename_columns(rename.from, rename.columns);
   }
   known = std::max(known, decoder.boundary());
+  return renames;
 }
 
 Result<bool> scan_renames(ExcludedTables& excluded, BinlogFiles files, Catalog& catalog) {

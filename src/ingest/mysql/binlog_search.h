@@ -26,7 +26,8 @@ Result<std::optional<LoggedTransaction>> find_transaction(const BinlogFiles& fil
                                                           const Gtid& gtid);
 
 // Takes the renames of tables that the decoder has read since `from`, unless earlier ones are unknown.
-void follow_renames(ExcludedTables& excluded, BinlogDecoder& decoder, LogPosition from);
+// Returns them in any case.
+std::vector<TableRename> follow_renames(ExcludedTables& excluded, BinlogDecoder& decoder, LogPosition from);
 // Finds those that queries show, but the stream has not reached. Returns false if some of the binlog is still
 // unread after about a second.
 Result<bool> scan_renames(ExcludedTables& excluded, BinlogFiles files, Catalog& catalog);

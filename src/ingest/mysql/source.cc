@@ -215,8 +215,8 @@ class MySqlSource final : public Source {
     STROM_TRY(history_.advance(decoder_->boundary(), decoder_->take_transactions(), decoder_->open_gtid()));
     std::ranges::move(decoder_->take_committed_xids(), std::back_inserter(committed_xids_));
     while (committed_xids_.size() > kMaxAwaitedXids) committed_xids_.pop_front();
-    follow_renames(excluded_, *decoder_, from);
     auto events = decoder_->take_output();
+    for (const TableRename& step : follow_renames(excluded_, *decoder_, from)) doubt_emptiness(step, events);
     const SourceTable* last = nullptr;
     for (SourceEvent& event : events) {
       // A table that has taken an excluded one as a partition must leave the stream at once.
@@ -299,6 +299,19 @@ class MySqlSource final : public Source {
     }
     for (SourceTable& table : tables) excluded_.mark(table);
     return {};
+  }
+
+  // A session can fill a table under sql_log_bin=0, so the repair must confirm that the partition is empty.
+  void doubt_emptiness(const TableRename& step, std::vector<SourceEvent>& events) {
+    using enum TableRename::Kind;
+    if (step.kind == kEmptied || step.kind == kDrop) receivers_.erase(step.from);
+    if (step.kind != kPartition) return;
+    if (excluded_.origin(step.to)) receivers_.insert(step.to);
+    if (!excluded_.keeps_out(step.from, step.to) || receivers_.contains(step.from)) return;
+    for (SourceEvent& event : events) {
+      if (event.position == step.position && event.doubt != Doubt::Kind::kTruncated)
+        event.doubt = Doubt::Kind::kExchanged;
+    }
   }
 
   // Probes each excluded table once that could be exchanged with a partition. The binlog tells the rest.
@@ -399,7 +412,8 @@ class MySqlSource final : public Source {
   History history_{connection_, settings_, catalog_};
   ExcludedTables& excluded_ = *settings_.options.excluded;
   std::map<SourceName, std::vector<SourceColumn>> scanned_columns_;
-  bool is_listed_ = false;  // The exclusions have followed the last listing of the tables.
+  std::set<SourceName> receivers_;  // These excluded tables have taken the rows of a partition.
+  bool is_listed_ = false;          // The exclusions have followed the last listing of the tables.
   std::optional<Snapshot> snapshot_;
   std::map<SourceName, Millis> next_lock_attempt_;
 

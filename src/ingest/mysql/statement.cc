@@ -184,7 +184,8 @@ class StatementClassifier {
       const bool conditional = sql_.at(kIfExists);
       add_table(sql_);
       if (!conditional) doubt_altered("the source table was replaced", kSwapped);
-      if (!conditional) note(TableRename::Kind::kEmptied, statement_.tables.front());
+      note(conditional ? TableRename::Kind::kEnsured : TableRename::Kind::kEmptied,
+           statement_.tables.front());
       statement_.drops_trigger_or_view = replaces;
     }
     // The row format logs CREATE TABLE ... SELECT without its query, which could call a function that writes.

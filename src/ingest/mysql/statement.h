@@ -29,6 +29,7 @@ struct TableRename {
     kDrop,       // `from` is a database if its table's name is empty.
     kColumns,
     kEmptied,
+    kEnsured,  // It was created unless it existed.
     kWritten,  // Any table may have been written if the name is empty.
   };
   SourceName from;

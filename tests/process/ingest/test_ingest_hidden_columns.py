@@ -315,7 +315,7 @@ def add_archive(mirror, name, like):
 @on(*MYSQL)
 @pytest.mark.parametrize("meanwhile", [paused, pytest.param(contextlib.nullcontext, marks=full)])
 def test_a_partition_is_archived_into_an_empty_excluded_table(mirror, meanwhile):
-    names = ["old", "created", "truncated", "reused"]
+    names = ["old", "created", "ensured", "truncated", "reused"]
     for name in names:
         add_partitioned(mirror, name)
     for name in ("old", "reused"):
@@ -324,11 +324,40 @@ def test_a_partition_is_archived_into_an_empty_excluded_table(mirror, meanwhile)
     mirror.start("--exclude", "archive_*")
     with meanwhile(mirror):
         add_archive(mirror, "archive_created", "created")
+        mirror.execute("CREATE TABLE IF NOT EXISTS archive_ensured LIKE archive_old")
         exchange(mirror, "reused", "archive_reused")
         mirror.execute("TRUNCATE archive_truncated", "DELETE FROM archive_reused", "INSERT INTO reused (id) VALUES (2)")
         for name in names:
             exchange(mirror, name, f"archive_{name}")
     assert_private(mirror, *names)
+
+
+@on(*MYSQL)
+def test_an_excluded_table_is_filled_without_a_log_and_then_exchanged(mirror):
+    stopped = ["appended", "keyed"]
+    for name in (*stopped, "loaded", "recent", "history"):
+        add_partitioned(mirror, name)
+    for name in ("archive_appended", "archive_keyed", "archive_moved", "loaded_p1"):
+        add_archive(mirror, name, "keyed")
+    mirror.execute("INSERT INTO recent (id) VALUES (4)")
+    mirror.start("--exclude", "archive_*,loaded_*", "--append-only", "appended")
+    with paused(mirror):
+        mirror.execute("SET sql_log_bin = 0", *(f"INSERT INTO archive_{name} VALUES (2, 2, '{SECRET}', '')" for name in stopped))
+        for name in stopped:
+            exchange(mirror, name, f"archive_{name}")
+        # The rows of a table that is named as a partition, and those of a mirrored table, may arrive.
+        mirror.execute("SET sql_log_bin = 0", "INSERT INTO loaded_p1 (id) VALUES (2)")
+        exchange(mirror, "loaded", "loaded_p1")
+        exchange(mirror, "recent", "archive_moved")
+        exchange(mirror, "history", "archive_moved")
+    assert_private(mirror)
+    errors = {name: table["error"] for name, table in mirror.tables().items() if table["state"] == "stopped"}
+    assert sorted(errors) == stopped
+    for name, error in errors.items():
+        expect(error, "an excluded table became a partition")
+        mirror.execute(f"DELETE FROM {name} WHERE id = 2")
+        run_remedy(mirror, error, "resync")
+    assert_private(mirror, *stopped, "loaded", "recent", "history")
 
 
 @full
