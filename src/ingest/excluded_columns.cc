@@ -30,10 +30,11 @@ void carry(Exclusions carried, const SourceName& from, Exclusions& exclusions, c
 
 }  // namespace
 
-ExcludedColumns::ExcludedColumns(model::PipelineRules rules, Entries entries)
+ExcludedColumns::ExcludedColumns(model::PipelineRules rules, Entries entries, int64_t unfollowed)
     : rules_(std::move(rules)),
       in_use_(std::ranges::any_of(rules_.rules, &model::TableRule::limits_columns)),
-      entries_(in_use_ ? std::move(entries) : Entries()) {
+      entries_(in_use_ ? std::move(entries) : Entries()),
+      unfollowed_(in_use_ ? unfollowed : 0) {
   for (const auto& [name, entry] : entries_) names_[entry.id] = name;
 }
 
@@ -254,6 +255,7 @@ void ExcludedColumns::limit_size(const std::vector<ListedTable>& tables) {
     bytes += stored_size(name, entries_.at(name));
     if (bytes <= model::kMaxPipelineCheckpointBytes / 3) kept.insert(entries_.extract(name));
   }
+  unfollowed_ = std::max<int64_t>(unfollowed_, std::ssize(entries_));
   entries_ = std::move(kept);
 }
 

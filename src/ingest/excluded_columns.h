@@ -42,10 +42,13 @@ class ExcludedColumns {
   };
   using Entries = std::map<SourceName, Entry>;
 
-  ExcludedColumns(model::PipelineRules rules, Entries entries);
+  ExcludedColumns(model::PipelineRules rules, Entries entries, int64_t unfollowed);
 
   bool in_use() const { return in_use_; }
   const Entries& entries() const { return entries_; }
+  // Returns the most tables for which the checkpoint has had no room. It never falls, because a table also
+  // loses its entry through a rename that was missed.
+  int64_t unfollowed() const { return unfollowed_; }
   // Notes that a table has a target, so its entry outlasts it. The ID is empty if the table is gone, and
   // absent if it is unknown.
   void add_mirrored(const SourceName& name, const std::optional<std::string>& id);
@@ -90,6 +93,7 @@ class ExcludedColumns {
   model::PipelineRules rules_;
   bool in_use_;
   Entries entries_;
+  int64_t unfollowed_;
   std::map<std::string, SourceName> names_;  // of the entries, by ID
   std::set<SourceName> mirrored_;
   std::set<std::string> streamed_;

@@ -135,7 +135,7 @@ ExcludedTables::ExcludedTables(const model::Pipeline& pipeline, std::vector<mode
                                Record record)
     : pipeline_(pipeline),
       owned_(std::move(owned)),
-      columns_(model::PipelineRules::of(pipeline), std::exchange(record.columns, {})),
+      columns_(model::PipelineRules::of(pipeline), std::exchange(record.columns, {}), record.unfollowed),
       record_(in_use() ? std::move(record) : Record()) {
   const auto is_released = [this](const auto& entry) { return !excludes(entry.second); };
   std::erase_if(record_.names, is_released);

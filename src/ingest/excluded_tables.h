@@ -32,6 +32,7 @@ class ExcludedTables {
     std::map<std::string, SourceName> ids = {};
     Progress progress = {};
     ExcludedColumns::Entries columns = {};
+    int64_t unfollowed = 0;
     friend bool operator==(const Record&, const Record&) = default;
   };
   using ListedTable = ingest::ListedTable;
@@ -41,7 +42,9 @@ class ExcludedTables {
 
   // Whether the pipeline excludes anything. If not, the source need not follow renames.
   bool in_use() const { return !pipeline_.exclude.empty() || columns_.in_use(); }
-  Record record() const { return {record_.names, record_.ids, record_.progress, columns_.entries()}; }
+  Record record() const {
+    return {record_.names, record_.ids, record_.progress, columns_.entries(), columns_.unfollowed()};
+  }
   // This object passes on to them what it learns about tables.
   ExcludedColumns& columns() { return columns_; }
   Progress& progress() { return record_.progress; }

@@ -76,6 +76,14 @@ async::Task<Status> Driver::read_catalog() {
          .remedy = "divide the tables among several pipelines with --tables",
          .urgent = true});
   }
+  if (const int64_t tables = excluded_.columns().unfollowed(); tables > 0) {
+    retention.warnings.push_back(
+        {.code = "unfollowed_tables",
+         .message = fmt::format("the checkpoint had no room to follow the excluded columns of {} unselected "
+                                "tables through renames",
+                                tables),
+         .remedy = "before you select another table, exclude its columns by their present names"});
+  }
   worker_.report().retained_bytes = retention.bytes;
   worker_.report().warnings = std::move(retention.warnings);
   co_return Status();

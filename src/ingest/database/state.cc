@@ -171,6 +171,7 @@ model::Json excluded_json(const ExcludedTables::Record& record) {
     }
   }
   if (record.progress.newest_id != 0) json["newest"] = record.progress.newest_id;
+  if (record.unfollowed != 0) json["unfollowed"] = record.unfollowed;
   for (const SourceName& name : record.progress.empty) {
     for (const std::string& part : {name.schema, name.table}) json["empty"].push_back(part);
   }
@@ -213,6 +214,7 @@ Result<ExcludedTables::Record> parse_excluded(const model::Json& json) {
     for (size_t i = 0; i + 2 < parts.size(); i += 3) (*origins)[parts[i]] = {parts[i + 1], parts[i + 2]};
   }
   record.progress.newest_id = STROM_TRY(object.optional_int64("newest")).value_or(0);
+  record.unfollowed = STROM_TRY(object.optional_int64("unfollowed")).value_or(0);
   const std::vector<std::string> empty = STROM_TRY(object.texts_or_none("empty"));
   for (size_t i = 0; i + 1 < empty.size(); i += 2) record.progress.empty.insert({empty[i], empty[i + 1]});
   if (const model::Json* tables = object.find("columns")) {

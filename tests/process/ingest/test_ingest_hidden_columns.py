@@ -77,6 +77,23 @@ def test_a_table_is_followed_while_it_is_not_selected(mirror):
     mirror.assert_equal(without=["people.ssn"])
 
 
+@on("postgres")
+def test_status_warns_of_more_tables_than_the_checkpoint_can_follow(mirror):
+    def is_warned():
+        return "unfollowed_tables" in [warning["code"] for warning in mirror.sync()["warnings"]]
+
+    mirror.add_table("t")
+    mirror.start("--tables", "t", "--exclude-columns", "*.ssn*")
+    assert not is_warned()
+    names, columns = [f"wide{n}" for n in range(40)], ", ".join(f"ssn{n:060} int" for n in range(100))
+    mirror.execute(*(f"CREATE TABLE {name} ({columns})" for name in names))
+    assert is_warned()
+    with paused(mirror):  # Afterwards nothing shows that these tables have excluded values.
+        for name in names:
+            mirror.execute(";".join(f"ALTER TABLE {name} RENAME ssn{n:060} TO c{n}" for n in range(100)))
+    assert is_warned()
+
+
 def test_a_column_takes_a_familiar_name_in_a_swap_or_before_a_resync(mirror):
     for name in ("swapped", "resynced"):
         add_private(mirror, name)
