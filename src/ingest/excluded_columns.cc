@@ -61,7 +61,8 @@ void ExcludedColumns::learn(const SourceName& name, const std::string& id, const
   names_.try_emplace(id, name);
 }
 
-void ExcludedColumns::rename_columns(const SourceName& table, const std::vector<ColumnRename>& renames) {
+void ExcludedColumns::rename_columns(const SourceName& table, const std::vector<ColumnRename>& renames,
+                                     bool late) {
   // Any table may turn out to be the shadow of one in which the name is hidden.
   const auto matters = [&](const ColumnRename& rename) {
     const auto names_it = [&](const model::TableRule& rule) {
@@ -76,7 +77,7 @@ void ExcludedColumns::rename_columns(const SourceName& table, const std::vector<
   };
   if (!entries_.contains(table) && std::ranges::none_of(renames, matters)) return;
   Entry& entry = entries_[table];
-  entry.exclusions.rename(table, renames, rules_);
+  entry.exclusions.rename(table, renames, rules_, late);
   if (entry.renames.size() < kMaxKeptRenames) std::ranges::copy(renames, std::back_inserter(entry.renames));
 }
 

@@ -58,7 +58,7 @@ class ExcludedColumns {
   void learn(const SourceName& name, const std::string& id, const Exclusions& exclusions);
 
   // These take the statements of a source without IDs, in their order.
-  void rename_columns(const SourceName& table, const std::vector<ColumnRename>& renames);
+  void rename_columns(const SourceName& table, const std::vector<ColumnRename>& renames, bool late = false);
   void share_rows(const SourceName& from, const SourceName& to);
   void rename_table(const SourceName& from, const SourceName& to);
   void drop_table(const SourceName& name);  // It drops a database if the table's name is empty.

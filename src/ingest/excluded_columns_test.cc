@@ -266,6 +266,33 @@ TEST(ExcludedColumns, AnUpgradeWithholdsNothingFromAMirroredLookalike) {
   EXPECT_EQ(mirrored_names(excluded, tables.back()), "id a ssn");
 }
 
+// An earlier release read the catalog before the binlog, and may have stopped between the two.
+TEST(ExcludedColumns, AnUpgradeWithABacklogWithholdsNoHarmlessColumn) {
+  model::Pipeline pipeline = pipeline_with_rule("exclude-columns", "t.ssn");
+  pipeline.from = "mysql://u@localhost/s";
+  const model::PipelineRules rules = model::PipelineRules::of(pipeline);
+  for (const auto& [added, mirrored] : {std::pair("c", "id a c"), std::pair("ssn", "id a")}) {
+    const ListedTable now = model_table("t", 0, {"id", "tax!", "a", added});
+    for (const bool has_read_catalog : {false, true}) {
+      database::TableState stored{.name = now.name, .target = "t"};
+      stored.id = now.id;
+      stored.count = model::SourcePosition{1};
+      Exclusions& own = stored.columns.exclusions;
+      own.follow(model_table("t", 0, {"id", "ssn!", "a"}).outline(), rules);
+      if (has_read_catalog) own.follow(now.outline(), rules);
+      const database::State state{.source = "s", .tables = {stored}};
+      ExcludedTables excluded =
+          database::load_excluded(pipeline, {.tables = {{"s.t", "t"}}, .state = state.to_json()}).value();
+      excluded.columns().rename_columns(now.name, {{"ssn", "tax"}}, excluded.progress().is_late);
+      list_model(excluded, {now});
+      EXPECT_EQ(mirrored_names(excluded, now), mirrored) << has_read_catalog;
+      own.follow(now.outline(), rules, excluded.columns().of(now.outline()));
+      EXPECT_NE(own.find("tax"), nullptr);
+      EXPECT_EQ(own.find("c"), nullptr);
+    }
+  }
+}
+
 TEST(ExcludedColumns, AnAlteredColumnIsSuspectedOnlyIfTheStreamLacksItsValues) {
   const model::Pipeline pipeline = pipeline_with_rule("exclude-columns", "*.ssn");
   for (const bool is_streamed : {false, true}) {

@@ -254,6 +254,7 @@ void ExcludedTables::follow_names(const std::set<SourceName>& existing) {
       record_.ids[name.to_string()] = *excluded;
   }
   departed_.clear();
+  progress().is_late = false;
 }
 
 void ExcludedTables::follow_ids(const std::string& server, const std::vector<ListedTable>& tables) {

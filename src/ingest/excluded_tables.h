@@ -22,6 +22,8 @@ class ExcludedTables {
     LogPosition position = 0;  // Only MySQL has one, before which all renames were followed.
     bool has_gap = false;      // Renames may have been missed, so no table may start before a listing.
     int64_t newest_id = 0;     // Only PostgreSQL has one: the highest OID of a table in the last listing.
+    // An earlier release may have read the catalog after the renames that follow. This is not stored.
+    bool is_late = false;
     // In MySQL, these excluded tables have no rows at `position`, except those of a mirrored table.
     std::set<SourceName> empty = {};
     friend bool operator==(const Progress&, const Progress&) = default;

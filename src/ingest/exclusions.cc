@@ -327,9 +327,14 @@ bool Exclusions::follow(const SourceTable& table, const model::PipelineRules& ru
 bool Exclusions::follow(const SourceTable& table, const model::PipelineRules& rules, Exclusions known) {
   known.settle(table);
   for (HiddenColumn& column : known.hidden) column.last_index = std::max(column.id - 1, 0);
+  const auto is_cleared = [&](const HiddenColumn& column) {
+    return !column.certain && !has_column_ids(table) && !known.hidden.empty() &&
+           known.find(column.name) == nullptr;
+  };
+  const bool cleared = std::erase_if(hidden, is_cleared) > 0;
   merge(known);
   layout.clear();
-  return follow(table, rules);
+  return follow(table, rules) || cleared;
 }
 
 void Exclusions::merge(const Exclusions& other) {
@@ -345,16 +350,22 @@ void Exclusions::merge(const Exclusions& other) {
 }
 
 void Exclusions::rename(const SourceName& table, const std::vector<ColumnRename>& renames,
-                        const model::PipelineRules& rules) {
+                        const model::PipelineRules& rules, bool late) {
   for (const ColumnRename& rename : renames) {
     if (rules.excludes(in_rules(table), rename.from)) add_hidden(hidden, {rename.from, rename.from, table});
     for (const SourceName& former : former_names)
       add_formerly_excluded(hidden, former, {rename.from, {}}, rules);
   }
-  layout = renamed_layout(layout, renames);
+  if (!late) layout = renamed_layout(layout, renames);
   for (HiddenColumn& column : std::vector(hidden)) {
     for (const ColumnRename& rename : renames) {
       if (!equal_ignoring_case(column.name, rename.from)) continue;
+      const auto is_suspect = [&](const HiddenColumn& other) {
+        return !other.certain && same_origin(other, column);
+      };
+      if (const HiddenColumn* known = find(rename.to);
+          late && column.certain && known != nullptr && is_suspect(*known))
+        std::erase_if(hidden, is_suspect);
       column.typed = has_own_type(rules, table, rename.to);
       add_hidden(hidden, successor_of(column, {rename.to, {}}));
     }

@@ -43,9 +43,10 @@ struct Exclusions {
   bool follow(const SourceTable& table, const model::PipelineRules& rules, Exclusions known);
   // Also hides what `other` hides.
   void merge(const Exclusions& other);
-  // Takes the renames of one statement, before the description that shows them.
+  // Takes the renames of one statement, before the description that shows them. If they come `late`, that
+  // may have been followed already, and they clear the columns that it made suspect.
   void rename(const SourceName& table, const std::vector<ColumnRename>& renames,
-              const model::PipelineRules& rules);
+              const model::PipelineRules& rules, bool late = false);
   // Takes a definition from the log, which may have an excluded column that no catalog reading has shown.
   // Returns whether that hides further columns.
   bool notice(const SourceTable& logged, const SourceTable& catalog, const model::PipelineRules& rules);

@@ -367,6 +367,7 @@ Result<ExcludedTables> load_excluded(const model::Pipeline& pipeline,
     }
     // The checkpoint may be of an earlier release, or the rule may be new.
     const Exclusions& exclusions = table.columns.exclusions;
+    if (!state.excluded && !has_ids && !exclusions.hidden.empty()) excluded.progress().is_late = true;
     if (!excluded.columns().entries().contains(table.name))
       excluded.columns().learn(table.name, table.id.empty() && !table.gone ? exclusions.table_id : table.id,
                                exclusions);

@@ -134,7 +134,8 @@ std::vector<TableRename> follow_renames(ExcludedTables& excluded, BinlogDecoder&
     if (rename.kind == kEmptied || (rename.kind == kEnsured && !excluded.has_listed(rename.from)))
       excluded.note_empty(rename.from);
     if (rename.kind == kWritten) excluded.note_write(rename.from);
-    if (rename.kind == kColumns) excluded.columns().rename_columns(rename.from, rename.columns);
+    if (rename.kind == kColumns)
+      excluded.columns().rename_columns(rename.from, rename.columns, excluded.progress().is_late);
   }
   known = std::max(known, decoder.boundary());
   return renames;
