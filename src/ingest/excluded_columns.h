@@ -21,7 +21,7 @@ struct ListedTable {
   std::vector<size_t> key = {};
   std::vector<size_t> altered = {};  // These unseen columns may have had values under another name.
   bool is_partitioned = false;       // Only MySQL sets it.
-  bool came_empty = false;           // It had no rows when it became a partition.
+  bool brings_rows = false;          // It was excluded, and may have had rows when it became a partition.
   bool is_selected = false;
   bool was_created = false;  // Its ID shows that it was created after the last listing.
   bool is_new = false;       // The checkpoint does not show that the table existed under this name.

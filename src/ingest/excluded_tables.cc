@@ -236,6 +236,7 @@ void ExcludedTables::rename(const SourceName& from, const SourceName& to) {
 void ExcludedTables::classify(std::vector<ListedTable>& tables) const {
   for (ListedTable& table : tables) {
     table.is_selected = !table.root && selects_table(pipeline_, table.name);
+    table.brings_rows = table.root && record_.ids.contains(table.id) && !origin(*table.root);
     table.was_created = record_.progress.newest_id != 0 && numeric_id(table) > record_.progress.newest_id;
     table.is_new = table.was_created || (table.is_selected ? is_new(table.name) : record_.progress.has_gap);
   }
@@ -280,7 +281,7 @@ void ExcludedTables::follow_ids(const std::string& server, const std::vector<Lis
     }
   }
   for (const ListedTable& table : tables) {
-    if (table.root && !table.came_empty && earlier.contains(table.id) && !origin(*table.root) &&
+    if (table.brings_rows && earlier.contains(table.id) && !origin(*table.root) &&
         !is_named_as_partition(earlier.at(table.id), *table.root))
       withhold(*table.root, earlier.at(table.id));
   }

@@ -65,10 +65,6 @@ class ExcludedTables {
 
   // Sets the flags of listed tables, which the calls below need.
   void classify(std::vector<ListedTable>& tables) const;
-  // Whether the table was excluded at the last listing, and is now a partition of one that is not.
-  bool is_excluded_partition(const ListedTable& table) const {
-    return table.root && record_.ids.contains(table.id) && !origin(*table.root);
-  }
   // Takes all tables of a source whose IDs survive a rename, selected or not.
   void follow_ids(const std::string& server, const std::vector<ListedTable>& tables);
   // Takes all tables of a source without IDs, after all statements that preceded the listing. If an excluded

@@ -198,9 +198,9 @@ Status Catalog::follow_excluded(const std::vector<Record>& tables) {
   }
   options_.excluded->classify(listed);
   for (ListedTable& table : listed) {
-    if (!options_.excluded->is_excluded_partition(table)) continue;
+    if (!table.brings_rows) continue;
     const Record attachment = STROM_TRY(session_.query_one(fmt::format(kAttachmentQuery, table.id)));
-    table.came_empty = !STROM_TRY(has_older_rows(session_, attachment));
+    table.brings_rows = STROM_TRY(has_older_rows(session_, attachment));
   }
   STROM_TRY(read_listed_columns(session_, *options_.excluded, listed));
   options_.excluded->follow_ids(server.text("id"), listed);
