@@ -92,16 +92,17 @@ class Planner {
   async::EventLoop& loop_;
   RestoreRequest request_;
   const Nodes& existing_;
+  bool has_run_ = false;  // A server has used the metadata store or a local data directory.
   bool has_base_ = false;
   Findings findings_;
   RestorePlan plan_;
 };
 
 Task<Status> Planner::identify_cluster() {
-  bool has_run = !cluster_of(existing_).empty();
+  has_run_ = !cluster_of(existing_).empty();
   for (const std::string& directory : request_.data_dirs)
-    has_run |= STROM_CO_TRY(co_await read_marker(files_, loop_, directory)).has_value();
-  if (!has_run) STROM_CO_TRY(co_await check_no_unfinished_attempt(files_, loop_));
+    has_run_ |= STROM_CO_TRY(co_await read_marker(files_, loop_, directory)).has_value();
+  if (!has_run_) STROM_CO_TRY(co_await check_no_unfinished_attempt(files_, loop_));
   const std::string& root = request_.remote_roots.front();
   const auto marked = STROM_CO_TRY(co_await read_marker(files_, loop_, root));
   if (!marked) {
@@ -319,6 +320,7 @@ Status mark_stored_positions(Nodes& nodes, std::optional<model::Timestamp> now, 
 Status Planner::finish_nodes() {
   Nodes& nodes = plan_.nodes;
   erase_nodes(nodes, model::InRestore::kRemoved);
+  nodes[std::string(node_paths::kRestore)] = fmt::format("{}", fmt::join(request_.servers, ","));
   STROM_TRY(restore_features(nodes, plan_.cluster));
   STROM_TRY(pause_pipelines(nodes, findings_));
   STROM_TRY(mark_stored_positions(nodes, request_.now, findings_));
@@ -380,10 +382,14 @@ Task<Result<RestorePlan>> Planner::run() {
   }
   STROM_CO_TRY(co_await adopt_local_logs(files_, loop_, request_, nodes, findings_));
   const int32_t epoch = coordinator_epoch_of(nodes);
-  if (cluster_of(existing_) == plan_.cluster && has_restore_between(coordinator_epoch_of(existing_), epoch)) {
+  const int32_t own_epoch = cluster_of(existing_) == plan_.cluster ? coordinator_epoch_of(existing_) : 0;
+  if ((has_run_ || !request_.standalone) && !request_.is_new_cluster &&
+      has_restore_between(own_epoch, epoch)) {
     findings_.warnings.emplace_back(
-        "another restore has superseded this metadata, and its cluster is fenced in turn. Where it has "
-        "uploaded other rows than these servers have, their logs move to orphaned.logs");
+        "another restore has superseded an older copy of this cluster, and the newer copy is fenced in turn. "
+        "If the older disks start, their logs move to orphaned.logs where the newer copy has uploaded other "
+        "rows. Its other rows, and its KV snapshots and lake commits from before 0.5.0, are not compared; to "
+        "keep them, start its disks instead");
   }
   if (epoch > INT32_MAX - 2 * kEpochMargin)
     co_return make_error(ErrorCode::kCorruptRecord, "the coordinator epoch {} would overflow", epoch);

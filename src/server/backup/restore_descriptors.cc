@@ -7,14 +7,12 @@
 #include "async/join.h"
 #include "base/contains.h"
 #include "coordinator/restore_election.h"
-#include "model/assignment.h"
 #include "model/garbage.h"
 #include "model/node_paths.h"
 #include "model/stored_view.h"
 #include "model/table_options.h"
 #include "server/access/secret_properties.h"
-#include "server/backup/descriptor_files.h"
-#include "server/backup/restore.h"
+#include "server/backup/restore_tables.h"
 
 namespace strom::server::backup {
 
@@ -43,13 +41,6 @@ Status copy_start_offsets(const model::Properties& from, model::Properties& to) 
   }
   to.set(model::kStartOffsetsKey, model::format_start_offsets(target.topic.start_offsets));
   return {};
-}
-
-Result<model::BucketAssignments> assignment_in(const Nodes& nodes, Subject subject) {
-  const std::string_view text = data_of(nodes, subject.assignment_node());
-  if (text.empty()) return model::BucketAssignments();
-  if (subject.is_partition) return STROM_TRY(model::PartitionAssignment::parse_json(text)).buckets;
-  return STROM_TRY(model::TableAssignment::parse_json(text)).buckets;
 }
 
 class Merge {
@@ -225,9 +216,7 @@ Status Merge::add_buckets(Subject subject, model::TableId table, const Nodes& fi
     }
   }
   buckets.merge(base);  // A topic may have gained buckets since its descriptor was written.
-  nodes_[subject.assignment_node()] = subject.is_partition
-                                          ? model::PartitionAssignment{table, std::move(buckets)}.to_json()
-                                          : model::TableAssignment{std::move(buckets)}.to_json();
+  set_assignment(nodes_, subject, table, std::move(buckets));
   return {};
 }
 

@@ -13,7 +13,6 @@
 #include "model/partition.h"
 #include "model/table_info.h"
 #include "server/backup/bucket_files.h"
-#include "server/backup/descriptor_files.h"
 #include "server/backup/restore_salvage.h"
 
 namespace strom::server::backup {
@@ -149,22 +148,15 @@ Status TableRestore::add_query(BucketQuery query) {
 
 Status TableRestore::add_buckets(const model::TableInfo& table, const model::PhysicalTablePath& path,
                                  Subject subject, const model::LakeOffsets& lake) {
-  const std::string_view text = data_of(old_, subject.assignment_node());
-  if (text.empty()) return make_error(ErrorCode::kCorruptRecord, "{} has no assignment of its buckets", path);
+  if (data_of(old_, subject.assignment_node()).empty())
+    return make_error(ErrorCode::kCorruptRecord, "{} has no assignment of its buckets", path);
   const auto partition = subject.is_partition ? std::optional(model::PartitionId(subject.id)) : std::nullopt;
-  model::BucketAssignments buckets;
-  if (partition) {
-    buckets = STROM_TRY(model::PartitionAssignment::parse_json(text)).buckets;
-  } else {
-    buckets = STROM_TRY(model::TableAssignment::parse_json(text)).buckets;
-  }
+  model::BucketAssignments buckets = STROM_TRY(assignment_in(old_, subject));
   for (auto& [id, replicas] : buckets) {
     if (table.is_diskless()) replicas.resize(1);
   }
   if (!request_.servers.empty()) buckets = reassign(std::move(buckets), request_.servers, load_);
-  nodes_[subject.assignment_node()] = partition
-                                          ? model::PartitionAssignment{table.table_id, buckets}.to_json()
-                                          : model::TableAssignment{buckets}.to_json();
+  set_assignment(nodes_, subject, table.table_id, buckets);
   const int32_t epoch = coordinator_epoch_of(nodes_);
   for (const auto& [id, replicas] : buckets) {
     BucketQuery query{
@@ -315,6 +307,19 @@ Task<Result<std::vector<RestoredTable>>> TableRestore::run() {
 }
 
 }  // namespace
+
+Result<model::BucketAssignments> assignment_in(const Nodes& nodes, Subject subject) {
+  const std::string_view text = data_of(nodes, subject.assignment_node());
+  if (text.empty()) return model::BucketAssignments();
+  if (subject.is_partition) return STROM_TRY(model::PartitionAssignment::parse_json(text)).buckets;
+  return STROM_TRY(model::TableAssignment::parse_json(text)).buckets;
+}
+
+void set_assignment(Nodes& nodes, Subject subject, model::TableId table, model::BucketAssignments buckets) {
+  nodes[subject.assignment_node()] = subject.is_partition
+                                         ? model::PartitionAssignment{table, std::move(buckets)}.to_json()
+                                         : model::TableAssignment{std::move(buckets)}.to_json();
+}
 
 model::BucketAssignments reassign(model::BucketAssignments buckets, const std::vector<ServerId>& servers,
                                   std::map<ServerId, int64_t>& load) {

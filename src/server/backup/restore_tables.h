@@ -2,6 +2,7 @@
 #pragma once
 
 #include "model/assignment.h"
+#include "server/backup/descriptor_files.h"
 #include "server/backup/restore.h"
 #include "server/backup/restore_wal.h"
 
@@ -14,6 +15,10 @@ inline constexpr int32_t kEpochMargin = 10'000;
 inline bool has_restore_between(int32_t earlier, int32_t later) {
   return later - earlier >= kEpochMargin / 2;
 }
+
+// These read and write the assignment of a table or partition. Without that node, it has no buckets.
+Result<model::BucketAssignments> assignment_in(const Nodes& nodes, Subject subject);
+void set_assignment(Nodes& nodes, Subject subject, model::TableId table, model::BucketAssignments buckets);
 
 // Returns the replicas of each bucket on `servers`. Replicas that are there already stay, and each of the
 // others moves to the least loaded server that has none, if there is one. `load` counts replicas by server.

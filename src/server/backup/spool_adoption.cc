@@ -1,6 +1,9 @@
 #include "server/backup/spool_adoption.h"
 
+#include "base/contains.h"
 #include "base/logging.h"
+#include "base/strings.h"
+#include "coordinator/restore_election.h"
 #include "model/node_paths.h"
 #include "model/server_registration.h"
 #include "server/backup/restore_tables.h"
@@ -16,6 +19,38 @@ namespace {
 
 // An attempt fails when another server or a coordinator has changed the metadata first.
 constexpr int kAdoptionAttempts = 100;
+
+// Keeps the buckets of `next`. One that has moved returns to the spool's replicas, unless it has elected a
+// leader. The other replicas become strays, which set their rows aside.
+Status adopt_moves(Subject subject, model::TableId table, Nodes& restored, Nodes& next) {
+  model::BucketAssignments buckets = STROM_TRY(assignment_in(next, subject));
+  model::BucketAssignments spooled = STROM_TRY(assignment_in(restored, subject));
+  const auto partition = subject.is_partition ? std::optional(model::PartitionId(subject.id)) : std::nullopt;
+  for (auto& [id, replicas] : buckets) {
+    const std::string node = node_paths::leader_and_isr({table, partition, id});
+    if (spooled.contains(id) && spooled[id] != replicas) {
+      auto state = STROM_TRY(model::LeaderAndIsr::parse_json(data_of(next, node)));
+      const auto other = STROM_TRY(model::LeaderAndIsr::parse_json(data_of(restored, node)));
+      // Each repetition of the restore has added the margin again.
+      const int32_t ahead =
+          (other.bucket_epoch.value - state.bucket_epoch.value % kEpochMargin) % kEpochMargin;
+      if (coordinator::awaits_restore_election(state) && ahead > 0 && ahead < kEpochMargin / 2) {
+        std::swap(replicas, spooled[id]);
+        state.unclean = other.unclean;
+        state.bucket_epoch = model::BucketEpoch(state.bucket_epoch.value + ahead);
+      }
+      std::erase_if(state.strays,
+                    [&](auto one) { return contains(replicas, one) || contains(spooled[id], one); });
+      std::ranges::copy_if(spooled[id], std::back_inserter(state.strays),
+                           [&](auto one) { return !contains(replicas, one); });
+      next[node] = state.to_json();
+    }
+    erase_subtree(restored, node_paths::bucket({table, partition, id}));
+  }
+  buckets.merge(spooled);  // A topic may have gained buckets.
+  if (!buckets.empty()) set_assignment(next, subject, table, std::move(buckets));
+  return {};
+}
 
 // One attempt. Each descriptor is one transaction, which also fences the active coordinator.
 class Adoption {
@@ -67,13 +102,15 @@ Status Adoption::check_no_local_log(Subject subject, const std::string& name) co
 Result<bool> Adoption::is_wanted(Subject subject, const std::string& name, const Nodes& file) const {
   const auto known = names_.find(subject);
   if (known != names_.end() && known->second == name) {
-    if (subject.is_partition) return false;
+    const bool has_moved =
+        data_of(file, subject.assignment_node()) != data_of(nodes_, subject.assignment_node());
+    if (subject.is_partition) return has_moved;
     const auto spooled = STROM_TRY(model::TableRegistration::parse_json(data_of(file, name)));
     const auto stored = STROM_TRY(model::TableRegistration::parse_json(data_of(nodes_, name)));
     const model::TablePath path = *node_paths::parse_table(name);
     if (spooled.created == stored.created) {
-      return std::pair(spooled.modified, newest_schema(file, path)) >
-             std::pair(stored.modified, newest_schema(nodes_, path));
+      return has_moved || std::pair(spooled.modified, newest_schema(file, path)) >
+                              std::pair(stored.modified, newest_schema(nodes_, path));
     }
   }
   if (known == names_.end()) {
@@ -104,7 +141,12 @@ Task<Result<Nodes>> Adoption::restored_nodes(Subject subject, std::string name, 
   if (const auto omitted = file.extract(std::string(kOmittedNode)); omitted && !names_.contains(subject))
     log_warn("backup", "adopted table lacks its secret properties node={} keys={}", name, omitted.mapped());
   file[std::string(node_paths::kCoordinatorEpoch)] = as_text(epoch_.data);
-  const RestoreRequest request{};
+  RestoreRequest request{};
+  for (const std::string_view id : split(data_of(nodes_, node_paths::kRestore), ',')) {
+    // A move must not bring back a server that `--servers` has left out.
+    if (const auto server = parse_decimal(id); server && names_.contains(subject))
+      request.servers.emplace_back(static_cast<int32_t>(*server));
+  }
   const WalSurvey wal{};
   Findings findings;
   STROM_CO_TRY(
@@ -116,19 +158,14 @@ Status Adoption::add(Subject subject, const std::string& name, Nodes restored, N
   if (!names_.contains(subject)) {
     erase_subtree(next, name);
     set_counter(next, subject.counter_node(), subject.id + 1);
+  } else if (subject.is_partition) {
+    const auto stored = STROM_TRY(model::PartitionRegistration::parse_json(data_of(next, name)));
+    STROM_TRY(adopt_moves(subject, stored.table_id, restored, next));
   } else {
     const auto stored = STROM_TRY(model::TableRegistration::parse_json(data_of(next, name)));
     const auto spooled = STROM_TRY(model::TableRegistration::parse_json(data_of(restored, name)));
     next[name] = STROM_TRY(merge_registrations(stored, spooled)).to_json();
-    if (!stored.is_partitioned()) {  // A topic may have gained buckets.
-      const std::string node = subject.assignment_node();
-      auto assignment = STROM_TRY(model::TableAssignment::parse_json(data_of(next, node)));
-      for (const auto& [id, replicas] : assignment.buckets)
-        erase_subtree(restored, node_paths::bucket({stored.table_id, std::nullopt, id}));
-      assignment.buckets.merge(
-          STROM_TRY(model::TableAssignment::parse_json(data_of(restored, node))).buckets);
-      next[node] = assignment.to_json();
-    }
+    STROM_TRY(adopt_moves(subject, stored.table_id, restored, next));
   }
   next.merge(restored);
   return restore_features(next, cluster_of(next));
@@ -163,6 +200,7 @@ Task<Result<bool>> Adoption::run(const Spool& spool) {
     Nodes restored = STROM_CO_TRY(co_await restored_nodes(subject, name, file));
     Nodes next = nodes_;
     STROM_CO_TRY(add(subject, name, std::move(restored), next));
+    if (next == nodes_) continue;
     if (!STROM_CO_TRY(co_await commit(std::move(next)))) co_return false;
     log_warn("backup", "adopted a table or partition that the restore lacked node={} id={}", name,
              subject.id);

@@ -1,5 +1,5 @@
 // A restore sees only the disks of its own machine. So a tablet server that starts after one adds the tables,
-// partitions and schemas of its spool to the metadata, and the coordinator then loads its state again.
+// partitions, schemas and replicas of its spool to the metadata, and the coordinator loads its state again.
 // Lives on: the home shard. Format: docs/formats/backup.md.
 #pragma once
 
