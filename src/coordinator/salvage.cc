@@ -81,6 +81,20 @@ ServerId elect_after_power_loss(const BucketState& bucket, ReplicaLogs logs) {
   return best_log(bucket, bucket.replicas, logs, Elector::kCoordinator);
 }
 
+// An empty mount point looks like a lost disk. The log that is left may then be an old copy, so it leads only
+// if it reaches the remote log, and at most half of the former ISR is blank. Returns the servers to wait for.
+std::vector<ServerId> suspected_mounts(const BucketState& bucket, const ReplicaLogs& logs,
+                                       model::Offset best) {
+  std::vector<ServerId> blank = bucket.leadership.unclean;
+  std::erase_if(blank, [&](ServerId server) {
+    return !logs.contains(server) || logs.at(server).offset > model::Offset(0) ||
+           logs.at(server).epoch != LeaderEpoch(-1);
+  });
+  const bool is_doubtful = 2 * blank.size() > bucket.leadership.unclean.size() ||
+                           (bucket.remote_log && bucket.remote_log->end > best);
+  return is_doubtful && best > model::Offset(0) ? blank : std::vector<ServerId>();
+}
+
 }  // namespace
 
 Task<void> Salvage::run() {
@@ -127,6 +141,10 @@ Task<Result<size_t>> Salvage::elect_without(std::vector<ServerId> given_up) {
     if (leader == model::kNoServer && !is_restored) continue;
     const auto may_have_more = [&](ServerId server) {
       const LeaderAndIsr& now = bucket.leadership;
+      if (logs.contains(server)) {
+        return is_restored && leader != model::kNoServer && !origins_.contains(name.table) &&
+               contains(suspected_mounts(bucket, logs, logs.at(leader).offset), server);
+      }
       if (state.is_usable(server, name)) return true;
       if (is_restored) return !may_skip_offline(name.table, now, logs);
       // A crash verdict must not hasten an unclean election: the server may restart with the longest log.
@@ -136,9 +154,7 @@ Task<Result<size_t>> Salvage::elect_without(std::vector<ServerId> given_up) {
       return record.epoch >= now.loss_epoch && record.offset > logs.at(leader).offset;
     };
     std::vector<ServerId> awaited = bucket.replicas;
-    std::erase_if(awaited, [&](ServerId server) {
-      return logs.contains(server) || contains(given_up, server) || !may_have_more(server);
-    });
+    std::erase_if(awaited, [&](ServerId one) { return contains(given_up, one) || !may_have_more(one); });
     if (leader == model::kNoServer || !awaited.empty()) {
       waits_[name] = std::move(awaited);
       continue;

@@ -97,9 +97,9 @@ Task<Status> LogOpener::verify() {
     if (!directories_.missing().empty()) STROM_CO_TRY(place());
     verify_missing();
   } else if (const Status opened = co_await open_log(); opened.ok()) {
-    STROM_CO_TRY(co_await set_aside_if_forked());
-    end_ = log_->end_offset();
     loss_ = request_.damage;
+    STROM_CO_TRY(co_await check_restored_log());
+    end_ = log_->end_offset();
     if (!loss_) loss_ = STROM_CO_TRY(co_await shortfall());
   } else {
     if (!log::is_corrupt_log(opened.error())) co_return opened;
@@ -155,8 +155,11 @@ Task<Result<std::optional<std::string>>> LogOpener::shortfall() const {
   if (Loss lack = find_shortfall(record, log_->segments(), expired_before(*request_.table, now())))
     co_return lack;
   // Without a sealed record, rows may have been acknowledged past the recorded end. With other replicas, the
-  // copy may hold rows that a later leader replaced.
-  if (!record.stale || (record.sealed && order_.replicas.size() == 1)) co_return Loss();
+  // copy may hold rows that a later leader replaced. So may a longer one, unless the recorded log was empty.
+  const bool is_same = log_->end_offset() == record.committed || record.start == record.committed;
+  if (!record.stale || (record.sealed && order_.replicas.size() == 1 && is_same)) co_return Loss();
+  // The other directory may have been an empty mount point, on which the replica has not served.
+  if (awaits_restore_election() && record.served_in == model::LeaderEpoch(-1)) co_return Loss();
   co_return Loss(fmt::format("the data directory {} is an older copy of the one that this server last used",
                              log_->directory().path()));
 }

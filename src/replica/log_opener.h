@@ -70,7 +70,9 @@ class LogOpener {
   async::Task<Result<bool>> continue_at_snapshot(model::Offset least);
   async::Task<Status> replace_with_empty_log(std::string reason = "");  // The default is the loss.
   std::string staging_directory(const std::string& root) const;
-  async::Task<Status> set_aside_if_forked();  // log_opener_fork.cc
+  // log_opener_fork.cc
+  bool awaits_restore_election() const;
+  async::Task<Status> check_restored_log();
   // log_opener_lake.cc
   async::Task<Status> skip_to(LakeEnd lake, std::shared_ptr<kv::Table> table, async::StopSource& stop);
   async::Task<Status> continue_at_remote_end();

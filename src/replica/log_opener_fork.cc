@@ -112,15 +112,25 @@ Task<Result<std::optional<model::Timestamp>>> commit_time_before(log::Log& log, 
   co_return std::optional(STROM_CO_TRY(format::LogBatchHeader::parse(read.records.view())).commit_timestamp);
 }
 
-// Remote storage takes precedence, because the next restore, the lake and the KV snapshots have its rows.
-Task<Status> LogOpener::set_aside_if_forked() {
+bool LogOpener::awaits_restore_election() const {
   const model::LeaderAndIsr& state = order_.state;
+  return state.leader == model::kNoServer && state.isr.empty() && state.loss_epoch == state.leader_epoch;
+}
+
+// Remote storage takes precedence, because the next restore, the lake and the KV snapshots have its rows.
+Task<Status> LogOpener::check_restored_log() {
   // A restore discards the inventory, so a log without a record has not been compared, whoever leads by now.
   const bool is_restored =
-      (state.leader == model::kNoServer && state.isr.empty() && state.loss_epoch == state.leader_epoch) ||
-      (!request_.record && state.loss_epoch >= model::LeaderEpoch(0) && !order_.diskless);
+      awaits_restore_election() ||
+      (!request_.record && order_.state.loss_epoch >= model::LeaderEpoch(0) && !order_.diskless);
   if (!is_restored || request_.remote_logs == nullptr || log_->start_offset() == log_->end_offset())
     co_return Status();
+  // Nor does a record reveal a missing segment. A read of its last offset does, before the logs are ranked.
+  for (const log::SegmentInfo& segment : log_->segments()) {
+    if (segment.active || order_.replicas.size() == 1 || loss_) break;
+    const auto read = co_await commit_time_before(*log_, segment.end_offset);
+    if (!read.ok() && log_->damaged_segments() > 0) loss_ = read.error().message;
+  }
   Result<bool> differs = false;
   {
     remote::TieredLog tiers(states_.loop, request_.remote_logs, order_.path, *log_);
@@ -139,6 +149,7 @@ Task<Status> LogOpener::set_aside_if_forked() {
   log_error("replica",
             "local log has other rows than remote storage, moving it aside bucket={} table={} end={} to={}",
             order_.bucket, order_.path, log_->end_offset(), log_->directory().aside().day());
+  loss_.reset();
   co_return co_await replace_with_empty_log(
       "another copy of the cluster has stored other rows at its offsets");
 }

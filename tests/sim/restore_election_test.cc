@@ -73,7 +73,9 @@ class LateServers : public DisklessCluster {
   }
 
   void replace_disk(int32_t id) {
-    replace_files(server(id), kDataDir, world.chance(0.7) ? old_disks_[id] : FileCopies());
+    const bool is_old = world.chance(0.7);
+    replace_files(server(id), kDataDir, is_old ? old_disks_[id] : FileCopies());
+    if (!is_old) emptied_.emplace_back(id);
   }
 
   void restore() {
@@ -93,16 +95,20 @@ class LateServers : public DisklessCluster {
       EXPECT_TRUE(!is_restored || leader(bucket_) < 0) << "a replica has not reported";
       server((first + i) % 3).start().value();
     }
-    for (const int32_t id : given_up) {
+    if (is_restored && !emptied_.empty()) {
+      // The election may take the empty disks for failed mounts. Giving them up loses no row.
+      for (const int32_t id : given_up) emptied_.emplace_back(id);
+      wait_for("a leader", [&] {
+        if (health().contains("--without")) (void)elect_without(emptied_);
+        return leader(bucket_) >= 0;
+      });
+    } else if (!given_up.empty()) {
+      const int32_t id = *given_up.begin();
       wait_for("the remedy",
                [&] { return health().contains(fmt::format("--without {} --accept-loss", id)); });
-      const server::Services& services = servers.coordinator().server().services();
-      const auto elect = [id](server::Home& home) {
-        return home.salvage->elect_without({model::ServerId(id)});
-      };
-      EXPECT_EQ(sim::run(world, services.loop(), services.home(elect)).value(), 1U);
-      server(id).start().value();
+      EXPECT_EQ(elect_without({model::ServerId(id)}).value(), 1U);
     }
+    for (const int32_t id : given_up) server(id).start().value();
     await_replicas();
     is_keyed_ ? check_keys(survived) : inspector.read_all(Loss::kNothing);
     replicas.read();
@@ -123,6 +129,14 @@ class LateServers : public DisklessCluster {
   template <class T>
   T call(async::Task<T> task) {
     return sim::run(world, inspector.client().loop(), std::move(task));
+  }
+
+  Result<size_t> elect_without(std::vector<model::ServerId> ids) {
+    const server::Services& services = servers.coordinator().server().services();
+    const auto elect = [ids = std::move(ids)](server::Home& home) {
+      return home.salvage->elect_without(ids);
+    };
+    return sim::run(world, services.loop(), services.home(elect));
   }
 
   // The inspector does not watch it, because a snapshot that outlives all logs leaves a gap in the changelog.
@@ -209,6 +223,7 @@ class LateServers : public DisklessCluster {
   int64_t last_value_ = 1;
   std::map<model::Offset, Put> acked_;  // The key is the changelog's end after the put.
   std::map<int32_t, FileCopies> old_disks_;
+  std::vector<model::ServerId> emptied_;
 };
 
 void restore_late_servers(bool is_keyed) {
