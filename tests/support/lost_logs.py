@@ -1,5 +1,6 @@
 """Helpers for tests that remove, roll back or corrupt the files of a log."""
 
+import json
 import pathlib
 import re
 import shlex
@@ -7,7 +8,8 @@ import shutil
 
 from cli import run, scan, strom, write
 from harness import poll
-from status_api import health_status
+from restoring import by_key
+from status_api import health_status, set_aside_notices
 
 SMALL_SEGMENTS = {"log.segment.file-size": "2kb"}
 KEYED = ("--primary-key", "k")
@@ -76,3 +78,14 @@ def refusal(target, table="t"):
 def run_remedy(target, message):
     """Runs the command that an error message recommends, and returns its output."""
     return strom(target, *shlex.split(re.search(r"`strom (cluster elect [^`]*)`", message).group(1)))
+
+
+def kept_rows(target, data, pattern):
+    """Returns the rows of the matching paths in orphaned.logs, with the command that `strom doctor` prints."""
+    poll(lambda: str(data / "orphaned.logs") in set_aside_notices(target), "health reports no rows that were set aside")
+    command = re.search("`strom (dump .*?) PATH`", " ".join(run(target, "doctor").stdout.split()))[1].split()
+    found = []
+    for path in data.glob(f"orphaned.logs/**/{pattern}"):
+        report = json.loads(strom(target, *command, path, "--output", "json"))
+        found += [record["row"] for part in report.get("batches", [report]) for record in part["rows"]]
+    return by_key(found)

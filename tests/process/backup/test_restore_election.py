@@ -1,5 +1,6 @@
 """No timeout, outdated ISR or second process decides which log leads, and a fenced server acknowledges nothing."""
 
+import contextlib
 import json
 import re
 import shlex
@@ -10,6 +11,7 @@ import pytest
 from cli import failure, run, strom, write
 from copy_restores import config_of
 from harness import expect, find, poll
+from lost_logs import kept_rows, refusal, run_remedy
 from restoring import COLUMNS, keys, refused_write, restore, rows, storage, unmounted
 from role_deployment import deployed
 from status_api import issues, status
@@ -110,6 +112,123 @@ def test_an_old_disk_waits_for_late_servers_and_failed_mounts(cluster, tmp_path)
     check(cluster, 300)
 
 
+@contextlib.contextmanager
+def failed_mounts(cluster, *numbers):
+    """These servers run on empty directories in the block, and have their disks again afterwards."""
+    disks = {number: data_of(cluster, number).rename(cluster.directory / f"disk-{number}") for number in numbers}
+    cluster.start(*numbers)
+    yield
+    for number, disk in disks.items():
+        cluster.tablets[number].stop()
+        shutil.rmtree(data_of(cluster, number))
+        disk.rename(data_of(cluster, number))
+
+
+@pytest.mark.parametrize("is_lost", [False, True])
+def test_an_old_disk_waits_for_empty_mount_points(cluster, tmp_path, is_lost):
+    restore_with_old_disk(cluster, tmp_path)
+    with failed_mounts(cluster, 1, 2):
+        poll(lambda: all(len(find(data_of(cluster, one), "fluss/*/log-0/*.log")) == 2 for one in (1, 2)), "a log is not open")
+        # Server 9 has no replica, so this only completes a round of the election.
+        expect(failure(cluster, "cluster", "elect", "--without", "9", "--accept-loss"), "still wait")
+        remedy = await_remedy(cluster, "2 buckets", "tablet servers 1, 2,")
+        if is_lost:
+            strom(cluster, *remedy)
+            check(cluster, 100)
+            return
+    cluster.start(1, 2)
+    check(cluster, 300)
+
+
+@pytest.mark.parametrize("is_written", [False, True])
+def test_a_disk_that_returns_hides_no_row_that_was_written_to_its_mount_point(make_server, tmp_path, is_written):
+    server = make_server(storage(tmp_path, backup=False)).start()
+    strom(server, "table", "create", "t", *COLUMNS, "--buckets", 1)
+    write(server, "append", "t", rows(0, 10))
+    server.stop()
+    data = server.directory / "data"
+    disk = data.rename(tmp_path / "disk")
+    restore(server)
+    assert keys(server.start(), "t") == []
+    if is_written:
+        write(server, "append", "t", rows(100, 101))
+    server.stop()
+    shutil.rmtree(disk / "metadata.store")
+    (data / "metadata.store").rename(disk / "metadata.store")
+    shutil.rmtree(data)
+    disk.rename(data)
+    server.start()
+    if is_written:
+        run_remedy(server, refusal(server))
+    assert keys(server, "t") == list(range(10))
+
+
+def move_in_an_outage(cluster, directory):
+    """Each bucket moves from server 0 to server 1, which then takes rows that no descriptor accounts for."""
+    start_with_tables(cluster, 1)
+    strom(cluster, "table", "create", "daily", *COLUMNS, "--buckets", 1, "--partition-by", "v")
+    write(cluster, "append", "daily", [{"k": 0, "v": "a"}])
+    cluster.start(1)
+    with unmounted(directory / "remote"):
+        strom(cluster, "cluster", "tag", 0, "permanent-offline")
+        strom(cluster, "cluster", "rebalance", "start", "--follow")
+        poll(lambda: not find(data_of(cluster, 0), "fluss/**/log-0"), "the old replicas stay")
+        write(cluster, "append", "append", rows(100, 300))
+        write(cluster, "append", "daily", [{"k": 1, "v": "a"}])
+        cluster.kill()
+    cluster.start_store()
+
+
+@pytest.mark.parametrize("restores", [[()], [(), ("--servers", "0,1")]])
+def test_a_replica_that_was_added_during_an_outage_leads(cluster, tmp_path, restores):
+    move_in_an_outage(cluster, tmp_path)
+    for flags in restores:
+        restore(cluster.coordinator, *flags)
+    cluster.start(0)
+    cluster.start(1)
+    assert [keys(cluster, table) for table in ("append", "upsert", "daily")] == [list(range(end)) for end in (300, 100, 2)]
+    assert [bucket["replicas"] for bucket in status(cluster.port, "Bucket")["buckets"]] == [[1]] * 3
+
+
+def test_an_added_replica_that_misses_the_election_sets_its_rows_aside(cluster, tmp_path):
+    move_in_an_outage(cluster, tmp_path)
+    shutil.rmtree(data_of(cluster, 0))
+    restore(cluster.coordinator)
+    cluster.start(0)
+    poll(lambda: has_leaders(cluster), "the empty disk does not lead")
+    cluster.start(1)
+    poll(lambda: not find(data_of(cluster, 1), "fluss/**/log-0"), "the logs stay")
+    assert kept_rows(cluster, data_of(cluster, 1), "append-*/log-0/*.log") == rows(0, 300)
+
+
+def test_an_outage_brings_back_no_server_that_the_restore_leaves_out(cluster, tmp_path):
+    move_in_an_outage(cluster, tmp_path)
+    restore(cluster.coordinator, "--servers", "0")
+    cluster.start(0)
+    fill(cluster, 500, 501)
+    assert [bucket["replicas"] for bucket in status(cluster.port, "Bucket")["buckets"]] == [[0]] * 3
+
+
+def test_a_log_without_a_middle_segment_is_not_elected(cluster):
+    cluster.configure({"log.segment.file-size": "8kb", "remote.log.task-interval-duration": "0s", "strom.scrub.interval": "0s"})
+    cluster.start(0, 1)
+    strom(cluster, "table", "create", "t", *COLUMNS, "--buckets", 1, "--set", "table.replication.factor=2",
+          "--set", "table.log.format=indexed")
+    for first in range(0, 1000, 200):
+        write(cluster, "append", "t", rows(first, first + 200))
+    preferred = status(cluster.port, "Bucket")["buckets"][0]["replicas"][0]
+    cluster.coordinator.kill()
+    cluster.tablets[preferred].stop()
+    segments = sorted(find(data_of(cluster, preferred), "fluss/t-*/log-0/*.log"))
+    assert len(segments) >= 3
+    segments[len(segments) // 2].unlink()
+    lose_metadata(cluster)
+    cluster.start(0, 1)
+    poll(lambda: has_leaders(cluster), "no leader is elected")
+    assert status(cluster.port, "Bucket")["buckets"][0]["leader"] == 1 - preferred
+    assert keys(cluster, "t") == list(range(1000))
+
+
 def test_the_printed_command_gives_up_a_server(cluster, tmp_path):
     restore_with_old_disk(cluster, tmp_path)
     expect(run(cluster, "cluster", "elect", "--without", "1,2").stderr, "--accept-loss")
@@ -153,7 +272,6 @@ def test_accepting_a_loss_prefers_a_shorter_log_with_more_intact_rows(cluster, r
     segments[len(segments) // 2].unlink()
     if restored:
         lose_metadata(cluster)
-    # A restore discards the inventory, so only the scrub finds the gap. The election waits for server 1 meanwhile.
     cluster.start(0)
     poll(lambda: "the log is incomplete" in cluster.tablets[0].text(), "the gap is not noticed", 90)
     cluster.start(1)

@@ -10,8 +10,8 @@ import pytest
 import lake
 from cli import run, strom, write
 from harness import poll
-from lost_logs import KEYED, data_of, flip_bit, log_of, refusal, run_remedy
-from restoring import COLUMNS, ON_DEMAND, by_key, keys, restore, rows, storage, wait_until_green
+from lost_logs import KEYED, data_of, flip_bit, kept_rows, log_of, refusal, run_remedy
+from restoring import COLUMNS, ON_DEMAND, keys, restore, rows, storage, wait_until_green
 from role_deployment import deployed
 from short_writers import set_clock
 from status_api import health_status, set_aside_notices, status
@@ -21,17 +21,6 @@ DISKLESS = ("--set", "table.storage=object")
 
 def create(target, *flags, table="t"):
     strom(target, "table", "create", table, *COLUMNS, "--buckets", 1, *flags)
-
-
-def kept_rows(target, data, pattern):
-    """Returns the rows of the matching paths in orphaned.logs, with the command that `strom doctor` prints."""
-    poll(lambda: str(data / "orphaned.logs") in set_aside_notices(target), "health reports no rows that were set aside")
-    command = re.search("`strom (dump .*?) PATH`", " ".join(run(target, "doctor").stdout.split()))[1].split()
-    found = []
-    for path in data.glob(f"orphaned.logs/**/{pattern}"):
-        report = json.loads(strom(target, *command, path, "--output", "json"))
-        found += [record["row"] for part in report.get("batches", [report]) for record in part["rows"]]
-    return by_key(found)
 
 
 @contextlib.contextmanager
@@ -88,6 +77,38 @@ def test_a_replica_that_returns_after_an_accepted_loss_keeps_the_lost_rows(tmp_p
         assert health_status(cluster) == "green"
         shutil.rmtree(*data.glob("orphaned.logs/*"))
         poll(lambda: not set_aside_notices(cluster), "the notice stays")
+
+
+def test_a_replica_that_returns_after_a_power_loss_of_the_isr_keeps_the_last_rows(tmp_path):
+    """Server 1 crashes before it records them, and server 0 then loses them with its power, and leads again."""
+    kinds = {"append": (), "upsert": KEYED}
+    with deployed(tmp_path) as cluster:
+        cluster.configure(storage(tmp_path, backup=False) | {"log.replica.high-watermark.checkpoint-interval": "1h"})
+        cluster.start(0, 1)
+        synced, kept = (cluster.tablets[number].directory / "data" for number in (0, 1))
+        for table, flags in kinds.items():
+            create(cluster, *flags, "--set", "table.replication.factor=2", table=table)
+            write(cluster, table, table, rows(0, 10))
+        shutil.copytree(synced / "fluss", tmp_path / "synced", ignore=shutil.ignore_patterns("kv-*"))
+        for table in kinds:
+            write(cluster, table, table, rows(10, 20))
+        cluster.tablets[1].kill()
+        poll(lambda: cluster.live_servers() == {0}, "the server stays registered")
+        for table in kinds:
+            write(cluster, table, table, rows(20, 21))
+        cluster.tablets[0].kill()
+        shutil.rmtree(synced / "fluss")
+        (tmp_path / "synced").rename(synced / "fluss")
+        life = synced / ".strom_incarnation"
+        life.write_text(json.dumps(json.loads(life.read_text()) | {"boot_id": "another boot"}))
+        cluster.start(0)
+        for table in kinds:
+            write(cluster, table, table, rows(500, 505))
+        cluster.start(1)
+        wait_until_green(cluster)
+        for table in kinds:
+            assert keys(cluster, table) == [*range(10), *range(500, 505)]
+            assert kept_rows(cluster, kept, f"{table}-*/log-0/*.log") == rows(10, 20)
 
 
 @pytest.mark.parametrize("lost", ["directory", "end"])
@@ -195,6 +216,21 @@ def test_a_restored_log_is_compared_with_the_only_copy_in_remote_storage(make_se
     if copy in ("snapshot", "segment"):
         assert keys(server, "t") == [20, 30]
     assert kept_rows(server, data_of(server), "*.log") == rows(10, 12)
+
+
+def test_a_restore_warns_of_another_copy_whose_rows_it_cannot_compare(make_server, tmp_path):
+    """Both copies take a write, and neither uploads it. The older one has lost its metadata too."""
+    old, new = (make_server(storage(tmp_path, backup=False)) for _ in range(2))
+    create(old.start())
+    write(old, "append", "t", rows(10, 11))
+    old.kill()
+    assert "older copy" not in restore(new)["stderr"]
+    write(new.start(), "append", "t", rows(20, 21))
+    new.kill()
+    shutil.rmtree(data_of(old) / "metadata.store")
+    assert "are not compared; to keep them, start its disks" in restore(old)["stderr"]
+    restore(new)
+    assert keys(new.start(), "t") == [20]
 
 
 def test_no_write_is_acknowledged_before_a_discarded_snapshot_is_marked(make_server, tmp_path):
