@@ -187,7 +187,7 @@ Task<Status> Server::start(Backends backends) {
   facts_.tls = tls_.get();
   const bool exports_health = backends.exports_health;
   STROM_CO_TRY(co_await open_storage(std::move(backends)));
-  STROM_CO_TRY(listen());
+  if (tablet_ == nullptr) STROM_CO_TRY(listen());
   make_shards();
   shards_[0]->scope.spawn(tls_->watch(runtime_, shards_[0]->scope));
   shards_[0]->scope.spawn(
@@ -242,6 +242,9 @@ Task<Status> Server::open_storage(Backends backends) {
     if (!backends.checks_transaction_numbers) tablet_->ignore_transaction_numbers();
     STROM_CO_TRY(co_await tablet_->open_directories(facts_.server, handles.files));
     facts_.life = tablet_->life();
+    // A clone of the disks that fails here has not stamped the real server's log inventory.
+    STROM_CO_TRY(co_await tablet_->claim_id(*metastore_, facts_.server));
+    STROM_CO_TRY(listen());
     STROM_CO_TRY(
         co_await backup::adopt_spool(storage, tablet_->directories(), *metastore_, identity_.cluster_id()));
     STROM_CO_TRY(co_await tablet_->open_stores(*metastore_, std::move(backends.make_stores)));
@@ -430,7 +433,7 @@ Task<Status> Server::start_roles() {
   // Orders of a coordinator elsewhere come through the door; alone, it opens when the replicas have their
   // roles.
   if (!roles_.both()) accept();
-  if (tablet_ != nullptr) STROM_CO_TRY(co_await tablet_->enter_cluster(*metastore_, facts_));
+  if (tablet_ != nullptr) STROM_CO_TRY(co_await tablet_->enter_cluster(facts_));
   if (coordinator_ != nullptr) STROM_CO_TRY(co_await coordinator_->start());
   if (tablet_ != nullptr) {
     tablet_->start_work(home, coordinator, dynamic_options_->current());

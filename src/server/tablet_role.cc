@@ -1,5 +1,8 @@
 #include "server/tablet_role.h"
 
+#include <sys/stat.h>
+
+#include "async/boot_id.h"
 #include "base/data_dirs.h"
 #include "base/logging.h"
 #include "metastore/cluster_store.h"
@@ -81,6 +84,22 @@ void TabletRole::directory_failed() {
   if (maintenance_ != nullptr) maintenance_->directory_failed();
 }
 
+Task<Status> TabletRole::claim_id(metastore::Metastore& metastore, model::ServerId server) {
+  model::TabletServerRegistration registration{.life = life()};
+  if (options_.is_set(option::kTabletServerRack)) registration.rack = options_.get(option::kTabletServerRack);
+  // A clone of the disk has another device or inode, or is on another machine.
+  struct stat file = {};
+  ::stat(directories_->all().front()->path().c_str(), &file);
+  std::string place = fmt::format("{}/{}/{}", async::read_boot_id(runtime_.disk()), file.st_dev, file.st_ino);
+  // The previous process may have had a longer timeout. A store also extends sessions when it restarts or
+  // elects a leader, and can be seconds late in ending one, however short it is.
+  const async::Duration patience = 2 * metastore::session_timeout(options_) + std::chrono::minutes(1);
+  membership_ = std::make_unique<Membership>(runtime_, metastore, server, std::move(registration),
+                                             std::move(place), patience, [this] { inventory_->rewrite(); });
+  STROM_CO_TRY(co_await membership_->await_vacancy());
+  co_return Status();
+}
+
 Task<Status> TabletRole::open_stores(metastore::Metastore& metastore, MakeStores make_stores) {
   for (const auto& directory : directories_->all())
     STROM_CO_TRY(co_await set_orphans_aside(*directory, metastore, runtime_.loop(0)));
@@ -153,17 +172,6 @@ void TabletRole::monitor_stalls(std::span<const std::unique_ptr<Shard>> shards, 
   for (const auto& shard : shards) hosts.push_back(shard->host.get());
   stalls_ = std::make_shared<StallMonitor>(*shards.front()->services, place, std::move(hosts));
   place.stalls = stalls_.get();
-}
-
-Task<Status> TabletRole::enter_cluster(metastore::Metastore& metastore, const ServerFacts& facts) {
-  model::TabletServerRegistration registration{.endpoints = facts.endpoints, .life = facts.life};
-  if (options_.is_set(option::kTabletServerRack)) registration.rack = options_.get(option::kTabletServerRack);
-  // The previous process may have had a longer timeout. A store also extends sessions when it restarts or
-  // elects a leader, and can be seconds late in ending one, however short it is.
-  const async::Duration patience = 2 * metastore::session_timeout(options_) + std::chrono::minutes(1);
-  membership_ = std::make_unique<Membership>(runtime_, metastore, facts.server, std::move(registration),
-                                             patience, [this] { inventory_->rewrite(); });
-  co_return co_await membership_->enter();
 }
 
 void TabletRole::start_work(const Services& home, rpc::Channel& coordinator, const Options& options) {

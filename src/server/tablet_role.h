@@ -34,6 +34,8 @@ class TabletRole {
   // Takes the data directories and looks at what is there. `open_files`: how many may be kept open.
   async::Task<Status> open_directories(model::ServerId server, size_t open_files);
   const model::ServerLife& life() const { return directories_->life(); }
+  // Waits until no other process has the server's ID. Nothing may be written under that ID before.
+  async::Task<Status> claim_id(metastore::Metastore& metastore, model::ServerId server);
   // Puts logs of tables that are gone aside, loads the log inventory, and makes the stores of states.
   async::Task<Status> open_stores(metastore::Metastore& metastore, MakeStores make_stores);
   // Plants a fault for the simulation to find. To be called before add_parts().
@@ -52,7 +54,7 @@ class TabletRole {
   void monitor_stalls(std::span<const std::unique_ptr<Shard>> shards, Home& place);
 
   // From here on the coordinator knows the server, and gives it replicas.
-  async::Task<Status> enter_cluster(metastore::Metastore& metastore, const ServerFacts& facts);
+  async::Task<Status> enter_cluster(const ServerFacts& facts) { return membership_->enter(facts.endpoints); }
   // To be called when the session with the metadata store has ended: the server registers again.
   void session_expired() {
     if (membership_ != nullptr) membership_->renew();

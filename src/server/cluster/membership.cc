@@ -1,8 +1,11 @@
 #include "server/cluster/membership.h"
 
+#include <nlohmann/json.hpp>
+
 #include "base/logging.h"
 #include "metastore/follow.h"
 #include "model/features.h"
+#include "model/json.h"
 #include "model/node_paths.h"
 
 namespace strom::server {
@@ -13,8 +16,8 @@ using metastore::Operation;
 namespace {
 
 constexpr async::Duration kTryAgainAfter = std::chrono::seconds(1);
-// An entry of this data directory with other listeners is of a server that has moved, or whose disk was
-// cloned. It gets this long to prove alive.
+// An entry of this data directory at another place is of a server that has rebooted or moved, or whose disk
+// was cloned. It gets this long to prove alive.
 constexpr async::Duration kMovedServerPatience = std::chrono::seconds(2);
 
 model::TabletServerRegistration registration_in(const std::optional<metastore::Node>& entry) {
@@ -25,19 +28,21 @@ model::TabletServerRegistration registration_in(const std::optional<metastore::N
 }  // namespace
 
 Membership::Membership(async::Runtime& runtime, metastore::Metastore& store, model::ServerId server,
-                       model::TabletServerRegistration registration, Patience patience,
+                       model::TabletServerRegistration registration, std::string place, Patience patience,
                        std::function<void()> on_claim)
     : runtime_(runtime),
       store_(store),
       path_(model::node_paths::tablet_server(server)),
       claim_path_(fmt::format("{}/{}", model::node_paths::kServerClaims, server)),
       registration_(std::move(registration)),
+      place_(std::move(place)),
       patience_(patience),
       on_claim_(std::move(on_claim)),
       changed_(runtime.loop(0)),
       scope_(runtime.loop(0)) {}
 
-Task<Status> Membership::enter() {
+Task<Status> Membership::enter(std::vector<model::Endpoint> endpoints) {
+  registration_.endpoints = std::move(endpoints);
   STROM_CO_TRY(co_await take_place());
   scope_.spawn(stay());
   scope_.spawn(metastore::follow(store_, claim_path_, scope_, [this] { return refute_claim(); }));
@@ -88,18 +93,25 @@ Task<Status> Membership::refute_claim() {
 }
 
 // The new entry also refutes the claims of other processes that wait.
-Task<Result<bool>> Membership::replace(std::optional<metastore::Node> entry) {
-  registration_.registered = model::Timestamp(runtime_.clock().wall_ms());
-  const std::string document = model::with_supported_features(registration_.to_json());
-  std::vector writes{Operation::remove_tree(claim_path_)};
-  if (entry) writes.push_back(Operation::remove(path_, entry->version));
-  writes.push_back(Operation::create_ephemeral(path_, Buffer(document.begin(), document.end())));
-  co_return STROM_CO_TRY(co_await store_.commit(std::move(writes))).committed();
+Task<Status> Membership::take_place() {
+  for (bool is_taken = false; !is_taken;) {
+    const auto entry = STROM_CO_TRY(co_await await_vacancy());
+    registration_.registered = model::Timestamp(runtime_.clock().wall_ms());
+    model::Json document = STROM_CO_TRY(model::parse_json_object(
+        model::with_supported_features(registration_.to_json()), ErrorCode::kUnknownServerError));
+    document[model::kOwnMember]["place"] = place_;
+    std::vector writes{Operation::remove_tree(claim_path_)};
+    if (entry) writes.push_back(Operation::remove(path_, entry->version));
+    const std::string text = model::dump_json(document);
+    writes.push_back(Operation::create_ephemeral(path_, Buffer(text.begin(), text.end())));
+    claimed_.reset();  // A commit that fails may have removed the claim too.
+    is_taken = STROM_CO_TRY(co_await store_.commit(std::move(writes))).committed();
+  }
+  co_return Status();
 }
 
-Task<Status> Membership::take_place() {
-  const async::Instant began = scope_.loop().now();
-  for (bool has_claimed = false;;) {
+Task<Result<std::optional<metastore::Node>>> Membership::await_vacancy() {
+  while (true) {
     bool changed = false;
     const auto note_change = [this, &changed] {
       changed = true;
@@ -107,26 +119,24 @@ Task<Status> Membership::take_place() {
     };
     const std::array watches{store_.watch(path_, note_change), store_.watch(claim_path_, note_change)};
     const auto found = STROM_CO_TRY(co_await store_.get(path_));
-    if (has_claimed) displaced_ = !STROM_CO_TRY(co_await store_.get(claim_path_));
+    if (claimed_) displaced_ = !STROM_CO_TRY(co_await store_.get(claim_path_));
     if (displaced_) co_return duplicate(found);
-    const model::TabletServerRegistration other = registration_in(found);
-    const bool is_own_directory = other.life.intact_since != model::kNoIncarnation &&
-                                  other.life.intact_since == registration_.life.intact_since;
+    const bool is_own_directory = registration_in(found).life.intact_since == registration_.life.intact_since;
+    // At the same place, the process that made the entry is gone, or is this one.
+    if (!found || (is_own_directory && as_text(found->data).contains(model::dump_json(place_))))
+      co_return found;
+    const async::Instant began = claimed_.value_or(scope_.loop().now());
     const async::Deadline deadline{began + (is_own_directory ? kMovedServerPatience : patience_),
                                    &scope_.stop_source()};
-    const bool has_waited = has_claimed && deadline.passed(scope_.loop());
-    // With the same directory and listeners, the process that made the entry is gone, or is this one.
-    if (!found || (is_own_directory && (has_waited || other.endpoints == registration_.endpoints))) {
-      if (STROM_CO_TRY(co_await replace(found))) co_return Status();
-      continue;
-    }
+    const bool has_waited = claimed_ && deadline.passed(scope_.loop());
+    if (has_waited && is_own_directory) co_return found;
     if (has_waited || scope_.stopping()) co_return duplicate(found);
-    if (!std::exchange(has_claimed, true)) {
+    if (!claimed_) {
       log_warn("server",
                "server ID is already registered, waiting for that session to expire path={} entry={}", path_,
                as_text(found->data));
       std::vector writes{Operation::put(claim_path_, {})};
-      has_claimed = STROM_CO_TRY(co_await store_.commit(std::move(writes))).committed();
+      if (STROM_CO_TRY(co_await store_.commit(std::move(writes))).committed()) claimed_ = began;
     }
     // A watch is also silent if its connection has died, so the nodes are read again after a timeout.
     auto waited = async::WaitResult::kReady;

@@ -17,12 +17,17 @@ class Membership {
   // How long the entry of another server with the same id may stay: the session of one that died lasts on.
   using Patience = async::Duration;
 
-  // `runtime` and `store` outlive it. `on_claim` is called when another process has asked for the ID.
+  // `runtime` and `store` outlive it. `place` names the machine's boot and the locked data directory, so no
+  // two live processes share it. `on_claim` is called when another process has asked for the ID.
   Membership(async::Runtime& runtime, metastore::Metastore& store, model::ServerId server,
-             model::TabletServerRegistration registration, Patience patience, std::function<void()> on_claim);
+             model::TabletServerRegistration registration, std::string place, Patience patience,
+             std::function<void()> on_claim);
 
-  // Returns when the coordinator can know of this server. kInvalidConfig when another has its id.
-  async::Task<Status> enter();
+  // Returns the entry that this process may replace, if there is one, and leaves it as it is. Fails with
+  // kInvalidConfig if another server has the ID.
+  async::Task<Result<std::optional<metastore::Node>>> await_vacancy();
+  // Returns when the coordinator can know of this server. Fails like await_vacancy().
+  async::Task<Status> enter(std::vector<model::Endpoint> endpoints);
   // To be called when the session has ended.
   void renew();
   // Fails permanently once another live process has taken the ID after the end of a session. Any thread.
@@ -33,7 +38,6 @@ class Membership {
   async::Task<void> stay();
   async::Task<Status> take_place();
   async::Task<Status> refute_claim();
-  async::Task<Result<bool>> replace(std::optional<metastore::Node> entry);
   Error duplicate(const std::optional<metastore::Node>& entry) const;
 
   async::Runtime& runtime_;
@@ -41,8 +45,10 @@ class Membership {
   const std::string path_;
   const std::string claim_path_;
   model::TabletServerRegistration registration_;
+  const std::string place_;
   const Patience patience_;
   std::function<void()> on_claim_;
+  std::optional<async::Instant> claimed_;  // when this process asked for the ID; empty once it has that
   bool lost_ = false;
   std::atomic<bool> displaced_ = false;
   async::WaitList changed_;

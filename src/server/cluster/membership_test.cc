@@ -50,11 +50,17 @@ class MembershipTest : public TogetherTest {
  protected:
   // A start of a server whose data directory is intact since `directory`.
   std::unique_ptr<Membership> start(metastore::Metastore& store, int64_t incarnation, int64_t directory,
-                                    const std::string& host = "host") {
+                                    const std::string& place = "here") {
     const model::TabletServerRegistration registration{
-        .endpoints = {{"FLUSS", host, 9123}}, .life = {Incarnation(incarnation), Incarnation(directory)}};
-    return std::make_unique<Membership>(*runtime_, store, model::ServerId(3), registration, 10s,
+        .life = {Incarnation(incarnation), Incarnation(directory)}};
+    return std::make_unique<Membership>(*runtime_, store, model::ServerId(3), registration, place, 10s,
                                         [this] { ++claims_; });
+  }
+  // All processes advertise the same listeners.
+  static Task<Status> enter(Membership& server) {
+    STROM_CO_TRY(co_await server.await_vacancy());
+    std::vector<model::Endpoint> endpoints{{"FLUSS", "host", 9123}};
+    co_return co_await server.enter(std::move(endpoints));
   }
   int claims_ = 0;
   int64_t registered() {
@@ -69,12 +75,12 @@ class MembershipTest : public TogetherTest {
 TEST_F(MembershipTest, D101TakesThePlaceOfTheProcessBefore) {
   const auto old_session = connect();
   const auto killed = start(*old_session, 100, 50);
-  const auto& first = begin(killed->enter());
+  const auto& first = begin(enter(*killed));
   world_.run_for(1s);
   ASSERT_TRUE(first && first->ok());
   const auto session = connect();
   const auto restarted = start(*session, 200, 50);
-  const auto& second = begin(restarted->enter());
+  const auto& second = begin(enter(*restarted));
   world_.run_for(1s);
   ASSERT_TRUE(second && second->ok());
   EXPECT_EQ(registered(), 200);
@@ -89,12 +95,12 @@ TEST_F(MembershipTest, D101TakesThePlaceOfTheProcessBefore) {
 TEST_F(MembershipTest, ALiveServerRefutesAnEmptyDiskAndAClone) {
   const auto session = connect();
   const auto there = start(*session, 100, 50);
-  begin(there->enter());
+  begin(enter(*there));
   world_.run_for(1s);
   const auto other_session = connect();
   for (const int64_t directory : {150, 50}) {
     const auto duplicate = start(*other_session, 200, directory, "other");
-    const auto& answer = begin(duplicate->enter());
+    const auto& answer = begin(enter(*duplicate));
     world_.run_for(1s);
     EXPECT_TRUE(answer && answer->code() == ErrorCode::kInvalidConfig);
     EXPECT_EQ(registered(), 100);
@@ -105,7 +111,7 @@ TEST_F(MembershipTest, ALiveServerRefutesAnEmptyDiskAndAClone) {
   // It crashes, and restarts on another host.
   scope_.spawn(there->stop());
   const auto moved = start(*other_session, 300, 50, "other");
-  begin(moved->enter());
+  begin(enter(*moved));
   world_.run_for(3s);
   EXPECT_EQ(registered(), 300);
   scope_.spawn(moved->stop());
@@ -117,12 +123,12 @@ TEST_F(MembershipTest, ALiveServerRefutesAnEmptyDiskAndAClone) {
 TEST_F(MembershipTest, LeavesTheEntryOfAnotherServer) {
   const auto session = connect();
   const auto there = start(*session, 100, 50);
-  begin(there->enter());
+  begin(enter(*there));
   world_.run_for(1s);
   scope_.spawn(there->stop());
   const auto other_session = connect();
   const auto refused = start(*other_session, 200, 150);
-  const auto& answer = begin(refused->enter());
+  const auto& answer = begin(enter(*refused));
   world_.run_for(9s);
   EXPECT_FALSE(answer);
   world_.run_for(2s);
@@ -131,7 +137,7 @@ TEST_F(MembershipTest, LeavesTheEntryOfAnotherServer) {
   EXPECT_EQ(registered(), 100);
 
   const auto waits = start(*other_session, 200, 150);
-  const auto& admitted = begin(waits->enter());
+  const auto& admitted = begin(enter(*waits));
   world_.run_for(1s);
   begin(session->close());
   world_.run_for(1s);

@@ -289,17 +289,21 @@ def test_a_second_process_with_a_used_id_exits_and_a_crashed_server_returns(clus
     check(cluster, 100)
 
 
-def test_a_refused_clone_leaves_the_logs_of_the_real_server_valid(cluster):
+@pytest.mark.parametrize("copied", [None, "advertised.listeners", "bind.listeners"])
+def test_a_refused_clone_leaves_the_logs_of_the_real_server_valid(cluster, copied):
     start_with_tables(cluster, 1)
-    clone = cluster.role("tablet", {"tablet-server.id": 0})
+    listeners = {copied: cluster.tablets[0].options["bind.listeners"]} if copied else {}
+    clone = cluster.role("tablet", {"tablet-server.id": 0, **listeners})
     cluster.tablets[0].stop()
     cluster.start(0)
     check(cluster, 100)
     shutil.copytree(data_of(cluster, 0), clone.directory / "data", dirs_exist_ok=True)
-    expect(clone.refusal(), "another tablet server is registered")
+    refusal = clone.refusal()
     cluster.tablets[0].kill()
     cluster.start(0)
     check(cluster, 100)
+    expect(refusal, "another tablet server is registered")
+    assert "already registered" not in cluster.tablets[0].text()
 
 
 def test_a_table_restore_needs_no_third_server(cluster, tmp_path):
