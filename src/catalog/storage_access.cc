@@ -4,6 +4,7 @@
 #include "base/object_stores.h"
 #include "model/store_settings.h"
 #include "s3/s3_file_system.h"
+#include "s3/session_policy.h"
 #include "s3/token.h"
 
 namespace strom::catalog {
@@ -78,12 +79,21 @@ Status sts_status(const fs::FileSystem& files) {
   return store != nullptr ? store->token_status() : Status();
 }
 
+fs::TokenScope empty_lake_scope(std::string principal, const std::string& directory) {
+  return {
+      .principal = std::move(principal),
+      .readable = {s3::denied_keys(directory, ".avro")},  // Iceberg's manifests have the bounds of columns.
+      .listable = {directory + "/metadata", directory + "/schema", directory + "/snapshot"}};
+}
+
 async::Task<Result<model::Properties>> vend_credentials(async::EventLoop& loop, fs::FileSystem& files,
                                                         const TableSite& site, const TableMetadata& table,
                                                         std::string principal) {
   if (!s3::is_s3_uri(site.directory)) co_return model::Properties();
   STROM_CO_TRY(check_confined(site, table));
   fs::TokenScope scope{.principal = std::move(principal), .readable = {}, .listable = {site.directory}};
+  const bool is_empty = !table.sighting.has_snapshots;
+  if (is_empty) scope = empty_lake_scope(scope.principal, site.directory);
   if (!files.can_scope(scope)) {
     co_return Error{ErrorCode::kSecurityToken,
                     "they cannot be restricted to one table: strom.s3.session-policies is false, or the "
@@ -95,7 +105,9 @@ async::Task<Result<model::Properties>> vend_credentials(async::EventLoop& loop, 
   model::Properties properties{{"s3.access-key-id", issued.credentials->access_key},
                                {"s3.secret-access-key", issued.credentials->secret_key},
                                {"s3.session-token", issued.credentials->session_token}};
-  if (token.expires_ms) properties.set("s3.session-token-expires-at-ms", std::to_string(*token.expires_ms));
+  // An engine that keeps the table open must renew those of an empty table before it reads the first rows.
+  if (token.expires_ms)
+    properties.set("s3.session-token-expires-at-ms", std::to_string(is_empty ? 0 : *token.expires_ms));
   co_return properties;
 }
 

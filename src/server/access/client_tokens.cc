@@ -1,9 +1,7 @@
 #include "server/access/client_tokens.h"
 
-#include "async/join.h"
 #include "auth/access_control.h"
 #include "base/object_stores.h"
-#include "coordinator/read_nodes.h"
 #include "s3/s3_file_system.h"
 #include "server/access/owned_lakes.h"
 #include "server/metadata/dynamic_options.h"
@@ -21,7 +19,6 @@ namespace {
 constexpr size_t kMaxScopedGrants = 256;
 // These are the six scopes of scope_of(), and none.
 constexpr int kScopeChoices = 7;
-constexpr async::Duration kDroppedListTimeout = std::chrono::seconds(5);
 
 // From the metadata store, which has a table as soon as it is created.
 Task<Result<ReadableData>> read_granted(metastore::Metastore& store, auth::Grants grants) {
@@ -32,44 +29,6 @@ Task<Result<ReadableData>> read_granted(metastore::Metastore& store, auth::Grant
     if (table.code() != ErrorCode::kTableNotExist) data.tables.push_back(STROM_CO_TRY(std::move(table)));
   }
   co_return data;
-}
-
-// The entries of a database's directory are named TABLE-ID.
-Task<Result<std::vector<std::string>>> without_tables(Home& home, std::string database,
-                                                      std::vector<fs::FileEntry> entries) {
-  const auto read = [&](const fs::FileEntry& entry) {
-    return read_table(home.metastore, {database, entry.name.substr(0, entry.name.rfind('-'))});
-  };
-  std::erase_if(entries, [](const fs::FileEntry& entry) { return !entry.is_directory; });
-  const auto tables = co_await async::for_each(home.loop, entries, coordinator::kNodesAtOnce, read);
-  std::vector<std::string> names;
-  for (size_t i = 0; i < entries.size(); ++i) {
-    if (tables[i].code() == ErrorCode::kTableNotExist ||
-        !entries[i].name.ends_with(fmt::format("-{}", STROM_CO_TRY(tables[i])->table_id)))
-      names.push_back(entries[i].name);
-  }
-  co_return names;
-}
-
-// Returns ReadableData::dropped. The tables are read after the listing, so a new one never counts.
-Task<Result<std::vector<std::string>>> find_dropped(const Services& services, ReadableData data,
-                                                    StorageLayout layout) {
-  std::vector<std::string> dropped;
-  s3::S3FileSystem* store = services.facts().s3;
-  const auto deadline = async::Deadline::after(services.loop(), kDroppedListTimeout);
-  for (const std::string& database : data.databases) {
-    const ReadableData one{.databases = {database}, .dropped = std::vector<std::string>()};
-    for (const std::string& directory : token_scope(one, layout, RemoteLogs::kIncluded).readable) {
-      if (data.everything || store == nullptr || !is_object_uri(directory)) continue;
-      auto entries = STROM_CO_TRY(co_await store->list(services.loop(), directory, deadline));
-      const auto names =
-          STROM_CO_TRY(co_await services.home([database, entries = std::move(entries)](Home& home) {
-            return without_tables(home, database, entries);
-          }));
-      for (const std::string& name : names) dropped.push_back(fmt::format("{}/{}", directory, name));
-    }
-  }
-  co_return dropped;
 }
 
 bool has_too_many(const auth::Grants& grants) {
@@ -97,13 +56,12 @@ Task<Result<fs::TokenScope>> scope_of(const Services& services, rpc::Session ses
   ReadableData data = STROM_CO_TRY(co_await services.home(
       [grants = std::move(grants)](Home& home) { return read_granted(home.metastore, grants); }));
   const OwnedLakes lakes = STROM_CO_TRY(co_await owned_lakes(services, data, layout));
-  const auto dropped = co_await find_dropped(services, data, layout);
   using enum RemoteLogs;
   for (const auto& [logs, itemizes] : {std::pair(kIncluded, true), {kIncluded, false}, {kExcluded, false}}) {
     data.lakes = lakes.granted;
     if (itemizes) std::ranges::copy(lakes.itemized, std::back_inserter(data.lakes));
-    for (const bool lists_dropped : {dropped.ok(), false}) {
-      data.dropped = lists_dropped ? std::optional(*dropped) : std::nullopt;
+    for (const bool lists_dropped : {true, false}) {
+      data.dropped = lists_dropped ? lakes.dropped : std::nullopt;
       fs::TokenScope scope = token_scope(data, layout, logs);
       const bool is_useless = logs == kExcluded && scope.readable.empty() && scope.listable.empty();
       if (data.everything || (!is_useless && facts.remote->can_scope(scope))) co_return scope;

@@ -2,6 +2,7 @@
 
 #include "auth/access_control.h"
 #include "base/object_stores.h"
+#include "catalog/storage_access.h"
 #include "catalog/warehouse.h"
 #include "model/store_settings.h"
 #include "s3/s3_file_system.h"
@@ -42,8 +43,12 @@ async::Task<Result<fs::AccessToken>> LakeTokens::issue(rpc::Session session, mod
       STROM_CO_TRY(co_await services_.home([path](Home& home) { return read_table(home.metastore, path); })));
   const StorageLayout layout = STROM_CO_TRY(co_await storage_layout(services_));
   const OwnedLakes lakes = STROM_CO_TRY(co_await owned_lakes(services_, data, layout));
-  const fs::TokenScope scope{session.principal_name, {}, lakes.granted};
-  const std::optional<model::LakeFormat> format = data.tables.front()->options.lake_format;
+  const model::TableInfo& table = *data.tables.front();
+  fs::TokenScope scope{session.principal_name, {}, lakes.granted};
+  const std::string directory = layout.lake_directory(path, table.properties);
+  if (lakes.granted.empty() && table.options.lake_enabled && !directory.empty())
+    scope = catalog::empty_lake_scope(session.principal_name, directory);
+  const std::optional<model::LakeFormat> format = table.options.lake_format;
   if (!format || scope.listable.empty() || !is_object_uri(scope.listable.front())) {
     co_return make_error(ErrorCode::kSecurityToken,
                          "table {} has no lake directory of its own in an object store", path);

@@ -12,6 +12,7 @@ struct OwnedLakes {
   std::vector<std::string> granted;  // These are the directories of granted tables and databases.
   // These are the tables of granted databases whose directories hold other lake tables too.
   std::vector<std::string> itemized;
+  std::optional<std::vector<std::string>> dropped{std::in_place};  // See ReadableData::dropped.
 };
 
 // The arguments outlive the task.

@@ -1,13 +1,15 @@
 """A token covers only the lake tables that its tables own, whatever has their names. MinIO enforces the policies."""
 
 import contextlib
+import json
 
 import pytest
 
 import wire
 from harness import error_of, poll
+from minio_server import Keys
 from s3_access import readable
-from secured import SECURED, User, start
+from secured import SECURED, User, UserApi, start
 from test_s3_scoped_tokens import AUTHORIZATION, token
 from test_s3_tokens import GET_TOKEN, SECURITY_TOKEN_EXCEPTION, keys_of
 
@@ -102,12 +104,11 @@ def test_a_new_database_does_not_get_the_lakes_of_a_dropped_one(make_server, min
     assert site.reads("bob") == rooms
 
     # These do not fit into one policy.
-    for number in range(6):
-        site.admin.strom("table", "create", f"hr.{'n' * 190}{number}", "--column", "k INT", *ENABLED)
+    others = set().union(*(site.tier(f"hr.{'n' * 190}{number}") for number in range(5)))
     assert (site.reads("bob"), site.reads_for("bob", "hr.rooms")) == (set(), rooms)
     assert User(site.server, "bob").rows("sql", 'SELECT k, v FROM hr."rooms$lake"') == ROWS
     site.admin.strom("table", "purge", "hr.pay")
-    assert site.reads("bob") == rooms
+    assert site.reads("bob") == rooms | others
 
 
 def test_a_lake_table_that_another_cluster_has_filled_is_left_out(make_server, minio):
@@ -124,3 +125,31 @@ def test_a_lake_table_that_another_cluster_has_filled_is_left_out(make_server, m
             site.admin.strom("table", "alter", "hr.pay", *change)
     site.admin.strom("lake", "sync", "hr.pay")
     assert site.reads("alice") == site.parquet() - theirs != set()
+
+
+@pytest.mark.parametrize("lake", ["paimon", "iceberg"])
+def test_a_token_for_an_empty_lake_table_does_not_read_what_another_cluster_adds(make_server, minio, lake):
+    site, other = Site(make_server, minio, lake), Site(make_server, minio, lake, "other")
+    for table in ("hr.pay", "hr.rooms"):
+        site.admin.strom("table", "create", table, "--column", "k INT", "--column", "v STRING", *ENABLED)
+    site.admin.grant("bob", "read", "--database", "hr")
+    site.admin.grant("alice", "read", "--table", "hr.pay")
+    bob = User(site.server, "bob")
+    with bob.client() as client:
+        tokens = [keys_of(client.call(GET_TOKEN, wire.blob(1001, wire.path("hr.pay"))))]
+    tokens += [token(site.server, "alice"), token(site.server, "bob")]
+    if lake == "iceberg":
+        vended = UserApi(site.server, "alice").request("GET", "/iceberg/v1/namespaces/hr/tables/pay/credentials")[2]
+        config = json.loads(vended)["storage-credentials"][0]["config"]
+        tokens.append(Keys(*(config[f"s3.{name}"] for name in ("access-key-id", "secret-access-key", "session-token"))))
+    assert other.tier("hr.pay")
+    with_values = {key for key in minio.objects("lake/") if key.endswith((".parquet", ".avro")) or "/manifest/" in key}
+    assert [readable(minio, keys) & with_values for keys in tokens] == [set()] * len(tokens)
+
+    # A user without keys of their own still reads a table before and after its first snapshot.
+    site.admin.write("hr.rooms", ROWS)
+    assert bob.rows("sql", "FROM hr.rooms") == ROWS
+    assert bob.rows("sql", 'SELECT k, v FROM hr."rooms$lake"') in ([], ROWS)
+    bob.strom("lake", "snapshots", "hr.rooms")
+    site.admin.strom("lake", "sync", "hr.rooms")
+    assert bob.rows("sql", 'SELECT k, v FROM hr."rooms$lake"') == ROWS
