@@ -1,5 +1,6 @@
-// Identity: tells apart the clusters that share a cluster ID, because one was restored from a copy of the
-// other's storage. Pure; any thread. Format: docs/formats/backup-copy.md. Fluss has no counterpart.
+// Identity: tells apart the clusters that share a cluster ID, because one is a clone of the other, or was
+// restored from a copy of its storage. Pure; any thread. Format: docs/formats/backup-copy.md. Fluss has no
+// counterpart.
 #pragma once
 
 #include "vault/checkpoint.h"
@@ -16,14 +17,21 @@ class Identity {
   const std::string& name() const { return names_.front(); }
   // Returns whether the cluster has this name, or has taken over from the one that had it.
   bool answers_to(std::string_view name) const;
-  bool owns(const Checkpoint& checkpoint) const { return answers_to(Identity(checkpoint).name()); }
+  // Returns whether the cluster has counted all runs of `other`. Clones have their names in common, but not
+  // that.
+  bool descends_from(const Identity& other) const;
+  bool owns(const Identity& other) const { return answers_to(other.name()) && descends_from(other); }
+  // Returns how a message to this cluster names `other`.
+  std::string describe(const Identity& other) const;
   // Returns whether the cluster may add to an original's directory that ends with this checkpoint.
   bool may_follow(const Checkpoint& newest) const;
 
   // Becomes the identity of a copy that is restored in `root`. An heir also keeps the original's names.
   void branch(std::string_view root, model::Timestamp now, bool is_heir);
-  // Adds the name of the cluster from which this one was copied, if there is one.
-  void take_over();
+  // Adds the name of the cluster from which this one was copied, if there is one, and all runs before `now`.
+  void take_over(model::Timestamp now);
+  // Counts a run of `strom backup copy`. The first one of a coordinator's term begins a new series.
+  void count_run(model::Timestamp now, bool is_first);
   // Lets a copy follow the checkpoints that its original took before `now`, without owning them.
   void presume_original_lost(model::Timestamp now) { original_lost_ms_ = now.value; }
   void store_in(Nodes& nodes) const;
@@ -33,6 +41,8 @@ class Identity {
 
   std::vector<std::string> names_;  // It is never empty.
   std::optional<int64_t> original_lost_ms_;
+  // It has the length of each series by its start, and is never empty. Series before the first count as own.
+  std::map<int64_t, int64_t> runs_;
 };
 
 }  // namespace strom::vault

@@ -24,7 +24,7 @@ TEST(Identity, ACopyAnswersOnlyToItselfAndToWhatItHasTakenOver) {
       owned.push_back(is_heir ? owned[original] : std::set<size_t>());
       owned[i].insert(i);
       if (random() % 3 == 0) {
-        copy.take_over();
+        copy.take_over(model::Timestamp(0));
         owned[i].insert(original);
       }
       Nodes nodes;
@@ -50,9 +50,51 @@ TEST(Identity, ACopyFollowsALostOriginalUntilThatReturns) {
   copy.store_in(nodes);
   const Identity stored("c", nodes, "/standby");
   EXPECT_TRUE(stored.may_follow(newest));
-  EXPECT_FALSE(stored.owns(newest));
+  EXPECT_FALSE(stored.owns(Identity(newest)));
   newest.time = model::Timestamp(11);
   EXPECT_FALSE(stored.may_follow(newest));
+}
+
+// Each step clones a cluster, or lets one of them copy, often after a restart.
+TEST(Identity, ACloneOwnsOnlyTheRunsBeforeItsCloning) {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    std::mt19937_64 random(seed);
+    struct Cluster {
+      Nodes nodes;
+      std::set<size_t> runs;
+      bool has_started = true;
+    };
+    std::vector<Cluster> clusters(1);
+    std::vector<Identity> runs;
+    for (int64_t step = 0; step < 60; ++step) {
+      Cluster& one = clusters[random() % clusters.size()];
+      if (random() % 5 == 0) {
+        clusters.push_back({one.nodes, one.runs});
+        continue;
+      }
+      Identity identity("c", one.nodes, "");
+      identity.count_run(model::Timestamp(step + 1), std::exchange(one.has_started, random() % 3 == 0));
+      identity.store_in(one.nodes);
+      one.runs.insert(runs.size());
+      runs.push_back(identity);
+    }
+    for (const Cluster& one : clusters) {
+      for (size_t i = 0; i < runs.size(); ++i)
+        EXPECT_EQ(Identity("c", one.nodes, "").owns(runs[i]), one.runs.contains(i)) << "seed " << seed;
+    }
+  }
+}
+
+TEST(Identity, AClusterOwnsTheRunsThatItNoLongerLists) {
+  Identity cluster("c", {}, "");
+  cluster.count_run(model::Timestamp(5), true);
+  const Identity first = cluster;
+  for (int term = 0; term < 1000; ++term) cluster.count_run(model::Timestamp(1), true);
+  Nodes nodes;
+  cluster.store_in(nodes);
+  EXPECT_LT(nodes.begin()->second.size(), 1000U);
+  EXPECT_TRUE(Identity("c", nodes, "").owns(first));
+  EXPECT_FALSE(first.owns(cluster));
 }
 
 TEST(Identity, CopiesOfEarlierReleasesDifferByTheirDirectories) {

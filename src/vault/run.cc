@@ -44,11 +44,12 @@ void Run::remember(const Checkpoint& source) {
 // A corrupt note only costs the transfer of its files.
 Task<Status> Run::read_note(std::string path, bool lists_damage) {
   const auto bytes = STROM_CO_TRY(co_await vault_.files().read(loop_, path));
-  notes_.push_back(std::move(path));
+  notes_.push_back(path);
   if (!bytes) co_return Status();
   const auto note = Checkpoint::parse(*bytes);
   if (!note.ok()) co_return Status();
-  if (!lists_damage) remember(*note);
+  // A run that has committed since the note was written may be deleting its objects.
+  if (!lists_damage && path.ends_with(journal_suffix_)) remember(*note);
   for (const File& file : note->files) {
     if (lists_damage) damaged_.insert(file.object);
   }
@@ -58,6 +59,7 @@ Task<Status> Run::read_note(std::string path, bool lists_damage) {
 Task<Status> Run::open() {
   fs::FileSystem& files = vault_.files();
   checkpoints_ = STROM_CO_TRY(co_await vault_.list(loop_));
+  journal_suffix_ = fmt::format("-after-{}", checkpoints_.empty() ? 0 : checkpoints_.back().value);
   for (const Timestamp time : std::vector(checkpoints_.rbegin(), checkpoints_.rend())) {
     const auto newest = co_await vault_.read(loop_, time);
     if (newest.code() == ErrorCode::kCorruptRecord) continue;
@@ -92,7 +94,7 @@ Task<Status> Run::write_journal(const std::vector<File*>& files, const std::vect
     ended.push_back(file);
   }
   if (ended.empty()) co_return Status();
-  const std::string name = fmt::format("{}/{}-{}", kJournalDir, id_, next_number_++);
+  const std::string name = fmt::format("{}/{}-{}{}", kJournalDir, id_, next_number_++, journal_suffix_);
   notes_.push_back(async::join_path(vault_.root(), name));
   co_return co_await write_note(vault_, loop_, name, std::move(ended));
 }
@@ -142,6 +144,18 @@ Task<Status> Run::store(std::vector<File*> files, Reader from, Progress& progres
   co_return transferred.ok() ? noted : transferred;
 }
 
+Task<Status> Run::check_unrivalled(std::optional<Timestamp> own) {
+  for (const Timestamp time : STROM_CO_TRY(co_await vault_.list(loop_))) {
+    if (time == own || std::ranges::binary_search(checkpoints_, time)) continue;
+    if (own) STROM_CO_TRY(co_await vault_.files().remove(loop_, vault_.path_of(*own)));
+    co_return make_error(ErrorCode::kInvalidConfig,
+                         "another cluster has added {} during this copy; give each cluster its own directory",
+                         vault_.path_of(time));
+  }
+  co_return Status();
+}
+
+// Each run looks for others after its write, so one whose files another may delete withdraws its checkpoint.
 Task<Status> Run::commit(Checkpoint& checkpoint) {
   for (const File* file : checkpoint.all_files()) {
     STROM_CHECK(objects_.contains(file->object) && !damaged_.contains(file->object), "{} was not stored",
@@ -151,7 +165,9 @@ Task<Status> Run::commit(Checkpoint& checkpoint) {
     checkpoint.time = std::max(checkpoint.time, Timestamp(checkpoints_.back().value + 1));
   stored_ = {};
   STROM_CO_TRY(check_());
-  co_return co_await vault_.write(loop_, checkpoint);
+  STROM_CO_TRY(co_await check_unrivalled(std::nullopt));
+  STROM_CO_TRY(co_await vault_.write(loop_, checkpoint));
+  co_return co_await check_unrivalled(checkpoint.time);
 }
 
 void Run::spare(const Checkpoint& checkpoint) {
@@ -185,10 +201,10 @@ Task<Result<Expired>> Run::expire(const Checkpoint& committed, Millis keep) {
     // Earlier releases let a restored copy write into the directory of its original.
     const auto old = co_await vault_.read(loop_, time);
     if (!old.ok() && old.code() != ErrorCode::kCorruptRecord) co_return old.error();
-    if (old.ok() && !Identity(committed).owns(*old)) {
+    if (old.ok() && !Identity(committed).owns(Identity(*old))) {
       warnings_.push_back(
-          fmt::format("{} belongs to cluster {}, and does not expire; delete it once it is no longer needed",
-                      vault_.path_of(time), Identity(*old).name()));
+          fmt::format("{} belongs to {}, and does not expire; delete it once it is no longer needed",
+                      vault_.path_of(time), Identity(committed).describe(Identity(*old))));
       spare(*old);
       continue;
     }

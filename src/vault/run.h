@@ -1,5 +1,5 @@
-// Run: one addition of a checkpoint to a vault. The caller has the cluster's hold, so no other run is at
-// work.
+// Run: one addition of a checkpoint to a vault. The caller has the cluster's hold, but a clone or a
+// restored copy has its own. Of two runs that overlap, at most one commits.
 //     open -> store the files that the vault lacks -> commit the checkpoint -> expire
 // Lives on: one loop. Format: docs/formats/backup-copy.md.
 #pragma once
@@ -37,7 +37,8 @@ class Run {
   // verified. It may be repeated after a failure, with the same files or others.
   async::Task<Status> store(std::vector<File*> files, Reader from, Progress& progress,
                             std::function<void()> on_progress);
-  // Raises the checkpoint's time if the vault has a later one, since the newest must be this one.
+  // Raises the checkpoint's time if the vault has a later one, since the newest must be this one. Fails
+  // with kInvalidConfig if another run has added a checkpoint since open().
   async::Task<Status> commit(Checkpoint& checkpoint);
   // Deletes the cluster's checkpoints that are older than `keep`, and then the objects that no checkpoint
   // lists.
@@ -51,6 +52,7 @@ class Run {
   async::Task<Status> write_journal(const std::vector<File*>& files, const std::vector<Move>& moves);
   async::Task<void> keep_journal(const std::vector<File*>& files, const std::vector<Move>& moves,
                                  async::TaskScope& scope);
+  async::Task<Status> check_unrivalled(std::optional<model::Timestamp> own);
   void spare(const Checkpoint& checkpoint);
   async::Task<Status> remove_file(std::string path);
   async::Task<Status> remove_files(std::vector<std::string> paths);
@@ -67,6 +69,7 @@ class Run {
   std::vector<model::Timestamp> checkpoints_;       // before this run
   std::map<std::string, uint64_t> objects_;         // their sizes by name; later only the unused ones
   std::unordered_map<std::string, Stored> stored_;  // by the path, size and version of a file
+  std::string journal_suffix_;                      // names the newest of `checkpoints_`
   std::set<std::string> damaged_;
   std::vector<std::string> notes_;  // These paths are deleted after the commit.
   std::set<std::string> used_directories_;

@@ -22,8 +22,8 @@ namespace {
 
 constexpr std::string_view kCheckpointSuffix = ".checkpoint";
 constexpr std::string_view kTakeOverAdvice =
-    ". If this cluster was restored from that one, which will never run again, you can instead stop the "
-    "servers and run `strom cluster restore --take-over`";
+    ". If that one will never run again, you can instead stop the servers and run `strom cluster restore "
+    "--take-over`";
 
 std::string utc_text(Timestamp time) {
   const std::time_t seconds = time.value / 1000;
@@ -145,18 +145,20 @@ Task<Status> Vault::claim(async::EventLoop& loop, Identity cluster) const {
     }
     found = STROM_CO_TRY(co_await owner(loop));
   }
-  const std::string name = found.value_or("unknown");
-  if (!cluster.answers_to(name)) {
-    // A copy may continue for a lost original, and under earlier releases it used the original's ID.
-    const bool is_original = cluster.name().starts_with(name + "/");
-    const auto newest = co_await choose(loop, std::nullopt);
-    if (is_original && !newest.ok() && newest.code() != ErrorCode::kInvalidConfig) co_return newest.error();
-    if (!is_original || !newest.ok() || !cluster.may_follow(*newest)) {
-      co_return make_error(
-          ErrorCode::kInvalidConfig,
-          "{} holds copies of cluster {}, expected {}; give each cluster its own directory{}", root(), name,
-          cluster.name(), is_original ? kTakeOverAdvice : "");
-    }
+  const auto newest = co_await choose(loop, std::nullopt);
+  if (!newest.ok() && newest.code() != ErrorCode::kInvalidConfig &&
+      newest.code() != ErrorCode::kCorruptRecord)
+    co_return newest.error();
+  const Identity writer = newest.ok() ? Identity(*newest) : cluster;
+  const bool is_clone = cluster.answers_to(writer.name()) && !cluster.owns(writer);
+  const Identity other = is_clone ? writer : Identity(found.value_or("unknown"), {}, "");
+  // A copy may continue for a lost original, and under earlier releases it used the original's ID.
+  const bool is_original = cluster.name().starts_with(other.name() + "/");
+  if (!cluster.owns(other) && !(is_original && newest.ok() && cluster.may_follow(*newest))) {
+    co_return make_error(ErrorCode::kInvalidConfig,
+                         "{} holds copies of {}, expected {}; give each cluster its own directory{}", root(),
+                         cluster.describe(other), cluster.name(),
+                         is_clone || is_original ? kTakeOverAdvice : "");
   }
   // A copy holds secrets and rows. Existing directories keep their mode, and the writes report failures.
   if (const auto local = fs::local_path(root()); local.ok()) {
@@ -218,7 +220,8 @@ Task<Result<std::optional<Checkpoint>>> Vault::last_of(async::EventLoop& loop, I
     if (times.back() >= time) continue;
     auto checkpoint = co_await read(loop, times.back());
     if (!checkpoint.ok() && checkpoint.code() != ErrorCode::kCorruptRecord) co_return checkpoint.error();
-    if (checkpoint.ok() && cluster.owns(*checkpoint)) co_return std::optional(*std::move(checkpoint));
+    if (checkpoint.ok() && cluster.owns(Identity(*checkpoint)))
+      co_return std::optional(*std::move(checkpoint));
   }
   co_return std::optional<Checkpoint>();
 }

@@ -40,7 +40,8 @@ class Vault {
 
   // Returns the Identity::name() of the cluster whose copies it holds, or nothing if it has no marker.
   async::Task<Result<std::optional<std::string>>> owner(async::EventLoop& loop) const;
-  // Marks an empty directory. Fails with kInvalidConfig if it has other files or another cluster's marker.
+  // Marks an empty directory. Fails with kInvalidConfig if it has other files or another cluster's marker, or
+  // ends with the checkpoint of a clone.
   async::Task<Status> claim(async::EventLoop& loop, Identity cluster) const;
 
   // Returns the times of its checkpoints, oldest first.

@@ -69,31 +69,29 @@ Result<CopySource> CopySource::open(async::Runtime& runtime, const CopyArguments
   return source;
 }
 
-void CopySource::warn_of_relative(std::string_view expected) const {
-  fmt::print(stderr,
-             "warning: the checkpoint of {} belongs to cluster {} in {}, not to {}; --at chooses another\n",
-             time_text(checkpoint_.time), vault::Identity(checkpoint_).name(),
-             fmt::join(checkpoint_.roots, ", "), expected);
+void CopySource::warn_of_relative(const vault::Identity& expected, std::string_view outcome) const {
+  fmt::print(stderr, "warning: the checkpoint of {} belongs to {} in {}, not to {}; {}--at chooses another\n",
+             time_text(checkpoint_.time), expected.describe(vault::Identity(checkpoint_)),
+             fmt::join(checkpoint_.roots, ", "), expected.name(), outcome);
 }
 
 Result<bool> CopySource::prefer_checkpoint_of(const vault::Identity& cluster) {
-  if (cluster.owns(checkpoint_) || !cluster.name().starts_with(checkpoint_.cluster)) return false;
+  if (cluster.owns(vault::Identity(checkpoint_)) || !cluster.name().starts_with(checkpoint_.cluster))
+    return false;
   std::optional<vault::Checkpoint> own;
   if (!is_named_exactly_)
     own = STROM_TRY(
         async::run_blocking(loop_, [&] { return vault_.last_of(loop_, cluster, checkpoint_.time); }));
-  if (!own) {
-    warn_of_relative(cluster.name());
-    return false;
-  }
-  checkpoint_ = *std::move(own);
-  return true;
+  warn_of_relative(cluster, own ? "this cluster's last one is used, and " : "");
+  if (own) checkpoint_ = std::move(*own);
+  return own.has_value();
 }
 
 void CopySource::warn_of_guest() const {
   const auto marker = async::run_blocking(loop_, [&] { return vault_.owner(loop_); });
   const std::string owner = marker.ok() ? marker->value_or("") : "";
-  if (!owner.empty() && !vault::Identity(checkpoint_).answers_to(owner)) warn_of_relative(owner);
+  if (!owner.empty() && !vault::Identity(checkpoint_).answers_to(owner))
+    warn_of_relative(vault::Identity(owner, {}, ""), "");
 }
 
 Result<std::vector<std::string>> CopySource::verify(server::backup::CopiedTables& tables) const {

@@ -33,9 +33,9 @@ class CopySource {
   const vault::Vault& vault() const { return vault_; }
   const vault::Checkpoint& checkpoint() const { return checkpoint_; }
 
-  // Earlier releases let a restored copy write into the directory of its original. If the checkpoint is of
+  // A clone or a restored copy may have written into the directory of its original. If the checkpoint is of
   // such a relative of `cluster`, and --at did not name it exactly, this goes back to the cluster's own and
-  // returns true. Where it keeps a relative's, it prints a warning.
+  // returns true. It warns of a relative's checkpoint either way.
   Result<bool> prefer_checkpoint_of(const vault::Identity& cluster);
   // Prints a warning unless the checkpoint is of the cluster that has marked the directory.
   void warn_of_guest() const;
@@ -53,7 +53,7 @@ class CopySource {
   CopySource(async::EventLoop& loop, std::string address, vault::Vault vault)
       : loop_(loop), address_(std::move(address)), vault_(std::move(vault)) {}
 
-  void warn_of_relative(std::string_view expected) const;
+  void warn_of_relative(const vault::Identity& expected, std::string_view outcome) const;
 
   async::EventLoop& loop_;
   std::string address_;

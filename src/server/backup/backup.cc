@@ -5,6 +5,7 @@
 #include "async/join.h"
 #include "base/logging.h"
 #include "coordinator/wal/rules.h"
+#include "model/node_paths.h"
 #include "rpc/proto/backup.pb.h"
 #include "rpc/proto/backup_copy.pb.h"
 #include "rpc/typed.h"
@@ -310,7 +311,13 @@ Task<Result<proto::BackupNowResponse>> Backup::now(proto::BackupNowRequest reque
 
 Task<Result<proto::BackupHoldResponse>> Backup::hold(proto::BackupHoldRequest request) {
   if (!hold_) co_return not_configured();
-  co_return co_await hold_->serve(std::move(request));
+  auto response = STROM_CO_TRY(co_await hold_->serve(std::move(request)));
+  // A new run has been counted, and restores read the count in the index.
+  if (response.has_cluster() && descriptors_) {
+    descriptors_->on_commit({metastore::Operation::put(std::string(model::node_paths::kIdentities), {})});
+    co_await descriptors_->until_written();
+  }
+  co_return response;
 }
 
 proto::PbBackupStatus Backup::status() const {

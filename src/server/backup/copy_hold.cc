@@ -8,6 +8,7 @@
 #include "model/node_paths.h"
 #include "rpc/proto/backup_copy.pb.h"
 #include "server/backup/copy_destination.h"
+#include "vault/identity.h"
 
 namespace strom::server::backup {
 
@@ -135,8 +136,18 @@ Task<Result<BackupHoldResponse>> CopyHold::take(int64_t run, std::string address
                     .run = run,
                     .checkpoint = checkpoints_.confirmed().number,
                     .time = model::Timestamp(runtime_.clock().wall_ms())};
-    STROM_CO_TRY(co_await commit({Operation::put(std::string(model::node_paths::kBackupHold),
-                                                 coordinator::to_buffer(hold.to_json()))}));
+    Nodes nodes;
+    const std::string path(model::node_paths::kIdentities);
+    for (const std::string& read : {path, std::string(model::node_paths::kOriginalRoots)})
+      nodes[read] = STROM_CO_TRY(co_await coordinator::read_node(coordinator_.store(), read));
+    vault::Identity identity(response.cluster(), nodes, response.roots(0));
+    identity.count_run(hold.time, !has_counted_run_);
+    identity.store_in(nodes);
+    std::vector writes{
+        Operation::put(path, coordinator::to_buffer(nodes[path])),
+        Operation::put(std::string(model::node_paths::kBackupHold), coordinator::to_buffer(hold.to_json()))};
+    STROM_CO_TRY(co_await commit(std::move(writes)));
+    has_counted_run_ = true;
     holder_ = std::move(hold);
   }
   lapses_ = scope_.loop().now() + timeout_;

@@ -52,6 +52,7 @@ class CopyHold {
   const std::string scheduled_;
   const Millis timeout_;
   bool is_loaded_ = false;
+  bool has_counted_run_ = false;
   std::optional<CopyRecord> holder_;
   async::Instant lapses_;
   std::optional<CopyRecord> last_copy_;

@@ -108,12 +108,10 @@ void Descriptors::mark(Subject subject, bool urgent) {
 
 bool Descriptors::note_write(const Operation& write) {
   const bool removes = write.kind == Operation::Kind::kDelete || write.kind == Operation::Kind::kDeleteTree;
-  if (write.path == node_paths::kDynamicConfig) {  // It may change the locations.
-    index_changed_ = true;
-    return true;
-  }
-  // A restore must know the IDs of a table that is being restored, since its directories exist already.
-  if (!removes && write.path.starts_with(node_paths::garbage("table-"))) {
+  // The dynamic configuration may change the locations. A restore must know the IDs of a table that is being
+  // restored, since its directories exist already.
+  if (write.path == node_paths::kDynamicConfig || write.path == node_paths::kIdentities ||
+      (!removes && write.path.starts_with(node_paths::garbage("table-")))) {
     index_changed_ = true;
     return true;
   }

@@ -176,8 +176,12 @@ Task<Result<Locations>> Separation::leave_original(Locations roots, std::vector<
 
 // The index stays the original's until the copy starts, so a repeated restore makes no copy of a copy.
 void Separation::record_identity(const Nodes& index, const std::string& own, bool is_copy) {
-  const bool is_stored = index.empty() || (!is_copy && nodes_.contains(model::node_paths::kIdentities));
-  vault::Identity identity(cluster_of(nodes_), is_stored ? nodes_ : index, primary_.empty() ? own : primary_);
+  const std::string& root = primary_.empty() ? own : primary_;
+  const vault::Identity stored(cluster_of(nodes_), nodes_, root);
+  vault::Identity identity(cluster_of(nodes_), index, root);
+  if (index.empty() ||
+      (!is_copy && nodes_.contains(model::node_paths::kIdentities) && stored.descends_from(identity)))
+    identity = stored;
   const model::Timestamp now = request_.now.value_or(model::kNoTimestamp);
   if (is_copy) identity.branch(own, now, request_.take_over);
   const bool keeps_schedule =
@@ -185,7 +189,7 @@ void Separation::record_identity(const Nodes& index, const std::string& own, boo
       contains(split_locations(data_of(index, kLocationsNode)),
                canonical_location(files_, vault::Address::parse(request_.copy_dir).directory));
   if (request_.take_over) {
-    identity.take_over();
+    identity.take_over(now);
   } else if (is_copy && keeps_schedule) {  // check_not_shared() refuses this if it finds the original.
     identity.presume_original_lost(now);
     findings_.warnings.emplace_back(
@@ -287,7 +291,10 @@ Task<Result<vault::Identity>> read_identity(fs::FileSystem& files, async::EventL
                                             std::string cluster) {
   const auto index = co_await read_archive(files, loop, index_path_in(files.root()));
   if (!index.ok() && index.code() != ErrorCode::kCorruptRecord) co_return index.error();
-  co_return vault::Identity(cluster, index.ok() ? index->value_or(Nodes()) : Nodes(), files.root());
+  if (index.ok() && *index) co_return vault::Identity(cluster, **index, files.root());
+  vault::Identity unknown(cluster, {}, files.root());
+  unknown.take_over(model::Timestamp(INT64_MAX));  // Any run may have been its own.
+  co_return unknown;
 }
 
 Task<RootUse> probe_root(fs::FileSystem& files, async::EventLoop& loop, std::string root,

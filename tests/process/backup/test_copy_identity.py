@@ -1,9 +1,10 @@
-"""A cluster that is restored from replicated storage neither restores nor expires the backup copies of its original."""
+"""A clone, or a cluster restored from replicated storage, neither restores nor expires the backup copies of its original."""
 
 import shutil
 
 import pytest
 
+from backup_copies import GatedVault, RunningCopy, copy, verify
 from cli import failure, run, strom, write
 from copy_restores import config_of, restore_table, take_copy
 from harness import expect, find, poll
@@ -143,3 +144,72 @@ def test_a_bucket_of_the_same_name_at_another_endpoint_is_a_copy(make_server, mi
         expect(failure(staging.start(), "backup", "copy", vault, "--config", config_of(staging)), REFUSAL)
         expect(warnings, "needs a new directory for its backup copies")
         staging.stop()
+
+
+def clone_of(server, make_server, tmp_path):
+    """Returns a running copy of a server and of its directory `production`, which no restore has touched."""
+    server.stop()
+    shutil.copytree(tmp_path / "production", tmp_path / "clone")
+    clone = make_server(storage(tmp_path / "clone") | ON_DEMAND)
+    shutil.copytree(server.options["data.dir"], clone.options["data.dir"], dirs_exist_ok=True)
+    server.start()
+    return clone.start()
+
+
+@pytest.mark.parametrize("has_copied", [False, True])
+def test_a_clone_neither_follows_nor_replaces_the_checkpoints_of_its_original(production, make_server, tmp_path, has_copied):
+    vault = tmp_path / "vault"
+    if has_copied:
+        take_copy(production, vault)
+    clone = clone_of(production, make_server, tmp_path)
+    write(production, "append", "t", rows(500, 600))
+    take_copy(production, vault)
+    before = fingerprint(vault)
+    expect(failure(clone, "backup", "copy", vault, "--keep", "0s"), "a clone", REFUSAL, "--take-over")
+    assert fingerprint(vault) == before
+    assert restored_keys(production, vault, "back") == list(range(600))
+
+    # The clone succeeds the original, which then returns against that promise.
+    clone.stop()
+    restore(clone, "--take-over")
+    take_copy(clone.start(), vault)
+    assert restored_keys(clone, vault, "own") == list(range(500))
+    assert restored_keys(production, vault, "again") == list(range(600))
+    expect(failure(production, "backup", "copy", vault, "--keep", "0s"), "a clone", REFUSAL)
+    strom(clone, "backup", "copy", vault, "--keep", "0s")
+    assert len(find(vault, "checkpoints/*")) == 1
+
+
+def test_a_restore_under_the_same_paths_continues_only_after_its_own_checkpoints(production, make_server, tmp_path):
+    vault, home = tmp_path / "vault", tmp_path / "production"
+    take_copy(production, vault)
+    production.stop()
+    hidden = home.rename(tmp_path / "hidden")
+    (tmp_path / "replica").rename(home)
+    staging = make_server(storage(home) | ON_DEMAND)
+    restore(staging)
+    expect(failure(staging.start(), "backup", "copy", vault, "--keep", "0s"), "a clone", REFUSAL)
+    staging.stop()
+
+    shutil.rmtree(home)
+    hidden.rename(home)
+    for backup in (True, False):  # The second has only the descriptors.
+        successor = make_server(storage(home, backup=backup) | ON_DEMAND)
+        restore(successor)
+        successor.with_options({} if backup else {"strom.backup.dir": tmp_path / "new-backup"}).start()
+        strom(successor, "backup", "copy", vault, "--keep", "0s")
+        assert len(find(vault, "checkpoints/*")) == 1
+        successor.kill()
+
+
+def test_of_two_clusters_that_copy_at_once_only_one_adds_a_checkpoint(production, make_server, minio, tmp_path):
+    clone = clone_of(production, make_server, tmp_path)
+    with GatedVault(minio, tmp_path) as gated, GatedVault(minio, clone.directory) as direct:
+        held = gated.closed(lambda request: request.method == "PUT" and "/checkpoints/" in request.head)
+        with RunningCopy(production, gated.location, tmp_path / "log") as running:
+            with held:
+                assert gated.stops(running)
+                copy(clone, direct.location)
+            expect(running.failure(), "during this copy", REFUSAL)
+        assert verify(direct.location)[0] == ["ok"]
+        copy(production, tmp_path / "own")
