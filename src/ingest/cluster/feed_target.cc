@@ -6,7 +6,6 @@
 #include "ingest/mirror/targets.h"
 #include "ingest/names.h"
 #include "model/mirror_guard.h"
-#include "model/overdue_rows.h"
 #include "model/schema_mapping.h"
 #include "model/sequence_groups.h"
 #include "model/store_settings.h"
@@ -133,9 +132,6 @@ Task<Result<model::TableInfo>> Feed::create(const model::TableInfo& source) {
         path_.database, database.ok() ? database->descriptor : model::DatabaseDescriptor(),
         client::IfExists::kIgnore, worker_.deadline()));
   }
-  if (source.keeps_overdue_records() && !source.has_primary_key() &&
-      !worker_.pipeline().table_properties.contains(model::kLogTtlKey))
-    plan.descriptor.custom_properties.set(model::kKeepsOverdueRowsKey, "true");
   model::TableInfo target =
       STROM_CO_TRY(co_await mirror::create_mirror_target(worker_, target_path_, std::move(plan.descriptor)));
   if (model::mirror_of(target.properties) != mirror::own_mark(worker_))

@@ -6,6 +6,7 @@
 #include "ingest/target_indexes.h"
 #include "model/mirror.h"
 #include "model/option_traits.h"
+#include "model/overdue_rows.h"
 #include "model/sequence_groups.h"
 #include "model/store_settings.h"
 
@@ -109,6 +110,7 @@ class OptionPlanner {
 
   void keep_log() {
     if (is_set(model::kLogTtlKey) || source_.options.log_ttl == Millis(0)) return;
+    if (source_.keeps_overdue_records()) table_.custom_properties.set(model::kKeepsOverdueRowsKey, "true");
     // Fluss deletes by age only what it has moved to remote storage, so its default says little.
     const bool unstated = !site_.from_strom && !source_.properties.contains(model::kLogTtlKey);
     if (!unstated && !loses_lake()) return;
@@ -185,6 +187,7 @@ PropertyChecksums property_checksums(const model::TableDescriptor& wanted) {
     if (model::is_alterable_table_option(key)) checksums[key] = crc32c(as_bytes(value));
   }
   for (const auto& [key, value] : wanted.custom_properties) checksums[key] = crc32c(as_bytes(value));
+  checksums.erase(std::string(model::kKeepsOverdueRowsKey));  // Only CREATE_TABLE takes it.
   return checksums;
 }
 

@@ -24,6 +24,25 @@ void limit_table_warnings(std::vector<model::SourceWarning>& warnings) {
   }
 }
 
+void warn_of_limits(std::vector<model::SourceWarning>& warnings, size_t surplus,
+                    const ExcludedColumns& excluded) {
+  if (surplus > 0) {
+    warnings.push_back({.code = "too_many_tables",
+                        .message = fmt::format("{} tables are not ingested, because the limit is {}", surplus,
+                                               model::kMaxPipelineTables),
+                        .remedy = "divide the tables among several pipelines with --tables",
+                        .urgent = true});
+  }
+  if (excluded.unfollowed() > 0) {
+    warnings.push_back(
+        {.code = "unfollowed_tables",
+         .message = fmt::format("the checkpoint had no room to follow the excluded columns of {} unselected "
+                                "tables through renames",
+                                excluded.unfollowed()),
+         .remedy = "before you select another table, exclude its columns by their present names"});
+  }
+}
+
 std::set<std::string> streamed_ids(const auto& tables) {
   std::set<std::string> ids;
   for (const auto& table : tables) {
@@ -68,22 +87,7 @@ async::Task<Status> Driver::read_catalog() {
   LogRetention retention = STROM_CO_TRY(co_await ask(&Source::retention));
   retention_limit_ = retention.limit;
   std::ranges::move(warnings, std::back_inserter(retention.warnings));
-  if (surplus > 0) {
-    retention.warnings.push_back(
-        {.code = "too_many_tables",
-         .message = fmt::format("{} tables are not ingested, because the limit is {}", surplus,
-                                model::kMaxPipelineTables),
-         .remedy = "divide the tables among several pipelines with --tables",
-         .urgent = true});
-  }
-  if (const int64_t tables = excluded_.columns().unfollowed(); tables > 0) {
-    retention.warnings.push_back(
-        {.code = "unfollowed_tables",
-         .message = fmt::format("the checkpoint had no room to follow the excluded columns of {} unselected "
-                                "tables through renames",
-                                tables),
-         .remedy = "before you select another table, exclude its columns by their present names"});
-  }
+  warn_of_limits(retention.warnings, surplus, excluded_.columns());
   worker_.report().retained_bytes = retention.bytes;
   worker_.report().warnings = std::move(retention.warnings);
   co_return Status();
