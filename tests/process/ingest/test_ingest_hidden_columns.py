@@ -188,6 +188,8 @@ def test_migrations_that_the_stream_does_not_show_withhold_nothing(mirror):
             add_private(mirror, name)
             alter(mirror, name, "RENAME ssn TO tax")
             mirror.execute(change.format(name))
+    mirror.sync()
+    mirror.run("resync", "appended")  # Its stream has no updates.
     assert_private(mirror, *mirror.source_tables(), without=["updated.tax", "rewritten.tax"])
 
 
