@@ -14,7 +14,8 @@ constexpr int kMaxTypeDepth = 32;
 
 // Adding a column writes its row and the table's, and a rename only the column's. So a column was altered if
 // its row is newer than the table's, or than that of a later column. It does not count if the same
-// transaction set a default or a named NOT NULL constraint. An identity column has no data of the user's.
+// transaction set a default or a named NOT NULL constraint, or rebuilt the key's index, as a new type does.
+// An identity column has no data of the user's.
 constexpr std::string_view kListedColumnsQuery = R"(
     SELECT attrelid AS id, attnum, attname, attnotnull,
            attrelid::regclass AS sql_name, format('num_nulls(%I) = 0', attname) AS condition, a.xmin AS xid,
@@ -22,7 +23,9 @@ constexpr std::string_view kListedColumnsQuery = R"(
                           ORDER BY NOT indisprimary, indexrelid LIMIT 1)::int2[]) AS in_key,
            age(a.xmin) < greatest(age(c.xmin), max(age(a.xmin)) OVER (PARTITION BY attrelid ORDER BY attnum DESC))
                AND attidentity = '' AND (d.xmin = a.xmin) IS NOT TRUE AND NOT EXISTS (SELECT FROM pg_constraint k
-                   WHERE conrelid = attrelid AND contype = 'n' AND conkey[1] = attnum AND k.xmin = a.xmin) AS altered,
+                   WHERE conrelid = attrelid AND contype = 'n' AND conkey[1] = attnum AND k.xmin = a.xmin)
+               AND NOT EXISTS (SELECT FROM pg_index JOIN pg_class x ON x.oid = indexrelid
+                   WHERE indrelid = attrelid AND indisunique AND x.relfilenode <> x.oid AND x.xmin = a.xmin) AS altered,
            atthasdef AND (atthasmissing OR age(d.xmin) >= age(c.xmin)) AS filled,
            NOT atthasmissing AND adbin::text LIKE '%FUNCEXPR%' AS computed
     FROM pg_attribute a JOIN pg_class c ON c.oid = attrelid LEFT JOIN pg_attrdef d ON adrelid = attrelid AND adnum = attnum
