@@ -260,11 +260,11 @@ Task<Status> TieredLog::restart_at(Offset remote_end) {
   if (writers.empty() && committed.ok() && (*committed)->manifest.copied_end == remote_end &&
       log::parse_writer_snapshot((*committed)->manifest.inline_writers, remote_end).ok())
     writers = (*committed)->manifest.inline_writers;
-  // Above its high watermark, the KV store may differ from the remote changelog.
+  // The KV store may have applied local rows that differ from the remote changelog.
   co_return co_await log::discard_and_start_at(
       local_, {remote_end, std::move(writers)},
       {.reason = fmt::format("the log ends before the remote log, and continues at offset {}", remote_end)},
-      log::WithStore::kYes);
+      local_.start_offset() < local_.next_offset() ? log::WithStore::kYes : log::WithStore::kNo);
 }
 
 }  // namespace strom::remote

@@ -43,7 +43,9 @@ Task<Status> LogOpener::skip_to(LakeEnd lake, std::shared_ptr<kv::Table> table, 
 Task<Status> LogOpener::continue_at_remote_end() {
   const std::optional<Offset> end = STROM_CO_TRY(co_await remote_end());
   if (end <= log_->end_offset()) co_return Status();
-  STROM_CO_TRY(co_await replace_with_empty_log());
+  // An empty log at the newest snapshot has that snapshot's KV store, which the remote changelog continues.
+  if (log_->start_offset() != order_.snapshot_offset || log_->end_offset() != order_.snapshot_offset)
+    STROM_CO_TRY(co_await replace_with_empty_log());
   remote::TieredLog tiers(states_.loop, request_.remote_logs, order_.path, *log_);
   co_return co_await tiers.restart_at(*end);
 }

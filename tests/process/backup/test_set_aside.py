@@ -280,3 +280,25 @@ def test_a_snapshot_that_a_restore_gives_up_keeps_its_files(make_server, tmp_pat
     for handle in handles["shared_file_handles"] + handles["private_file_handles"]:
         shutil.copy(handle["kv_file_handle"]["path"].removeprefix("file:"), store / "db" / handle["local_path"])
     assert strom(server, "dump", "--rows", "--live-schema", store).count("value ") == 20
+
+
+@pytest.mark.parametrize("has_lake", [False, True])
+def test_a_restore_onto_an_empty_disk_sets_nothing_aside(make_server, tmp_path, has_lake):
+    """The remote changelog continues the KV snapshot, which is downloaded once."""
+    server = make_server(storage(tmp_path) | ON_DEMAND | {"kv.snapshot.interval": "100ms"}).start()
+    create(server, *KEYED, "--set", f"table.datalake.enabled={has_lake}")
+    write(server, "upsert", "t", rows(0, 10))
+    await_snapshot(server, 10)
+    server.stop()
+    server.options["kv.snapshot.interval"] = "0s"
+    write(server.start(), "upsert", "t", rows(5, 20))
+    if has_lake:
+        lake.sync(server, "t")
+    strom(server, "backup", "now")
+    server.kill()
+    shutil.rmtree(data_of(server))
+    restore(server)
+    assert keys(server.start(), "t") == list(range(20))
+    assert re.search("replayed the changelog .* from=10 to=30", server.text())
+    assert not list(data_of(server).glob("orphaned.logs/**/*.sst"))
+    assert "setting rows aside" not in server.text()
