@@ -90,8 +90,13 @@ Result<bool> CopySource::prefer_checkpoint_of(const vault::Identity& cluster) {
 void CopySource::warn_of_guest() const {
   const auto marker = async::run_blocking(loop_, [&] { return vault_.owner(loop_); });
   const std::string owner = marker.ok() ? marker->value_or("") : "";
-  if (!owner.empty() && !vault::Identity(checkpoint_).answers_to(owner))
-    warn_of_relative(vault::Identity(owner, {}, ""), "");
+  if (owner.empty() || vault::Identity(checkpoint_).answers_to(owner)) return;
+  vault::Identity expected(owner, {}, "");
+  expected.take_over(model::Timestamp(INT64_MAX));  // Any run may have been its own.
+  const auto last =
+      async::run_blocking(loop_, [&] { return vault_.last_of(loop_, expected, checkpoint_.time); });
+  warn_of_relative(
+      expected, last.ok() && *last ? fmt::format("its last is of {}, and ", time_text((*last)->time)) : "");
 }
 
 Result<std::vector<std::string>> CopySource::verify(server::backup::CopiedTables& tables) const {

@@ -1,5 +1,6 @@
 """A clone, or a cluster restored from replicated storage, neither restores nor expires the backup copies of its original."""
 
+import re
 import shutil
 
 import pytest
@@ -121,6 +122,9 @@ def test_each_finds_its_own_checkpoints_in_a_directory_that_both_have_written(pr
     assert restored_keys(production, vault, "named", "--at", time) == list(range(101))
     plan = restore(make_server(storage(tmp_path / "new")), "--from", vault, "--dry-run")
     expect(plan["stderr"], "warning: the checkpoint of", str(tmp_path / "staging"))
+    rebuilt = make_server(storage(tmp_path / "rebuilt"))
+    restore(rebuilt, "--from", vault, "--at", re.search("its last is of (.*?), and", plan["stderr"])[1])
+    assert keys(rebuilt.start(), "t") == list(range(500))
     for writer, other, count in ((staging, production, 500), (production, staging, 101)):
         expect(run(writer, "backup", "copy", vault, "--keep", "0s").stderr, "does not expire")
         assert restored_keys(other, vault, "spared") == list(range(count))
