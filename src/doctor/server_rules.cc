@@ -95,8 +95,9 @@ constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
      "Let its producer finish, or end it with `strom transaction abort ID`. One that is already committing "
      "or aborting needs a leader for each of its partitions."},
     {"batches_refused",
-     "Write those rows again, with one batch or data frame per partition. In Python and Rust, flush() hides "
-     "this error; wait() on the write reports it."},
+     "Write the missing rows again, with one batch or data frame per partition. With a bucket key, part of a "
+     "data frame may be stored already. In Python and Rust, flush() hides this error; wait() on the write "
+     "reports it."},
     {"partition_missing",
      "The Python and Rust clients create no partitions. Their writes continue once the partition exists."},
     {"table_hidden", "To keep the topic, copy the table to another name, or read it with a Fluss client."},

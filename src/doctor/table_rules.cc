@@ -296,7 +296,9 @@ void check_misrouted_keys(const Evidence& evidence, Findings& findings) {
     const auto options = evidence.table_options.find(table.path);
     const std::string remedy =
         options != evidence.table_options.end() && options->second.kv_reject_misrouted_keys
-            ? "The table now rejects such writes; send them with Java, Flink or strom."
+            ? "The table now rejects such writes; send them with Java, Flink or strom. Run `strom delete` "
+              "for "
+              "each key that Python or Rust has stored first, or it is stored twice."
             : fmt::format(
                   "If other clients use the table, reject such writes: `strom table alter {} --set {}=true`.",
                   table.path, model::kKvRejectMisroutedKeysKey);
