@@ -79,11 +79,12 @@ Status sts_status(const fs::FileSystem& files) {
   return store != nullptr ? store->token_status() : Status();
 }
 
-fs::TokenScope empty_lake_scope(std::string principal, const std::string& directory) {
-  return {
-      .principal = std::move(principal),
-      .readable = {s3::denied_keys(directory, ".avro")},  // Iceberg's manifests have the bounds of columns.
-      .listable = {directory + "/metadata", directory + "/schema", directory + "/snapshot"}};
+fs::TokenScope empty_lake_scope(std::string principal, const std::string& root, bool is_paimon) {
+  if (is_paimon)
+    return {
+        std::move(principal), {}, {root + "/schema", root + "/snapshot", root + "/tag", root + "/branch"}};
+  // Iceberg's manifests have the bounds of columns.
+  return {std::move(principal), {s3::denied_keys(root, ".avro")}, {root + "/metadata"}};
 }
 
 async::Task<Result<model::Properties>> vend_credentials(async::EventLoop& loop, fs::FileSystem& files,
@@ -93,7 +94,7 @@ async::Task<Result<model::Properties>> vend_credentials(async::EventLoop& loop, 
   STROM_CO_TRY(check_confined(site, table));
   fs::TokenScope scope{.principal = std::move(principal), .readable = {}, .listable = {site.directory}};
   const bool is_empty = !table.sighting.has_snapshots;
-  if (is_empty) scope = empty_lake_scope(scope.principal, site.directory);
+  if (is_empty) scope = empty_lake_scope(scope.principal, site.directory, false);
   if (!files.can_scope(scope)) {
     co_return Error{ErrorCode::kSecurityToken,
                     "they cannot be restricted to one table: strom.s3.session-policies is false, or the "

@@ -14,7 +14,7 @@ model::Properties store_address(const fs::FileSystem& files, const TableSite& si
 
 // Returns the scope for a Paimon or Iceberg table that another cluster may still fill. It covers the files
 // that describe the table, and none with values of rows.
-fs::TokenScope empty_lake_scope(std::string principal, const std::string& directory);
+fs::TokenScope empty_lake_scope(std::string principal, const std::string& root, bool is_paimon);
 
 // Returns temporary credentials that read and list the table's directory and nothing else; nothing except
 // on S3. Fails with kRequestTimeOut while STS is unavailable, and with another code if there can be none.

@@ -44,11 +44,12 @@ async::Task<Result<fs::AccessToken>> LakeTokens::issue(rpc::Session session, mod
   const StorageLayout layout = STROM_CO_TRY(co_await storage_layout(services_));
   const OwnedLakes lakes = STROM_CO_TRY(co_await owned_lakes(services_, data, layout));
   const model::TableInfo& table = *data.tables.front();
+  const std::optional<model::LakeFormat> format = table.options.lake_format;
   fs::TokenScope scope{session.principal_name, {}, lakes.granted};
   const std::string directory = layout.lake_directory(path, table.properties);
   if (lakes.granted.empty() && table.options.lake_enabled && !directory.empty())
-    scope = catalog::empty_lake_scope(session.principal_name, directory);
-  const std::optional<model::LakeFormat> format = table.options.lake_format;
+    scope =
+        catalog::empty_lake_scope(session.principal_name, directory, format == model::LakeFormat::kPaimon);
   if (!format || scope.listable.empty() || !is_object_uri(scope.listable.front())) {
     co_return make_error(ErrorCode::kSecurityToken,
                          "table {} has no lake directory of its own in an object store", path);
