@@ -40,40 +40,42 @@ std::string manifest_dir_of(const RemoteLog& log) {
 }
 
 // Two logs that have the same batch at an offset also have the same batches before it.
-Task<Result<bool>> has_batches_of(log::Log& local, SegmentReader& reader, Offset end) {
-  if (end > local.end_offset()) co_return false;
+Task<Result<bool>> has_batches_of(TieredLog& tiers, SegmentReader& reader, Offset end) {
+  if (end > tiers.local().end_offset()) co_return false;
   const auto remote = STROM_CO_TRY(co_await reader.header_of(end - 1));
-  const auto read = STROM_CO_TRY(co_await local.read({.from = end - 1, .upper_bound = end, .max_bytes = 1}));
+  const auto read = STROM_CO_TRY(co_await tiers.read({.from = end - 1, .upper_bound = end, .max_bytes = 1}));
   const auto own = format::LogBatchHeader::parse(read.records.view());
   co_return own.ok() && own->crc == remote.crc && own->commit_timestamp == remote.commit_timestamp;
 }
 
 // After a loss, an upload that was never committed may have the only copy of acknowledged rows.
-Task<Status> set_aside_if_unique(LogStore& store, log::Log& local, std::string directory, std::string id) {
+Task<Status> set_aside_if_unique(TieredLog& tiers, std::string directory, std::string id) {
+  LogStore& store = *tiers.store();
   const auto segment = STROM_CO_TRY(co_await describe_segment(store, directory, id));
-  if (!segment || segment->compacted || segment->end <= local.start_offset()) co_return Status();
+  // Retention and compaction have asked for the deletion of earlier rows.
+  const Offset start = std::max(STROM_CO_TRY(co_await tiers.start()), tiers.base_end());
+  if (!segment || segment->compacted || segment->end <= start) co_return Status();
   SegmentReader reader(store.loop(), store.files(), nullptr, directory, *segment);
-  const Result<bool> is_copy = co_await has_batches_of(local, reader, segment->end);
+  const Result<bool> is_copy = co_await has_batches_of(tiers, reader, segment->end);
   const log::Evidence evidence{
       .reason = fmt::format("the log lacks rows of the uncommitted upload {}/{}", directory, id),
       .proof = is_copy.ok() && *is_copy ? log::Proof::kStoredElsewhere : log::Proof::kNone,
       .reads = is_copy.ok() ? Status() : is_copy.error()};
-  if (STROM_CO_TRY(log::decide_discard(evidence)) == log::Disposal::kDelete) co_return Status();
-  const auto reserve = [&, aside = local.directory().aside()]() -> Result<std::string> {
-    if (STROM_TRY(aside.disk.space(local.path())).free_bytes >= 2 * segment->bytes)
-      return aside.reserve(local.path(), evidence.reason);
-    return make_error(ErrorCode::kStorage, "keeping {}/{}, because the disk has no room for it", directory,
-                      id);
+  // The marker prevents another download if the deletion fails.
+  const std::string marker = fmt::format("{}/{}/downloaded", directory, id);
+  if (STROM_CO_TRY(log::decide_discard(evidence)) == log::Disposal::kDelete ||
+      STROM_CO_TRY(co_await store.files().read(store.loop(), marker)))
+    co_return Status();
+  log::LogDirectory& data = tiers.local().directory();
+  const auto reserve = [&, aside = data.aside()]() -> Result<std::string> {
+    if (STROM_TRY(aside.disk.space(data.path())).free_bytes >= 2 * segment->bytes)
+      return aside.reserve(tiers.local().path(), evidence.reason);
+    return make_error(ErrorCode::kStorage, "failed to set {}/{} aside; free disk space", directory, id);
   };
-  const auto to = co_await async::run_on(local.directory().runtime().pool(), store.loop(), reserve);
-  if (!to.ok()) {
-    STROM_CO_TRY(
-        co_await store.files().write(store.loop(), fmt::format("{}/{}/{}", directory, id, kKeepMarker), {}));
-    co_return to.error();
-  }
+  const auto to = STROM_CO_TRY(co_await async::run_on(data.runtime().pool(), store.loop(), reserve));
   const std::string from = segment_file(directory, *segment, LogFileKind::kLog);
-  STROM_CO_TRY(co_await store.files().download(store.loop(), {from, *to + "/" + file_name_of(from)}));
-  co_return Status();
+  STROM_CO_TRY(co_await store.files().download(store.loop(), {from, to + "/" + file_name_of(from)}));
+  co_return co_await store.files().write(store.loop(), marker, {});
 }
 
 }  // namespace
@@ -230,7 +232,7 @@ Task<Status> LogUploader::clean_up(bool has_work) {
   if (!has_work && orphans.segments.empty() && orphans.manifests.empty()) co_return Status();
   const auto permit = STROM_CO_TRY(co_await commit(base_->manifest, {}));
   for (const std::string& id : orphans.segments)
-    STROM_CO_TRY(co_await set_aside_if_unique(store_, log_.local(), base_->directory, id));
+    STROM_CO_TRY(co_await set_aside_if_unique(log_, base_->directory, id));
   if (!orphans.segments.empty()) {
     log_info("remote", "deleting orphaned remote segments bucket={} count={}", base_->manifest.bucket,
              orphans.segments.size());

@@ -95,6 +95,11 @@ TEST(TieredLog, UncommittedUploadsAreSetAsideIfTheLogLacksTheirRows) {
     const int64_t kept = seed % 3 == 0 ? 170 : static_cast<int64_t>(random() % 100);
     tiering.site.run(tiering.local->truncate_to(Offset(kept))).value();
     if (seed % 2 == 0) logs::fill_ids(tiering.site, *tiering.local, 1000, 1200);
+    if (seed % 4 == 0) {  // The cleanup comes late, when the reused offsets have left the local log.
+      tiering.site.run(tiering.uploader().run(false)).value();
+      tiering.site.run(tiering.tiers->verify_copies(tiering.retention())).value();
+      EXPECT_GT(tiering.site.run(tiering.tiers->delete_local_segments(tiering.retention())).value(), 0U);
+    }
     tiering.round().value();
 
     const auto remote = tiering.committed();
