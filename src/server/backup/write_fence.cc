@@ -3,6 +3,7 @@
 #include "base/logging.h"
 #include "coordinator/read_nodes.h"
 #include "coordinator/release_guard.h"
+#include "fs/uri.h"
 #include "metastore/follow.h"
 #include "model/node_paths.h"
 #include "server/backup/descriptors.h"
@@ -80,7 +81,8 @@ Task<void> WriteFence::run() {
                 std::chrono::ceil<std::chrono::seconds>(scope_.loop().now() - *unchecked_since).count());
     }
     if (checked.ok()) unchecked_since.reset();
-    if (!outdated_.empty()) (void)co_await compare_index(scope_.deadline_after(kFenceCheckTimeout));
+    if (checked.ok() && !outdated_.empty())
+      (void)co_await compare_index(scope_.deadline_after(kFenceCheckTimeout));
     is_checking_ = false;
     update_gate();
     // After a slow check, the next one begins at the next tick.
@@ -100,6 +102,11 @@ Task<Status> WriteFence::check_restores(async::Deadline deadline) {
   checked_ = scope_.loop().now();
   const coordinator::ReleaseGuard guard{*facts_.remote, scope_.loop(), deadline};
   const model::CoordinatorEpoch last = STROM_CO_TRY(co_await guard.last_restore());
+  // An empty mount point lists no restores either.
+  const std::string& root = facts_.remote->root();
+  if (last < model::CoordinatorEpoch(0) && fs::local_path(root).ok() &&
+      !STROM_CO_TRY(co_await read_marker(*facts_.remote, scope_.loop(), root, deadline)))
+    co_return make_error(ErrorCode::kStorage, "{} has no cluster marker; check that it is mounted", root);
   // A server without a session may have outlived the restore of its own metadata store.
   if (last > epoch_ && store_.connected()) (void)co_await read_epoch();
   fenced_ = last > epoch_ ? guard.superseded().message : "";

@@ -135,6 +135,9 @@ def test_a_server_reports_the_writes_that_it_took_while_it_could_not_see_its_fen
     poll(lambda: "accepted writes without a check for restores" in old.text(), "the writes are not reported", 60)
     expect(refused_write(old, "append", "t"), "a newer copy of this cluster")
     assert keys(old, "t") == [10, 11]
+    with unmounted(tmp_path / "remote"):
+        poll(lambda: old.text().count("failed to check for restores") == 2, "the second outage is not noticed")
+        expect(refused_write(old, "append", "t"), "a newer copy of this cluster")
 
 
 @contextlib.contextmanager
