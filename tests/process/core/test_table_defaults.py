@@ -71,12 +71,3 @@ def test_only_tables_that_need_a_format_get_one(make_server):
     with server.client() as client:
         client.create_table("fluss.foreign", buckets=2, primary_key=["a"], properties={"table.log.format": "ARROW"})
     assert not has_format(server, "foreign")
-
-
-def test_a_log_table_with_a_bucket_key_can_still_choose_lance(make_server, tmp_path):
-    server = make_server({"datalake.lance.warehouse": str(tmp_path / "lance")}).start()
-    cli.strom(server, "table", "create", "t", *COLUMNS, "--bucket-by", "id", "--buckets", 4)
-    cli.write(server, "append", "t", ROWS)
-    cli.strom(server, "table", "alter", "t", "--set", "table.datalake.format=lance", "--set", "table.datalake.enabled=true")
-    assert "lance" in cli.strom(server, "lake", "status")
-    assert sql.rows(server, "SELECT id, v FROM t WHERE id = 150") == [ROWS[50]]

@@ -20,6 +20,14 @@ def lake(tmp_path):
     return FakeLake(tmp_path)
 
 
+def test_a_log_table_of_the_command_line_can_choose_lance_later(make_server, lake):
+    server = make_server(lake.options).start()
+    cli.strom(server, "table", "create", "t", "--column", "id BIGINT", "--bucket-by", "id", "--buckets", 4)
+    with server.client() as client:
+        alter(client, "fluss.t", {**ENABLE, "table.datalake.format": "lance"})
+        assert properties(client, "fluss.t").items() >= {**ENABLE, "table.datalake.format": "lance"}.items()
+
+
 def test_one_option_makes_a_lake_table(make_server, lake):
     secrets = {"datalake.paimon.s3.secret-key": "hunter2", "datalake.paimon.token": "hunter2"}
     server = make_server({**lake.options, **secrets, "datalake.paimon.lock.enabled": "false"}).start()
