@@ -17,8 +17,8 @@ constexpr int kMaxTypeDepth = 32;
 // transaction set a default or a named NOT NULL constraint, or rebuilt the key's index, as a new type does.
 // An identity column has no data of the user's.
 constexpr std::string_view kListedColumnsQuery = R"(
-    SELECT attrelid AS id, attnum, attname, attnotnull,
-           attrelid::regclass AS sql_name, format('num_nulls(%I) = 0', attname) AS condition, a.xmin AS xid,
+    SELECT attrelid, attnum, attname, attnotnull,
+           attrelid::regclass AS sql_name, format('num_nulls(%I) = 0', attname) AS condition,
            attnum = ANY ((SELECT indkey::int2[] FROM pg_index WHERE indrelid = attrelid AND indisunique
                           ORDER BY NOT indisprimary, indexrelid LIMIT 1)::int2[]) AS in_key,
            age(a.xmin) < greatest(age(c.xmin), max(age(a.xmin)) OVER (PARTITION BY attrelid ORDER BY attnum DESC))
@@ -33,22 +33,14 @@ constexpr std::string_view kListedColumnsQuery = R"(
 
 // The root has the rows of a partition, and needs no privilege on that.
 constexpr std::string_view kAttachmentQuery = R"(
-    SELECT {0} AS id, pg_partition_root({0}) AS sql_name, xmin AS xid,
-           coalesce(pg_get_partition_constraintdef({0}), 'true') AS condition
-    FROM pg_inherits WHERE inhrelid IN (SELECT pg_partition_ancestors({0})) ORDER BY age(xmin) LIMIT 1)";
+    SELECT pg_partition_root({0}) AS sql_name, coalesce(pg_get_partition_constraintdef({0}), 'true') AS condition)";
 
-// Whether a row that meets the `condition` may be older than the transaction `xid`. Any row may be if the
-// table was rewritten since, or has had updates. The statistics show those late, but a missing first tuple
-// shows at once that all rows were replaced. A table that cannot be read counts as filled.
-Result<bool> has_older_rows(Session& session, const Record& change) {
-  const auto rows = session.query(fmt::format(R"(
-      SET LOCAL statement_timeout = '10s';
-      SELECT 1 FROM {1} WHERE ({2}) AND (age(xmin) NOT BETWEEN 0 AND age('{3}'::xid) - 1
-          OR (SELECT relfilenode <> oid AND age(xmin) < age('{3}'::xid) OR pg_stat_get_tuples_updated(oid) > 0
-              FROM pg_class WHERE oid = {0})
-          OR NOT EXISTS (SELECT FROM {1} WHERE tableoid = {0} AND ctid = '(0,1)')) LIMIT 1)",
-                                              change.text("id"), change.text("sql_name"),
-                                              change.text("condition"), change.text("xid")));
+// Whether a row meets the `condition`. Its transaction ID would not show whether it precedes the DDL, because
+// savepoints and later transactions get higher IDs. A table that cannot be read quickly counts as filled.
+Result<bool> has_rows(Session& session, const Record& change) {
+  const auto rows =
+      session.query(fmt::format("SET LOCAL statement_timeout = '2s'; SELECT 1 FROM {} WHERE {} LIMIT 1",
+                                change.text("sql_name"), change.text("condition")));
   if (!rows.ok()) STROM_TRY(session.query("SELECT 1"));  // A lost connection says nothing about the table.
   return !rows.ok() || !rows->empty();
 }
@@ -64,7 +56,7 @@ Status read_listed_columns(Session& session, ExcludedTables& excluded, std::vect
   if (ids.empty()) return {};
   const auto columns = STROM_TRY(session.query(fmt::format(kListedColumnsQuery, fmt::join(ids, ","))));
   for (const Record& column : columns) {
-    const auto found = wanted.find(column.text("id"));
+    const auto found = wanted.find(column.text("attrelid"));
     if (found == wanted.end()) continue;
     ListedTable& table = *found->second;
     if (column.flag("in_key")) table.key.push_back(table.columns.size());
@@ -76,8 +68,7 @@ Status read_listed_columns(Session& session, ExcludedTables& excluded, std::vect
     const bool was_required = session.major_version() < 18 && column.flag("attnotnull") &&
                               !table.was_created && !(column.flag("filled") && column.flag("computed"));
     if (column.flag("altered") && !was_required &&
-        excluded.columns().is_unseen(table, table.columns.back()) &&
-        STROM_TRY(has_older_rows(session, column)))
+        excluded.columns().is_unseen(table, table.columns.back()) && STROM_TRY(has_rows(session, column)))
       table.altered.push_back(table.columns.size() - 1);
   }
   return {};
@@ -203,7 +194,7 @@ Status Catalog::follow_excluded(const std::vector<Record>& tables) {
   for (ListedTable& table : listed) {
     if (!table.brings_rows) continue;
     const Record attachment = STROM_TRY(session_.query_one(fmt::format(kAttachmentQuery, table.id)));
-    table.brings_rows = STROM_TRY(has_older_rows(session_, attachment));
+    table.brings_rows = STROM_TRY(has_rows(session_, attachment));
   }
   STROM_TRY(read_listed_columns(session_, *options_.excluded, listed));
   options_.excluded->follow_ids(server.text("id"), listed);

@@ -182,20 +182,23 @@ def test_migrations_that_the_stream_does_not_show_withhold_nothing(mirror):
             mirror.execute(*(f"{'UPDATE' if step.startswith('SET') else 'ALTER TABLE'} {name} {step}" for step in steps))
         mirror.add_table("created", 0, "c int")
         alter(mirror, "created", "ALTER v SET NOT NULL", "RENAME c TO d")
-        mirror.execute("INSERT INTO created VALUES (1, 2, 3)")
-        # In these tables, no row is older than the rename.
+        mirror.execute("INSERT INTO created VALUES (1, 2, NULL)")
+        # In these tables, each row has a higher transaction ID than the rename.
+        mirror.execute("CREATE TABLE saved (id int PRIMARY KEY, ssn text)")
+        mirror.execute(f"""BEGIN; SAVEPOINT s; INSERT INTO saved VALUES (1, '{SECRET}'); RELEASE s;
+                           ALTER TABLE saved RENAME ssn TO tax; COMMIT""")
         for name, change in {"updated": "UPDATE {} SET v = 1", "rewritten": "ALTER TABLE {} ALTER v TYPE bigint"}.items():
             add_private(mirror, name)
             alter(mirror, name, "RENAME ssn TO tax")
             mirror.execute(change.format(name))
     mirror.sync()
     mirror.run("resync", "appended")  # Its stream has no updates.
-    assert_private(mirror, *mirror.source_tables(), without=["updated.tax", "rewritten.tax"])
+    assert_private(mirror, *mirror.source_tables(), without=["saved.tax", "updated.tax", "rewritten.tax"])
 
 
 @on(*POSTGRES)
 def test_an_empty_excluded_table_is_attached(mirror):
-    for name in ("events", "updated", "nested"):
+    for name in ("events", "updated", "nested", "saved"):
         add_private(mirror, name, "PARTITION BY RANGE (id)")
     for name in ("spare_idle", "spare_used", "spare_cleared", "spare_full"):
         add_private(mirror, name)
@@ -204,13 +207,16 @@ def test_an_empty_excluded_table_is_attached(mirror):
     mirror.execute("TRUNCATE spare_idle, spare_used", "DELETE FROM spare_cleared")
     mirror.start("--exclude", "spare_*")
     with paused(mirror):
-        for first, name in enumerate(("spare_idle", "spare_used", "spare_cleared")):
+        for first, name in enumerate(("spare_idle", "spare_cleared")):
             alter(mirror, "events", f"ATTACH PARTITION {name} FOR VALUES FROM ({first}) TO ({first + 1})")
         alter(mirror, "updated", "ATTACH PARTITION spare_full DEFAULT")
         alter(mirror, "nested", "ATTACH PARTITION spare_tree DEFAULT")
-        mirror.execute("INSERT INTO events VALUES (1, 1)", "UPDATE updated SET v = 1")
+        mirror.execute("UPDATE updated SET v = 1", f"""BEGIN; SAVEPOINT s; INSERT INTO spare_used VALUES (1, 1, '{SECRET}'); RELEASE s;
+                                                       ALTER TABLE saved ATTACH PARTITION spare_used DEFAULT; COMMIT""")
     assert_private(mirror)
-    assert sorted(name for name, table in mirror.tables().items() if table["state"] == "stopped") == ["nested", "updated"]
+    mirror.execute("INSERT INTO events VALUES (1, 1)")
+    assert_private(mirror)
+    assert sorted(name for name, table in mirror.tables().items() if table["state"] == "stopped") == ["nested", "saved", "updated"]
     mirror.assert_equal("events", sync=False)
 
 
