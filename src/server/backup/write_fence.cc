@@ -70,12 +70,13 @@ Task<void> WriteFence::run() {
     const bool is_idle = now >= written + kIdleFenceInterval;
     if (now < checked_ + (is_idle ? kIdleFenceInterval : kBusyFenceInterval)) continue;
     is_checking_ = true;
+    const bool was_fenced = !fenced_.empty();
     const Status checked = co_await check_restores(scope_.deadline_after(kFenceCheckTimeout));
     if (!checked.ok() && !unchecked_since && !scope_.stopping())
       log_warn("backup", "failed to check for restores, retrying reason={}", checked.error().message);
     if (!checked.ok() || scope_.loop().now() > now + kFencePatience)
       unchecked_since = unchecked_since.value_or(now);
-    if (unchecked_since && !fenced_.empty() && !facts_.write_gate->is_closed()) {
+    if (unchecked_since && !fenced_.empty() && !was_fenced) {
       log_error("backup",
                 "accepted writes without a check for restores; only this cluster has them seconds={}",
                 std::chrono::ceil<std::chrono::seconds>(scope_.loop().now() - *unchecked_since).count());
