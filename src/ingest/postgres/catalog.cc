@@ -18,7 +18,7 @@ constexpr int kMaxTypeDepth = 32;
 // An identity column has no data of the user's.
 constexpr std::string_view kListedColumnsQuery = R"(
     SELECT attrelid, attnum, attname, attnotnull,
-           attrelid::regclass AS sql_name, format('num_nulls(%I) = 0', attname) AS condition,
+           attrelid::regclass AS sql_name, format('num_nulls(%I) = 0', attname) AS condition, a.xmin AS xid,
            attnum = ANY ((SELECT indkey::int2[] FROM pg_index WHERE indrelid = attrelid AND indisunique
                           ORDER BY NOT indisprimary, indexrelid LIMIT 1)::int2[]) AS in_key,
            age(a.xmin) < greatest(age(c.xmin), max(age(a.xmin)) OVER (PARTITION BY attrelid ORDER BY attnum DESC))
@@ -31,16 +31,25 @@ constexpr std::string_view kListedColumnsQuery = R"(
     FROM pg_attribute a JOIN pg_class c ON c.oid = attrelid LEFT JOIN pg_attrdef d ON adrelid = attrelid AND adnum = attnum
     WHERE attrelid IN ({}) AND attnum > 0 AND NOT attisdropped ORDER BY attnum)";
 
-// The root has the rows of a partition, and needs no privilege on that.
+// The root has the rows of a partition, and needs no privilege on that. Any row counts, because a load in a
+// savepoint gets a higher transaction ID than the attachment that follows it.
 constexpr std::string_view kAttachmentQuery = R"(
     SELECT pg_partition_root({0}) AS sql_name, coalesce(pg_get_partition_constraintdef({0}), 'true') AS condition)";
 
-// Whether a row meets the `condition`. Its transaction ID would not show whether it precedes the DDL, because
-// savepoints and later transactions get higher IDs. A table that cannot be read quickly counts as filled.
-Result<bool> has_rows(Session& session, const Record& change) {
+// A row may be older than the column's alteration if its transaction ID is, or if the table was rewritten or
+// has had updates. The statistics show those late, but a missing first tuple shows at once that all rows were
+// replaced.
+constexpr std::string_view kOlderRowCondition = R"(
+    AND (age(xmin) NOT BETWEEN 0 AND age('{2}'::xid) - 1
+         OR (SELECT relfilenode <> oid AND age(xmin) < age('{2}'::xid) OR pg_stat_get_tuples_updated(oid) > 0
+             FROM pg_class WHERE oid = {0})
+         OR NOT EXISTS (SELECT FROM {1} WHERE tableoid = {0} AND ctid = '(0,1)')))";
+
+// Whether a row meets the `condition` and the `further` one. A table that cannot be read quickly has one.
+Result<bool> has_rows(Session& session, const Record& change, std::string_view further = "") {
   const auto rows =
-      session.query(fmt::format("SET LOCAL statement_timeout = '2s'; SELECT 1 FROM {} WHERE {} LIMIT 1",
-                                change.text("sql_name"), change.text("condition")));
+      session.query(fmt::format("SET LOCAL statement_timeout = '2s'; SELECT 1 FROM {} WHERE {} {} LIMIT 1",
+                                change.text("sql_name"), change.text("condition"), further));
   if (!rows.ok()) STROM_TRY(session.query("SELECT 1"));  // A lost connection says nothing about the table.
   return !rows.ok() || !rows->empty();
 }
@@ -68,7 +77,10 @@ Status read_listed_columns(Session& session, ExcludedTables& excluded, std::vect
     const bool was_required = session.major_version() < 18 && column.flag("attnotnull") &&
                               !table.was_created && !(column.flag("filled") && column.flag("computed"));
     if (column.flag("altered") && !was_required &&
-        excluded.columns().is_unseen(table, table.columns.back()) && STROM_TRY(has_rows(session, column)))
+        excluded.columns().is_unseen(table, table.columns.back()) &&
+        STROM_TRY(
+            has_rows(session, column,
+                     fmt::format(kOlderRowCondition, table.id, column.text("sql_name"), column.text("xid")))))
       table.altered.push_back(table.columns.size() - 1);
   }
   return {};

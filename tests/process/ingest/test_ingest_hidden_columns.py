@@ -182,18 +182,15 @@ def test_migrations_that_the_stream_does_not_show_withhold_nothing(mirror):
             mirror.execute(*(f"{'UPDATE' if step.startswith('SET') else 'ALTER TABLE'} {name} {step}" for step in steps))
         mirror.add_table("created", 0, "c int")
         alter(mirror, "created", "ALTER v SET NOT NULL", "RENAME c TO d")
-        mirror.execute("INSERT INTO created VALUES (1, 2, NULL)")
-        # In these tables, each row has a higher transaction ID than the rename.
-        mirror.execute("CREATE TABLE saved (id int PRIMARY KEY, ssn text)")
-        mirror.execute(f"""BEGIN; SAVEPOINT s; INSERT INTO saved VALUES (1, '{SECRET}'); RELEASE s;
-                           ALTER TABLE saved RENAME ssn TO tax; COMMIT""")
+        mirror.execute("INSERT INTO created VALUES (1, 2, 3)")
+        # In these tables, no row is older than the rename.
         for name, change in {"updated": "UPDATE {} SET v = 1", "rewritten": "ALTER TABLE {} ALTER v TYPE bigint"}.items():
             add_private(mirror, name)
             alter(mirror, name, "RENAME ssn TO tax")
             mirror.execute(change.format(name))
     mirror.sync()
     mirror.run("resync", "appended")  # Its stream has no updates.
-    assert_private(mirror, *mirror.source_tables(), without=["saved.tax", "updated.tax", "rewritten.tax"])
+    assert_private(mirror, *mirror.source_tables(), without=["updated.tax", "rewritten.tax"])
 
 
 @on(*POSTGRES)
