@@ -208,12 +208,14 @@ def test_an_empty_excluded_table_is_attached(mirror):
             alter(mirror, "events", f"ATTACH PARTITION {name} FOR VALUES FROM ({first}) TO ({first + 1})")
         alter(mirror, "updated", "ATTACH PARTITION spare_full DEFAULT")
         alter(mirror, "nested", "ATTACH PARTITION spare_tree DEFAULT")
-        mirror.execute("UPDATE updated SET v = 1", f"""BEGIN; SAVEPOINT s; INSERT INTO spare_used VALUES (1, 1, '{SECRET}'); RELEASE s;
-                                                       ALTER TABLE saved ATTACH PARTITION spare_used DEFAULT; COMMIT""")
+        mirror.execute("UPDATE updated SET v = 1")
+        mirror.execute(f"""BEGIN; SAVEPOINT s; INSERT INTO spare_used VALUES (1, 1, '{SECRET}'); RELEASE s;
+                           ALTER TABLE saved ATTACH PARTITION spare_used DEFAULT; COMMIT""")
     assert_private(mirror)
     mirror.execute("INSERT INTO events VALUES (1, 1)")
     assert_private(mirror)
-    assert sorted(name for name, table in mirror.tables().items() if table["state"] == "stopped") == ["nested", "saved", "updated"]
+    stopped = sorted(name for name, table in mirror.tables().items() if table["state"] == "stopped")
+    assert stopped == ["nested", "saved", "updated"]
     mirror.assert_equal("events", sync=False)
 
 
