@@ -149,16 +149,14 @@ Task<Status> Vault::claim(async::EventLoop& loop, Identity cluster) const {
   if (!newest.ok() && newest.code() != ErrorCode::kInvalidConfig &&
       newest.code() != ErrorCode::kCorruptRecord)
     co_return newest.error();
-  const Identity writer = newest.ok() ? Identity(*newest) : cluster;
-  const bool is_clone = cluster.answers_to(writer.name()) && !cluster.owns(writer);
-  const Identity other = is_clone ? writer : Identity(found.value_or("unknown"), {}, "");
+  // A clone passes, because a cluster that has returned to a cold copy of itself looks the same.
+  const Identity other(found.value_or("unknown"), {}, "");
   // A copy may continue for a lost original, and under earlier releases it used the original's ID.
   const bool is_original = cluster.name().starts_with(other.name() + "/");
   if (!cluster.owns(other) && !(is_original && newest.ok() && cluster.may_follow(*newest))) {
     co_return make_error(ErrorCode::kInvalidConfig,
                          "{} holds copies of {}, expected {}; give each cluster its own directory{}", root(),
-                         cluster.describe(other), cluster.name(),
-                         is_clone || is_original ? kTakeOverAdvice : "");
+                         cluster.describe(other), cluster.name(), is_original ? kTakeOverAdvice : "");
   }
   // A copy holds secrets and rows. Existing directories keep their mode, and the writes report failures.
   if (const auto local = fs::local_path(root()); local.ok()) {

@@ -90,7 +90,26 @@ Result<bool> CopySource::prefer_checkpoint_of(const vault::Identity& cluster) {
 void CopySource::warn_of_guest() const {
   const auto marker = async::run_blocking(loop_, [&] { return vault_.owner(loop_); });
   const std::string owner = marker.ok() ? marker->value_or("") : "";
-  if (owner.empty() || vault::Identity(checkpoint_).answers_to(owner)) return;
+  const vault::Identity own(checkpoint_);
+  if (owner.empty() || own.answers_to(owner)) {
+    // Clones that take turns show in the last few checkpoints.
+    constexpr size_t kComparedCheckpoints = 10;
+    auto times = async::run_blocking(loop_, [&] { return vault_.list(loop_); });
+    if (!times.ok()) return;
+    std::erase_if(*times, [this](model::Timestamp time) { return time >= checkpoint_.time; });
+    for (size_t i = 1; i <= std::min(times->size(), kComparedCheckpoints); ++i) {
+      const auto other =
+          async::run_blocking(loop_, [&] { return vault_.read(loop_, (*times)[times->size() - i]); });
+      if (!other.ok() || vault::Identity(*other).name() != own.name() || own.owns(vault::Identity(*other)))
+        continue;
+      fmt::print(stderr,
+                 "warning: the checkpoint of {} does not continue that of {}, which is of {}; --at chooses "
+                 "another\n",
+                 time_text(checkpoint_.time), time_text(other->time), own.describe(vault::Identity(*other)));
+      break;
+    }
+    return;
+  }
   vault::Identity expected(owner, {}, "");
   expected.take_over(model::Timestamp(INT64_MAX));  // Any run may have been its own.
   const auto last =

@@ -161,17 +161,19 @@ def clone_of(server, make_server, tmp_path):
 
 
 @pytest.mark.parametrize("has_copied", [False, True])
-def test_a_clone_neither_follows_nor_replaces_the_checkpoints_of_its_original(production, make_server, tmp_path, has_copied):
+def test_a_clone_neither_expires_nor_replaces_the_checkpoints_of_its_original(production, make_server, tmp_path, has_copied):
     vault = tmp_path / "vault"
     if has_copied:
         take_copy(production, vault)
     clone = clone_of(production, make_server, tmp_path)
     write(production, "append", "t", rows(500, 600))
     take_copy(production, vault)
-    before = fingerprint(vault)
-    expect(failure(clone, "backup", "copy", vault, "--keep", "0s"), "a clone", REFUSAL, "--take-over")
-    assert fingerprint(vault) == before
+    expect(run(clone, "backup", "copy", vault, "--keep", "0s").stderr, "does not expire")
     assert restored_keys(production, vault, "back") == list(range(600))
+    warning = restore(make_server(storage(tmp_path / "plan")), "--from", vault, "--dry-run")["stderr"]
+    rebuilt = make_server(storage(tmp_path / "rebuilt"))
+    restore(rebuilt, "--from", vault, "--at", re.search("does not continue that of (.*?), which is of a clone", warning)[1])
+    assert keys(rebuilt.start(), "t") == list(range(600))
 
     # The clone succeeds the original, which then returns against that promise.
     clone.stop()
@@ -179,12 +181,11 @@ def test_a_clone_neither_follows_nor_replaces_the_checkpoints_of_its_original(pr
     take_copy(clone.start(), vault)
     assert restored_keys(clone, vault, "own") == list(range(500))
     assert restored_keys(production, vault, "again") == list(range(600))
-    expect(failure(production, "backup", "copy", vault, "--keep", "0s"), "a clone", REFUSAL)
     strom(clone, "backup", "copy", vault, "--keep", "0s")
     assert len(find(vault, "checkpoints/*")) == 1
 
 
-def test_a_restore_under_the_same_paths_continues_only_after_its_own_checkpoints(production, make_server, tmp_path):
+def test_a_restore_under_the_same_paths_expires_only_its_own_checkpoints(production, make_server, tmp_path):
     vault, home = tmp_path / "vault", tmp_path / "production"
     take_copy(production, vault)
     production.stop()
@@ -192,8 +193,10 @@ def test_a_restore_under_the_same_paths_continues_only_after_its_own_checkpoints
     (tmp_path / "replica").rename(home)
     staging = make_server(storage(home) | ON_DEMAND)
     restore(staging)
-    expect(failure(staging.start(), "backup", "copy", vault, "--keep", "0s"), "a clone", REFUSAL)
+    expect(run(staging.start(), "backup", "copy", vault, "--keep", "0s").stderr, "does not expire")
     staging.stop()
+    assert len(find(vault, "checkpoints/*")) == 2
+    max(find(vault, "checkpoints/*")).unlink()
 
     shutil.rmtree(home)
     hidden.rename(home)
