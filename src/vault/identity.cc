@@ -32,13 +32,17 @@ Identity::Identity(const std::string& cluster, const Nodes& nodes, std::string_v
 
 Identity::Identity(const Checkpoint& checkpoint)
     : Identity(checkpoint.cluster, checkpoint.nodes,
-               checkpoint.roots.empty() ? "" : checkpoint.roots.front()) {}
+               checkpoint.roots.empty() ? "" : checkpoint.roots.front()) {
+  captured_ms_ = checkpoint.time.value;
+}
 
 bool Identity::answers_to(std::string_view name) const { return contains(names_, name); }
 
 bool Identity::descends_from(const Identity& other) const {
   const auto& [start, length] = *other.runs_.rbegin();
-  return start < runs_.begin()->first || length <= (runs_.contains(start) ? runs_.at(start) : 0);
+  const int64_t oldest = runs_.begin()->first;
+  return (start < oldest && other.captured_ms_ <= oldest) ||
+         length <= (runs_.contains(start) ? runs_.at(start) : 0);
 }
 
 std::string Identity::describe(const Identity& other) const {

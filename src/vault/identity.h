@@ -41,8 +41,9 @@ class Identity {
 
   std::vector<std::string> names_;  // It is never empty.
   std::optional<int64_t> original_lost_ms_;
-  // It has the length of each series by its start, and is never empty. Series before the first count as own.
+  // It has the length of each series by its start, and is never empty. Earlier checkpoints count as own.
   std::map<int64_t, int64_t> runs_;
+  int64_t captured_ms_ = 0;  // This is the time of the checkpoint that it was read from, if any.
 };
 
 }  // namespace strom::vault

@@ -97,6 +97,20 @@ TEST(Identity, AClusterOwnsTheRunsThatItNoLongerLists) {
   EXPECT_FALSE(first.owns(cluster));
 }
 
+TEST(Identity, ACloneNeverOwnsALaterCheckpointOfASeriesThatItHasForgotten) {
+  Identity original("c", {}, "");
+  original.count_run(model::Timestamp(5), true);
+  Identity clone = original;
+  for (int term = 0; term < 1000; ++term) clone.count_run(model::Timestamp(10 + term), true);
+  original.count_run(model::Timestamp(2000), false);
+  Checkpoint checkpoint;
+  checkpoint.cluster = "c";
+  checkpoint.time = model::Timestamp(2000);
+  original.store_in(checkpoint.nodes);
+  EXPECT_TRUE(original.owns(Identity(checkpoint)));
+  EXPECT_FALSE(clone.owns(Identity(checkpoint)));
+}
+
 TEST(Identity, CopiesOfEarlierReleasesDifferByTheirDirectories) {
   const Nodes nodes{{std::string(model::node_paths::kOriginalRoots), "s3://production/data"}};
   const Identity copy("c", nodes, "s3://staging/data");

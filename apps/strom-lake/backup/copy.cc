@@ -91,7 +91,8 @@ class BackupCopy {
     captured_at_ = checkpoint.time;
     vault::Run run(vault, loop(), id_, [this] { return hold_.check(); });
     STROM_TRY(wait_for([&] { return run.open(); }));
-    // A clone may have added a checkpoint during the capture. The commit notices only later ones.
+    // An original that was presumed lost may have added a checkpoint during the capture. The commit notices
+    // only later ones.
     STROM_TRY(wait_for([&] { return vault.claim(loop(), vault::Identity(checkpoint)); }));
     STROM_TRY(store_files(run, original, state));
     STROM_TRY(hold_.renew());
