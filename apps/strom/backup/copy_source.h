@@ -37,7 +37,7 @@ class CopySource {
   // such a relative of `cluster`, and --at did not name it exactly, this goes back to the cluster's own and
   // returns true. It warns of a relative's checkpoint either way.
   Result<bool> prefer_checkpoint_of(const vault::Identity& cluster);
-  // Prints a warning unless the checkpoint is of the cluster that has marked the directory.
+  // Warns if the checkpoint is not of the cluster that has marked the directory, or follows that of a clone.
   void warn_of_guest() const;
 
   // These two show their progress on a terminal. See CopiedTables.
