@@ -179,9 +179,11 @@ STROM_OPTION(kDatalakeFormat, "datalake.format", std::string, "", kServer,
              one_of("paimon|iceberg|lance|hudi"),
              "Lake format of new tables, which also determines their key encoding and bucketing. If not set, "
              "tables that need a format get Paimon.")
-STROM_OPTION(kLakeFormatForPrefixKeys, "strom.lake.format-for-prefix-keys", bool, "false", kCoordinator, {},
-             "Whether Strom's tools also record a lake format for a new table whose bucket key is only part "
-             "of its primary key. Java clients before 0.9 cannot write or look up its rows then.")
+STROM_OPTION(
+    kLakeFormatForBucketKeys, "strom.lake.format-for-bucket-keys", bool, "false", kCoordinator, {},
+    "Whether Strom's tools also record a lake format for a new log table with a bucket key, which "
+    "rules out Lance, and for a table bucketed by part of its primary key, which Java clients before "
+    "0.9 then cannot write or look up.")
 STROM_OPTION(kDatalakeEnabled, "datalake.enabled", bool, "true", kCoordinator, {},
              "Whether tables may set table.datalake.enabled. A cluster also needs datalake.format.")
 STROM_OPTION(

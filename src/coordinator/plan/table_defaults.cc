@@ -12,7 +12,7 @@ bool needs_lake_format(const Options& options, const model::TableDescriptor& tab
   if (model::is_bucketed_by_primary_key(table)) return true;
   // Here the format decides only the bucket, so a table with one bucket can still choose any later.
   if (table.bucket_keys().empty() || table.distribution->bucket_count == 1) return false;
-  return options.get(option::kLakeFormatForPrefixKeys);
+  return options.get(option::kLakeFormatForBucketKeys);
 }
 
 }  // namespace
