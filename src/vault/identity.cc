@@ -10,7 +10,7 @@
 
 namespace strom::vault {
 
-constexpr size_t kMaxRunSeries = 100;
+constexpr size_t kMaxRunSeries = 1000;
 
 Identity::Identity(const std::string& cluster, const Nodes& nodes, std::string_view root) {
   for (const std::string_view line : split(data_of(nodes, model::node_paths::kIdentities), '\n')) {
@@ -72,7 +72,8 @@ void Identity::take_over(model::Timestamp now) {
 void Identity::count_run(model::Timestamp now, bool is_first) {
   const int64_t last = runs_.rbegin()->first;
   ++runs_[is_first ? std::max(now.value, last + 1) : last];
-  if (runs_.size() > kMaxRunSeries) runs_.erase(runs_.begin());
+  // The first series stays, because all earlier ones count as own.
+  if (runs_.size() > kMaxRunSeries) runs_.erase(std::next(runs_.begin()));
 }
 
 void Identity::store_in(Nodes& nodes) const {

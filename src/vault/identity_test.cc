@@ -85,30 +85,34 @@ TEST(Identity, ACloneOwnsOnlyTheRunsBeforeItsCloning) {
   }
 }
 
-TEST(Identity, AClusterOwnsTheRunsThatItNoLongerLists) {
+TEST(Identity, AClusterOwnsTheRunsOfItsLastTerms) {
   Identity cluster("c", {}, "");
   cluster.count_run(model::Timestamp(5), true);
   const Identity first = cluster;
-  for (int term = 0; term < 1000; ++term) cluster.count_run(model::Timestamp(1), true);
+  for (int term = 0; term < 998; ++term) cluster.count_run(model::Timestamp(1), true);
+  EXPECT_TRUE(cluster.owns(first));
+  EXPECT_FALSE(first.owns(cluster));
+  for (int term = 0; term < 5000; ++term) cluster.count_run(model::Timestamp(1), true);
   Nodes nodes;
   cluster.store_in(nodes);
-  EXPECT_LT(nodes.begin()->second.size(), 1000U);
-  EXPECT_TRUE(Identity("c", nodes, "").owns(first));
-  EXPECT_FALSE(first.owns(cluster));
+  EXPECT_EQ(std::ranges::count(nodes.begin()->second, '#'), 1000);
+  EXPECT_TRUE(Identity("c", nodes, "").owns(cluster));
 }
 
-TEST(Identity, ACloneNeverOwnsALaterCheckpointOfASeriesThatItHasForgotten) {
-  Identity original("c", {}, "");
-  original.count_run(model::Timestamp(5), true);
-  Identity clone = original;
-  for (int term = 0; term < 1000; ++term) clone.count_run(model::Timestamp(10 + term), true);
-  original.count_run(model::Timestamp(2000), false);
-  Checkpoint checkpoint;
-  checkpoint.cluster = "c";
-  checkpoint.time = model::Timestamp(2000);
-  original.store_in(checkpoint.nodes);
-  EXPECT_TRUE(original.owns(Identity(checkpoint)));
-  EXPECT_FALSE(clone.owns(Identity(checkpoint)));
+TEST(Identity, ACloneNeverOwnsACheckpointOfASeriesThatItHasForgotten) {
+  for (const int64_t time : {6, 500, 9000}) {
+    Identity original("c", {}, "");
+    original.count_run(model::Timestamp(5), true);
+    Identity clone = original;
+    for (int term = 0; term < 3000; ++term) clone.count_run(model::Timestamp(10 + term), true);
+    original.count_run(model::Timestamp(time), false);
+    Checkpoint checkpoint;
+    checkpoint.cluster = "c";
+    checkpoint.time = model::Timestamp(time);
+    original.store_in(checkpoint.nodes);
+    EXPECT_TRUE(original.owns(Identity(checkpoint))) << time;
+    EXPECT_FALSE(clone.owns(Identity(checkpoint))) << time;
+  }
 }
 
 TEST(Identity, CopiesOfEarlierReleasesDifferByTheirDirectories) {
