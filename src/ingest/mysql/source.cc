@@ -20,6 +20,7 @@ constexpr std::chrono::seconds kLockRetryDelay{4};
 // This bounds a call that reads only the changes of other tables.
 constexpr size_t kMaxEventsPerCall = 20'000;
 constexpr size_t kMaxAwaitedXids = 1000;
+constexpr int kMaxListings = 20;
 
 class MySqlSource final : public Source {
  public:
@@ -46,14 +47,13 @@ class MySqlSource final : public Source {
 
   Result<std::vector<SourceTable>> describe() override {
     STROM_TRY(prerequisites_.load());
-    const auto found = STROM_TRY(catalog_.selected_tables());
+    const auto found = STROM_TRY(followed_tables());
     std::vector<SourceTable> tables;
     tables.reserve(found.size());
     for (const CatalogTable& table : found) {
-      tables.push_back(STROM_TRY(inspect(table)));
+      excluded_.mark(tables.emplace_back(STROM_TRY(inspect(table))));
       unlisted_.erase(table.name);
     }
-    STROM_TRY(mark_excluded(tables));
     return tables;
   }
 
@@ -270,8 +270,32 @@ class MySqlSource final : public Source {
     return STROM_TRY(scan()) && is_listed_ && !excluded_.progress().has_gap && !excluded_.origin(name);
   }
 
+  Result<std::vector<CatalogTable>> followed_tables() {
+    for (int listing = 0; listing < kMaxListings; ++listing) {
+      auto tables = STROM_TRY(catalog_.selected_tables());
+      if (STROM_TRY(follow_listing())) return tables;
+    }
+    return make_error(ErrorCode::kRequestTimeOut,
+                      "the source renamed tables or columns during each of {} attempts to list them",
+                      kMaxListings);
+  }
+
+  // Returns whether statements have changed the exclusions since the last call or listing. They are logged
+  // before the catalog shows them, and opening a table waits for that.
+  bool await_renames() {
+    const ExcludedColumns::Entries& entries = excluded_.columns().entries();
+    if (entries == listed_entries_) return false;
+    for (const auto& [name, entry] : entries) {
+      if (const auto was = listed_entries_.find(name); was == listed_entries_.end() || was->second != entry)
+        (void)connection_.execute(fmt::format("SELECT 1 FROM {} LIMIT 0", quote_table(name)));
+    }
+    listed_entries_ = entries;
+    return true;
+  }
+
   // A scan needs a connection, so it runs only if the tables have changed. Its errors are left to may_read().
-  Status mark_excluded(std::vector<SourceTable>& tables) {
+  // Returns false if the listing may be older than a rename, and so could not be compared with its result.
+  Result<bool> follow_listing() {
     std::vector<ListedTable> listed = catalog_.take_listing();
     excluded_.classify(listed);
     std::map<SourceName, std::vector<SourceColumn>> columns;
@@ -281,7 +305,8 @@ class MySqlSource final : public Source {
       existing.insert(table.name);
     }
     Result<bool> ended = true;
-    if (columns != scanned_columns_ || excluded_.progress().has_gap) ended = scan();
+    if (columns != scanned_columns_ || excluded_.progress().has_gap || !excluded_.columns().explains(listed))
+      ended = scan();
     // Without the rest of the binlog, harmless columns would be suspected for good. So a failure counts as a
     // gap only if it recurs while the source takes connections.
     for (int retries = 2; !(ended.ok() && *ended) && !excluded_.columns().explains(listed); ended = scan()) {
@@ -289,16 +314,17 @@ class MySqlSource final : public Source {
       STROM_TRY(Connection::open(settings_));
       if (retries-- == 0) break;
     }
+    if (ended.ok() && *ended && await_renames()) return false;
     if (excluded_.progress().has_gap) excluded_.classify(listed);
     excluded_.columns().follow(listed, !ended.ok() || excluded_.progress().has_gap);
+    listed_entries_ = excluded_.columns().entries();
     is_listed_ = ended.ok() && *ended;
     if (is_listed_) {
       excluded_.follow_names(existing);
       find_empty_tables(listed);
       scanned_columns_ = std::move(columns);
     }
-    for (SourceTable& table : tables) excluded_.mark(table);
-    return {};
+    return true;
   }
 
   // A session can fill a table under sql_log_bin=0, so the repair must confirm that the partition is empty.
@@ -412,6 +438,7 @@ class MySqlSource final : public Source {
   History history_{connection_, settings_, catalog_};
   ExcludedTables& excluded_ = *settings_.options.excluded;
   std::map<SourceName, std::vector<SourceColumn>> scanned_columns_;
+  ExcludedColumns::Entries listed_entries_ = excluded_.columns().entries();
   std::set<SourceName> receivers_;  // These excluded tables have taken the rows of a partition.
   bool is_listed_ = false;          // The exclusions have followed the last listing of the tables.
   std::optional<Snapshot> snapshot_;

@@ -12,6 +12,7 @@ from harness import expect
 from http_api import Api
 from ingest_fixtures import INGEST_OPTIONS
 from mirrored import MYSQL, POSTGRES, new_mirror, new_source, on
+from relay import Connection, Relay
 from server import Server
 
 pytestmark = pytest.mark.timeout(600)
@@ -41,6 +42,26 @@ def paused(mirror):
     mirror.pause()
     yield
     mirror.run("resume")
+
+
+@contextlib.contextmanager
+def relayed(mirror):
+    """Yields a list of (view, statements). Each runs in turn, just before the pipeline queries that view of MySQL's catalog."""
+    steps = []
+
+    class Migrating(Connection):
+        def on_request(self, data):
+            if steps and f"information_schema.{steps[0][0]} WHERE".encode() in data:
+                statements = steps.pop(0)[1]
+                if statements:
+                    mirror.execute(*statements)
+            return data
+
+    with Relay(mirror.source.port, Migrating) as relay:
+        mirror.arguments[1] = f"mysql://strom@{relay.address}/{mirror.name}?ssl-mode=disabled"
+        yield steps
+        assert not steps
+        mirror.pause()
 
 
 def assert_private(mirror, *tables, without=()):
@@ -146,6 +167,49 @@ def test_ordinary_changes_of_a_new_column_withhold_nothing(mirror):
         mirror.add_table("created", 1)
         alter(mirror, "created", "ALTER v SET DEFAULT 1")
     assert_private(mirror, *mirror.source_tables(), without=["hidden.tax"])
+
+
+@on(*MYSQL)
+def test_a_rename_during_a_reading_of_the_catalog_withholds_only_its_column(mirror):
+    clauses = ["ADD b int", "ADD c int DEFAULT 7", "DROP note", "RENAME COLUMN ssn TO note"]
+    seen = {f"t{count}": count for count in range(1, len(clauses))}  # The reading shows so many of the clauses.
+    for name in seen:
+        add_private(mirror, name)
+    with relayed(mirror) as steps:
+        mirror.start("--exclude-columns", "*.ssn")
+        steps += [
+            ("TABLES", [f"ALTER TABLE {name} {clause}" for name, count in seen.items() for clause in clauses[:count]]),
+            ("STATISTICS", [f"ALTER TABLE {name} {clause}" for name, count in seen.items() for clause in clauses[count:]]),
+        ]
+        assert_private(mirror, *seen, without=[f"{name}.note" for name in seen])
+
+
+@on(*MYSQL)
+def test_a_copy_has_its_column_renamed_during_the_reading_that_finds_it(mirror):
+    add_private(mirror, "users")
+    with relayed(mirror) as steps:
+        mirror.start("--exclude-columns", "users.ssn")
+        steps += [
+            ("TABLES", ["CREATE TABLE spare LIKE users", "INSERT INTO spare SELECT * FROM users"]),
+            ("STATISTICS", []),  # A new table makes the pipeline read twice.
+            ("STATISTICS", ["ALTER TABLE spare RENAME COLUMN ssn TO tax"]),
+        ]
+        mirror.sync()
+        assert_private(mirror, "users", "spare", without=["users.ssn", "spare.tax"])
+
+
+@on(*MYSQL)
+def test_a_rename_that_is_undone_withholds_nothing(mirror):
+    add_private(mirror, "users")
+    with relayed(mirror) as steps:
+        mirror.start("--exclude-columns", "users.ssn")
+        steps += [
+            ("TABLES", ["ALTER TABLE users ADD c int"]),
+            ("STATISTICS", ["ALTER TABLE users RENAME COLUMN v TO w"]),
+            ("TABLES", ["ALTER TABLE users RENAME COLUMN w TO v", "ALTER TABLE users DROP c"]),
+        ]
+        mirror.sync()
+        assert_private(mirror, "users", without=["users.ssn"])
 
 
 @full
