@@ -136,6 +136,7 @@ bool ExcludedColumns::explains(const std::vector<ListedTable>& tables) const {
   };
   auto absent = std::ranges::count_if(entries_, must_exist);
   for (const ListedTable& table : tables) {
+    if (in_use_ && has_appeared(table)) return false;  // It may be a copy, whose renames are still to come.
     const auto found = entries_.find(table.name);
     if (found == entries_.end()) continue;
     if (!found->second.exclusions.has_layout(table.outline())) return false;

@@ -293,6 +293,20 @@ TEST(ExcludedColumns, AnUpgradeWithABacklogWithholdsNoHarmlessColumn) {
   }
 }
 
+TEST(ExcludedColumns, ANewTableNeedsTheRestOfTheBinlog) {
+  const model::Pipeline pipeline = pipeline_with_rule("exclude-columns", "users.ssn");
+  ExcludedTables excluded(pipeline, {}, {});
+  const ListedTable users = model_table("users", 0, {"id", "ssn!"});
+  const ListedTable spare = model_table("spare", 0, {"id", "tax!"});
+  list_model(excluded, {users});
+  EXPECT_TRUE(excluded.columns().explains({users}));
+  EXPECT_FALSE(excluded.columns().explains({users, spare}));
+  excluded.columns().rename_columns(spare.name, {{"ssn", "tax"}});
+  list_model(excluded, {users, spare});
+  EXPECT_TRUE(excluded.columns().explains({users, spare}));
+  EXPECT_EQ(mirrored_names(excluded, spare), "id");
+}
+
 TEST(ExcludedColumns, AnAlteredColumnIsSuspectedOnlyIfTheStreamLacksItsValues) {
   const model::Pipeline pipeline = pipeline_with_rule("exclude-columns", "*.ssn");
   for (const bool is_streamed : {false, true}) {

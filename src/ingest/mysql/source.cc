@@ -21,6 +21,8 @@ constexpr std::chrono::seconds kLockRetryDelay{4};
 constexpr size_t kMaxEventsPerCall = 20'000;
 constexpr size_t kMaxAwaitedXids = 1000;
 constexpr int kMaxListings = 20;
+// MySQL waits this long for a semisynchronous replica by default.
+constexpr int kRenameWaitSeconds = 10;
 
 class MySqlSource final : public Source {
  public:
@@ -274,9 +276,10 @@ class MySqlSource final : public Source {
     for (int listing = 0; listing < kMaxListings; ++listing) {
       auto tables = STROM_TRY(catalog_.selected_tables());
       if (STROM_TRY(follow_listing())) return tables;
+      STROM_TRY(unblock_writes());
     }
     return make_error(ErrorCode::kRequestTimeOut,
-                      "the source renamed tables or columns during each of {} attempts to list them",
+                      "tables were renamed, altered or dropped during each of {} attempts to list them",
                       kMaxListings);
   }
 
@@ -285,9 +288,14 @@ class MySqlSource final : public Source {
   bool await_renames() {
     const ExcludedColumns::Entries& entries = excluded_.columns().entries();
     if (entries == listed_entries_) return false;
+    int seconds = 0;
     for (const auto& [name, entry] : entries) {
-      if (const auto was = listed_entries_.find(name); was == listed_entries_.end() || was->second != entry)
-        (void)connection_.execute(fmt::format("SELECT 1 FROM {} LIMIT 0", quote_table(name)));
+      const auto was = listed_entries_.find(name);
+      if (entry.departed || (was != listed_entries_.end() && was->second == entry)) continue;
+      for (; seconds < kRenameWaitSeconds; ++seconds) {
+        const Status opened = connection_.with_fixed_definition(name, [] { return Status(); });
+        if (opened.code() != ErrorCode::kRequestTimeOut) break;
+      }
     }
     listed_entries_ = entries;
     return true;
