@@ -15,7 +15,9 @@ constexpr int kMaxTypeDepth = 32;
 // Adding a column writes its row and the table's, and a rename only the column's. So a column was altered if
 // its row is newer than the table's, or than that of a later column. It does not count if the same
 // transaction set a default or a named NOT NULL constraint, or rebuilt the key's index, as a new type does.
-// An identity column has no data of the user's.
+// An identity column has no data of the user's. In PostgreSQL 17, a new type also writes the rows of all
+// later columns, which hides whether they were renamed. So there a column counts if the command also wrote
+// its predecessor, or may have.
 constexpr std::string_view kListedColumnsQuery = R"(
     SELECT attrelid, attnum, attname, attnotnull,
            attrelid::regclass AS sql_name, format('num_nulls(%I) = 0', attname) AS condition, a.xmin AS xid,
@@ -24,11 +26,16 @@ constexpr std::string_view kListedColumnsQuery = R"(
            age(a.xmin) < greatest(age(c.xmin), max(age(a.xmin)) OVER (PARTITION BY attrelid ORDER BY attnum DESC))
                AND attidentity = '' AND (d.xmin = a.xmin) IS NOT TRUE AND NOT EXISTS (SELECT FROM pg_constraint k
                    WHERE conrelid = attrelid AND contype = 'n' AND conkey[1] = attnum AND k.xmin = a.xmin)
-               AND NOT EXISTS (SELECT FROM pg_index JOIN pg_class x ON x.oid = indexrelid
-                   WHERE indrelid = attrelid AND indisunique AND x.relfilenode <> x.oid AND x.xmin = a.xmin) AS altered,
+               AND NOT rebuilt
+           OR current_setting('server_version_num')::int / 10000 = 17 AND attidentity = ''
+               AND a.xmin <> (SELECT xmin FROM pg_attribute WHERE attrelid = c.oid AND attnum = -1)
+               AND EXISTS (SELECT FROM pg_attribute p WHERE p.attrelid = c.oid AND p.attnum = a.attnum - 1
+                   AND (p.xmin = a.xmin AND p.cmin = a.cmin OR rebuilt AND age(p.xmin) < age(a.xmin))) AS altered,
            atthasdef AND (atthasmissing OR age(d.xmin) >= age(c.xmin)) AS filled,
            NOT atthasmissing AND adbin::text LIKE '%FUNCEXPR%' AS computed
-    FROM pg_attribute a JOIN pg_class c ON c.oid = attrelid LEFT JOIN pg_attrdef d ON adrelid = attrelid AND adnum = attnum
+    FROM pg_attribute a JOIN pg_class c ON c.oid = attrelid LEFT JOIN pg_attrdef d ON adrelid = attrelid AND adnum = attnum,
+         LATERAL (SELECT EXISTS (SELECT FROM pg_index JOIN pg_class x ON x.oid = indexrelid
+             WHERE indrelid = attrelid AND indisunique AND x.relfilenode <> x.oid AND x.xmin = a.xmin) AS rebuilt) r
     WHERE attrelid IN ({}) AND attnum > 0 AND NOT attisdropped ORDER BY attnum)";
 
 // The root has the rows of a partition, and needs no privilege on that. Any row counts, because a load in a

@@ -248,13 +248,19 @@ def test_migrations_that_the_stream_does_not_show_withhold_nothing(mirror):
         alter(mirror, "created", "ALTER v SET NOT NULL", "RENAME c TO d")
         mirror.execute("INSERT INTO created VALUES (1, 2, 3)")
         # In these tables, no row is older than the rename.
-        for name, change in {"updated": "UPDATE {} SET v = 1", "rewritten": "ALTER TABLE {} ALTER v TYPE bigint"}.items():
+        rewritten = {"rewritten": [], "defaulting": ["ALTER v SET DEFAULT 1"], "dropped": ["DROP v"]}
+        for name in ("updated", *rewritten):
             add_private(mirror, name)
             alter(mirror, name, "RENAME ssn TO tax")
-            mirror.execute(change.format(name))
+        mirror.execute("UPDATE updated SET v = 1")
+        for name, clauses in rewritten.items():
+            alter(mirror, name, "ALTER v TYPE bigint", *clauses)
     mirror.sync()
+    if mirror.execute("SELECT current_setting('server_version_num')::int / 10000") == [(17,)]:
+        for name in rewritten:  # The new type has hidden which column was renamed.
+            run_remedy(mirror, assert_private(mirror), f"--column-type [^`]*{name}.note")
     mirror.run("resync", "appended")  # Its stream has no updates.
-    assert_private(mirror, *mirror.source_tables(), without=["updated.tax", "rewritten.tax"])
+    assert_private(mirror, *mirror.source_tables(), without=[f"{name}.tax" for name in ("updated", *rewritten)])
 
 
 @on(*POSTGRES)
