@@ -1,5 +1,6 @@
 """Nothing deletes rows that the lake lacks: not the TTL in either tier, not KV snapshots, not auto-partitioning."""
 
+import re
 import struct
 import time
 
@@ -143,6 +144,7 @@ def test_a_crash_right_after_a_release_is_no_loss(make_server, lake, tmp_path):
         tier(client, table, 1, {0: 4})
         clock.advance(DAY_MS + 1)
         poll(lambda: client.offset(table, wire.EARLIEST) == 4, "the log was not released")
+    poll(lambda: re.search("deleted expired segments .* start=4", server.text()), "the files were not deleted")
     server.kill()
     with server.start().client() as client:
         assert client.offset(table, wire.EARLIEST) == 4
