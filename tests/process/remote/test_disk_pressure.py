@@ -9,6 +9,7 @@ import shlex
 import pytest
 
 import wire
+from chaos_faults import paused
 from cli import failure, run, scan, strom, write
 from diskless_site import DISKLESS, LIMIT_S
 from dropping import dropped
@@ -93,7 +94,8 @@ def test_the_oldest_large_dropped_table_gives_way_unless_it_is_protected(make_se
         options = wire.blob(1001, wire.number(2, 3_600_000) if table == "protected" else b"")
         with server.client() as client:
             client.call(wire.DROP_TABLE, wire.blob(1, wire.path(f"fluss.{table}")) + wire.number(2, False) + options)
-    (disk_of(server) / "other").write_bytes(bytes(int((0.86 - usage(server)) * 40 * 2**20)))
+    with paused(server.process):  # A server that saw the disk fill would make room before it reached the limit.
+        (disk_of(server) / "other").write_bytes(bytes(int((0.86 - usage(server)) * 40 * 2**20)))
     poll(lambda: "writes_rejected=false" in server.text(), "the disk stays locked", LIMIT_S)
     expect(server.text(), "deleted a dropped table early, because a disk is filling table=fluss.old ")
     assert [entry["table"] for entry in dropped(server)] == ["new", "protected", "tiny"]
