@@ -20,6 +20,7 @@ pytestmark = pytest.mark.skipif(platform.machine() != "x86_64", reason="the coun
 
 RECORDED = {
     "append": Costs(instructions=20_300, io_calls=3.1, wait_calls=7, allocations=24.5),
+    "partition_append": Costs(instructions=21_900, io_calls=3.1, wait_calls=7, allocations=24.5),
     "fetch": Costs(instructions=22_500, io_calls=3.1, wait_calls=1, allocations=26.4),
     "put": Costs(instructions=34_000, io_calls=3.1, wait_calls=7, allocations=61.2),
     "lookup": Costs(instructions=13_900, io_calls=2.1, wait_calls=1, allocations=21.4),
@@ -36,10 +37,20 @@ def limits_of(recorded):
 def counted(tmp_path_factory):
     """The server, and a function that makes one request for each kind."""
     server = with_kafka_listener(CountedServer(tmp_path_factory.mktemp("costs"), strom__shards="1"))
-    with server, server.launch().client(timeout=60) as client, kafka_wire.Connection(server.kafka_address) as kafka:
+    with (
+        server,
+        server.launch().client(timeout=60) as client,
+        server.client(timeout=60) as own_client,
+        kafka_wire.Connection(server.kafka_address) as kafka,
+    ):
+        own_client.call(wire.API_VERSIONS, wire.text(1, "strom") + wire.text(2, "1"))  # Its rows need no partition check.
         client.create_database("db")
         log = client.new_table("db.log")
         batch = wire.indexed_batch([(1, "x" * 50)])
+        client.create_table("db.parts", partition_keys=["b"])
+        client.create_partition("db.parts", "b", "x" * 50)
+        parts, partition = client.table_id("db.parts"), client.partitions("db.parts")["x" * 50]
+        client.wait_until_served(parts, partition=partition)
         tail = client.new_table("db.tail")
         client.produce(tail, batch)
         keyed = Table(client, "db.keyed", {"k": "INTEGER", "v": "STRING"}, key=["k"])
@@ -61,6 +72,7 @@ def counted(tmp_path_factory):
 
         yield server, {
             "append": lambda: client.produce(log, batch),
+            "partition_append": lambda: own_client.produce(parts, batch, partition=partition),
             "fetch": fetch,
             "put": lambda: keyed.put([(next(keys), "x" * 50)]),
             "lookup": lookup,
