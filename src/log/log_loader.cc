@@ -96,9 +96,13 @@ class Loader {
           found = true;
           continue;
         }
-        if (content.cause() != Cause::kNone && offset >= start) unreadable = content.error();
+        if (content.cause() != Cause::kNone && offset >= start) {
+          unreadable = content.error();
+          unread_snapshots_.push_back(offset);
+        } else {
+          doomed_.push_back(path);
+        }
         log_warn("log", "ignoring writer snapshot path={} reason={}", path, parsed.error().message);
-        doomed_.push_back(path);
       } else if (offset > loaded_.end || offset < start || !std::ranges::binary_search(bases_, offset)) {
         doomed_.push_back(path);
       }
@@ -128,7 +132,9 @@ class Loader {
       if (end <= from) continue;
       SegmentView view = loaded_.segments[i].segment->view(end, true);
       view.bytes = loaded_.segments[i].segment->assigned_bytes();
-      if (view.base > from && (!writers_.sources().empty() || writers_.transactions().is_used())) {
+      const bool is_needed = !writers_.sources().empty() || writers_.transactions().is_used() ||
+                             std::ranges::count(unread_snapshots_, view.base) > 0;
+      if (view.base > from && is_needed) {
         missing_snapshots_.push_back(make_writer_snapshot(writers_, view.base));
         writers_.transactions().start_segment(view.base);
       }
@@ -252,6 +258,7 @@ class Loader {
   const LoadRequest& request_;
   std::vector<Offset> bases_;
   std::vector<Offset> snapshots_;
+  std::vector<Offset> unread_snapshots_;  // These may be intact. The replay overwrites those of segments.
   std::vector<std::string> doomed_;
   LoadedSegments loaded_;
   WriterState writers_;

@@ -425,6 +425,31 @@ TEST(LogRecovery, AnUnreadableSnapshotIsKeptIfTheLogCannotReplaceIt) {
   }
 }
 
+TEST(LogRecovery, ASnapshotThatCouldNotBeReadIsWrittenAgain) {
+  SimSite site(12, small_segments());
+  auto log = site.log();
+  fill_ids(site, *log, 0, 60);
+  site.run(log->flush()).value();
+  const std::string path = snapshot_path(log->path(), log->segments().back().base_offset);
+  ASSERT_GT(log->segments().size(), 2u);
+  crash_and_boot(site, std::move(log));
+  site.disk().fails = [&](std::string_view what, const std::string& file) {
+    return what == "failed to read" && file == path;
+  };
+  log = site.log();
+  site.disk().fails = nullptr;
+  // Retention leaves the snapshot as the only record of the earlier writers.
+  site.run(log->delete_segments_before(kNoBound,
+                                       [&](const SegmentInfo& segment) {
+                                         return segment.base_offset < log->segments().back().base_offset;
+                                       }))
+      .value();
+  crash_and_boot(site, std::move(log));
+  log = site.log();
+  EXPECT_EQ(log->writer_count(), 60u);
+  site.close(std::move(log));
+}
+
 // D-12: a writer that goes on after its state has expired leaves a gap in the log; recovery takes it as it
 // is.
 TEST(LogRecovery, ExpiredWriter) {
