@@ -1,5 +1,7 @@
 #include "async/sim.h"
 
+#include <map>
+
 #include "async/sim_disk.h"
 #include "async/sim_net.h"
 
@@ -64,19 +66,18 @@ class SimWorker final : public Worker {
  public:
   SimWorker(SimWorld& world, SimMachine& machine, bool ordered)
       : world_(world), machine_(machine), ordered_(ordered) {}
+  // A real worker also finishes its calls before its thread is joined.
   ~SimWorker() override {
-    STROM_CHECK(*pending_ == 0, "a simulated worker goes away with {} calls not run; run the world first",
-                *pending_);
+    while (!pending_->empty()) pending_->extract(pending_->begin()).mapped()();
   }
   void submit(Callback work) override {
     const auto longest = std::chrono::duration_cast<std::chrono::microseconds>(machine_.longest_call());
     Instant when =
         world_.now() + std::chrono::microseconds(world_.random(1, static_cast<uint64_t>(longest.count())));
     if (ordered_) when = last_ = std::max(when, last_ + Duration(1));
-    ++*pending_;
-    auto call = [pending = pending_, work = std::move(work)]() mutable {
-      work();
-      --*pending;
+    pending_->emplace(++submitted_, std::move(work));
+    auto call = [pending = pending_, number = submitted_] {
+      if (auto waiting = pending->extract(number)) waiting.mapped()();
     };
     world_.schedule(when, [&machine = machine_, ordered = ordered_, call = std::move(call)]() mutable {
       auto run = [&machine, ordered, call = std::move(call)]() mutable {
@@ -92,7 +93,8 @@ class SimWorker final : public Worker {
   SimMachine& machine_;
   bool ordered_;
   Instant last_{};
-  std::shared_ptr<size_t> pending_ = std::make_shared<size_t>(0);
+  uint64_t submitted_ = 0;
+  std::shared_ptr<std::map<uint64_t, Callback>> pending_ = std::make_shared<std::map<uint64_t, Callback>>();
 };
 
 }  // namespace
