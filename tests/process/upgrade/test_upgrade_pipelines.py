@@ -6,6 +6,7 @@ import pytest
 
 from cli import failure, strom
 from cluster import Cluster
+from harness import poll
 from ingest_fixtures import INGEST_OPTIONS
 from mirrored import new_mirror, new_source
 from released import format3_binary
@@ -112,6 +113,8 @@ def test_a_resync_empties_until_all_servers_can_repair(tmp_path):
         mirror.assert_equal()
         assert mirror.changelog_length("t") == 30
         upgrade("tablet-0")
+        # The coordinator may not have noticed the stop yet, so its health proves nothing.
+        poll(lambda: cluster.serves(f"{mirror.name}.t"), "the upgraded server does not serve the table", 60)
         mirror.run("resync")
         mirror.assert_equal()
         assert mirror.changelog_length("t") == 30
