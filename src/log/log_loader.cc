@@ -91,13 +91,14 @@ class Loader {
         if (parsed.ok()) {
           writers_ = *std::move(parsed);
           if (offset < start) restart_writers_at(start);
-          if (offset >= start) unreadable = {};
+          if (offset >= start && knows_all_writers()) unreadable = {};
           from = std::max(start, offset);
           found = true;
           continue;
         }
-        if (content.cause() != Cause::kNone && offset >= start) {
-          unreadable = content.error();
+        // A snapshot at offset 0 holds nothing.
+        if (content.cause() != Cause::kNone && offset > Offset(0)) {
+          if (offset >= start) unreadable = content.error();
           unread_snapshots_.push_back(offset);
         } else {
           doomed_.push_back(path);
@@ -117,6 +118,11 @@ class Loader {
     writers_.expire_transactional(request_.now);
     writers_.expire(request_.now - request_.config.writer_expiration.count());
     return {};
+  }
+
+  // Otherwise a later snapshot may have been rebuilt with what this state lacks.
+  bool knows_all_writers() {
+    return writers_.transactions().is_known() && writers_.sources().known_from() == Offset(0);
   }
 
   void restart_writers_at(Offset start) {

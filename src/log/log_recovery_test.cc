@@ -450,6 +450,21 @@ TEST(LogRecovery, ASnapshotThatCouldNotBeReadIsWrittenAgain) {
   site.close(std::move(log));
 }
 
+TEST(LogRecovery, AnUnreadableSnapshotInsideASegmentIsKept) {
+  SimSite site(12);
+  auto log = site.log();
+  fill_ids(site, *log, 0, 5);
+  const std::string path = snapshot_path(log->path(), log->end_offset());
+  site.close(std::move(log));
+  ASSERT_TRUE(site.runtime->disk().exists(path));
+  site.disk().deny_opening(".writer_snapshot");
+  log = site.log();
+  site.disk().deny_opening("");
+  EXPECT_EQ(log->writer_count(), 5u);
+  EXPECT_TRUE(site.runtime->disk().exists(path));
+  site.close(std::move(log));
+}
+
 // D-12: a writer that goes on after its state has expired leaves a gap in the log; recovery takes it as it
 // is.
 TEST(LogRecovery, ExpiredWriter) {
