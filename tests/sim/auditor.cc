@@ -98,11 +98,12 @@ void Auditor::check_members(const TableBucket& bucket, const std::vector<ServerR
   std::vector<model::ServerId> members = state->isr;
   members.insert(members.end(), state->eligible.begin(), state->eligible.end());
   for (size_t id = 0; id < all.size(); ++id) {
-    // A replica that returns after a loss has the watermark of the lost rows until it has met the leader.
-    const bool is_member = std::ranges::count(members, model::ServerId(static_cast<int32_t>(id))) > 0;
-    if (!is_member && state->loss_epoch.value >= 0) continue;
     const auto report = all[id].replicas.find(bucket);
-    if (report != all[id].replicas.end()) needed = std::max(needed, report->second.watermark);
+    if (report == all[id].replicas.end()) continue;
+    // A follower that returns after a loss has the watermark of the lost rows until it has met the leader.
+    const bool is_member = std::ranges::count(members, model::ServerId(static_cast<int32_t>(id))) > 0;
+    if (!is_member && !report->second.leads && state->loss_epoch.value >= 0) continue;
+    needed = std::max(needed, report->second.watermark);
   }
   for (const model::ServerId member : members) {
     const ServerReport& server = all.at(static_cast<size_t>(member.value));
