@@ -120,7 +120,7 @@ class Loader {
     return {};
   }
 
-  // Otherwise a later snapshot may have been rebuilt with what this state lacks.
+  // Whether the state covers the whole log. If not, a later snapshot may have been rebuilt with more.
   bool knows_all_writers() {
     return writers_.transactions().is_known() && writers_.sources().known_from() == Offset(0);
   }
