@@ -98,7 +98,7 @@ class Loader {
         }
         // A snapshot at offset 0 holds nothing.
         if (content.cause() != Cause::kNone && offset > Offset(0)) {
-          if (offset >= start) unreadable = content.error();
+          unreadable = content.error();
           unread_snapshots_.push_back(offset);
         } else {
           doomed_.push_back(path);

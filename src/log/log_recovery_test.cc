@@ -465,6 +465,58 @@ TEST(LogRecovery, AnUnreadableSnapshotInsideASegmentIsKept) {
   site.close(std::move(log));
 }
 
+TEST(LogRecovery, AnUnreadableSnapshotBelowTheStartIsNotSkipped) {
+  SimSite site(12);
+  auto log = site.log();
+  fill_ids(site, *log, 0, 5);
+  site.close(std::move(log));
+  log = site.log();
+  fill_ids(site, *log, 5, 10);
+  site.run(log->roll()).value();
+  site.run(log->flush()).value();
+  site.run(log->delete_segments_before(kNoBound, [](const SegmentInfo&) { return true; })).value();
+  ASSERT_EQ(log->start_offset(), Offset(10));
+  const std::string lost = snapshot_path(log->path(), Offset(10));
+  crash_and_boot(site, std::move(log), Crash::kProcess);
+  site.runtime->disk().remove(lost).value();
+  site.disk().deny_opening(".writer_snapshot");
+  EXPECT_FALSE(site.open().ok());
+  site.disk().deny_opening("");
+  crash_and_boot(site, nullptr, Crash::kProcess);
+  log = site.log();
+  EXPECT_TRUE(try_append(site, *log, 0).value().duplicate);
+  site.close(std::move(log));
+}
+
+// A rebuild may have given the later snapshot what the earlier one lacks.
+TEST(LogRecovery, AnEarlierSnapshotReplacesAnUnreadableOneOnlyIfItCoversTheWholeLog) {
+  for (const bool is_whole : {true, false}) {
+    SimSite site(12);
+    auto log = site.log();
+    if (!is_whole) site.run(log->truncate_fully_and_start_at(Offset(100))).value();
+    for (int64_t id = 0; id < 3; ++id) {
+      fill_ids(site, *log, id, id + 1);
+      site.run(log->roll()).value();
+    }
+    site.run(log->flush()).value();
+    const Offset start = log->start_offset() + 1;
+    site.run(log->delete_segments_before(start, [](const SegmentInfo&) { return true; })).value();
+    ASSERT_EQ(log->start_offset(), start);
+    const std::string path = snapshot_path(log->path(), log->end_offset());
+    crash_and_boot(site, std::move(log));
+    site.disk().fails = [&](std::string_view what, const std::string& file) {
+      return what == "failed to read" && file == path;
+    };
+    auto opened = site.open();
+    site.disk().fails = nullptr;
+    EXPECT_EQ(opened.ok(), is_whole);
+    crash_and_boot(site, opened.ok() ? *std::move(opened) : nullptr);
+    log = site.log();
+    EXPECT_EQ(log->writer_count(), 3u);
+    site.close(std::move(log));
+  }
+}
+
 // D-12: a writer that goes on after its state has expired leaves a gap in the log; recovery takes it as it
 // is.
 TEST(LogRecovery, ExpiredWriter) {

@@ -190,6 +190,24 @@ TEST(TransactionIndex, ARebuildKeepsAnAbortWhoseBatchesPrecedeTheOldestOpenTrans
   EXPECT_EQ(found.aborted[0].marker_offset, Offset(21));
 }
 
+TEST(TransactionIndex, ARebuildWithoutASnapshotDoesNotClaimTheWritersBeforeItsStart) {
+  TransactionalTopic topic(1);
+  topic.local_segments = 1;
+  for (int i = 0; i < 20; ++i) {
+    topic.append(0, format::TransactionRole::kData);
+    topic.append(0, format::TransactionRole::kCommit);
+  }
+  topic.round().value();
+  const Offset start = topic.local->start_offset();
+  const auto known_from = [&] {
+    const auto writers = topic.site.run(rebuild_writers(topic.loop(), *topic.tiers, {start, start})).value();
+    return writers.sources().known_from();
+  };
+  EXPECT_EQ(known_from(), Offset(0));
+  topic.lose_snapshots(100);
+  EXPECT_GT(known_from(), Offset(0));
+}
+
 // A merged segment's snapshot has the ranges of all its sources, so a read needs no rebuild.
 TEST(TransactionIndex, AMergeUnitesTheAbortedRanges) {
   TransactionalTopic topic(1);

@@ -39,6 +39,7 @@ class WriterReplay {
     const uint64_t generation = local_.version().generation;
     if (!STROM_CO_TRY(co_await start_in_local_log())) STROM_CO_TRY(co_await start_in_remote_log());
     const Offset from = at_;
+    if (!has_snapshot_) writers_.sources().restart_at(from);
     writers_.transactions().start_segment(request_.aborted_from);
     while (at_ < request_.end) STROM_CO_TRY(co_await replay_some());
     if (generation != local_.version().generation) co_return interrupted();
@@ -63,6 +64,7 @@ class WriterReplay {
     auto parsed = co_await async::run_on(local_.directory().runtime().pool(), loop_, std::move(parse));
     if (!parsed.ok() || !parsed->transactions().is_known()) co_return false;
     writers_ = *std::move(parsed);
+    has_snapshot_ = true;
     co_return true;
   }
 
@@ -145,6 +147,7 @@ class WriterReplay {
   std::shared_ptr<const RemoteLog> remote_;
   Offset at_;  // of `writers_`
   log::WriterState writers_;
+  bool has_snapshot_ = false;  // Without one, the writers before the replay's start are unknown.
 };
 
 }  // namespace
