@@ -27,6 +27,8 @@ Auditor::Reports Auditor::reports_of(TabletShard& shard) {
                   .leads = replica->is_leader(),
                   .epoch = replica->leader_epoch(),
                   .watermark = replica->high_watermark(),
+                  .confirmed_loss =
+                      replica->trusts_watermark() ? replica->state().loss_epoch : model::LeaderEpoch(-1),
                   .end = replica->log().end_offset(),
                   .start = replica->log().start_offset(),
                   .segments = replica->log().segments().size(),
@@ -102,7 +104,7 @@ void Auditor::check_members(const TableBucket& bucket, const std::vector<ServerR
     if (report == all[id].replicas.end()) continue;
     // A follower that returns after a loss has the watermark of the lost rows until it has met the leader.
     const bool is_member = std::ranges::count(members, model::ServerId(static_cast<int32_t>(id))) > 0;
-    if (!is_member && !report->second.leads && state->loss_epoch.value >= 0) continue;
+    if (!is_member && !report->second.leads && report->second.confirmed_loss < state->loss_epoch) continue;
     needed = std::max(needed, report->second.watermark);
   }
   for (const model::ServerId member : members) {

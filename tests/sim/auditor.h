@@ -54,6 +54,7 @@ class Auditor {
     bool leads = false;
     model::LeaderEpoch epoch;
     model::Offset watermark;
+    model::LeaderEpoch confirmed_loss;  // the last loss that the watermark takes into account
     model::Offset end;
     model::Offset start;  // of the local log
     size_t segments = 0;
