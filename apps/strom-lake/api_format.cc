@@ -17,7 +17,6 @@
 #include "sql/flight/batches.h"
 #include "text/json_parameter.h"
 #include "text/result_text.h"
-#include "text/sql_cursor.h"
 
 namespace strom::app {
 
@@ -118,20 +117,6 @@ Result<columnar::Batch> bind_api_parameters(sql::WorkerCall& call, const std::st
   return batch;
 }
 
-// Results pass through Arrow, which gets these types in their internal encoding, signed or without the zone.
-Status require_exact_type(const std::string& column, const std::string& type) {
-  for (auto in = text::SqlCursor::open(type); in && !in->at_end(); in->go_to(in->position() + 1)) {
-    const bool is_field_name = in->peek(1).kind == text::Lexeme::Kind::kWord;
-    if (in->next_is("TIME WITH") ||
-        (!is_field_name && in->next_is_any({"BIT", "BIGNUM", "UHUGEINT", "VARIANT"}))) {
-      return make_error(sql::kQueryInvalid,
-                        "column '{}' has the type {}, which a result cannot have; cast it to VARCHAR",
-                        excerpt(column), excerpt(type));
-    }
-  }
-  return {};
-}
-
 // In every format, a frame has whole rows or messages, and the parent writes the end. So it can always make a
 // failure visible.
 Status write_api_arrow(sql::WorkerCall& call, sql::SqlResult& result) {
@@ -194,8 +179,6 @@ Status run_api_format(sql::WorkerCall& call) {
   const std::string statement = STROM_TRY(sql::single_statement(call));
   const columnar::Batch parameters = STROM_TRY(bind_api_parameters(call, statement));
   sql::SqlResult result = STROM_TRY(call.engine.execute(statement, parameters));
-  for (size_t i = 0; i < result.types.size(); ++i)
-    STROM_TRY(require_exact_type(result.schema->field(static_cast<int>(i))->name(), result.types[i]));
   if (result.changed_rows) call.out.set_trailer(std::to_string(*result.changed_rows));
   if (output == text::ResultFormat::kArrow) return write_api_arrow(call, result);
   return write_api_text(call, result, *output);

@@ -2,7 +2,7 @@
 
 #include <dlfcn.h>
 
-#include "sql/json_on_bytes.h"
+#include "sql/corrections/json_on_bytes.h"
 #include "sql/pinned.h"
 #include "sql/query_errors.h"
 

@@ -6,7 +6,7 @@
 
 #include "sql/duckdb_catalog.h"
 #include "sql/duckdb_query.h"
-#include "sql/json_on_bytes.h"
+#include "sql/corrections/json_on_bytes.h"
 #include "sql/pg_catalog/pg_catalog.h"
 #include "sql/postgres/register_host.h"
 #include "sql/spill_directory.h"
@@ -42,7 +42,6 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
   Status start() {
     hook_ = make_view_hook(*this, *session_, make_write_hook(*this));
     STROM_TRY(register_catalog(session_->connection(), catalog_));
-    STROM_TRY(refuse_json_on_bytes(session_->connection()));
     if (options_.sandbox) STROM_TRY(postgres::register_host_function(session_->connection()));
     return runner_.start();
   }
@@ -50,6 +49,7 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
   Status begin_request(const SqlOptions& options) override {
     STROM_CHECK(options_.sandbox && options.sandbox, "only a sandbox serves requests");
     options_ = options;
+    is_translated_ = false;
     catalog_.use(options.database);
     catalog_.begin_statement();
     catalog_.ingest_warnings().forget_tables();
@@ -102,6 +102,7 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
 
   SystemCatalog& system_catalog(const pgwire::WorkerRequest& request) override {
     pg_catalog_.begin_request(request);
+    is_translated_ = true;
     return pg_catalog_;
   }
 
@@ -192,6 +193,11 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
     std::string rewritten = STROM_TRY(names_.rewrite(text, tokens));
     if (options_.sandbox && rewritten != text)
       STROM_TRY(require_query(*session_, rewritten, STROM_TRY(session_->tokenize(rewritten))));
+    if (!is_translated_) {
+      const Status checked = check_json_casts(*session_, rewritten);
+      catalog_.forget_failure();
+      STROM_TRY(Status(checked));
+    }
     return rewritten;
   }
 
@@ -212,6 +218,7 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
   QueryRunner runner_;
   std::unique_ptr<StatementHook> hook_;
   columnar::Batch parameters_;  // These belong to the running statement.
+  bool is_translated_ = false;  // The request's SQL comes from the translator of PostgreSQL's dialect.
 };
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <list>
 
+#include <arrow/array.h>
 #include <arrow/record_batch.h>
 
 #include "sql/query_errors.h"
@@ -144,6 +145,10 @@ Result<SqlResult> QueryRunner::run_parsed(const DuckdbStatement& statement, cons
   const auto bound = session_.bind(statement);
   const std::vector<std::string> types = bound.ok() ? *bound : std::vector<std::string>();
   const DUCKDB_V2_STATEMENT_TYPE type = STROM_TRY(DuckdbSession::type_of(statement));
+  if (type != DUCKDB_V2_STATEMENT_TYPE_SET && access_.intervals + kept_intervals_ > 1)
+    STROM_TRY(merging_.suspend(session_.connection()));
+  const bool is_kept = type == DUCKDB_V2_STATEMENT_TYPE_CREATE || type == DUCKDB_V2_STATEMENT_TYPE_PREPARE;
+  if (is_kept && !scans_at_once(type, tokens)) kept_intervals_ += access_.intervals;
   // The values of parameters are not known when the filters are learned.
   const bool has_parameters = parameters != nullptr && parameters->num_columns() > 0;
   const bool direct = !settings_.locked && bound.ok() && access_.direct.has_candidates() && !has_parameters &&
@@ -179,6 +184,7 @@ Result<SqlResult> QueryRunner::run_parsed(const DuckdbStatement& statement, cons
 
 Result<SqlResult> QueryRunner::run(const std::string& text, const SqlTokens& written,
                                    const columnar::Batch& parameters) {
+  STROM_TRY(merging_.resume(session_.connection()));
   const DuckdbStatement statement = STROM_TRY(session_.parse(text));
   const SqlTokens tokens = STROM_TRY(session_.tokenize(text));
   std::list<std::pair<std::string, SqlTokens>> quoted_queries;  // The tokens point into the text.
@@ -190,6 +196,13 @@ Result<SqlResult> QueryRunner::run(const std::string& text, const SqlTokens& wri
     query.second = STROM_TRY(session_.tokenize(query.first));
   }
   access_.only_counted = counted_name(tokens);
+  access_.intervals = count_intervals(text);
+  for (int i = 0; parameters != nullptr && i < parameters->num_columns(); ++i)
+{
+    const arrow::Type::type type = parameters->column(i)->type_id();
+    access_.intervals += arrow::is_interval(type) || type == arrow::Type::DURATION ? 1 : 0;
+  }
+  for (const auto& query : quoted_queries) access_.intervals += count_intervals(query.first);
   access_.written = {&written};
   for (const auto& query : quoted_queries) access_.written.push_back(&query.second);
   if (starts_with(tokens, {"EXPLAIN"})) access_.explained.emplace();

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "sql/corrections/duckdb_corrections.h"
 #include "sql/duckdb_session.h"
 #include "sql/duckdb_tables.h"
 
@@ -40,6 +41,8 @@ class QueryRunner {
   SqlCatalog& catalog_;
   const DuckdbSettings settings_;
   TableAccess access_;
+  ExpressionMerging merging_;
+  size_t kept_intervals_ = 0;  // These are in the session's own views, macros and prepared statements.
 };
 
 }  // namespace strom::sql

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/display_text.h"
+#include "sql/corrections/duckdb_corrections.h"
 #include "sql/duckdb_callbacks.h"
 
 namespace strom::sql {
@@ -18,9 +19,9 @@ std::vector<std::string> assignments_of(const DuckdbSettings& settings) {
     all.insert(all.end(), {"enable_progress_bar_print = false", "enable_progress_bar = true"});
     return all;
   }
-  // The sandbox check refuses SET, so only set_time_zone() makes use of the exception.
+  // The sandbox check refuses SET, so only set_time_zone() and ExpressionMerging use the exceptions.
   all.insert(all.end(), {"autoload_known_extensions = false", "allow_persistent_secrets = false",
-                         "temp_directory = ''", "GLOBAL TimeZone = 'UTC'", "allowed_configs = ['TimeZone']",
+                         "temp_directory = ''", "GLOBAL TimeZone = 'UTC'", "allowed_configs = ['TimeZone', 'disabled_optimizers']",
                          "enable_external_access = false", "lock_configuration = true"});
   return all;
 }
@@ -57,7 +58,7 @@ Status DuckdbSession::start() {
   STROM_TRY(reconnect());
   for (const char* assignment : {"autoinstall_known_extensions = false", "TimeZone = 'UTC'"})
     STROM_TRY(strings(fmt::format("SET {}", assignment)));
-  return {};
+  return register_corrections(connection());
 }
 
 Status DuckdbSession::reconnect() {

@@ -6,6 +6,7 @@
 #include <arrow/type.h>
 
 #include "columnar/arrow_status.h"
+#include "sql/corrections/exact_results.h"
 #include "sql/duckdb_callbacks.h"
 #include "sql/duckdb_session.h"
 
@@ -139,14 +140,19 @@ Result<std::vector<std::string>> described_types(DuckdbSession& session, const D
   return column_strings(STROM_TRY(first_rows(std::move(running))), 1);
 }
 
-// Arrow would get the internal encoding of these types.
-Status require_exportable(const std::vector<std::string>& types) {
-  for (const std::string& name : types) {
-    const std::string_view element = std::string_view(name).substr(0, name.find('['));
-    if (element == "BIT" || element == "BIGNUM")
-      return make_error(kQueryInvalid, "a result cannot have the type {}; cast it to VARCHAR", element);
-  }
-  return {};
+// Returns a statement of the same rows that checks their values, unless none is needed or possible. The types
+// of PIVOT are known only when it runs.
+Result<std::optional<DuckdbStatement>> checked_query(DuckdbSession& session, const DuckdbStatement& statement,
+                                                     const std::vector<std::string>& types) {
+  const DUCKDB_V2_STATEMENT_TYPE type = STROM_TRY(DuckdbSession::type_of(statement));
+  if (type != DUCKDB_V2_STATEMENT_TYPE_MULTI && std::ranges::none_of(types, needs_value_check))
+    return std::optional<DuckdbStatement>();
+  duckdb_v2_str text{};
+  STROM_TRY(STROM_DUCKDB_CALL(sql_statement_get_text, statement.get(), &text));
+  std::vector<BoundColumn> columns;
+  if (type == DUCKDB_V2_STATEMENT_TYPE_SELECT) columns = STROM_TRY(session.columns(statement));
+  Result<DuckdbStatement> checked = session.parse(with_value_checks(view_of(text), columns));
+  return checked.ok() ? std::optional(*std::move(checked)) : std::nullopt;
 }
 
 }  // namespace
@@ -191,7 +197,7 @@ Result<SqlDescription> DuckdbSession::describe(const DuckdbStatement& statement)
     return error;
   }
   description.types = STROM_TRY(known_type_names(columns.get()));
-  STROM_TRY(require_exportable(description.types));
+  for (const std::string& name : description.types) STROM_TRY(require_exportable(name, true));
   STROM_TRY(with_context([&](duckdb_v2_context_handle context) -> Status {
     if (!description.types.empty()) description.schema = STROM_TRY(export_schema(context, columns.get()));
     description.parameters = STROM_TRY(export_schema(context, parameters.get()));
@@ -236,13 +242,14 @@ Result<SqlResult> DuckdbSession::run(const DuckdbStatement& statement, std::vect
         types = *std::move(described);
     }
   }
-  ArrowResult running = STROM_TRY(start_statement(connection(), statement, names, handles));
+  const std::optional<DuckdbStatement> checked = STROM_TRY(checked_query(*this, statement, types));
+  for (const std::string& name : types) STROM_TRY(require_exportable(name, checked.has_value()));
+  ArrowResult running = STROM_TRY(start_statement(connection(), checked ? *checked : statement, names, handles));
   SqlResult result = STROM_TRY(first_rows(std::move(running)));
   if (types.size() != static_cast<size_t>(result.schema->num_fields())) {
     types.clear();
     for (const auto& field : result.schema->fields()) types.push_back(field->type()->ToString());
   }
-  STROM_TRY(require_exportable(types));
   result.types = std::move(types);
   if (STROM_TRY(type_of(statement)) == DUCKDB_V2_STATEMENT_TYPE_EXPLAIN) result.kind = SqlResult::Kind::kPlan;
   return result;

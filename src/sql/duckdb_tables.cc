@@ -11,6 +11,7 @@
 
 #include "columnar/arrow_status.h"
 #include "query/union_scan.h"
+#include "sql/corrections/duckdb_corrections.h"
 #include "sql/duckdb_filter.h"
 #include "sql/duckdb_scan.h"
 #include "sql/query_errors.h"
@@ -36,11 +37,15 @@ Status replace_by_query(duckdb_v2_replacement_scan_info_handle info, const std::
   return STROM_DUCKDB_CALL(replacement_scan_set_subquery, info, &text);
 }
 
-Status replace_view(duckdb_v2_replacement_scan_info_handle info, const SqlName& name, SqlCatalog& catalog) {
+Status replace_view(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_context_handle context, const SqlName& name, TableAccess& access) {
+  SqlCatalog& catalog = access.catalog;
   const std::optional<model::NamedView> view = STROM_TRY(catalog.view(name));
   if (!view) return {};
   const auto query = catalog.expander().query_of(*view);
   if (!query.ok()) return catalog.refuse(query.error());
+  if (const Status checked = check_view_settings(context, *query); !checked.ok())
+    return catalog.refuse(in_context(checked.error(), "failed to read view {}", view->path));
+  access.intervals += count_intervals(*query);
   return replace_by_query(info, *query);
 }
 
@@ -48,7 +53,7 @@ Status replace_name(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_conte
                     TableAccess& access) {
   const SqlName name = STROM_TRY(replaced_name(info));
   const auto reference = STROM_TRY(access.catalog.reference(name));
-  if (!reference) return replace_view(info, name, access.catalog);
+  if (!reference) return replace_view(info, context, name, access);
   const std::string path = reference->name();
   if (name == access.only_counted && reference->is_plain() && !reference->table().has_primary_key())
     return replace_by_query(info,
@@ -103,8 +108,10 @@ Result<columnar::SchemaPtr> declared_schema(const TableReference& reference, Tab
     if (!table.ok() || !table->has_value() || (*table)->path == reference.table().path) return {};
     return sql_column_names((*table)->schema.columns());
   };
+  const SpelledTable table{reference.name(), columns, other_columns, access.catalog.expander().macros().names,
+                           [&](const std::string& text) { access.catalog.warn(text); }};
   for (const SqlTokens* tokens : access.written) {
-    const Status checked = check_column_spelling(*tokens, {reference.name(), columns, other_columns});
+    const Status checked = check_column_spelling(*tokens, table);
     if (!checked.ok()) return access.catalog.refuse(checked.error());
   }
   return columnar::from_arrow(columnar::row_schema(columns)->WithNames(sql_column_names(columns)));

@@ -41,6 +41,7 @@ void SqlCatalog::begin_statement() {
   estimates_.clear();
   missing_.reset();
   failure_.reset();
+  warnings_.clear();
   cancelled_ = false;
 }
 
@@ -170,6 +171,11 @@ Result<std::vector<TablePath>> SqlCatalog::tables() const {
     for (std::string& one : STROM_TRY(std::move(views))) paths.push_back({name, std::move(one)});
   }
   return paths;
+}
+
+void SqlCatalog::warn(const std::string& text) {
+  const std::lock_guard lock(mutex_);
+  if (source_.warn && warnings_.insert(text).second) source_.warn(text);
 }
 
 void SqlCatalog::fail(const Error& error) { refuse(query_failure(error)); }

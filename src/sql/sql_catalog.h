@@ -6,6 +6,7 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -69,6 +70,8 @@ class SqlCatalog {
   // The tables and views that the user may describe, in all databases.
   Result<std::vector<model::TablePath>> tables() const;
 
+  // Passes each text on only once per statement, which binds its tables several times.
+  void warn(const std::string& text);
   // Keeps the first error of a callback, which DuckDB would pass on only as text.
   void fail(const Error& error);
   // Keeps an error of the statement itself with its code, and returns it.
@@ -94,6 +97,7 @@ class SqlCatalog {
   std::map<model::TablePath, std::optional<int64_t>> estimates_;
   std::optional<model::TablePath> missing_;
   std::optional<Error> failure_;
+  std::set<std::string> warnings_;
   IngestWarnings ingest_warnings_{source_};
   SessionViews session_views_{source_};
   ViewExpander expander_{source_};

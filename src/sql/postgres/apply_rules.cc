@@ -96,12 +96,6 @@ std::vector<Expr> converted_arguments(Typing& typing, const Rule& rule, std::vec
     }
   }
   if (rule.parameters.contains('a')) unify_elements(typing, rule.parameters, arguments);
-  const auto has_column = [](const Expr& value) { return value.sql.contains("\".\""); };
-  for (size_t i = 0; i < arguments.size() && arguments.size() == 2 && lists_word("+ - * /", rule.names);
-       ++i) {
-    if (rule.parameters[i] == 'v' && !has_column(arguments[i]) && has_column(arguments[1 - i]))
-      arguments[i] = typing.unmerged_interval(std::string(rule.names) + arguments[1 - i].sql, arguments[i]);
-  }
   return arguments;
 }
 

@@ -5,8 +5,6 @@
 
 #include <fmt/ranges.h>
 
-#include "pgwire/calendar.h"
-#include "pgwire/datetime.h"
 #include "sql/postgres/host_functions.h"
 
 namespace strom::sql::postgres {
@@ -195,22 +193,6 @@ Expr Typing::array_of(std::vector<Expr> elements) {
   array.form = Expr::Form::kArray;
   array.items = std::move(elements);
   return array;
-}
-
-Expr Typing::unmerged_interval(const std::string& operation, Expr interval) {
-  const auto length = [](const std::string& text) -> format::Int128 {
-    const Result<pgwire::Interval> own = pgwire::parse_interval(text);
-    return own.ok() ? (format::Int128{own->months} * 30 + own->days) * pgwire::kDayMicros + own->micros : 0;
-  };
-  std::vector<Expr>& earlier = intervals_[operation];
-  const auto own = std::ranges::find(earlier, interval.sql, &Expr::sql);
-  const bool may_merge = std::any_of(earlier.begin(), own, [&](const Expr& other) {
-    return !other.literal || !interval.literal || length(*other.literal) == length(*interval.literal);
-  });
-  if (own == earlier.end()) earlier.push_back(interval);
-  // DuckDB never merges volatile expressions.
-  return may_merge ? expr(fmt::format("CASE WHEN random() < 2 THEN {} END", interval.sql), interval.type)
-                   : std::move(interval);
 }
 
 std::string Typing::host(std::string_view name, const std::vector<std::string>& arguments) {

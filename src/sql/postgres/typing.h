@@ -2,7 +2,6 @@
 // kept, and later calls return placeholders, so callers need not check each step. One thread.
 #pragma once
 
-#include <map>
 #include <span>
 #include <string>
 #include <vector>
@@ -62,10 +61,6 @@ class Typing {
   // Converts the values to their common type, and returns it. Values of different kinds are left to DuckDB.
   SqlType unify(std::span<Expr> values);
   Expr array_of(std::vector<Expr> elements);
-  // DuckDB would compute x + '1 month' and x + '30 days' only once, since the intervals are equal. Returns a
-  // constant interval in a form that prevents this. `operation` identifies the operator and its other
-  // operand.
-  Expr unmerged_interval(const std::string& operation, Expr interval);
   // Truncates nanoseconds, which DuckDB would round, and widens the types that PostgreSQL lacks.
   Expr plain(Expr value);
 
@@ -92,7 +87,6 @@ class Typing {
 
   const TranslationInput& input_;
   Translated& result_;
-  std::map<std::string, std::vector<Expr>> intervals_;  // by the operation that they are part of
   int names_ = 0;
   int lambdas_ = 0;  // the depth of transform()
 };

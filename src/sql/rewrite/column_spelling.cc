@@ -68,15 +68,25 @@ class SpellingCheck {
                 std::vector<Namesakes> groups)
       : tokens_(tokens), in_(tokens), table_(table), groups_(std::move(groups)) {
     find_places();
-    for (const QueryBlock& block : outline.blocks) add_tables(block);
+    for (const QueryBlock& block : outline.blocks) {
+      add_tables(block);
+      has_other_sources_ = has_other_sources_ || block.has_other_sources ||
+                           std::ranges::any_of(block.tables, &NamedTable::is_cte);
+    }
   }
 
   Status run() const {
     for (size_t i = 0; i < tokens_.size();) {
       const WrittenName name = in_.qualified_name(i);
       if (!name.parts.empty() && may_be_reference(i)) STROM_TRY(check(name));
-      if (in_.word(i) == "NATURAL" || (in_.word(i) == "BY" && in_.is(i - 1, {"UNION", "ALL", "DISTINCT"})))
+      if (in_.word(i) == "NATURAL" || (in_.word(i) == "BY" && in_.is(i - 1, {"UNION", "ALL", "DISTINCT"}))) {
         STROM_TRY(check_matching_by_name());
+        if (has_other_sources_) warn_of("matching by name with a subquery or a file");
+      }
+      if (computes_name(i)) warn_of("a computed name");
+      if (!name.parts.empty() && in_.word(name.range.end) == "(" &&
+          table_.macros.contains(to_lower(name.parts.back())))
+        warn_of(fmt::format("macro {}", excerpt(name.parts.back())));
       i = std::max(i + 1, name.range.end);
     }
     return {};
@@ -206,6 +216,26 @@ class SpellingCheck {
     return {};
   }
 
+  // Whether the bracket at this token holds a name that is not written out.
+  bool computes_name(size_t i) const {
+    const bool is_subscript = in_.word(i) == "[" && (caller(i) == "COLUMNS" || groups_.front().row);
+    const bool is_call = in_.word(i) == "(" && in_.is(i - 1, {"STRUCT_EXTRACT", "QUERY", "COLUMNS"});
+    if (!is_subscript && !is_call) return false;
+    for (size_t at = i + 1; at + 1 < in_.after(i); ++at) {
+      if (in_.word(at) == "||" || (in_.word(at) == "(" && in_.is_name(at - 1) &&
+                                   !in_.is(at - 1, {"EXCLUDE", "REPLACE", "RENAME"})))
+        return true;
+    }
+    return false;
+  }
+
+  void warn_of(std::string_view cause) const {
+    const Namesakes& group = groups_.front();
+    table_.warn(fmt::format("the {} {} of {} differ only in case, and {} takes the first for either name{}",
+                            group.row ? "fields" : "columns", fmt::join(group.names, " and "), table_.name,
+                            cause, group.row ? "" : fmt::format("; the other is {}", group.sql_names[1])));
+  }
+
   Error refusal(const std::string& written, const Namesakes& group) const {
     return make_error(kQueryInvalid, "{} is ambiguous: the {} {} of {} differ only in case; {}",
                       excerpt(written), group.row ? "fields" : "columns", fmt::join(group.names, " and "),
@@ -223,6 +253,7 @@ class SpellingCheck {
   std::map<std::string, bool> binds_other_;
   std::vector<Place> places_;  // There is one for each token.
   std::set<std::string> other_columns_;
+  bool has_other_sources_ = false;
   // These are the columns, in upper case, of each Place::select that reads only other tables.
   std::set<std::pair<size_t, std::string>> resolved_elsewhere_;
 };

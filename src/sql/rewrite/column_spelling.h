@@ -4,6 +4,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,9 @@ struct SpelledTable {
   const std::vector<model::Column>& columns;
   // Returns the column names if a name in a FROM clause is that of another table of the cluster, else none.
   std::function<std::vector<std::string>(const SqlName&)> other_columns;
+  const std::set<std::string>& macros;  // of the session, in lower case
+  // It is told of a statement that uses names which its tokens do not show.
+  std::function<void(const std::string&)> warn;
 };
 
 // `statement` reads the table, possibly through a view. The error is kQueryInvalid.

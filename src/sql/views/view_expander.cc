@@ -7,6 +7,7 @@
 
 #include "base/contains.h"
 #include "base/display_text.h"
+#include "sql/corrections/json_on_bytes.h"
 #include "sql/duckdb_tables.h"
 #include "sql/query_errors.h"
 #include "sql/rewrite/text_edits.h"
@@ -244,6 +245,7 @@ Result<ViewExpander::Expansion> ViewExpander::expand_query(const model::NamedVie
   expansion.functions = std::move(tree.functions);
   expansion.has_star = tree.stars > 1;  // One encloses the query.
   expansion.columns = STROM_TRY(checker.columns_of(rewritten, tokens));
+  STROM_TRY(check_json_casts(*checker.session, rewritten));
   return expansion;
 }
 

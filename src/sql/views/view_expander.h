@@ -37,6 +37,7 @@ class ViewExpander {
   ~ViewExpander();
 
   void begin_statement();
+  const SessionMacros& macros() const { return macros_; }
   void set_macros(SessionMacros macros) { macros_ = std::move(macros); }
 
   // Returns the query that replaces the view's name. The errors have the codes of query_errors.h.

@@ -12,6 +12,7 @@
 #include "base/display_text.h"
 #include "columnar/arrow_status.h"
 #include "model/sequence_groups.h"
+#include "sql/corrections/exact_results.h"
 #include "sql/write/change_inputs.h"
 
 namespace strom::sql {
@@ -20,17 +21,11 @@ namespace {
 
 using PlanAction = WritePlan::Action;
 
-// Arrow would carry the internal encoding of these types, or drop their time zone.
-Status check_exportable(const std::string& column, const std::string& type) {
-  for (std::optional<SqlCursor> in = SqlCursor::open(type); in && !in->at_end();
-       in->go_to(in->position() + 1)) {
-    const bool is_field_name = in->peek(1).kind == Lexeme::Kind::kWord;
-    if (in->next_is("TIME WITH") ||
-        (!is_field_name && in->next_is_any({"BIT", "BIGNUM", "UHUGEINT", "VARIANT", "GEOMETRY"})))
-      return make_error(kQueryInvalid, "{} has the type {}, which cannot be stored; cast it", excerpt(column),
-                        excerpt(type));
-  }
-  return {};
+// No column can hold all values of these types.
+Status check_storable(const std::string& column, const std::string& type) {
+  if (!type_contains(type, {"TIME WITH", "UHUGEINT", "GEOMETRY"})) return {};
+  return make_error(kQueryInvalid, "{} has the type {}, which cannot be stored; cast it", excerpt(column),
+                    excerpt(type));
 }
 
 // A CSV file has no column for an auto-increment one, unless the statement lists it.
@@ -220,7 +215,7 @@ Result<StatementRows> open_rows(StatementContext& context, const ClusterStatemen
   if (result->kind != SqlResult::Kind::kRows)
     return make_error(kQueryInvalid, "expected a query that returns rows");
   for (size_t i = 0; i < result->types.size(); ++i)
-    STROM_TRY(check_exportable(result->schema->field(static_cast<int>(i))->name(), result->types[i]));
+    STROM_TRY(check_storable(result->schema->field(static_cast<int>(i))->name(), result->types[i]));
   StatementRows rows{result->schema, std::move(result->rows), std::move(query.targets)};
   STROM_TRY(find_targets(rows, statement));
   if (const auto* insert = std::get_if<InsertStatement>(&statement.body))

@@ -3,9 +3,13 @@
 // function gets an overload for BLOB that is as good a match as DuckDB's, which makes the call ambiguous.
 #pragma once
 
+#include <string>
+
 #include "sql/duckdb_api.h"
 
 namespace strom::sql {
+
+class DuckdbSession;
 
 // Only these overloads have a parameter of this name, so it identifies DuckDB's error.
 inline constexpr std::string_view kUndecodedParameter = "undecoded_bytes";
@@ -15,5 +19,7 @@ inline constexpr std::string_view kJsonOnBytes =
     "registry's JSON Schema records. For Avro and Protobuf, use `strom scan --decode` or a pipeline";
 
 Status refuse_json_on_bytes(duckdb_v2_connection_handle connection);
+// Fails if the statement casts bytes to JSON. It binds a copy in which such a function replaces each cast.
+Status check_json_casts(DuckdbSession& session, const std::string& text);
 
 }  // namespace strom::sql
