@@ -76,7 +76,7 @@ struct IndexLookuper::Round {
 
   IndexLookup& lookup;
   std::map<model::ServerId, std::vector<Asked>> by_server = {};
-  std::vector<std::string> values = {};
+  std::vector<std::pair<model::TableBucket, std::string>> values = {};
   bool has_advanced = false;
   std::optional<Error> failure = std::nullopt;
   std::set<model::PhysicalTablePath> failed = {};
@@ -193,7 +193,7 @@ Task<Status> IndexLookuper::ask(Round& round, model::ServerId server, Deadline d
       round.note_failure(bucket, std::move(error));
       continue;
     }
-    for (std::string& value : *page.mutable_values()) round.values.push_back(std::move(value));
+    for (std::string& value : *page.mutable_values()) round.values.emplace_back(bucket.where.id, std::move(value));
     bucket.from_key = page.next_key();
     bucket.finished = !page.has_next_key();
     bucket.scans = page.scanned();
@@ -204,6 +204,7 @@ Task<Status> IndexLookuper::ask(Round& round, model::ServerId server, Deadline d
 }
 
 Task<Result<std::vector<RowValue>>> IndexLookuper::next(IndexLookup& lookup, Deadline deadline) {
+  lookup.origins_.clear();
   if (!lookup.located_) STROM_CO_TRY(co_await locate(lookup, deadline));
   Backoff backoff(connection_.options().retry);
   while (!lookup.done()) {
@@ -236,7 +237,7 @@ Task<Result<std::vector<RowValue>>> IndexLookuper::decode(Round& round, Deadline
   const size_t compared = wanted.begin()->second.fields.size();
   std::vector<RowValue> rows;
   rows.reserve(round.values.size());
-  for (const std::string& value : round.values) {
+  for (const auto& [origin, value] : round.values) {
     const auto stored = STROM_CO_TRY(format::KvValue::parse(as_bytes(value)));
     if (!rows_.knows(stored.schema)) STROM_CO_TRY(co_await rows_.learn(stored.schema, deadline));
     RowValue row = STROM_CO_TRY(read_row(*rows_.mappings(), stored)).value();  // There is no filter.
@@ -251,6 +252,7 @@ Task<Result<std::vector<RowValue>>> IndexLookuper::decode(Round& round, Deadline
     if (!matches) continue;
     row.fields.resize(columns_.size());
     rows.push_back(std::move(row));
+    round.lookup.origins_.push_back(origin);
   }
   co_return rows;
 }

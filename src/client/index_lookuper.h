@@ -35,6 +35,8 @@ class IndexLookup {
   bool done() const { return located_ && buckets_.empty(); }
   // Whether a server has scanned a bucket, because its index is incomplete or too many rows match.
   bool scanned() const { return scanned_; }
+  // The bucket of each row that IndexLookuper::next() has returned last.
+  const std::vector<model::TableBucket>& origins() const { return origins_; }
 
  private:
   friend class IndexLookuper;
@@ -48,6 +50,7 @@ class IndexLookup {
   // The values by their hashes.
   std::multimap<std::string, format::RowValue> values_;
   std::vector<Bucket> buckets_;
+  std::vector<model::TableBucket> origins_;
   bool located_ = false;
   bool chosen_ = false;  // The caller has named the buckets.
   bool scanned_ = false;

@@ -188,20 +188,25 @@ Task<Result<std::vector<RowValue>>> Lookuper::lookup_or_insert_all(std::vector<R
 }
 
 Task<Result<std::vector<RowValue>>> Lookuper::lookup_in_every_bucket(std::vector<RowValue> keys,
-                                                                     Deadline deadline) {
+                                                                     Deadline deadline,
+                                                                     std::vector<model::TableBucket>* origins) {
   std::vector<RowValue> copies;
+  std::vector<model::TableBucket> asked;
   std::vector<model::BucketId> buckets;
   for (const RowValue& key : keys) {
     std::string partition = STROM_CO_TRY(keys_.partition(key));
     const auto known = places_.find(partition);
     auto placement = known != places_.end() ? Result<std::shared_ptr<const Placement>>(known->second)
                                             : co_await place(std::move(partition), deadline);
-    const int32_t count = STROM_CO_TRY(std::move(placement))->bucket_count();
-    copies.insert(copies.end(), static_cast<size_t>(count), key);
-    for (int32_t bucket = 0; bucket < count; ++bucket) buckets.emplace_back(bucket);
+    const std::shared_ptr<const Placement> placed = STROM_CO_TRY(std::move(placement));
+    copies.insert(copies.end(), static_cast<size_t>(placed->bucket_count()), key);
+    for (int32_t bucket = 0; bucket < placed->bucket_count(); ++bucket)
+      asked.push_back(placed->bucket(buckets.emplace_back(bucket)));
   }
   Route route{.buckets = &buckets};
   const Values found = STROM_CO_TRY(co_await find(&keys_, &whole_, copies, deadline, &route));
+  for (size_t i = 0; origins != nullptr && i < found.size(); ++i)
+    origins->insert(origins->end(), found[i].size(), asked[i]);
   co_return co_await decode(joined(found), deadline);
 }
 

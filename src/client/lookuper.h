@@ -78,9 +78,10 @@ class Lookuper {
   async::Task<Result<std::vector<format::RowValue>>> lookup_or_insert_all(std::vector<format::RowValue> keys,
                                                                           async::Deadline deadline);
   // The rows with these keys in any bucket, including those that a client with another hash function wrote.
-  // Fails if a key's partition does not exist.
+  // Fails if a key's partition does not exist. `origins`, if given, receives the bucket of each row.
   async::Task<Result<std::vector<format::RowValue>>> lookup_in_every_bucket(
-      std::vector<format::RowValue> keys, async::Deadline deadline);
+      std::vector<format::RowValue> keys, async::Deadline deadline,
+      std::vector<model::TableBucket>* origins = nullptr);
   // All rows whose keys begin so, in the order of their encoded keys. Those of the other bucket come last.
   async::Task<Result<std::vector<format::RowValue>>> prefix_lookup(format::RowValue prefix,
                                                                    async::Deadline deadline);

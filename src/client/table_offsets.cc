@@ -21,6 +21,7 @@ using OffsetsByBucket = std::map<model::TableBucket, BucketOffsets>;
 
 Task<Status> ask_table_offsets(Channel channel, model::TableId table, std::vector<LedBucket> buckets,
                                OffsetsByBucket& offsets, Deadline deadline) {
+  if (buckets.empty()) co_return Status();
   proto::ListTableOffsetsRequest request;
   request.set_table_id(table.value);
   for (const LedBucket& bucket : buckets) {
@@ -40,18 +41,23 @@ Task<Status> ask_table_offsets(Channel channel, model::TableId table, std::vecto
 // Leaves the offsets of a partition empty unless all its buckets have responded.
 Task<std::vector<PartitionOffsets>> list_offsets_by_server(Connection& connection, model::TableId table,
                                                            const std::vector<ListedPartition>& partitions,
-                                                           Deadline deadline) {
+                                                           const BucketFilter& wanted, Deadline deadline) {
   std::vector<model::PhysicalTablePath> paths;
   paths.reserve(partitions.size());
   for (const ListedPartition& partition : partitions) paths.push_back(partition.path);
   OffsetsByBucket offsets;
-  AskLeader ask = [table, &offsets](Channel channel, std::vector<LedBucket> buckets, Deadline until) {
+  AskLeader ask = [&](Channel channel, std::vector<LedBucket> buckets, Deadline until) {
+    std::erase_if(buckets, [&](const LedBucket& own) { return wanted && !wanted(own.id.bucket.value, own.bucket_count); });
     return ask_table_offsets(std::move(channel), table, std::move(buckets), offsets, until);
   };
   const auto located =
       co_await ask_table_leaders(connection, table, std::move(paths), std::move(ask), deadline);
   std::vector<PartitionOffsets> all(partitions.size());
   for (size_t i = 0; i < all.size(); ++i) {
+    for (int32_t bucket = 0; wanted && bucket < located[i].bucket_count; ++bucket) {
+      if (!wanted(bucket, located[i].bucket_count))
+        offsets.try_emplace({table, located[i].partition, model::BucketId(bucket)});
+    }
     if (located[i].partition != partitions[i].id || !located[i].is_covered_by(offsets)) continue;
     for (int32_t bucket = 0; bucket < located[i].bucket_count; ++bucket)
       all[i].push_back(offsets.at({table, partitions[i].id, model::BucketId(bucket)}));
@@ -84,9 +90,9 @@ Task<Result<PartitionOffsets>> list_partition_offsets(Connection& connection, mo
 
 Task<Result<std::vector<PartitionOffsets>>> list_table_offsets(Connection& connection, model::TableId table,
                                                                std::vector<ListedPartition> partitions,
-                                                               async::Duration patience) {
+                                                               async::Duration patience, BucketFilter wanted) {
   std::vector<PartitionOffsets> all = co_await list_offsets_by_server(
-      connection, table, partitions, Deadline::after(connection.loop(), patience));
+      connection, table, partitions, wanted, Deadline::after(connection.loop(), patience));
   std::vector<size_t> missing;
   for (size_t i = 0; i < all.size(); ++i) {
     if (all[i].empty()) missing.push_back(i);

@@ -2,6 +2,7 @@
 // connection's loop.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <vector>
 
@@ -22,13 +23,16 @@ struct BucketOffsets {
 // By bucket. Empty for a partition that was dropped since it was listed.
 using PartitionOffsets = std::vector<BucketOffsets>;
 
+// It gets a bucket and its partition's bucket count.
+using BucketFilter = std::function<bool(int32_t, int32_t)>;
+
 // The offsets of each partition, in their order, as Admin::offsets() returns them. Partitions on servers that
 // lack STROM_LIST_TABLE_OFFSETS, or with an unavailable bucket, are asked for one by one, each for at most
 // `patience`. kPartitionNotExists if a partition was recreated. Afterwards, the connection's metadata has no
-// earlier partition of the same name.
+// earlier partition of the same name. The offsets of a bucket that `wanted` refuses have no meaning.
 async::Task<Result<std::vector<PartitionOffsets>>> list_table_offsets(Connection& connection,
                                                                       model::TableId table,
                                                                       std::vector<ListedPartition> partitions,
-                                                                      async::Duration patience);
+                                                                      async::Duration patience, BucketFilter wanted = {});
 
 }  // namespace strom::client

@@ -8,7 +8,6 @@
 #include "client/index_lookuper.h"
 #include "client/index_status.h"
 #include "model/names.h"
-#include "query/key_lookup.h"
 #include "query/pruning.h"
 
 namespace strom::query {
@@ -80,7 +79,7 @@ Result<IndexChoice> choose_index(const Source& source, const model::TableInfo& t
                                  best.index.name, best.complete_buckets, best.buckets)};
 }
 
-Result<columnar::BatchStream> read_by_index(const Source& source, const model::TableInfo& table,
+Result<IndexPages> read_by_index(const Source& source, const model::TableInfo& table,
                                             const std::vector<model::Column>& columns,
                                             const IndexMatch& match,
                                             const std::vector<tier::SourceBucket>& buckets) {
@@ -92,11 +91,11 @@ Result<columnar::BatchStream> read_by_index(const Source& source, const model::T
       source.connection, table, match.index, client::IndexLookupOptions{.columns = columns});
   const auto lookup =
       std::make_shared<client::IndexLookup>(STROM_TRY(lookuper->begin(match.values, std::move(chosen))));
-  return columnar::BatchStream([&source, lookuper, lookup]() -> Result<columnar::Batch> {
-    if (lookup->done()) return columnar::Batch();
-    const std::vector<format::RowValue> rows = STROM_TRY(
+  return IndexPages([&source, lookuper, lookup](FoundRows& found) -> Result<std::optional<size_t>> {
+    if (lookup->done()) return std::optional<size_t>();
+    std::vector<format::RowValue> rows = STROM_TRY(
         source.ask([&](client::Admin&, async::Deadline until) { return lookuper->next(*lookup, until); }));
-    return batch_of_rows(lookuper->columns(), rows);
+    return std::optional(STROM_TRY(add_found_rows(found, lookuper->columns(), std::move(rows), lookup->origins())));
   });
 }
 

@@ -9,6 +9,7 @@
 #include "columnar/batch.h"
 #include "format/predicate.h"
 #include "model/table_index.h"
+#include "query/key_lookup.h"
 #include "query/source.h"
 #include "tier/table_reader.h"
 
@@ -32,8 +33,11 @@ Result<IndexChoice> choose_index(const Source& source, const model::TableInfo& t
                                  std::vector<IndexMatch> matches,
                                  const std::vector<tier::SourceBucket>& buckets);
 
-// The matching rows of the buckets, a page per batch. A batch may be empty. `source` outlives the stream.
-Result<columnar::BatchStream> read_by_index(const Source& source, const model::TableInfo& table,
+// Adds the next page's rows and returns their memory, or nothing at the end.
+using IndexPages = std::function<Result<std::optional<size_t>>(FoundRows&)>;
+
+// The matching rows of the buckets. `source` outlives the result.
+Result<IndexPages> read_by_index(const Source& source, const model::TableInfo& table,
                                             const std::vector<model::Column>& columns,
                                             const IndexMatch& match,
                                             const std::vector<tier::SourceBucket>& buckets);

@@ -19,6 +19,7 @@ async::Task<Result<std::vector<format::RowValue>>> find_rows(client::Connection*
                                                              const model::TableInfo* table,
                                                              const std::vector<model::Column>* columns,
                                                              std::vector<format::RowValue> keys,
+                                                             std::vector<model::TableBucket>* origins,
                                                              async::Deadline deadline) {
   client::LookupOptions options;
   for (const model::Column& column : *columns) options.columns.push_back(column.name);
@@ -29,7 +30,7 @@ async::Task<Result<std::vector<format::RowValue>>> find_rows(client::Connection*
   if (const Status same = tier::check_same_columns(lookuper->columns(), *columns); !same.ok()) {
     rows = same.error();
   } else if (lookuper->table().table_id == table->table_id) {
-    rows = co_await lookuper->lookup_in_every_bucket(std::move(keys), deadline);
+    rows = co_await lookuper->lookup_in_every_bucket(std::move(keys), deadline, origins);
   }
   co_await lookuper->close();
   co_return rows;
@@ -52,13 +53,28 @@ Result<columnar::Batch> batch_of_rows(const std::vector<model::Column>& columns,
                                                           arrow::ipc::IpcReadOptions::Defaults(), &message));
 }
 
-Result<columnar::Batch> look_up(const Source& source, const model::TableInfo& table,
+Result<size_t> add_found_rows(FoundRows& found, const std::vector<model::Column>& columns,
+                              std::vector<format::RowValue> rows,
+                              const std::vector<model::TableBucket>& origins) {
+  STROM_CHECK(rows.size() == origins.size(), "{} rows have {} buckets", rows.size(), origins.size());
+  std::map<model::TableBucket, std::vector<format::RowValue>> by_bucket;
+  for (size_t i = 0; i < rows.size(); ++i) by_bucket[origins[i]].push_back(std::move(rows[i]));
+  size_t bytes = 0;
+  for (const auto& [bucket, own] : by_bucket)
+    bytes += columnar::memory_of(*found[bucket].emplace_back(STROM_TRY(batch_of_rows(columns, own))));
+  return bytes;
+}
+
+Result<FoundRows> look_up(const Source& source, const model::TableInfo& table,
                                 const std::vector<model::Column>& columns,
                                 const std::vector<format::RowValue>& keys) {
-  const std::vector<format::RowValue> rows = STROM_TRY(source.ask([&](client::Admin&, async::Deadline until) {
-    return find_rows(&source.connection, &table, &columns, keys, until);
+  std::vector<model::TableBucket> origins;
+  std::vector<format::RowValue> rows = STROM_TRY(source.ask([&](client::Admin&, async::Deadline until) {
+    return find_rows(&source.connection, &table, &columns, keys, &origins, until);
   }));
-  return batch_of_rows(columns, rows);
+  FoundRows found;
+  STROM_TRY(add_found_rows(found, columns, std::move(rows), origins));
+  return found;
 }
 
 }  // namespace strom::query

@@ -1,6 +1,7 @@
 // Primary-key lookups as an Arrow batch. Blocks; any thread except the connection's loop.
 #pragma once
 
+#include <map>
 #include <vector>
 
 #include "columnar/batch.h"
@@ -12,9 +13,16 @@ namespace strom::query {
 Result<columnar::Batch> batch_of_rows(const std::vector<model::Column>& columns,
                                       const std::vector<format::RowValue>& rows);
 
+using FoundRows = std::map<model::TableBucket, std::vector<columnar::Batch>>;
+
+// Adds each row to the bucket at its position in `origins`, and returns the memory that they take.
+Result<size_t> add_found_rows(FoundRows& found, const std::vector<model::Column>& columns,
+                              std::vector<format::RowValue> rows,
+                              const std::vector<model::TableBucket>& origins);
+
 // The rows with these keys. Clients choose the bucket and do not all hash alike, so every bucket is asked: a
 // lookup finds the same rows as a scan.
-Result<columnar::Batch> look_up(const Source& source, const model::TableInfo& table,
+Result<FoundRows> look_up(const Source& source, const model::TableInfo& table,
                                 const std::vector<model::Column>& columns,
                                 const std::vector<format::RowValue>& keys);
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "query/history/replay.h"
 #include "query/index_scan.h"
 
 namespace strom::query {
@@ -40,9 +41,23 @@ PlanStep merge_step(const SourceBucket& bucket, std::vector<Split> splits, Offse
   return {std::move(step.parts), rows, std::move(splits), bucket, from};
 }
 
-PlanStep lookup_step(std::vector<format::RowValue> keys) {
+PlanStep rewind_step(const SourceBucket& bucket, std::vector<Split> splits, Offset tiered) {
+  int64_t rows = 0;
+  for (const Split& split : splits) rows += split.rows;
+  Replay replay{bucket, INT64_MAX, bucket.end, bucket.end, tiered, false, std::move(splits)};
+  return {[replay = std::move(replay)](const ScanParts& parts) {
+            return std::vector<Part>{[&parts, replay]() -> Result<columnar::BatchStream> {
+              return replay_part(STROM_TRY(make_replay_scan(parts)), replay)();
+            }};
+          },
+          rows};
+}
+
+PlanStep lookup_step(std::vector<format::RowValue> keys, std::vector<SourceBucket> buckets) {
   const int64_t rows = std::ssize(keys);
-  return {[keys = std::move(keys)](const ScanParts& parts) { return std::vector<Part>{parts.lookup(keys)}; },
+  return {[keys = std::move(keys), buckets = std::move(buckets)](const ScanParts& parts) {
+            return std::vector<Part>{parts.lookup(keys, buckets)};
+          },
           rows};
 }
 

@@ -26,7 +26,10 @@ PlanStep split_step(columnar::Split split, const LakeRowFilter& filter = {});
 PlanStep state_step(const tier::SourceBucket& bucket, model::Offset* end);
 PlanStep merge_step(const tier::SourceBucket& bucket, std::vector<columnar::Split> splits, model::Offset from,
                     model::Offset* end, bool state_has_rows);
-PlanStep lookup_step(std::vector<format::RowValue> keys);
+// The splits have the bucket's rows at `tiered`, which is past its end. The changes in between are undone.
+PlanStep rewind_step(const tier::SourceBucket& bucket, std::vector<columnar::Split> splits,
+                     model::Offset tiered);
+PlanStep lookup_step(std::vector<format::RowValue> keys, std::vector<tier::SourceBucket> buckets);
 PlanStep index_step(IndexMatch match, std::vector<tier::SourceBucket> buckets);
 // One part that reads the steps in order.
 PlanStep chained_step(std::vector<PlanStep> steps);

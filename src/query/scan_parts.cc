@@ -12,8 +12,8 @@
 #include "columnar/arrow_status.h"
 #include "columnar/split_files.h"
 #include "format/change_type.h"
+#include "query/cut_reads.h"
 #include "query/index_scan.h"
-#include "query/key_lookup.h"
 #include "query/pruning.h"
 #include "tier/historical_rows.h"
 
@@ -82,7 +82,7 @@ Result<ArrayPtr> null_if_negative(const ArrayPtr& array) {
 
 std::vector<std::string> columns_of_filter(const LakeRowFilter& filter, int32_t bucket) {
   std::vector<std::string> names;
-  const bool by_bucket = !filter.first_offset_by_bucket.empty();
+  const bool by_bucket = !filter.first_offset_by_bucket.empty() || !filter.end_offset_by_bucket.empty();
   if (bucket < 0 && (by_bucket || !filter.buckets.empty())) names.emplace_back(kBucketColumn);
   if (by_bucket || filter.first_offset) names.emplace_back(kOffsetColumn);
   if (filter.first_timestamp) names.emplace_back(kTimestampColumn);
@@ -110,6 +110,8 @@ Result<Batch> filter_lake_rows(const Batch& batch, const LakeRowFilter& filter, 
     const int32_t bucket = buckets != nullptr ? buckets[row] : split_bucket;
     if (!filter.buckets.empty() && !filter.buckets.contains(bucket)) continue;
     if (timestamps != nullptr && timestamps[row] < *filter.first_timestamp) continue;
+    const auto end = filter.end_offset_by_bucket.find(bucket);
+    if (offsets != nullptr && end != filter.end_offset_by_bucket.end() && offsets[row] >= end->second) continue;
     const auto own = filter.first_offset_by_bucket.find(bucket);
     const int64_t first =
         own != filter.first_offset_by_bucket.end() ? own->second : filter.first_offset.value_or(0);
@@ -277,23 +279,49 @@ std::vector<Part> ScanParts::divided_split(const columnar::Split& split, const L
 
 Part ScanParts::state(const tier::SourceBucket& bucket, Offset* end) const {
   return [this, bucket, end]() -> Result<BatchStream> {
+    if (request_.cut != nullptr)
+      return projected(STROM_TRY(read_state_at_cut(*this, bucket)), bucket.id.bucket.value);
     tier::BucketState state = STROM_TRY(reader_.read_state(bucket));
     if (end != nullptr) *end = state.offset;
     return projected(std::move(state.rows), bucket.id.bucket.value);
   };
 }
 
-Part ScanParts::lookup(std::vector<format::RowValue> keys) const {
-  return [this, keys = std::move(keys)]() -> Result<BatchStream> {
-    Batch rows = STROM_TRY(look_up(source_, request_.table, read_, keys));
-    return projected([rows = std::move(rows)]() mutable -> Result<Batch> { return std::exchange(rows, {}); },
-                     -1);
+Result<BatchStream> ScanParts::found_rows(FoundRows found,
+                                          const std::vector<tier::SourceBucket>& buckets) const {
+  if (request_.cut != nullptr)
+    return projected(STROM_TRY(rewind_found_rows(*this, buckets, std::move(found))), -1);
+  std::vector<Batch> batches;
+  for (auto& [bucket, own] : found) std::ranges::move(own, std::back_inserter(batches));
+  return projected(
+      [batches = std::move(batches), next = size_t{0}]() mutable -> Result<Batch> {
+        return next < batches.size() ? batches[next++] : Batch();
+      },
+      -1);
+}
+
+Part ScanParts::lookup(std::vector<format::RowValue> keys, std::vector<tier::SourceBucket> buckets) const {
+  return [this, keys = std::move(keys), buckets = std::move(buckets)]() -> Result<BatchStream> {
+    return found_rows(STROM_TRY(look_up(source_, request_.table, read_, keys)), buckets);
   };
 }
 
+// Each page has another offset, so the changes can be undone only after the last one. If the rows do not fit in
+// memory, the buckets are scanned.
 Part ScanParts::index_lookup(const IndexMatch& match, const std::vector<tier::SourceBucket>& buckets) const {
   return [this, match, buckets]() -> Result<BatchStream> {
-    return projected(STROM_TRY(read_by_index(source_, request_.table, read_, match, buckets)), -1);
+    const IndexPages next = STROM_TRY(read_by_index(source_, request_.table, read_, match, buckets));
+    FoundRows found;
+    for (size_t bytes = 0; bytes <= source_.merge_bytes;) {
+      STROM_TRY(check_running());
+      const std::optional<size_t> added = STROM_TRY(next(found));
+      if (!added) return found_rows(std::move(found), buckets);
+      bytes += *added;
+    }
+    std::vector<Part> scans;
+    scans.reserve(buckets.size());
+    for (const tier::SourceBucket& bucket : buckets) scans.push_back(state(bucket, nullptr));
+    return chain(std::move(scans))();
   };
 }
 

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "columnar/lake_table.h"
+#include "query/key_lookup.h"
 #include "query/scan_request.h"
 #include "query/source.h"
 #include "query/split_parts.h"
@@ -33,9 +34,11 @@ struct LakeRowFilter {
   std::optional<int64_t> first_timestamp = std::nullopt;
   std::optional<int64_t> first_offset = std::nullopt;
   std::map<int32_t, int64_t> first_offset_by_bucket = {};  // takes precedence
+  std::map<int32_t, int64_t> end_offset_by_bucket = {};    // of the buckets whose rows go past the cut
 
   bool keeps_all_rows() const {
-    return buckets.empty() && !first_timestamp && !first_offset && first_offset_by_bucket.empty();
+    return buckets.empty() && !first_timestamp && !first_offset && first_offset_by_bucket.empty() &&
+           end_offset_by_bucket.empty();
   }
 };
 
@@ -63,7 +66,8 @@ class ScanParts {
   Part split(const columnar::Split& split, const LakeRowFilter& filter = {}) const;
   // The same rows as parts that can be read in parallel.
   std::vector<Part> divided_split(const columnar::Split& split, const LakeRowFilter& filter = {}) const;
-  // Sets `end`, unless that is null, to the changelog offset that follows the rows.
+  // With a cut, the rows are those at the bucket's end. Otherwise it sets `end`, unless that is null, to the
+  // changelog offset that follows them.
   Part state(const tier::SourceBucket& bucket, model::Offset* end) const;
   // The splits with the changes in [from, bucket.end) applied. If those changes are gone or exceed
   // Source::merge_bytes, it falls back to state() if that has the splits' rows too, and otherwise merges a
@@ -74,8 +78,8 @@ class ScanParts {
   // the first part to the last.
   std::vector<Part> merge_parts(const tier::SourceBucket& bucket, const std::vector<columnar::Split>& splits,
                                 model::Offset from, model::Offset* end, bool state_has_rows) const;
-  // `keys` are rows of the primary key's columns.
-  Part lookup(std::vector<format::RowValue> keys) const;
+  // `keys` are rows of the primary key's columns, and only `buckets` can have them.
+  Part lookup(std::vector<format::RowValue> keys, std::vector<tier::SourceBucket> buckets) const;
   // The rows of these buckets that match.
   Part index_lookup(const IndexMatch& match, const std::vector<tier::SourceBucket>& buckets) const;
 
@@ -89,6 +93,8 @@ class ScanParts {
   ScanParts(const Source& source, ScanRequest request, std::vector<model::Column> read,
             columnar::SchemaPtr schema, const std::atomic<bool>* cancelled);
 
+  Result<columnar::BatchStream> found_rows(FoundRows found,
+                                           const std::vector<tier::SourceBucket>& buckets) const;
   Result<columnar::Batch> project(const columnar::Batch& batch, int32_t bucket) const;
   columnar::BatchStream projected(columnar::BatchStream stream, int32_t bucket) const;
   // [from, bucket.end) as change batches; of the historical partition, only those of the wanted partitions.

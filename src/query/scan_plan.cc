@@ -4,12 +4,14 @@
 
 #include "client/table_keys.h"
 #include "columnar/offset_order.h"
+#include "query/cut.h"
 #include "query/index_scan.h"
 #include "query/lake_access.h"
 #include "query/lake_snapshot.h"
 #include "query/missing_columns.h"
 #include "query/pruning.h"
 #include "query/scan_prefetch.h"
+#include "query/table_listing.h"
 #include "tier/bucket_plan.h"
 
 namespace strom::query {
@@ -49,10 +51,9 @@ class Planner {
   bool names_keys() const { return lookup_keys().has_value() || !index_matches().empty(); }
 
   Result<std::shared_ptr<ScanPlan>> plan() {
-    // In this order, the snapshot holds whatever retention removed from the listing. It may also be ahead of
-    // the listed end offsets, which only adds rows that were written after the scan began.
-    STROM_TRY(list_buckets());
-    snapshot_ = STROM_TRY(usable_snapshot(parts_));
+    // Without a cut, the snapshot may be ahead of the listed end offsets, which only adds rows that were
+    // written after the scan began.
+    adopt(STROM_TRY(list_table(parts_, selection_)));
     const auto keys = lookup_keys();
     if (!keys) STROM_TRY(choose_complete_index());
     const bool reads_lake = keys     ? table_.is_partitioned()
@@ -60,6 +61,8 @@ class Planner {
                                      : request_.from.kind != Position::Kind::kLatest;
     if (snapshot_ && reads_lake) STROM_TRY(add_lake());
     if (keys && plan_lookup(*keys)) return plan_;
+    if (std::ranges::any_of(historical_.buckets, std::bind_front(&Planner::is_lake_past_cut, this)))
+      return lake_past_cut();
     if (merges()) plan_historical_rows();
     for (auto& [name, partition] : partitions_) {
       if (!merges()) {
@@ -75,7 +78,7 @@ class Planner {
   }
 
   Result<std::shared_ptr<ScanPlan>> plan_after(const ScanPlan& previous) {
-    STROM_TRY(list_buckets());
+    adopt(STROM_TRY(list_buckets(parts_, selection_)));
     partitions_[std::string(model::kHistoricalPartition)] = historical_;
     for (const auto& [name, partition] : partitions_) {
       for (const SourceBucket& bucket : partition.buckets) {
@@ -89,47 +92,26 @@ class Planner {
  private:
   bool merges() const { return table_.has_primary_key() && !request_.changelog; }
 
-  bool wants_partition(const std::string& name) const {
-    const auto resolved = model::ResolvedPartition::from_name(table_.partition_keys, name);
-    return resolved.ok() && resolved->matches(request_.partitions) &&
-           partition_may_match(table_, request_.filter, name);
-  }
-
-  // `count` is that of the bucket's partition, or 0 for the table's.
-  bool wants_bucket(int32_t bucket, int32_t count) {
-    if (!request_.buckets.empty() && !request_.buckets.contains(bucket)) return false;
-    const auto [known, added] = candidates_.try_emplace(count);
-    if (added) {
-      model::TableInfo counted = table_;
-      if (count > 0) counted.bucket_count = count;
-      known->second = candidate_buckets(counted, request_.filter);
+  void adopt(TableListing listing) {
+    snapshot_ = std::move(listing.snapshot);
+    for (auto& [name, listed] : listing.partitions) {
+      PartitionContent& partition = name == model::kHistoricalPartition ? historical_ : partitions_[name];
+      partition = {.buckets = std::move(listed.buckets), .splits = {}, .bucket_count = listed.bucket_count};
     }
-    return !known->second || known->second->contains(bucket);
-  }
-
-  Status list_buckets() {
-    // Its rows are changes to the lake's partitions, so they are read whenever the lake is.
-    const bool historical = parts_.source().use_lake && !(table_.has_primary_key() && request_.changelog);
-    const auto wanted = [&](const std::string& name) {
-      return name == model::kHistoricalPartition ? historical : wants_partition(name);
-    };
-    for (SourceBucket& bucket : STROM_TRY(parts_.reader().buckets(wanted))) {
-      PartitionContent& partition =
-          bucket.is_historical() ? historical_ : partitions_[bucket.partition.value_or("")];
-      partition.bucket_count = bucket.bucket_count;
-      if (wants_bucket(bucket.id.bucket.value, bucket.bucket_count))
-        partition.buckets.push_back(std::move(bucket));
-    }
-    return {};
   }
 
   std::optional<Offset> lake_end(const SourceBucket& bucket) const {
-    if (!plan_->snapshot) return std::nullopt;
-    const auto found = snapshot_->offsets.find(bucket.id);
-    return found != snapshot_->offsets.end() ? std::optional(found->second) : std::nullopt;
+    return plan_->snapshot ? tiered_end(snapshot_, bucket) : std::nullopt;
   }
 
+  bool is_lake_past_cut(const SourceBucket& bucket) const {
+    return request_.cut != nullptr && lake_end(bucket) > bucket.end;
+  }
+
+  Error lake_past_cut() const { return request_.cut->lose(table_.path, "its lake has newer rows"); }
+
   bool may_look_up() const {
+    if (request_.cut != nullptr && request_.cut->use_of(table_.path).shares_rows) return false;
     return merges() && !request_.resumable && !parts_.keeps_expired_rows() && parts_.table_columns_only() &&
            request_.buckets.empty() && request_.partitions.entries.empty();
   }
@@ -179,14 +161,17 @@ class Planner {
   // them: that row may be from an earlier partition of the same name, which the KV store knows nothing about.
   // If a partition expires before the lookup, that fails and the scan is planned again.
   bool plan_lookup(std::vector<format::RowValue> keys) {
-    for (auto& [name, partition] : partitions_)
+    std::vector<SourceBucket> buckets;
+    for (auto& [name, partition] : partitions_) {
       partition.looked_up = !partition.buckets.empty() && partition.splits.empty();
+      if (partition.looked_up) buckets.insert(buckets.end(), partition.buckets.begin(), partition.buckets.end());
+    }
     const auto encoder = client::TableKeys::whole(table_);
     const size_t left = std::erase_if(keys, [&](const format::RowValue& key) {
       const auto found = partitions_.find(*encoder->partition(key));
       return found == partitions_.end() || !found->second.looked_up;
     });
-    if (!keys.empty()) plan_->steps.push_back(lookup_step(std::move(keys)));
+    if (!keys.empty()) plan_->steps.push_back(lookup_step(std::move(keys), std::move(buckets)));
     return left == 0;
   }
 
@@ -225,9 +210,9 @@ class Planner {
       tiered_rows_.emplace(parts_, *plan_, *snapshot_);
     for (Split& split : *splits) {
       const std::string name = STROM_TRY(tier::partition_name(table_, split.partition));
-      if (table_.is_partitioned() && !wants_partition(name)) continue;
+      if (!selection_.wants_partition(name)) continue;
       if (split.bucket_count > 0) partitions_[name].lake_bucket_count = split.bucket_count;
-      if (split.bucket >= 0 && !wants_bucket(split.bucket, split.bucket_count)) continue;
+      if (split.bucket >= 0 && !selection_.wants_bucket(split.bucket, split.bucket_count)) continue;
       partitions_[name].splits[split.bucket].push_back(std::move(split));
     }
     return {};
@@ -260,6 +245,10 @@ class Planner {
         splits.clear();
         continue;
       }
+      if (is_lake_past_cut(bucket)) {
+        STROM_TRY(plan_rewind(partition, bucket, state_suffices));
+        continue;
+      }
       if (replays && tiered && *tiered > bucket.start) {
         bucket.end = std::max(bucket.end, *tiered);
         tiered = bucket.start;
@@ -282,6 +271,16 @@ class Planner {
     for (auto& [bucket, splits] : partition.splits) {
       for (Split& split : splits) plan_->steps.push_back(split_step(std::move(split)));
     }
+    return {};
+  }
+
+  // Undoing an insert cannot restore a row that only the lake had.
+  Status plan_rewind(PartitionContent& partition, const SourceBucket& bucket, bool state_suffices) {
+    if (!state_suffices || partition.splits.contains(-1) || bucket.start > bucket.end ||
+        table_.options.changelog_image != model::ChangelogImage::kFull)
+      return lake_past_cut();
+    plan_->steps.push_back(rewind_step(bucket, std::exchange(partition.splits[bucket.id.bucket.value], {}),
+                                       lake_end(bucket).value_or(bucket.end)));
     return {};
   }
 
@@ -392,7 +391,14 @@ class Planner {
   Status plan_log(const std::string& name, PartitionContent& partition) {
     const std::map<int32_t, int64_t> firsts = STROM_TRY(first_offsets(name, partition));
     auto filter = plan_->snapshot ? lake_row_filter(partition, firsts) : std::nullopt;
+    for (const SourceBucket& bucket : partition.buckets) {
+      if (filter && is_lake_past_cut(bucket))
+        filter->end_offset_by_bucket[bucket.id.bucket.value] = bucket.end.value;
+    }
     if (filter && STROM_TRY(reads_log_instead(name, partition, *filter))) filter.reset();
+    // The offsets of rows from an earlier partition of this name say nothing about the cut.
+    if (filter && !filter->end_offset_by_bucket.empty() && (tiered_rows_ || has_lake_only_rows()))
+      return lake_past_cut();
     const bool absolute = request_.from.kind == Position::Kind::kOffset && request_.from.value >= 0;
     std::map<int32_t, std::vector<PlanStep>> by_bucket;
     if (filter) by_bucket = STROM_TRY(lake_steps(partition, *filter));
@@ -450,7 +456,7 @@ class Planner {
   const ScanRequest& request_;
   const model::TableInfo& table_;
   const bool tracks_ends_;
-  std::map<int32_t, std::optional<std::set<int32_t>>> candidates_;  // by bucket count
+  Selection selection_{request_};
   std::shared_ptr<ScanPlan> plan_ = std::make_shared<ScanPlan>();
   std::optional<model::LakeRecord> snapshot_;
   std::map<std::string, PartitionContent> partitions_;  // by name; "" for an unpartitioned table

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <limits>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -14,6 +15,8 @@
 #include "model/table_info.h"
 
 namespace strom::query {
+
+class Cut;
 
 // A range of commit times, in milliseconds since 1970. Both bounds are inclusive.
 struct TimeRange {
@@ -58,6 +61,8 @@ struct ScanRequest {
   bool lake_only = false;
   // Reads the lake snapshot with this ID instead. It implies `lake_only`.
   std::optional<int64_t> lake_snapshot = std::nullopt;
+  // Scans that share it read each bucket at the same offset. Not for a scan of the past, or a resumable one.
+  std::shared_ptr<Cut> cut = nullptr;
 };
 
 }  // namespace strom::query

@@ -3,6 +3,7 @@
 #include <arrow/record_batch.h>
 
 #include "async/thread_worker.h"
+#include "query/cut.h"
 #include "query/history/history_plan.h"
 #include "query/lake_snapshot.h"
 #include "query/missing_columns.h"
@@ -61,7 +62,13 @@ size_t UnionScan::parallelism() const {
 Status UnionScan::plan() {
   while (true) {
     STROM_TRY(parts_->check_running());
-    auto planned = reads_history(parts_->request()) ? plan_history(*parts_) : plan_scan(*parts_);
+    const ScanRequest& request = parts_->request();
+    if (request.cut != nullptr && attempts_ > 0) {
+      Cut::TableUse& use = request.cut->use_of(request.table.path);
+      const std::scoped_lock lock(use.listing);
+      use.snapshot.reset();
+    }
+    auto planned = reads_history(request) ? plan_history(*parts_) : plan_scan(*parts_);
     const bool raced = planned.code() == ErrorCode::kLakeSnapshotNotExist ||
                        planned.code() == ErrorCode::kPartitionNotExists;
     if (++attempts_ < kMaxPlans && raced) continue;
@@ -114,6 +121,10 @@ Status UnionScan::recover(const Error& error) {
       (replaced || outrun || error.code == ErrorCode::kPartitionNotExists)) {
     return plan();
   }
+  const bool has_changed = replaced || error.code == ErrorCode::kLogOffsetOutOfRange ||
+                           error.code == ErrorCode::kPartitionNotExists ||
+                           error.code == ErrorCode::kInvalidColumnProjection;
+  if (has_changed && parts_->request().cut != nullptr) parts_->request().cut->mark_lost();
   if (!replaced || !plan_->snapshot || error.code == ErrorCode::kInvalidColumnProjection)
     return with_lake_offer(*parts_, with_schema_change(*parts_, error));
   return reword(error, "{}. Lake snapshot {} of {} may have expired during the scan; run it again",

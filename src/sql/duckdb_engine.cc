@@ -21,6 +21,8 @@ namespace strom::sql {
 
 namespace {
 
+constexpr int kMaxCutAttempts = 4;
+
 std::unique_ptr<DuckdbSession>& preloaded_session() {
   // It is never destroyed, because DuckDB's own statics may be gone by then.
   static auto* const session = new std::unique_ptr<DuckdbSession>();
@@ -89,7 +91,7 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
     if (hook_ != nullptr) {
       if (auto result = STROM_TRY(hook_->execute(statement))) return *std::move(result);
     }
-    return query(statement);
+    return explained(run_at_cut(statement, true));
   }
 
   Result<SqlDescription> describe(const std::string& statement) override {
@@ -105,6 +107,9 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
     is_translated_ = true;
     return pg_catalog_;
   }
+
+  void join_cut(std::shared_ptr<query::Cut> cut) override { catalog_.set_cut(std::move(cut)); }
+  bool has_lost_cut() const override { return catalog_.cut()->is_lost(); }
 
   Result<std::vector<BoundColumn>> bind_query(const std::string& text) override {
     const SqlTokens tokens = STROM_TRY(session_->tokenize(text));
@@ -158,8 +163,9 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
   SqlCatalog& catalog() override { return catalog_; }
   columnar::Batch& parameters() override { return parameters_; }
 
-  Result<SqlResult> query(const std::string& text) override {
-    auto result = run(text);
+  Result<SqlResult> query(const std::string& text) override { return explained(run_at_cut(text, false)); }
+
+  Result<SqlResult> explained(Result<SqlResult> result) {
     if (!result.ok()) return catalog_.explain(result.error());
     result->rows = [this, rows = std::move(result->rows)]() mutable -> Result<columnar::Batch> {
       auto batch = rows();
@@ -199,6 +205,22 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
       STROM_TRY(Status(checked));
     }
     return rewritten;
+  }
+
+  // A query that loses its cut before its first row starts over, unless it has effects or a transaction. It
+  // cannot take up changed columns if a write or the translator has already used them.
+  Result<SqlResult> run_at_cut(const std::string& text, bool may_rebind) {
+    if (catalog_.cut()->is_transaction()) return run(text);
+    for (int attempt = 1;; ++attempt) {
+      catalog_.set_cut(std::make_shared<query::Cut>());
+      Result<SqlResult> result = run(text);
+      if (result.ok() || !has_lost_cut() || attempt == kMaxCutAttempts || catalog_.cancelled()) return result;
+      const auto statement = session_->parse(text);
+      if (!statement.ok() || STROM_TRY(DuckdbSession::type_of(*statement)) != DUCKDB_V2_STATEMENT_TYPE_SELECT)
+        return result;
+      catalog_.forget_failure();
+      if (may_rebind) catalog_.forget_tables();
+    }
   }
 
   Result<SqlResult> run(const std::string& text) {

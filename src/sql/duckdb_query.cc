@@ -6,6 +6,7 @@
 #include <arrow/array.h>
 #include <arrow/record_batch.h>
 
+#include "query/cut_reads.h"
 #include "sql/query_errors.h"
 
 namespace strom::sql {
@@ -138,11 +139,24 @@ Result<bool> QueryRunner::learn_filters(const DuckdbStatement& statement) {
   return reusable;
 }
 
+// DuckDB may scan a common table expression once for each use.
+Status QueryRunner::share_repeated_rows(const SqlTokens& tokens) {
+  const bool has_with = std::ranges::count(tokens, "WITH", &SqlToken::word) > 0;
+  for (const auto& [path, mentions] : access_.mentions) {
+    if (mentions < 2 && !has_with) continue;
+    const std::optional<model::TableInfo> table = STROM_TRY(catalog_.find(path));
+    catalog_.cut()->use_of(path).shares_rows = table && query::should_share_rows(catalog_.source(), *table);
+  }
+  return {};
+}
+
 Result<SqlResult> QueryRunner::run_parsed(const DuckdbStatement& statement, const SqlTokens& tokens,
                                           const columnar::Batch& parameters) {
   // Binding first tells which tables the statement reads. Execution reports any error.
   access_.direct.begin_binding();
+  access_.mentions.clear();
   const auto bound = session_.bind(statement);
+  STROM_TRY(share_repeated_rows(tokens));
   const std::vector<std::string> types = bound.ok() ? *bound : std::vector<std::string>();
   const DUCKDB_V2_STATEMENT_TYPE type = STROM_TRY(DuckdbSession::type_of(statement));
   if (type != DUCKDB_V2_STATEMENT_TYPE_SET && access_.intervals + kept_intervals_ > 1)

@@ -35,6 +35,7 @@ class QueryRunner {
   // Optimizes the statement once. False if DuckDB cannot reuse that plan, as with now(), whose filters are
   // then unknown or may change.
   Result<bool> learn_filters(const DuckdbStatement& statement);
+  Status share_repeated_rows(const SqlTokens& tokens);
   Result<bool> setting(std::string_view name) const;
 
   DuckdbSession& session_;

@@ -137,6 +137,7 @@ Status bind_table(TableAccess& access, duckdb_v2_function_bind_info_handle info,
   bound.only_count = STROM_TRY(integer_argument(info, 4)) == 1 && bound.reference.is_plain();
   bound.retried = STROM_TRY(integer_argument(info, 5)) == 1;
   STROM_TRY(check_retried(bound, access.catalog));
+  ++access.mentions[bound.reference.table().path];
   if (!bound.only_count && !bound.retried) access.direct.note_scan(bound.reference, bound.filters);
   if (access.explained && bound.reference.is_plain())
     access.explained->push_back({bound.reference, bound.filters});
@@ -252,6 +253,7 @@ Status open_scan(duckdb_v2_table_function_init_global_info_handle info, duckdb_v
       columns,
       bound.filters->empty() ? format::Predicate::all_of({}) : format::Predicate::any_of(*bound.filters),
       bound.tested);
+  request.cut = catalog.begin_scan(bound.reference);
   request.dictionaries = bound.reference.is_plain();
   const auto untimed = std::make_shared<UntimedRowsWarning>(catalog, request);
   const std::shared_ptr<query::UnionScan> scan =

@@ -23,6 +23,7 @@ struct TableAccess {
   SqlName only_counted;  // The statement does nothing but count the rows of this name.
   // While it is bound, these are its tokens before any rewriting, and those of each query('…') in it.
   std::vector<const SqlTokens*> written;
+  std::map<model::TablePath, size_t> mentions;  // how often DuckDB has bound each table
   size_t intervals = 0;  // the count_intervals() of the statement and of the stored views that it has bound
   std::optional<std::vector<ExplainedScan>> explained;  // only during EXPLAIN
 };

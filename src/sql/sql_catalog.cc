@@ -6,6 +6,7 @@
 #include "sql/duckdb_api.h"
 #include "sql/query_errors.h"
 #include "sql/sql_engine.h"
+#include "tier/table_reader.h"
 
 namespace strom::sql {
 
@@ -42,7 +43,34 @@ void SqlCatalog::begin_statement() {
   missing_.reset();
   failure_.reset();
   warnings_.clear();
+  cut_ = std::make_shared<query::Cut>();
+  newest_.reset();
   cancelled_ = false;
+}
+
+std::shared_ptr<query::Cut> SqlCatalog::cut_of(const TableReference& table) const {
+  return table.travels() || table.table().path == newest_ ? nullptr : cut_;
+}
+
+std::shared_ptr<query::Cut> SqlCatalog::begin_scan(const TableReference& table) const {
+  ++cut_->use_of(table.table().path).scans;
+  return cut_of(table);
+}
+
+// A transaction keeps the columns that it first saw. Its scans fail if one of them has changed.
+Status SqlCatalog::fix_table(TableInfo& table) {
+  using Fact = query::Cut::Fact;
+  const std::string name = table.path.to_string();
+  if (cut_->fix(Fact::kTableId, name, table.table_id.value) != table.table_id.value)
+    return cut_->lose(table.path, "it was dropped since");
+  const model::SchemaId id(static_cast<int32_t>(cut_->fix(Fact::kSchemaId, name, table.schema_id.value)));
+  if (id == table.schema_id) return {};
+  model::Schema first = STROM_TRY(source_.ask(&Admin::schema, table.path, std::optional(id))).schema;
+  if (!tier::check_same_columns(table.schema.columns(), first.columns()).ok())
+    return cut_->lose(table.path, "a column has changed since");
+  table.schema = std::move(first);
+  table.schema_id = id;
+  return {};
 }
 
 void SqlCatalog::use(std::string database) {
@@ -135,6 +163,7 @@ Result<std::optional<TableInfo>> SqlCatalog::find(const TablePath& path) {
   if (views_.contains(path)) return std::optional<TableInfo>();
   std::optional<TableInfo> table = STROM_TRY(fetch(path));
   if (table) {
+    if (cut_->is_transaction()) STROM_TRY(fix_table(*table));
     tables_.emplace(table->path, *table);
   } else {
     missing_ = path;
@@ -189,6 +218,11 @@ Error SqlCatalog::refuse(Error error) {
 void SqlCatalog::forget_failure() {
   const std::lock_guard lock(mutex_);
   failure_.reset();
+}
+
+void SqlCatalog::forget_tables() {
+  const std::lock_guard lock(mutex_);
+  tables_.clear();
 }
 
 Error SqlCatalog::explain(Error error) {

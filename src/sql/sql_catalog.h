@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "model/table_info.h"
+#include "query/cut.h"
 #include "query/source.h"
 #include "sql/ingest_warnings.h"
 #include "sql/sql_tokens.h"
@@ -45,6 +46,15 @@ class SqlCatalog {
   // Forgets the tables and the failure of the previous statement.
   void begin_statement();
 
+  // The cut of the running query. These three are only for the engine's thread, while no query runs.
+  const std::shared_ptr<query::Cut>& cut() const { return cut_; }
+  void set_cut(std::shared_ptr<query::Cut> cut) { cut_ = std::move(cut); }
+  // Exempts the target of UPDATE or DELETE from the cut, until the next statement.
+  void read_newest(model::TablePath table) { newest_ = std::move(table); }
+  // Both return null if the table is read without the cut. begin_scan() also counts a scan of it.
+  std::shared_ptr<query::Cut> cut_of(const TableReference& table) const;
+  std::shared_ptr<query::Cut> begin_scan(const TableReference& table) const;
+
   // These two apply USE, between statements.
   void use(std::string database);
   void use_duckdb() { uses_duckdb_ = true; }
@@ -76,13 +86,15 @@ class SqlCatalog {
   void fail(const Error& error);
   // Keeps an error of the statement itself with its code, and returns it.
   Error refuse(Error error);
-  // Call it before a statement is retried.
+  // Call these before a statement is retried.
   void forget_failure();
+  void forget_tables();
   // The better explanation of an error that DuckDB returned.
   Error explain(Error error);
 
  private:
   Result<std::optional<model::TableInfo>> fetch(const model::TablePath& path) const;
+  Status fix_table(model::TableInfo& table);
   Result<std::optional<model::NamedView>> fetch_view(const model::TablePath& path) const;
 
   const query::Source& source_;
@@ -91,6 +103,8 @@ class SqlCatalog {
   bool uses_duckdb_ = false;
   std::atomic<bool> cancelled_ = false;
   RetriedRows* retried_rows_ = nullptr;
+  std::shared_ptr<query::Cut> cut_ = std::make_shared<query::Cut>();
+  std::optional<model::TablePath> newest_;
   std::mutex mutex_;
   std::map<model::TablePath, model::TableInfo> tables_;
   std::map<model::TablePath, model::NamedView> views_;  // by their names and those that were asked for

@@ -19,6 +19,10 @@ namespace strom::pgwire {
 struct WorkerRequest;
 }  // namespace strom::pgwire
 
+namespace strom::query {
+class Cut;
+}  // namespace strom::query
+
 namespace strom::sql {
 
 class SystemCatalog;
@@ -91,6 +95,10 @@ class SqlEngine {
 
   // PostgreSQL's catalog as this request's session sees it. Call it once per request, before its statement.
   virtual SystemCatalog& system_catalog(const pgwire::WorkerRequest& request) = 0;
+  // Makes this the cut of the request's query, before any table is bound.
+  virtual void join_cut(std::shared_ptr<query::Cut> cut) = 0;
+  // Whether the query has failed because it could not read at its cut. Running it again may succeed.
+  virtual bool has_lost_cut() const = 0;
   // These three serve the translation of a request's one query, so all calls see the same version of a table.
   // Binding returns no columns if they depend on the data, and kTableNotExist if the text's last name is
   // unknown.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <set>
 
 #include <arrow/record_batch.h>
 
@@ -37,9 +38,9 @@ std::vector<std::string> names_of(const std::vector<model::Column>& columns) {
 // Leaves out the partitions that were dropped since they were listed.
 Status add_buckets(client::Connection& connection, model::TableId table,
                    const std::vector<client::ListedPartition>& partitions, async::Duration patience,
-                   std::vector<SourceBucket>& buckets) {
+                   const client::BucketFilter& asked, std::vector<SourceBucket>& buckets) {
   const auto offsets = STROM_TRY(async::run_blocking(connection.loop(), [&] {
-    return client::list_table_offsets(connection, table, partitions, patience);
+    return client::list_table_offsets(connection, table, partitions, patience, asked);
   }));
   for (size_t i = 0; i < partitions.size(); ++i) {
     model::TableBucket id{table, partitions[i].id, model::BucketId(0)};
@@ -117,11 +118,11 @@ TableReader::TableReader(client::Connection& connection, model::TableInfo table,
       patience_(timeout ? std::min<async::Duration>(*timeout, kPatience) : kPatience) {}
 
 Result<std::vector<SourceBucket>> TableReader::buckets(
-    const std::function<bool(const std::string&)>& wanted) const {
+    const std::function<bool(const std::string&)>& wanted, const client::BucketFilter& asked) const {
   std::vector<SourceBucket> all;
   if (!table_.is_partitioned()) {
     STROM_TRY(add_buckets(connection_, table_.table_id, {{{table_.path, std::nullopt}, std::nullopt}},
-                          patience_, all));
+                          patience_, asked, all));
     return all;
   }
   async::EventLoop& loop = connection_.loop();
@@ -141,12 +142,35 @@ Result<std::vector<SourceBucket>> TableReader::buckets(
   });
   if (historical != partitions.end()) {
     // In this order, no partition is listed for which the historical one has rows.
-    STROM_TRY(add_buckets(connection_, table_.table_id, {*historical}, patience_, all));
+    STROM_TRY(add_buckets(connection_, table_.table_id, {*historical}, patience_, asked, all));
     partitions = select(STROM_TRY(async::run_blocking(
         loop, [&] { return admin.list_partitions(table_.path, {}, Deadline::after(loop, patience_)); })));
   }
-  STROM_TRY(add_buckets(connection_, table_.table_id, partitions, patience_, all));
+  STROM_TRY(add_buckets(connection_, table_.table_id, partitions, patience_, asked, all));
   return all;
+}
+
+Result<std::map<model::TableBucket, model::Offset>> TableReader::ends(
+    const std::vector<SourceBucket>& buckets) const {
+  std::vector<client::ListedPartition> partitions;
+  std::set<std::optional<model::PartitionId>> seen;
+  std::set<std::pair<int32_t, int32_t>> numbers;
+  for (const SourceBucket& bucket : buckets) {
+    if (seen.insert(bucket.id.partition).second)
+      partitions.push_back({{table_.path, bucket.partition}, bucket.id.partition});
+    numbers.emplace(bucket.id.bucket.value, bucket.bucket_count);
+  }
+  std::vector<SourceBucket> listed;
+  const auto asked = [&](int32_t bucket, int32_t count) { return numbers.contains({bucket, count}); };
+  STROM_TRY(add_buckets(connection_, table_.table_id, partitions, patience_, asked, listed));
+  std::map<model::TableBucket, model::Offset> found;
+  for (const SourceBucket& bucket : listed) found[bucket.id] = bucket.end;
+  for (const SourceBucket& bucket : buckets) {
+    if (found.contains(bucket.id)) continue;
+    return make_error(ErrorCode::kPartitionNotExists, "bucket {} of {} was dropped during the scan", bucket.id,
+                      table_.path);
+  }
+  return found;
 }
 
 Result<columnar::BatchStream> TableReader::read_log(const SourceBucket& bucket, model::Offset from,

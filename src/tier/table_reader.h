@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <memory>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -47,8 +48,12 @@ class TableReader {
   const columnar::SchemaPtr& schema() const { return schema_; }
 
   // All buckets of the partitions that exist, the historical one included, and that `wanted`, if set, accepts
-  // by name.
-  Result<std::vector<SourceBucket>> buckets(const std::function<bool(const std::string&)>& wanted = {}) const;
+  // by name. `asked`, if set, gets a bucket and its partition's bucket count; the offsets of a bucket that it
+  // refuses have no meaning.
+  Result<std::vector<SourceBucket>> buckets(const std::function<bool(const std::string&)>& wanted = {},
+                                            const std::function<bool(int32_t, int32_t)>& asked = {}) const;
+  // The present end of each of these buckets. kPartitionNotExists if one was dropped.
+  Result<std::map<model::TableBucket, model::Offset>> ends(const std::vector<SourceBucket>& buckets) const;
   // The records in [from, to); with `to` nullopt, the stream follows the log and yields an empty batch while
   // it is idle. kLogOffsetOutOfRange if records are no longer there.
   // A batch that cannot be decoded fails the stream, or is skipped if `undecodable` accepts it.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/lake.h"
+#include "query/cut.h"
 #include "query/history/lake_history.h"
 #include "query/history/wide_scan.h"
 #include "query/lake_access.h"
@@ -101,6 +102,9 @@ Result<std::shared_ptr<ScanPlan>> plan_lake_alone(const ScanParts& parts) {
     splits = STROM_TRY(tier::plan_registered(*plan->lake, record, ranges));
     plan->snapshot = registered->id;
   }
+  const int64_t read = plan->snapshot.value_or(-1);
+  if (request.cut != nullptr && request.cut->fix(Cut::Fact::kLakeSnapshot, table.path.to_string(), read) != read)
+    return request.cut->lose(table.path, "its lake has a newer snapshot");
   PlanStep all;
   for (auto& [name, buckets] : STROM_TRY(Selection(request).group(std::move(splits)))) {
     std::map<int32_t, std::vector<Part>> by_bucket;

@@ -76,6 +76,11 @@ class LogRangePlanner {
 
   Result<std::shared_ptr<ScanPlan>> plan() {
     STROM_TRY(timeline_.load({before_ms_, times_.last_ms}));
+    // Only the other planner filters a lake that is past the cut. The range merely prunes.
+    for (const auto& [name, buckets] : timeline_.partitions()) {
+      const auto is_past = [&](const SourceBucket& bucket) { return timeline_.lake_end(bucket) > bucket.end; };
+      if (request_.cut != nullptr && std::ranges::any_of(buckets, is_past)) return plan_scan(parts_);
+    }
     PartitionSplits splits = STROM_TRY(open_lake());
     if (request_.as_of_ms) STROM_TRY(require_time(*request_.as_of_ms));
     if (times_.first_ms > times_.last_ms) return plan_;

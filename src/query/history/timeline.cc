@@ -5,7 +5,7 @@
 #include <arrow/array.h>
 #include <arrow/record_batch.h>
 
-#include "query/lake_snapshot.h"
+#include "query/table_listing.h"
 #include "text/time_text.h"
 #include "tier/bucket_plan.h"
 
@@ -28,22 +28,19 @@ std::optional<int64_t> shortest_retention_ms(const model::TableInfo& table) {
   return std::min(ttl, options.lake_release_log_after.value_or(Millis::max())).count();
 }
 
+ServerBuckets by_partition(TableListing listing) {
+  ServerBuckets buckets;
+  for (auto& [name, partition] : listing.partitions) buckets[name] = std::move(partition.buckets);
+  return buckets;
+}
+
 }  // namespace
 
-Result<ServerBuckets> Timeline::list() {
-  const ScanRequest& request = parts_.request();
-  // Its rows are changes to the lake's partitions, so they are read whenever the lake is.
-  const bool historical = parts_.source().use_lake && !(request.table.has_primary_key() && request.changelog);
-  const auto wanted = [&](const std::string& name) {
-    return name == model::kHistoricalPartition ? historical : selection_.wants_partition(name);
-  };
-  ServerBuckets listed;
-  for (SourceBucket& bucket : STROM_TRY(parts_.reader().buckets(wanted))) {
-    std::vector<SourceBucket>& buckets = listed[bucket.partition.value_or("")];
-    if (selection_.wants_bucket(bucket.id.bucket.value, bucket.bucket_count))
-      buckets.push_back(std::move(bucket));
-  }
-  return listed;
+Result<ServerBuckets> Timeline::list() { return by_partition(STROM_TRY(list_buckets(parts_, selection_))); }
+
+void Timeline::adopt(std::optional<model::LakeRecord> registration) {
+  now_ms_ = parts_.source().runtime.clock().wall_ms();
+  registration_ = std::move(registration);
 }
 
 Status Timeline::load(const std::vector<int64_t>& times) {
@@ -57,15 +54,14 @@ Status Timeline::load(const std::vector<int64_t>& times) {
       for (const int64_t time : times) STROM_TRY(cut(bucket, time));
     }
   }
-  partitions_ = STROM_TRY(list());
-  registration_ = STROM_TRY(usable_snapshot(parts_));
+  TableListing listing = STROM_TRY(list_table(parts_, selection_));
+  registration_ = std::move(listing.snapshot);
+  partitions_ = by_partition(std::move(listing));
   return {};
 }
 
 std::optional<Offset> Timeline::lake_end(const SourceBucket& bucket) const {
-  if (!registration_) return std::nullopt;
-  const auto found = registration_->offsets.find(bucket.id);
-  return found != registration_->offsets.end() ? std::optional(found->second) : std::nullopt;
+  return tiered_end(registration_, bucket);
 }
 
 Status Timeline::check_logs_reach_lake() {

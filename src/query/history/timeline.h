@@ -33,6 +33,8 @@ class Timeline {
   // Lists the buckets and then reads the lake's registration. The cuts at `times` are taken before the
   // listing, so that retention cannot move a log's start to one of them unnoticed.
   Status load(const std::vector<int64_t>& times);
+  // Replaces load() for a caller that has listed the buckets itself.
+  void adopt(std::optional<model::LakeRecord> registration);
   const ServerBuckets& partitions() const { return partitions_; }
   // Null if the scan does not use a lake snapshot.
   const model::LakeRecord* registration() const { return registration_ ? &*registration_ : nullptr; }

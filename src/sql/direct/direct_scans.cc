@@ -77,14 +77,16 @@ Predicate DirectScans::learned_filter(const model::TablePath& table) const {
   return Predicate::any_of(std::move(all));
 }
 
-Result<std::optional<std::string>> DirectScans::plan_replacement(const model::TableInfo& table,
+Result<std::optional<std::string>> DirectScans::plan_replacement(const TableReference& reference,
                                                                  duckdb_v2_context_handle context) {
+  const model::TableInfo& table = reference.table();
   const std::optional<std::string> none;
   // If the plan is not used, Strom's reader gives the same warnings.
   std::vector<std::string> warnings;
   query::Source quiet = catalog_.source();
   quiet.warn = [&warnings](const std::string& text) { warnings.push_back(text); };
-  query::ScanRequest request{.table = table, .filter = learned_filter(table.path)};
+  query::ScanRequest request{
+      .table = table, .filter = learned_filter(table.path), .cut = catalog_.cut_of(reference)};
   const auto parts = STROM_TRY(query::ScanParts::make(quiet, std::move(request), &catalog_.cancelled()));
   if (query::filter_names_keys(*parts)) return none;
   const auto types = STROM_TRY(imported_types(context, *columnar::row_schema(table.schema.columns())));
@@ -93,6 +95,7 @@ Result<std::optional<std::string>> DirectScans::plan_replacement(const model::Ta
   const DirectContext direct{catalog_.source(), catalog_.cancelled(), plan};
   STROM_TRY(load_hidden_rows(direct, *plan));
   if (!try_copy_tail(direct, *plan)) separate_hidden_rows(*plan);
+  for (size_t i = 0; i < scans_.at(table.path).size(); ++i) catalog_.begin_scan(reference);
   if (catalog_.source().warn) std::ranges::for_each(warnings, catalog_.source().warn);
   return std::optional(direct_query(
       direct,
@@ -116,7 +119,7 @@ std::optional<std::string> DirectScans::replacement(const TableReference& refere
   if (phase_ != Phase::kRun || !reference.is_plain() || !scans_.contains(table.path)) return std::nullopt;
   const auto [known, added] = replacements_.try_emplace(table.path);
   if (added) {
-    auto planned = plan_replacement(table, context);
+    auto planned = plan_replacement(reference, context);
     if (planned.ok()) known->second = *std::move(planned);
   }
   replaced_any_ |= known->second.has_value();

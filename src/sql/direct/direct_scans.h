@@ -60,7 +60,7 @@ class DirectScans {
   void begin(Phase phase);
   // It holds for every row that any scan of the table needs.
   format::Predicate learned_filter(const model::TablePath& table) const;
-  Result<std::optional<std::string>> plan_replacement(const model::TableInfo& table,
+  Result<std::optional<std::string>> plan_replacement(const TableReference& reference,
                                                       duckdb_v2_context_handle context);
   // Leaves the plan as it is and returns false if the statement would not gain, or the copy fails.
   bool try_copy_tail(const DirectContext& context, DirectPlan& plan);
