@@ -33,6 +33,9 @@ bool is_key_candidate(Statement& statement, const Settings& settings) {
   return statement.by_key->is_candidate();
 }
 
+// A query by key reads the newest rows.
+bool has_cut(const QueryCall& call) { return call.reads != nullptr && call.reads->cut.has_value(); }
+
 async::Deadline key_deadline(const QueryCall& call) {
   return call.deadline.earlier(call.stream.loop().now() + kKeyQueryTimeout);
 }
@@ -129,7 +132,7 @@ Task<Result<bool>> ClusterQueries::describe_by_key(Statement& statement, const Q
 }
 
 Task<Failure> ClusterQueries::describe(Statement& statement, const QueryCall& call) {
-  if (is_key_candidate(statement, *call.settings)) {
+  if (is_key_candidate(statement, *call.settings) && !has_cut(call)) {
     const Result<bool> described = co_await describe_by_key(statement, call);
     if (!described.ok()) co_return query_failure(described.error(), call);
     if (*described) co_return std::nullopt;
@@ -166,7 +169,8 @@ Task<Result<bool>> ClusterQueries::run_by_key(Portal& portal, const QueryCall& c
 }
 
 Task<void> ClusterQueries::start(Portal& portal, const QueryCall& call) {
-  if (is_key_candidate(*portal.statement, *call.settings)) {
+  portal.reads = call.reads;
+  if (is_key_candidate(*portal.statement, *call.settings) && !has_cut(call)) {
     const Result<bool> answered = co_await run_by_key(portal, call);
     if (!answered.ok()) portal.finish(query_failure(answered.error(), call));
     if (portal.complete) co_return;

@@ -16,7 +16,8 @@ pgwire::Diagnostic invalid_worker_response() {
 }
 
 pgwire::WorkerRequest statement_request(const Statement& statement, const Portal* portal,
-                                        const Settings& settings) {
+                                        const QueryCall& call) {
+  const Settings& settings = *call.settings;
   pgwire::WorkerRequest request;
   request.execute = portal != nullptr;
   request.sql = statement.sql;
@@ -26,6 +27,11 @@ pgwire::WorkerRequest statement_request(const Statement& statement, const Portal
   request.settings = settings.all();
   request.process_id = settings.facts().process_id;
   request.parameter_types = statement.declared_types;
+  if (call.reads != nullptr) {
+    request.transaction_ms = call.reads->began_ms;
+    request.cut = call.reads->cut;
+    if (request.cut && call.reads->queries > 1) request.cut_ms = call.reads->cut_ms;
+  }
   if (portal == nullptr) return request;
   request.values = portal->values;
   request.value_formats = portal->value_formats;
@@ -135,7 +141,7 @@ Task<Failure> ClusterQueries::submit(const Statement& statement, const Portal* p
   if (!settings.search_path().empty()) request->database = settings.search_path().front();
   request->time_limit = std::min(host.options.get(option::kPostgresStatementTimeout), serve::kMaxWorkerTime);
   query = host.workers->submit(serve::QueryInterface::kPostgres, *std::move(request),
-                               statement_request(statement, portal, settings).encode());
+                               statement_request(statement, portal, call).encode());
   co_return std::nullopt;
 }
 
@@ -171,6 +177,11 @@ Task<void> ClusterQueries::fetch(Portal& portal, const QueryCall& call) {
   portal.fetching = false;
   if (!frame.ok()) co_return portal.finish(query_failure(frame.error(), call));
   if (frame->kind == WorkerFrame::Kind::kWarning) call.warn(sqlstate::kWarning, std::move(frame->payload));
+  if (frame->kind == WorkerFrame::Kind::kHead && portal.reads != nullptr) {
+    Result<pgwire::CutFacts> additions = pgwire::decode_cut_facts(frame->payload);
+    Failure failure = additions.ok() ? portal.reads->merge(*std::move(additions)) : invalid_worker_response();
+    if (failure) portal.finish(std::move(failure));
+  }
   if (frame->kind == WorkerFrame::Kind::kData) {
     if (Failure failure = queue_worker_data(portal, frame->payload, call)) portal.finish(std::move(failure));
   }

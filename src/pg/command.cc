@@ -18,14 +18,14 @@ namespace {
 constexpr size_t kMaxCommandLexemes = 4096;
 constexpr size_t kMaxParameters = 65535;
 
-Status parse_begin(SqlCursor& cursor, Command&) {
+Status parse_begin(SqlCursor& cursor, Command& command) {
   if (!cursor.take("WORK")) cursor.take("TRANSACTION");
-  return take_transaction_modes(cursor);
+  return take_transaction_modes(cursor, command);
 }
 
-Status parse_start(SqlCursor& cursor, Command&) {
+Status parse_start(SqlCursor& cursor, Command& command) {
   STROM_TRY(cursor.expect("TRANSACTION"));
-  return take_transaction_modes(cursor);
+  return take_transaction_modes(cursor, command);
 }
 
 Status parse_name(SqlCursor& cursor, Command& command) {
@@ -140,8 +140,25 @@ constexpr CommandSyntax kCommandSyntaxes[] = {
     {"EXECUTE", Command::Kind::kExecute, "EXECUTE", parse_execute},
     {"DEALLOCATE", Command::Kind::kDeallocate, "DEALLOCATE", parse_deallocate},
     {"CLOSE", Command::Kind::kClose, "CLOSE CURSOR", parse_close},
+    {"FETCH", Command::Kind::kFetch, "FETCH", parse_fetch},
+    {"MOVE", Command::Kind::kMove, "MOVE", parse_fetch},
+    {"LOCK", Command::Kind::kNothing, "LOCK TABLE", parse_lock},
     {"UNLISTEN", Command::Kind::kNothing, "UNLISTEN", parse_unlisten},
 };
+
+Failure syntax_failure(std::string_view keyword, const Status& parsed) {
+  if (parsed.ok()) return std::nullopt;
+  if (parsed.code() == pgwire::kNotSupported) return pgwire::diagnostic_of(parsed.error());
+  return diagnostic(sqlstate::kSyntaxError, "syntax error in {}: {}", keyword, parsed.error().message);
+}
+
+Failure parse_cursor(std::string_view sql, Command& command) {
+  constexpr size_t kHeadLexemes = 16;
+  std::optional<SqlCursor> cursor = SqlCursor::open(sql, kHeadLexemes);
+  if (!cursor) return diagnostic(sqlstate::kSyntaxError, "syntax error: a quote or bracket is not closed");
+  cursor->skip();
+  return syntax_failure("DECLARE", parse_declare(sql, *cursor, command));
+}
 
 Failure parse_with(const CommandSyntax& syntax, std::string_view sql, Command& command) {
   std::optional<SqlCursor> cursor = SqlCursor::open(sql, kMaxCommandLexemes);
@@ -160,9 +177,7 @@ Failure parse_with(const CommandSyntax& syntax, std::string_view sql, Command& c
     return diagnostic(sqlstate::kLimitExceeded, "a {} statement may have at most {} tokens", syntax.keyword,
                       kMaxCommandLexemes - 1);
   }
-  if (parsed.ok()) return std::nullopt;
-  if (parsed.code() == pgwire::kNotSupported) return pgwire::diagnostic_of(parsed.error());
-  return diagnostic(sqlstate::kSyntaxError, "syntax error in {}: {}", syntax.keyword, parsed.error().message);
+  return syntax_failure(syntax.keyword, parsed);
 }
 
 // A SELECT that reads a table needs no further look, which saves a query by key a pass over its text.
@@ -210,6 +225,8 @@ Failure parse_command(const StatementText& text, Command& command) {
   for (const CommandSyntax& syntax : kCommandSyntaxes) {
     if (start->next_is(syntax.keyword)) return parse_with(syntax, sql, command);
   }
+  if (start->next_is("COPY")) return syntax_failure("COPY", parse_copy(sql, command));
+  if (start->next_is("DECLARE")) return parse_cursor(sql, command);
   if (start->next_is("EXPLAIN")) command.tag = "EXPLAIN";
   constexpr size_t kRefusalLexemes = 4;
   std::optional<SqlCursor> words = SqlCursor::open(sql, kRefusalLexemes);

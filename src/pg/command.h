@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "pg/copy_out.h"
 #include "pg/failure.h"
 #include "pgwire/types.h"
 
@@ -35,10 +36,15 @@ struct SelectItem {
   std::vector<Operand> operands = {};
 };
 
+struct CursorOptions {
+  bool is_binary = false;
+  bool with_hold = false;
+};
+
 struct Command {
   enum class Kind : uint8_t {
     kEmpty,
-    kQuery,  // for the query by key or a worker
+    kQuery,  // for the query by key or a worker, also within COPY or DECLARE
     kSelect,
     kNothing,  // It is valid, and there is nothing to do.
     kBegin,
@@ -58,19 +64,27 @@ struct Command {
     kDeallocateAll,
     kClose,
     kCloseAll,
+    kFetch,
+    kMove,
   };
 
   Kind kind = Kind::kQuery;
   std::string_view tag = "SELECT";  // of CommandComplete, without a row count
   size_t parameters = 0;            // the highest `$n`; those of kPrepare belong to its query
   std::string name = {};            // of a setting, savepoint, prepared statement or portal
-  // The value of kSet, or nothing for the default; the query of kPrepare.
+  // The value of kSet, or nothing for the default; the query of kPrepare, COPY or DECLARE; the isolation level
+  // of kBegin.
   std::optional<std::string> value = std::nullopt;
   bool local = false;                   // SET LOCAL
   bool chain = false;                   // AND CHAIN
   std::vector<SelectItem> items = {};   // of kSelect
   std::vector<pgwire::Oid> types = {};  // of kPrepare, one per parameter
   std::vector<Operand> arguments = {};  // of kExecute, all literals
+  std::optional<CopyOptions> copy = std::nullopt;
+  std::optional<CursorOptions> cursor = std::nullopt;  // of DECLARE
+  size_t count = 1;                                    // of kFetch and kMove
+
+  bool wraps_query() const { return copy || cursor; }
 
   // Whether a failed transaction accepts it.
   bool ends_failure() const {

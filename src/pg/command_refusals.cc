@@ -15,22 +15,13 @@ Failure refusal_of(text::SqlCursor& cursor) {
                        "store the query with CREATE VIEW, or its rows with CREATE TABLE ... AS, in `strom "
                        "sql --write`");
   }
-  if (cursor.next_is("COPY")) {
-    return unsupported("COPY is",
-                       "export rows with SELECT, for example with `psql --csv -c`, and load files with "
-                       "`strom append` or `strom upsert`");
-  }
-  if (cursor.next_is_any({"DECLARE", "FETCH", "MOVE"})) {
-    return unsupported("SQL cursors are",
-                       "stream the result of a plain SELECT with the driver's fetch size or row-by-row mode");
-  }
   if (cursor.next_is_any({"LISTEN", "NOTIFY"})) {
     return unsupported(keyword + " is",
                        "follow a table's changes with `strom scan --follow`, a Fluss client or a Kafka "
                        "consumer");
   }
   if (cursor.next_is("USE")) return unsupported("USE is", "choose the database with SET search_path");
-  if (cursor.next_is_any({"DO", "CALL", "LOCK"}))
+  if (cursor.next_is_any({"DO", "CALL"}))
     return unsupported(keyword + " is", "the port runs queries");
   if (cursor.next_is_any({"GRANT", "REVOKE", "CREATE USER", "CREATE ROLE", "ALTER USER", "ALTER ROLE",
                           "DROP USER", "DROP ROLE"})) {

@@ -153,7 +153,7 @@ Result<Operand> take_operand(SqlCursor& cursor) {
   return Operand{.literal = std::move(number)};
 }
 
-Status take_transaction_modes(SqlCursor& cursor) {
+Status take_transaction_modes(SqlCursor& cursor, Command& command) {
   while (!cursor.at_end()) {
     if (cursor.take("ISOLATION LEVEL")) {
       std::string level;
@@ -164,6 +164,7 @@ Status take_transaction_modes(SqlCursor& cursor) {
       if (level.empty()) return cursor.unexpected("an isolation level");
       if (const Failure refusal = normalize_setting(*find_setting_rule("transaction_isolation"), "", level))
         return Error{pgwire::kNotSupported, refusal->message};
+      command.value = std::move(level);
     } else if (!cursor.take("READ ONLY") && !cursor.take("READ WRITE") && !cursor.take("DEFERRABLE") &&
                !cursor.take("NOT DEFERRABLE")) {
       return cursor.unexpected("ISOLATION LEVEL, READ ONLY, READ WRITE or DEFERRABLE");
@@ -176,9 +177,13 @@ Status take_transaction_modes(SqlCursor& cursor) {
 Status parse_set(SqlCursor& cursor, Command& command) {
   if (!cursor.next_is_any({"SESSION AUTHORIZATION", "SESSION CHARACTERISTICS"}) && cursor.peek(1).is_name())
     command.local = !cursor.take("SESSION") && cursor.take("LOCAL");
-  if (cursor.take("SESSION CHARACTERISTICS AS TRANSACTION") || cursor.take("TRANSACTION")) {
-    command.kind = Command::Kind::kNothing;
-    return take_transaction_modes(cursor);
+  if (cursor.next_is("TRANSACTION SNAPSHOT"))
+    return make_error(pgwire::kNotSupported, "sessions cannot share a snapshot; read with one connection");
+  if (const bool lasts = cursor.take("SESSION CHARACTERISTICS AS TRANSACTION"); lasts || cursor.take("TRANSACTION")) {
+    STROM_TRY(take_transaction_modes(cursor, command));
+    command.name = lasts ? "default_transaction_isolation" : "transaction_isolation";
+    if (!command.value) command.kind = Command::Kind::kNothing;
+    return {};
   }
   if (cursor.take("CONSTRAINTS")) {
     command = {.kind = Command::Kind::kNothing, .tag = "SET CONSTRAINTS"};

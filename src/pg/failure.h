@@ -25,7 +25,7 @@ inline constexpr std::string_view kWarning = "01000", kConnectionFailure = "0800
                                   kFailedTransaction = "25P02", kIdleTransaction = "25P03",
                                   kUnknownStatement = "26000", kInvalidAuthorization = "28000",
                                   kInvalidPassword = "28P01", kUnknownPortal = "34000",
-                                  kUnknownSavepoint = "3B001", kUnknownDatabase = "3D000",
+                                  kUnknownSavepoint = "3B001", kUnknownDatabase = "3D000", kSerializationFailure = "40001",
                                   kInsufficientPrivilege = "42501", kSyntaxError = "42601",
                                   kUnknownObject = "42704", kUnknownParameter = "42P02",
                                   kDuplicatePortal = "42P03", kDuplicateStatement = "42P05",

@@ -131,6 +131,7 @@ Task<Failure> Listener::run_session(MessageStream& stream, SessionMemory& memory
                    .memory = memory,
                    .queries = queries,
                    .metrics = port_.metrics,
+                   .clock = port_.host.runtime.clock(),
                    .limits = {.statement_timeout = options.get(option::kPostgresStatementTimeout),
                               .idle_timeout = options.get(option::kPostgresIdleTimeout)}},
                   settings);
@@ -140,7 +141,8 @@ Task<Failure> Listener::run_session(MessageStream& stream, SessionMemory& memory
   entry.session = &session;
   failure = co_await session.run();
   entry.session = nullptr;
-  if (stream.stalled()) log_debug("pg", "connection closed, the client does not read peer={}", stream.peer());
+  if (stream.stalled() && !stream.stop().stop_requested())
+    log_warn("pg", "connection closed, the client does not read peer={}", stream.peer());
   if ((failure || stream.stalled()) && !stream.stop().stop_requested()) port_.metrics.ended_sessions.add();
   co_return failure;
 }

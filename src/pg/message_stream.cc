@@ -146,7 +146,9 @@ Task<bool> MessageStream::send(Deadline deadline) {
   co_return !broken_;
 }
 
-Task<bool> MessageStream::flush() { return send(Deadline::after(loop_, limits_.io_timeout, &stop_)); }
+Task<bool> MessageStream::flush(async::Instant at_least_until) {
+  return send({std::max(at_least_until, loop_.now() + limits_.io_timeout), &stop_});
+}
 
 Task<bool> MessageStream::watch(async::StopSource& done, async::StopSource& statement) {
   std::string piece(kFirstInputBytes, '\0');

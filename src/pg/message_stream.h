@@ -58,7 +58,7 @@ class MessageStream {
   // Whole messages are appended here.
   std::string& out() { return output_; }
   // Returns false if it is broken, which includes a client that is too slow.
-  async::Task<bool> flush();
+  async::Task<bool> flush(async::Instant at_least_until = {});
 
   // Reads ahead until `done` stops. If the client goes meanwhile, it stops `statement` and returns true. No
   // other read may run. Buffered messages stay valid.

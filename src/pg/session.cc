@@ -36,6 +36,7 @@ Session::Session(const Context& context, const SharedSettings& settings)
       memory_(context.memory),
       queries_(context.queries),
       metrics_(context.metrics),
+      clock_(context.clock),
       limits_(context.limits),
       transaction_(settings, context.memory),
       reported_(settings),
@@ -105,13 +106,14 @@ Task<Failure> Session::process(Message message) {
 void Session::report(const pgwire::Diagnostic& error) {
   pgwire::write_diagnostic(stream_.out(), pgwire::Severity::kError, error);
   metrics_.errors.add();
+  if (!transaction_.in_block()) close_portals(false);
   transaction_.fail();
 }
 
 void Session::write_ready() {
   if (!transaction_.in_block()) {
     transaction_.end(true);
-    portals_.clear();
+    close_portals(true);
   }
   if (reported_ != transaction_.settings()) {
     transaction_.settings()->report(stream_.out(), reported_.get());
@@ -183,6 +185,16 @@ Task<Failure> Session::parse(std::string_view body) {
   co_return failure;
 }
 
+Failure Session::admit_portal(std::string_view name) const {
+  if (portals_.contains(name))
+    return diagnostic(sqlstate::kDuplicatePortal, R"(portal "{}" already exists)", excerpt(name));
+  if (portals_.size() < kMaxPortals && name.size() <= kMaxNameBytes) return std::nullopt;
+  return diagnostic(sqlstate::kLimitExceeded,
+                    "a session may have {} portals and cursors, with names of up to {} bytes; close one, or end "
+                    "the transaction",
+                    kMaxPortals, kMaxNameBytes);
+}
+
 Failure Session::bind(std::string_view body) {
   pgwire::Bind message;
   if (const Status decoded = pgwire::decode_bind(body, message); !decoded.ok())
@@ -196,14 +208,7 @@ Failure Session::bind(std::string_view body) {
                       R"(bind message supplies {} parameters, but prepared statement "{}" requires {})",
                       message.values.size(), excerpt(message.statement), statement->types.size());
   }
-  if (portals_.contains(message.portal))
-    return diagnostic(sqlstate::kDuplicatePortal, R"(portal "{}" already exists)", excerpt(message.portal));
-  if (portals_.size() >= kMaxPortals || message.portal.size() > kMaxNameBytes) {
-    return diagnostic(sqlstate::kLimitExceeded,
-                      "a session may have {} portals, with names of up to {} bytes; close one, or end the "
-                      "transaction",
-                      kMaxPortals, kMaxNameBytes);
-  }
+  if (Failure failure = admit_portal(message.portal)) return failure;
   std::shared_ptr<Portal> portal;
   if (Failure failure = make_portal(statement, portal)) return failure;
   if (portal->statement == statement) {
@@ -230,22 +235,27 @@ Task<Failure> Session::describe(std::string_view body) {
       target->is_portal ? find_portal(target->name, portal) : find_statement(target->name, statement);
   if (failure) co_return failure;
   if (portal != nullptr) statement = portal->statement;
-  const bool is_query = statement->command.kind == Command::Kind::kQuery;
-  const SharedFields& fields = portal != nullptr ? portal->fields : statement->fields;
-  if (is_query || fields != nullptr) failure = admit(statement->command);
+  const Command& command = statement->command;
+  const bool is_query = command.kind == Command::Kind::kQuery;
+  const bool wraps = portal != nullptr ? portal->wraps_query() : command.wraps_query();
+  std::shared_ptr<Portal> cursor;
+  const bool fetches = command.kind == Command::Kind::kFetch && !find_cursor(command.name, cursor);
+  const SharedFields& fields = fetches ? cursor->fields : portal != nullptr ? portal->fields : statement->fields;
+  if (is_query || fields != nullptr) failure = admit(command);
+  if (!failure && fetches && portal != nullptr) failure = portal->accept_fields(fields);
   if (!failure && is_query && fields == nullptr) {
     // Execute nearly always follows, so the query's own result describes the portal.
     const QueryCall call = new_call();
     if (portal == nullptr) {
       failure = co_await queries_.describe(*statement, call);
-    } else if (!portal->started) {
+    } else if (!portal->started && !wraps) {
       failure = co_await start(*portal, call);
       if (!failure) failure = park(*portal);
     }
   }
   if (failure) co_return failure;
   if (portal == nullptr) pgwire::write_parameter_description(stream_.out(), statement->types);
-  if (fields == nullptr) {
+  if (fields == nullptr || wraps || command.kind == Command::Kind::kMove) {
     pgwire::write_signal(stream_.out(), Signal::kNoData);
   } else if (portal == nullptr) {
     pgwire::write_row_description(stream_.out(), *fields);

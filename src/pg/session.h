@@ -3,11 +3,13 @@
 // docs/decisions/0097-postgres-port.md.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
 
 #include "async/alarm.h"
+#include "base/clock.h"
 #include "pg/metrics.h"
 #include "pg/queries.h"
 #include "pg/transaction.h"
@@ -30,6 +32,7 @@ class Session {
     SessionMemory& memory;
     Queries& queries;
     const PortMetrics& metrics;
+    const Clock& clock;
     Limits limits;
   };
 
@@ -42,6 +45,9 @@ class Session {
   void cancel();
 
  private:
+  // It takes the body of a DataRow. Without one, the messages are sent as they are.
+  using RowWriter = std::function<Failure(std::string_view)>;
+
   // session.cc: the protocol's messages.
   async::Task<Failure> process(Message message);
   async::Task<Failure> query(std::string_view body);
@@ -61,12 +67,24 @@ class Session {
   async::Task<Failure> keep(std::string name, std::shared_ptr<Statement> statement, bool validate);
   Failure find_statement(std::string_view name, std::shared_ptr<Statement>& statement) const;
   Failure find_portal(std::string_view name, std::shared_ptr<Portal>& portal) const;
+  Failure admit_portal(std::string_view name) const;
   Failure make_portal(const std::shared_ptr<Statement>& statement, std::shared_ptr<Portal>& portal);
   async::Task<Failure> start(Portal& portal, const QueryCall& call);
   async::Task<Failure> run_portal(Portal& portal, size_t max_rows, bool with_fields);
   async::Task<Failure> send_rows(Portal& portal, size_t max_rows, const QueryCall& call);
+  // Passes on up to `wanted` rows, and counts them in `sent`.
+  async::Task<Failure> pass_rows(Portal& portal, size_t wanted, const RowWriter& write, const QueryCall& call,
+                                 size_t& sent);
+  async::Task<Failure> suspend(Portal& portal, const QueryCall& call);
   Failure park(Portal& portal);
   void expire_portals();
+
+  // session_streams.cc: COPY and cursors.
+  async::Task<Failure> run_copy(Portal& portal, const CopyOptions& options, const QueryCall& call);
+  async::Task<Failure> run_declare(Portal& portal, const CursorOptions& options, const QueryCall& call);
+  async::Task<Failure> run_fetch(Portal& portal, size_t max_rows, bool with_fields, const QueryCall& call);
+  Failure find_cursor(std::string_view name, std::shared_ptr<Portal>& cursor) const;
+  void close_portals(bool commits);
 
   // session_commands.cc: the statements that the listener answers.
   Failure run_command(Portal& portal, const QueryCall& call);
@@ -78,6 +96,7 @@ class Session {
   SessionMemory& memory_;
   Queries& queries_;
   const PortMetrics& metrics_;
+  const Clock& clock_;
   const Limits limits_;
   Transaction transaction_;
   SharedSettings reported_;  // as the client knows them

@@ -34,8 +34,8 @@ Failure Session::run_transaction_command(const Command& command, const QueryCall
   if (command.kind == kBegin) {
     if (transaction_.in_block())
       call.warn(sqlstate::kActiveTransaction, "there is already a transaction in progress");
-    transaction_.begin();
-    return std::nullopt;
+    transaction_.begin(clock_.wall_ms());
+    return command.value ? transaction_.set("transaction_isolation", command.value, true) : std::nullopt;
   }
   const bool ends = command.kind == kCommit || command.kind == kRollback;
   if (!transaction_.in_block() && (!ends || command.chain)) {
@@ -49,10 +49,12 @@ Failure Session::run_transaction_command(const Command& command, const QueryCall
   if (command.kind == kRelease) return transaction_.release(command.name);
   if (command.kind == kRollbackTo) return transaction_.roll_back_to(command.name);
   if (!transaction_.in_block()) call.warn(sqlstate::kNoTransaction, "there is no transaction in progress");
+  const char* level = transaction_.settings()->is_repeatable() ? "repeatable read" : "read committed";
+  close_portals(command.kind == kCommit && !transaction_.failed());
   transaction_.end(command.kind == kCommit);
-  portals_.clear();
-  if (command.chain) transaction_.begin();
-  return std::nullopt;
+  if (!command.chain) return std::nullopt;
+  transaction_.begin(clock_.wall_ms());
+  return transaction_.set("transaction_isolation", level, true);
 }
 
 Failure Session::run_cleanup_command(const Command& command) {
@@ -78,7 +80,7 @@ async::Task<Failure> Session::run_prepare(const Command& command) {
   auto statement = std::make_shared<Statement>(memory_);
   if (Failure failure = analyze(*statement, {*command.value}, command.types)) co_return failure;
   const Command::Kind kind = statement->command.kind;
-  if (kind != Command::Kind::kQuery && kind != Command::Kind::kSelect)
+  if ((kind != Command::Kind::kQuery && kind != Command::Kind::kSelect) || statement->command.wraps_query())
     co_return diagnostic(sqlstate::kSyntaxError, "syntax error in PREPARE: expected a query after AS");
   co_return co_await keep(command.name, std::move(statement), true);
 }

@@ -22,7 +22,8 @@ size_t statement_bytes(const Statement& statement) {
 QueryCall Session::new_call() const {
   const Millis own = transaction_.settings()->statement_timeout();
   const Millis limit = own > Millis(0) ? std::min(own, limits_.statement_timeout) : limits_.statement_timeout;
-  return {stream_, transaction_.settings(), async::Deadline::after(stream_.loop(), limit, running_)};
+  return {stream_, transaction_.settings(), async::Deadline::after(stream_.loop(), limit, running_),
+          transaction_.reads()};
 }
 
 Failure Session::admit(const Command& command) {
@@ -43,7 +44,7 @@ Failure Session::analyze(Statement& statement, const StatementText& text, std::v
   if (invalid) command = {};
   if (Failure failure = admit(command)) return failure;
   if (invalid) return invalid;
-  statement.sql = text.sql;
+  statement.sql = command.wraps_query() ? std::exchange(command.value, {}).value_or("") : text.sql;
   types.resize(std::max(types.size(), command.parameters));
   statement.declared_types = types;
   statement.types = std::move(types);
@@ -133,6 +134,7 @@ Task<Failure> Session::start(Portal& portal, const QueryCall& call) {
                              "a session may have {} unfinished queries; fetch or close one of their portals",
                              kMaxOpenQueries));
   } else {
+    transaction_.begin_query(clock_.wall_ms());
     co_await queries_.start(portal, call);
   }
   if (portal.fields == nullptr || command.kind != Command::Kind::kQuery) co_return portal.failure;
@@ -146,6 +148,16 @@ Task<Failure> Session::run_portal(Portal& portal, size_t max_rows, bool with_fie
     co_return std::nullopt;
   }
   const QueryCall call = new_call();
+  if (command.kind == Command::Kind::kFetch || command.kind == Command::Kind::kMove)
+    co_return co_await run_fetch(portal, max_rows, with_fields, call);
+  if (portal.wraps_query()) {
+    if (portal.started) co_return diagnostic(sqlstate::kWrongState, "the portal has run already");
+    Task<Failure> work =
+        command.copy ? run_copy(portal, *command.copy, call) : run_declare(portal, *command.cursor, call);
+    Failure failure = co_await std::move(work);
+    portal.fail(failure);
+    co_return failure;
+  }
   const bool rolls_back = command.kind == Command::Kind::kCommit && transaction_.failed();
   if (!portal.started) {
     if (Failure failure = co_await start(portal, call)) co_return failure;
@@ -158,49 +170,62 @@ Task<Failure> Session::run_portal(Portal& portal, size_t max_rows, bool with_fie
   }
   if (with_fields) pgwire::write_row_description(stream_.out(), *portal.fields);
   Failure failure = co_await send_rows(portal, max_rows, call);
-  if (failure) {
-    portal.finish(failure);
-    portal.rows.clear();
-  }
+  if (failure) portal.fail(failure);
   co_return failure;
 }
 
 Task<Failure> Session::send_rows(Portal& portal, size_t max_rows, const QueryCall& call) {
-  std::string& out = stream_.out();
   const size_t wanted = max_rows == 0 ? SIZE_MAX : max_rows;
+  const RowWriter unchanged;
   size_t sent = 0;
-  while (sent < wanted && (portal.rows.size() > 0 || !portal.complete)) {
-    if (portal.rows.size() == 0) co_await queries_.fetch(portal, call);
-    sent += portal.rows.move_to(out, MessageStream::kFlushBytes, wanted - sent);
-    if (out.size() < MessageStream::kFlushBytes) continue;
-    if (!co_await stream_.flush()) co_return connection_lost();
-    if (Failure failure = call.interruption()) co_return failure;
-  }
+  if (Failure failure = co_await pass_rows(portal, wanted, unchanged, call, sent)) co_return failure;
   if (sent < wanted) {
-    if (portal.failure) co_return portal.failure;
     const std::string_view tag = portal.statement->command.tag;
-    pgwire::write_command_complete(out,
+    pgwire::write_command_complete(stream_.out(),
                                    tag == "SELECT" ? "SELECT " + std::to_string(sent) : std::string(tag));
     portal.rows.clear();
     co_return portal.update_charge();
   }
-  // Drivers often ask for one row and then drop the portal, which would kill a worker that has not finished.
+  if (Failure failure = co_await suspend(portal, call)) co_return failure;
+  pgwire::write_signal(stream_.out(), pgwire::Signal::kPortalSuspended);
+  co_return std::nullopt;
+}
+
+Task<Failure> Session::pass_rows(Portal& portal, size_t wanted, const RowWriter& write, const QueryCall& call,
+                                 size_t& sent) {
+  std::string& out = stream_.out();
+  std::string taken;
+  while (sent < wanted && (portal.rows.size() > 0 || !portal.complete)) {
+    if (portal.rows.size() == 0) co_await queries_.fetch(portal, call);
+    taken.clear();
+    sent += portal.rows.move_to(write ? taken : out, MessageStream::kFlushBytes, wanted - sent);
+    for (std::string_view rest = taken; !rest.empty();) {
+      const size_t size = pgwire::message_size(rest)->value_or(rest.size());
+      if (Failure failure = write(rest.substr(pgwire::kHeaderBytes, size - pgwire::kHeaderBytes)))
+        co_return failure;
+      rest.remove_prefix(size);
+    }
+    if (out.size() < MessageStream::kFlushBytes) continue;
+    // A client that streams a result may pause for as long as the statement may take.
+    if (!co_await stream_.flush(call.deadline.at)) co_return connection_lost();
+    if (Failure failure = call.interruption()) co_return failure;
+  }
+  co_return sent < wanted ? portal.failure : std::nullopt;
+}
+
+// Drivers often ask for one row and then drop the portal, which would kill a worker that has not finished.
+Task<Failure> Session::suspend(Portal& portal, const QueryCall& call) {
   while (!portal.complete && portal.rows.size() < MessageStream::kFlushBytes)
     co_await queries_.fetch(portal, call);
   if (Failure failure = portal.failure ? call.interruption() : std::nullopt) co_return failure;
-  if (Failure failure = park(portal)) co_return failure;
-  pgwire::write_signal(out, pgwire::Signal::kPortalSuspended);
-  co_return std::nullopt;
+  co_return park(portal);
 }
 
 // The portal now waits for the client.
 Failure Session::park(Portal& portal) {
   if (portal.query) expire_portals();
   Failure failure = portal.update_charge();
-  if (failure) {
-    portal.finish(failure);
-    portal.rows.clear();
-  }
+  if (failure) portal.fail(failure);
   return failure;
 }
 

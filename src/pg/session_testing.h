@@ -98,9 +98,10 @@ inline std::string respond(std::string_view input, size_t piece = SIZE_MAX) {
                          {.message_bytes = kMessageBytes, .io_timeout = Millis(1)});
     CountingQueries queries;
     const PortMetrics metrics;
+    const ManualClock clock;
     const auto facts = std::make_shared<const SessionFacts>(
         SessionFacts{.user = "alice", .database = "shop", .schema = "shop", .version = "1"});
-    Session session({stream, memory, queries, metrics, {Millis(1), Millis(1)}},
+    Session session({stream, memory, queries, metrics, clock, {Millis(1), Millis(1)}},
                     std::make_shared<const Settings>(facts));
     const auto done = async::start(loop, converse(stream, session));
     loop.run();

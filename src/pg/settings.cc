@@ -123,6 +123,10 @@ Failure Settings::apply(std::string_view name, std::string& value) {
                       R"(permission denied to set {} to "{}"; log in as that user instead)", name,
                       excerpt(value));
   }
+  if (name.ends_with("transaction_isolation")) {
+    is_repeatable_ = value == "repeatable read";
+    values_["transaction_isolation"] = value;
+  }
   if (name == "extra_float_digits") style_.extra_float_digits = std::stoi(value);
   if (name == "IntervalStyle") style_.iso_intervals = value == "iso_8601";
   if (name == "client_min_messages") shows_warnings_ = value != "error";

@@ -58,6 +58,7 @@ class Settings {
     return in_transaction ? idle_transaction_timeout_ : idle_timeout_;
   }
   bool shows_warnings() const { return shows_warnings_; }
+  bool is_repeatable() const { return is_repeatable_; }  // whether the isolation level is REPEATABLE READ
   size_t bytes() const;
 
  private:
@@ -72,6 +73,7 @@ class Settings {
   Millis idle_timeout_{0};
   Millis idle_transaction_timeout_{0};
   bool shows_warnings_ = true;
+  bool is_repeatable_ = false;
 };
 
 using SharedSettings = std::shared_ptr<const Settings>;

@@ -60,6 +60,11 @@ Failure Portal::update_charge() {
   return charge.resize(bytes);
 }
 
+void Portal::fail(Failure reason) {
+  finish(std::move(reason));
+  rows.clear();
+}
+
 void Portal::finish(Failure reason) {
   query.reset();
   partial_message.clear();

@@ -14,6 +14,8 @@
 
 namespace strom::pg {
 
+struct TransactionReads;
+
 using SharedFields = std::shared_ptr<const std::vector<pgwire::Field>>;
 
 struct Statement {
@@ -59,6 +61,10 @@ struct Portal {
   std::vector<int16_t> value_formats;
   std::vector<int16_t> result_formats;
 
+  std::optional<CursorOptions> cursor;  // It is set if DECLARE has made the portal.
+  bool is_held = false;                 // The cursor has outlasted a transaction.
+  size_t fetched = 0;                   // by the portal of a FETCH statement
+
   bool started = false;
   SharedFields fields;  // It is known once the portal has started, if it has a result.
   RowQueue rows;
@@ -70,15 +76,20 @@ struct Portal {
   std::string partial_message;
   async::Instant expiry = async::Instant::never();
   bool fetching = false;
+  std::shared_ptr<TransactionReads> reads;  // It is null outside a transaction block.
 
   Charge charge;
 
+  // Whether this is the portal of a COPY or DECLARE statement, which has no result of its own.
+  bool wraps_query() const { return !cursor && statement->command.wraps_query(); }
   // Sets `fields`. It fails if they differ from the statement's, or do not fit the result formats.
   Failure accept_fields(SharedFields found);
   // Charges the session for the parameters and the rows.
   Failure update_charge();
   // Completes the portal, and cancels a query that is still running.
   void finish(Failure reason);
+  // The same, and discards the queued rows.
+  void fail(Failure reason);
 };
 
 pgwire::Diagnostic result_type_changed();

@@ -3,8 +3,40 @@
 #include <algorithm>
 
 #include "base/display_text.h"
+#include "base/strings.h"
 
 namespace strom::pg {
+
+Failure TransactionReads::merge(pgwire::CutFacts additions) {
+  constexpr size_t kFactBytes = 96;
+  if (!cut) return std::nullopt;
+  size_t bytes = cut_bytes;
+  for (const auto& [key, value] : additions) {
+    const auto known = cut->find(key);
+    if (known == cut->end()) {
+      bytes += kFactBytes + key.size();
+    } else if (known->second != value) {
+      return diagnostic(sqlstate::kSerializationFailure,
+                        "two open queries of the transaction have read a table at different times; run the "
+                        "transaction again");
+    }
+  }
+  if (Failure failure = charge.resize(bytes)) return failure;
+  cut_bytes = bytes;
+  cut->merge(additions);
+  return std::nullopt;
+}
+
+void Transaction::begin(int64_t now_ms) {
+  if (!in_block()) reads_ = std::make_shared<TransactionReads>(memory_, now_ms);
+  status_ = pgwire::TransactionStatus::kOpen;
+}
+
+void Transaction::begin_query(int64_t now_ms) {
+  if (reads_ == nullptr || reads_->queries++ > 0 || !current_->is_repeatable()) return;
+  reads_->cut.emplace();
+  reads_->cut_ms = now_ms;
+}
 
 Failure Transaction::change(SharedSettings& settings, std::string_view name,
                             const std::optional<std::string>& value) {
@@ -17,7 +49,10 @@ Failure Transaction::change(SharedSettings& settings, std::string_view name,
 Failure Transaction::set(std::string_view name, const std::optional<std::string>& value, bool local) {
   const bool has_local_changes = current_ != lasting_;
   if (Failure failure = change(current_, name, value)) return failure;
-  if (local) return std::nullopt;
+  const bool sets_level = equal_ignoring_case(name, "transaction_isolation");
+  if (sets_level && reads_ != nullptr && reads_->queries > 0 && current_->is_repeatable() != reads_->cut.has_value())
+    return diagnostic(sqlstate::kActiveTransaction, "the isolation level must be set before the first query");
+  if (local || sets_level) return std::nullopt;
   if (has_local_changes) return change(lasting_, name, value);
   lasting_ = current_;
   return std::nullopt;
@@ -28,6 +63,7 @@ void Transaction::end(bool commit) {
   current_ = lasting_ = committed_;
   status_ = pgwire::TransactionStatus::kIdle;
   savepoints_.clear();
+  reads_.reset();
 }
 
 void Transaction::fail() {
@@ -65,7 +101,7 @@ Failure Transaction::roll_back_to(std::string_view name) {
   if (Failure failure = drop_savepoints_after(name)) return failure;
   lasting_ = savepoints_.front().lasting;
   current_ = savepoints_.front().current;
-  begin();
+  status_ = pgwire::TransactionStatus::kOpen;
   return std::nullopt;
 }
 

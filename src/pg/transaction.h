@@ -1,13 +1,30 @@
-// Transaction: a session's transaction status and savepoints. The port is read-only and each statement reads
-// the current rows, so only settings are committed or rolled back. Pure.
+// Transaction: a session's transaction status and savepoints. The port is read-only, so only settings are
+// committed or rolled back. Pure.
 #pragma once
 
 #include <list>
 
 #include "pg/memory.h"
 #include "pg/settings.h"
+#include "pgwire/worker_request.h"
 
 namespace strom::pg {
+
+// What the queries of one transaction block share. Its portals may outlive the block.
+struct TransactionReads {
+  TransactionReads(SessionMemory& memory, int64_t now_ms) : began_ms(now_ms), charge(memory) {}
+
+  // Adds what a worker has fixed. It fails if another open query has fixed the same thing differently.
+  Failure merge(pgwire::CutFacts additions);
+
+  const int64_t began_ms;
+  size_t queries = 0;
+  // The first query sets these two under REPEATABLE READ.
+  std::optional<pgwire::CutFacts> cut;
+  int64_t cut_ms = 0;
+  size_t cut_bytes = 0;
+  Charge charge;
+};
 
 class Transaction {
  public:
@@ -24,7 +41,11 @@ class Transaction {
   Failure set(std::string_view name, const std::optional<std::string>& value, bool local);
   void reset_all() { current_ = lasting_ = initial_; }
 
-  void begin() { status_ = pgwire::TransactionStatus::kOpen; }
+  void begin(int64_t now_ms);
+  // It is null outside a block.
+  const std::shared_ptr<TransactionReads>& reads() const { return reads_; }
+  // Call it before a query runs. The first one fixes the isolation level.
+  void begin_query(int64_t now_ms);
   // A failed transaction is rolled back in either case.
   void end(bool commit);
   // To be called after any error.
@@ -52,6 +73,7 @@ class Transaction {
   SharedSettings lasting_;  // as they would be after a commit
   SharedSettings current_;
   pgwire::TransactionStatus status_ = pgwire::TransactionStatus::kIdle;
+  std::shared_ptr<TransactionReads> reads_;
   std::list<Savepoint> savepoints_;  // the newest first
 };
 

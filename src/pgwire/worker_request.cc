@@ -24,14 +24,28 @@ void visit_request(Request& request, Codec& codec) {
   codec(request.value_formats);
   codec(request.result_formats);
   codec(request.described_types);
+  codec(request.transaction_ms);
+  codec(request.cut);
+  codec(request.cut_ms);
 }
 
 struct RequestWriter {
   std::string out;
 
-  void operator()(int64_t number) { append_be(out, static_cast<uint32_t>(number)); }
+  template <class T>
+    requires std::is_integral_v<T>
+  void operator()(T number) {
+    append_be(out, static_cast<std::conditional_t<std::is_same_v<T, int64_t>, uint64_t, uint32_t>>(number));
+  }
+  void operator()(const CutFacts& facts) {
+    (*this)(facts.size());
+    for (const auto& [key, value] : facts) {
+      (*this)(key);
+      (*this)(value);
+    }
+  }
   void operator()(const std::string& text) {
-    (*this)(std::ssize(text));
+    (*this)(text.size());
     out += text;
   }
   void operator()(const std::pair<std::string, std::string>& pair) {
@@ -45,7 +59,7 @@ struct RequestWriter {
   }
   template <class T>
   void operator()(const std::vector<T>& list) {
-    (*this)(std::ssize(list));
+    (*this)(list.size());
     for (const T& item : list) (*this)(item);
   }
 };
@@ -70,6 +84,13 @@ struct RequestReader {
   void operator()(T& value) {
     value = static_cast<T>(number());
   }
+  void operator()(int64_t& value) {
+    const uint64_t high = number();
+    value = static_cast<int64_t>(high << 32 | number());
+  }
+  void operator()(CutFacts& facts) {
+    for (uint32_t count = number(); count > 0 && !failed; --count) (*this)(facts[std::string(take(number()))]);
+  }
   void operator()(std::string& text) { text = take(number()); }
   void operator()(std::pair<std::string, std::string>& pair) {
     (*this)(pair.first);
@@ -86,6 +107,21 @@ struct RequestReader {
 };
 
 }  // namespace
+
+std::string encode_cut_facts(const CutFacts& facts) {
+  RequestWriter writer;
+  writer(facts);
+  return std::move(writer.out);
+}
+
+Result<CutFacts> decode_cut_facts(std::string_view bytes) {
+  CutFacts facts;
+  RequestReader reader{bytes};
+  reader(facts);
+  if (reader.failed || !reader.rest.empty())
+    return make_error(ErrorCode::kCorruptMessage, "invalid cut from a query worker: a length is wrong");
+  return facts;
+}
 
 std::string WorkerRequest::encode() const {
   RequestWriter writer;

@@ -8,6 +8,7 @@
 // An ErrorResponse ends the answer at any point. A worker keeps no state of a session between requests.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -17,6 +18,14 @@
 #include "pgwire/types.h"
 
 namespace strom::pgwire {
+
+// What the statements of a REPEATABLE READ transaction have fixed. Only query::Cut knows the meaning. A worker
+// sends its additions in head frames, before the rows that depend on them.
+using CutFacts = std::map<std::string, int64_t>;
+
+std::string encode_cut_facts(const CutFacts& facts);
+// Fails with kCorruptMessage.
+Result<CutFacts> decode_cut_facts(std::string_view bytes);
 
 struct WorkerRequest {
   bool execute = false;
@@ -29,6 +38,9 @@ struct WorkerRequest {
   // extra_float_digits and IntervalStyle also apply to values.
   std::vector<std::pair<std::string, std::string>> settings = {};
   int32_t process_id = 0;  // for pg_backend_pid()
+  std::optional<int64_t> transaction_ms = std::nullopt;  // when the transaction block began, for now()
+  std::optional<CutFacts> cut = std::nullopt;            // under REPEATABLE READ
+  std::optional<int64_t> cut_ms = std::nullopt;          // when an earlier statement began the cut
 
   // Those of the Parse message, in both kinds of request. The list may be short and have zeros.
   std::vector<Oid> parameter_types = {};

@@ -6,6 +6,7 @@
 #include <arrow/type.h>
 
 #include "base/parse_integer.h"
+#include "query/cut.h"
 #include "sql/duckdb_sqlstate.h"
 #include "sql/postgres/result_columns.h"
 
@@ -34,6 +35,10 @@ class Answer {
     if (value_formats > 1 && value_formats != request_.values.size())
       return refuse({"08P01", fmt::format("bind message has {} parameter formats but {} parameters",
                                           value_formats, request_.values.size())});
+    if (request_.cut) {
+      cut_ = std::make_shared<query::Cut>(*request_.cut, request_.cut_ms);
+      call_.engine.join_cut(cut_);
+    }
     const auto bind = [this](const std::string& query) { return call_.engine.bind_query(query); };
     const auto key = [this](const std::string& schema, const std::string& table) {
       return call_.engine.primary_key({schema, table});
@@ -52,6 +57,13 @@ class Answer {
   }
 
  private:
+  // The listener must know the cut before the client sees a row that depends on it.
+  Status send_cut() {
+    if (cut_ == nullptr) return {};
+    const query::Cut::Facts additions = cut_->take_additions();
+    return additions.empty() ? Status() : call_.out.write_head(pgwire::encode_cut_facts(additions));
+  }
+
   static Result<std::vector<ResultColumn>> columns_of(const Translated& translated,
                                                       const std::vector<BoundColumn>& bound) {
     if (!translated.is_plan) return result_columns(translated, bound);
@@ -98,8 +110,10 @@ class Answer {
     if (!translated.is_plan) name_deferred_types(*result.schema, bound);
     const std::vector<ResultColumn> columns = STROM_TRY(columns_of(translated, bound));
     if (const std::optional<pgwire::Diagnostic> diagnostic = mismatch(columns)) return refuse(*diagnostic);
+    STROM_TRY(send_cut());
     STROM_TRY(write_description(columns));
-    return translated.is_plan ? write_plan(result) : write_rows(result, columns);
+    STROM_TRY(translated.is_plan ? write_plan(result) : write_rows(result, columns));
+    return send_cut();
   }
 
   // The columns of PIVOT have only Arrow's types.
@@ -119,6 +133,7 @@ class Answer {
     }
     std::string message;
     while (const columnar::Batch batch = STROM_TRY(result.rows())) {
+      STROM_TRY(send_cut());
       const arrow::ArrayVector& arrays = batch->columns();
       for (int64_t row = 0; row < batch->num_rows(); ++row) {
         message.clear();
@@ -157,6 +172,7 @@ class Answer {
   WorkerCall& call_;
   const pgwire::WorkerRequest request_;
   const pgwire::ValueStyle style_;
+  std::shared_ptr<query::Cut> cut_;  // It is null unless the transaction is REPEATABLE READ.
 };
 
 }  // namespace
@@ -169,6 +185,7 @@ Status answer(WorkerCall& call) {
   const ErrorCode code = status.code();
   if (status.ok() || code == kQueryInterrupted || code == kQueryOutOfMemory || code == kQueryLoginFailed)
     return status;
+  if (call.engine.has_lost_cut()) return response.refuse({"40001", status.error().message});
   return response.refuse(postgres_diagnostic(status.error()));
 }
 

@@ -113,7 +113,9 @@ std::string filled(Typing& typing, std::string_view rest, const Call& call,
     const char first = rest.front();
     const char second = rest.size() > 1 ? rest[1] : ' ';
     size_t used = 2;
-    if (first == '$' && (second == '_' || second == '0')) {
+    if (first == '$' && second == 't') {
+      sql += typing.now();
+    } else if (first == '$' && (second == '_' || second == '0')) {
       sql += second == '_' ? call.name : string_literal(typing.zone().name());
     } else if (std::string_view("$#%~").contains(first) && second >= '1' && second <= '9') {
       sql += argument_sql(typing, first, arguments.at(static_cast<size_t>(second - '1')));

@@ -8,7 +8,7 @@
 // A result may also be 1, the type of the first argument; E, its element; A, its array; N, a numeric for
 // which the template gives the text; or F, a numeric for which it gives a double.
 //
-// In a template, $_ is the name of the function and $0 the session's zone. $1 is an argument, #1 its text, %1
+// In a template, $_ is the name of the function, $0 the session's zone and $t the transaction's time. $1 is an argument, #1 its text, %1
 // its JSON, and ~1 its form for a host function, with its
 // type and the session's zone. @name(…) calls a host function, name{…} is an aggregate with the call's
 // modifiers, and !(state message) raises an error.
@@ -39,13 +39,14 @@ constexpr Rule kRules[] = {
     {"-", "v", 'v', "(- $1)"},
     {"*", "vf", 'v', "($1 * $2)"},
     {"/", "vf", 'v', "($1 / $2)"},
-    {"now transaction_timestamp statement_timestamp clock_timestamp current_timestamp", "", 'z', "now()"},
-    {"localtimestamp", "", 't', "CAST(now() AS TIMESTAMP)"},
-    {"localtime", "", 'm', "CAST(CAST(now() AS TIMESTAMP) AS TIME)"},
-    {"current_date", "", 'd', "CAST(now() AS DATE)"},
+    {"now transaction_timestamp current_timestamp", "", 'z', "$t"},
+    {"statement_timestamp clock_timestamp", "", 'z', "now()"},
+    {"localtimestamp", "", 't', "CAST($t AS TIMESTAMP)"},
+    {"localtime", "", 'm', "CAST(CAST($t AS TIMESTAMP) AS TIME)"},
+    {"current_date", "", 'd', "CAST($t AS DATE)"},
     {"age", "tt", 'v', "age($1, $2)"},
     {"age", "zz", 'v', "age(CAST($1 AS TIMESTAMP), CAST($2 AS TIMESTAMP))"},
-    {"age", "z", 'v', "age(date_trunc('day', CAST(now() AS TIMESTAMP)), CAST($1 AS TIMESTAMP))"},
+    {"age", "z", 'v', "age(date_trunc('day', CAST($t AS TIMESTAMP)), CAST($1 AS TIMESTAMP))"},
     {"date_bin", "vtt", 't',
      "($2 - to_microseconds(((epoch_us($2) - epoch_us($3)) % epoch_us($1) + epoch_us($1)) % epoch_us($1)))"},
     {"date_bin", "vzz", 'z',

@@ -140,7 +140,7 @@ std::optional<Expr> time_function(Typing& typing, const Call& call) {
   if (call.name == "date_part" && count == 2) return typing.convert(extracted(typing, call), oid::kFloat8);
   if (call.name == "date_trunc" && (count == 2 || count == 3)) return truncated(typing, call);
   if (call.name == "make_interval") return interval_of_fields(typing, call);
-  if (call.name == "current_time") return expr("CAST(now() AS TIMETZ)", oid::kTimetz);
+  if (call.name == "current_time") return expr(cast_sql(typing.now(), "TIMETZ"), oid::kTimetz);
   if (call.name != "timezone" || count != 2) return std::nullopt;
   const Expr value = instant_of(typing, call.arguments[1]);
   const Oid type = value.type.oid == oid::kTimestamp     ? oid::kTimestamptz

@@ -67,6 +67,11 @@ SqlType Typing::probe(const std::vector<Expr>& arguments,
   return type;
 }
 
+std::string Typing::now() const {
+  const std::optional<int64_t> time_ms = request().transaction_ms;
+  return time_ms ? fmt::format("make_timestamptz({}000)", *time_ms) : "now()";
+}
+
 Expr Typing::string_constant(std::string text) {
   Expr value{string_literal(text)};
   value.literal = std::move(text);
@@ -102,10 +107,10 @@ Expr Typing::constant_of(const format::Value& value, Oid type) {
 Expr Typing::constant(std::string_view text, Oid type) {
   if (SqlType{type}.is_instant()) {
     const std::string word = to_lower(trim(text));
-    if (word == "now") return convert(expr("now()", oid::kTimestamptz), type);
+    if (word == "now") return convert(expr(now(), oid::kTimestamptz), type);
     if (word == "today" || word == "tomorrow" || word == "yesterday") {
       const int days = word == "today" ? 0 : word == "tomorrow" ? 1 : -1;
-      return convert(expr(fmt::format("(CAST(now() AS DATE) + {})", days), oid::kDate), type);
+      return convert(expr(fmt::format("(CAST({} AS DATE) + {})", now(), days), oid::kDate), type);
     }
   }
   const Result<format::Value> value = pgwire::decode(text, type, false, input_.style);

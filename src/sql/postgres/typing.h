@@ -46,6 +46,8 @@ class Typing {
   // Returns a name that the statement does not use.
   std::string new_name();
 
+  // Returns the SQL of the time at which the transaction began.
+  std::string now() const;
   Expr parameter(int number);
   static Expr string_constant(std::string text);
   // Reads a constant as PostgreSQL does.

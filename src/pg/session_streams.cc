@@ -1,0 +1,119 @@
+// The part of Session that runs COPY and cursors, which wrap the portal of a query.
+#include "base/display_text.h"
+#include "pg/session.h"
+#include "pgwire/sqlstate.h"
+
+namespace strom::pg {
+
+using async::Task;
+
+namespace {
+
+// The worker has written the row as text, before the client chose the formats.
+Failure write_in_formats(std::string& out, std::string_view row, const std::vector<pgwire::Field>& fields,
+                         std::span<const int16_t> formats, const pgwire::ValueStyle& style) {
+  std::string values;
+  row.remove_prefix(2);
+  for (size_t i = 0; i < fields.size(); ++i) {
+    const std::string_view before = row;
+    const std::optional<std::string_view> text = take_row_value(row);
+    if (!text || !pgwire::is_binary(formats, i)) {
+      values += before.substr(0, before.size() - row.size());
+      continue;
+    }
+    const Result<format::Value> value = pgwire::decode(*text, fields[i].type, false, style);
+    if (!value.ok()) return pgwire::diagnostic_of(value.error());
+    pgwire::write_column(values, *value, fields[i].type, true, style);
+  }
+  pgwire::MessageWriter(out, 'D').int16(static_cast<int16_t>(fields.size())).bytes(values);
+  return std::nullopt;
+}
+
+}  // namespace
+
+Task<Failure> Session::run_copy(Portal& portal, const CopyOptions& options, const QueryCall& call) {
+  portal.result_formats.assign(1, options.format == CopyOptions::Format::kBinary ? 1 : 0);
+  if (Failure failure = co_await start(portal, call)) co_return failure;
+  CopyWriter writer(options);
+  if (Failure failure = writer.begin(stream_.out(), *portal.fields)) co_return failure;
+  const RowWriter add = [&](std::string_view row) -> Failure {
+    writer.add(stream_.out(), row);
+    return std::nullopt;
+  };
+  size_t sent = 0;
+  if (Failure failure = co_await pass_rows(portal, SIZE_MAX, add, call, sent)) co_return failure;
+  writer.end(stream_.out());
+  pgwire::write_command_complete(stream_.out(), fmt::format("COPY {}", sent));
+  co_return std::nullopt;
+}
+
+// The query starts now, so that the cursor does not see later writes.
+Task<Failure> Session::run_declare(Portal& portal, const CursorOptions& options, const QueryCall& call) {
+  const std::string& name = portal.statement->command.name;
+  portal.started = true;
+  if (!options.with_hold && !transaction_.in_block() && !more_statements_) {
+    co_return diagnostic(sqlstate::kNoTransaction,
+                         "DECLARE CURSOR can only be used in transaction blocks, unless it has WITH HOLD");
+  }
+  if (Failure failure = admit_portal(name)) co_return failure;
+  const auto cursor = std::make_shared<Portal>(portal.statement, memory_);
+  cursor->cursor = options;
+  cursor->values = std::move(portal.values);
+  cursor->value_formats = std::move(portal.value_formats);
+  if (Failure failure = co_await start(*cursor, call)) co_return failure;
+  portals_.emplace(name, cursor);
+  if (Failure failure = park(*cursor)) co_return failure;
+  pgwire::write_command_complete(stream_.out(), "DECLARE CURSOR");
+  co_return std::nullopt;
+}
+
+Failure Session::find_cursor(std::string_view name, std::shared_ptr<Portal>& cursor) const {
+  if (!find_portal(name, cursor) && cursor->fields != nullptr && !cursor->wraps_query()) return std::nullopt;
+  return diagnostic(sqlstate::kUnknownPortal, R"(cursor "{}" does not exist)", excerpt(name));
+}
+
+Task<Failure> Session::run_fetch(Portal& portal, size_t max_rows, bool with_fields, const QueryCall& call) {
+  const Command& command = portal.statement->command;
+  const bool moves = command.kind == Command::Kind::kMove;
+  std::shared_ptr<Portal> cursor;
+  if (Failure failure = find_cursor(command.name, cursor)) co_return failure;
+  if (!cursor->cursor) co_return diagnostic(sqlstate::kNotSupported, "{} needs a cursor from DECLARE", command.tag);
+  if (with_fields && cursor->cursor->is_binary) portal.result_formats = {1};
+  if (Failure failure = portal.accept_fields(cursor->fields)) co_return failure;
+  if (with_fields && !moves) pgwire::write_row_description(stream_.out(), *portal.fields, portal.result_formats);
+  RowWriter write;
+  if (moves) {
+    write = [](std::string_view) { return Failure(); };
+  } else if (std::ranges::count(portal.result_formats, 1) > 0) {
+    write = [&](std::string_view row) {
+      return write_in_formats(stream_.out(), row, *portal.fields, portal.result_formats, call.settings->style());
+    };
+  }
+  const size_t left = command.count - portal.fetched;
+  const size_t wanted = max_rows == 0 || moves ? left : std::min(left, max_rows);
+  size_t sent = 0;
+  Failure failure = co_await pass_rows(*cursor, wanted, write, call, sent);
+  if (!failure) failure = co_await suspend(*cursor, call);
+  if (failure) {
+    cursor->fail(failure);
+    co_return failure;
+  }
+  portal.fetched += sent;
+  if (sent == wanted && wanted < left) {
+    pgwire::write_signal(stream_.out(), pgwire::Signal::kPortalSuspended);
+  } else {
+    pgwire::write_command_complete(stream_.out(), fmt::format("{} {}", command.tag, sent));
+  }
+  co_return std::nullopt;
+}
+
+// A cursor WITH HOLD outlasts the transaction that declared it, if that commits.
+void Session::close_portals(bool commits) {
+  std::erase_if(portals_, [commits](const auto& entry) {
+    Portal& portal = *entry.second;
+    if (commits && portal.cursor && portal.cursor->with_hold) portal.is_held = true;
+    return !portal.is_held;
+  });
+}
+
+}  // namespace strom::pg
