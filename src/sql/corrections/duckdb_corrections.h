@@ -1,4 +1,4 @@
-// The corrections of DuckDB's results, which apply to every session and so to every interface. Decision 117
+// The corrections of DuckDB's results, which apply to every session and so to every interface. Decision 115
 // gives the reasons. One thread.
 #pragma once
 
@@ -15,8 +15,9 @@ Status register_corrections(duckdb_v2_connection_handle connection);
 // Returns how many constant intervals the SQL may have.
 size_t count_intervals(std::string_view sql);
 
-// DuckDB's optimizer computes two expressions only once if they differ only in equally long intervals, such as
-// '1 month' and '30 days'. This class turns those rules off for the statements that may have two intervals.
+// DuckDB's optimizer computes two expressions only once if they differ only in equally long intervals, such
+// as '1 month' and '30 days'. This class turns those rules off for the statements that may have two
+// intervals.
 class ExpressionMerging {
  public:
   // Both may be called only while no result is open. resume() restores the session's own setting.
