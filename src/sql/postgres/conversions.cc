@@ -14,6 +14,10 @@ std::string as_varchar(const Expr& value) {
   return value.type.storage == "VARCHAR" ? value.sql : cast_sql(value.sql, "VARCHAR");
 }
 
+std::string if_row_exists(const Expr& row, const std::string& sql) {
+  return row.marker.empty() ? sql : fmt::format("CASE WHEN {} THEN {} END", row.marker, sql);
+}
+
 // Joins a list of strings without nulls. DuckDB returns NULL for an empty one.
 std::string enclosed_list(const Expr& list, const std::string& texts, std::string_view open,
                           std::string_view separator, std::string_view close) {
@@ -159,7 +163,7 @@ std::string Typing::row_text(const Expr& row) {
 std::string Typing::output_text(const Expr& value) {
   const SqlType& type = value.type;
   if (type.is_unknown()) return settle(value).sql;
-  if (value.form == Expr::Form::kRow) return row_text(value);
+  if (value.form == Expr::Form::kRow) return if_row_exists(value, row_text(value));
   if (type.is_vector) return enclosed_list(value, value.sql, "", " ", "");
   if (type.is_array()) {
     const std::string texts = transform(value, [&](const Expr& item) {
@@ -206,7 +210,7 @@ std::string Typing::json_text(const Expr& value) {
       pgwire::append_json_string(name, item.label);
       sql += fmt::format(", {}, coalesce({}, 'null')", string_literal(name + ":"), json_text(item));
     }
-    return sql + ", '}')";
+    return if_row_exists(value, sql + ", '}')");
   }
   if (type.is_json() || type.oid == oid::kBool || (type.is_integer() && type.reg.empty()))
     return as_varchar(value);

@@ -76,6 +76,8 @@ struct Expr {
   std::string floor = {};   // the floor of a quotient, in integer arithmetic
   std::string list = {};    // the list of the values that a set-returning function produces
   std::string series = {};  // the same values as a table function
+  // Of a kRow on the nullable side of an outer join: SQL that is true if the row exists, and else NULL.
+  std::string marker = {};
 };
 
 inline Expr expr(std::string sql, SqlType type) { return {std::move(sql), std::move(type)}; }

@@ -22,6 +22,11 @@ void narrow_timestamp(Expr& constant, const SqlType& column) {
     constant.sql = cast_sql(constant.sql, column.storage);
 }
 
+bool mixes_text_and_number(const SqlType& one, const SqlType& other) {
+  return (one.is_text() && other.is_exact() && other.reg.empty()) ||
+         (other.is_text() && one.is_exact() && one.reg.empty());
+}
+
 // Conversions stay off the columns where DuckDB compares exactly, so that scans can use the filter.
 void make_comparable(Typing& typing, Expr& left, Expr& right) {
   left = typing.coerce(std::move(left), right.type.is_unknown() ? SqlType::of(oid::kText) : right.type);
@@ -32,6 +37,13 @@ void make_comparable(Typing& typing, Expr& left, Expr& right) {
       (left.type.is_float() || right.type.is_float())) {
     left = typing.convert(std::move(left), oid::kFloat8);
     right = typing.convert(std::move(right), oid::kFloat8);
+  }
+  // DuckDB would round the text to the other type. This one has room for any bigint.
+  if (mixes_text_and_number(left.type, right.type)) {
+    const auto [text, number] = left.type.is_text() ? std::tie(left, right) : std::tie(right, left);
+    text = number.type.is_integer() && !text.literal
+               ? typing.convert(text, SqlType::numeric(kMaxPrecision, 19))
+               : typing.to_numeric(text);
   }
   if (left.type.oid == oid::kJsonb || right.type.oid == oid::kJsonb) {
     left = typing.convert(std::move(left), oid::kJsonb);
@@ -115,7 +127,8 @@ Expr compare(Typing& typing, const std::string& name, Expr left, Expr right) {
 
 Expr is_in(Typing& typing, Expr value, std::vector<Expr> list) {
   if (list.empty()) return condition_of("false");
-  if (value.form == Expr::Form::kRow || list.size() == 1) {
+  const auto mixes = [&](const Expr& item) { return mixes_text_and_number(value.type, item.type); };
+  if (value.form == Expr::Form::kRow || list.size() == 1 || std::ranges::any_of(list, mixes)) {
     for (Expr& item : list) item = compare(typing, "=", value, std::move(item));
     return condition_of(fmt::format("({})", joined_sql(list, " OR ")));
   }

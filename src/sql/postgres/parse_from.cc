@@ -199,6 +199,7 @@ std::string Parser::nested_join(Relation& visible, Relation& source) {
 
 std::string Parser::from_item(Relation& visible) {
   const Nested nested(*this);
+  const size_t position = at_;
   const bool is_lateral = take("lateral");
   Relation source{typing_.new_name()};
   std::string sql;
@@ -218,6 +219,13 @@ std::string Parser::from_item(Relation& visible) {
     if (!at_name()) syntax_error();
     const SqlName name = take_qualified_name();
     sql = peek().is("(") ? function_item(name, source) : table_item(name, source);
+  }
+  source.position = position;
+  if (marked_.contains(position)) {
+    const std::string marker = typing_.new_name();
+    source.marker = quoted_name(SqlName{source.name, marker});
+    sql = fmt::format("(SELECT *, true AS {} FROM {}) AS {}", marker,
+                      sql.starts_with("LATERAL ") ? sql.substr(8) : sql, quoted_name(source.name));
   }
   if (std::ranges::count(scope_->sources, source.name, &Relation::name) > 0)
     typing_.fail("42712",
@@ -267,20 +275,29 @@ std::string Parser::join_condition(const std::string& kind, Relation& left, Rela
   return sql;
 }
 
-std::string Parser::joined_item(Relation& visible) {
+std::string Parser::joined_item(Relation& visible, bool is_operand) {
+  const Nested nested(*this);
   const Relation before = scope_->visible;
+  const size_t first = scope_->sources.size();
   std::string sql = from_item(visible);
-  while (peek().is("join") || peek().is_any_of(kJoinWords)) {
+  bool has_join = false;
+  for (; peek().is("join") || peek().is_any_of(kJoinWords); has_join = true) {
     std::string kind;
     while (peek().is_any_of(kJoinWords)) kind += " " + next().text;
     expect("join");
     Relation right;
-    sql += kind + " JOIN " + from_item(right);
+    const size_t middle = scope_->sources.size();
+    // In `a JOIN b JOIN c ON … ON …`, the second join is the right side of the first.
+    const bool has_condition =
+        !kind.contains("natural") && !kind.contains("cross") && !kind.contains("positional");
+    sql += kind + " JOIN " + (has_condition ? joined_item(right, true) : from_item(right));
     sql += join_condition(kind, visible, std::move(right));
+    for (size_t i = first; i < scope_->sources.size(); ++i)
+      scope_->sources[i].is_nullable |= kind.contains("full") || kind.contains(i < middle ? "right" : "left");
     scope_->visible = before;
     append_columns(scope_->visible, visible);
   }
-  return sql;
+  return is_operand && has_join ? fmt::format("({})", sql) : sql;
 }
 
 std::string Parser::from_list() {

@@ -1,6 +1,8 @@
 // Constants, columns, CASE, arrays, rows and subqueries.
 #include <algorithm>
 
+#include <fmt/ranges.h>
+
 #include "base/parse_integer.h"
 #include "sql/postgres/parser.h"
 
@@ -17,14 +19,6 @@ Expr row_of(std::vector<Expr> fields) {
   row.form = Expr::Form::kRow;
   row.items = std::move(fields);
   for (size_t i = 0; i < row.items.size(); ++i) row.items[i].label = fmt::format("f{}", i + 1);
-  return row;
-}
-
-Expr whole_row(const Relation& source) {
-  if (source.is_scalar) return labelled(source.columns.front().value, source.name);
-  Expr row = labelled(expr(quoted_name(source.name), oid::kUnspecified), source.name);
-  if (source.is_known) row.form = Expr::Form::kRow;
-  for (const Column& column : source.columns) row.items.push_back(column.value);
   return row;
 }
 
@@ -144,6 +138,21 @@ Expr Parser::field(const Expr& row, const std::string& name) {
     return fmt::format("({}).{}", parts[0].sql, quoted_name(name));
   };
   return labelled(expr(make({row}), typing_.probe({row}, make)), name);
+}
+
+// A row of nulls differs from the row that an outer join has not found, which only a marker column tells.
+Expr Parser::whole_row(const Relation& source) {
+  if (source.is_scalar) return labelled(source.columns.front().value, source.name);
+  Expr row = labelled(expr(quoted_name(source.name), oid::kUnspecified), source.name);
+  if (source.is_known) row.form = Expr::Form::kRow;
+  for (const Column& column : source.columns) row.items.push_back(column.value);
+  if (source.is_nullable) marked_.insert(source.position);
+  if (source.marker.empty()) return row;
+  std::vector<std::string> fields = distinct_sql_names(source.columns);
+  for (size_t i = 0; i < fields.size(); ++i) fields[i] += " := " + row.items[i].sql;
+  row.marker = source.marker;
+  row.sql = fmt::format("CASE WHEN {} THEN struct_pack({}) END", row.marker, fmt::join(fields, ", "));
+  return row;
 }
 
 // The name is [[database.]schema.][table.]column[.field…].

@@ -149,11 +149,14 @@ void Parser::statement(Translated& result) {
 }
 
 Translated translate(const TranslationInput& input) {
-  Translated result;
-  Typing typing(input, result);
-  Parser(typing, tokenize(input.request.sql, result.failure)).statement(result);
-  std::ranges::replace_if(result.parameters, pgwire::is_untyped, oid::kText);
-  return result;
+  for (std::set<size_t> marked;;) {
+    const size_t known = marked.size();
+    Translated result;
+    Typing typing(input, result);
+    Parser(typing, tokenize(input.request.sql, result.failure), marked).statement(result);
+    std::ranges::replace_if(result.parameters, pgwire::is_untyped, oid::kText);
+    if (marked.size() == known || typing.failed()) return result;
+  }
 }
 
 }  // namespace strom::sql::postgres

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -34,9 +35,12 @@ struct Column {
 struct Relation {
   std::string name = {};
   std::vector<Column> columns = {};
-  bool is_known = true;    // Otherwise only DuckDB knows the columns.
-  bool is_scalar = false;  // It is a function with one column, for which its name also stands.
-  SqlName table = {};      // of the cluster, if the columns have their own names
+  bool is_known = true;      // Otherwise only DuckDB knows the columns.
+  bool is_scalar = false;    // It is a function with one column, for which its name also stands.
+  SqlName table = {};        // of the cluster, if the columns have their own names
+  size_t position = 0;       // of its first token
+  bool is_nullable = false;  // An outer join may replace its row by nulls.
+  std::string marker = {};   // See Expr::marker.
 };
 
 // What the names in an expression can refer to.
@@ -66,7 +70,10 @@ struct TypeName {
 
 class Parser {
  public:
-  Parser(Typing& typing, std::vector<Token> tokens) : typing_(typing), tokens_(std::move(tokens)) {}
+  // `marked` has the positions of the FROM items that get a marker column. If the parser adds any, its result
+  // is void, and the statement must be translated again.
+  Parser(Typing& typing, std::vector<Token> tokens, std::set<size_t>& marked)
+      : typing_(typing), tokens_(std::move(tokens)), marked_(marked) {}
 
   // Sets the SQL and the columns.
   void statement(Translated& result);
@@ -144,7 +151,7 @@ class Parser {
 
   // parse_from.cc
   std::string from_list();
-  std::string joined_item(Relation& visible);
+  std::string joined_item(Relation& visible, bool is_operand = false);
   std::string join_condition(const std::string& kind, Relation& left, Relation right);
   std::string from_item(Relation& visible);
   std::string nested_join(Relation& visible, Relation& source);
@@ -181,6 +188,7 @@ class Parser {
   Expr named();
   std::optional<Expr> find_column(const std::vector<Column>& columns, const std::string& name);
   Expr column(SqlName name);
+  Expr whole_row(const Relation& source);
   Expr field(const Expr& row, const std::string& name);
 
   // parse_call.cc
@@ -200,6 +208,7 @@ class Parser {
 
   Typing& typing_;
   const std::vector<Token> tokens_;
+  std::set<size_t>& marked_;
   size_t at_ = 0;
   size_t depth_ = 0;
   NameScope* scope_ = nullptr;

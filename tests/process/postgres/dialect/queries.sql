@@ -136,3 +136,11 @@ SELECT 1 UNION SELECT 1, 2
 SELECT id FROM v WHERE
 SELECT id,, i FROM v
 SELECT 'open
+
+-- Whole rows of an outer join
+SELECT v.id, count(o.*), count(o), json_agg(o ORDER BY o.id) FROM v LEFT JOIN (SELECT id, customer FROM orders) o ON o.customer = v.id GROUP BY 1 ORDER BY 1
+SELECT id, row_to_json(n), n::text, n IS NULL FROM v LEFT JOIN (VALUES (NULL::int)) n(x) ON id = 1 ORDER BY 1
+SELECT count(o.*), count(e.*), count(*) FROM orders o FULL JOIN events e ON e.n = o.id * 500
+SELECT count(o.*), count(e.*) FROM (orders o JOIN v ON true) RIGHT JOIN events e ON e.n = o.id
+SELECT id, to_jsonb(l) FROM v LEFT JOIN LATERAL (SELECT status FROM orders WHERE customer = v.id ORDER BY 1 LIMIT 1) l ON true ORDER BY 1
+SELECT v.id, count(o.*), count(e.*) FROM v LEFT JOIN orders o LEFT JOIN events e ON e.n = o.id * 500 ON o.customer = v.id GROUP BY 1 ORDER BY 1
