@@ -55,6 +55,13 @@ std::vector<Buffer> postgres_session_seeds() {
       seed({0, 200}, parse("", "SELECT set_config('a.b', $1, $2)") +
                          message('B', {"", ""}, "\0\1\0\1\0\2\0\0\0\1x\0\0\0\1\1\0\1\0\1"sv) + execute("") +
                          message('S')),
+      seed({1, 5},
+           "BEGIN ISOLATION LEVEL REPEATABLE READ; DECLARE c BINARY CURSOR WITH HOLD FOR SELECT ### FROM t; "
+           "FETCH FORWARD 1 FROM c; COMMIT; MOVE c; FETCH ALL c; LOCK t IN ACCESS SHARE MODE"),
+      seed({1, 5},
+           "COPY (SELECT ## FROM t) TO STDOUT (FORMAT csv, HEADER, NULL '1', FORCE_QUOTE (n)); COPY a.\"#\" "
+           "(n) TO "
+           "STDOUT WITH DELIMITER AS '|' BINARY"),
       seed({1, 9},
            "START TRANSACTION ISOLATION LEVEL READ COMMITTED, READ ONLY; SAVEPOINT a; SET LOCAL search_path "
            "TO 'A', b; SET TIME ZONE INTERVAL '-08:00' HOUR TO MINUTE; ROLLBACK TO a; COMMIT AND CHAIN"),

@@ -91,11 +91,9 @@ def test_what_the_port_does_not_do_names_an_alternative(site):
         "WITH one AS (SELECT 1) DELETE FROM items": ("25006", "strom sql --write"),
         "GRANT SELECT ON items TO ann": ("25006", "strom acl"),
         "CREATE MATERIALIZED VIEW m AS SELECT 1": ("0A000", "CREATE VIEW"),
-        "COPY items TO STDOUT": ("0A000", "psql --csv"),
-        "DECLARE c CURSOR FOR SELECT 1": ("0A000", "fetch size"),
         "LISTEN items": ("0A000", "strom scan --follow"),
-        "BEGIN ISOLATION LEVEL REPEATABLE READ": ("0A000", "READ COMMITTED"),
-        "SET default_transaction_isolation = 'serializable'": ("0A000", "READ COMMITTED"),
+        "BEGIN ISOLATION LEVEL SERIALIZABLE": ("0A000", "REPEATABLE READ"),
+        "SET default_transaction_isolation = 'serializable'": ("0A000", "REPEATABLE READ"),
         "SET ROLE admin": ("42501", "log in as that user"),
     }
     with site.connect() as connection:
