@@ -193,7 +193,8 @@ Task<Status> IndexLookuper::ask(Round& round, model::ServerId server, Deadline d
       round.note_failure(bucket, std::move(error));
       continue;
     }
-    for (std::string& value : *page.mutable_values()) round.values.emplace_back(bucket.where.id, std::move(value));
+    for (std::string& value : *page.mutable_values())
+      round.values.emplace_back(bucket.where.id, std::move(value));
     bucket.from_key = page.next_key();
     bucket.finished = !page.has_next_key();
     bucket.scans = page.scanned();

@@ -187,9 +187,8 @@ Task<Result<std::vector<RowValue>>> Lookuper::lookup_or_insert_all(std::vector<R
   co_return co_await decode(std::move(values), deadline);
 }
 
-Task<Result<std::vector<RowValue>>> Lookuper::lookup_in_every_bucket(std::vector<RowValue> keys,
-                                                                     Deadline deadline,
-                                                                     std::vector<model::TableBucket>* origins) {
+Task<Result<std::vector<RowValue>>> Lookuper::lookup_in_every_bucket(
+    std::vector<RowValue> keys, Deadline deadline, std::vector<model::TableBucket>* origins) {
   std::vector<RowValue> copies;
   std::vector<model::TableBucket> asked;
   std::vector<model::BucketId> buckets;

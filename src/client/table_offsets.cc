@@ -47,7 +47,9 @@ Task<std::vector<PartitionOffsets>> list_offsets_by_server(Connection& connectio
   for (const ListedPartition& partition : partitions) paths.push_back(partition.path);
   OffsetsByBucket offsets;
   AskLeader ask = [&](Channel channel, std::vector<LedBucket> buckets, Deadline until) {
-    std::erase_if(buckets, [&](const LedBucket& own) { return wanted && !wanted(own.id.bucket.value, own.bucket_count); });
+    std::erase_if(buckets, [&](const LedBucket& own) {
+      return wanted && !wanted(own.id.bucket.value, own.bucket_count);
+    });
     return ask_table_offsets(std::move(channel), table, std::move(buckets), offsets, until);
   };
   const auto located =
@@ -90,7 +92,8 @@ Task<Result<PartitionOffsets>> list_partition_offsets(Connection& connection, mo
 
 Task<Result<std::vector<PartitionOffsets>>> list_table_offsets(Connection& connection, model::TableId table,
                                                                std::vector<ListedPartition> partitions,
-                                                               async::Duration patience, BucketFilter wanted) {
+                                                               async::Duration patience,
+                                                               BucketFilter wanted) {
   std::vector<PartitionOffsets> all = co_await list_offsets_by_server(
       connection, table, partitions, wanted, Deadline::after(connection.loop(), patience));
   std::vector<size_t> missing;

@@ -33,6 +33,7 @@ using BucketFilter = std::function<bool(int32_t, int32_t)>;
 async::Task<Result<std::vector<PartitionOffsets>>> list_table_offsets(Connection& connection,
                                                                       model::TableId table,
                                                                       std::vector<ListedPartition> partitions,
-                                                                      async::Duration patience, BucketFilter wanted = {});
+                                                                      async::Duration patience,
+                                                                      BucketFilter wanted = {});
 
 }  // namespace strom::client

@@ -34,7 +34,9 @@ bool is_key_candidate(Statement& statement, const Settings& settings) {
 }
 
 // A query by key reads the newest rows.
-bool has_cut(const QueryCall& call) { return call.reads != nullptr && call.reads->cut.has_value(); }
+bool has_cut(const QueryCall& call) {
+  return call.transaction.reads() != nullptr && call.transaction.reads()->cut.has_value();
+}
 
 async::Deadline key_deadline(const QueryCall& call) {
   return call.deadline.earlier(call.stream.loop().now() + kKeyQueryTimeout);
@@ -169,7 +171,7 @@ Task<Result<bool>> ClusterQueries::run_by_key(Portal& portal, const QueryCall& c
 }
 
 Task<void> ClusterQueries::start(Portal& portal, const QueryCall& call) {
-  portal.reads = call.reads;
+  portal.reads = call.transaction.reads();
   if (is_key_candidate(*portal.statement, *call.settings) && !has_cut(call)) {
     const Result<bool> answered = co_await run_by_key(portal, call);
     if (!answered.ok()) portal.finish(query_failure(answered.error(), call));

@@ -27,10 +27,10 @@ pgwire::WorkerRequest statement_request(const Statement& statement, const Portal
   request.settings = settings.all();
   request.process_id = settings.facts().process_id;
   request.parameter_types = statement.declared_types;
-  if (call.reads != nullptr) {
-    request.transaction_ms = call.reads->began_ms;
-    request.cut = call.reads->cut;
-    if (request.cut && call.reads->queries > 1) request.cut_ms = call.reads->cut_ms;
+  if (const TransactionReads* reads = call.transaction.reads().get()) {
+    request.transaction_ms = reads->began_ms;
+    request.cut = reads->cut;
+    if (request.cut && reads->queries > 1) request.cut_ms = reads->cut_ms;
   }
   if (portal == nullptr) return request;
   request.values = portal->values;

@@ -72,8 +72,8 @@ struct Command {
   std::string_view tag = "SELECT";  // of CommandComplete, without a row count
   size_t parameters = 0;            // the highest `$n`; those of kPrepare belong to its query
   std::string name = {};            // of a setting, savepoint, prepared statement or portal
-  // The value of kSet, or nothing for the default; the query of kPrepare, COPY or DECLARE; the isolation level
-  // of kBegin.
+  // The value of kSet, or nothing for the default; the query of kPrepare, COPY or DECLARE; the isolation
+  // level of kBegin.
   std::optional<std::string> value = std::nullopt;
   bool local = false;                   // SET LOCAL
   bool chain = false;                   // AND CHAIN

@@ -21,8 +21,7 @@ Failure refusal_of(text::SqlCursor& cursor) {
                        "consumer");
   }
   if (cursor.next_is("USE")) return unsupported("USE is", "choose the database with SET search_path");
-  if (cursor.next_is_any({"DO", "CALL"}))
-    return unsupported(keyword + " is", "the port runs queries");
+  if (cursor.next_is_any({"DO", "CALL"})) return unsupported(keyword + " is", "the port runs queries");
   if (cursor.next_is_any({"GRANT", "REVOKE", "CREATE USER", "CREATE ROLE", "ALTER USER", "ALTER ROLE",
                           "DROP USER", "DROP ROLE"})) {
     return diagnostic(sqlstate::kReadOnly,

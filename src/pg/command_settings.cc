@@ -15,17 +15,19 @@ using text::SqlCursor;
 
 namespace {
 
-// Drivers and poolers write E'...' only to escape backslashes and quotes.
+// Drivers and poolers write E'...' only to escape backslashes and quotes, and COPY's users for a tab.
 Result<std::string> take_string(SqlCursor& cursor) {
   const std::string_view literal = cursor.peek().text;
   if (cursor.peek().kind != Lexeme::Kind::kString || ascii_upper(literal.front()) != 'E')
     return cursor.string();
   std::string plain;
   for (size_t at = 2; at + 1 < literal.size(); ++at) {
-    if (literal[at] == '\\' && literal[at + 1] != '\\' && literal[at + 1] != '\'')
-      return cursor.unexpected(R"(a string without other escapes than \\ and \')");
+    constexpr std::string_view kEscapes = R"(\'btnfr)";
+    const size_t escape = literal[at] == '\\' ? kEscapes.find(literal[at + 1]) : 0;
+    if (escape == std::string_view::npos)
+      return cursor.unexpected(R"(a string without other escapes than \\, \', \b, \t, \n, \f and \r)");
     if (literal[at] == '\\' || literal[at] == '\'') ++at;
-    plain += literal[at];
+    plain += escape > 1 ? "\b\t\n\f\r"[escape - 2] : literal[at];
   }
   cursor.skip();
   return plain;
@@ -179,7 +181,8 @@ Status parse_set(SqlCursor& cursor, Command& command) {
     command.local = !cursor.take("SESSION") && cursor.take("LOCAL");
   if (cursor.next_is("TRANSACTION SNAPSHOT"))
     return make_error(pgwire::kNotSupported, "sessions cannot share a snapshot; read with one connection");
-  if (const bool lasts = cursor.take("SESSION CHARACTERISTICS AS TRANSACTION"); lasts || cursor.take("TRANSACTION")) {
+  if (const bool lasts = cursor.take("SESSION CHARACTERISTICS AS TRANSACTION");
+      lasts || cursor.take("TRANSACTION")) {
     STROM_TRY(take_transaction_modes(cursor, command));
     command.name = lasts ? "default_transaction_isolation" : "transaction_isolation";
     if (!command.value) command.kind = Command::Kind::kNothing;

@@ -21,7 +21,8 @@ Result<std::string> take_copied_query(std::string_view sql, std::string_view& re
   const char* begin = rest.data() + 1;
   for (int depth = 0;;) {
     const Lexeme next = text::take_lexeme(rest);
-    if (next.kind == Lexeme::Kind::kEnd) return make_error(ErrorCode::kInvalidConfig, "a bracket is not closed");
+    if (next.kind == Lexeme::Kind::kEnd)
+      return make_error(ErrorCode::kInvalidConfig, "a bracket is not closed");
     depth += next.text == "(" ? 1 : next.text == ")" ? -1 : 0;
     if (depth == 0) return query_in_place(sql, begin, next.text.data());
   }
@@ -40,8 +41,9 @@ Result<std::string> take_copied_table(SqlCursor& cursor) {
 }
 
 Error backward_fetch() {
-  return make_error(pgwire::kNotSupported,
-                    "a cursor only moves forward: use NEXT, FORWARD, a positive count or ALL, or declare it again");
+  return make_error(
+      pgwire::kNotSupported,
+      "a cursor only moves forward: use NEXT, FORWARD, a positive count or ALL, or declare it again");
 }
 
 }  // namespace
@@ -65,7 +67,8 @@ Status parse_copy(std::string_view sql, Command& command) {
   }
   STROM_TRY(cursor->expect("TO"));
   if (!cursor->take("STDOUT"))
-    return make_error(pgwire::kNotSupported, R"(COPY writes only TO STDOUT; psql's \copy saves that to a file)");
+    return make_error(pgwire::kNotSupported,
+                      R"(COPY writes only TO STDOUT; psql's \copy saves that to a file)");
   command.tag = "COPY";
   command.copy = STROM_TRY(take_copy_options(*cursor));
   return cursor->position() < kMaxLexemes ? cursor->expect_end() : cursor->unexpected("fewer columns");
@@ -75,7 +78,8 @@ Status parse_declare(std::string_view sql, SqlCursor& cursor, Command& command) 
   command.name = STROM_TRY(take_identifier(cursor));
   CursorOptions& options = command.cursor.emplace();
   while (!cursor.take("CURSOR")) {
-    if (cursor.next_is("SCROLL")) return make_error(pgwire::kNotSupported, "SCROLL cursors are not supported");
+    if (cursor.next_is("SCROLL"))
+      return make_error(pgwire::kNotSupported, "SCROLL cursors are not supported");
     if (cursor.take("BINARY")) {
       options.is_binary = true;
     } else if (!cursor.take("NO SCROLL") && !cursor.take("INSENSITIVE") && !cursor.take("ASENSITIVE")) {
@@ -114,7 +118,8 @@ Status parse_fetch(SqlCursor& cursor, Command& command) {
 Status parse_lock(SqlCursor& cursor, Command&) {
   cursor.take_until({"IN ACCESS SHARE MODE"});
   if (!cursor.take("IN ACCESS SHARE MODE"))
-    return make_error(pgwire::kNotSupported, "LOCK is supported only IN ACCESS SHARE MODE; the port runs queries");
+    return make_error(pgwire::kNotSupported,
+                      "LOCK is supported only IN ACCESS SHARE MODE; the port runs queries");
   cursor.take("NOWAIT");
   return {};
 }

@@ -19,6 +19,8 @@ namespace {
 using CopyFormat = CopyOptions::Format;
 using CopySettings = std::map<std::string, std::string>;
 
+// It multiplies the size of the rows after they were charged to the session.
+constexpr size_t kMaxNullBytes = 64;
 // The signature, no flags, and no extension.
 constexpr std::string_view kBinaryCopyHeader("PGCOPY\n\xFF\r\n\0\0\0\0\0\0\0\0\0", 19);
 
@@ -68,11 +70,16 @@ Status apply_copy_option(const std::string& name, const std::string& value, Copy
   }
   if (options.format == CopyFormat::kBinary || (is_csv_only && options.format != CopyFormat::kCsv))
     return make_error(pgwire::kNotSupported, "this format of COPY has no option {}", to_upper(name));
+  if (name == "null" && value.size() > kMaxNullBytes)
+    return make_error(pgwire::kNotSupported, "the NULL string of COPY may have at most {} bytes",
+                      kMaxNullBytes);
   if (name == "null") options.null = value;
   if (name != "delimiter" && name != "quote" && name != "escape") return {};
   if (value.size() != 1)
     return make_error(pgwire::kNotSupported, "the {} of COPY must be one character of one byte", name);
-  (name == "delimiter" ? options.delimiter : name == "quote" ? options.quote : options.escape) = value.front();
+  (name == "delimiter" ? options.delimiter
+   : name == "quote"   ? options.quote
+                       : options.escape) = value.front();
   return {};
 }
 
@@ -86,7 +93,8 @@ Status check_copy_characters(const CopyOptions& options) {
   if (options.null.find_first_of(std::string{'\r', '\n', options.delimiter, is_csv ? options.quote : '\n'}) ==
       std::string::npos)
     return {};
-  return make_error(pgwire::kNotSupported, "the NULL string of COPY cannot have a line break, delimiter or quote");
+  return make_error(pgwire::kNotSupported,
+                    "the NULL string of COPY cannot have a line break, delimiter or quote");
 }
 
 void append_copy_text(std::string& out, std::string_view value, char delimiter) {
@@ -134,7 +142,7 @@ Result<CopyOptions> take_copy_options(SqlCursor& cursor) {
 }
 
 std::optional<std::string_view> take_row_value(std::string_view& values) {
-  STROM_CHECK(values.size() >= 4, "a DataRow has fewer values than its result has columns");
+  if (values.size() < 4) return std::nullopt;
   const auto length = static_cast<int32_t>(load_be<uint32_t>(as_bytes(values).data()));
   values.remove_prefix(4);
   if (length < 0) return std::nullopt;

@@ -41,7 +41,8 @@ class CopyWriter {
   void end(std::string& out);
 
  private:
-  void add_value(std::string& out, size_t column, std::optional<std::string_view> value, bool is_quoted) const;
+  void add_value(std::string& out, size_t column, std::optional<std::string_view> value,
+                 bool is_quoted) const;
 
   const CopyOptions& options_;
   std::vector<bool> quoted_;  // by column

@@ -15,7 +15,7 @@ struct QueryCall {
   MessageStream& stream;
   SharedSettings settings;
   async::Deadline deadline;  // It has the stop source of a CancelRequest.
-  std::shared_ptr<TransactionReads> reads;  // It is null outside a transaction block.
+  const Transaction& transaction;
 
   void warn(std::string_view sqlstate, std::string message) const;
   // The error for a statement that was cancelled, or is past its deadline.

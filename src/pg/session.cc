@@ -189,10 +189,11 @@ Failure Session::admit_portal(std::string_view name) const {
   if (portals_.contains(name))
     return diagnostic(sqlstate::kDuplicatePortal, R"(portal "{}" already exists)", excerpt(name));
   if (portals_.size() < kMaxPortals && name.size() <= kMaxNameBytes) return std::nullopt;
-  return diagnostic(sqlstate::kLimitExceeded,
-                    "a session may have {} portals and cursors, with names of up to {} bytes; close one, or end "
-                    "the transaction",
-                    kMaxPortals, kMaxNameBytes);
+  return diagnostic(
+      sqlstate::kLimitExceeded,
+      "a session may have {} portals and cursors, with names of up to {} bytes; close one, or end "
+      "the transaction",
+      kMaxPortals, kMaxNameBytes);
 }
 
 Failure Session::bind(std::string_view body) {
@@ -240,7 +241,9 @@ Task<Failure> Session::describe(std::string_view body) {
   const bool wraps = portal != nullptr ? portal->wraps_query() : command.wraps_query();
   std::shared_ptr<Portal> cursor;
   const bool fetches = command.kind == Command::Kind::kFetch && !find_cursor(command.name, cursor);
-  const SharedFields& fields = fetches ? cursor->fields : portal != nullptr ? portal->fields : statement->fields;
+  const SharedFields& fields = fetches             ? cursor->fields
+                               : portal != nullptr ? portal->fields
+                                                   : statement->fields;
   if (is_query || fields != nullptr) failure = admit(command);
   if (!failure && fetches && portal != nullptr) failure = portal->accept_fields(fields);
   if (!failure && is_query && fields == nullptr) {

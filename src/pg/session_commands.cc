@@ -47,9 +47,15 @@ Failure Session::run_transaction_command(const Command& command, const QueryCall
   }
   if (command.kind == kSavepoint) return transaction_.add_savepoint(command.name);
   if (command.kind == kRelease) return transaction_.release(command.name);
-  if (command.kind == kRollbackTo) return transaction_.roll_back_to(command.name);
+  if (command.kind == kRollbackTo) {
+    if (Failure failure = transaction_.roll_back_to(command.name)) return failure;
+    std::erase_if(portals_, [this](const auto& entry) {
+      return entry.second->cursor && entry.second->cursor->serial > transaction_.savepoint_serial();
+    });
+    return std::nullopt;
+  }
   if (!transaction_.in_block()) call.warn(sqlstate::kNoTransaction, "there is no transaction in progress");
-  const char* level = transaction_.settings()->is_repeatable() ? "repeatable read" : "read committed";
+  const std::string level = transaction_.isolation();
   close_portals(command.kind == kCommit && !transaction_.failed());
   transaction_.end(command.kind == kCommit);
   if (!command.chain) return std::nullopt;

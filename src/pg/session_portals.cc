@@ -13,7 +13,11 @@ namespace {
 
 // An estimate, which includes the parsed form and the plan of a query by key.
 size_t statement_bytes(const Statement& statement) {
-  return 2 * sizeof(Statement) + 4 * statement.sql.size() + 16 * statement.types.size() +
+  size_t bytes = statement.command.name.size();
+  if (const std::optional<CopyOptions>& copy = statement.command.copy) {
+    for (const std::string& name : copy->quoted_columns) bytes += (2 * sizeof(std::string)) + name.size();
+  }
+  return bytes + 2 * sizeof(Statement) + 4 * statement.sql.size() + 16 * statement.types.size() +
          256 * (statement.fields != nullptr ? statement.fields->size() : 0);
 }
 
@@ -23,7 +27,7 @@ QueryCall Session::new_call() const {
   const Millis own = transaction_.settings()->statement_timeout();
   const Millis limit = own > Millis(0) ? std::min(own, limits_.statement_timeout) : limits_.statement_timeout;
   return {stream_, transaction_.settings(), async::Deadline::after(stream_.loop(), limit, running_),
-          transaction_.reads()};
+          transaction_};
 }
 
 Failure Session::admit(const Command& command) {
@@ -123,6 +127,8 @@ Task<Failure> Session::start(Portal& portal, const QueryCall& call) {
   const Command& command = portal.statement->command;
   portal.started = true;
   portal.fields = nullptr;
+  if (command.kind == Command::Kind::kQuery || command.kind == Command::Kind::kSelect)
+    transaction_.begin_query(clock_.wall_ms());
   if (command.kind == Command::Kind::kPrepare) {
     portal.finish(co_await run_prepare(command));
   } else if (command.kind != Command::Kind::kQuery) {
@@ -134,7 +140,6 @@ Task<Failure> Session::start(Portal& portal, const QueryCall& call) {
                              "a session may have {} unfinished queries; fetch or close one of their portals",
                              kMaxOpenQueries));
   } else {
-    transaction_.begin_query(clock_.wall_ms());
     co_await queries_.start(portal, call);
   }
   if (portal.fields == nullptr || command.kind != Command::Kind::kQuery) co_return portal.failure;

@@ -1,6 +1,7 @@
 // The part of Session that runs COPY and cursors, which wrap the portal of a query.
 #include "base/display_text.h"
 #include "pg/session.h"
+#include "pgwire/numbers.h"
 #include "pgwire/sqlstate.h"
 
 namespace strom::pg {
@@ -19,6 +20,13 @@ Failure write_in_formats(std::string& out, std::string_view row, const std::vect
     const std::optional<std::string_view> text = take_row_value(row);
     if (!text || !pgwire::is_binary(formats, i)) {
       values += before.substr(0, before.size() - row.size());
+      continue;
+    }
+    if (pgwire::is_text(fields[i].type) || fields[i].type == pgwire::oid::kJson ||
+        fields[i].type == pgwire::oid::kJsonb) {
+      const std::string_view version = fields[i].type == pgwire::oid::kJsonb ? "\1" : "";
+      pgwire::append_be(values, static_cast<uint32_t>(version.size() + text->size()));
+      values.append(version).append(*text);
       continue;
     }
     const Result<format::Value> value = pgwire::decode(*text, fields[i].type, false, style);
@@ -57,7 +65,7 @@ Task<Failure> Session::run_declare(Portal& portal, const CursorOptions& options,
   }
   if (Failure failure = admit_portal(name)) co_return failure;
   const auto cursor = std::make_shared<Portal>(portal.statement, memory_);
-  cursor->cursor = options;
+  cursor->cursor = Cursor{options, transaction_.next_serial(), call.settings->style().extra_float_digits < 1};
   cursor->values = std::move(portal.values);
   cursor->value_formats = std::move(portal.value_formats);
   if (Failure failure = co_await start(*cursor, call)) co_return failure;
@@ -77,29 +85,48 @@ Task<Failure> Session::run_fetch(Portal& portal, size_t max_rows, bool with_fiel
   const bool moves = command.kind == Command::Kind::kMove;
   std::shared_ptr<Portal> cursor;
   if (Failure failure = find_cursor(command.name, cursor)) co_return failure;
-  if (!cursor->cursor) co_return diagnostic(sqlstate::kNotSupported, "{} needs a cursor from DECLARE", command.tag);
-  if (with_fields && cursor->cursor->is_binary) portal.result_formats = {1};
+  if (!cursor->cursor)
+    co_return diagnostic(sqlstate::kNotSupported, "{} needs a cursor from DECLARE", command.tag);
+  if (with_fields && cursor->cursor->options.is_binary) portal.result_formats = {1};
   if (Failure failure = portal.accept_fields(cursor->fields)) co_return failure;
-  if (with_fields && !moves) pgwire::write_row_description(stream_.out(), *portal.fields, portal.result_formats);
+  if (with_fields && !moves)
+    pgwire::write_row_description(stream_.out(), *portal.fields, portal.result_formats);
+  const RowWriter discard = [](std::string_view) { return Failure(); };
   RowWriter write;
   if (moves) {
-    write = [](std::string_view) { return Failure(); };
+    write = discard;
   } else if (std::ranges::count(portal.result_formats, 1) > 0) {
+    if (cursor->cursor->rounds_floats)
+      co_return diagnostic(sqlstate::kNotSupported,
+                           "a binary FETCH needs a cursor that was declared with extra_float_digits above 0");
     write = [&](std::string_view row) {
-      return write_in_formats(stream_.out(), row, *portal.fields, portal.result_formats, call.settings->style());
+      return write_in_formats(stream_.out(), row, *portal.fields, portal.result_formats,
+                              call.settings->style());
     };
   }
-  const size_t left = command.count - portal.fetched;
+  Cursor& state = *cursor->cursor;
+  const bool resumes = std::exchange(portal.started, true);
+  if (resumes && portal.fetch_serial != 0 && portal.fetch_serial != state.reserved_for)
+    co_return diagnostic(sqlstate::kWrongState,
+                         "another FETCH has moved the cursor past the rest of this one");
+  const size_t left = !resumes ? command.count : portal.fetch_serial != 0 ? state.reserved_rows : 0;
   const size_t wanted = max_rows == 0 || moves ? left : std::min(left, max_rows);
+  size_t skipped = 0;
   size_t sent = 0;
-  Failure failure = co_await pass_rows(*cursor, wanted, write, call, sent);
+  Failure failure;
+  if (!resumes) failure = co_await pass_rows(*cursor, state.reserved_rows, discard, call, skipped);
+  if (!failure) failure = co_await pass_rows(*cursor, wanted, write, call, sent);
   if (!failure) failure = co_await suspend(*cursor, call);
   if (failure) {
     cursor->fail(failure);
     co_return failure;
   }
-  portal.fetched += sent;
-  if (sent == wanted && wanted < left) {
+  const bool is_suspended = sent == wanted && wanted < left;
+  if (left > 0) {
+    state.reserved_rows = is_suspended ? left - sent : 0;
+    state.reserved_for = portal.fetch_serial = is_suspended ? transaction_.next_serial() : 0;
+  }
+  if (is_suspended) {
     pgwire::write_signal(stream_.out(), pgwire::Signal::kPortalSuspended);
   } else {
     pgwire::write_command_complete(stream_.out(), fmt::format("{} {}", command.tag, sent));
@@ -111,8 +138,8 @@ Task<Failure> Session::run_fetch(Portal& portal, size_t max_rows, bool with_fiel
 void Session::close_portals(bool commits) {
   std::erase_if(portals_, [commits](const auto& entry) {
     Portal& portal = *entry.second;
-    if (commits && portal.cursor && portal.cursor->with_hold) portal.is_held = true;
-    return !portal.is_held;
+    if (commits && portal.cursor && portal.cursor->options.with_hold) portal.cursor->is_held = true;
+    return !portal.cursor || !portal.cursor->is_held;
   });
 }
 

@@ -144,7 +144,8 @@ Failure normalize_date_style(const SettingRule& rule, std::string_view current, 
 Failure normalize_isolation(const SettingRule& rule, std::string& value) {
   const std::string level = to_lower(value);
   if (level == "serializable")
-    return diagnostic(sqlstate::kNotSupported, "isolation level SERIALIZABLE is not supported; use REPEATABLE READ");
+    return diagnostic(sqlstate::kNotSupported,
+                      "isolation level SERIALIZABLE is not supported; use REPEATABLE READ");
   if (level != "read committed" && level != "read uncommitted" && level != "repeatable read")
     return invalid_setting(rule, value, "read committed, read uncommitted, repeatable read");
   value = level == "repeatable read" ? level : rule.value;

@@ -6,6 +6,17 @@
 
 namespace strom::pg {
 
+namespace {
+
+// A session is charged for the size of a buffer, which one large row must not leave much smaller than its
+// room.
+void release_spare_room(std::string& buffer) {
+  constexpr size_t kSpareBytes = size_t{256} << 10;
+  if (buffer.capacity() > (2 * buffer.size()) + kSpareBytes) buffer.shrink_to_fit();
+}
+
+}  // namespace
+
 void Statement::infer_types(const std::vector<pgwire::Oid>& inferred) {
   for (size_t i = 0; i < types.size(); ++i) {
     if (!pgwire::is_untyped(types[i])) continue;
@@ -22,6 +33,7 @@ size_t RowQueue::move_to(std::string& out, size_t out_bytes, size_t max_rows) {
   out += rows.substr(0, moved);
   begin_ += moved;
   if (begin_ >= size()) bytes_.erase(0, std::exchange(begin_, 0));
+  release_spare_room(bytes_);
   return count;
 }
 
@@ -55,6 +67,7 @@ Failure Portal::accept_fields(SharedFields found) {
 }
 
 Failure Portal::update_charge() {
+  release_spare_room(partial_message);
   size_t bytes = sizeof(Portal) + rows.size() + partial_message.size() + 2 * result_formats.size();
   for (const auto& value : values) bytes += sizeof(value) + (value ? value->size() : 0);
   return charge.resize(bytes);
@@ -67,7 +80,7 @@ void Portal::fail(Failure reason) {
 
 void Portal::finish(Failure reason) {
   query.reset();
-  partial_message.clear();
+  std::string().swap(partial_message);
   complete = true;
   if (reason) failure = std::move(reason);
 }

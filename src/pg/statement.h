@@ -53,6 +53,16 @@ class RowQueue {
   size_t begin_ = 0;
 };
 
+struct Cursor {
+  CursorOptions options;
+  uint64_t serial = 0;         // See Transaction::next_serial().
+  bool rounds_floats = false;  // The text of its floats has too few digits.
+  bool is_held = false;        // It has outlasted a transaction.
+  // These rows belong to a FETCH whose portal is suspended. Any other one skips them.
+  size_t reserved_rows = 0;
+  uint64_t reserved_for = 0;
+};
+
 struct Portal {
   Portal(std::shared_ptr<Statement> of, SessionMemory& memory) : statement(std::move(of)), charge(memory) {}
 
@@ -61,9 +71,8 @@ struct Portal {
   std::vector<int16_t> value_formats;
   std::vector<int16_t> result_formats;
 
-  std::optional<CursorOptions> cursor;  // It is set if DECLARE has made the portal.
-  bool is_held = false;                 // The cursor has outlasted a transaction.
-  size_t fetched = 0;                   // by the portal of a FETCH statement
+  std::optional<Cursor> cursor;  // It is set if DECLARE has made the portal.
+  uint64_t fetch_serial = 0;     // It is set once the portal of a FETCH statement has been suspended.
 
   bool started = false;
   SharedFields fields;  // It is known once the portal has started, if it has a result.
@@ -76,7 +85,7 @@ struct Portal {
   std::string partial_message;
   async::Instant expiry = async::Instant::never();
   bool fetching = false;
-  std::shared_ptr<TransactionReads> reads;  // It is null outside a transaction block.
+  std::shared_ptr<TransactionReads> reads;  // It may be null.
 
   Charge charge;
 

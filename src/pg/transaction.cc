@@ -28,11 +28,13 @@ Failure TransactionReads::merge(pgwire::CutFacts additions) {
 }
 
 void Transaction::begin(int64_t now_ms) {
-  if (!in_block()) reads_ = std::make_shared<TransactionReads>(memory_, now_ms);
+  if (reads_ == nullptr) reads_ = std::make_shared<TransactionReads>(memory_, now_ms);
   status_ = pgwire::TransactionStatus::kOpen;
 }
 
 void Transaction::begin_query(int64_t now_ms) {
+  if (reads_ == nullptr && current_->is_repeatable())
+    reads_ = std::make_shared<TransactionReads>(memory_, now_ms);
   if (reads_ == nullptr || reads_->queries++ > 0 || !current_->is_repeatable()) return;
   reads_->cut.emplace();
   reads_->cut_ms = now_ms;
@@ -48,14 +50,29 @@ Failure Transaction::change(SharedSettings& settings, std::string_view name,
 
 Failure Transaction::set(std::string_view name, const std::optional<std::string>& value, bool local) {
   const bool has_local_changes = current_ != lasting_;
+  const std::string level = isolation();
   if (Failure failure = change(current_, name, value)) return failure;
   const bool sets_level = equal_ignoring_case(name, "transaction_isolation");
-  if (sets_level && reads_ != nullptr && reads_->queries > 0 && current_->is_repeatable() != reads_->cut.has_value())
+  if (sets_level && reads_ != nullptr && reads_->queries > 0 &&
+      current_->is_repeatable() != reads_->cut.has_value())
     return diagnostic(sqlstate::kActiveTransaction, "the isolation level must be set before the first query");
-  if (local || sets_level) return std::nullopt;
-  if (has_local_changes) return change(lasting_, name, value);
-  lasting_ = current_;
-  return std::nullopt;
+  if (sets_level) return std::nullopt;
+  Failure failure;
+  if (!local && has_local_changes) failure = change(lasting_, name, value);
+  if (!local && !has_local_changes) lasting_ = current_;
+  keep_isolation(level);
+  return failure;
+}
+
+void Transaction::reset_all() {
+  const std::string level = isolation();
+  current_ = lasting_ = initial_;
+  keep_isolation(level);
+}
+
+// A new default applies from the next transaction on.
+void Transaction::keep_isolation(const std::string& level) {
+  if (reads_ != nullptr && level != isolation()) (void)change(current_, "transaction_isolation", level);
 }
 
 void Transaction::end(bool commit) {
@@ -75,6 +92,7 @@ Failure Transaction::add_savepoint(const std::string& name) {
   const bool shares_settings = !savepoints_.empty() && savepoints_.front().current == current_;
   Savepoint& savepoint = savepoints_.emplace_front(memory_);
   savepoint.name = name;
+  savepoint.serial = next_serial();
   savepoint.lasting = lasting_;
   savepoint.current = current_;
   Failure failure = savepoint.charge.resize(

@@ -10,7 +10,7 @@
 
 namespace strom::pg {
 
-// What the queries of one transaction block share. Its portals may outlive the block.
+// What the queries of one transaction share. Its portals may outlive the transaction.
 struct TransactionReads {
   TransactionReads(SessionMemory& memory, int64_t now_ms) : began_ms(now_ms), charge(memory) {}
 
@@ -39,10 +39,11 @@ class Transaction {
 
   // Without a value, the setting returns to that of the login. A local change ends with the transaction.
   Failure set(std::string_view name, const std::optional<std::string>& value, bool local);
-  void reset_all() { current_ = lasting_ = initial_; }
+  void reset_all();
+  std::string isolation() const { return current_->is_repeatable() ? "repeatable read" : "read committed"; }
 
   void begin(int64_t now_ms);
-  // It is null outside a block.
+  // It is null outside a block, unless a query has begun under REPEATABLE READ.
   const std::shared_ptr<TransactionReads>& reads() const { return reads_; }
   // Call it before a query runs. The first one fixes the isolation level.
   void begin_query(int64_t now_ms);
@@ -51,6 +52,10 @@ class Transaction {
   // To be called after any error.
   void fail();
 
+  // Returns a number that orders cursors and savepoints by their creation.
+  uint64_t next_serial() { return ++serials_; }
+  // There must be a savepoint. It is that of the newest.
+  uint64_t savepoint_serial() const { return savepoints_.front().serial; }
   Failure add_savepoint(const std::string& name);
   Failure release(std::string_view name);
   Failure roll_back_to(std::string_view name);
@@ -59,12 +64,14 @@ class Transaction {
   struct Savepoint {
     explicit Savepoint(SessionMemory& memory) : charge(memory) {}
     std::string name;
+    uint64_t serial = 0;
     SharedSettings lasting;
     SharedSettings current;
     Charge charge;
   };
 
   Failure change(SharedSettings& settings, std::string_view name, const std::optional<std::string>& value);
+  void keep_isolation(const std::string& level);
   Failure drop_savepoints_after(std::string_view name);
 
   SessionMemory& memory_;
@@ -74,6 +81,7 @@ class Transaction {
   SharedSettings current_;
   pgwire::TransactionStatus status_ = pgwire::TransactionStatus::kIdle;
   std::shared_ptr<TransactionReads> reads_;
+  uint64_t serials_ = 0;
   std::list<Savepoint> savepoints_;  // the newest first
 };
 

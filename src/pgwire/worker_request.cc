@@ -89,7 +89,8 @@ struct RequestReader {
     value = static_cast<int64_t>(high << 32 | number());
   }
   void operator()(CutFacts& facts) {
-    for (uint32_t count = number(); count > 0 && !failed; --count) (*this)(facts[std::string(take(number()))]);
+    for (uint32_t count = number(); count > 0 && !failed; --count)
+      (*this)(facts[std::string(take(number()))]);
   }
   void operator()(std::string& text) { text = take(number()); }
   void operator()(std::pair<std::string, std::string>& pair) {

@@ -19,8 +19,8 @@
 
 namespace strom::pgwire {
 
-// What the statements of a REPEATABLE READ transaction have fixed. Only query::Cut knows the meaning. A worker
-// sends its additions in head frames, before the rows that depend on them.
+// What the statements of a REPEATABLE READ transaction have fixed. Only query::Cut knows the meaning. A
+// worker sends its additions in head frames, before the rows that depend on them.
 using CutFacts = std::map<std::string, int64_t>;
 
 std::string encode_cut_facts(const CutFacts& facts);
@@ -37,7 +37,7 @@ struct WorkerRequest {
   // Every setting as SHOW prints it, for current_setting(). Names may have any case. TimeZone,
   // extra_float_digits and IntervalStyle also apply to values.
   std::vector<std::pair<std::string, std::string>> settings = {};
-  int32_t process_id = 0;  // for pg_backend_pid()
+  int32_t process_id = 0;                                // for pg_backend_pid()
   std::optional<int64_t> transaction_ms = std::nullopt;  // when the transaction block began, for now()
   std::optional<CutFacts> cut = std::nullopt;            // under REPEATABLE READ
   std::optional<int64_t> cut_ms = std::nullopt;          // when an earlier statement began the cut

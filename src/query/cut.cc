@@ -10,6 +10,27 @@ std::string fact_key(Cut::Fact fact, std::string_view subject) {
 
 }  // namespace
 
+Cut::Cut(Facts inherited, std::optional<int64_t> past_ms, int64_t now_ms)
+    : inherited_(std::move(inherited)), is_transaction_(true) {
+  if (past_ms) {
+    past_ms_ = find(Fact::kTime, "").value_or(*past_ms);
+  } else {
+    fix(Fact::kTime, "", now_ms);
+  }
+}
+
+void Cut::forget(const model::TableInfo& table) {
+  STROM_CHECK(!is_transaction_, "a transaction must keep what it has seen of {}", table.path);
+  const std::string name = table.path.to_string();
+  const std::string id = fmt::format("{}", table.table_id);
+  const std::scoped_lock lock(mutex_);
+  std::erase_if(own_, [&](const auto& fact) {
+    const std::string_view key = fact.first;
+    const std::string_view owner = key.substr(0, key.find('/')).substr(1);
+    return owner == name || owner == id;
+  });
+}
+
 int64_t Cut::fix(Fact fact, std::string_view subject, int64_t value) {
   std::string key = fact_key(fact, subject);
   if (const auto found = inherited_.find(key); found != inherited_.end()) return found->second;
@@ -56,8 +77,8 @@ Cut::TableUse& Cut::use_of(const model::TablePath& table) {
 Error Cut::lose(const model::TablePath& table, std::string_view reason) {
   mark_lost();
   return make_error(ErrorCode::kLogOffsetOutOfRange,
-                    "cannot read {0} as it was at the start of the {1}, because {2}; run the {1} again", table,
-                    is_transaction_ ? "transaction" : "statement", reason);
+                    "cannot read {0} as it was at the start of the {1}, because {2}; run the {1} again",
+                    table, is_transaction_ ? "transaction" : "statement", reason);
 }
 
 Status Cut::read_without(const Source& source, const model::TablePath& table, std::string_view reason) {

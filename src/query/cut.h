@@ -15,6 +15,7 @@
 
 #include "columnar/batch.h"
 #include "model/lake_lineage.h"
+#include "model/table_info.h"
 #include "query/source.h"
 
 namespace strom::query {
@@ -22,20 +23,20 @@ namespace strom::query {
 class Cut {
  public:
   enum class Fact : char {
+    kTime = '@',  // when the first statement of a transaction began; it has no subject
     // The subject of these is a table's name.
     kTableId = 't',
     kSchemaId = 's',
     kPartitionCount = 'n',
-    kRemovalTime = 'r',   // of the last erasure in its lake
+    kRemovalTime = 'r',  // of the last erasure in its lake
+    kPurgeTime = 'u',
     kLakeSnapshot = 'l',  // which `$lake` reads
-    // The subject of these is the table's name, a slash and a partition's name.
-    kPartition = 'p',  // It exists.
-    kPartitionId = 'i',
+    kPartitionId = 'p',   // Its subject is the table's name, a slash and the partition's name.
     // The subject of these is a bucket.
     kStart = 'b',
     kEnd = 'e',
-    // It replaces kEnd if a KV store was read later, and its changelog cannot be undone. It is negative if the
-    // offset of that read is unknown.
+    // It replaces kEnd if a KV store was read later, and its changelog cannot be undone. It is negative if
+    // the offset of that read is unknown.
     kStoreEnd = 'w',
   };
   // A transaction keeps these between its statements. Only this class reads the keys.
@@ -47,17 +48,18 @@ class Cut {
     std::mutex listing;  // It is held from listing the buckets until they are fixed, and guards `snapshot`.
     std::optional<std::optional<model::LakeRecord>> snapshot;
     std::atomic<int> scans = 0;
+    std::atomic<bool> reads_changelog = false;
     std::atomic<bool> shares_rows = false;  // The first read of each KV store is kept for the other scans.
     std::atomic<bool> has_warned = false;
-    std::mutex loading;  // It guards the two members below.
+    std::mutex loading;                       // It guards the two members below.
     std::map<model::TableBucket, Rows> rows;  // They are null if they do not fit.
     size_t row_bytes = 0;
   };
 
   Cut() = default;
-  // For a statement of a transaction. With `past_ms`, a bucket's first use takes its offset at that time.
-  Cut(Facts inherited, std::optional<int64_t> past_ms)
-      : inherited_(std::move(inherited)), past_ms_(past_ms), is_transaction_(true) {}
+  // For a statement of a transaction. Unless it is the first, a bucket's first use takes its offset at the
+  // time that the first has fixed, or else at `past_ms`.
+  Cut(Facts inherited, std::optional<int64_t> past_ms, int64_t now_ms);
 
   bool is_transaction() const { return is_transaction_; }
   std::optional<int64_t> past_ms() const { return past_ms_; }
@@ -69,6 +71,8 @@ class Cut {
   bool is_inherited(Fact fact, std::string_view subject) const;
   // Returns the rest of each subject that starts with `prefix`.
   std::vector<std::string> subjects(Fact fact, std::string_view prefix) const;
+  // Lets the only scan of a table start over, while it has returned no row. Not in a transaction.
+  void forget(const model::TableInfo& table);
   // Returns the facts that were fixed since the last call.
   Facts take_additions();
 
@@ -83,7 +87,7 @@ class Cut {
 
  private:
   const Facts inherited_;
-  const std::optional<int64_t> past_ms_;
+  std::optional<int64_t> past_ms_;
   const bool is_transaction_ = false;
   std::atomic<bool> is_lost_ = false;
   mutable std::mutex mutex_;

@@ -36,15 +36,15 @@ struct Rewind {
   // Returns the rows, and an offset that no change in them has reached. Each pass calls it.
   std::function<Result<BucketState>()> open;
   bool is_offset_exact = false;
-  bool is_only_read = false;  // No other scan of the statement reads the bucket.
+  bool is_shared = false;  // All scans of the table's rows get what this read returns.
 
-  Result<BatchStream> run(HashShare share) const {
+  Result<BatchStream> run(HashShare share) {
     const model::TableInfo& table = parts.request().table;
     Cut& cut = *parts.request().cut;
     BucketState state = STROM_TRY(open());
+    if (share.count == 1 && STROM_TRY(is_at_cut(state.offset))) return std::move(state.rows);
     if (state.offset < bucket.end) return cut.lose(table.path, "its log has lost records since");
     const auto versions = std::make_shared<KeyVersions>(bucket_local_key(table), share);
-    if (share.count == 1 && (state.offset == bucket.end || moves_cut(state.offset))) return std::move(state.rows);
     const Result<bool> fits = collect(*versions, state.offset);
     if (fits.code() == ErrorCode::kInvalidTimestamp) {
       STROM_TRY(cut.read_without(parts.source(), table.path, kWithoutBeforeImages));
@@ -67,15 +67,23 @@ struct Rewind {
     });
   }
 
-  // Without before images, the first read of a bucket defines its cut.
-  bool moves_cut(Offset offset) const {
+  // Without before images, the first read of a bucket moves its cut, unless another scan has taken it up.
+  Result<bool> is_at_cut(Offset offset) {
+    const model::TableInfo& table = parts.request().table;
+    if (table.options.changelog_image == model::ChangelogImage::kFull) return offset == bucket.end;
     Cut& cut = *parts.request().cut;
+    Cut::TableUse& use = cut.use_of(table.path);
+    const std::scoped_lock lock(use.listing);
     const std::string id = subject_of(bucket.id);
-    if (parts.request().table.options.changelog_image == model::ChangelogImage::kFull || !is_only_read ||
-        cut.is_inherited(Cut::Fact::kEnd, id) || cut.find(Cut::Fact::kStoreEnd, id))
-      return false;
-    cut.fix(Cut::Fact::kStoreEnd, id, is_offset_exact ? offset.value : -1);
-    return true;
+    if (const std::optional<int64_t> moved = cut.find(Cut::Fact::kStoreEnd, id)) {
+      if (*moved < 0) STROM_TRY(cut.read_without(parts.source(), table.path, kWithoutBeforeImages));
+      bucket.end = *moved < 0 ? offset : Offset(*moved);
+    } else if (offset > bucket.end && (is_shared ? !use.reads_changelog : use.scans == 1) &&
+               !cut.is_inherited(Cut::Fact::kEnd, id)) {
+      cut.fix(Cut::Fact::kStoreEnd, id, is_offset_exact ? offset.value : -1);
+      bucket.end = offset;
+    }
+    return offset == bucket.end;
   }
 
   // Returns false if the before images do not fit in memory.
@@ -97,16 +105,16 @@ struct Rewind {
     std::vector<Part> shares;
     for (size_t i = 0; i < kUndoFanOut; ++i) {
       const HashShare smaller{share.index + (i * share.count), share.count * kUndoFanOut};
-      shares.emplace_back([self = *this, smaller] { return self.run(smaller); });
+      shares.emplace_back([self = *this, smaller] { return Rewind(self).run(smaller); });
     }
     return chain(std::move(shares))();
   }
 };
 
 Result<BatchStream> rewind_state(const ScanParts& parts, const tier::TableReader& reader,
-                                 const SourceBucket& bucket, bool is_only_read) {
+                                 const SourceBucket& bucket, bool is_shared) {
   const auto open = [reader, bucket] { return reader.read_state(bucket); };
-  return Rewind{parts, reader, bucket, open, true, is_only_read}.run({});
+  return Rewind{parts, reader, bucket, open, true, is_shared}.run({});
 }
 
 // Returns null if the table's rows exceed Source::merge_bytes.
@@ -136,12 +144,11 @@ Result<BatchStream> read_state_at_cut(const ScanParts& parts, const SourceBucket
   if (use.shares_rows) {
     if (Cut::Rows rows = STROM_TRY(shared_rows(parts, use, bucket))) return stream_of_rows(std::move(rows));
   }
-  return rewind_state(parts, parts.reader(), bucket, use.scans == 1);
+  return rewind_state(parts, parts.reader(), bucket, false);
 }
 
 Result<BatchStream> rewind_found_rows(const ScanParts& parts, const std::vector<SourceBucket>& buckets,
                                       FoundRows found) {
-  const bool is_only_read = parts.request().cut->use_of(parts.request().table.path).scans == 1;
   // A store has no change past its high watermark, so these ends bound what the lookup has seen.
   const std::map<model::TableBucket, Offset> ends = STROM_TRY(parts.reader().ends(buckets));
   std::vector<Part> all;
@@ -151,7 +158,7 @@ Result<BatchStream> rewind_found_rows(const ScanParts& parts, const std::vector<
     const auto rows = std::make_shared<const std::vector<Batch>>(std::exchange(found[bucket.id], {}));
     const auto open = [rows, end]() -> Result<BucketState> { return BucketState{end, stream_of_rows(rows)}; };
     all.emplace_back(
-        [rewind = Rewind{parts, parts.reader(), bucket, open, false, is_only_read}] { return rewind.run({}); });
+        [rewind = Rewind{parts, parts.reader(), bucket, open}] { return Rewind(rewind).run({}); });
   }
   const auto unchanged = std::make_shared<std::vector<Batch>>();
   for (auto& [bucket, batches] : found) std::ranges::move(batches, std::back_inserter(*unchanged));

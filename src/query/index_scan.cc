@@ -80,9 +80,8 @@ Result<IndexChoice> choose_index(const Source& source, const model::TableInfo& t
 }
 
 Result<IndexPages> read_by_index(const Source& source, const model::TableInfo& table,
-                                            const std::vector<model::Column>& columns,
-                                            const IndexMatch& match,
-                                            const std::vector<tier::SourceBucket>& buckets) {
+                                 const std::vector<model::Column>& columns, const IndexMatch& match,
+                                 const std::vector<tier::SourceBucket>& buckets) {
   std::vector<client::IndexBucket> chosen;
   chosen.reserve(buckets.size());
   for (const tier::SourceBucket& bucket : buckets)
@@ -95,7 +94,8 @@ Result<IndexPages> read_by_index(const Source& source, const model::TableInfo& t
     if (lookup->done()) return std::optional<size_t>();
     std::vector<format::RowValue> rows = STROM_TRY(
         source.ask([&](client::Admin&, async::Deadline until) { return lookuper->next(*lookup, until); }));
-    return std::optional(STROM_TRY(add_found_rows(found, lookuper->columns(), std::move(rows), lookup->origins())));
+    return std::optional(
+        STROM_TRY(add_found_rows(found, lookuper->columns(), std::move(rows), lookup->origins())));
   });
 }
 

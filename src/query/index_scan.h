@@ -38,8 +38,7 @@ using IndexPages = std::function<Result<std::optional<size_t>>(FoundRows&)>;
 
 // The matching rows of the buckets. `source` outlives the result.
 Result<IndexPages> read_by_index(const Source& source, const model::TableInfo& table,
-                                            const std::vector<model::Column>& columns,
-                                            const IndexMatch& match,
-                                            const std::vector<tier::SourceBucket>& buckets);
+                                 const std::vector<model::Column>& columns, const IndexMatch& match,
+                                 const std::vector<tier::SourceBucket>& buckets);
 
 }  // namespace strom::query

@@ -15,12 +15,9 @@ namespace strom::query {
 
 namespace {
 
-async::Task<Result<std::vector<format::RowValue>>> find_rows(client::Connection* connection,
-                                                             const model::TableInfo* table,
-                                                             const std::vector<model::Column>* columns,
-                                                             std::vector<format::RowValue> keys,
-                                                             std::vector<model::TableBucket>* origins,
-                                                             async::Deadline deadline) {
+async::Task<Result<std::vector<format::RowValue>>> find_rows(
+    client::Connection* connection, const model::TableInfo* table, const std::vector<model::Column>* columns,
+    std::vector<format::RowValue> keys, std::vector<model::TableBucket>* origins, async::Deadline deadline) {
   client::LookupOptions options;
   for (const model::Column& column : *columns) options.columns.push_back(column.name);
   auto lookuper =
@@ -66,8 +63,8 @@ Result<size_t> add_found_rows(FoundRows& found, const std::vector<model::Column>
 }
 
 Result<FoundRows> look_up(const Source& source, const model::TableInfo& table,
-                                const std::vector<model::Column>& columns,
-                                const std::vector<format::RowValue>& keys) {
+                          const std::vector<model::Column>& columns,
+                          const std::vector<format::RowValue>& keys) {
   std::vector<model::TableBucket> origins;
   std::vector<format::RowValue> rows = STROM_TRY(source.ask([&](client::Admin&, async::Deadline until) {
     return find_rows(&source.connection, &table, &columns, keys, &origins, until);

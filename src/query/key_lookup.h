@@ -23,7 +23,7 @@ Result<size_t> add_found_rows(FoundRows& found, const std::vector<model::Column>
 // The rows with these keys. Clients choose the bucket and do not all hash alike, so every bucket is asked: a
 // lookup finds the same rows as a scan.
 Result<FoundRows> look_up(const Source& source, const model::TableInfo& table,
-                                const std::vector<model::Column>& columns,
-                                const std::vector<format::RowValue>& keys);
+                          const std::vector<model::Column>& columns,
+                          const std::vector<format::RowValue>& keys);
 
 }  // namespace strom::query

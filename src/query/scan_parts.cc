@@ -111,7 +111,8 @@ Result<Batch> filter_lake_rows(const Batch& batch, const LakeRowFilter& filter, 
     if (!filter.buckets.empty() && !filter.buckets.contains(bucket)) continue;
     if (timestamps != nullptr && timestamps[row] < *filter.first_timestamp) continue;
     const auto end = filter.end_offset_by_bucket.find(bucket);
-    if (offsets != nullptr && end != filter.end_offset_by_bucket.end() && offsets[row] >= end->second) continue;
+    if (offsets != nullptr && end != filter.end_offset_by_bucket.end() && offsets[row] >= end->second)
+      continue;
     const auto own = filter.first_offset_by_bucket.find(bucket);
     const int64_t first =
         own != filter.first_offset_by_bucket.end() ? own->second : filter.first_offset.value_or(0);
@@ -306,8 +307,8 @@ Part ScanParts::lookup(std::vector<format::RowValue> keys, std::vector<tier::Sou
   };
 }
 
-// Each page has another offset, so the changes can be undone only after the last one. If the rows do not fit in
-// memory, the buckets are scanned.
+// Each page has another offset, so the changes can be undone only after the last one. If the rows do not fit
+// in memory, the buckets are scanned.
 Part ScanParts::index_lookup(const IndexMatch& match, const std::vector<tier::SourceBucket>& buckets) const {
   return [this, match, buckets]() -> Result<BatchStream> {
     const IndexPages next = STROM_TRY(read_by_index(source_, request_.table, read_, match, buckets));

@@ -164,7 +164,8 @@ class Planner {
     std::vector<SourceBucket> buckets;
     for (auto& [name, partition] : partitions_) {
       partition.looked_up = !partition.buckets.empty() && partition.splits.empty();
-      if (partition.looked_up) buckets.insert(buckets.end(), partition.buckets.begin(), partition.buckets.end());
+      if (partition.looked_up)
+        buckets.insert(buckets.end(), partition.buckets.begin(), partition.buckets.end());
     }
     const auto encoder = client::TableKeys::whole(table_);
     const size_t left = std::erase_if(keys, [&](const format::RowValue& key) {

@@ -23,8 +23,9 @@ bool wants_listed_partition(const ScanParts& parts, const Selection& selection, 
 }
 
 bool has_bucket(const TableListing& listing, const std::function<bool(const SourceBucket&)>& is_it) {
-  return std::ranges::any_of(listing.partitions,
-                             [&](const auto& entry) { return std::ranges::any_of(entry.second.buckets, is_it); });
+  return std::ranges::any_of(listing.partitions, [&](const auto& entry) {
+    return std::ranges::any_of(entry.second.buckets, is_it);
+  });
 }
 
 // Fixes the facts that a listing shows, and makes its buckets end at the cut.
@@ -39,10 +40,10 @@ class CutFixer {
         listing_(listing) {}
 
   Status run() {
-    STROM_TRY(check_removal());
+    STROM_TRY(check_erasures());
     if (table_.is_partitioned()) STROM_TRY(fix_partitions());
     for (auto& [name, partition] : listing_.partitions) {
-      const bool is_new = table_.is_partitioned() && !cut_.find(Fact::kPartition, subject(name));
+      const bool is_new = table_.is_partitioned() && !cut_.find(Fact::kPartitionId, subject(name));
       for (SourceBucket& bucket : partition.buckets) {
         if (is_new) {
           bucket.end = Offset(0);
@@ -57,30 +58,38 @@ class CutFixer {
  private:
   std::string subject(std::string_view partition) const { return fmt::format("{}/{}", name_, partition); }
 
-  // ANS-4: the changelog must not bring erased rows back.
-  Status check_removal() {
+  bool is_after_cut(Fact fact, int64_t time, int64_t scale = 1) {
+    const std::optional<int64_t> past_ms = cut_.past_ms();
+    return time > cut_.fix(fact, name_, past_ms ? std::min(time, ((*past_ms + 1) * scale) - 1) : time);
+  }
+
+  // ANS-4: the changelog must not bring erased rows back. A removal has its time before it takes effect.
+  Status check_erasures() {
+    if (is_after_cut(Fact::kPurgeTime, table_.purged.value))
+      return cut_.lose(table_.path, "rows were purged since");
     if (!listing_.snapshot) return {};
     const auto& removal = listing_.snapshot->node.removal;
-    const int64_t time_ms = removal ? removal->time.value : -1;
-    const int64_t known_ms = std::min(time_ms, cut_.past_ms().value_or(INT64_MAX));
-    if (time_ms <= cut_.fix(Fact::kRemovalTime, name_, known_ms)) return {};
+    const int64_t step = removal ? (2 * removal->time.value) + (removal->is_registered ? 1 : 0) : -1;
+    if (!is_after_cut(Fact::kRemovalTime, step, 2)) return {};
     return cut_.lose(table_.path, "rows were deleted from its lake since");
   }
 
   Status fix_partitions() {
+    tier::PartitionIds wanted;
+    for (const auto& [name, partition] : listing_.partitions)
+      wanted[name] = partition.id.value_or(model::PartitionId(-1));
     if (!cut_.find(Fact::kPartitionCount, name_)) {
-      cut_.fix(Fact::kPartitionCount, name_,
-               std::ssize(listing_.partitions) + std::ssize(listing_.other_partitions));
-      for (const auto& [name, partition] : listing_.partitions) cut_.fix(Fact::kPartition, subject(name), 1);
-      for (const std::string& name : listing_.other_partitions) cut_.fix(Fact::kPartition, subject(name), 1);
+      cut_.fix(Fact::kPartitionCount, name_, std::ssize(wanted) + std::ssize(listing_.other_partitions));
+      for (const tier::PartitionIds* all : {&wanted, &listing_.other_partitions}) {
+        for (const auto& [name, id] : *all) cut_.fix(Fact::kPartitionId, subject(name), id.value);
+      }
+      return {};
     }
-    for (const std::string& name : cut_.subjects(Fact::kPartition, subject(""))) {
+    for (const std::string& name : cut_.subjects(Fact::kPartitionId, subject(""))) {
       if (listing_.other_partitions.contains(name) || !wants_listed_partition(parts_, selection_, name))
         continue;
-      const auto found = listing_.partitions.find(name);
-      const int64_t id =
-          found != listing_.partitions.end() ? found->second.id.value_or(model::PartitionId(-1)).value : -1;
-      if (id < 0 || cut_.fix(Fact::kPartitionId, subject(name), id) != id)
+      const auto found = wanted.find(name);
+      if (found == wanted.end() || cut_.find(Fact::kPartitionId, subject(name)) != found->second.value)
         return cut_.lose(table_.path, fmt::format("partition {} was dropped since", name));
     }
     return {};
@@ -122,7 +131,8 @@ class CutFixer {
 
 }  // namespace
 
-std::optional<Offset> tiered_end(const std::optional<model::LakeRecord>& snapshot, const SourceBucket& bucket) {
+std::optional<Offset> tiered_end(const std::optional<model::LakeRecord>& snapshot,
+                                 const SourceBucket& bucket) {
   if (!snapshot) return std::nullopt;
   const auto found = snapshot->offsets.find(bucket.id);
   return found != snapshot->offsets.end() ? std::optional(found->second) : std::nullopt;
@@ -131,12 +141,13 @@ std::optional<Offset> tiered_end(const std::optional<model::LakeRecord>& snapsho
 Result<TableListing> list_buckets(const ScanParts& parts, Selection& selection) {
   TableListing listing;
   const auto wants_partition = [&](const std::string& name) {
-    const bool is_wanted = wants_listed_partition(parts, selection, name);
-    if (!is_wanted) listing.other_partitions.insert(name);
-    return is_wanted;
+    return wants_listed_partition(parts, selection, name);
   };
-  const auto wants_bucket = [&](int32_t bucket, int32_t count) { return selection.wants_bucket(bucket, count); };
-  for (SourceBucket& bucket : STROM_TRY(parts.reader().buckets(wants_partition, wants_bucket))) {
+  const auto wants_bucket = [&](int32_t bucket, int32_t count) {
+    return selection.wants_bucket(bucket, count);
+  };
+  for (SourceBucket& bucket :
+       STROM_TRY(parts.reader().buckets(wants_partition, wants_bucket, &listing.other_partitions))) {
     TableListing::Partition& partition = listing.partitions[bucket.partition.value_or("")];
     partition.bucket_count = bucket.bucket_count;
     partition.id = bucket.id.partition;
@@ -161,6 +172,7 @@ Result<TableListing> list_table(const ScanParts& parts, Selection& selection) {
     return bucket.start > tiered_end(*use.snapshot, bucket).value_or(Offset(0));
   };
   const bool reads_lake = !request.table.has_primary_key() || !request.changelog;
+  if (!reads_lake) use.reads_changelog = true;
   if (reads_lake && (!use.snapshot || has_bucket(listing, has_gap))) {
     use.snapshot = STROM_TRY(usable_snapshot(parts));
     const auto is_short = [&](const SourceBucket& bucket) {

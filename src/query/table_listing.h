@@ -4,7 +4,6 @@
 
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -22,7 +21,7 @@ struct TableListing {
   };
 
   std::map<std::string, Partition> partitions;  // the wanted ones, by name; "" for an unpartitioned table
-  std::set<std::string> other_partitions;
+  tier::PartitionIds other_partitions;
   std::optional<model::LakeRecord> snapshot;
 };
 

@@ -67,6 +67,7 @@ Status UnionScan::plan() {
       Cut::TableUse& use = request.cut->use_of(request.table.path);
       const std::scoped_lock lock(use.listing);
       use.snapshot.reset();
+      if (use.scans == 1 && !request.cut->is_transaction()) request.cut->forget(request.table);
     }
     auto planned = reads_history(request) ? plan_history(*parts_) : plan_scan(*parts_);
     const bool raced = planned.code() == ErrorCode::kLakeSnapshotNotExist ||
@@ -121,7 +122,9 @@ Status UnionScan::recover(const Error& error) {
       (replaced || outrun || error.code == ErrorCode::kPartitionNotExists)) {
     return plan();
   }
-  const bool has_changed = replaced || error.code == ErrorCode::kLogOffsetOutOfRange ||
+  const bool may_have_expired = replaced && plan_->snapshot && error.code != ErrorCode::kAuthorization &&
+                                error.code != ErrorCode::kRequestTimeOut;
+  const bool has_changed = may_have_expired || error.code == ErrorCode::kLogOffsetOutOfRange ||
                            error.code == ErrorCode::kPartitionNotExists ||
                            error.code == ErrorCode::kInvalidColumnProjection;
   if (has_changed && parts_->request().cut != nullptr) parts_->request().cut->mark_lost();

@@ -4,9 +4,9 @@
 
 #include <arrow/type.h>
 
+#include "sql/corrections/json_on_bytes.h"
 #include "sql/duckdb_catalog.h"
 #include "sql/duckdb_query.h"
-#include "sql/corrections/json_on_bytes.h"
 #include "sql/pg_catalog/pg_catalog.h"
 #include "sql/postgres/register_host.h"
 #include "sql/spill_directory.h"

@@ -5,9 +5,11 @@
 
 #include <arrow/array.h>
 #include <arrow/record_batch.h>
+#include <arrow/scalar.h>
 
 #include "query/cut_reads.h"
 #include "sql/query_errors.h"
+#include "sql/rewrite/token_reader.h"
 
 namespace strom::sql {
 
@@ -71,6 +73,27 @@ bool is_top_n(const SqlTokens& tokens) {
     return std::ranges::count(tokens, word, &SqlToken::word) > 0;
   };
   return has("ORDER") && has("LIMIT") && !has("GROUP") && !has("DISTINCT") && !has("JOIN") && !has("OVER");
+}
+
+// Whether the statement seems to use a common table expression twice. DuckDB binds it once, but may scan it
+// for each use.
+bool repeats_common_table(const SqlTokens& tokens) {
+  const TokenReader in(tokens);
+  for (size_t i = 1; i < tokens.size() && in.balanced(); ++i) {
+    const size_t after = in.word(i + 1) == "(" ? in.after(i + 1) : i + 1;
+    if (in.is(i - 1, {"WITH", "RECURSIVE", ","}) && in.word(after) == "AS" &&
+        in.is(after + 1, {"(", "NOT", "MATERIALIZED"}) &&
+        std::ranges::count(tokens, tokens[i].word, &SqlToken::word) > 2)
+      return true;
+  }
+  return false;
+}
+
+bool may_be_interval(const arrow::Array& parameter) {
+  if (arrow::is_interval(parameter.type_id()) || parameter.type_id() == arrow::Type::DURATION) return true;
+  if (!arrow::is_string(parameter.type_id()) || parameter.length() == 0) return false;
+  const std::string text = parameter.GetScalar(0).ValueOr(arrow::MakeNullScalar(arrow::utf8()))->ToString();
+  return is_interval_text(text);
 }
 
 // Whether a failed run may leave effects that no transaction undoes. EXPLAIN ANALYZE runs any statement.
@@ -139,11 +162,10 @@ Result<bool> QueryRunner::learn_filters(const DuckdbStatement& statement) {
   return reusable;
 }
 
-// DuckDB may scan a common table expression once for each use.
 Status QueryRunner::share_repeated_rows(const SqlTokens& tokens) {
-  const bool has_with = std::ranges::count(tokens, "WITH", &SqlToken::word) > 0;
+  const bool repeats = repeats_common_table(tokens);
   for (const auto& [path, mentions] : access_.mentions) {
-    if (mentions < 2 && !has_with) continue;
+    if (mentions < 2 && !repeats) continue;
     const std::optional<model::TableInfo> table = STROM_TRY(catalog_.find(path));
     catalog_.cut()->use_of(path).shares_rows = table && query::should_share_rows(catalog_.source(), *table);
   }
@@ -211,10 +233,8 @@ Result<SqlResult> QueryRunner::run(const std::string& text, const SqlTokens& wri
   }
   access_.only_counted = counted_name(tokens);
   access_.intervals = count_intervals(text);
-  for (int i = 0; parameters != nullptr && i < parameters->num_columns(); ++i)
-{
-    const arrow::Type::type type = parameters->column(i)->type_id();
-    access_.intervals += arrow::is_interval(type) || type == arrow::Type::DURATION ? 1 : 0;
+  for (int i = 0; parameters != nullptr && i < parameters->num_columns(); ++i) {
+    access_.intervals += may_be_interval(*parameters->column(i)) ? 1 : 0;
   }
   for (const auto& query : quoted_queries) access_.intervals += count_intervals(query.first);
   access_.written = {&written};

@@ -45,7 +45,8 @@ void on_scalar_types(duckdb_v2_function_bind_info_handle info,
   const auto& function = state_of<ScalarFunction>(STROM_DUCKDB(function_bind_get_user_data), info);
   auto type = STROM_DUCKDB_OWNER(logical_type);
   Status status = STROM_DUCKDB_CALL(function_bind_get_arg_type, info, idx_t{0}, type.out());
-  if (status.ok()) status = STROM_DUCKDB_CALL(scalar_function_resolve_types_set_return_type, result, type.get());
+  if (status.ok())
+    status = STROM_DUCKDB_CALL(scalar_function_resolve_types_set_return_type, result, type.get());
   fail_scalar(status, function, error);
 }
 

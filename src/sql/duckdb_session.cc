@@ -20,9 +20,10 @@ std::vector<std::string> assignments_of(const DuckdbSettings& settings) {
     return all;
   }
   // The sandbox check refuses SET, so only set_time_zone() and ExpressionMerging use the exceptions.
-  all.insert(all.end(), {"autoload_known_extensions = false", "allow_persistent_secrets = false",
-                         "temp_directory = ''", "GLOBAL TimeZone = 'UTC'", "allowed_configs = ['TimeZone', 'disabled_optimizers']",
-                         "enable_external_access = false", "lock_configuration = true"});
+  all.insert(all.end(),
+             {"autoload_known_extensions = false", "allow_persistent_secrets = false", "temp_directory = ''",
+              "GLOBAL TimeZone = 'UTC'", "allowed_configs = ['TimeZone', 'disabled_optimizers']",
+              "enable_external_access = false", "lock_configuration = true"});
   return all;
 }
 

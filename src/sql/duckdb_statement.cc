@@ -130,20 +130,23 @@ Result<std::vector<std::string>> column_strings(SqlResult result, int column) {
 }
 
 // The types of a query that depend on its parameter values are known only to a DESCRIBE with those values.
-Result<std::vector<std::string>> described_types(DuckdbSession& session, const DuckdbStatement& query,
-                                                 const std::vector<duckdb_v2_str>& names,
-                                                 const std::vector<duckdb_v2_value_handle>& values) {
+// Its first column has the names, and its second the types.
+Result<std::vector<std::string>> described(DuckdbSession& session, const DuckdbStatement& query,
+                                           const std::vector<duckdb_v2_str>& names,
+                                           const std::vector<duckdb_v2_value_handle>& values, int column) {
   duckdb_v2_str text{};
   STROM_TRY(STROM_DUCKDB_CALL(sql_statement_get_text, query.get(), &text));
   const DuckdbStatement describe = STROM_TRY(session.parse(fmt::format("DESCRIBE {}", view_of(text))));
   ArrowResult running = STROM_TRY(start_statement(session.connection(), describe, names, values));
-  return column_strings(STROM_TRY(first_rows(std::move(running))), 1);
+  return column_strings(STROM_TRY(first_rows(std::move(running))), column);
 }
 
 // Returns a statement of the same rows that checks their values, unless none is needed or possible. The types
 // of PIVOT are known only when it runs.
 Result<std::optional<DuckdbStatement>> checked_query(DuckdbSession& session, const DuckdbStatement& statement,
-                                                     const std::vector<std::string>& types) {
+                                                     const std::vector<std::string>& types,
+                                                     const std::vector<duckdb_v2_str>& names,
+                                                     const std::vector<duckdb_v2_value_handle>& values) {
   const DUCKDB_V2_STATEMENT_TYPE type = STROM_TRY(DuckdbSession::type_of(statement));
   if (type != DUCKDB_V2_STATEMENT_TYPE_MULTI && std::ranges::none_of(types, needs_value_check))
     return std::optional<DuckdbStatement>();
@@ -151,6 +154,10 @@ Result<std::optional<DuckdbStatement>> checked_query(DuckdbSession& session, con
   STROM_TRY(STROM_DUCKDB_CALL(sql_statement_get_text, statement.get(), &text));
   std::vector<BoundColumn> columns;
   if (type == DUCKDB_V2_STATEMENT_TYPE_SELECT) columns = STROM_TRY(session.columns(statement));
+  if (type == DUCKDB_V2_STATEMENT_TYPE_SELECT && columns.empty()) {
+    for (std::string& name : STROM_TRY(described(session, statement, names, values, 0)))
+      columns.push_back({std::move(name), types.at(columns.size())});
+  }
   Result<DuckdbStatement> checked = session.parse(with_value_checks(view_of(text), columns));
   return checked.ok() ? std::optional(*std::move(checked)) : std::nullopt;
 }
@@ -238,13 +245,14 @@ Result<SqlResult> DuckdbSession::run(const DuckdbStatement& statement, std::vect
     for (const size_t column : columns) handles.push_back(values[column].get());
     if (types.empty() && STROM_TRY(type_of(statement)) == DUCKDB_V2_STATEMENT_TYPE_SELECT) {
       // The query itself reports any error.
-      if (auto described = described_types(*this, statement, names, handles); described.ok())
-        types = *std::move(described);
+      if (auto found = described(*this, statement, names, handles, 1); found.ok()) types = *std::move(found);
     }
   }
-  const std::optional<DuckdbStatement> checked = STROM_TRY(checked_query(*this, statement, types));
+  const std::optional<DuckdbStatement> checked =
+      STROM_TRY(checked_query(*this, statement, types, names, handles));
   for (const std::string& name : types) STROM_TRY(require_exportable(name, checked.has_value()));
-  ArrowResult running = STROM_TRY(start_statement(connection(), checked ? *checked : statement, names, handles));
+  ArrowResult running =
+      STROM_TRY(start_statement(connection(), checked ? *checked : statement, names, handles));
   SqlResult result = STROM_TRY(first_rows(std::move(running)));
   if (types.size() != static_cast<size_t>(result.schema->num_fields())) {
     types.clear();

@@ -37,7 +37,8 @@ Status replace_by_query(duckdb_v2_replacement_scan_info_handle info, const std::
   return STROM_DUCKDB_CALL(replacement_scan_set_subquery, info, &text);
 }
 
-Status replace_view(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_context_handle context, const SqlName& name, TableAccess& access) {
+Status replace_view(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_context_handle context,
+                    const SqlName& name, TableAccess& access) {
   SqlCatalog& catalog = access.catalog;
   const std::optional<model::NamedView> view = STROM_TRY(catalog.view(name));
   if (!view) return {};

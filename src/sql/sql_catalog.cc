@@ -63,6 +63,8 @@ Status SqlCatalog::fix_table(TableInfo& table) {
   const std::string name = table.path.to_string();
   if (cut_->fix(Fact::kTableId, name, table.table_id.value) != table.table_id.value)
     return cut_->lose(table.path, "it was dropped since");
+  if (table.created.value > cut_->past_ms().value_or(INT64_MAX))
+    return cut_->lose(table.path, "it was created since");
   const model::SchemaId id(static_cast<int32_t>(cut_->fix(Fact::kSchemaId, name, table.schema_id.value)));
   if (id == table.schema_id) return {};
   model::Schema first = STROM_TRY(source_.ask(&Admin::schema, table.path, std::optional(id))).schema;

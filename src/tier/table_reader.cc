@@ -117,8 +117,9 @@ TableReader::TableReader(client::Connection& connection, model::TableInfo table,
       schema_(columnar::change_schema(columns_)),
       patience_(timeout ? std::min<async::Duration>(*timeout, kPatience) : kPatience) {}
 
-Result<std::vector<SourceBucket>> TableReader::buckets(
-    const std::function<bool(const std::string&)>& wanted, const client::BucketFilter& asked) const {
+Result<std::vector<SourceBucket>> TableReader::buckets(const std::function<bool(const std::string&)>& wanted,
+                                                       const client::BucketFilter& asked,
+                                                       PartitionIds* others) const {
   std::vector<SourceBucket> all;
   if (!table_.is_partitioned()) {
     STROM_TRY(add_buckets(connection_, table_.table_id, {{{table_.path, std::nullopt}, std::nullopt}},
@@ -131,7 +132,11 @@ Result<std::vector<SourceBucket>> TableReader::buckets(
     std::vector<client::ListedPartition> selected;
     for (const client::PartitionInfo& info : infos) {
       std::string name = info.partition.name();
-      if (!wanted || wanted(name)) selected.push_back({{table_.path, std::move(name)}, info.id});
+      if (!wanted || wanted(name)) {
+        selected.push_back({{table_.path, std::move(name)}, info.id});
+      } else if (others != nullptr) {
+        (*others)[name] = info.id;
+      }
     }
     return selected;
   };
@@ -167,8 +172,8 @@ Result<std::map<model::TableBucket, model::Offset>> TableReader::ends(
   for (const SourceBucket& bucket : listed) found[bucket.id] = bucket.end;
   for (const SourceBucket& bucket : buckets) {
     if (found.contains(bucket.id)) continue;
-    return make_error(ErrorCode::kPartitionNotExists, "bucket {} of {} was dropped during the scan", bucket.id,
-                      table_.path);
+    return make_error(ErrorCode::kPartitionNotExists, "bucket {} of {} was dropped during the scan",
+                      bucket.id, table_.path);
   }
   return found;
 }

@@ -3,8 +3,8 @@
 #pragma once
 
 #include <functional>
-#include <memory>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -37,6 +37,8 @@ struct BucketState {
   columnar::BatchStream rows;
 };
 
+using PartitionIds = std::map<std::string, model::PartitionId>;
+
 class TableReader {
  public:
   // `columns` are columns of `table`, at least one, in the order of the batches; a column that older records
@@ -49,9 +51,10 @@ class TableReader {
 
   // All buckets of the partitions that exist, the historical one included, and that `wanted`, if set, accepts
   // by name. `asked`, if set, gets a bucket and its partition's bucket count; the offsets of a bucket that it
-  // refuses have no meaning.
+  // refuses have no meaning. `others`, if given, receives the partitions that are not wanted.
   Result<std::vector<SourceBucket>> buckets(const std::function<bool(const std::string&)>& wanted = {},
-                                            const std::function<bool(int32_t, int32_t)>& asked = {}) const;
+                                            const std::function<bool(int32_t, int32_t)>& asked = {},
+                                            PartitionIds* others = nullptr) const;
   // The present end of each of these buckets. kPartitionNotExists if one was dropped.
   Result<std::map<model::TableBucket, model::Offset>> ends(const std::vector<SourceBucket>& buckets) const;
   // The records in [from, to); with `to` nullopt, the stream follows the log and yields an empty batch while

@@ -46,7 +46,8 @@ void check_spelling(std::string_view text, const sql::SqlTokens& tokens) {
   const auto others = [](const sql::SqlName& name) {
     return std::vector<std::string>(name.back() == "t2" ? 1 : 0, "N");
   };
-  const Status checked = sql::check_column_spelling(tokens, {"d.t", columns, others, {"m"}, [](const std::string&) {}});
+  const Status checked =
+      sql::check_column_spelling(tokens, {"d.t", columns, others, {"m"}, [](const std::string&) {}});
   STROM_CHECK(checked.ok() || text.contains('n'),
               "a statement was refused for a column that it does not name");
 }

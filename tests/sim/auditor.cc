@@ -23,16 +23,16 @@ constexpr size_t kReplicas = 3;  // of each bucket
 Auditor::Reports Auditor::reports_of(TabletShard& shard) {
   Reports reports;
   for (const auto& [bucket, replica] : shard.replicas.replicas()) {
-    Report report{.bucket = bucket,
-                  .leads = replica->is_leader(),
-                  .epoch = replica->leader_epoch(),
-                  .watermark = replica->high_watermark(),
-                  .confirmed_loss =
-                      replica->trusts_watermark() ? replica->state().loss_epoch : model::LeaderEpoch(-1),
-                  .end = replica->log().end_offset(),
-                  .start = replica->log().start_offset(),
-                  .segments = replica->log().segments().size(),
-                  .keyed = replica->table().has_primary_key()};
+    Report report{
+        .bucket = bucket,
+        .leads = replica->is_leader(),
+        .epoch = replica->leader_epoch(),
+        .watermark = replica->high_watermark(),
+        .confirmed_loss = replica->trusts_watermark() ? replica->state().loss_epoch : model::LeaderEpoch(-1),
+        .end = replica->log().end_offset(),
+        .start = replica->log().start_offset(),
+        .segments = replica->log().segments().size(),
+        .keyed = replica->table().has_primary_key()};
     if (const kv::KvTablet* state = replica->state_if_open()) report.applied = state->mark().applied;
     report.standby = replica->standby_offset();
     reports[bucket] = report;

@@ -103,7 +103,8 @@ Result<std::shared_ptr<ScanPlan>> plan_lake_alone(const ScanParts& parts) {
     plan->snapshot = registered->id;
   }
   const int64_t read = plan->snapshot.value_or(-1);
-  if (request.cut != nullptr && request.cut->fix(Cut::Fact::kLakeSnapshot, table.path.to_string(), read) != read)
+  if (request.cut != nullptr &&
+      request.cut->fix(Cut::Fact::kLakeSnapshot, table.path.to_string(), read) != read)
     return request.cut->lose(table.path, "its lake has a newer snapshot");
   PlanStep all;
   for (auto& [name, buckets] : STROM_TRY(Selection(request).group(std::move(splits)))) {

@@ -78,7 +78,9 @@ class LogRangePlanner {
     STROM_TRY(timeline_.load({before_ms_, times_.last_ms}));
     // Only the other planner filters a lake that is past the cut. The range merely prunes.
     for (const auto& [name, buckets] : timeline_.partitions()) {
-      const auto is_past = [&](const SourceBucket& bucket) { return timeline_.lake_end(bucket) > bucket.end; };
+      const auto is_past = [&](const SourceBucket& bucket) {
+        return timeline_.lake_end(bucket) > bucket.end;
+      };
       if (request_.cut != nullptr && std::ranges::any_of(buckets, is_past)) return plan_scan(parts_);
     }
     PartitionSplits splits = STROM_TRY(open_lake());

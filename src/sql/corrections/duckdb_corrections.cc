@@ -3,8 +3,6 @@
 #include <algorithm>
 
 #include "base/strings.h"
-#include "pgwire/calendar.h"
-#include "pgwire/datetime.h"
 #include "sql/corrections/exact_results.h"
 #include "sql/corrections/interval_operators.h"
 #include "sql/corrections/json_on_bytes.h"
@@ -31,8 +29,9 @@ constexpr std::string_view kOrderingWords = "order list_sort array_sort list_rev
 constexpr MeaningSetting kMeaningSettings[] = {
     {"default_order", "ASC", kOrderingWords},
     {"default_null_order", "NULLS_LAST", kOrderingWords},
-    {"default_collation", "", "= < > in like between when order group distinct union except intersect join "
-                              "partition min max least greatest nullif"},
+    {"default_collation", "",
+     "= < > in like between when order group distinct union except intersect join "
+     "partition min max least greatest nullif"},
     {"integer_division", "false", "/"},
     {"ieee_floating_point_ops", "true", "/ %"},
     {"error_on_division_by_zero", "true", "/ %"},
@@ -40,13 +39,8 @@ constexpr MeaningSetting kMeaningSettings[] = {
     {"Calendar", "gregorian", "select from"},
 };
 
-bool is_interval_text(const Lexeme& string) {
-  constexpr size_t kMaxBytes = 100;
-  if (string.kind != Lexeme::Kind::kString || string.open || string.text.size() > kMaxBytes) return false;
-  const Result<pgwire::Interval> interval = pgwire::parse_interval(string.unquoted());
-  return interval.ok() && (interval->months != 0 || interval->days != 0 ||
-                           std::abs(interval->micros) >= pgwire::kDayMicros) &&
-         std::ranges::any_of(string.text, [](char c) { return ascii_lower(c) >= 'a'; });
+bool is_interval_string(const Lexeme& string) {
+  return string.kind == Lexeme::Kind::kString && !string.open && is_interval_text(string.unquoted());
 }
 
 Status set_disabled_optimizers(duckdb_v2_connection_handle connection, std::string_view names) {
@@ -65,6 +59,15 @@ Status register_corrections(duckdb_v2_connection_handle connection) {
   return refuse_json_on_bytes(connection);
 }
 
+// It starts with a number that is not the year of a date, and has a unit or a colon.
+bool is_interval_text(std::string_view text) {
+  text = trim(text, " \t\n@+-");
+  const size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
+  return digits > 0 && !text.substr(digits).starts_with('-') && std::ranges::any_of(text, [](char c) {
+           return c == ':' || (ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z');
+         });
+}
+
 size_t count_intervals(std::string_view sql) {
   // A string beside the word, as in INTERVAL '1 day' or '1 day'::INTERVAL, is the same constant.
   size_t words = 0;
@@ -74,8 +77,8 @@ size_t count_intervals(std::string_view sql) {
     const bool is_word = next.is_any_of("interval") ||
                          (next.kind == Lexeme::Kind::kWord && to_lower(next.text).starts_with("to_") &&
                           ascii_lower(next.text.back()) == 's');
-    if (is_word && !is_interval_text(last)) ++words;
-    if (is_interval_text(next) && !last.is_any_of("interval")) ++strings;
+    if (is_word && !is_interval_string(last)) ++words;
+    if (is_interval_string(next) && !last.is_any_of("interval")) ++strings;
     if (!next.is_any_of(": as")) last = next;
   }
   return words + strings;

@@ -12,6 +12,8 @@ namespace strom::sql {
 
 Status register_corrections(duckdb_v2_connection_handle connection);
 
+// Whether DuckDB may read the string as an interval.
+bool is_interval_text(std::string_view text);
 // Returns how many constant intervals the SQL may have.
 size_t count_intervals(std::string_view sql);
 

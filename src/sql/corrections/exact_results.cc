@@ -25,14 +25,16 @@ Status check_cell(DUCKDB_V2_LOGICAL_TYPE_ID type, const void* cells, idx_t at) {
   // The low 24 bits of a TIMETZ are its offset, which they count down from the largest one.
   constexpr uint64_t kZeroOffset = (16 * 3600) - 1;
   constexpr int64_t kMaxMicros = INT64_MAX / 1000;
-  if (type == DUCKDB_V2_LOGICAL_TYPE_ID_UHUGEINT && static_cast<const duckdb_v2_hugeint_t*>(cells)[at].upper < 0)
+  if (type == DUCKDB_V2_LOGICAL_TYPE_ID_UHUGEINT &&
+      static_cast<const duckdb_v2_hugeint_t*>(cells)[at].upper < 0)
     return inexact_result("a UHUGEINT of 2^127 or more");
   if (type == DUCKDB_V2_LOGICAL_TYPE_ID_TIME_TZ &&
       (static_cast<const uint64_t*>(cells)[at] & 0xFFFFFF) != kZeroOffset)
     return inexact_result("a TIME WITH TIME ZONE that is not in UTC");
   if (type != DUCKDB_V2_LOGICAL_TYPE_ID_INTERVAL) return {};
   const int64_t micros = static_cast<const duckdb_v2_interval_t*>(cells)[at].micros;
-  if (micros > kMaxMicros || micros < -kMaxMicros) return inexact_result("an INTERVAL of over 2,562,047 hours");
+  if (micros > kMaxMicros || micros < -kMaxMicros)
+    return inexact_result("an INTERVAL of over 2,562,047 hours");
   return {};
 }
 

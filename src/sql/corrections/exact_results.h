@@ -20,8 +20,8 @@ bool type_contains(std::string_view type, std::initializer_list<std::string_view
 Status require_exportable(std::string_view type, bool values_are_checked);
 // Whether only some values of the type are exported exactly.
 bool needs_value_check(std::string_view type);
-// Returns a query of the same rows that fails at such a value, or for such a type. Without `columns`, repeated
-// names become distinct.
+// Returns a query of the same rows that fails at such a value, or for such a type. Without `columns`,
+// repeated names become distinct.
 std::string with_value_checks(std::string_view query, const std::vector<BoundColumn>& columns);
 
 Status register_value_check(duckdb_v2_connection_handle connection);

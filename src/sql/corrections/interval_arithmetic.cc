@@ -66,7 +66,8 @@ std::optional<Interval> scaled(Interval interval, double factor, double divisor)
   double seconds = to_six_decimals((days - std::trunc(days) + month_days - std::trunc(month_days)) * 86'400);
   const double second_days = std::trunc(seconds / 86'400);
   seconds -= second_days * 86'400;
-  const double micros = std::rint((static_cast<double>(interval.micros) * factor / divisor) + (seconds * 1e6));
+  const double micros =
+      std::rint((static_cast<double>(interval.micros) * factor / divisor) + (seconds * 1e6));
   // This also refuses NaN.
   if (!(std::abs(months) + std::abs(days) + std::abs(micros) < 1e20)) return std::nullopt;
   return interval_of(static_cast<Int128>(months),

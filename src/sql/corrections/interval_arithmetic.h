@@ -1,5 +1,5 @@
-// Arithmetic with intervals, as PostgreSQL defines it. Each function returns nothing on an overflow. Pure; any
-// thread.
+// Arithmetic with intervals, as PostgreSQL defines it. Each function returns nothing on an overflow. Pure;
+// any thread.
 #pragma once
 
 #include <cstdint>

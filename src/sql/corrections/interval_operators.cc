@@ -28,6 +28,8 @@ struct IntervalOperator {
 struct BoundIntervalCall {
   std::vector<std::tuple<idx_t, int32_t, int32_t, int64_t>> constants;  // with the argument's position
   bool is_utc = false;
+  bool is_gregorian = true;
+  bool refuses_zero = true;  // as a divisor
 
   bool operator==(const BoundIntervalCall&) const = default;
 };
@@ -37,7 +39,7 @@ struct IntervalCall {
   duckdb_v2_vector_view other;
   duckdb_v2_vector_view intervals;
   bool subtracts = false;
-  bool is_utc = false;
+  const BoundIntervalCall& bound;
 };
 
 Error interval_overflow() { return {kQueryInvalid, "interval out of range"}; }
@@ -45,7 +47,7 @@ Error timestamp_overflow() { return {kQueryInvalid, "timestamp out of range"}; }
 
 // `compute` takes the other operand and the interval.
 template <class Other, class Compute>
-Status compute_intervals(const IntervalCall& in, Compute compute) {
+Status compute_intervals(const IntervalCall& in, Compute compute, bool divides = false) {
   Interval* results = STROM_TRY(in.call.results<Interval>());
   for (idx_t row = 0; row < in.call.rows; ++row) {
     const Other* other = cell_of<Other>(in.other, row);
@@ -53,6 +55,13 @@ Status compute_intervals(const IntervalCall& in, Compute compute) {
     if (other == nullptr || interval == nullptr) {
       STROM_TRY(in.call.set_null(row));
       continue;
+    }
+    if constexpr (std::is_same_v<Other, double>) {
+      if (divides && *other == 0) {
+        if (in.bound.refuses_zero) return Error{kQueryInvalid, "Division by zero"};
+        STROM_TRY(in.call.set_null(row));
+        continue;
+      }
     }
     const std::optional<Interval> result = compute(*other, *interval);
     if (!result) return interval_overflow();
@@ -77,12 +86,8 @@ Status multiply_by_doubles(const IntervalCall& in) {
 }
 
 Status divide_by_doubles(const IntervalCall& in) {
-  bool is_zero = false;
-  Status status = compute_intervals<double>(in, [&](double divisor, Interval own) {
-    is_zero = divisor == 0;
-    return is_zero ? std::nullopt : scaled(own, 1, divisor);
-  });
-  return is_zero ? Error{kQueryInvalid, "Division by zero"} : std::move(status);
+  const auto divide = [](double divisor, Interval own) { return scaled(own, 1, divisor); };
+  return compute_intervals<double>(in, divide, true);
 }
 
 // Converts between instants and local times with DuckDB's own casts, and so with its rules for the zone.
@@ -158,11 +163,14 @@ Status shift_times(const IntervalCall& in) {
     const std::optional<int64_t> time = time_of_cell(*cell);
     const std::optional<Interval> step = in.subtracts ? negated(*interval) : *interval;
     if (!time || !step) return timestamp_overflow();
+    if (step->months != 0 && !in.bound.is_gregorian)
+      return Error{kQueryInvalid,
+                   "months can be added to a TIMESTAMPTZ only in the Gregorian calendar; run RESET Calendar"};
     times[row] = *time;
     steps[row] = *step;
   }
-  STROM_TRY(add_calendar_part(call, kHasZone && !in.is_utc, steps, &Interval::months, times));
-  STROM_TRY(add_calendar_part(call, kHasZone && !in.is_utc, steps, &Interval::days, times));
+  STROM_TRY(add_calendar_part(call, kHasZone && !in.bound.is_utc, steps, &Interval::months, times));
+  STROM_TRY(add_calendar_part(call, kHasZone && !in.bound.is_utc, steps, &Interval::days, times));
   for (idx_t row = 0; row < call.rows; ++row) {
     const std::optional<int64_t> time = add_micros(times[row], steps[row].micros);
     if (!time) return timestamp_overflow();
@@ -192,7 +200,12 @@ Status bind_interval_call(const std::vector<std::string_view>& parameters,
                           duckdb_v2_context_handle context) {
   auto bound = std::make_unique<BoundIntervalCall>();
   for (idx_t i = 0; i < parameters.size(); ++i) {
-    if (parameters[i] == "TIMESTAMPTZ") bound->is_utc = STROM_TRY(setting_text(context, "TimeZone")) == "UTC";
+    if (parameters[i] == "TIMESTAMPTZ") {
+      bound->is_utc = STROM_TRY(setting_text(context, "TimeZone")) == "UTC";
+      bound->is_gregorian = STROM_TRY(setting_text(context, "Calendar")) == "gregorian";
+    }
+    if (parameters[i] == "DOUBLE")
+      bound->refuses_zero = STROM_TRY(setting_text(context, "error_on_division_by_zero")) == "true";
     auto value = STROM_DUCKDB_OWNER(value);
     duckdb_v2_interval_t own{};
     // These calls fail unless the argument is a constant other than NULL.
@@ -217,8 +230,7 @@ Status register_interval_operator(duckdb_v2_connection_handle connection, const 
     const auto& bound =
         state_of<BoundIntervalCall>(STROM_DUCKDB(scalar_function_exec_get_bind_data), call.info);
     return own.run({call, STROM_TRY(view_of_vector(call.arguments[is_swapped ? 1 : 0])),
-                    STROM_TRY(view_of_vector(call.arguments[is_swapped ? 0 : 1])), own.subtracts,
-                    bound.is_utc});
+                    STROM_TRY(view_of_vector(call.arguments[is_swapped ? 0 : 1])), own.subtracts, bound});
   };
   for (const std::string_view name : split(own.names, ' ')) {
     STROM_TRY(register_scalar(connection, {.name = name,

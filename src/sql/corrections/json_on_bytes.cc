@@ -25,9 +25,9 @@ constexpr std::pair<std::string_view, std::string_view> kJsonOverloads[] = {
 Status refuse_json_on_bytes(duckdb_v2_connection_handle connection) {
   for (const auto& [names, second] : kJsonOverloads) {
     ScalarFunction function{
-        .parameters = {{kUndecodedParameter, "BLOB"}}, .result = "BLOB", .run = [](const ScalarCall&) -> Status {
-          return Error{kQueryInvalid, std::string(kJsonOnBytes)};
-        }};
+        .parameters = {{kUndecodedParameter, "BLOB"}},
+        .result = "BLOB",
+        .run = [](const ScalarCall&) -> Status { return Error{kQueryInvalid, std::string(kJsonOnBytes)}; }};
     if (!second.empty()) function.parameters.push_back({"path", second});
     for (const std::string_view name : split(names, ' ')) {
       function.name = name;
@@ -41,20 +41,25 @@ Status check_json_casts(DuckdbSession& session, const std::string& text) {
   if (!to_lower(text).contains("json")) return {};
   const SqlTokens tokens = STROM_TRY(session.tokenize(text));
   const TokenReader in(tokens);
-  TextEdits edits(text, tokens);
-  for (size_t i = 1; i < tokens.size(); ++i) {
-    if (in.word(i) != "JSON" || in.word(i + 1) == "[") continue;
-    if (in.word(i - 1) == "::") edits.replace({i - 1, i + 1}, " ->> '$' ");
-    if (in.word(i - 1) == "AS" && in.word(i + 1) == ")") edits.insert_before(i - 1, " ->> '$' ");
+  for (size_t i = 2; i < tokens.size(); ++i) {
+    if (in.word(i) != "JSON" || in.word(i + 1) == "[" || in.word(i - 2) == "NULL") continue;
+    // The operator has another result type, whose errors would hide the later casts of the same copy.
+    TextEdits edits(text, tokens);
+    if (in.word(i - 1) == "::") {
+      edits.replace({i - 1, i + 1}, " ->> '$' ");
+    } else if (in.word(i - 1) == "AS" && in.word(i + 1) == ")") {
+      edits.insert_before(i - 1, " ->> '$' ");
+    } else {
+      continue;
+    }
+    // The statement itself reports any other error.
+    const auto statement = session.parse(STROM_TRY(std::move(edits).apply()));
+    if (!statement.ok()) continue;
+    const auto bound = session.bind(*statement);
+    if (!bound.ok() && bound.error().message.contains(kJsonOnBytes))
+      return make_error(kQueryInvalid, "Binder Error: {}", kJsonOnBytes);
   }
-  const std::string probe = STROM_TRY(std::move(edits).apply());
-  if (probe == text) return {};
-  // The statement itself reports any other error.
-  const auto statement = session.parse(probe);
-  if (!statement.ok()) return {};
-  const auto bound = session.bind(*statement);
-  if (bound.ok() || !bound.error().message.contains(kJsonOnBytes)) return {};
-  return make_error(kQueryInvalid, "Binder Error: {}", kJsonOnBytes);
+  return {};
 }
 
 }  // namespace strom::sql

@@ -19,7 +19,8 @@ inline constexpr std::string_view kJsonOnBytes =
     "registry's JSON Schema records. For Avro and Protobuf, use `strom scan --decode` or a pipeline";
 
 Status refuse_json_on_bytes(duckdb_v2_connection_handle connection);
-// Fails if the statement casts bytes to JSON. It binds a copy in which such a function replaces each cast.
+// Fails if the statement casts bytes to JSON. For each cast, it binds a copy with such a function in its
+// place.
 Status check_json_casts(DuckdbSession& session, const std::string& text);
 
 }  // namespace strom::sql

@@ -36,7 +36,8 @@ class Answer {
       return refuse({"08P01", fmt::format("bind message has {} parameter formats but {} parameters",
                                           value_formats, request_.values.size())});
     if (request_.cut) {
-      cut_ = std::make_shared<query::Cut>(*request_.cut, request_.cut_ms);
+      cut_ = std::make_shared<query::Cut>(*request_.cut, request_.cut_ms,
+                                          call_.source.runtime.clock().wall_ms());
       call_.engine.join_cut(cut_);
     }
     const auto bind = [this](const std::string& query) { return call_.engine.bind_query(query); };

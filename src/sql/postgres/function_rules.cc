@@ -8,10 +8,10 @@
 // A result may also be 1, the type of the first argument; E, its element; A, its array; N, a numeric for
 // which the template gives the text; or F, a numeric for which it gives a double.
 //
-// In a template, $_ is the name of the function, $0 the session's zone and $t the transaction's time. $1 is an argument, #1 its text, %1
-// its JSON, and ~1 its form for a host function, with its
-// type and the session's zone. @name(…) calls a host function, name{…} is an aggregate with the call's
-// modifiers, and !(state message) raises an error.
+// In a template, $_ is the name of the function, $0 the session's zone and $t the transaction's time. $1 is
+// an argument, #1 its text, %1 its JSON, and ~1 its form for a host function, with its type and the session's
+// zone. @name(…) calls a host function, name{…} is an aggregate with the call's modifiers, and !(state
+// message) raises an error.
 #include "sql/postgres/functions.h"
 
 namespace strom::sql::postgres {

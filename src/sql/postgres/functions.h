@@ -32,6 +32,8 @@ bool is_aggregate(std::string_view name);
 
 Expr apply_operator(Typing& typing, const std::string& name, Expr left, Expr right);
 Expr apply_prefix(Typing& typing, const std::string& name, Expr value);
+// Whether DuckDB would round one of the two to compare them.
+bool mixes_text_and_number(const SqlType& one, const SqlType& other);
 // `name` is one of = <> < <= > >=, or IS [NOT] DISTINCT FROM.
 Expr compare(Typing& typing, const std::string& name, Expr left, Expr right);
 Expr is_in(Typing& typing, Expr value, std::vector<Expr> list);

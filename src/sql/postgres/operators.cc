@@ -22,11 +22,6 @@ void narrow_timestamp(Expr& constant, const SqlType& column) {
     constant.sql = cast_sql(constant.sql, column.storage);
 }
 
-bool mixes_text_and_number(const SqlType& one, const SqlType& other) {
-  return (one.is_text() && other.is_exact() && other.reg.empty()) ||
-         (other.is_text() && one.is_exact() && one.reg.empty());
-}
-
 // Conversions stay off the columns where DuckDB compares exactly, so that scans can use the filter.
 void make_comparable(Typing& typing, Expr& left, Expr& right) {
   left = typing.coerce(std::move(left), right.type.is_unknown() ? SqlType::of(oid::kText) : right.type);
@@ -118,6 +113,11 @@ Expr no_operator(Typing& typing, std::string_view operation) {
 
 }  // namespace
 
+bool mixes_text_and_number(const SqlType& one, const SqlType& other) {
+  return (one.is_text() && other.is_exact() && other.reg.empty()) ||
+         (other.is_text() && one.is_exact() && one.reg.empty());
+}
+
 Expr compare(Typing& typing, const std::string& name, Expr left, Expr right) {
   if (left.form == Expr::Form::kRow && right.form == Expr::Form::kRow)
     return compare_rows(typing, name, left.items, right.items);
@@ -153,7 +153,7 @@ Expr quantified(Typing& typing, const std::string& name, Expr value, Expr array,
   array = typing.coerce(std::move(array),
                         (value.type.is_unknown() ? SqlType::of(oid::kText) : value.type).array());
   value = typing.coerce(std::move(value), array.type.element());
-  if (name != (all ? "<>" : "=")) {
+  if (name != (all ? "<>" : "=") || mixes_text_and_number(value.type, array.type.element())) {
     const std::string results = typing.transform(
         array, [&](const Expr& item) { return apply_operator(typing, name, value, item).sql; });
     return condition_of(

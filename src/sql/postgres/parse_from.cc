@@ -222,9 +222,15 @@ std::string Parser::from_item(Relation& visible) {
   }
   source.position = position;
   if (marked_.contains(position)) {
+    std::string metadata;
+    for (const std::string name : {"__bucket", "__offset", "__timestamp"}) {
+      const bool is_named = std::ranges::count(tokens_, name, &Token::text) > 0;
+      if (is_named && !source.table.empty() && !find_column(source.columns, name))
+        metadata += ", " + quoted_name(SqlName{source.name, name});
+    }
     const std::string marker = typing_.new_name();
     source.marker = quoted_name(SqlName{source.name, marker});
-    sql = fmt::format("(SELECT *, true AS {} FROM {}) AS {}", marker,
+    sql = fmt::format("(SELECT *{}, true AS {} FROM {}) AS {}", metadata, marker,
                       sql.starts_with("LATERAL ") ? sql.substr(8) : sql, quoted_name(source.name));
   }
   if (std::ranges::count(scope_->sources, source.name, &Relation::name) > 0)
@@ -258,9 +264,13 @@ std::string Parser::join_condition(const std::string& kind, Relation& left, Rela
     std::swap(scope_->visible, both);
   }
   Relation joined;
+  std::vector<Expr> equalities;
+  bool would_round = false;
   for (const std::string& name : names) {
     const std::optional<Expr> sides[] = {find_column(left.columns, name), find_column(right.columns, name)};
     if (!sides[0] || !sides[1]) continue;
+    would_round = would_round || mixes_text_and_number(sides[0]->type, sides[1]->type);
+    equalities.push_back(compare(typing_, "=", *sides[0], *sides[1]));
     const SqlType type = common_type(sides[0]->type, sides[1]->type).value_or(SqlType());
     const Expr merged = kind.contains("full")
                             ? call_function(typing_, {"coalesce"}, {"coalesce", {*sides[0], *sides[1]}})
@@ -269,6 +279,7 @@ std::string Parser::join_condition(const std::string& kind, Relation& left, Rela
     std::erase_if(left.columns, [&](const Column& column) { return column.value.label == sides[0]->label; });
     std::erase_if(right.columns, [&](const Column& column) { return column.value.label == sides[1]->label; });
   }
+  if (would_round && equalities.size() == names.size()) sql = " ON " + joined_sql(equalities, " AND ");
   append_columns(joined, left);
   if (!kind.contains("semi") && !kind.contains("anti")) append_columns(joined, right);
   left = std::move(joined);
@@ -290,8 +301,10 @@ std::string Parser::joined_item(Relation& visible, bool is_operand) {
     // In `a JOIN b JOIN c ON … ON …`, the second join is the right side of the first.
     const bool has_condition =
         !kind.contains("natural") && !kind.contains("cross") && !kind.contains("positional");
-    sql += kind + " JOIN " + (has_condition ? joined_item(right, true) : from_item(right));
-    sql += join_condition(kind, visible, std::move(right));
+    const std::string item = has_condition ? joined_item(right, true) : from_item(right);
+    const std::string condition = join_condition(kind, visible, std::move(right));
+    const bool is_spelled_out = kind.starts_with(" natural") && !condition.empty();
+    sql += fmt::format("{} JOIN {}{}", is_spelled_out ? kind.substr(8) : kind, item, condition);
     for (size_t i = first; i < scope_->sources.size(); ++i)
       scope_->sources[i].is_nullable |= kind.contains("full") || kind.contains(i < middle ? "right" : "left");
     scope_->visible = before;

@@ -201,6 +201,7 @@ std::string Parser::dependent_columns(const std::vector<std::string>& groups, co
     };
     const std::vector<std::string> key = groups.empty() ? SqlName() : typing_.primary_key(source.table);
     if (key.empty() || !std::ranges::all_of(key, is_grouped)) continue;
+    if (!source.marker.empty()) sql += ", " + source.marker;
     for (const Column& column : source.columns) {
       if (!is_grouped(column.value.label) && used.contains(to_lower(column.value.sql)))
         sql += ", " + column.value.sql;

@@ -14,7 +14,8 @@ namespace {
 Status run_host_function(const ScalarCall& call) {
   std::vector<duckdb_v2_vector_view> views;
   views.reserve(call.arguments.size());
-  for (duckdb_v2_vector_handle argument : call.arguments) views.push_back(STROM_TRY(view_of_vector(argument)));
+  for (duckdb_v2_vector_handle argument : call.arguments)
+    views.push_back(STROM_TRY(view_of_vector(argument)));
   duckdb_v2_arena_handle arena = nullptr;
   duckdb_v2_bytes* cells = STROM_TRY(call.results<duckdb_v2_bytes>());
   STROM_TRY(STROM_DUCKDB_CALL(vector_get_arena, call.result, &arena));
@@ -33,8 +34,7 @@ Status run_host_function(const ScalarCall& call) {
     if (is_called) text = STROM_TRY(function->call(arguments));
     // A function that was given arbitrary text may have cut a character.
     if (text && !is_utf8(*text)) return raised("22021", "invalid byte sequence for encoding \"UTF8\"");
-    STROM_TRY(store_text_cell(arena, text ? std::string_view(*text) : "",
-                              cells[row]));
+    STROM_TRY(store_text_cell(arena, text ? std::string_view(*text) : "", cells[row]));
     if (!text) STROM_TRY(call.set_null(row));
   }
   return {};

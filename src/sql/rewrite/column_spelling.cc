@@ -222,8 +222,8 @@ class SpellingCheck {
     const bool is_call = in_.word(i) == "(" && in_.is(i - 1, {"STRUCT_EXTRACT", "QUERY", "COLUMNS"});
     if (!is_subscript && !is_call) return false;
     for (size_t at = i + 1; at + 1 < in_.after(i); ++at) {
-      if (in_.word(at) == "||" || (in_.word(at) == "(" && in_.is_name(at - 1) &&
-                                   !in_.is(at - 1, {"EXCLUDE", "REPLACE", "RENAME"})))
+      if (in_.word(at) == "||" ||
+          (in_.word(at) == "(" && in_.is_name(at - 1) && !in_.is(at - 1, {"EXCLUDE", "REPLACE", "RENAME"})))
         return true;
     }
     return false;

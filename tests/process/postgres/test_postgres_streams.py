@@ -23,6 +23,7 @@ def queries(*texts):
 
 COPY_OPTIONS = [
     *("", "CSV", "CSV HEADER", "BINARY", "WITH (FORMAT binary)", '(FORMAT "binary")', "(HEADER)", "(ENCODING 'UTF8')"),
+    r"CSV DELIMITER E'\t'",
     *("(DELIMITER '|', NULL 'NULL')", "WITH DELIMITER AS ';' NULL AS '' CSV QUOTE '''' ESCAPE '\\' FORCE QUOTE *"),
     *("(FORMAT csv, HEADER false, NULL 'N')", "(FORMAT 'csv', FORCE_QUOTE (a, e), HEADER on)"),
 ]
@@ -65,6 +66,15 @@ SCENARIOS = {
         run("MOVE 1 d"),
         execute("d") + SYNC,
     ],
+    "cursors and savepoints": queries(
+        f"BEGIN; DECLARE a CURSOR FOR {ORDERS}; SAVEPOINT s; DECLARE b CURSOR WITH HOLD FOR {ORDERS}; FETCH a; ROLLBACK TO s",
+        *("DECLARE b CURSOR FOR SELECT 1 + 1; FETCH a; FETCH b", "COMMIT", "FETCH b"),
+    ),
+    "abandoned fetch": [query(f"BEGIN; DECLARE c CURSOR FOR {ORDERS}"), run("FETCH 4 c", rows=1), run("FETCH c"), run("MOVE 9 c")],
+    "isolation outlasts the defaults": queries(
+        "BEGIN ISOLATION LEVEL REPEATABLE READ; RESET ALL; SHOW transaction_isolation",
+        "SET default_transaction_isolation = 'read committed'; SHOW transaction_isolation; COMMIT; SHOW transaction_isolation",
+    ),
     "isolation": queries(
         "START TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY; SHOW transaction_isolation",
         "LOCK TABLE orders, events IN ACCESS SHARE MODE; SELECT status FROM orders WHERE id = 2",
@@ -131,6 +141,7 @@ def test_what_a_forward_reader_cannot_do_is_refused(shops):
         "DECLARE c SCROLL CURSOR WITH HOLD FOR SELECT 1": "SCROLL",
         "FETCH PRIOR FROM c": "only moves forward",
         "MOVE -1 c": "only moves forward",
+        f"COPY orders TO STDOUT (NULL '{'x' * 65}')": "at most 64 bytes",
         "LOCK orders": "ACCESS SHARE",
     }
     with shops.strom.connect() as connection:

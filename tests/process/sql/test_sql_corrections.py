@@ -7,6 +7,7 @@ import pytest
 import cli
 import postgres
 import sql
+from application_api import rows_of
 from http_api import Api
 from key_interfaces import connect, listeners
 from server import Server
@@ -61,6 +62,20 @@ def test_equally_long_intervals_stay_apart(server, month, days):
             assert over_http(server, text) == port.execute(f"SELECT * FROM v{i}").fetchall() == [alone], pair
             if i % 4 == 3:
                 assert sql.values(server, text) == [alone], pair
+
+
+def test_intervals_without_a_type_stay_apart(server):
+    buckets = "SELECT time_bucket({}, d)::VARCHAR AS a, time_bucket({}, d)::VARCHAR AS b FROM t"
+    for pair in (["1 month", "30 days"], ["1 quarter", "90 days"], ["1 month", "720:00:00"]):
+        found = rows_of(Api(server), buckets.format("?", "?"), pair) + rows_of(Api(server), buckets.format(*map(repr, pair)))
+        assert found[0] == found[1] and found[0]["a"] != found[0]["b"], pair
+
+
+def test_settings_of_arithmetic_apply_or_fail(server):
+    assert sql.values(server, "SET error_on_division_by_zero = false; SELECT to_days(n) / 0 FROM t") == [(None,)]
+    persian = "SET Calendar = 'persian'; {} SELECT (d::TIMESTAMPTZ + INTERVAL 1 MONTH)::DATE::VARCHAR FROM t"
+    assert "run RESET Calendar" in cli.failure(server, "sql", persian.format(""))
+    assert sql.values(server, persian.format("RESET Calendar;")) == [("2025-02-28",)]
 
 
 def test_a_sessions_own_objects_and_settings_count(server):
@@ -121,11 +136,11 @@ def test_the_other_values_of_those_types_keep_their_names_and_order(server):
     assert len(sql.rows(server, removed)) == 1
 
 
-@pytest.mark.parametrize("item", ["(value::JSON)->>'url'", "json_extract(CAST(value AS JSON), 'url')", "value[1:]::json"])
+@pytest.mark.parametrize("item", ["(value::JSON)->>'url'", "CAST(value AS JSON)", "(decode(value)::JSON).url, value[1:]::json"])
 def test_bytes_cannot_be_cast_to_json(server, item):
     assert "decode(value)" in over_http(server, f"SELECT {item} FROM t")
     assert "decode(value)" in cli.failure(server, "sql", "--write", f"CREATE VIEW urls AS SELECT {item} FROM t")
-    assert sql.values(server, "SELECT (decode(value)::JSON)->>'url' FROM t") == [("x",)]
+    assert sql.values(server, "SELECT (decode(value)::JSON)->>'url' , (NULL::JSON)->>'a' FROM t") == [("x", None)]
 
 
 def test_hidden_names_of_columns_that_differ_in_case_warn(server):
@@ -151,7 +166,11 @@ def test_a_setting_that_would_change_a_view_is_an_error(server, setting):
 
 
 def test_the_port_does_not_round_text_to_compare_it_with_a_number(server):
-    tests = "x = 10, x < 10, 10 > x, x IN (9, 10), x = 9.5, '9.5'::text = 10, big = 9223372036854775807"
+    tests = "x = 10, x < 10, 10 > x, x IN (9, 10), x = 9.5, '9.5'::text = 10, big = 9223372036854775807, x = ANY(ARRAY(SELECT 10))"
     with connect(server) as port:
         found = port.execute(f"SELECT {tests} FROM (VALUES ('9.5', '9223372036854775807')) AS s(x, big)").fetchone()
-    assert found == (False, True, True, False, True, False, True)
+        for join in ("JOIN (SELECT 10) b(k) USING (k)", "NATURAL JOIN (SELECT 10) b(k)"):
+            assert port.execute(f"SELECT a.k FROM (VALUES ('9.5'), ('10')) a(k) {join}").fetchall() == [("10",)]
+        marked = "SELECT o.__offset, row_to_json(o) IS NULL FROM (VALUES (1), (2)) a(k) LEFT JOIN t o ON n = k ORDER BY k"
+        assert port.execute(marked).fetchall() == [(0, False), (None, True)]
+    assert found == (False, True, True, False, True, False, True, False)

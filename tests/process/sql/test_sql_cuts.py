@@ -109,6 +109,15 @@ def test_the_mentions_of_a_table_agree_beside_a_writer(server, kind):
             assert sql.values(server, f"CREATE TEMP TABLE d (n INT); {script}; SELECT DISTINCT n FROM d")[-1:] == [(0,)]
 
 
+def test_the_statements_of_an_implicit_repeatable_transaction_agree(server):
+    table = make_table(server, "keys")
+    total = f"SELECT sum(seq) FROM {table}"
+    with writer(server, table, "keys"), connect(server) as port:
+        for _ in range(10):
+            results = port.execute(f"SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; {total}; {total}; {total}")
+            assert len({results.fetchone() for _ in range(3) if results.nextset()}) == 1
+
+
 def test_http_and_flight_have_a_cut_too(server):
     table = make_table(server, "keys")
     with writer(server, table, "keys"), flight_client(server) as (_, flight):
@@ -135,7 +144,7 @@ def test_a_repeatable_transaction_sees_no_later_write(server, kind, is_tiered):
     with connect(server) as early, connect(server) as late, connect(server) as fresh:
         before = readings(fresh, table)
         for port in (early, late):
-            port.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1 + 1")
+            port.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
         assert readings(early, table) == before
         write(server, f"INSERT INTO {table} SELECT range, 200 + range, (range + 1) % 3 FROM range(60)")
         change(server, table, kind)
@@ -184,19 +193,20 @@ def test_a_transaction_that_loses_its_cut_fails_and_can_be_repeated(server, name
                           WITH ('table.changelog.image' = '{"WAL" if "image" in name else "FULL"}');
                       INSERT INTO {table} VALUES (1, 'a', 1), (2, 'b', 2)""")
     with connect(server) as port:
-        port.execute(f"BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT * FROM {table}")
+        port.execute(f"BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT * FROM {table} WHERE day = 'a'")
         cli.strom(server, "sql", "--write", LOSSES[name].format(t=table))
         with pytest.raises(psycopg.errors.SerializationFailure, match="run the transaction again"):
             port.execute(f"SELECT * FROM {table}")
         port.execute(f"ROLLBACK AND CHAIN; SELECT * FROM {table}; SELECT * FROM {table}")
 
 
-def test_an_erasure_ends_the_transactions_that_could_see_the_rows(server):
-    table = make_table(server, "lake log")
+@pytest.mark.parametrize("kind", ["lake log", "keys", "lake keys"])
+def test_an_erasure_ends_the_transactions_that_could_see_the_rows(server, kind):
+    table = make_table(server, kind)
     with connect(server) as port:
         port.execute(f"BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT * FROM {table}")
-        cli.strom(server, "sql", "--write", f"DELETE FROM {table} WHERE id = 4")
-        with pytest.raises(psycopg.errors.SerializationFailure, match="rows were deleted"):
+        cli.strom(server, "sql", "--write", f"DELETE FROM {table} WHERE id = 4 PURGE")
+        with pytest.raises(psycopg.errors.SerializationFailure, match="rows were (deleted|purged)"):
             port.execute(f"SELECT * FROM {table}")
 
 

@@ -144,3 +144,4 @@ SELECT count(o.*), count(e.*), count(*) FROM orders o FULL JOIN events e ON e.n 
 SELECT count(o.*), count(e.*) FROM (orders o JOIN v ON true) RIGHT JOIN events e ON e.n = o.id
 SELECT id, to_jsonb(l) FROM v LEFT JOIN LATERAL (SELECT status FROM orders WHERE customer = v.id ORDER BY 1 LIMIT 1) l ON true ORDER BY 1
 SELECT v.id, count(o.*), count(e.*) FROM v LEFT JOIN orders o LEFT JOIN events e ON e.n = o.id * 500 ON o.customer = v.id GROUP BY 1 ORDER BY 1
+SELECT to_jsonb(o) -> 'id', count(*) FROM v LEFT JOIN orders o ON o.customer = v.id GROUP BY o.id ORDER BY o.id
