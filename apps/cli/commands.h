@@ -19,6 +19,7 @@ Command add_user_command(CLI::App& app);
 Command add_acl_command(CLI::App& app);
 Command add_group_command(CLI::App& app);
 Command add_transaction_command(CLI::App& app);
+Command add_statement_command(CLI::App& app);
 Command add_lake_command(CLI::App& app);
 Command add_append_command(CLI::App& app);
 Command add_upsert_command(CLI::App& app);

@@ -10,6 +10,7 @@
 
 #include "base/display_text.h"
 #include "base/strings.h"
+#include "client/own_rights.h"
 #include "columnar/arrow_status.h"
 #include "format/arrow/ipc_stream.h"
 #include "format/arrow/writer.h"
@@ -167,6 +168,18 @@ Status write_api_text(sql::WorkerCall& call, sql::SqlResult& result, text::Resul
   return {};
 }
 
+// A statement that qualifies its names works anyway.
+void warn_of_unknown_database(const sql::WorkerCall& call) {
+  const std::string& name = call.request.database;
+  if (name == serve::WorkerRequest().database) return;
+  const auto known = call.source.ask([&](client::Admin&, async::Deadline until) {
+    return client::visible_databases(call.source.connection, until);
+  });
+  const auto is_it = [&](const std::string& own) { return equal_ignoring_case(own, name); };
+  if (known.ok() && std::ranges::none_of(*known, is_it))
+    call.source.warn(fmt::format("database {} of the field `database` not found", name));
+}
+
 }  // namespace
 
 Status run_api_format(sql::WorkerCall& call) {
@@ -176,6 +189,7 @@ Status run_api_format(sql::WorkerCall& call) {
   // This tells the parent that the statement has left the queue.
   STROM_TRY(call.out.write_head("started"));
   STROM_TRY(call.out.flush());
+  warn_of_unknown_database(call);
   const std::string statement = STROM_TRY(sql::single_statement(call));
   const columnar::Batch parameters = STROM_TRY(bind_api_parameters(call, statement));
   sql::SqlResult result = STROM_TRY(call.engine.execute(statement, parameters));

@@ -11,11 +11,13 @@ namespace strom::app {
 // Warnings go to standard error. The session outlives the source.
 inline Result<query::Source> query_source(Session& session, const ServerArguments& server,
                                           const LakeArguments& lake) {
-  return query::Source{.runtime = session.runtime(),
-                       .connection = session.connection(),
-                       .options = STROM_TRY(load_lake_options(lake)),
-                       .timeout = STROM_TRY(parse_timeout(server)),
-                       .warn = [](const std::string& text) { fmt::print(stderr, "warning: {}\n", text); }};
+  return query::Source{
+      .runtime = session.runtime(),
+      .connection = session.connection(),
+      .options = STROM_TRY(load_lake_options(lake)),
+      .timeout = STROM_TRY(parse_timeout(server)),
+      .warn = [](const std::string& text) { fmt::print(stderr, "warning: {}\n", text); },
+      .on_wait = [](const Error& error) { fmt::print(stderr, "warning: {}; retrying\n", error.message); }};
 }
 
 }  // namespace strom::app

@@ -74,7 +74,8 @@ void QueryWorker::set_source(const WorkerRequest& request, model::Properties set
       .warn = [&out](const std::string& text) { out.warn(text); },
       .delegated = true,
       .lakes = std::move(lakes),
-      .refuse_untimed_rows = request.arguments.contains("refuse_untimed_rows")});
+      .refuse_untimed_rows = request.arguments.contains("refuse_untimed_rows"),
+      .changed_key_bytes = static_cast<size_t>(request.scan_memory_bytes) / 2});
 }
 
 Status QueryWorker::respond(const WorkerRequest& request, const std::string& parameters, QueryOutput& out) {

@@ -43,8 +43,11 @@ Status run_sql(const SqlArguments& arguments, Session& session) {
                              source.warn},
       source.runtime.clock());
   sql::SqlOptions options{.database = arguments.database, .write = arguments.write};
-  if (arguments.memory)
-    options.memory_bytes = STROM_TRY(parse_size_option("--memory-limit", *arguments.memory));
+  if (arguments.memory) {
+    const int64_t limit = STROM_TRY(parse_size_option("--memory-limit", *arguments.memory));
+    options.memory_bytes = limit;
+    source.changed_key_bytes = static_cast<size_t>(limit) / 4;
+  }
   const auto engine = STROM_TRY(sql::SqlEngine::open(source, options));
   const ScriptOptions script{
       .output = arguments.output, .box_on_terminal = !arguments.output_given, .write = arguments.write};

@@ -45,6 +45,7 @@ int main(int argc, char** argv) {
       {"user", add_user_command(app)},
       {"group", add_group_command(app)},
       {"transaction", add_transaction_command(app)},
+      {"statement", add_statement_command(app)},
       {"acl", add_acl_command(app)},
       {"lake", add_lake_command(app)},
       {"ingest", add_ingest_command(app)},

@@ -23,6 +23,7 @@ import { RebalancePage } from "./pages/rebalance";
 import { SchemasPage } from "./pages/schemas";
 import { SecurityPage } from "./pages/security";
 import { SqlPage } from "./pages/sql/sql";
+import { StatementsPage } from "./pages/statements";
 import { TablePage } from "./pages/table/table";
 import { TablesPage } from "./pages/tables";
 import { Badge, Card, Empty, Notice, PageHeader } from "./ui/basics";
@@ -33,6 +34,7 @@ const SECTIONS: [path: string, title: string, icon: IconName][] = [
   ["", "Overview", "overview"],
   ["tables", "Tables", "table"],
   ["sql", "SQL", "sql"],
+  ["statements", "Statements", "history"],
   ["ingest", "Ingest", "ingest"],
   ["groups", "Groups", "groups"],
   ["schemas", "Schemas", "schemas"],
@@ -44,7 +46,9 @@ const SECTIONS: [path: string, title: string, icon: IconName][] = [
 ];
 
 /** Without DESCRIBE on the cluster. */
-const RESTRICTED_SECTIONS = SECTIONS.filter(([path]) => ["tables", "sql", "groups", "schemas", "security"].includes(path));
+const RESTRICTED_SECTIONS = SECTIONS.filter(([path]) =>
+  ["tables", "sql", "statements", "groups", "schemas", "security"].includes(path),
+);
 
 interface SidebarProps {
   section: string;
@@ -185,6 +189,7 @@ function Console() {
     if (section === "") return <OverviewPage cluster={cluster} stale={stale} samples={samples} theme={theme} />;
     if (section === "tables") return <TablesPage query={query} restricted={restricted} />;
     if (section === "sql") return <SqlPage query={query} session={session.data} theme={theme} />;
+    if (section === "statements") return <StatementsPage query={query} />;
     if (section === "clients") return <ClientsPage query={query} />;
     if (section === "costs") return <CostsPage />;
     if (section === "security") return <SecurityPage query={query} session={session.data} />;

@@ -425,9 +425,12 @@ STROM_OPTION(kHttpSqlMaxConcurrent, "strom.http.sql.max-concurrent", int32_t, "2
              "Maximum number of SQL queries of the HTTP API that run at the same time. Further queries wait "
              "in the queue of strom.sql.queue.size.")
 STROM_OPTION(kSqlMaxWorkers, "strom.sql.max-workers", int32_t, "0", kServer, between(0, 64),
-             "Maximum number of query workers, which run the SQL of the HTTP API and the PostgreSQL port and "
-             "share a quarter of the memory. 0 is one worker per 5 GiB of memory, up to 8, but at least "
-             "strom.http.sql.max-concurrent.")
+             "Maximum number of running query workers, which run the SQL of the HTTP API and the PostgreSQL "
+             "port and share a quarter of the memory. 0 is one worker per 5 GiB of memory, up to 8, but at "
+             "least strom.http.sql.max-concurrent.")
+STROM_OPTION(kSqlMaxIdleWorkers, "strom.sql.max-idle-workers", int32_t, "0", kServer, between(0, 256),
+             "Maximum number of query workers that are kept without a statement. Each serves one user. 0 is "
+             "one per 512 MiB of memory, up to 32, but at least the maximum number of running workers.")
 STROM_OPTION(kSqlWorkerIdleTimeout, "strom.sql.worker-idle-timeout", Duration, "1 min", kServer, at_least(1),
              "Time after which a query worker without a statement exits.")
 STROM_OPTION(kSqlQueueSize, "strom.sql.queue.size", int32_t, "256", kServer, between(0, 10000),
@@ -448,9 +451,10 @@ STROM_OPTION(kPostgresMaxConnections, "strom.postgres.max-connections", int32_t,
              between(1, 100000), "Maximum number of sessions on the PostgreSQL port.")
 STROM_OPTION(kPostgresLoginTimeout, "strom.postgres.login-timeout", Duration, "10 s", kServer, at_least(1),
              "Time that a client of the PostgreSQL port has for its TLS handshake and login.")
-STROM_OPTION(kPostgresIoTimeout, "strom.postgres.io-timeout", Duration, "30 s", kServer, at_least(1),
-             "Time that a client of the PostgreSQL port has to finish a message that it has begun, and to "
-             "read each part of a result.")
+STROM_OPTION(
+    kPostgresIoTimeout, "strom.postgres.io-timeout", Duration, "30 s", kServer, at_least(1),
+    "Time that a client of the PostgreSQL port has to finish a message that it has begun, and to "
+    "read what follows a statement. While a result streams, strom.postgres.statement-timeout applies.")
 STROM_OPTION(kPostgresIdleTimeout, "strom.postgres.idle-timeout", Duration, "8 h", kServer, at_least(1),
              "Time after which the PostgreSQL port closes a session that has sent nothing.")
 STROM_OPTION(kPostgresStatementTimeout, "strom.postgres.statement-timeout", Duration, "5 min", kServer,

@@ -184,6 +184,16 @@ std::vector<async::Address> Metadata::servers() const {
   return addresses;
 }
 
+std::vector<async::Address> Metadata::known_servers() const {
+  std::vector<async::Address> addresses = servers();
+  const auto add = [&](const async::Address& address) {
+    if (std::ranges::find(addresses, address) == addresses.end()) addresses.push_back(address);
+  };
+  if (coordinator_) add(*coordinator_);
+  std::ranges::for_each(bootstrap_, add);
+  return addresses;
+}
+
 Task<Result<Channel>> Metadata::first_of(std::vector<async::Address> candidates, Deadline deadline) {
   watch_for_stalls();
   const size_t first = turn_++;

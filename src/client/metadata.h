@@ -74,6 +74,11 @@ class Metadata {
   void forget_coordinator() { coordinator_.reset(); }
   // The server with this id, from a placement. kLeaderNotAvailable when it is not known any more.
   async::Task<Result<Channel>> server(model::ServerId id, async::Deadline deadline);
+  // The tablet servers and the coordinator of the last refresh, and then the bootstrap servers.
+  std::vector<async::Address> known_servers() const;
+  async::Task<Result<Channel>> server_at(async::Address address, async::Deadline deadline) {
+    return first_of({std::move(address)}, deadline);
+  }
 
  private:
   // Asks for the servers and, when there is a path, for its buckets.

@@ -16,11 +16,12 @@ using async::Task;
 namespace {
 
 constexpr size_t kPartitionsAtOnce = 16;
+constexpr async::Duration kQuietWait = std::chrono::seconds(1);
 
 using OffsetsByBucket = std::map<model::TableBucket, BucketOffsets>;
 
 Task<Status> ask_table_offsets(Channel channel, model::TableId table, std::vector<LedBucket> buckets,
-                               OffsetsByBucket& offsets, Deadline deadline) {
+                               OffsetsByBucket& offsets, const OffsetListing& how, Deadline deadline) {
   if (buckets.empty()) co_return Status();
   proto::ListTableOffsetsRequest request;
   request.set_table_id(table.value);
@@ -32,8 +33,10 @@ Task<Status> ask_table_offsets(Channel channel, model::TableId table, std::vecto
   const auto response = STROM_CO_TRY(
       co_await rpc::call<rpc::ApiKey::kListTableOffsets>(*channel, std::move(request), deadline));
   for (const proto::PbBucketOffsetRange& entry : response.buckets()) {
-    offsets[bucket_named_by(table, entry)] = {model::Offset(entry.start_offset()),
-                                              model::Offset(entry.high_watermark())};
+    const model::TableBucket bucket = bucket_named_by(table, entry);
+    offsets[bucket] = {model::Offset(entry.start_offset()), model::Offset(entry.high_watermark())};
+    if (how.loss_epochs != nullptr && entry.has_loss_epoch())
+      (*how.loss_epochs)[bucket] = model::LeaderEpoch(entry.loss_epoch());
   }
   co_return Status();
 }
@@ -41,7 +44,8 @@ Task<Status> ask_table_offsets(Channel channel, model::TableId table, std::vecto
 // Leaves the offsets of a partition empty unless all its buckets have responded.
 Task<std::vector<PartitionOffsets>> list_offsets_by_server(Connection& connection, model::TableId table,
                                                            const std::vector<ListedPartition>& partitions,
-                                                           const BucketFilter& wanted, Deadline deadline) {
+                                                           const OffsetListing& how, Deadline deadline) {
+  const BucketFilter& wanted = how.wanted;
   std::vector<model::PhysicalTablePath> paths;
   paths.reserve(partitions.size());
   for (const ListedPartition& partition : partitions) paths.push_back(partition.path);
@@ -50,7 +54,7 @@ Task<std::vector<PartitionOffsets>> list_offsets_by_server(Connection& connectio
     std::erase_if(buckets, [&](const LedBucket& own) {
       return wanted && !wanted(own.id.bucket.value, own.bucket_count);
     });
-    return ask_table_offsets(std::move(channel), table, std::move(buckets), offsets, until);
+    return ask_table_offsets(std::move(channel), table, std::move(buckets), offsets, how, until);
   };
   const auto located =
       co_await ask_table_leaders(connection, table, std::move(paths), std::move(ask), deadline);
@@ -69,11 +73,17 @@ Task<std::vector<PartitionOffsets>> list_offsets_by_server(Connection& connectio
 }
 
 Task<Result<PartitionOffsets>> list_partition_offsets(Connection& connection, model::TableId table,
-                                                      ListedPartition partition, async::Duration patience) {
+                                                      ListedPartition partition, async::Duration patience,
+                                                      std::function<void(const Error&)>& on_wait) {
   Admin admin(connection);
   const model::PhysicalTablePath& path = partition.path;
   const Deadline deadline = Deadline::after(connection.loop(), patience);
   PartitionOffsets offsets;
+  if (on_wait) {
+    const auto early = co_await admin.offsets(path, Position::latest(),
+                                              deadline.earlier(connection.loop().now() + kQuietWait));
+    if (!early.ok() && may_pass(early.code()) && on_wait) std::exchange(on_wait, nullptr)(early.error());
+  }
   const auto starts = co_await admin.offsets(path, Position::earliest(), deadline);
   const auto ends = starts.ok() ? co_await admin.offsets(path, Position::latest(), deadline) : starts;
   if (ends.code() == ErrorCode::kPartitionNotExists) co_return offsets;
@@ -92,16 +102,15 @@ Task<Result<PartitionOffsets>> list_partition_offsets(Connection& connection, mo
 
 Task<Result<std::vector<PartitionOffsets>>> list_table_offsets(Connection& connection, model::TableId table,
                                                                std::vector<ListedPartition> partitions,
-                                                               async::Duration patience,
-                                                               BucketFilter wanted) {
+                                                               async::Duration patience, OffsetListing how) {
   std::vector<PartitionOffsets> all = co_await list_offsets_by_server(
-      connection, table, partitions, wanted, Deadline::after(connection.loop(), patience));
+      connection, table, partitions, how, Deadline::after(connection.loop(), patience));
   std::vector<size_t> missing;
   for (size_t i = 0; i < all.size(); ++i) {
     if (all[i].empty()) missing.push_back(i);
   }
   const auto list_one = [&](size_t i) {
-    return list_partition_offsets(connection, table, partitions[i], patience);
+    return list_partition_offsets(connection, table, partitions[i], patience, how.on_wait);
   };
   auto listed = co_await async::for_each(connection.loop(), missing, kPartitionsAtOnce, list_one);
   for (size_t i = 0; i < missing.size(); ++i) all[missing[i]] = STROM_CO_TRY(std::move(listed[i]));

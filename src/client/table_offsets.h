@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -26,14 +27,22 @@ using PartitionOffsets = std::vector<BucketOffsets>;
 // It gets a bucket and its partition's bucket count.
 using BucketFilter = std::function<bool(int32_t, int32_t)>;
 
+struct OffsetListing {
+  BucketFilter wanted = {};  // The offsets of a bucket that it refuses have no meaning.
+  // It gets the reason if a partition has been unavailable for a second, and the call goes on waiting.
+  std::function<void(const Error&)> on_wait = {};
+  // It receives LeaderAndIsr::loss_epoch of the buckets whose servers tell it.
+  std::map<model::TableBucket, model::LeaderEpoch>* loss_epochs = nullptr;
+};
+
 // The offsets of each partition, in their order, as Admin::offsets() returns them. Partitions on servers that
 // lack STROM_LIST_TABLE_OFFSETS, or with an unavailable bucket, are asked for one by one, each for at most
 // `patience`. kPartitionNotExists if a partition was recreated. Afterwards, the connection's metadata has no
-// earlier partition of the same name. The offsets of a bucket that `wanted` refuses have no meaning.
+// earlier partition of the same name.
 async::Task<Result<std::vector<PartitionOffsets>>> list_table_offsets(Connection& connection,
                                                                       model::TableId table,
                                                                       std::vector<ListedPartition> partitions,
                                                                       async::Duration patience,
-                                                                      BucketFilter wanted = {});
+                                                                      OffsetListing how = {});
 
 }  // namespace strom::client

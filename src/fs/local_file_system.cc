@@ -142,17 +142,22 @@ auto on_disk(async::Runtime& runtime, async::EventLoop& loop, const std::string&
                        [&disk = runtime.disk(), work = std::move(work)] { return as_storage(work(disk)); });
 }
 
-// A copy that is abandoned at its deadline keeps its thread, and therefore its permit.
-Task<Result<Content>> copy_on_bulk_thread(BulkIo io, std::string name, Copy copy, Deadline deadline) {
+// Work that is abandoned at its deadline keeps its thread, and therefore its permit.
+template <class F, class R = std::invoke_result_t<F, Disk&>>
+Task<R> on_bulk_thread(BulkIo io, std::string name, Deadline deadline, F work) {
   struct Thread {
     std::shared_ptr<TransferBudget> budget;
     Semaphore::Permit permit;
   };
   Semaphore::Permit permit = co_await io.budget.bulk_threads().acquire(io.loop, deadline);
   if (permit == nullptr) co_return interrupted(name, deadline);
-  auto work = [copy = std::move(copy), thread = Thread{io.budget.shared_from_this(), std::move(permit)}](
-                  Disk& disk) { return copy_file(disk, copy); };
-  co_return co_await on_disk(io.runtime, io.loop, name, deadline, std::move(work));
+  auto held = [work = std::move(work), thread = Thread{io.budget.shared_from_this(), std::move(permit)}](
+                  Disk& disk) { return work(disk); };
+  co_return co_await on_disk(io.runtime, io.loop, name, deadline, std::move(held));
+}
+
+Task<Result<Content>> copy_on_bulk_thread(BulkIo io, std::string name, const Copy& copy, Deadline deadline) {
+  return on_bulk_thread(io, std::move(name), deadline, [copy](Disk& disk) { return copy_file(disk, copy); });
 }
 
 Result<std::string> absolute_root(Disk& disk, const std::string& root) {
@@ -211,6 +216,13 @@ Task<Result<Buffer>> LocalFileSystem::read_range(async::EventLoop& loop, std::st
                  [path, offset, length](Disk& disk) { return read_file_range(disk, path, offset, length); });
 }
 
+Task<Result<Buffer>> LocalFileSystem::prefetch_range(async::EventLoop& loop, std::string path,
+                                                     uint64_t offset, uint64_t length, Deadline deadline) {
+  return on_bulk_thread({runtime_, loop, *budget()}, path, deadline, [path, offset, length](Disk& disk) {
+    return read_file_range(disk, path, offset, length);
+  });
+}
+
 Task<Result<Slice>> LocalFileSystem::read_into(async::EventLoop& loop, std::string path, uint64_t offset,
                                                SharedBuffer into, Deadline deadline) {
   auto read = [path, offset, into = std::move(into)](Disk& disk) -> Result<Slice> {
@@ -219,7 +231,7 @@ Task<Result<Slice>> LocalFileSystem::read_into(async::EventLoop& loop, std::stri
     const size_t count = STROM_TRY(file->read(offset, into.bytes()));
     return Slice(into).sub(0, count);
   };
-  return on_disk(runtime_, loop, path, deadline, std::move(read));
+  return on_bulk_thread({runtime_, loop, *budget()}, path, deadline, std::move(read));
 }
 
 Result<std::unique_ptr<PartSink>> LocalFileSystem::open_sink(async::EventLoop& loop,

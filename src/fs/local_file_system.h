@@ -29,6 +29,8 @@ class LocalFileSystem final : public FileSystem {
                                                   async::Deadline deadline = {}) override;
   async::Task<Result<Buffer>> read_range(async::EventLoop& loop, std::string path, uint64_t offset,
                                          uint64_t length, async::Deadline deadline = {}) override;
+  async::Task<Result<Buffer>> prefetch_range(async::EventLoop& loop, std::string path, uint64_t offset,
+                                             uint64_t length, async::Deadline deadline = {}) override;
   async::Task<Result<std::vector<FileEntry>>> list(async::EventLoop& loop, std::string directory,
                                                    async::Deadline deadline = {}) override;
   async::Task<Status> remove(async::EventLoop& loop, std::string path,

@@ -19,6 +19,7 @@
 #include "rpc/client_security.h"
 
 namespace strom::rpc {
+class Activities;
 struct ConnectionInfo;
 }  // namespace strom::rpc
 
@@ -57,6 +58,7 @@ struct Host {
   // Returns a number that grows with each change of a table, partition or ACL. It is null on a pure
   // coordinator.
   std::function<uint64_t()> metadata_version = nullptr;
+  std::shared_ptr<rpc::Activities> activities = nullptr;
   // Runs the general queries of every listener; see http/worker_request.h.
   std::shared_ptr<serve::WorkerPool> workers = nullptr;
   // Loads a small upload on the calling thread, and blocks. Returns the body of the response, or nothing if

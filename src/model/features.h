@@ -46,6 +46,8 @@ inline constexpr std::string_view kRegistryMetadata = "registry-metadata";
 inline constexpr std::string_view kKafkaAcls = "kafka-acls";
 // A topic may have a timestamp type and timestamp limits of its own, which an older leader would ignore.
 inline constexpr std::string_view kKafkaTimestamps = "kafka-timestamps";
+// A table may hide its lake's expired rows, which the SQL of an older server would return.
+inline constexpr std::string_view kHideExpired = "hide-expired";
 }  // namespace feature
 
 inline constexpr std::string_view kFeaturesNode = node_paths::kFeatures;

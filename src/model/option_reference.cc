@@ -104,6 +104,10 @@ constexpr auto kDocumentedKvOptions = std::to_array<DocumentedOption>({
     {kKvTtlTimeColumnKey, table_member<&TableOptions::kv_ttl_time_column>,
      "Column from which the row TTL counts: BIGINT (epoch milliseconds), TIMESTAMP or TIMESTAMP_LTZ. If not "
      "set, it counts from the row's last change."},
+    {kKvTtlHideExpiredKey, table_member<&TableOptions::kv_ttl_hide_expired>,
+     "Whether SQL reads a lake table with a row TTL as lookups do. Its expired rows and dropped partitions "
+     "are "
+     "then only in `TABLE$lake`."},
     {kKvRejectMisroutedKeysKey, table_member<&TableOptions::kv_reject_misrouted_keys>,
      "Whether a write fails if the client sent a key to the [wrong bucket](compat.md#known-client-issues)."},
     {kKvStandbyReplicaKey, table_member<&TableOptions::kv_standby_replica>,

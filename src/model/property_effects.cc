@@ -31,6 +31,7 @@ Reason unless(bool has_effect, std::string_view needed) {
 Reason idle_table_option(const TableDescriptor& table, const TableOptions& options, std::string_view key) {
   if (key == kMergeVersionColumnKey)
     return unless(options.merge_engine == MergeEngine::kVersioned, "table.merge-engine=versioned");
+  if (key == kKvTtlHideExpiredKey) return unless(options.kv_ttl.has_value(), kKvTtlKey);
   if (key == kAutoIncrementCacheSizeKey)
     return unless(!table.schema.auto_increment_columns().empty(), "an auto-increment column");
   if (key == kChangelogImageKey || key == "table.kv.format" || key == kKvFormatVersionKey ||

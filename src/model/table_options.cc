@@ -163,6 +163,7 @@ constexpr OptionTraits kLeaderRackTraits{
     .copied = Copied::kWithinCluster, .why_not_copied = kDependsOnCluster, .in_fluss = InFluss::kHarmless};
 constexpr OptionTraits kKvFormatVersionTraits{.copied = Copied::kNever, .in_fluss = InFluss::kKnown};
 constexpr OptionTraits kKvValueLayoutTraits{.copied = Copied::kNever, .off_value = "1"};
+constexpr OptionTraits kHideExpiredTraits{.feature = feature::kHideExpired, .off_value = "false"};
 constexpr OptionTraits kSequenceGroupsTraits{
     .internal = true, .copied = Copied::kNever, .feature = feature::kSequenceGroups};
 constexpr OptionTraits kLakeHistoricalPartitionTraits{
@@ -207,6 +208,8 @@ constexpr auto kOptions = std::to_array<Option>({
     {kKvValueLayoutKey, false, STROM_READ(read_number(key, value, to.kv_value_layout)), kKvValueLayoutTraits},
     {kKvTtlKey, false, STROM_READ(read_duration(key, value, to.kv_ttl))},
     {kKvTtlTimeColumnKey, false, STROM_READ(read_text(key, value, to.kv_ttl_time_column))},
+    {kKvTtlHideExpiredKey, true, STROM_READ(read_enum(key, value, kBooleans, to.kv_ttl_hide_expired)),
+     kHideExpiredTraits},
     {kKvRejectMisroutedKeysKey, true,
      STROM_READ(read_enum(key, value, kBooleans, to.kv_reject_misrouted_keys)), kHarmlessOption},
     {kKvStandbyReplicaKey, true, STROM_READ(read_enum(key, value, kBooleans, to.kv_standby_replica)),

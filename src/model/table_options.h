@@ -68,6 +68,7 @@ struct TableOptions {
   std::optional<int32_t> kv_value_layout;         // unset: kPlainValueLayout
   std::optional<Millis> kv_ttl;                   // unset: rows never expire
   std::optional<std::string> kv_ttl_time_column;  // unset: processing time
+  bool kv_ttl_hide_expired = false;
   bool kv_reject_misrouted_keys = false;
   std::optional<bool> kv_standby_replica;
   std::optional<MergeEngine> merge_engine;
@@ -113,6 +114,7 @@ inline constexpr std::string_view kKvFormatVersionKey = "table.kv.format-version
 inline constexpr std::string_view kKvValueLayoutKey = "table.kv.value-layout-version";
 inline constexpr std::string_view kKvTtlKey = "table.kv.ttl";
 inline constexpr std::string_view kKvTtlTimeColumnKey = "table.kv.ttl.time-column";
+inline constexpr std::string_view kKvTtlHideExpiredKey = "table.kv.ttl.hide-expired";
 inline constexpr std::string_view kKvRejectMisroutedKeysKey = "table.kv.reject-misrouted-keys";
 inline constexpr std::string_view kKvStandbyReplicaKey = "table.kv.standby-replica.enabled";
 inline constexpr std::string_view kMergeEngineKey = "table.merge-engine";

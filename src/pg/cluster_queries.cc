@@ -23,14 +23,18 @@ bool is_key_candidate(Statement& statement, const Settings& settings) {
     statement.by_key->set_context(database, utc);
   } else {
     const SessionFacts& facts = settings.facts();
-    statement.by_key.emplace(
-        statement.sql, serve::KeyQueryContext{.dialect = serve::SqlDialect::kPostgres,
-                                              .database = std::string(database),
-                                              .utc = utc,
-                                              .catalog = facts.database,
-                                              .public_database = facts.has_public ? "" : facts.database});
+    statement.by_key.emplace(statement.sql, serve::KeyQueryContext{.dialect = serve::SqlDialect::kPostgres,
+                                                                   .database = std::string(database),
+                                                                   .utc = utc,
+                                                                   .catalog = facts.database,
+                                                                   .public_database = facts.public_schema()});
   }
   return statement.by_key->is_candidate();
+}
+
+// The path by key tries only the first schema, and a table that the user may not see there may be in another.
+bool is_final(const Error& error, const Settings& settings) {
+  return error.code != ErrorCode::kAuthorization || settings.search_path().size() < 2;
 }
 
 // A query by key reads the newest rows.
@@ -68,13 +72,17 @@ std::optional<std::vector<serve::KeyParameter>> key_parameters(const Portal& por
                                                                const pgwire::ValueStyle& style) {
   std::vector<serve::KeyParameter> parameters;
   parameters.reserve(portal.values.size());
+  size_t elements = 0;
   for (size_t i = 0; i < portal.values.size(); ++i) {
     pgwire::Oid type = portal.statement->types[i];
     if (pgwire::is_untyped(type) && i < inferred.size()) type = inferred[i];
     if (!pgwire::is_supported(type)) return std::nullopt;
+    const bool binary = pgwire::is_binary(portal.value_formats, i);
+    if (portal.values[i] && pgwire::element_of(type) != 0)
+      elements += pgwire::most_array_elements(*portal.values[i], binary);
+    if (elements > pgwire::kMaxListenerElements) return std::nullopt;
     Result<format::Value> value = format::Value();
-    if (portal.values[i])
-      value = pgwire::decode(*portal.values[i], type, pgwire::is_binary(portal.value_formats, i), style);
+    if (portal.values[i]) value = pgwire::decode(*portal.values[i], type, binary, style);
     if (!value.ok()) return std::nullopt;
     parameters.push_back(serve::key_parameter(*std::move(value), type));
   }
@@ -136,8 +144,9 @@ Task<Result<bool>> ClusterQueries::describe_by_key(Statement& statement, const Q
 Task<Failure> ClusterQueries::describe(Statement& statement, const QueryCall& call) {
   if (is_key_candidate(statement, *call.settings) && !has_cut(call)) {
     const Result<bool> described = co_await describe_by_key(statement, call);
-    if (!described.ok()) co_return query_failure(described.error(), call);
-    if (*described) co_return std::nullopt;
+    if (!described.ok() && is_final(described.error(), *call.settings))
+      co_return query_failure(described.error(), call);
+    if (described.ok() && *described) co_return std::nullopt;
   }
   co_return co_await describe_in_worker(statement, call);
 }
@@ -174,7 +183,8 @@ Task<void> ClusterQueries::start(Portal& portal, const QueryCall& call) {
   portal.reads = call.transaction.reads();
   if (is_key_candidate(*portal.statement, *call.settings) && !has_cut(call)) {
     const Result<bool> answered = co_await run_by_key(portal, call);
-    if (!answered.ok()) portal.finish(query_failure(answered.error(), call));
+    if (!answered.ok() && is_final(answered.error(), *call.settings))
+      portal.finish(query_failure(answered.error(), call));
     if (portal.complete) co_return;
   }
   portal.expiry = port_.loop.now() + port_.host.options.get(option::kPostgresStatementTimeout);

@@ -14,7 +14,8 @@ serve::ClientIdentity client_identity(const std::optional<auth::Session>& user);
 class ClusterQueries final : public Queries {
  public:
   // `user` is empty on a server without logins. `port` outlives the object.
-  ClusterQueries(Port& port, std::optional<auth::Session> user) : port_(port), user_(std::move(user)) {}
+  ClusterQueries(Port& port, std::optional<auth::Session> user, std::shared_ptr<rpc::Activity> activity)
+      : port_(port), user_(std::move(user)), activity_(std::move(activity)) {}
 
   bool has_account() override;
   async::Task<Failure> describe(Statement& statement, const QueryCall& call) override;
@@ -34,6 +35,7 @@ class ClusterQueries final : public Queries {
 
   Port& port_;
   const std::optional<auth::Session> user_;
+  const std::shared_ptr<rpc::Activity> activity_;
   uint64_t checked_generation_ = 0;  // of the users, when the account was last found
 };
 

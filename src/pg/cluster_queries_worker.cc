@@ -1,5 +1,6 @@
 // The half of ClusterQueries that talks to query workers, as pgwire/worker_request.h describes.
 #include "async/join.h"
+#include "base/strings.h"
 #include "http/worker_request.h"
 #include "pg/cluster_queries.h"
 #include "pgwire/worker_request.h"
@@ -10,6 +11,15 @@ using async::Task;
 using serve::WorkerFrame;
 
 namespace {
+
+constexpr size_t kMaxLightBytes = size_t{256} << 10;
+
+// A wrong guess costs only time.
+bool seems_to_read_no_table(std::string_view sql) {
+  const std::string text = to_lower(sql);
+  return text.contains("pg_") || text.contains("information_schema") ||
+         (!text.contains("from") && !text.contains("table"));
+}
 
 pgwire::Diagnostic invalid_worker_response() {
   return diagnostic(sqlstate::kInternalError, "invalid response from the query worker");
@@ -24,6 +34,7 @@ pgwire::WorkerRequest statement_request(const Statement& statement, const Portal
   request.user = settings.facts().user;
   request.database = settings.facts().database;
   request.search_path = settings.search_path();
+  request.public_schema = settings.facts().public_schema();
   request.settings = settings.all();
   request.process_id = settings.facts().process_id;
   request.parameter_types = statement.declared_types;
@@ -140,8 +151,12 @@ Task<Failure> ClusterQueries::submit(const Statement& statement, const Portal* p
   request->time_zone = settings.style().zone.icu_name();
   if (!settings.search_path().empty()) request->database = settings.search_path().front();
   request->time_limit = std::min(host.options.get(option::kPostgresStatementTimeout), serve::kMaxWorkerTime);
+  const std::string parameters = statement_request(statement, portal, call).encode();
   query = host.workers->submit(serve::QueryInterface::kPostgres, *std::move(request),
-                               statement_request(statement, portal, call).encode());
+                               {.parameters = parameters,
+                                .session = activity_,
+                                .is_light = parameters.size() < kMaxLightBytes &&
+                                            (portal == nullptr || seems_to_read_no_table(statement.sql))});
   co_return std::nullopt;
 }
 

@@ -4,7 +4,6 @@
 
 #include "auth/acl.h"
 #include "auth/crypto.h"
-#include "base/endian.h"
 #include "base/logging.h"
 #include "pg/cluster_queries.h"
 #include "pg/session.h"
@@ -82,7 +81,7 @@ Task<void> Listener::serve(std::unique_ptr<async::Connection> connection) {
   }
   if (scope_.stopping()) {
     failure = diagnostic(sqlstate::kShutdown, "terminating connection because the server is shutting down");
-  } else if (stop.stop_requested()) {
+  } else if (stop.stop_requested() && !logged_in) {
     failure = diagnostic(sqlstate::kTooManyConnections, "more than {} connections are waiting to log in",
                          max_pending_);
   }
@@ -106,18 +105,31 @@ Task<Failure> Listener::admit(MessageStream& stream, SessionMemory& memory, Logi
                          "strom.postgres.max-connections, up to a quarter of the file descriptor limit",
                          facts.max_connections);
   }
-  while (facts.process_id == 0 || sessions_.contains(facts.process_id))
-    facts.process_id = load_le<int32_t>(as_bytes(auth::random_bytes(sizeof(int32_t))).data()) & INT32_MAX;
-  const int32_t process_id = facts.process_id;
-  sessions_[process_id].secret = auth::random_bytes(sizeof(int32_t));
+  const auto cancel = [&loop = port_.loop, self = std::weak_ptr(self_)](int32_t id, bool end_session) {
+    loop.post([=] {
+      if (const auto listener = self.lock()) (*listener)->cancel_for_operator(id, end_session);
+    });
+  };
+  const std::shared_ptr<rpc::Activity> activity =
+      port_.host.activities->add({.user = login.user ? login.user->principal_name : facts.user,
+                                  .interface = "postgres",
+                                  .database = facts.database,
+                                  .client = stream.peer()},
+                                 cancel);
+  const int32_t process_id = facts.process_id = activity->id();
+  sessions_[process_id] = {.secret = auth::random_bytes(sizeof(int32_t)), .stop = &stream.stop()};
   port_.metrics.sessions.add(1);
-  Failure failure = co_await run_session(stream, memory, login);
+  Failure failure = co_await run_session(stream, memory, login, activity);
+  if (sessions_.at(process_id).is_terminated)
+    failure = diagnostic(sqlstate::kShutdown, "terminating connection at the request of a user");
+  activity->unlist();
   port_.metrics.sessions.add(-1);
   sessions_.erase(process_id);
   co_return failure;
 }
 
-Task<Failure> Listener::run_session(MessageStream& stream, SessionMemory& memory, Login& login) {
+Task<Failure> Listener::run_session(MessageStream& stream, SessionMemory& memory, Login& login,
+                                    std::shared_ptr<rpc::Activity> activity) {
   Failure failure = co_await choose_database(port_, stream, login);
   auto settings = std::make_shared<Settings>(std::make_shared<const SessionFacts>(login.facts));
   if (!failure) failure = settings->set_from_startup(std::exchange(login.settings, {}));
@@ -126,14 +138,15 @@ Task<Failure> Listener::run_session(MessageStream& stream, SessionMemory& memory
     co_return failure;
   }
   const Options& options = port_.host.options;
-  ClusterQueries queries(port_, login.user);
+  ClusterQueries queries(port_, login.user, activity);
   Session session({.stream = stream,
                    .memory = memory,
                    .queries = queries,
                    .metrics = port_.metrics,
                    .clock = port_.host.runtime.clock(),
                    .limits = {.statement_timeout = options.get(option::kPostgresStatementTimeout),
-                              .idle_timeout = options.get(option::kPostgresIdleTimeout)}},
+                              .idle_timeout = options.get(option::kPostgresIdleTimeout)},
+                   .activity = activity.get()},
                   settings);
   Entry& entry = sessions_.at(login.facts.process_id);
   settings->report(stream.out(), nullptr);
@@ -151,6 +164,18 @@ void Listener::cancel(const CancelKey& key) {
   const auto found = sessions_.find(key.process_id);
   if (found == sessions_.end() || found->second.session == nullptr) return;
   if (auth::equal_in_constant_time(found->second.secret, key.secret)) found->second.session->cancel();
+}
+
+void Listener::cancel_for_operator(int32_t process_id, bool end_session) {
+  const auto found = sessions_.find(process_id);
+  if (found == sessions_.end()) return;
+  Entry& entry = found->second;
+  if (end_session) {
+    entry.is_terminated = true;
+    entry.stop->request_stop();
+  } else if (entry.session != nullptr) {
+    entry.session->cancel_all();
+  }
 }
 
 }  // namespace strom::pg

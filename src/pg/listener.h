@@ -9,6 +9,7 @@
 #include "async/net.h"
 #include "async/scope.h"
 #include "pg/login.h"
+#include "rpc/activities.h"
 
 namespace strom::pg {
 
@@ -27,14 +28,18 @@ class Listener {
   struct Entry {
     std::string secret;
     Session* session = nullptr;  // It is null until the session has started.
+    bool is_terminated = false;
+    async::StopSource* stop = nullptr;
   };
 
   async::Task<void> accept_all();
   void make_room_for_login();
   async::Task<void> serve(std::unique_ptr<async::Connection> connection);
   async::Task<Failure> admit(MessageStream& stream, SessionMemory& memory, Login& login);
-  async::Task<Failure> run_session(MessageStream& stream, SessionMemory& memory, Login& login);
+  async::Task<Failure> run_session(MessageStream& stream, SessionMemory& memory, Login& login,
+                                   std::shared_ptr<rpc::Activity> activity);
   void cancel(const CancelKey& key);
+  void cancel_for_operator(int32_t process_id, bool end_session);
 
   Port& port_;
   std::unique_ptr<async::Listener> socket_;
@@ -43,6 +48,8 @@ class Listener {
   // The connections without a session, by the client's address, with the oldest first.
   std::multimap<std::string, async::StopSource*> pending_;
   std::unordered_map<int32_t, Entry> sessions_;  // by process ID
+  // A cancellation from another thread may arrive after the listener is gone.
+  const std::shared_ptr<Listener*> self_ = std::make_shared<Listener*>(this);
   async::TaskScope scope_;
 };
 

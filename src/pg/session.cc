@@ -38,12 +38,21 @@ Session::Session(const Context& context, const SharedSettings& settings)
       metrics_(context.metrics),
       clock_(context.clock),
       limits_(context.limits),
+      activity_(context.activity),
       transaction_(settings, context.memory),
       reported_(settings),
       portal_alarm_(context.stream.loop()) {}
 
 void Session::cancel() {
   if (running_ != nullptr) running_->request_stop();
+}
+
+void Session::cancel_all() {
+  for (const auto& [name, portal] : portals_) {
+    if (portal->query && !portal->fetching)
+      portal->finish(diagnostic(sqlstate::kCanceled, "the query was cancelled at the request of a user"));
+  }
+  cancel();
 }
 
 Task<Failure> Session::run() {
@@ -120,6 +129,14 @@ void Session::write_ready() {
     reported_ = transaction_.settings();
   }
   pgwire::write_ready(stream_.out(), transaction_.status());
+  if (activity_ == nullptr) return;
+  using enum rpc::ActivityState;
+  const rpc::ActivityState in_block = transaction_.failed() ? kAbortedTransaction : kIdleInTransaction;
+  activity_->end_statement(transaction_.in_block() ? in_block : kIdle, reported_->application());
+}
+
+void Session::show_running(const Statement& statement) const {
+  if (activity_ != nullptr) activity_->begin_statement(statement.sql);
 }
 
 Task<Failure> Session::query(std::string_view body) {
@@ -249,6 +266,7 @@ Task<Failure> Session::describe(std::string_view body) {
   if (!failure && is_query && fields == nullptr) {
     // Execute nearly always follows, so the query's own result describes the portal.
     const QueryCall call = new_call();
+    show_running(*statement);
     if (portal == nullptr) {
       failure = co_await queries_.describe(*statement, call);
     } else if (!portal->started && !wraps) {

@@ -13,6 +13,7 @@
 #include "pg/metrics.h"
 #include "pg/queries.h"
 #include "pg/transaction.h"
+#include "rpc/activities.h"
 
 namespace strom::pg {
 
@@ -34,6 +35,7 @@ class Session {
     const PortMetrics& metrics;
     const Clock& clock;
     Limits limits;
+    rpc::Activity* activity = nullptr;
   };
 
   Session(const Context& context, const SharedSettings& settings);
@@ -43,6 +45,8 @@ class Session {
   async::Task<Failure> run();
   // Cancels the message that is being processed, if any.
   void cancel();
+  // Also ends the queries of open portals and cursors, whose next fetch fails.
+  void cancel_all();
 
  private:
   // It takes the body of a DataRow. Without one, the messages are sent as they are.
@@ -58,6 +62,7 @@ class Session {
   Failure close(std::string_view body);
   void report(const pgwire::Diagnostic& error);
   void write_ready();
+  void show_running(const Statement& statement) const;
   Failure explain_end(Failure failure) const;
 
   // session_portals.cc: statements and their results.
@@ -98,6 +103,7 @@ class Session {
   const PortMetrics& metrics_;
   const Clock& clock_;
   const Limits limits_;
+  rpc::Activity* const activity_;
   Transaction transaction_;
   SharedSettings reported_;  // as the client knows them
   std::map<std::string, std::shared_ptr<Statement>, std::less<>> statements_;

@@ -74,6 +74,7 @@ Task<Failure> Session::keep(std::string name, std::shared_ptr<Statement> stateme
   }
   if (validate && statement->command.kind == Command::Kind::kQuery) {
     const QueryCall call = new_call();
+    show_running(*statement);
     if (Failure failure = co_await queries_.describe(*statement, call)) co_return failure;
   }
   if (Failure failure = statement->charge.resize(statement_bytes(*statement) + name.size()))
@@ -153,6 +154,7 @@ Task<Failure> Session::run_portal(Portal& portal, size_t max_rows, bool with_fie
     co_return std::nullopt;
   }
   const QueryCall call = new_call();
+  show_running(*portal.statement);
   if (command.kind == Command::Kind::kFetch || command.kind == Command::Kind::kMove)
     co_return co_await run_fetch(portal, max_rows, with_fields, call);
   if (portal.wraps_query()) {

@@ -127,6 +127,7 @@ Failure Settings::apply(std::string_view name, std::string& value) {
     is_repeatable_ = value == "repeatable read";
     values_["transaction_isolation"] = value;
   }
+  if (name == "application_name") application_ = value;
   if (name == "extra_float_digits") style_.extra_float_digits = std::stoi(value);
   if (name == "IntervalStyle") style_.iso_intervals = value == "iso_8601";
   if (name == "client_min_messages") shows_warnings_ = value != "error";
@@ -149,7 +150,7 @@ Failure Settings::apply_search_path(std::string_view value) {
                         excerpt(value), kMaxSchemas);
     }
     if (name == "$user") name = facts_->has_user_schema ? facts_->user : "";
-    if (name == "public" && !facts_->has_public) name = facts_->schema;
+    if (name == "public") name = facts_->public_schema();
     if (!name->empty() && name != "pg_catalog" && name != "pg_temp") search_path_.push_back(*std::move(name));
   }
   return std::nullopt;

@@ -26,6 +26,9 @@ struct SessionFacts {
   // Whether Strom has a database named `public`, and one named as the user.
   bool has_public = false;
   bool has_user_schema = false;
+
+  // Returns the database for which the name `public` stands.
+  std::string public_schema() const { return has_public ? "public" : schema; }
 };
 
 class Settings {
@@ -57,6 +60,7 @@ class Settings {
   Millis idle_timeout(bool in_transaction) const {
     return in_transaction ? idle_transaction_timeout_ : idle_timeout_;
   }
+  const std::string& application() const { return application_; }
   bool shows_warnings() const { return shows_warnings_; }
   bool is_repeatable() const { return is_repeatable_; }  // whether the isolation level is REPEATABLE READ
   size_t bytes() const;
@@ -69,6 +73,7 @@ class Settings {
   std::map<std::string, std::string, std::less<>> values_;  // Other settings have their default.
   pgwire::ValueStyle style_;
   std::vector<std::string> search_path_;
+  std::string application_;
   Millis statement_timeout_{0};
   Millis idle_timeout_{0};
   Millis idle_transaction_timeout_{0};

@@ -16,6 +16,7 @@
 //   arrays              ArrayValue of such values and nulls, with one dimension
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <limits>
 #include <optional>
@@ -60,5 +61,12 @@ Result<format::Value> decode(std::string_view bytes, Oid type, bool binary, cons
 // columns, and timestamp columns that are finer than microseconds.
 std::optional<format::Value> column_value(const format::Value& value, Oid type,
                                           const model::DataType& column);
+
+// An upper bound on the elements that decode() makes of an array, each of which takes dozens of bytes.
+inline size_t most_array_elements(std::string_view bytes, bool binary) {
+  return binary ? bytes.size() / sizeof(int32_t) : static_cast<size_t>(std::ranges::count(bytes, ',')) + 1;
+}
+// The listener leaves larger arrays to a worker, whose memory is limited.
+inline constexpr size_t kMaxListenerElements = 65'536;
 
 }  // namespace strom::pgwire

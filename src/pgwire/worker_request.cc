@@ -27,6 +27,7 @@ void visit_request(Request& request, Codec& codec) {
   codec(request.transaction_ms);
   codec(request.cut);
   codec(request.cut_ms);
+  codec(request.public_schema);
 }
 
 struct RequestWriter {

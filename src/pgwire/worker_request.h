@@ -34,6 +34,7 @@ struct WorkerRequest {
   std::string database = {};  // of the startup message, for current_database()
   // The schemas of unqualified names, in order, without quotes. Those that do not exist are skipped.
   std::vector<std::string> search_path = {};
+  std::string public_schema = "public";  // Strom's database for which that name stands
   // Every setting as SHOW prints it, for current_setting(). Names may have any case. TimeZone,
   // extra_float_digits and IntervalStyle also apply to values.
   std::vector<std::pair<std::string, std::string>> settings = {};

@@ -11,6 +11,8 @@ constexpr int64_t kMinQueryBytes = int64_t{128} << 20;
 constexpr int64_t kMaxOperatorBytes = int64_t{1} << 30;
 constexpr int64_t kMaxScanBytes = int64_t{256} << 20;
 constexpr size_t kMaxDefaultWorkers = 8;
+constexpr size_t kMaxDefaultIdleWorkers = 32;
+constexpr uint64_t kMemoryPerIdleWorker = uint64_t{512} << 20;
 constexpr int64_t kMinTieringBytes = int64_t{16} << 20;
 // Below this, one child of each kind is more useful than two that run out of memory.
 constexpr uint64_t kMemoryForTwoChildren = uint64_t{2} << 30;
@@ -41,6 +43,12 @@ size_t query_worker_count(uint64_t memory_bytes, const Options& options) {
 
 QueryMemory query_worker_memory(uint64_t memory_bytes, const Options& options) {
   return divide_query_memory(memory_bytes / 4, query_worker_count(memory_bytes, options));
+}
+
+size_t idle_query_worker_count(uint64_t memory_bytes, const Options& options) {
+  if (const int32_t set = options.get(option::kSqlMaxIdleWorkers); set > 0) return static_cast<size_t>(set);
+  return std::max(std::min<size_t>(memory_bytes / kMemoryPerIdleWorker, kMaxDefaultIdleWorkers),
+                  query_worker_count(memory_bytes, options));
 }
 
 std::vector<OptionSetting> child_memory_defaults(uint64_t memory_bytes) {

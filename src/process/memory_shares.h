@@ -4,7 +4,7 @@
 //   5/12  the server's own budgets (base/memory_defaults.h)
 //   3/12  all query workers
 //   1/12  the tiering worker's rows
-//   3/12  historical lookups, small budgets and overhead
+//   3/12  historical lookups, idle and spare query workers, small budgets and overhead
 #pragma once
 
 #include <cstdint>
@@ -26,6 +26,7 @@ QueryMemory divide_query_memory(uint64_t total_bytes, size_t queries);
 // Returns the number of a server's query workers, and the limits of each.
 size_t query_worker_count(uint64_t memory_bytes, const Options& options);
 QueryMemory query_worker_memory(uint64_t memory_bytes, const Options& options);
+size_t idle_query_worker_count(uint64_t memory_bytes, const Options& options);
 
 // Returns the defaults that fit a server's children into `memory_bytes`; none if the catalogue's defaults
 // fit. Settings that follow these take precedence.

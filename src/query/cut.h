@@ -35,6 +35,7 @@ class Cut {
     // The subject of these is a bucket.
     kStart = 'b',
     kEnd = 'e',
+    kLossEpoch = 'x',
     // It replaces kEnd if a KV store was read later, and its changelog cannot be undone. It is negative if
     // the offset of that read is unknown.
     kStoreEnd = 'w',
@@ -45,9 +46,11 @@ class Cut {
 
   // What the scans of one statement share about a table.
   struct TableUse {
-    std::mutex listing;  // It is held from listing the buckets until they are fixed, and guards `snapshot`.
+    std::mutex listing;  // It is held from listing the buckets until they are fixed, and guards the next two.
     std::optional<std::optional<model::LakeRecord>> snapshot;
+    std::optional<Error> unavailable;  // A listing has waited in vain, so the others do not.
     std::atomic<int> scans = 0;
+    std::atomic<bool> is_named_once = false;
     std::atomic<bool> reads_changelog = false;
     std::atomic<bool> shares_rows = false;  // The first read of each KV store is kept for the other scans.
     std::atomic<bool> has_warned = false;

@@ -168,7 +168,7 @@ Result<BatchStream> rewind_found_rows(const ScanParts& parts, const std::vector<
 
 bool should_share_rows(const Source& source, const model::TableInfo& table) {
   const model::TableOptions& options = table.options;
-  if (!table.has_primary_key() || (source.use_lake && options.lake_enabled) ||
+  if (!table.has_primary_key() || (source.use_lake && options.lake_enabled && !hides_expired_rows(table)) ||
       (options.changelog_image == model::ChangelogImage::kFull && !options.kv_ttl))
     return false;
   const std::optional<int64_t> rows = estimate_table_rows(source, table);

@@ -70,7 +70,11 @@ Result<int64_t> stored_keys(const Source& source, const model::TableInfo& table,
 
 }  // namespace
 
-std::optional<int64_t> estimate_table_rows(const Source& source, const model::TableInfo& table) {
+std::optional<int64_t> estimate_table_rows(const Source& patient, const model::TableInfo& table) {
+  // The scan itself waits for an unavailable bucket, and says so.
+  constexpr Millis kEstimateTimeout{3'000};
+  Source source = patient;
+  source.timeout = std::min(source.timeout, kEstimateTimeout);
   const auto read_lake = [&] {
     Result<TieredRows> found = tiered_rows(source, table);
     return found.ok() ? *std::move(found) : TieredRows();

@@ -146,6 +146,11 @@ Part chain(std::vector<Part> parts) {
 Result<std::unique_ptr<ScanParts>> ScanParts::make(const Source& source, ScanRequest request,
                                                    const std::atomic<bool>* cancelled) {
   STROM_TRY(validate_selection(request));
+  if (hides_expired_rows(request.table) && !request.with_expired_rows && !request.changelog &&
+      !request.as_of_ms && !request.lake_only && !request.lake_snapshot) {
+    request.table.options.lake_enabled = false;
+    request.table.properties.erase(model::kLakeEnabledKey);
+  }
   const model::TableInfo& table = request.table;
   std::vector<std::string> names;
   for (const std::string& name : request.columns) {
@@ -169,7 +174,9 @@ ScanParts::ScanParts(const Source& source, ScanRequest request, std::vector<mode
       reader_(source.connection, request_.table, read_, source.timeout),
       schema_(std::move(schema)),
       ranges_(column_ranges(request_.table, request_.filter)),
-      cancelled_(cancelled) {}
+      cancelled_(cancelled) {
+  reader_.set_wait_notice(source.on_wait);
+}
 
 bool ScanParts::table_columns_only() const {
   return std::ranges::none_of(
@@ -288,9 +295,9 @@ Part ScanParts::state(const tier::SourceBucket& bucket, Offset* end) const {
   };
 }
 
-Result<BatchStream> ScanParts::found_rows(FoundRows found,
-                                          const std::vector<tier::SourceBucket>& buckets) const {
-  if (request_.cut != nullptr)
+Result<BatchStream> ScanParts::found_rows(FoundRows found, const std::vector<tier::SourceBucket>& buckets,
+                                          bool is_only_read) const {
+  if (request_.cut != nullptr && !is_only_read)
     return projected(STROM_TRY(rewind_found_rows(*this, buckets, std::move(found))), -1);
   std::vector<Batch> batches;
   for (auto& [bucket, own] : found) std::ranges::move(own, std::back_inserter(batches));
@@ -303,7 +310,11 @@ Result<BatchStream> ScanParts::found_rows(FoundRows found,
 
 Part ScanParts::lookup(std::vector<format::RowValue> keys, std::vector<tier::SourceBucket> buckets) const {
   return [this, keys = std::move(keys), buckets = std::move(buckets)]() -> Result<BatchStream> {
-    return found_rows(STROM_TRY(look_up(source_, request_.table, read_, keys)), buckets);
+    // The one row of a table's only scan has nothing to agree with.
+    const bool is_only_read = keys.size() == 1 && request_.cut != nullptr &&
+                              !request_.cut->is_transaction() &&
+                              request_.cut->use_of(request_.table.path).is_named_once;
+    return found_rows(STROM_TRY(look_up(source_, request_.table, read_, keys)), buckets, is_only_read);
   };
 }
 
@@ -316,7 +327,7 @@ Part ScanParts::index_lookup(const IndexMatch& match, const std::vector<tier::So
     for (size_t bytes = 0; bytes <= source_.merge_bytes;) {
       STROM_TRY(check_running());
       const std::optional<size_t> added = STROM_TRY(next(found));
-      if (!added) return found_rows(std::move(found), buckets);
+      if (!added) return found_rows(std::move(found), buckets, false);
       bytes += *added;
     }
     std::vector<Part> scans;

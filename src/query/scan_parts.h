@@ -93,8 +93,8 @@ class ScanParts {
   ScanParts(const Source& source, ScanRequest request, std::vector<model::Column> read,
             columnar::SchemaPtr schema, const std::atomic<bool>* cancelled);
 
-  Result<columnar::BatchStream> found_rows(FoundRows found,
-                                           const std::vector<tier::SourceBucket>& buckets) const;
+  Result<columnar::BatchStream> found_rows(FoundRows found, const std::vector<tier::SourceBucket>& buckets,
+                                           bool is_only_read) const;
   Result<columnar::Batch> project(const columnar::Batch& batch, int32_t bucket) const;
   columnar::BatchStream projected(columnar::BatchStream stream, int32_t bucket) const;
   // [from, bucket.end) as change batches; of the historical partition, only those of the wanted partitions.
@@ -117,7 +117,7 @@ class ScanParts {
   const Source& source_;
   const ScanRequest request_;
   const std::vector<model::Column> read_;  // from the servers
-  const tier::TableReader reader_;
+  tier::TableReader reader_;
   const columnar::SchemaPtr schema_;
   const std::vector<columnar::ColumnRange> ranges_;
   const std::atomic<bool>* cancelled_;

@@ -60,6 +60,7 @@ class Planner {
                             : index_ ? table_.is_partitioned() || has_lake_only_rows()
                                      : request_.from.kind != Position::Kind::kLatest;
     if (snapshot_ && reads_lake) STROM_TRY(add_lake());
+    warn_of_expired_keys();
     if (keys && plan_lookup(*keys)) return plan_;
     if (std::ranges::any_of(historical_.buckets, std::bind_front(&Planner::is_lake_past_cut, this)))
       return lake_past_cut();
@@ -109,6 +110,19 @@ class Planner {
   }
 
   Error lake_past_cut() const { return request_.cut->lose(table_.path, "its lake has newer rows"); }
+
+  // Whoever asks by key most likely expects what a lookup finds.
+  void warn_of_expired_keys() const {
+    if (!merges() || !parts_.keeps_expired_rows() || request_.with_expired_rows || !parts_.source().warn)
+      return;
+    if (!candidate_keys(table_, request_.filter, table_.schema.primary_key(), kMaxLookups) &&
+        matching_indexes(table_, request_.filter).empty())
+      return;
+    parts_.source().warn(
+        fmt::format("the result includes rows of {} whose TTL has expired, if there are any; set {}=true to "
+                    "leave them out",
+                    table_.path, model::kKvTtlHideExpiredKey));
+  }
 
   bool may_look_up() const {
     if (request_.cut != nullptr && request_.cut->use_of(table_.path).shares_rows) return false;

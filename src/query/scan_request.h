@@ -61,8 +61,15 @@ struct ScanRequest {
   bool lake_only = false;
   // Reads the lake snapshot with this ID instead. It implies `lake_only`.
   std::optional<int64_t> lake_snapshot = std::nullopt;
+  // Overrides table.kv.ttl.hide-expired, for a statement that removes rows from the lake.
+  bool with_expired_rows = false;
   // Scans that share it read each bucket at the same offset. Not for a scan of the past, or a resumable one.
   std::shared_ptr<Cut> cut = nullptr;
 };
+
+// Whether the current rows of a lake table are only those of its KV stores.
+inline bool hides_expired_rows(const model::TableInfo& table) {
+  return table.options.kv_ttl && table.options.kv_ttl_hide_expired;
+}
 
 }  // namespace strom::query

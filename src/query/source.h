@@ -26,6 +26,10 @@ struct Source {
   std::shared_ptr<LakePool> lakes = nullptr;  // Without it, each scan opens its lake and caches nothing.
   // For clients that may hide warnings: a condition that drops rows without a system column is an error.
   bool refuse_untimed_rows = false;
+  // A statement keeps at most this many bytes of changed keys for direct scans, and four times `merge_bytes`.
+  size_t changed_key_bytes = SIZE_MAX;
+  // It is called at once when a scan begins to wait for an unavailable bucket. Any thread.
+  std::function<void(const Error&)> on_wait = {};
 
   // Runs the task that `make(admin, arguments..., deadline)` returns on the connection's loop. `make` may be
   // a member function of Admin.

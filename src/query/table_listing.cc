@@ -106,6 +106,9 @@ class CutFixer {
 
   Status fix_bucket(SourceBucket& bucket) {
     const std::string id = subject_of(bucket.id);
+    if (bucket.loss_epoch &&
+        cut_.fix(Fact::kLossEpoch, id, bucket.loss_epoch->value) != bucket.loss_epoch->value)
+      return cut_.lose(table_.path, "its log has lost records since");
     std::optional<int64_t> end = cut_.find(Fact::kEnd, id);
     if (!end) end = cut_.fix(Fact::kEnd, id, STROM_TRY(first_end(bucket)).value);
     end = cut_.find(Fact::kStoreEnd, id).value_or(*end);
@@ -166,7 +169,11 @@ Result<TableListing> list_table(const ScanParts& parts, Selection& selection) {
   }
   Cut::TableUse& use = request.cut->use_of(request.table.path);
   const std::scoped_lock lock(use.listing);
-  TableListing listing = STROM_TRY(list_buckets(parts, selection));
+  if (use.unavailable) return *use.unavailable;
+  Result<TableListing> first = list_buckets(parts, selection);
+  if (!first.ok() && client::may_pass(first.code()) && first.code() != ErrorCode::kPartitionNotExists)
+    use.unavailable = first.error();
+  TableListing listing = STROM_TRY(std::move(first));
   // The statement keeps its first snapshot for as long as the logs go on from there.
   const auto has_gap = [&](const SourceBucket& bucket) {
     return bucket.start > tiered_end(*use.snapshot, bucket).value_or(Offset(0));

@@ -201,3 +201,7 @@ STROM_API(kMirrorTarget, 20201, "STROM_MIRROR_TARGET", 0, 0, kCoordinator, kAdmi
 STROM_API(kCopyOffsets, 20210, "STROM_COPY_OFFSETS", 0, 0, kTablet, kAdmin, kAll, kCluster, CopyOffsets)
 STROM_API(kImportSchemas, 20215, "STROM_IMPORT_SCHEMAS", 0, 0, kCoordinator, kAdmin, kAll, kCluster,
           ImportSchemas)
+STROM_API(kListStatements, 20220, "STROM_LIST_STATEMENTS", 0, 0, kBoth, kAdmin, kAlter, kCluster,
+          ListStatements)
+STROM_API(kCancelStatement, 20221, "STROM_CANCEL_STATEMENT", 0, 0, kBoth, kAdmin, kAlter, kCluster,
+          CancelStatement)

@@ -25,6 +25,7 @@ Task<void> close_lookuper(std::unique_ptr<client::Lookuper> lookuper) { co_await
 Task<Result<std::string>> find_lake_difference(client::Connection& connection, const model::TableInfo& table,
                                                Deadline deadline) {
   if (!table.properties.contains(model::kLakeEnabledKey)) co_return std::string();
+  if (table.options.kv_ttl && table.options.kv_ttl_hide_expired) co_return std::string();
   if (table.options.lake_enabled && table.options.kv_ttl)
     co_return fmt::format("the lake of {} keeps rows that the row TTL has deleted", table.path);
   if (table.options.lake_historical_partition)

@@ -10,6 +10,7 @@
 #include "model/local_paths.h"
 #include "model/node_paths.h"
 #include "model/topic.h"
+#include "rpc/activities.h"
 #include "rpc/in_process_channel.h"
 #include "s3/s3_file_system.h"
 #include "server/access/server_access.h"
@@ -61,11 +62,12 @@ struct Handles {
   size_t connections = 0;
 };
 
-Handles share_out(size_t all) {
+Handles share_out(size_t all, size_t store_connections) {
   constexpr size_t kMostFiles = 8192;
   constexpr size_t kMostOthers = 256;
   const size_t files = std::min(all / 2, kMostFiles);
-  const Handles shares{files, all - files - std::min(all / 8, kMostOthers)};
+  const Handles shares{files,
+                       all - files - std::min(all / 8, kMostOthers) - std::min(all / 8, store_connections)};
   if (files < kMostFiles) {
     log_warn("server",
              "low file descriptor limit, raise `ulimit -n` ulimit={} open_segment_files={} preferred={} "
@@ -167,6 +169,7 @@ Task<Result<std::unique_ptr<Server>>> Server::start(async::Runtime& runtime, con
 Task<Status> Server::start(Backends backends) {
   facts_.standalone = roles_.both();
   facts_.client_faults = std::make_shared<ClientFaults>();
+  facts_.activities = std::make_shared<rpc::Activities>(runtime_.clock());
   facts_.batch_order = std::make_shared<BatchOrder>(facts_.standalone);
   if (roles_.tablet_server) {
     facts_.fetch_sessions = std::make_shared<FetchSessionPool>(
@@ -220,7 +223,9 @@ Task<Status> Server::open_storage(Backends backends) {
   open_other_remote_ = std::move(backends.open_remote);
   remote_ = STROM_CO_TRY(open_remote(std::nullopt));
   facts_.remote_data_dir = remote_->root();
-  const Handles handles = share_out(runtime_.disk().max_handles());
+  const Handles handles =
+      share_out(runtime_.disk().max_handles(),
+                uses_s3(options_) ? static_cast<size_t>(options_.get(option::kS3MaxConnections)) : 0);
   max_connections_ = handles.connections;
   // The cluster ID is checked before the data directories are opened, because opening modifies them.
   ClusterStorage storage{.runtime = runtime_, .remote = *remote_};

@@ -165,6 +165,7 @@ Result<bool> QueryRunner::learn_filters(const DuckdbStatement& statement) {
 Status QueryRunner::share_repeated_rows(const SqlTokens& tokens) {
   const bool repeats = repeats_common_table(tokens);
   for (const auto& [path, mentions] : access_.mentions) {
+    catalog_.cut()->use_of(path).is_named_once = mentions < 2 && !repeats;
     if (mentions < 2 && !repeats) continue;
     const std::optional<model::TableInfo> table = STROM_TRY(catalog_.find(path));
     catalog_.cut()->use_of(path).shares_rows = table && query::should_share_rows(catalog_.source(), *table);

@@ -255,6 +255,7 @@ Status open_scan(duckdb_v2_table_function_init_global_info_handle info, duckdb_v
       bound.filters->empty() ? format::Predicate::all_of({}) : format::Predicate::any_of(*bound.filters),
       bound.tested);
   request.cut = catalog.begin_scan(bound.reference);
+  request.with_expired_rows = catalog.deletes_from(request.table.path);
   request.dictionaries = bound.reference.is_plain();
   const auto untimed = std::make_shared<UntimedRowsWarning>(catalog, request);
   const std::shared_ptr<query::UnionScan> scan =

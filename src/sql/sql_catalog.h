@@ -50,7 +50,11 @@ class SqlCatalog {
   const std::shared_ptr<query::Cut>& cut() const { return cut_; }
   void set_cut(std::shared_ptr<query::Cut> cut) { cut_ = std::move(cut); }
   // Exempts the target of UPDATE or DELETE from the cut, until the next statement.
-  void read_newest(model::TablePath table) { newest_ = std::move(table); }
+  void read_newest(model::TablePath table, bool deletes) {
+    newest_ = std::move(table);
+    deletes_ = deletes;
+  }
+  bool deletes_from(const model::TablePath& table) const { return deletes_ && table == newest_; }
   // Both return null if the table is read without the cut. begin_scan() also counts a scan of it.
   std::shared_ptr<query::Cut> cut_of(const TableReference& table) const;
   std::shared_ptr<query::Cut> begin_scan(const TableReference& table) const;
@@ -105,6 +109,7 @@ class SqlCatalog {
   RetriedRows* retried_rows_ = nullptr;
   std::shared_ptr<query::Cut> cut_ = std::make_shared<query::Cut>();
   std::optional<model::TablePath> newest_;
+  bool deletes_ = false;
   std::mutex mutex_;
   std::map<model::TablePath, model::TableInfo> tables_;
   std::map<model::TablePath, model::NamedView> views_;  // by their names and those that were asked for

@@ -38,15 +38,19 @@ std::vector<std::string> names_of(const std::vector<model::Column>& columns) {
 // Leaves out the partitions that were dropped since they were listed.
 Status add_buckets(client::Connection& connection, model::TableId table,
                    const std::vector<client::ListedPartition>& partitions, async::Duration patience,
-                   const client::BucketFilter& asked, std::vector<SourceBucket>& buckets) {
+                   client::OffsetListing how, std::vector<SourceBucket>& buckets) {
+  std::map<model::TableBucket, model::LeaderEpoch> loss_epochs;
+  how.loss_epochs = &loss_epochs;
   const auto offsets = STROM_TRY(async::run_blocking(connection.loop(), [&] {
-    return client::list_table_offsets(connection, table, partitions, patience, asked);
+    return client::list_table_offsets(connection, table, partitions, patience, how);
   }));
   for (size_t i = 0; i < partitions.size(); ++i) {
     model::TableBucket id{table, partitions[i].id, model::BucketId(0)};
     for (const auto& [start, end] : offsets[i]) {
       buckets.push_back(
           {id, partitions[i].path.partition, start, end, static_cast<int32_t>(offsets[i].size())});
+      if (const auto told = loss_epochs.find(id); told != loss_epochs.end())
+        buckets.back().loss_epoch = told->second;
       ++id.bucket.value;
     }
   }
@@ -123,7 +127,7 @@ Result<std::vector<SourceBucket>> TableReader::buckets(const std::function<bool(
   std::vector<SourceBucket> all;
   if (!table_.is_partitioned()) {
     STROM_TRY(add_buckets(connection_, table_.table_id, {{{table_.path, std::nullopt}, std::nullopt}},
-                          patience_, asked, all));
+                          patience_, {asked, on_wait_}, all));
     return all;
   }
   async::EventLoop& loop = connection_.loop();
@@ -147,11 +151,11 @@ Result<std::vector<SourceBucket>> TableReader::buckets(const std::function<bool(
   });
   if (historical != partitions.end()) {
     // In this order, no partition is listed for which the historical one has rows.
-    STROM_TRY(add_buckets(connection_, table_.table_id, {*historical}, patience_, asked, all));
+    STROM_TRY(add_buckets(connection_, table_.table_id, {*historical}, patience_, {asked, on_wait_}, all));
     partitions = select(STROM_TRY(async::run_blocking(
         loop, [&] { return admin.list_partitions(table_.path, {}, Deadline::after(loop, patience_)); })));
   }
-  STROM_TRY(add_buckets(connection_, table_.table_id, partitions, patience_, asked, all));
+  STROM_TRY(add_buckets(connection_, table_.table_id, partitions, patience_, {asked, on_wait_}, all));
   return all;
 }
 
@@ -167,7 +171,7 @@ Result<std::map<model::TableBucket, model::Offset>> TableReader::ends(
   }
   std::vector<SourceBucket> listed;
   const auto asked = [&](int32_t bucket, int32_t count) { return numbers.contains({bucket, count}); };
-  STROM_TRY(add_buckets(connection_, table_.table_id, partitions, patience_, asked, listed));
+  STROM_TRY(add_buckets(connection_, table_.table_id, partitions, patience_, {asked}, listed));
   std::map<model::TableBucket, model::Offset> found;
   for (const SourceBucket& bucket : listed) found[bucket.id] = bucket.end;
   for (const SourceBucket& bucket : buckets) {

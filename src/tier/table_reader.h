@@ -23,10 +23,11 @@ namespace strom::tier {
 // A bucket and its readable offsets at one moment.
 struct SourceBucket {
   model::TableBucket id;
-  std::optional<std::string> partition;  // its name
-  model::Offset start;                   // the first offset that the servers still have
-  model::Offset end;                     // the high watermark
-  int32_t bucket_count = 0;              // of its partition
+  std::optional<std::string> partition;               // its name
+  model::Offset start;                                // the first offset that the servers still have
+  model::Offset end;                                  // the high watermark
+  int32_t bucket_count = 0;                           // of its partition
+  std::optional<model::LeaderEpoch> loss_epoch = {};  // It changes if the bucket has lost records.
 
   bool is_historical() const { return partition == model::kHistoricalPartition; }
 };
@@ -47,6 +48,8 @@ class TableReader {
   TableReader(client::Connection& connection, model::TableInfo table, std::vector<model::Column> columns,
               std::optional<Millis> timeout = std::nullopt);
 
+  // See client::OffsetListing::on_wait. Only buckets() calls it.
+  void set_wait_notice(std::function<void(const Error&)> notice) { on_wait_ = std::move(notice); }
   const columnar::SchemaPtr& schema() const { return schema_; }
 
   // All buckets of the partitions that exist, the historical one included, and that `wanted`, if set, accepts
@@ -71,6 +74,7 @@ class TableReader {
   std::vector<model::Column> columns_;
   columnar::SchemaPtr schema_;
   async::Duration patience_;
+  std::function<void(const Error&)> on_wait_;
 };
 
 // kInvalidColumnProjection unless the columns that a client found by name in the newest schema are `wanted`.

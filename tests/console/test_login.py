@@ -32,7 +32,7 @@ def test_a_user_sees_only_their_tables_until_they_lose_them(page, server, tmp_pa
     admin.grant("erin", "describe", "--table", "fluss.salaries")
     page.on("response", lambda response: response.status == 403 and forbidden.append(response.url))
     log_in(page, server, "erin")
-    sections = ["Tables", "SQL", "Groups", "Schemas", "Security"]
+    sections = ["Tables", "SQL", "Statements", "Groups", "Schemas", "Security"]
     expect(page.get_by_role("navigation", name="Main").get_by_role("link")).to_have_text(sections)
     expect(column(page, "Tables", 1)).to_contain_text(["orders", "salaries"])
     expect(column(page, "Tables", 1)).to_have_count(2)

@@ -38,6 +38,7 @@
 #include "rpc/proto/scan.pb.h"
 #include "rpc/proto/snapshot.pb.h"
 #include "rpc/proto/source_positions.pb.h"
+#include "rpc/proto/statements.pb.h"
 #include "rpc/proto/status.pb.h"
 #include "rpc/proto/table.pb.h"
 #include "rpc/proto/table_offsets.pb.h"

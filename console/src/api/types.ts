@@ -415,6 +415,22 @@ export interface Clients extends Page, Incomplete {
   }[];
 }
 
+export interface Statement {
+  id: string;
+  user: string | null;
+  state: string;
+  age_ms: number;
+  interface: "postgres" | "http";
+  server: string;
+  client: string | null;
+  sql: string | null;
+  application: string | null;
+}
+
+export interface Statements extends Page, Incomplete {
+  statements: Statement[];
+}
+
 export interface Finding {
   level: "error" | "warning" | "note";
   check: string;

@@ -68,6 +68,7 @@ constexpr ApiRoute kApiRoutes[] = {
     {"GET", "/api/v1/dropped-tables", kLogin, list_dropped_tables},
     {"GET", "/api/v1/users", kDescribeCluster, list_users},
     {"GET", "/api/v1/acls", kLogin, list_acls},
+    {"GET", "/api/v1/statements", kLogin, list_statements},
     {"GET", "/api/v1/clients", kDescribeCluster, list_clients}};
 
 // These have more time and a queue of their own, so that they never hold up the others.
@@ -81,6 +82,7 @@ constexpr ApiRoute kSlowApiRoutes[] = {
     {"POST", "/api/v1/pipelines/{pipeline}/promote", kAllCluster, promote_targets},
     {"POST", "/api/v1/group/reset", kLogin, reset_group},
     {"DELETE", "/api/v1/group", kLogin, delete_group, true},
+    {"POST", "/api/v1/statements/cancel", kLogin, cancel_statement},
     {"POST", "/api/v1/users", kAllCluster, create_user},
     {"PATCH", "/api/v1/users", kAllCluster, set_password, true},
     {"DELETE", "/api/v1/users", kAllCluster, drop_user, true},

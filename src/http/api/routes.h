@@ -59,6 +59,9 @@ ApiTask grant_acls(ApiCall& call);
 ApiTask revoke_acls(ApiCall& call);
 // clients.cc
 ApiTask list_clients(ApiCall& call);
+// statements.cc
+ApiTask list_statements(ApiCall& call);
+ApiTask cancel_statement(ApiCall& call);
 // findings.cc
 ApiTask list_findings(ApiCall& call);
 // engines.cc

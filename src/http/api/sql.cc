@@ -61,7 +61,8 @@ async::Task<Response> SqlRunner::run_in_worker(const Request& request, std::stri
   work->row_limit = host_.options.get(option::kHttpSqlMaxRows);
   work->time_limit = timeout;
   work->write = write;
-  serve::WorkerQuery query = host_.workers->submit(serve::QueryInterface::kHttp, *std::move(work));
+  serve::WorkerQuery query =
+      host_.workers->submit(serve::QueryInterface::kHttp, *std::move(work), {.client = request.peer});
   const Result<std::string> output = co_await read_query_output(query, loop_, stop);
   if (output.ok()) co_return query_response(json::parse_or_null<Json>(*output), loop_.now() - start, notice);
   if (output.code() == serve::kQueryInterrupted && stop.stop_requested())

@@ -224,9 +224,10 @@ V2Task run_sql(V2Call& call) {
   request->time_limit = std::min<Millis>(std::max<Millis>(host.options.get(option::kHttpSqlDownloadTimeout),
                                                           host.options.get(option::kHttpSqlTimeout)),
                                          serve::kMaxWorkerTime);
-  serve::WorkerQuery query =
-      host.workers->submit(serve::QueryInterface::kHttp, *std::move(request),
-                           statement.parameters.empty() ? std::string_view() : call.request.body);
+  serve::WorkerQuery query = host.workers->submit(
+      serve::QueryInterface::kHttp, *std::move(request),
+      {.parameters = statement.parameters.empty() ? std::string_view() : call.request.body,
+       .client = call.request.peer});
   co_return co_await relay_result(call, query, stream, may_write);
 }
 

@@ -182,6 +182,8 @@ Result<KeyParameter> scalar_of(const KeyOperand& operand, const KeyBindings& bin
 
 // Reads PostgreSQL's '{1,2}'. Its elements are literals again.
 Result<std::vector<KeyParameter>> array_literal(const std::string& literal) {
+  if (pgwire::most_array_elements(literal, false) > pgwire::kMaxListenerElements)
+    return make_error(kDeclined, "an array is too long");
   auto decoded = pgwire::decode(literal, pgwire::array_of(pgwire::oid::kText), false, {});
   if (!decoded.ok()) return make_error(kDeclined, "{}", decoded.error().message);
   if (decoded->get<format::ArrayValue>().elements.size() > kMaxKeys)

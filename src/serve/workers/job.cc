@@ -17,6 +17,8 @@ void WorkerJob::push(WorkerFrame frame) {
 
 void WorkerJob::finish(Status outcome, std::string trailer) {
   input.frame = std::string();
+  input.spare_frame = std::string();
+  input.activity = nullptr;
   if (outcome_) return;
   outcome_ = std::move(outcome);
   trailer_ = std::move(trailer);
@@ -41,8 +43,12 @@ void WorkerJob::cancel() {
   }
 }
 
+void WorkerJob::set_queued(bool is_queued) const {
+  if (input.activity != nullptr) input.activity->set_queued(is_queued);
+}
+
 void WorkerJob::deliver() {
-  if (reader_ == nullptr) return;
+  if (reader_ == nullptr || (is_on_trial && !outcome_)) return;
   if (!backlog.empty()) {
     Result<WorkerFrame> frame = backlog.pop();
     if (!frame.ok()) {

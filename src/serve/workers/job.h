@@ -21,7 +21,9 @@ struct JobInput {
   std::string principal;
   Millis time_limit{0};
   bool may_write = false;
-  std::string frame;  // The request is kept until a worker has accepted it.
+  std::string frame;             // The request is kept until a worker has accepted it.
+  std::string spare_frame = {};  // The request for a spare worker, if the statement is light.
+  std::shared_ptr<rpc::Activity> activity = nullptr;  // It is kept until the job has finished.
 };
 
 class WorkerJob {
@@ -39,6 +41,7 @@ class WorkerJob {
   // Discards the unread frames, and replaces the outcome unless the reader has had it.
   void fail(Error error);
   void cancel();
+  void set_queued(bool is_queued) const;
 
   // When the reader last took a frame, or the first one arrived.
   async::Instant last_read() const { return last_read_; }
@@ -48,6 +51,8 @@ class WorkerJob {
   async::StopSource stop;
   async::WaitList changed;  // The job was admitted or read, or another job has begun to wait.
   Backlog backlog;
+  bool is_on_trial = false;  // A spare worker runs it, and the reader gets no frame meanwhile.
+  int64_t started_ms = 0;
 
  private:
   void deliver();

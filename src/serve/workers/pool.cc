@@ -7,6 +7,7 @@
 #include "async/completion.h"
 #include "async/run_blocking.h"
 #include "process/executable.h"
+#include "rpc/login_properties.h"
 #include "serve/workers/scheduler.h"
 
 namespace strom::serve {
@@ -14,6 +15,7 @@ namespace strom::serve {
 namespace {
 
 constexpr Millis kQueryCancellationPoll{20};
+constexpr int64_t kSpareWorkerBytes = int64_t{64} << 20;  // for each of the two limits
 
 Result<std::string> worker_request_frame(const WorkerRequest& request, std::string_view parameters) {
   std::string payload = request.to_json();
@@ -31,12 +33,39 @@ Result<std::string> worker_request_frame(const WorkerRequest& request, std::stri
   return frame;
 }
 
+std::string spare_worker_frame(WorkerRequest request, std::string_view parameters) {
+  request.memory_limit_bytes = std::min(request.memory_limit_bytes, kSpareWorkerBytes);
+  request.scan_memory_bytes = std::min(request.scan_memory_bytes, kSpareWorkerBytes);
+  Result<std::string> frame = worker_request_frame(request, parameters);
+  return frame.ok() ? *std::move(frame) : std::string();
+}
+
+std::shared_ptr<rpc::Activity> list_http_job(rpc::Activities& activities, async::EventLoop& loop,
+                                             const std::weak_ptr<WorkerJob>& job, WorkerRequest request,
+                                             std::string client) {
+  const auto cancel = [&loop, job](int32_t, bool) {
+    loop.post([job] {
+      if (const std::shared_ptr<WorkerJob> alive = job.lock()) alive->cancel();
+    });
+  };
+  std::shared_ptr<rpc::Activity> activity = activities.add({.user = rpc::take_login(request.options).act_as,
+                                                            .interface = "http",
+                                                            .database = std::move(request.database),
+                                                            .client = std::move(client)},
+                                                           cancel);
+  activity->begin_statement(request.sql);
+  return activity;
+}
+
 }  // namespace
 
-WorkerPoolOptions WorkerPoolOptions::of(const Options& options, uint64_t memory_bytes) {
+WorkerPoolOptions WorkerPoolOptions::of(const Options& options, uint64_t memory_bytes,
+                                        const MetricRegistry& metrics,
+                                        std::shared_ptr<rpc::Activities> activities) {
   return {.executable = [configured = options.get(
                              option::kLakeExecutable)] { return process::find_strom_lake(configured); },
           .workers = process::query_worker_count(memory_bytes, options),
+          .idle_workers = process::idle_query_worker_count(memory_bytes, options),
           .http_workers = static_cast<size_t>(options.get(option::kHttpSqlMaxConcurrent)),
           .memory = process::query_worker_memory(memory_bytes, options),
           .queue_size = static_cast<size_t>(options.get(option::kSqlQueueSize)),
@@ -45,7 +74,9 @@ WorkerPoolOptions WorkerPoolOptions::of(const Options& options, uint64_t memory_
           .spool_bytes = static_cast<size_t>(options.get(option::kSqlSpoolSize).bytes),
           .remedy =
               "strom.sql.queue.size, strom.sql.queue.timeout, strom.sql.max-workers or "
-              "strom.http.sql.max-concurrent"};
+              "strom.http.sql.max-concurrent",
+          .metrics = WorkerMetrics(metrics.scope("strom_sql")),
+          .activities = std::move(activities)};
 }
 
 WorkerQuery::WorkerQuery(WorkerScheduler& scheduler, std::shared_ptr<WorkerJob> job)
@@ -123,7 +154,8 @@ WorkerPool::~WorkerPool() {
 
 const WorkerPoolOptions& WorkerPool::options() const { return state_->options; }
 
-WorkerQuery WorkerPool::submit(QueryInterface interface, WorkerRequest request, std::string_view parameters) {
+WorkerQuery WorkerPool::submit(QueryInterface interface, WorkerRequest request, SubmitOptions how) {
+  const std::string_view parameters = how.parameters;
   std::call_once(state_->started, [this] {
     state_->loop = std::make_unique<async::AsioLoop>(state_->clock, "strom-queries");
     state_->scheduler = std::make_unique<WorkerScheduler>(*state_->loop, state_->options);
@@ -135,12 +167,18 @@ WorkerQuery WorkerPool::submit(QueryInterface interface, WorkerRequest request, 
   Result<std::string> frame = worker_request_frame(request, parameters);
   const Status valid = frame.ok() ? Status() : Status(frame.error());
   WorkerScheduler& scheduler = *state_->scheduler;
-  WorkerScheduler::Job job =
-      scheduler.make_job({.interface = interface,
-                          .principal = request.principal(),
-                          .time_limit = request.time_limit,
-                          .may_write = request.write && request.action != WorkerRequest::Action::kDescribe,
-                          .frame = frame.ok() ? *std::move(frame) : std::string()});
+  WorkerScheduler::Job job = scheduler.make_job(
+      {.interface = interface,
+       .principal = request.principal(),
+       .time_limit = request.time_limit,
+       .may_write = request.write && request.action != WorkerRequest::Action::kDescribe,
+       .frame = frame.ok() ? *std::move(frame) : std::string(),
+       .spare_frame = how.is_light ? spare_worker_frame(request, parameters) : std::string(),
+       .activity = std::move(how.session)});
+  if (const auto& activities = state_->options.activities; activities && interface == QueryInterface::kHttp) {
+    job->input.activity =
+        list_http_job(*activities, scheduler.loop(), job, std::move(request), std::move(how.client));
+  }
   scheduler.loop().post([&scheduler, job, valid] {
     if (valid.ok()) {
       scheduler.start(job);

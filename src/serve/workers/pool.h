@@ -20,8 +20,10 @@
 #include "async/task.h"
 #include "base/options.h"
 #include "process/memory_shares.h"
+#include "rpc/activities.h"
 #include "serve/workers/errors.h"
 #include "serve/workers/frames.h"
+#include "serve/workers/metrics.h"
 #include "serve/workers/request.h"
 
 namespace strom::serve {
@@ -32,6 +34,7 @@ struct WorkerPoolOptions {
   // Returns the path of strom-lake. It is called for each statement, on the pool's thread.
   std::function<Result<std::string>()> executable;
   size_t workers = 2;
+  size_t idle_workers = 2;
   size_t http_workers = 2;           // How many of them kHttp may use at a time.
   process::QueryMemory memory = {};  // of each worker
   size_t queue_size = 256;
@@ -41,11 +44,23 @@ struct WorkerPoolOptions {
   size_t spool_bytes = size_t{1} << 30;
   // If the files are full too, a client that reads nothing for this long loses its worker.
   Millis stall_timeout{5'000};
-  bool low_priority = true;
   std::string remedy = {};  // What the error of a full queue recommends besides a retry.
+  WorkerMetrics metrics = {};
+  std::shared_ptr<rpc::Activities> activities = nullptr;  // It lists the statements of kHttp.
 
   // The pool of a server that may use `memory_bytes`.
-  static WorkerPoolOptions of(const Options& options, uint64_t memory_bytes);
+  static WorkerPoolOptions of(const Options& options, uint64_t memory_bytes, const MetricRegistry& metrics,
+                              std::shared_ptr<rpc::Activities> activities);
+};
+
+struct SubmitOptions {
+  // These are bytes that only the request's format reads, at most kMaxWorkerParameterBytes.
+  std::string_view parameters = {};
+  std::string client = {};                           // The address that an operator sees.
+  std::shared_ptr<rpc::Activity> session = nullptr;  // It shows when the statement waits.
+  // The statement only reads, and is probably quick. While all workers are busy, a spare one tries it with
+  // little time and memory. If that is not enough, it waits like the others.
+  bool is_light = false;
 };
 
 class WorkerJob;
@@ -94,9 +109,8 @@ class WorkerPool {
   // Ends the workers. Call it on a thread that is no event loop.
   ~WorkerPool();
 
-  // Queues the statement, and returns at once; next() reports every error. `parameters` are bytes that only
-  // the request's format reads, at most kMaxWorkerParameterBytes. Users and interfaces take turns.
-  WorkerQuery submit(QueryInterface interface, WorkerRequest request, std::string_view parameters = {});
+  // Queues the statement, and returns at once; next() reports every error. Users and interfaces take turns.
+  WorkerQuery submit(QueryInterface interface, WorkerRequest request, SubmitOptions how = {});
 
   const WorkerPoolOptions& options() const;
 

@@ -1,11 +1,11 @@
 // WorkerScheduler: the inside of a WorkerPool. It admits jobs from the queue, gives each a worker of its
 // user, and relays the worker's frames. Lives on: the pool's loop.
 //
-// Invariant: running jobs and idle workers together never exceed WorkerPoolOptions::workers, and a process
-// has exited before another one takes its place.
+// Invariant: at most WorkerPoolOptions::workers jobs run, besides the light ones on trial in spare workers.
 #pragma once
 
 #include <list>
+#include <set>
 #include <vector>
 
 #include "async/scope.h"
@@ -21,7 +21,11 @@ class WorkerScheduler {
 
   // `options` outlives the scheduler.
   WorkerScheduler(async::EventLoop& loop, const WorkerPoolOptions& options)
-      : loop_(loop), options_(options), spool_{.total = options.spool_bytes}, scope_(loop) {}
+      : loop_(loop),
+        options_(options),
+        spool_{.total = options.spool_bytes},
+        place_freed_(loop),
+        scope_(loop) {}
 
   // These two may be called on any thread.
   async::EventLoop& loop() const { return loop_; }
@@ -46,14 +50,17 @@ class WorkerScheduler {
   };
 
   async::Task<void> serve(Job job);
-  async::Task<Status> wait_in_queue(Job job);
+  // Returns nothing if the job needs an ordinary worker.
+  async::Task<std::optional<Exchange>> try_in_spare_worker(WorkerJob& job, async::Deadline deadline);
+  async::Task<Status> wait_in_queue(Job job, async::Deadline deadline);
+  void finish(WorkerJob& job, Exchange done);
+  void update_metrics() const;
   void admit_jobs();
   // Whether a waiting job could use the place of this running one.
   bool delays_others(const WorkerJob& job) const;
 
   async::Task<Exchange> run(WorkerJob& job);
   std::unique_ptr<WorkerProcess> take_idle(const WorkerIdentity& identity);
-  async::Task<void> make_room();
   void keep_idle(std::unique_ptr<WorkerProcess> worker);
   async::Task<void> expire_idle();
 
@@ -68,7 +75,10 @@ class WorkerScheduler {
   FairQueue<Job> queue_;
   std::vector<Job> running_;
   std::list<Idle> idle_;  // The most recently used is first.
-  size_t busy_workers_ = 0;
+  std::set<std::string> users_on_trial_;
+  size_t awaiting_trial_ = 0;
+  async::WaitList place_freed_;
+  SystemClock clock_;
   bool expiring_ = false;
   async::TaskScope scope_;
 };

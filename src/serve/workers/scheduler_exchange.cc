@@ -71,11 +71,12 @@ async::Task<Status> WorkerScheduler::relay(WorkerJob& job, WorkerProcess& worker
 async::Task<void> WorkerScheduler::wait_for_reader(WorkerJob& job, async::Deadline deadline) {
   while (job.backlog.memory_bytes() >= kWorkerReadAheadBytes && !deadline.stopped() &&
          !deadline.passed(loop_)) {
-    if (!delays_others(job)) {
+    const bool delays = delays_others(job);
+    if (delays && job.backlog.spill()) co_return;
+    if (!delays || job.is_on_trial) {
       co_await job.changed.wait(deadline);
       continue;
     }
-    if (job.backlog.spill()) co_return;
     const async::Instant stalled_at = job.last_read() + options_.stall_timeout;
     if (loop_.now() < stalled_at) {
       co_await job.changed.wait(deadline.earlier(stalled_at));

@@ -30,8 +30,7 @@ WorkerIdentity WorkerIdentity::of(std::string principal, std::string executable)
   return identity;
 }
 
-Result<std::unique_ptr<WorkerProcess>> WorkerProcess::start(async::EventLoop& loop, WorkerIdentity identity,
-                                                            bool low_priority) {
+Result<std::unique_ptr<WorkerProcess>> WorkerProcess::start(async::EventLoop& loop, WorkerIdentity identity) {
   // A process list should show more than /proc/self/exe.
   const std::string name = identity.executable.starts_with("/proc/") ? "strom-lake" : identity.executable;
   auto child = process::Child::start({.command = {name, "query", "--serve"},
@@ -39,7 +38,6 @@ Result<std::unique_ptr<WorkerProcess>> WorkerProcess::start(async::EventLoop& lo
                                       .input = process::Stream::kPipe,
                                       .output = process::Stream::kPipe,
                                       .errors = process::Stream::kMemoryFile,
-                                      .low_priority = low_priority,
                                       .oom_score = kWorkerOomScore});
   if (!child.ok()) return make_error(kQueryWorkerDied, "failed to start {}: {}", name, child.error().message);
   return std::unique_ptr<WorkerProcess>(new WorkerProcess(loop, std::move(identity), *std::move(child)));

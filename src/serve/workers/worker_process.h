@@ -23,8 +23,7 @@ struct WorkerIdentity {
 class WorkerProcess {
  public:
   // The error is kQueryWorkerDied.
-  static Result<std::unique_ptr<WorkerProcess>> start(async::EventLoop& loop, WorkerIdentity identity,
-                                                      bool low_priority);
+  static Result<std::unique_ptr<WorkerProcess>> start(async::EventLoop& loop, WorkerIdentity identity);
 
   const WorkerIdentity& identity() const { return identity_; }
   // False once it has exited, has sent more than its response, or has filled its standard error.

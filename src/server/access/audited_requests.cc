@@ -5,6 +5,7 @@
 #include "rpc/proto/dropped.pb.h"
 #include "rpc/proto/groups.pb.h"
 #include "rpc/proto/lake.pb.h"
+#include "rpc/proto/statements.pb.h"
 #include "rpc/proto/table.pb.h"
 #include "rpc/proto/transaction_admin.pb.h"
 #include "rpc/proto/truncate_log.pb.h"
@@ -52,6 +53,8 @@ void add_audit_subject(auth::AuditFields& fields, const Slice& body) {
   if constexpr (requires { request->group_id(); }) fields.emplace_back("group", request->group_id());
   if constexpr (requires { request->transactional_id(); })
     fields.emplace_back("transactional_id", request->transactional_id());
+  if constexpr (std::is_same_v<Request, proto::CancelStatementRequest>)
+    fields.emplace_back("statement", std::to_string(request->id()));
   if constexpr (requires { request->cascade(); })
     fields.emplace_back("cascade", request->cascade() ? "true" : "false");
   if constexpr (requires { request->partition_spec(); }) {
@@ -92,7 +95,7 @@ void add_audit_subject(auth::AuditFields& fields, const Slice& body) {
 bool is_audited(const rpc::ApiRow& row) {
   using enum rpc::Operation;
   const auto [operation, resource] = row.permission;
-  if (row.kind != rpc::ApiKind::kAdmin) return false;
+  if (row.kind != rpc::ApiKind::kAdmin || row.key == rpc::ApiKey::kListStatements) return false;
   return operation == kCreate || operation == kDrop || operation == kAlter ||
          (operation == kWrite && resource == rpc::Resource::kCluster) ||
          row.key == rpc::ApiKey::kCreatePartition || row.key == rpc::ApiKey::kDropPartition ||
@@ -120,6 +123,7 @@ auth::AuditFields audit_fields(rpc::ApiKey api, const Slice& body) {
       {kTruncateLog, add_audit_subject<proto::TruncateLogRequest>},
       {kDeleteGroup, add_audit_subject<proto::DeleteGroupRequest>},
       {kAbortTransaction, add_audit_subject<proto::AbortTransactionRequest>},
+      {kCancelStatement, add_audit_subject<proto::CancelStatementRequest>},
       {kAlterClusterConfigs, add_audit_subject<proto::AlterClusterConfigsRequest>},
       {kAddServerTag, add_audit_subject<proto::AddServerTagRequest>},
       {kRemoveServerTag, add_audit_subject<proto::RemoveServerTagRequest>},

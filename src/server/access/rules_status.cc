@@ -1,6 +1,7 @@
 // Access rules of Strom's status requests about tables. They are applied by the server that the client talks
 // to, because it forwards requests with its own, internal session.
 #include "rpc/proto/lake.pb.h"
+#include "rpc/proto/statements.pb.h"
 #include "server/access/guard.h"
 #include "server/convert/names.h"
 #include "server/core/status_messages.h"
@@ -66,6 +67,17 @@ Task<rpc::Response> guard_lake_status(GuardedCall call) {
   co_return rpc::reply(response);
 }
 
+// A statement's text may hold any table's values, so DESCRIBE is not enough to see those of other users.
+template <class Request, class Response>
+Task<rpc::Response> guard_own_statements(GuardedCall call) {
+  if (call.allows(Resource::cluster())) co_return co_await call.pass();
+  auto request = STROM_CO_TRY(rpc::parse_message<Request>(call.body));
+  if (request.has_user() && request.user() != call.session().principal_name)
+    STROM_CO_TRY(call.require(Resource::cluster()));
+  request.set_user(call.session().principal_name);
+  co_return rpc::reply(STROM_CO_TRY(co_await call.template ask<Response>(std::move(request))));
+}
+
 }  // namespace
 
 void add_status_rules(AccessRules& rules) {
@@ -74,6 +86,9 @@ void add_status_rules(AccessRules& rules) {
   rules[kGetBucketStatus] = guard_status_pages<proto::GetBucketStatusRequest, proto::GetBucketStatusResponse>;
   rules[kGetReplicaStatus] = guard_replica_status;
   rules[kLakeStatus] = guard_lake_status;
+  rules[kListStatements] = guard_own_statements<proto::ListStatementsRequest, proto::ListStatementsResponse>;
+  rules[kCancelStatement] =
+      guard_own_statements<proto::CancelStatementRequest, proto::CancelStatementResponse>;
 }
 
 }  // namespace strom::server

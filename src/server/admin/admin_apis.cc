@@ -21,6 +21,7 @@ void serve_admin_apis(rpc::Dispatcher& dispatcher, Services& services) {
   serve_delegation(dispatcher, services);
   serve_describe_cluster_configs(dispatcher, services);
   serve_get_cluster_health(dispatcher, services);
+  serve_statements(dispatcher, services);
   serve_list_acls(dispatcher, services);
   serve_list_users(dispatcher, services);
   serve_get_latest_kv_snapshots(dispatcher, services);

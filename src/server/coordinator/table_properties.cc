@@ -4,6 +4,7 @@
 
 #include "base/display_text.h"
 #include "base/logging.h"
+#include "base/strings.h"
 #include "coordinator/feature_gate.h"
 #include "coordinator/plan.h"
 #include "model/property_effects.h"
@@ -76,6 +77,13 @@ async::Task<Status> enable_timestamp_options(coordinator::Coordinator& active, c
     co_return Status();
   STROM_CO_TRY(model::TableOptions::parse(timestamps));
   co_return co_await coordinator::require_feature(active, model::feature::kKafkaTimestamps);
+}
+
+async::Task<Status> enable_hiding_expired(coordinator::Coordinator& active, coordinator::Event event) {
+  const model::Properties given = properties_given(event);
+  const std::string* value = given.find(model::kKvTtlHideExpiredKey);
+  if (value == nullptr || !equal_ignoring_case(*value, "true")) co_return Status();
+  co_return co_await coordinator::require_feature(active, model::feature::kHideExpired);
 }
 
 void log_idle_properties(const coordinator::Coordinator& active, const model::TablePath& path,

@@ -46,6 +46,10 @@ namespace strom::s3 {
 class S3FileSystem;
 }  // namespace strom::s3
 
+namespace strom::rpc {
+class Activities;
+}  // namespace strom::rpc
+
 namespace strom::server {
 
 class BatchOrder;
@@ -180,7 +184,8 @@ struct ServerFacts {
   std::shared_ptr<FetchSessionPool> fetch_sessions = nullptr;  // never null in a started tablet server
   // It grows whenever this process learns of a changed table or partition. Any thread.
   std::shared_ptr<std::atomic<uint64_t>> table_changes = std::make_shared<std::atomic<uint64_t>>(0);
-  size_t max_request_bytes = SIZE_MAX;  // netty.server.max-request-size
+  size_t max_request_bytes = SIZE_MAX;                    // netty.server.max-request-size
+  std::shared_ptr<rpc::Activities> activities = nullptr;  // never null in a started server
 };
 
 class Services {

@@ -60,6 +60,7 @@ void serve_delegation(rpc::Dispatcher& dispatcher, Services& services);
 void serve_get_file_system_security_token(rpc::Dispatcher& dispatcher, Services& services);
 void serve_describe_cluster_configs(rpc::Dispatcher& dispatcher, Services& services);
 void serve_get_cluster_health(rpc::Dispatcher& dispatcher, Services& services);
+void serve_statements(rpc::Dispatcher& dispatcher, Services& services);
 void serve_list_acls(rpc::Dispatcher& dispatcher, Services& services);
 void serve_list_users(rpc::Dispatcher& dispatcher, Services& services);
 void serve_get_latest_kv_snapshots(rpc::Dispatcher& dispatcher, Services& services);

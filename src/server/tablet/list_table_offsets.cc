@@ -22,6 +22,7 @@ struct ReadableRange {
   model::Offset start;
   model::Offset end;
   model::Offset high_watermark;
+  model::LeaderEpoch loss_epoch;
 };
 
 // The high watermark is read last, so that it is not below the start. A new leader reports it only once it
@@ -33,7 +34,8 @@ Task<Result<ReadableRange>> readable_range(TabletShard& shard, RoutedBucket aske
   STROM_CO_TRY(check_routing(shard, *replica, asked.bucket_count));
   const model::Offset start = STROM_CO_TRY(co_await replica->readable_start());
   STROM_CO_TRY(co_await replica->catch_up());
-  co_return ReadableRange{start, replica->readable_end(), replica->high_watermark()};
+  co_return ReadableRange{start, replica->readable_end(), replica->high_watermark(),
+                          replica->state().loss_epoch};
 }
 
 Task<Result<proto::ListTableOffsetsResponse>> list_table_offsets(Services& services,
@@ -58,6 +60,7 @@ Task<Result<proto::ListTableOffsetsResponse>> list_table_offsets(Services& servi
     entry.set_bucket_id(asked.bucket_id());
     entry.set_start_offset(range->start.value);
     entry.set_high_watermark(range->end.value);
+    entry.set_loss_epoch(range->loss_epoch.value);
     if (range->high_watermark > range->end) entry.set_unstable_end(range->high_watermark.value);
   }
   co_return response;

@@ -204,7 +204,9 @@ std::optional<std::string> local_path_of(const std::string& path) {
 }
 
 bool is_direct_candidate(const query::Source& source, const model::TableInfo& table) {
-  if (!source.use_lake || !table.options.lake_enabled || !table.options.lake_format) return false;
+  if (!source.use_lake || !table.options.lake_enabled || !table.options.lake_format ||
+      query::hides_expired_rows(table))
+    return false;
   const model::LakeFormat format = *table.options.lake_format;
   const model::Properties catalog =
       model::catalog_settings(model::with_reported_catalog(table.properties, format, source.options), format);

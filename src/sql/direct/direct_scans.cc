@@ -49,6 +49,7 @@ Status open_stream(duckdb_v2_table_function_init_global_info_handle info, duckdb
 void DirectScans::begin(Phase phase) {
   phase_ = phase;
   replaced_any_ = false;
+  hidden_row_bytes_ = 0;
   scans_.clear();
   replacements_.clear();
   streams_.clear();
@@ -93,7 +94,7 @@ Result<std::optional<std::string>> DirectScans::plan_replacement(const TableRefe
   const auto plan = std::make_shared<DirectPlan>(STROM_TRY(plan_direct(*parts, types)));
   if (plan->branches.empty()) return none;
   const DirectContext direct{catalog_.source(), catalog_.cancelled(), plan};
-  STROM_TRY(load_hidden_rows(direct, *plan));
+  STROM_TRY(load_hidden_rows(direct, *plan, hidden_row_bytes_));
   if (!try_copy_tail(direct, *plan)) separate_hidden_rows(*plan);
   for (size_t i = 0; i < scans_.at(table.path).size(); ++i) catalog_.begin_scan(reference);
   if (catalog_.source().warn) std::ranges::for_each(warnings, catalog_.source().warn);

@@ -68,6 +68,7 @@ class DirectScans {
   SqlCatalog& catalog_;
   Phase phase_ = Phase::kOff;
   bool replaced_any_ = false;
+  size_t hidden_row_bytes_ = 0;
   std::map<model::TablePath, std::vector<std::shared_ptr<const PushedFilters>>> scans_;
   std::map<model::TablePath, std::optional<std::string>> replacements_;
   std::map<std::string, std::shared_ptr<const DirectStream>> streams_;

@@ -12,7 +12,9 @@ constexpr size_t kHidingMemoryFactor = 4;
 
 class HiddenRowLoader {
  public:
-  explicit HiddenRowLoader(const query::ScanParts& keys) : keys_(keys) {}
+  HiddenRowLoader(const query::ScanParts& keys, size_t held_bytes) : keys_(keys), held_bytes_(held_bytes) {}
+
+  size_t held_bytes() const { return held_bytes_; }
 
   // Loads the group's keys once, and gives them to those of its files whose key range has any.
   Status load_keys(const KeyGroup& group, const std::vector<DirectFile*>& files) {
@@ -54,21 +56,22 @@ class HiddenRowLoader {
 
   Status hold(size_t bytes) {
     const size_t held = held_bytes_ += bytes;
-    if (held / kHidingMemoryFactor <= keys_.source().merge_bytes) return {};
-    return make_error(ErrorCode::kRecordTooLarge, "the changed keys of {} exceed {} times --merge-memory",
-                      keys_.request().table.path, kHidingMemoryFactor);
+    const query::Source& source = keys_.source();
+    if (held / kHidingMemoryFactor <= source.merge_bytes && held <= source.changed_key_bytes) return {};
+    return make_error(ErrorCode::kRecordTooLarge, "the changed keys of {} exceed their memory",
+                      keys_.request().table.path);
   }
 
   const query::ScanParts& keys_;
   const size_t empty_set_bytes_ = columnar::KeySet(keys_.schema()).memory_bytes();
-  std::atomic<size_t> held_bytes_ = 0;
+  std::atomic<size_t> held_bytes_;
 };
 
 }  // namespace
 
-Status load_hidden_rows(const DirectContext& context, DirectPlan& plan) {
+Status load_hidden_rows(const DirectContext& context, DirectPlan& plan, size_t& held_bytes) {
   const auto keys = STROM_TRY(parts_for_columns(context, query::bucket_local_key(plan.request.table), false));
-  HiddenRowLoader loader(*keys);
+  HiddenRowLoader loader(*keys, held_bytes);
   std::vector<std::function<Status()>> jobs;
   std::vector<std::vector<DirectFile*>> by_group(plan.groups.size());
   for (FileBranch& branch : plan.branches) {
@@ -81,7 +84,9 @@ Status load_hidden_rows(const DirectContext& context, DirectPlan& plan) {
     if (!by_group[i].empty())
       jobs.emplace_back([&, i] { return loader.load_keys(plan.groups[i], by_group[i]); });
   }
-  return run_planning_jobs(jobs);
+  STROM_TRY(run_planning_jobs(jobs));
+  held_bytes = loader.held_bytes();
+  return {};
 }
 
 void separate_hidden_rows(DirectPlan& plan) {

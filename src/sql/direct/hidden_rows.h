@@ -8,7 +8,8 @@ namespace strom::sql {
 
 // Sets `changed_keys` and `deleted` of the files that may need them. kRecordTooLarge if together they exceed
 // four times Source::merge_bytes.
-Status load_hidden_rows(const DirectContext& context, DirectPlan& plan);
+// `held_bytes` counts their memory for all tables of the statement.
+Status load_hidden_rows(const DirectContext& context, DirectPlan& plan, size_t& held_bytes);
 
 // Divides the branches, so that only files with changed keys read their key columns, and files without hidden
 // rows are not filtered.

@@ -39,10 +39,10 @@ std::shared_ptr<arrow::DataType> bindable_type(const std::shared_ptr<arrow::Data
 serve::WorkerPoolOptions flight_pool_options(const FlightOptions& options) {
   return {.executable = [] { return Result<std::string>("/proc/self/exe"); },
           .workers = options.max_queries,
+          .idle_workers = options.max_queries,
           .memory = {options.sandbox.memory_limit_bytes, options.sandbox.scan_memory_bytes},
           .queue_size = options.max_queries + kMaxWaitingFlightCalls,
           .queue_timeout = options.sandbox.time_limit,
-          .low_priority = false,
           .remedy = "--max-queries"};
 }
 
@@ -93,8 +93,9 @@ Result<FlightRows> FlightStatements::run(const FlightCaller& caller, const State
   login.user = caller.user.user;
   login.password = caller.user.password;
   rpc::put_login(login, request.options);
-  return read_worker_rows(
-      workers_.submit(serve::QueryInterface::kFlight, std::move(request), statement.parameters), caller);
+  return read_worker_rows(workers_.submit(serve::QueryInterface::kFlight, std::move(request),
+                                          {.parameters = statement.parameters}),
+                          caller);
 }
 
 Result<FlightDescription> FlightStatements::describe(const FlightCaller& caller,

@@ -125,22 +125,31 @@ PgRelation relation_of_view(const PgSchema& schema, const model::NamedView& name
   return view;
 }
 
-Result<PgRelations> fetch_relations(const query::Source& source, std::vector<PgSchema> schemas,
-                                    bool with_columns) {
+}  // namespace
+
+Result<PgRelations> ClusterObjects::fetch_relations(std::vector<PgSchema> schemas, bool with_columns) {
   std::erase_if(schemas, [](const PgSchema& schema) { return schema.oid < pgwire::kFirstHashedOid; });
-  const auto listed = source.ask([&](client::Admin&, async::Deadline until) {
-    return async::for_each(source.connection.loop(), schemas, kDatabasesAtOnce,
-                           [&source, with_columns, until](const PgSchema& schema) {
-                             return list_contents(source.connection, schema.name, with_columns, until);
+  auto listed = source_.ask([&](client::Admin&, async::Deadline until) {
+    return async::for_each(source_.connection.loop(), schemas, kDatabasesAtOnce,
+                           [this, with_columns, until](const PgSchema& schema) {
+                             return list_contents(source_.connection, schema.name, with_columns, until);
                            });
   });
+  std::vector<model::NamedView*> views;
+  std::map<model::TablePath, size_t> versions;
+  for (size_t i = 0; i < schemas.size(); ++i) {
+    if (!listed[i].ok() && !is_out_of_sight(listed[i].error())) return listed[i].error();
+    if (!listed[i].ok()) listed[i] = DatabaseContents();
+    for (model::NamedView& view : listed[i]->views) views.push_back(&view);
+  }
+  for (size_t i = 0; with_columns && !views.empty() && i < schemas.size(); ++i) {
+    for (const proto::PbTableOutline& table : listed[i]->tables)
+      versions[{schemas[i].name, table.name()}] = std::hash<std::string>()(table.SerializeAsString());
+  }
+  if (with_columns) view_types_.update(catalog_.expander(), views, std::move(versions));
   PgRelations relations;
   std::vector<PgRelation> indexes;
   for (size_t i = 0; i < schemas.size(); ++i) {
-    if (!listed[i].ok()) {
-      if (is_out_of_sight(listed[i].error())) continue;
-      return listed[i].error();
-    }
     for (const proto::PbTableOutline& table : listed[i]->tables)
       std::ranges::move(add_outlined_table(schemas[i], table, relations), std::back_inserter(indexes));
     for (const model::NamedView& view : listed[i]->views) relations.add(relation_of_view(schemas[i], view));
@@ -148,8 +157,6 @@ Result<PgRelations> fetch_relations(const query::Source& source, std::vector<PgS
   for (PgRelation& index : indexes) relations.add(std::move(index));
   return relations;
 }
-
-}  // namespace
 
 void PgRelations::add(PgRelation relation) {
   while (!by_oid_.emplace(relation.oid, all_.size()).second) ++relation.oid;
@@ -177,6 +184,39 @@ void ClusterObjects::begin_request(const pgwire::WorkerRequest& request) {
   roles_.reset();
   without_columns_.reset();
   with_columns_.reset();
+  statements_.reset();
+  public_ = request.public_schema;
+  selects_public_ = false;
+  selects_own_name_ = false;
+}
+
+// The name is a constant, an element of an array, or a pattern as psql and pg_dump write it.
+void ClusterObjects::note_schema_filter(std::string_view sql) {
+  const auto has = [&](std::string_view name) {
+    return sql.contains(fmt::format("'{}'", name)) || sql.contains(fmt::format("({})", name));
+  };
+  selects_public_ = selects_public_ || has("public");
+  selects_own_name_ = selects_own_name_ || has(public_);
+}
+
+std::string ClusterObjects::shown_name(const PgSchema& schema) const {
+  return selects_public_ && !selects_own_name_ && schema.name == public_ ? "public" : schema.name;
+}
+
+Result<const std::vector<client::StatementInfo>*> ClusterObjects::statements() {
+  const std::lock_guard lock(mutex_);
+  if (statements_) return &std::as_const(*statements_);
+  client::StatementList list = STROM_TRY(source_.ask([&](client::Admin&, async::Deadline until) {
+    return client::list_statements(source_.connection, true, until);
+  }));
+  for (const std::string& warning : list.warnings) catalog_.warn(warning);
+  return &std::as_const(statements_.emplace(std::move(list.statements)));
+}
+
+Result<bool> ClusterObjects::cancel(int32_t id, bool end_session) const {
+  return source_.ask([&](client::Admin&, async::Deadline until) {
+    return client::cancel_statement(source_.connection, id, end_session, until);
+  });
 }
 
 Result<const std::vector<PgSchema>*> ClusterObjects::schemas() {
@@ -221,7 +261,7 @@ Result<const PgRelations*> ClusterObjects::relations(bool with_columns) {
   std::optional<PgRelations>& kept = with_columns || with_columns_ ? with_columns_ : without_columns_;
   if (kept) return &std::as_const(*kept);
   const std::vector<PgSchema>* all = STROM_TRY(schemas());
-  PgRelations fetched = STROM_TRY(fetch_relations(source_, *all, with_columns));
+  PgRelations fetched = STROM_TRY(fetch_relations(*all, with_columns));
   return &std::as_const(kept.emplace(std::move(fetched)));
 }
 

@@ -14,9 +14,11 @@
 #include <unordered_map>
 #include <vector>
 
+#include "client/statements.h"
 #include "pgwire/table_oid.h"
 #include "pgwire/worker_request.h"
-#include "query/source.h"
+#include "sql/pg_catalog/view_types.h"
+#include "sql/sql_catalog.h"
 
 namespace strom::sql {
 
@@ -80,7 +82,8 @@ class PgRelations {
 
 class ClusterObjects {
  public:
-  explicit ClusterObjects(const query::Source& source) : source_(source) {}
+  // `catalog` outlives the objects.
+  explicit ClusterObjects(SqlCatalog& catalog) : catalog_(catalog), source_(catalog.source()) {}
 
   // Call it between statements. It invalidates what the other methods have returned.
   void begin_request(const pgwire::WorkerRequest& request);
@@ -89,14 +92,33 @@ class ClusterObjects {
   const std::vector<std::string>& search_path() const { return search_path_; }
   const std::vector<std::pair<std::string, std::string>>& settings() const { return settings_; }
 
+  // Returns the database that a schema's name stands for.
+  const std::string& resolve(const std::string& schema) const {
+    return schema == "public" ? public_ : schema;
+  }
+  // A statement that selects the schema `public` by its name finds the database of the connection under it.
+  // No listing has a table twice.
+  void note_schema_filter(std::string_view sql);
+  std::string shown_name(const PgSchema& schema) const;
+
   // They include pg_catalog and information_schema.
   Result<const std::vector<PgSchema>*> schemas();
   // A user who may not list the users gets only the owner and itself.
   Result<const std::vector<PgRole>*> roles();
   Result<const PgRelations*> relations(bool with_columns);
+  Result<const std::vector<client::StatementInfo>*> statements();
+  // Returns false if the user reaches no such statement.
+  Result<bool> cancel(int32_t id, bool end_session) const;
 
  private:
+  Result<PgRelations> fetch_relations(std::vector<PgSchema> schemas, bool with_columns);
+
+  SqlCatalog& catalog_;
   const query::Source& source_;
+  ViewTypes view_types_;
+  std::string public_;
+  bool selects_public_ = false;
+  bool selects_own_name_ = false;
   std::string user_;
   std::string database_;
   std::vector<std::string> search_path_;
@@ -106,6 +128,7 @@ class ClusterObjects {
   std::optional<std::vector<PgRole>> roles_;
   std::optional<PgRelations> without_columns_;
   std::optional<PgRelations> with_columns_;
+  std::optional<std::vector<client::StatementInfo>> statements_;
 };
 
 }  // namespace strom::sql

@@ -1,5 +1,4 @@
 -- The relations of PostgreSQL 15's catalog for things that Strom does not have. Tools join them, so they exist without rows.
--- PostgreSQL hides the column tableoid, which is here only where psql reads it.
 CREATE TABLE pg_catalog.pg_aggregate (aggfnoid UINTEGER, aggkind VARCHAR, aggnumdirectargs SMALLINT, aggtransfn UINTEGER,
   aggfinalfn UINTEGER, aggcombinefn UINTEGER, aggserialfn UINTEGER, aggdeserialfn UINTEGER, aggmtransfn UINTEGER,
   aggminvtransfn UINTEGER, aggmfinalfn UINTEGER, aggfinalextra BOOLEAN, aggmfinalextra BOOLEAN, aggfinalmodify VARCHAR,
@@ -35,9 +34,9 @@ CREATE TABLE pg_catalog.pg_foreign_server (oid UINTEGER, srvname VARCHAR, srvown
 CREATE TABLE pg_catalog.pg_foreign_table (ftrelid UINTEGER, ftserver UINTEGER, ftoptions VARCHAR[]);
 CREATE TABLE pg_catalog.pg_group (groname VARCHAR, grosysid UINTEGER, grolist UINTEGER[]);
 CREATE TABLE pg_catalog.pg_inherits (inhrelid UINTEGER, inhparent UINTEGER, inhseqno INTEGER, inhdetachpending BOOLEAN);
+CREATE TABLE pg_catalog.pg_init_privs (objoid UINTEGER, classoid UINTEGER, objsubid INTEGER, privtype VARCHAR, initprivs VARCHAR[]);
 CREATE TABLE pg_catalog.pg_language (oid UINTEGER, lanname VARCHAR, lanowner UINTEGER, lanispl BOOLEAN, lanpltrusted BOOLEAN,
-  lanplcallfoid UINTEGER, laninline UINTEGER, lanvalidator UINTEGER, lanacl VARCHAR[],
-  tableoid UINTEGER);
+  lanplcallfoid UINTEGER, laninline UINTEGER, lanvalidator UINTEGER, lanacl VARCHAR[]);
 CREATE TABLE pg_catalog.pg_largeobject_metadata (oid UINTEGER, lomowner UINTEGER, lomacl VARCHAR[]);
 CREATE TABLE pg_catalog.pg_locks (locktype VARCHAR, "database" UINTEGER, relation UINTEGER, "page" INTEGER, "tuple" SMALLINT,
   virtualxid VARCHAR, transactionid UINTEGER, classid UINTEGER, objid UINTEGER, objsubid SMALLINT, virtualtransaction VARCHAR,
@@ -45,13 +44,11 @@ CREATE TABLE pg_catalog.pg_locks (locktype VARCHAR, "database" UINTEGER, relatio
 CREATE TABLE pg_catalog.pg_matviews (schemaname VARCHAR, matviewname VARCHAR, matviewowner VARCHAR, tablespace VARCHAR,
   hasindexes BOOLEAN, ispopulated BOOLEAN, definition VARCHAR);
 CREATE TABLE pg_catalog.pg_opclass (oid UINTEGER, opcmethod UINTEGER, opcname VARCHAR, opcnamespace UINTEGER, opcowner UINTEGER,
-  opcfamily UINTEGER, opcintype UINTEGER, opcdefault BOOLEAN, opckeytype UINTEGER,
-  tableoid UINTEGER);
+  opcfamily UINTEGER, opcintype UINTEGER, opcdefault BOOLEAN, opckeytype UINTEGER);
 CREATE TABLE pg_catalog.pg_operator (oid UINTEGER, oprname VARCHAR, oprnamespace UINTEGER, oprowner UINTEGER, oprkind VARCHAR,
   oprcanmerge BOOLEAN, oprcanhash BOOLEAN, oprleft UINTEGER, oprright UINTEGER, oprresult UINTEGER, oprcom UINTEGER,
   oprnegate UINTEGER, oprcode UINTEGER, oprrest UINTEGER, oprjoin UINTEGER);
-CREATE TABLE pg_catalog.pg_opfamily (oid UINTEGER, opfmethod UINTEGER, opfname VARCHAR, opfnamespace UINTEGER, opfowner UINTEGER,
-  tableoid UINTEGER);
+CREATE TABLE pg_catalog.pg_opfamily (oid UINTEGER, opfmethod UINTEGER, opfname VARCHAR, opfnamespace UINTEGER, opfowner UINTEGER);
 CREATE TABLE pg_catalog.pg_partitioned_table (partrelid UINTEGER, partstrat VARCHAR, partnatts SMALLINT, partdefid UINTEGER,
   partattrs SMALLINT[], partclass UINTEGER[], partcollation UINTEGER[], partexprs VARCHAR);
 CREATE TABLE pg_catalog.pg_policies (schemaname VARCHAR, tablename VARCHAR, policyname VARCHAR, permissive VARCHAR, roles VARCHAR[],
@@ -64,9 +61,11 @@ CREATE TABLE pg_catalog.pg_publication_namespace (oid UINTEGER, pnpubid UINTEGER
 CREATE TABLE pg_catalog.pg_publication_rel (oid UINTEGER, prpubid UINTEGER, prrelid UINTEGER, prqual VARCHAR, prattrs SMALLINT[]);
 CREATE TABLE pg_catalog.pg_range (rngtypid UINTEGER, rngsubtype UINTEGER, rngmultitypid UINTEGER, rngcollation UINTEGER,
   rngsubopc UINTEGER, rngcanonical UINTEGER, rngsubdiff UINTEGER);
+CREATE TABLE pg_catalog.pg_replication_slots (slot_name VARCHAR, plugin VARCHAR, slot_type VARCHAR, datoid UINTEGER,
+  "database" VARCHAR, "temporary" BOOLEAN, active BOOLEAN, active_pid INTEGER, xmin UINTEGER, catalog_xmin UINTEGER,
+  restart_lsn VARCHAR, confirmed_flush_lsn VARCHAR, wal_status VARCHAR, safe_wal_size BIGINT, two_phase BOOLEAN);
 CREATE TABLE pg_catalog.pg_rewrite (oid UINTEGER, rulename VARCHAR, ev_class UINTEGER, ev_type VARCHAR, ev_enabled VARCHAR,
-  is_instead BOOLEAN, ev_qual VARCHAR, ev_action VARCHAR,
-  tableoid UINTEGER);
+  is_instead BOOLEAN, ev_qual VARCHAR, ev_action VARCHAR);
 CREATE TABLE pg_catalog.pg_rules (schemaname VARCHAR, tablename VARCHAR, rulename VARCHAR, definition VARCHAR);
 CREATE TABLE pg_catalog.pg_seclabel (objoid UINTEGER, classoid UINTEGER, objsubid INTEGER, provider VARCHAR, label VARCHAR);
 CREATE TABLE pg_catalog.pg_sequence (seqrelid UINTEGER, seqtypid UINTEGER, seqstart BIGINT, seqincrement BIGINT, seqmax BIGINT,
@@ -76,23 +75,8 @@ CREATE TABLE pg_catalog.pg_sequences (schemaname VARCHAR, sequencename VARCHAR, 
 CREATE TABLE pg_catalog.pg_shdepend (dbid UINTEGER, classid UINTEGER, objid UINTEGER, objsubid INTEGER, refclassid UINTEGER,
   refobjid UINTEGER, deptype VARCHAR);
 CREATE TABLE pg_catalog.pg_shdescription (objoid UINTEGER, classoid UINTEGER, description VARCHAR);
-CREATE TABLE pg_catalog.pg_stat_activity (datid UINTEGER, datname VARCHAR, pid INTEGER, leader_pid INTEGER, usesysid UINTEGER,
-  usename VARCHAR, application_name VARCHAR, client_addr VARCHAR, client_hostname VARCHAR, client_port INTEGER,
-  backend_start TIMESTAMPTZ, xact_start TIMESTAMPTZ, query_start TIMESTAMPTZ, state_change TIMESTAMPTZ, wait_event_type VARCHAR,
-  wait_event VARCHAR, state VARCHAR, backend_xid UINTEGER, backend_xmin UINTEGER, query_id BIGINT, query VARCHAR,
-  backend_type VARCHAR);
-CREATE TABLE pg_catalog.pg_stat_all_tables (relid UINTEGER, schemaname VARCHAR, relname VARCHAR, seq_scan BIGINT,
-  seq_tup_read BIGINT, idx_scan BIGINT, idx_tup_fetch BIGINT, n_tup_ins BIGINT, n_tup_upd BIGINT, n_tup_del BIGINT,
-  n_tup_hot_upd BIGINT, n_live_tup BIGINT, n_dead_tup BIGINT, n_mod_since_analyze BIGINT, n_ins_since_vacuum BIGINT,
-  last_vacuum TIMESTAMPTZ, last_autovacuum TIMESTAMPTZ, last_analyze TIMESTAMPTZ, last_autoanalyze TIMESTAMPTZ, vacuum_count BIGINT,
-  autovacuum_count BIGINT, analyze_count BIGINT, autoanalyze_count BIGINT);
 CREATE TABLE pg_catalog.pg_stat_user_indexes (relid UINTEGER, indexrelid UINTEGER, schemaname VARCHAR, relname VARCHAR,
   indexrelname VARCHAR, idx_scan BIGINT, idx_tup_read BIGINT, idx_tup_fetch BIGINT);
-CREATE TABLE pg_catalog.pg_stat_user_tables (relid UINTEGER, schemaname VARCHAR, relname VARCHAR, seq_scan BIGINT,
-  seq_tup_read BIGINT, idx_scan BIGINT, idx_tup_fetch BIGINT, n_tup_ins BIGINT, n_tup_upd BIGINT, n_tup_del BIGINT,
-  n_tup_hot_upd BIGINT, n_live_tup BIGINT, n_dead_tup BIGINT, n_mod_since_analyze BIGINT, n_ins_since_vacuum BIGINT,
-  last_vacuum TIMESTAMPTZ, last_autovacuum TIMESTAMPTZ, last_analyze TIMESTAMPTZ, last_autoanalyze TIMESTAMPTZ, vacuum_count BIGINT,
-  autovacuum_count BIGINT, analyze_count BIGINT, autoanalyze_count BIGINT);
 CREATE TABLE pg_catalog.pg_statistic_ext (oid UINTEGER, stxrelid UINTEGER, stxname VARCHAR, stxnamespace UINTEGER,
   stxowner UINTEGER, stxstattarget INTEGER, stxkeys SMALLINT[], stxkind VARCHAR[], stxexprs VARCHAR);
 CREATE TABLE pg_catalog.pg_stats (schemaname VARCHAR, tablename VARCHAR, attname VARCHAR, inherited BOOLEAN, null_frac FLOAT,
@@ -101,11 +85,11 @@ CREATE TABLE pg_catalog.pg_stats (schemaname VARCHAR, tablename VARCHAR, attname
 CREATE TABLE pg_catalog.pg_subscription (oid UINTEGER, subdbid UINTEGER, subskiplsn VARCHAR, subname VARCHAR, subowner UINTEGER,
   subenabled BOOLEAN, subbinary BOOLEAN, substream BOOLEAN, subtwophasestate VARCHAR, subdisableonerr BOOLEAN, subslotname VARCHAR,
   subsynccommit VARCHAR, subpublications VARCHAR[]);
+CREATE TABLE pg_catalog.pg_transform (oid UINTEGER, trftype UINTEGER, trflang UINTEGER, trffromsql UINTEGER, trftosql UINTEGER);
 CREATE TABLE pg_catalog.pg_trigger (oid UINTEGER, tgrelid UINTEGER, tgparentid UINTEGER, tgname VARCHAR, tgfoid UINTEGER,
   tgtype SMALLINT, tgenabled VARCHAR, tgisinternal BOOLEAN, tgconstrrelid UINTEGER, tgconstrindid UINTEGER, tgconstraint UINTEGER,
   tgdeferrable BOOLEAN, tginitdeferred BOOLEAN, tgnargs SMALLINT, tgattr SMALLINT[], tgargs BLOB, tgqual VARCHAR,
-  tgoldtable VARCHAR, tgnewtable VARCHAR,
-  tableoid UINTEGER);
+  tgoldtable VARCHAR, tgnewtable VARCHAR);
 CREATE TABLE pg_catalog.pg_ts_config (oid UINTEGER, cfgname VARCHAR, cfgnamespace UINTEGER, cfgowner UINTEGER, cfgparser UINTEGER);
 CREATE TABLE pg_catalog.pg_ts_dict (oid UINTEGER, dictname VARCHAR, dictnamespace UINTEGER, dictowner UINTEGER,
   dicttemplate UINTEGER, dictinitoption VARCHAR);

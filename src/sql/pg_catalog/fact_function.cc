@@ -71,8 +71,8 @@ Status declare_fact_signature(duckdb_v2_factory_handle factory, duckdb_v2_scalar
 }  // namespace
 
 Status register_fact_function(duckdb_v2_connection_handle connection, SqlCatalog& catalog,
-                              ClusterObjects& objects) {
-  const duckdb_v2_str name = duckdb_text("strom_pg_fact");
+                              ClusterObjects& objects, bool is_action) {
+  const duckdb_v2_str name = duckdb_text(is_action ? "strom_pg_action" : "strom_pg_fact");
   duckdb_v2_factory_handle factory = nullptr;
   auto function = STROM_DUCKDB_OWNER(scalar_function);
   STROM_TRY(STROM_DUCKDB_CALL(connection_get_factory, connection, &factory));
@@ -81,7 +81,8 @@ Status register_fact_function(duckdb_v2_connection_handle connection, SqlCatalog
   STROM_TRY(declare_fact_signature(factory, function.get()));
   for (const auto& [key, value] :
        {std::pair(DUCKDB_V2_FUNCTION_PROPERTY_STABILITY,
-                  DUCKDB_V2_FUNCTION_PROPERTY_STABILITY_CONSISTENT_WITHIN_QUERY),
+                  is_action ? DUCKDB_V2_FUNCTION_PROPERTY_STABILITY_VOLATILE
+                            : DUCKDB_V2_FUNCTION_PROPERTY_STABILITY_CONSISTENT_WITHIN_QUERY),
         std::pair(DUCKDB_V2_FUNCTION_PROPERTY_NULL_HANDLING,
                   DUCKDB_V2_FUNCTION_PROPERTY_NULL_HANDLING_SPECIAL),
         std::pair(DUCKDB_V2_FUNCTION_PROPERTY_FALLIBILITY, DUCKDB_V2_FUNCTION_PROPERTY_FALLIBILITY_FALLIBLE)})

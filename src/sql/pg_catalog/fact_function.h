@@ -1,5 +1,6 @@
 // The scalar function strom_pg_fact(kind, subject, detail), which is pg_fact() for the macros of
-// pg_catalog.sql. Its arguments and its result are strings.
+// pg_catalog.sql. Its arguments and its result are strings. strom_pg_action is the same for the kinds that
+// have an effect: DuckDB calls it exactly for the rows that reach it.
 #pragma once
 
 #include "sql/duckdb_api.h"
@@ -10,6 +11,6 @@ namespace strom::sql {
 
 // No query may run once `catalog` or `objects` is gone.
 Status register_fact_function(duckdb_v2_connection_handle connection, SqlCatalog& catalog,
-                              ClusterObjects& objects);
+                              ClusterObjects& objects, bool is_action);
 
 }  // namespace strom::sql

@@ -18,7 +18,7 @@ namespace {
 using FactText = std::optional<std::string>;
 using NamedOid = std::pair<std::string_view, pgwire::Oid>;
 
-// Clients compare these with the columns classoid, typinput and typreceive.
+// Clients compare these with the column classoid.
 constexpr auto kSystemRelations = std::to_array<NamedOid>({{"pg_type", 1247},
                                                            {"pg_attribute", 1249},
                                                            {"pg_proc", 1255},
@@ -27,7 +27,6 @@ constexpr auto kSystemRelations = std::to_array<NamedOid>({{"pg_type", 1247},
                                                            {"pg_constraint", 2606},
                                                            {"pg_index", 2610},
                                                            {"pg_namespace", 2615}});
-constexpr auto kSystemFunctions = std::to_array<NamedOid>({{"array_in", 750}, {"array_recv", 2400}});
 
 struct FactQuestion {
   ClusterObjects& objects;
@@ -44,14 +43,14 @@ struct FactQuestion {
 FactText fact_of(pgwire::Oid oid) { return std::to_string(oid); }
 FactText fact_of(bool holds) { return holds ? "true" : "false"; }
 
-FactText system_oid(std::span<const NamedOid> known, const SqlName& name) {
+FactText system_oid(const auto& known, const SqlName& name) {
   if (name.empty() || name.size() > 2 || (name.size() == 2 && name.front() != "pg_catalog")) return {};
-  const auto found = std::ranges::find(known, std::string_view(name.back()), &NamedOid::first);
+  const auto found = std::ranges::find_if(known, [&](const auto& one) { return one.first == name.back(); });
   return found == known.end() ? FactText() : fact_of(found->second);
 }
 
-FactText system_name(std::span<const NamedOid> known, pgwire::Oid oid) {
-  const auto found = std::ranges::find(known, oid, &NamedOid::second);
+FactText system_name(const auto& known, pgwire::Oid oid) {
+  const auto found = std::ranges::find_if(known, [&](const auto& one) { return one.second == oid; });
   return found == known.end() ? FactText() : FactText(found->first);
 }
 
@@ -82,8 +81,8 @@ PgFact relation_oid(const FactQuestion& asked) {
   if (const PgDefinition* own = find_pg_definition(name); own != nullptr && own->is_relation)
     return fact_of(static_cast<pgwire::Oid>(kInformationSchemaOid + 1 + own->number));
   const PgRelations& all = *STROM_TRY(asked.objects.relations(false));
-  const PgRelation* found =
-      name.size() == 2 ? all.find(name[0], name[1]) : on_search_path(asked.objects, all, name[0]);
+  const PgRelation* found = name.size() == 2 ? all.find(asked.objects.resolve(name[0]), name[1])
+                                             : on_search_path(asked.objects, all, name[0]);
   return found == nullptr ? FactText() : fact_of(found->oid);
 }
 
@@ -113,13 +112,25 @@ PgFact listed_name(const FactQuestion& asked) {
   return FactText();
 }
 
+PgFact schema_oid(const FactQuestion& asked) {
+  const SqlName name = parse_pg_name(asked.subject);
+  const std::string own = name.size() == 1 ? quoted_name(asked.objects.resolve(name.front())) : "";
+  return listed_oid<&ClusterObjects::schemas>({asked.objects, own, {}});
+}
+
+// The detail says whether the session ends too.
+PgFact cancellation(const FactQuestion& asked) {
+  const std::optional<int32_t> id = parse_integer<int32_t>(asked.subject);
+  return fact_of(id && STROM_TRY(asked.objects.cancel(*id, asked.detail == "true")));
+}
+
 PgFact type_oid(const FactQuestion& asked) {
   const std::optional<pgwire::Oid> oid = parse_pg_type(asked.subject);
   return oid ? fact_of(*oid) : FactText();
 }
 
 PgFact formatted_type(const FactQuestion& asked) {
-  if (!pgwire::is_supported(asked.oid())) return FactText();
+  if (!pgwire::is_supported(asked.oid())) return system_name(pg_pseudo_types(), asked.oid());
   return FactText(pgwire::type_name({asked.oid(), parse_integer<int32_t>(asked.detail).value_or(-1)}));
 }
 
@@ -131,9 +142,9 @@ PgFact type_own_name(const FactQuestion& asked) {
 }
 
 PgFact function_oid(const FactQuestion& asked) {
-  return system_oid(kSystemFunctions, parse_pg_name(asked.subject));
+  return system_oid(pg_type_functions(), parse_pg_name(asked.subject));
 }
-PgFact function_name(const FactQuestion& asked) { return system_name(kSystemFunctions, asked.oid()); }
+PgFact function_name(const FactQuestion& asked) { return system_name(pg_type_functions(), asked.oid()); }
 
 PgFact visibility(const FactQuestion& asked) {
   const PgRelations& all = *STROM_TRY(asked.objects.relations(false));
@@ -189,7 +200,10 @@ PgFact table_privilege(const FactQuestion& asked) {
 
 // The subject is a schema's exact name or its OID.
 PgFact schema_is_listed(const FactQuestion& asked) {
-  const auto is_it = [&](const PgSchema& one) { return one.name == asked.subject || one.oid == asked.oid(); };
+  const std::string name(asked.subject);
+  const auto is_it = [&](const PgSchema& one) {
+    return one.name == asked.objects.resolve(name) || one.oid == asked.oid();
+  };
   const std::vector<PgSchema>* all = STROM_TRY(asked.objects.schemas());
   return fact_of(std::ranges::any_of(*all, is_it));
 }
@@ -218,6 +232,7 @@ constexpr auto kPlainFacts = std::to_array<std::pair<std::string_view, FactFunct
     {"index_columns", index_columns},
     {"table_privilege", table_privilege},
     {"has_schema", schema_is_listed},
+    {"cancel", cancellation},
     {"user", session_user},
     {"database", session_database},
     {"identifier", quoted_identifier},
@@ -235,8 +250,7 @@ struct OidAlias {
 constexpr auto kOidAliases = std::to_array<OidAlias>({
     {"regclass", "relation", "42P01", relation_oid, relation_name},
     {"regtype", "type", "42704", type_oid, formatted_type},
-    {"regnamespace", "schema", "3F000", listed_oid<&ClusterObjects::schemas>,
-     listed_name<&ClusterObjects::schemas>},
+    {"regnamespace", "schema", "3F000", schema_oid, listed_name<&ClusterObjects::schemas>},
     {"regrole", "role", "42704", listed_oid<&ClusterObjects::roles>, listed_name<&ClusterObjects::roles>},
     {"regproc", "function", "42883", function_oid, function_name},
     {"regprocedure", "function", "42883", function_oid, function_name},

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "sql/lexer.h"
+#include "sql/postgres/tokens.h"
 
 namespace strom::sql {
 
@@ -86,7 +87,42 @@ std::optional<pgwire::Oid> parse_pg_type(std::string_view text) {
   for (const pgwire::ScalarType& type : pgwire::scalar_types()) {
     if (name == type.name || name == type.sql_name) return is_array ? type.array : type.oid;
   }
-  return std::nullopt;
+  const auto pseudo = std::ranges::find(pg_pseudo_types(), name, &PgName::first);
+  return is_array || pseudo == pg_pseudo_types().end() ? std::nullopt : std::optional(pseudo->second);
+}
+
+const std::vector<PgName>& pg_pseudo_types() {
+  static const std::vector<PgName> all{{"int2vector", 22},   {"regproc", 24},        {"oidvector", 30},
+                                       {"unknown", 705},     {"regclass", 2205},     {"regtype", 2206},
+                                       {"record", 2249},     {"cstring", 2275},      {"anyarray", 2277},
+                                       {"void", 2278},       {"trigger", 2279},      {"internal", 2281},
+                                       {"anyelement", 2283}, {"event_trigger", 3838}};
+  return all;
+}
+
+pgwire::Oid pg_input_function(pgwire::Oid type) {
+  constexpr pgwire::Oid kArrayInput = 750;
+  constexpr pgwire::Oid kFirstInput = 9000;
+  const pgwire::ScalarType* scalar = pgwire::find_scalar(type);
+  return scalar == nullptr
+             ? kArrayInput
+             : kFirstInput + (4 * static_cast<pgwire::Oid>(scalar - pgwire::scalar_types().data()));
+}
+
+const std::vector<PgName>& pg_type_functions() {
+  static const std::vector<PgName> all = [] {
+    std::vector<PgName> names{
+        {"array_in", 750}, {"array_out", 751}, {"array_recv", 2400}, {"array_send", 2401}};
+    for (const pgwire::ScalarType& type : pgwire::scalar_types()) {
+      const bool has_underscore = std::string_view("DT").contains(type.category) ||
+                                  postgres::lists_word("json jsonb numeric uuid", type.name);
+      pgwire::Oid oid = pg_input_function(type.oid);
+      for (const std::string_view suffix : {"in", "out", "recv", "send"})
+        names.emplace_back(fmt::format("{}{}{}", type.name, has_underscore ? "_" : "", suffix), oid++);
+    }
+    return names;
+  }();
+  return all;
 }
 
 }  // namespace strom::sql

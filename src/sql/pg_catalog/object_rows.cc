@@ -11,6 +11,7 @@
 
 #include "columnar/arrow_status.h"
 #include "sql/duckdb_scan.h"
+#include "sql/pg_catalog/names.h"
 #include "sql/postgres/system_catalog.h"
 #include "sql/query_errors.h"
 
@@ -91,7 +92,8 @@ class ObjectRows {
 };
 
 Status add_schema_rows(ClusterObjects& objects, ObjectRows& rows) {
-  for (const PgSchema& schema : *STROM_TRY(objects.schemas())) rows.add(schema.oid, schema.name);
+  for (const PgSchema& schema : *STROM_TRY(objects.schemas()))
+    rows.add(schema.oid, objects.shown_name(schema), schema.name);
   return {};
 }
 
@@ -110,19 +112,35 @@ Status add_type_rows(ClusterObjects&, ObjectRows& rows) {
   constexpr pgwire::Oid kNone = 0;
   for (const pgwire::ScalarType& type : pgwire::scalar_types()) {
     const std::string name(type.name);
-    rows.add(type.oid, name, int32_t{type.size}, std::string(1, type.category), kNone, type.array);
-    rows.add(type.array, "_" + name, int32_t{-1}, std::string("A"), type.oid, kNone);
+    rows.add(type.oid, name, int32_t{type.size}, std::string(1, type.category), kNone, type.array,
+             pg_input_function(type.oid));
+    rows.add(type.array, "_" + name, int32_t{-1}, std::string("A"), type.oid, kNone,
+             pg_input_function(type.array));
   }
   // These have no element type, because the port cannot send them as binary arrays.
-  rows.add(kInt2Vector, std::string("int2vector"), int32_t{-1}, std::string("U"), kNone, kNone);
-  rows.add(kOidVector, std::string("oidvector"), int32_t{-1}, std::string("U"), kNone, kNone);
+  rows.add(kInt2Vector, std::string("int2vector"), int32_t{-1}, std::string("U"), kNone, kNone, kNone);
+  rows.add(kOidVector, std::string("oidvector"), int32_t{-1}, std::string("U"), kNone, kNone, kNone);
+  return {};
+}
+
+Status add_function_rows(ClusterObjects&, ObjectRows& rows) {
+  for (const auto& [name, oid] : pg_type_functions()) rows.add(oid, name);
+  return {};
+}
+
+Status add_statement_rows(ClusterObjects& objects, ObjectRows& rows) {
+  for (const client::StatementInfo& one : *STROM_TRY(objects.statements())) {
+    rows.add(one.id, one.user, one.interface, one.state, one.database, one.client, one.application, one.sql,
+             std::to_string(one.session_start_ms), std::to_string(one.transaction_start_ms),
+             std::to_string(one.start_ms), std::to_string(one.state_change_ms));
+  }
   return {};
 }
 
 Status add_relation_rows(ClusterObjects& objects, ObjectRows& rows) {
   for (const PgRelation& one : STROM_TRY(objects.relations(false))->all()) {
-    rows.add(one.oid, one.schema.oid, one.schema.name, one.name, std::string(1, one.kind), one.column_count,
-             one.comment, one.readable, one.has_index, one.table, one.is_primary,
+    rows.add(one.oid, one.schema.oid, objects.shown_name(one.schema), one.name, std::string(1, one.kind),
+             one.column_count, one.comment, one.readable, one.has_index, one.table, one.is_primary,
              fmt::format("[{}]", fmt::join(one.key, ",")));
   }
   return {};
@@ -149,10 +167,15 @@ struct ObjectKind {
 };
 
 constexpr auto kObjectKinds = std::to_array<ObjectKind>({
-    {"schemas", "oid:o name:s", 20, add_schema_rows},
+    {"schemas", "oid:o name:s own_name:s", 20, add_schema_rows},
     {"roles", "oid:o name:s is_super:b can_login:b", 20, add_role_rows},
     {"settings", "name:s value:s", 50, add_setting_rows},
-    {"types", "oid:o name:s size:i category:s element:o array_type:o", 50, add_type_rows},
+    {"types", "oid:o name:s size:i category:s element:o array_type:o input:o", 50, add_type_rows},
+    {"functions", "oid:o name:s", 100, add_function_rows},
+    {"statements",
+     "id:i user_name:s interface:s state:s database_name:s client:s application:s sql:s session_start:s "
+     "transaction_start:s start:s state_change:s",
+     50, add_statement_rows},
     {"relations",
      "oid:o schema_oid:o schema_name:s name:s kind:s column_count:i comment:s readable:b has_index:b "
      "table_oid:o is_primary:b key_list:s",

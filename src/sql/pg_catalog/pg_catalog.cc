@@ -13,7 +13,8 @@ namespace strom::sql {
 Status PgCatalog::register_functions() {
   if (has_functions_) return {};
   STROM_TRY(register_object_rows(session_.connection(), catalog_, objects_));
-  STROM_TRY(register_fact_function(session_.connection(), catalog_, objects_));
+  for (const bool is_action : {false, true})
+    STROM_TRY(register_fact_function(session_.connection(), catalog_, objects_, is_action));
   has_functions_ = true;
   return {};
 }
@@ -47,6 +48,13 @@ Result<std::optional<std::string>> PgCatalog::function(const CatalogCall& call) 
   if (call.name.back() == "_pg_expandarray")
     return std::optional(fmt::format("(SELECT pair.* FROM (SELECT {} AS pair))", sql));
   return std::optional(fmt::format("(SELECT {} AS {})", sql, quoted_name(call.name.back())));
+}
+
+bool PgCatalog::is_visible(const SqlName& relation) {
+  const auto table = catalog_.reference(relation);
+  if (table.code() != ErrorCode::kAuthorization && (!table.ok() || table->has_value())) return true;
+  const auto view = catalog_.view(relation);
+  return view.ok() ? view->has_value() : view.code() != ErrorCode::kAuthorization;
 }
 
 pgwire::Oid PgCatalog::table_oid(const SqlName& table) {

@@ -18,13 +18,15 @@ class PgCatalog final : public SystemCatalog {
  public:
   // Both outlive the catalog.
   PgCatalog(DuckdbSession& session, SqlCatalog& catalog)
-      : session_(session), catalog_(catalog), objects_(catalog.source()) {}
+      : session_(session), catalog_(catalog), objects_(catalog) {}
 
   // Forgets what the previous request has seen of the cluster.
   void begin_request(const pgwire::WorkerRequest& request) { objects_.begin_request(request); }
 
   Result<std::optional<std::string>> relation(const SqlName& name) override;
   Result<std::optional<std::string>> function(const CatalogCall& call) override;
+  void note_schema_filter(std::string_view sql) override { objects_.note_schema_filter(sql); }
+  bool is_visible(const SqlName& relation) override;
   pgwire::Oid table_oid(const SqlName& table) override;
   Result<std::string> oid_of_name(std::string_view type, const std::string& name_sql,
                                   const std::optional<std::string>& literal) override;

@@ -86,7 +86,7 @@ CREATE VIEW pg_catalog.pg_namespace AS
   SELECT oid, name AS nspname, 10::UINTEGER AS nspowner, NULL::VARCHAR[] AS nspacl FROM strom_pg_objects('schemas');
 
 CREATE VIEW pg_catalog.pg_database AS
-  SELECT oid, name AS datname, 10::UINTEGER AS datdba, 6 AS encoding, 'c' AS datlocprovider, false AS datistemplate,
+  SELECT oid, own_name AS datname, 10::UINTEGER AS datdba, 6 AS encoding, 'c' AS datlocprovider, false AS datistemplate,
     true AS datallowconn, -1 AS datconnlimit, 0::UINTEGER AS datfrozenxid, 0::UINTEGER AS datminmxid,
     1663::UINTEGER AS dattablespace, 'C.UTF-8' AS datcollate, 'C.UTF-8' AS datctype, NULL::VARCHAR AS daticulocale,
     NULL::VARCHAR AS datcollversion, NULL::VARCHAR[] AS datacl
@@ -124,23 +124,23 @@ CREATE VIEW pg_catalog.pg_type AS
     size BETWEEN 1 AND 8 AS typbyval, 'b'::ENUM(',', 'b', 'c', 'd', 'e', 'm', 'p', 'r') AS typtype, category AS typcategory,
     oid IN (16, 25, 26, 701, 1184, 1186) AS typispreferred, true AS typisdefined,
     ','::ENUM(',', 'b', 'c', 'd', 'e', 'm', 'p', 'r') AS typdelim, 0::UINTEGER AS typrelid, 0::UINTEGER AS typsubscript,
-    element AS typelem, array_type AS typarray, if(element > 0, 750, 0)::UINTEGER AS typinput, 0::UINTEGER AS typoutput,
-    if(element > 0, 2400, 0)::UINTEGER AS typreceive, 0::UINTEGER AS typsend, 0::UINTEGER AS typmodin, 0::UINTEGER AS typmodout,
+    element AS typelem, array_type AS typarray, input AS typinput, if(input > 0, input + 1, 0)::UINTEGER AS typoutput,
+    CASE WHEN element > 0 THEN 2400 WHEN input > 0 THEN input + 2 ELSE 0 END::UINTEGER AS typreceive,
+    CASE WHEN element > 0 THEN 2401 WHEN input > 0 THEN input + 3 ELSE 0 END::UINTEGER AS typsend, 0::UINTEGER AS typmodin, 0::UINTEGER AS typmodout,
     0::UINTEGER AS typanalyze, pg_catalog._alignment(size) AS typalign, pg_catalog._storage(oid, size) AS typstorage,
     false AS typnotnull, 0::UINTEGER AS typbasetype, -1 AS typtypmod, 0 AS typndims, pg_catalog._collation(oid) AS typcollation,
     NULL::VARCHAR AS typdefaultbin, NULL::VARCHAR AS typdefault, NULL::VARCHAR[] AS typacl
   FROM strom_pg_objects('types');
 
--- Drivers recognize array types by these two.
 CREATE VIEW pg_catalog.pg_proc AS
-  SELECT id::UINTEGER AS oid, name AS proname, 11::UINTEGER AS pronamespace, 10::UINTEGER AS proowner, 12::UINTEGER AS prolang,
+  SELECT oid, name AS proname, 11::UINTEGER AS pronamespace, 10::UINTEGER AS proowner, 12::UINTEGER AS prolang,
     1::FLOAT AS procost, 0::FLOAT AS prorows, 0::UINTEGER AS provariadic, 0::UINTEGER AS prosupport, 'f' AS prokind,
     false AS prosecdef, false AS proleakproof, true AS proisstrict, false AS proretset, 's' AS provolatile, 's' AS proparallel,
     0::SMALLINT AS pronargs, 0::SMALLINT AS pronargdefaults, 25::UINTEGER AS prorettype, []::UINTEGER[] AS proargtypes,
     NULL::UINTEGER[] AS proallargtypes, NULL::VARCHAR[] AS proargmodes, NULL::VARCHAR[] AS proargnames,
     NULL::VARCHAR AS proargdefaults, NULL::UINTEGER[] AS protrftypes, name AS prosrc, NULL::VARCHAR AS probin,
     NULL::VARCHAR AS prosqlbody, NULL::VARCHAR[] AS proconfig, NULL::VARCHAR[] AS proacl
-  FROM (VALUES (750, 'array_in'), (2400, 'array_recv')) AS functions(id, name);
+  FROM strom_pg_objects('functions');
 
 CREATE VIEW pg_catalog._indexes AS
   SELECT *, key_list::SMALLINT[] AS positions FROM strom_pg_objects('relations') WHERE kind = 'i';
@@ -160,7 +160,7 @@ CREATE VIEW pg_catalog.pg_constraint AS
     0::UINTEGER AS confrelid, ' ' AS confupdtype, ' ' AS confdeltype, ' ' AS confmatchtype, true AS conislocal, 0 AS coninhcount,
     true AS connoinherit, positions AS conkey, NULL::SMALLINT[] AS confkey, NULL::UINTEGER[] AS conpfeqop,
     NULL::UINTEGER[] AS conppeqop, NULL::UINTEGER[] AS conffeqop, NULL::SMALLINT[] AS confdelsetcols,
-    NULL::UINTEGER[] AS conexclop, NULL::VARCHAR AS conbin, 2606::UINTEGER AS tableoid
+    NULL::UINTEGER[] AS conexclop, NULL::VARCHAR AS conbin
   FROM pg_catalog._indexes WHERE is_primary;
 
 CREATE VIEW pg_catalog.pg_description AS
@@ -182,6 +182,37 @@ CREATE VIEW pg_catalog.pg_indexes AS
   SELECT i.schema_name AS schemaname, t.name AS tablename, i.name AS indexname, NULL::VARCHAR AS tablespace,
     pg_catalog._fact('index', i.oid) AS indexdef
   FROM pg_catalog._indexes i JOIN strom_pg_objects('relations') t ON t.oid = i.table_oid;
+
+CREATE VIEW pg_catalog.pg_stat_all_tables AS
+  SELECT oid AS relid, schema_name AS schemaname, name AS relname, n AS seq_scan, n AS seq_tup_read, n AS idx_scan,
+    n AS idx_tup_fetch, n AS n_tup_ins, n AS n_tup_upd, n AS n_tup_del, n AS n_tup_hot_upd, n AS n_live_tup, n AS n_dead_tup,
+    n AS n_mod_since_analyze, n AS n_ins_since_vacuum, t AS last_vacuum, t AS last_autovacuum, t AS last_analyze,
+    t AS last_autoanalyze, n AS vacuum_count, n AS autovacuum_count, n AS analyze_count, n AS autoanalyze_count
+  FROM strom_pg_objects('relations'), (SELECT NULL::BIGINT AS n, NULL::TIMESTAMPTZ AS t) WHERE kind = 'r';
+CREATE VIEW pg_catalog.pg_stat_user_tables AS FROM pg_catalog.pg_stat_all_tables;
+
+CREATE VIEW pg_catalog.pg_statio_all_tables AS
+  SELECT relid, schemaname, relname, n AS heap_blks_read, n AS heap_blks_hit, n AS idx_blks_read, n AS idx_blks_hit,
+    n AS toast_blks_read, n AS toast_blks_hit, n AS tidx_blks_read, n AS tidx_blks_hit
+  FROM pg_catalog.pg_stat_all_tables, (SELECT NULL::BIGINT AS n);
+CREATE VIEW pg_catalog.pg_statio_user_tables AS FROM pg_catalog.pg_statio_all_tables;
+
+CREATE MACRO pg_catalog._time(ms) AS make_timestamptz(nullif(ms::BIGINT, 0) * 1000);
+CREATE MACRO pg_catalog.pg_cancel_backend(pid) AS strom_pg_action('cancel', pid::VARCHAR, 'false')::BOOLEAN;
+CREATE MACRO pg_catalog.pg_terminate_backend(pid) AS strom_pg_action('cancel', pid::VARCHAR, 'true')::BOOLEAN;
+
+CREATE VIEW pg_catalog.pg_stat_activity AS
+  SELECT d.oid AS datid, database_name AS datname, id AS pid, NULL::INTEGER AS leader_pid, r.oid AS usesysid, user_name AS usename,
+    application AS application_name, trim(regexp_replace(client, ':[0-9]+$', ''), '[]') AS client_addr,
+    NULL::VARCHAR AS client_hostname, try_cast(regexp_extract(client, '[0-9]+$') AS INTEGER) AS client_port,
+    pg_catalog._time(session_start) AS backend_start, pg_catalog._time(transaction_start) AS xact_start,
+    pg_catalog._time(start) AS query_start, pg_catalog._time(state_change) AS state_change,
+    CASE WHEN s.state = 'queued' THEN 'IPC' WHEN s.state <> 'active' THEN 'Client' END AS wait_event_type,
+    CASE WHEN s.state = 'queued' THEN 'QueryWorker' WHEN s.state <> 'active' THEN 'ClientRead' END AS wait_event,
+    if(s.state = 'queued', 'active', s.state) AS state, NULL::UINTEGER AS backend_xid, NULL::UINTEGER AS backend_xmin,
+    NULL::BIGINT AS query_id, sql AS query, if(interface = 'postgres', 'client backend', interface) AS backend_type
+  FROM strom_pg_objects('statements') s LEFT JOIN strom_pg_objects('schemas') d ON d.own_name = database_name
+    LEFT JOIN strom_pg_objects('roles') r ON r.name = user_name;
 
 CREATE VIEW pg_catalog.pg_roles AS
   SELECT name AS rolname, is_super AS rolsuper, true AS rolinherit, false AS rolcreaterole, false AS rolcreatedb,

@@ -45,6 +45,13 @@ Expr Parser::expression(Level level) {
 
 Expr Parser::condition() { return typing_.coerce(expression(), SqlType::of(oid::kBool)); }
 
+std::string Parser::filter() {
+  const bool before = std::exchange(in_filter_, true);
+  std::string sql = condition().sql;
+  in_filter_ = before;
+  return sql;
+}
+
 std::vector<Expr> Parser::expressions() {
   std::vector<Expr> values;
   do {
@@ -54,7 +61,12 @@ std::vector<Expr> Parser::expressions() {
 }
 
 Expr Parser::prefixed() {
-  if (take("not")) return negated_if(true, typing_.coerce(expression(kNot), SqlType::of(oid::kBool)));
+  if (take("not")) {
+    const bool before = std::exchange(in_filter_, false);
+    Expr value = typing_.coerce(expression(kNot), SqlType::of(oid::kBool));
+    in_filter_ = before;
+    return negated_if(true, std::move(value));
+  }
   if (peek().is("-") && peek(1).kind == Token::Kind::kNumber && !peek(2).is("::")) {
     ++at_;
     return number(true);
@@ -163,6 +175,7 @@ Expr Parser::predicate(Expr value) {
 bool Parser::take_infix(Expr& left, Level level) {
   constexpr std::string_view kPredicates = "between in like ilike similar";
   const SqlType truth = SqlType::of(oid::kBool);
+  const bool is_schema = in_filter_ && (left.label == "nspname" || left.label.contains("schema"));
   if ((level <= kOr && peek().is("or")) || (level <= kAnd && peek().is("and"))) {
     const std::string word = peek().text;
     std::string sql = "(" + typing_.coerce(std::move(left), truth).sql;
@@ -175,13 +188,16 @@ bool Parser::take_infix(Expr& left, Level level) {
   } else if (level <= kIs && peek().is_any_of("isnull notnull")) {
     left = expr(fmt::format("({} IS {}NULL)", left.sql, next().is("isnull") ? "" : "NOT "), truth);
   } else if (level <= kPredicate && peek(peek().is("not") ? 1 : 0).is_any_of(kPredicates)) {
+    const bool selects = is_schema && !peek().is("not");
     left = predicate(std::move(left));
+    if (selects) typing_.catalog().note_schema_filter(left.sql);
   } else if (level <= kZone && take_all("at", "time")) {
     expect("zone");
     left = call_function(typing_, {"timezone"}, {"timezone", {expression(kUnary), std::move(left)}});
   } else if (const std::optional<Level> own = operator_level(); own && *own >= level) {
     const std::string name = take_operator();
     left = operation(name, std::move(left), static_cast<Level>(*own + 1));
+    if (is_schema && lists_word("= ~ ~* ~~ ~~*", name)) typing_.catalog().note_schema_filter(left.sql);
   } else {
     if (peek().is("overlaps")) typing_.unsupported("OVERLAPS");
     return false;

@@ -11,6 +11,8 @@ namespace strom::sql::postgres {
 namespace {
 
 constexpr std::string_view kJoinWords = "natural cross inner left right full outer asof semi anti positional";
+constexpr std::string_view kFunctionColumns =
+    "typinput typoutput typreceive typsend typmodin typmodout typanalyze typsubscript amhandler prosupport";
 
 // Only the catalog's columns of these names are vectors.
 std::vector<Column> bound_columns(const std::vector<BoundColumn>& bound, bool of_catalog) {
@@ -19,6 +21,7 @@ std::vector<Column> bound_columns(const std::vector<BoundColumn>& bound, bool of
   for (const auto& [name, storage] : bound) {
     SqlType type = SqlType::of_duckdb(storage);
     type.is_vector = of_catalog && lists_word("indkey indoption indclass indcollation proargtypes", name);
+    if (of_catalog && lists_word(kFunctionColumns, name)) type.reg = "regproc";
     columns.push_back({labelled(expr("", std::move(type)), name)});
   }
   return columns;
@@ -74,15 +77,17 @@ std::string Parser::table_options() {
   return sql;
 }
 
-// Finds the table in the search path. Tools assume the schema public, so it is the default one unless it
-// exists.
+// Finds the first table of the search path that the user may see. The servers deny any other name, whether it
+// exists or not.
 std::string Parser::cluster_table(SqlName name, Relation& source) {
   const pgwire::WorkerRequest& request = typing_.request();
   const std::string written = fmt::format("{}", fmt::join(name, "."));
   if (name.size() == 3 && equal_ignoring_case(name.front(), request.database)) name.erase(name.begin());
   std::vector<std::string> schemas =
       name.size() == 1 ? request.search_path : std::vector{name[name.size() - 2]};
-  if (schemas.empty() || std::ranges::count(schemas, "public") > 0) schemas.push_back(request.database);
+  if (schemas.empty()) schemas.push_back(request.database);
+  if (name.size() == 2 && name.front() == "public") schemas = {request.public_schema};
+  std::optional<Error> denial;
   for (const std::string& schema : schemas) {
     const std::string sql = quoted_name(name.size() > 2 ? name : SqlName{schema, name.back()});
     if (typing_.failed() || schema.empty() || schema == "$user" || schema == "pg_catalog") continue;
@@ -92,9 +97,27 @@ std::string Parser::cluster_table(SqlName name, Relation& source) {
       source.table = {schema, name.back()};
       return sql;
     }
-    if (bound.code() != ErrorCode::kTableNotExist) typing_.fail_binding(bound.error());
+    if (bound.code() == kQueryDenied && !typing_.catalog().is_visible({schema, name.back()})) {
+      if (!denial) denial = bound.error();
+    } else if (bound.code() != ErrorCode::kTableNotExist) {
+      typing_.fail_binding(bound.error());
+    }
   }
+  if (denial) typing_.fail_binding(*denial);
   return typing_.fail("42P01", fmt::format("relation \"{}\" does not exist", written)).sql;
+}
+
+// A relation of the catalog has these columns, although * does not show them.
+std::string Parser::with_system_columns(std::string sql, const SqlName& name, const Relation& source) {
+  std::string columns;
+  for (const std::string own : {"tableoid", "xmin"}) {
+    if (std::ranges::count(tokens_, own, &Token::text) == 0 || find_column(source.columns, own)) continue;
+    const std::string value =
+        own == "xmin" ? "1"
+                      : typing_.checked(typing_.catalog().oid_of_name("regclass", "", quoted_name(name)));
+    columns += fmt::format(", {} AS {}", cast_sql(value, "BIGINT"), own);
+  }
+  return columns.empty() ? sql : fmt::format("(SELECT *{} FROM {})", columns, sql);
 }
 
 std::string Parser::table_item(const SqlName& name, Relation& source) {
@@ -112,6 +135,7 @@ std::string Parser::table_item(const SqlName& name, Relation& source) {
   } else if (const auto query = typing_.checked(typing_.catalog().relation(name))) {
     sql = *query;
     source.columns = bound_columns(typing_.checked(typing_.bind("SELECT * FROM " + sql)), true);
+    sql = with_system_columns(std::move(sql), name, source);
   } else {
     sql = cluster_table(name, source);
     is_table = true;
@@ -260,7 +284,7 @@ std::string Parser::join_condition(const std::string& kind, Relation& left, Rela
     append_columns(both, right);
     std::swap(scope_->visible, both);
     expect("on");
-    sql = " ON " + condition().sql;
+    sql = " ON " + filter();
     std::swap(scope_->visible, both);
   }
   Relation joined;

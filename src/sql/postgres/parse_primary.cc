@@ -26,6 +26,7 @@ Expr row_of(std::vector<Expr> fields) {
 Oid metadata_type(std::string_view name) {
   if (name == "__offset") return oid::kInt8;
   if (name == "__bucket") return oid::kInt4;
+  if (name == "tableoid" || name == "xmin") return oid::kOid;
   return name == "__timestamp" ? oid::kTimestamptz : oid::kUnspecified;
 }
 

@@ -239,6 +239,7 @@ std::string Parser::later_clauses() {
 Query Parser::select(bool is_alone) {
   NameScope scope{.parent = scope_};
   NameScope* const outer = std::exchange(scope_, &scope);
+  const bool was_in_filter = std::exchange(in_filter_, false);
   Query query;
   const bool starts_with_from = take("from") || take("table");
   if (starts_with_from) query.tail = " FROM " + from_list();
@@ -280,7 +281,7 @@ Query Parser::select(bool is_alone) {
     at_ = from_end;
   }
   std::string clauses = std::move(query.tail);
-  if (take("where")) clauses += " WHERE " + condition().sql;
+  if (take("where")) clauses += " WHERE " + filter();
   std::vector<std::string> groups;
   clauses += group_clause(query.result, groups);
   query.tail = later_clauses();
@@ -288,6 +289,7 @@ Query Parser::select(bool is_alone) {
   query.tail = clauses + dependent_columns(groups, query) + query.tail;
   if (outer == nullptr) find_origins(query.result);
   scope_ = outer;
+  in_filter_ = was_in_filter;
   return query;
 }
 

@@ -155,6 +155,7 @@ class Parser {
   std::string join_condition(const std::string& kind, Relation& left, Relation right);
   std::string from_item(Relation& visible);
   std::string nested_join(Relation& visible, Relation& source);
+  std::string with_system_columns(std::string sql, const SqlName& name, const Relation& source);
   std::string table_item(const SqlName& name, Relation& source);
   std::string function_item(const SqlName& qualified, Relation& source);
   std::string set_item(const Expr& set, bool has_ordinality, Relation& source);
@@ -165,6 +166,7 @@ class Parser {
   // parse_expression.cc
   Expr expression(Level level = kOr);
   Expr condition();
+  std::string filter();  // of WHERE or ON
   std::vector<Expr> expressions();
   Expr prefixed();
   bool take_infix(Expr& left, Level level);
@@ -215,7 +217,8 @@ class Parser {
   std::vector<Relation> common_tables_;  // The innermost one is the last.
   // The query that starts at this token is the body of the last common table, which is recursive.
   std::optional<size_t> recursive_body_;
-  size_t aggregates_ = 0;  // the number of aggregate calls so far
+  bool in_filter_ = false;  // The expression selects rows, and is not negated.
+  size_t aggregates_ = 0;   // the number of aggregate calls so far
 };
 
 // Whether Arrow cannot carry the value to the client: it has names for OIDs, or an interval's many hours.

@@ -38,6 +38,11 @@ class SystemCatalog {
   // current_catalog, current_user, session_user, pg_backend_pid, pg_typeof and version.
   virtual Result<std::optional<std::string>> function(const CatalogCall& call) = 0;
 
+  // Gets each condition by which the statement selects schemas by their names.
+  virtual void note_schema_filter(std::string_view /*sql*/) {}
+
+  // Whether the user may describe a table or view of this schema and name.
+  virtual bool is_visible(const SqlName& /*relation*/) { return true; }
   // The OID of a table of the cluster that the statement has bound, or 0 for any other name.
   virtual pgwire::Oid table_oid(const SqlName& table) = 0;
 

@@ -30,12 +30,13 @@ Error too_deep_view() {
   return make_error(kQueryInvalid, "it nests views more than {} levels deep", kMaxViewDepth);
 }
 
-// Returns the query under the names that the view gave its columns. As in PostgreSQL, a column that a table
-// has gained since is left out.
-Result<std::string> select_view_columns(const model::NamedView& view, const std::string& query,
-                                        const std::vector<model::StoredView::Column>& now, bool has_star) {
+// Returns the position in `now` of each stored column. As in PostgreSQL, a column that a table has gained
+// since is left out.
+Result<std::vector<size_t>> find_view_columns(const model::NamedView& view,
+                                              const std::vector<model::StoredView::Column>& now,
+                                              bool has_star) {
   const std::vector<model::StoredView::Column>& stored = view.view.columns;
-  std::vector<std::string> shown = sql_column_names(view.view.visible_columns());
+  std::vector<size_t> positions;
   for (size_t i = 0; i < stored.size(); ++i) {
     // Without a star the position is reliable, while a later DuckDB may name an expression differently.
     const auto column = has_star || now.size() != stored.size()
@@ -43,8 +44,18 @@ Result<std::string> select_view_columns(const model::NamedView& view, const std:
                             : now.begin() + static_cast<ptrdiff_t>(i);
     if (column == now.end())
       return make_error(kQueryInvalid, "its column {} no longer exists", excerpt(stored[i].name, 200));
-    shown[i] = fmt::format("c{} AS {}", column - now.begin(), quoted_name(shown[i]));
+    positions.push_back(static_cast<size_t>(column - now.begin()));
   }
+  return positions;
+}
+
+// Returns the query under the names that the view gave its columns.
+Result<std::string> select_view_columns(const model::NamedView& view, const std::string& query,
+                                        const std::vector<model::StoredView::Column>& now, bool has_star) {
+  const std::vector<size_t> found = STROM_TRY(find_view_columns(view, now, has_star));
+  std::vector<std::string> shown = sql_column_names(view.view.visible_columns());
+  for (size_t i = 0; i < found.size(); ++i)
+    shown[i] = fmt::format("c{} AS {}", found[i], quoted_name(shown[i]));
   std::vector<std::string> positions;
   positions.reserve(now.size());
   for (size_t i = 0; i < now.size(); ++i) positions.push_back(fmt::format("c{}", i));
@@ -187,6 +198,14 @@ Result<std::string> ViewExpander::query_of(const model::NamedView& view) {
   if (query.ok()) return query;
   const Error error = query.code() == kQueryInvalid ? query.error() : query_failure(query.error());
   return in_context(error, "failed to read view {}", view.path);
+}
+
+Result<std::vector<model::StoredView::Column>> ViewExpander::columns_of(const model::NamedView& view) {
+  const Expansion& expansion = *STROM_TRY(expansion_of(view));
+  const std::vector<size_t> found = STROM_TRY(find_view_columns(view, expansion.columns, expansion.has_star));
+  std::vector<model::StoredView::Column> columns = view.view.columns;
+  for (size_t i = 0; i < found.size(); ++i) columns[i].type = expansion.columns[found[i]].type;
+  return columns;
 }
 
 Result<model::StoredView> ViewExpander::complete(model::NamedView view) {

@@ -42,6 +42,8 @@ class ViewExpander {
 
   // Returns the query that replaces the view's name. The errors have the codes of query_errors.h.
   Result<std::string> query_of(const model::NamedView& view);
+  // Returns the view's stored columns with the types that they have now.
+  Result<std::vector<model::StoredView::Column>> columns_of(const model::NamedView& view);
   // Returns the view with its columns and the names that it reads. The error says why it cannot be stored.
   Result<model::StoredView> complete(model::NamedView view);
 

@@ -166,7 +166,8 @@ Status purge_server_copies(StatementContext& context, const TableInfo& table) {
 Result<int64_t> count_partition_rows(StatementContext& context, const TableInfo& table,
                                      const model::PartitionSpec& spec) {
   const auto scan = STROM_TRY(query::UnionScan::open(
-      context.catalog().source(), {.table = table, .partitions = spec}, &context.catalog().cancelled()));
+      context.catalog().source(), {.table = table, .partitions = spec, .with_expired_rows = true},
+      &context.catalog().cancelled()));
   int64_t rows = 0;
   STROM_TRY(scan->read(1, [&](const columnar::Batch& batch) -> Result<bool> {
     rows += batch->num_rows();
