@@ -199,11 +199,14 @@ std::optional<StatementText> StatementSplitter::next() {
     const Lexeme lexeme = text::take_lexeme(rest_);
     if (lexeme.kind == Lexeme::Kind::kEnd || lexeme.text == ";") {
       const char* begin = std::exchange(begin_, rest_.data());
-      if (end_ != nullptr)
-        return StatementText{{begin, std::exchange(end_, nullptr)}, std::exchange(parameters_, 0)};
+      if (const char* end = std::exchange(end_, nullptr)) {
+        return StatementText{
+            {begin, end}, std::exchange(parameters_, 0), static_cast<size_t>(comments_end_ - end)};
+      }
       if (lexeme.kind == Lexeme::Kind::kEnd) return StatementText{};
       continue;
     }
+    comments_end_ = rest_.data();
     if (lexeme.kind != Lexeme::Kind::kComment || lexeme.open) end_ = rest_.data();
     if (lexeme.kind != Lexeme::Kind::kParameter || lexeme.text.size() < 2 || lexeme.text[0] != '$') continue;
     if (lexeme.text[1] < '0' || lexeme.text[1] > '9') continue;

@@ -94,8 +94,9 @@ struct Command {
 };
 
 struct StatementText {
-  std::string_view sql;   // without its semicolon
-  size_t parameters = 0;  // the highest `$n`; SIZE_MAX if one is 0 or too large
+  std::string_view sql;       // without its semicolon
+  size_t parameters = 0;      // the highest `$n`; SIZE_MAX if one is 0 or too large
+  size_t trailing_bytes = 0;  // They follow `sql`, up to the end of the last comment.
 };
 
 // Cuts text into statements, and skips the empty ones.
@@ -111,6 +112,7 @@ class StatementSplitter {
   std::string_view rest_;
   const char* begin_;
   const char* end_ = nullptr;
+  const char* comments_end_ = nullptr;
   size_t parameters_ = 0;
 };
 

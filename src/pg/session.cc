@@ -50,7 +50,7 @@ void Session::cancel() {
 void Session::cancel_all() {
   for (const auto& [name, portal] : portals_) {
     if (portal->query && !portal->fetching)
-      portal->finish(diagnostic(sqlstate::kCanceled, "the query was cancelled at the request of a user"));
+      portal->fail(diagnostic(sqlstate::kCanceled, "the query was cancelled at the request of a user"));
   }
   cancel();
 }
@@ -136,7 +136,8 @@ void Session::write_ready() {
 }
 
 void Session::show_running(const Statement& statement) const {
-  if (activity_ != nullptr) activity_->begin_statement(statement.sql);
+  if (activity_ != nullptr)
+    activity_->begin_statement(statement.written.empty() ? statement.sql : statement.written);
 }
 
 Task<Failure> Session::query(std::string_view body) {

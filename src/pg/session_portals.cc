@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/display_text.h"
+#include "base/strings.h"
 #include "pg/own_results.h"
 #include "pg/session.h"
 
@@ -13,7 +14,7 @@ namespace {
 
 // An estimate, which includes the parsed form and the plan of a query by key.
 size_t statement_bytes(const Statement& statement) {
-  size_t bytes = statement.command.name.size();
+  size_t bytes = statement.command.name.size() + statement.written.size();
   if (const std::optional<CopyOptions>& copy = statement.command.copy) {
     for (const std::string& name : copy->quoted_columns) bytes += (2 * sizeof(std::string)) + name.size();
   }
@@ -49,6 +50,10 @@ Failure Session::analyze(Statement& statement, const StatementText& text, std::v
   if (Failure failure = admit(command)) return failure;
   if (invalid) return invalid;
   statement.sql = command.wraps_query() ? std::exchange(command.value, {}).value_or("") : text.sql;
+  if (command.wraps_query() || text.trailing_bytes > 0) {
+    const std::string_view whole(text.sql.data(), text.sql.size() + text.trailing_bytes);
+    statement.written = utf8_prefix(whole, rpc::Activity::kMaxSqlBytes);
+  }
   types.resize(std::max(types.size(), command.parameters));
   statement.declared_types = types;
   statement.types = std::move(types);

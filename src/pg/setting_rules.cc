@@ -61,6 +61,7 @@ constexpr SettingRule kSettingRules[] = {
     {"max_parallel_workers_per_gather", "2"},
     {"password_encryption", "scram-sha-256"},
     {"plan_cache_mode", "auto"},
+    {"quote_all_identifiers", "off", SettingKind::kBoolean},
     {"role", "none"},
     {"row_security", "on", SettingKind::kBoolean},
     {"search_path", ""},

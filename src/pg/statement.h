@@ -22,6 +22,7 @@ struct Statement {
   explicit Statement(SessionMemory& memory) : charge(memory) {}
 
   std::string sql;
+  std::string written;  // The start of the client's text, if that has more: COPY, DECLARE or a final comment.
   Command command;
   std::vector<pgwire::Oid> declared_types;  // one per parameter; kUnspecified if the client has left it open
   std::vector<pgwire::Oid> types;           // the same, completed when the statement is described

@@ -68,6 +68,8 @@ CREATE TABLE pg_catalog.pg_rewrite (oid UINTEGER, rulename VARCHAR, ev_class UIN
   is_instead BOOLEAN, ev_qual VARCHAR, ev_action VARCHAR);
 CREATE TABLE pg_catalog.pg_rules (schemaname VARCHAR, tablename VARCHAR, rulename VARCHAR, definition VARCHAR);
 CREATE TABLE pg_catalog.pg_seclabel (objoid UINTEGER, classoid UINTEGER, objsubid INTEGER, provider VARCHAR, label VARCHAR);
+CREATE TABLE pg_catalog.pg_seclabels (objoid UINTEGER, classoid UINTEGER, objsubid INTEGER, objtype VARCHAR, objnamespace UINTEGER,
+  objname VARCHAR, provider VARCHAR, label VARCHAR);
 CREATE TABLE pg_catalog.pg_sequence (seqrelid UINTEGER, seqtypid UINTEGER, seqstart BIGINT, seqincrement BIGINT, seqmax BIGINT,
   seqmin BIGINT, seqcache BIGINT, seqcycle BOOLEAN);
 CREATE TABLE pg_catalog.pg_sequences (schemaname VARCHAR, sequencename VARCHAR, sequenceowner VARCHAR, data_type UINTEGER,

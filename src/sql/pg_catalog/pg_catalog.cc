@@ -45,7 +45,7 @@ Result<std::optional<std::string>> PgCatalog::function(const CatalogCall& call) 
   STROM_TRY(create(*found));
   std::string sql = fmt::format("{}({})", found->duckdb_name, fmt::join(call.arguments, ", "));
   if (!call.in_from) return std::optional(std::move(sql));
-  if (call.name.back() == "_pg_expandarray")
+  if (call.name.back() == "_pg_expandarray" || call.name.back() == "pg_options_to_table")
     return std::optional(fmt::format("(SELECT pair.* FROM (SELECT {} AS pair))", sql));
   return std::optional(fmt::format("(SELECT {} AS {})", sql, quoted_name(call.name.back())));
 }

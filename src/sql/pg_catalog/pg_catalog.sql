@@ -38,6 +38,13 @@ CREATE MACRO pg_catalog.pg_tablespace_location(id) AS '';
 CREATE MACRO pg_catalog.pg_relation_is_publishable(id) AS false;
 CREATE MACRO pg_catalog.pg_partition_ancestors(id) AS unnest([]::BIGINT[]);
 CREATE MACRO information_schema._pg_expandarray(items) AS unnest(list_transform(items, lambda item, i: {'x': item, 'n': i::INTEGER}));
+CREATE MACRO pg_catalog.pg_options_to_table(items) AS unnest(list_transform(items::VARCHAR[], lambda item: {
+  'option_name': split_part(item, '=', 1), 'option_value': CASE WHEN contains(item, '=') THEN item[instr(item, '=') + 1:] END}));
+CREATE MACRO pg_catalog.acldefault(kind, who) AS list_transform(
+  list_filter(['=' || MAP {'d': 'Tc', 'f': 'X', 'l': 'U', 'T': 'U'}[kind::VARCHAR],
+    pg_catalog.pg_get_userbyid(who) || '=' || MAP {'r': 'arwdDxt', 's': 'rwU', 'd': 'CTc', 'f': 'X', 'l': 'U', 'L': 'rw', 'n': 'UC',
+      'p': 'sA', 't': 'C', 'F': 'U', 'S': 'U', 'T': 'U'}[kind::VARCHAR]], lambda item: item IS NOT NULL),
+  lambda item: item || '/' || pg_catalog.pg_get_userbyid(who));
 
 -- Strom has none of the objects that these describe.
 CREATE MACRO pg_catalog.pg_get_expr(tree, id) AS NULL::VARCHAR, (tree, id, pretty) AS NULL::VARCHAR;
@@ -126,7 +133,8 @@ CREATE VIEW pg_catalog.pg_type AS
     ','::ENUM(',', 'b', 'c', 'd', 'e', 'm', 'p', 'r') AS typdelim, 0::UINTEGER AS typrelid, 0::UINTEGER AS typsubscript,
     element AS typelem, array_type AS typarray, input AS typinput, if(input > 0, input + 1, 0)::UINTEGER AS typoutput,
     CASE WHEN element > 0 THEN 2400 WHEN input > 0 THEN input + 2 ELSE 0 END::UINTEGER AS typreceive,
-    CASE WHEN element > 0 THEN 2401 WHEN input > 0 THEN input + 3 ELSE 0 END::UINTEGER AS typsend, 0::UINTEGER AS typmodin, 0::UINTEGER AS typmodout,
+    CASE WHEN element > 0 THEN 2401 WHEN input > 0 THEN input + 3 ELSE 0 END::UINTEGER AS typsend,
+    0::UINTEGER AS typmodin, 0::UINTEGER AS typmodout,
     0::UINTEGER AS typanalyze, pg_catalog._alignment(size) AS typalign, pg_catalog._storage(oid, size) AS typstorage,
     false AS typnotnull, 0::UINTEGER AS typbasetype, -1 AS typtypmod, 0 AS typndims, pg_catalog._collation(oid) AS typcollation,
     NULL::VARCHAR AS typdefaultbin, NULL::VARCHAR AS typdefault, NULL::VARCHAR[] AS typacl
@@ -199,7 +207,9 @@ CREATE VIEW pg_catalog.pg_statio_user_tables AS FROM pg_catalog.pg_statio_all_ta
 
 CREATE MACRO pg_catalog._time(ms) AS make_timestamptz(nullif(ms::BIGINT, 0) * 1000);
 CREATE MACRO pg_catalog.pg_cancel_backend(pid) AS strom_pg_action('cancel', pid::VARCHAR, 'false')::BOOLEAN;
-CREATE MACRO pg_catalog.pg_terminate_backend(pid) AS strom_pg_action('cancel', pid::VARCHAR, 'true')::BOOLEAN;
+-- The server ends the session at once, so there is nothing to wait for.
+CREATE MACRO pg_catalog.pg_terminate_backend(pid) AS strom_pg_action('cancel', pid::VARCHAR, 'true')::BOOLEAN,
+  (pid, timeout_ms) AS strom_pg_action('cancel', pid::VARCHAR, 'true')::BOOLEAN;
 
 CREATE VIEW pg_catalog.pg_stat_activity AS
   SELECT d.oid AS datid, database_name AS datname, id AS pid, NULL::INTEGER AS leader_pid, r.oid AS usesysid, user_name AS usename,
