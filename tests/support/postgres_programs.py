@@ -27,6 +27,11 @@ def python_command(script, *arguments):
     return [f"{prefix}/bin/python", CLIENTS / "python" / script, *arguments]
 
 
+def reader_command(script, *arguments):
+    prefix = _output(ROOT / "tools/python_env", CLIENTS / "readers/requirements.txt")
+    return [f"{prefix}/bin/python", CLIENTS / "readers" / script, *arguments]
+
+
 def superset_programs():
     return pathlib.Path(_output(ROOT / "tools/python_env", CLIENTS / "superset/requirements.txt"), "bin")
 
@@ -51,11 +56,18 @@ def pgx_command():
     return [installed(f"pgx-{digest}", build) / "pgx"]
 
 
+def _node_command(script, name, *packages):
+    install = ["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier", *packages]
+    prefix = installed(name, lambda prefix: subprocess.run([*install, "--prefix", prefix], check=True))
+    return ["env", f"NODE_PATH={prefix}/node_modules", "node", CLIENTS / "node" / script]
+
+
 def node_command():
-    install = ["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier"]
-    install += ["pg@8.23.1", "pg-cursor@2.22.1"]
-    prefix = installed("node-postgres-8.23.1", lambda prefix: subprocess.run([*install, "--prefix", prefix], check=True))
-    return ["env", f"NODE_PATH={prefix}/node_modules", "node", CLIENTS / "node/steps.cjs"]
+    return _node_command("steps.cjs", "node-postgres-8.23.1", "pg@8.23.1", "pg-cursor@2.22.1")
+
+
+def sequelize_command():
+    return _node_command("sequelize_steps.cjs", "sequelize-6.37.8", "pg@8.23.1", "sequelize@6.37.8")
 
 
 def odbc_command():

@@ -127,7 +127,7 @@ def test_a_query_is_killed_when_its_client_disconnects_or_the_server_stops(start
     api = Api(server)
     connection, process = start_hanging_query(api, tmp_path / "first")
     assert api.sql("x")[0] == 429
-    assert os.getpriority(os.PRIO_PROCESS, process) >= 10
+    assert os.getpriority(os.PRIO_PROCESS, process) == os.getpriority(os.PRIO_PROCESS, server.process.pid)
     connection.close()
     poll(lambda: not os.path.exists(f"/proc/{process}"), "the query is not killed and reaped")
     connection, process = start_hanging_query(api, tmp_path / "second")

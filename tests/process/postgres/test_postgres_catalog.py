@@ -39,6 +39,9 @@ QUERIES = [
     """SELECT to_regclass('nothing'), to_regclass('invoices'), to_regclass('billing.invoices')::text, to_regtype('int[]')::text,
          'pg_class'::regclass::oid, quote_ident('user'), quote_ident('a"b'), parse_ident('Shop."A b"'),
          has_table_privilege('orders', 'select'), has_schema_privilege(current_user, 'shop', 'USAGE')""",
+    """SELECT kind, replace(acldefault(kind::"char", 10)::text, pg_get_userbyid(10), 'owner')
+       FROM unnest(string_to_array('c r s d f l L n p t F S T', ' ')) AS kind""",
+    "SELECT * FROM pg_options_to_table(ARRAY['a=b=c', 'flag', 'empty='])",
 ]
 # BI tools and SQL editors list tables in these ways.
 TOOL_QUERIES = [
@@ -84,6 +87,13 @@ def rows(shop, query, *values):
 def test_a_catalog_query_returns_the_rows_of_postgres(shops, query):
     expected = rows(shops.oracle, query)
     assert expected and rows(shops.strom, query) == expected
+
+
+def test_set_config_of_a_listed_name_fails_instead_of_changing_nothing(shops):
+    query = "SELECT set_config(name, 'on', false) FROM pg_settings WHERE name = %s"
+    assert rows(shops.strom, query, "absent") == []
+    with pytest.raises(psycopg.errors.FeatureNotSupported):
+        rows(shops.strom, query, "jit")
 
 
 @pytest.mark.full

@@ -90,10 +90,12 @@ def test_a_session_has_a_quarter_of_the_memory_and_gets_it_back(site):
         assert client.exchange(*statements[:4], SYNC) == ["1"] * 4 + ["Z I"]
 
 
-def test_a_client_that_stops_reading_loses_its_session_and_its_worker(site):
+def test_a_client_that_pauses_past_its_statement_timeout_loses_its_session_and_its_worker(site):
     with site.raw() as stalled, site.connect() as other:
         before = site.metric("terminated_sessions_total")
-        stalled.send(query(WIDE_AND_ENDLESS)).receive()
+        stalled.exchange(query("SET statement_timeout = '2s'"))
+        # A statement may time out before it has filled the socket's buffers.
+        stalled.send(query(WIDE_AND_ENDLESS) * 20).receive()
         assert other.execute("SELECT name FROM items WHERE id = 2").fetchall() == [("cup",)]
         poll(lambda: site.metric("sessions") == 2, "the session has not ended", limit_s=60)
         assert other.execute("SELECT count(*) FROM items").fetchall() == [(3,)]

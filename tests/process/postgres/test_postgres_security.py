@@ -118,6 +118,49 @@ def test_a_grant_and_its_revocation_apply_to_the_next_execution(site, text):
     poll(lambda: 'access denied principal="User:alice" address="127.0.0.1"' in site.server.text(), "no denial is audited")
 
 
+def create_tables(site, *tables):
+    """Each table has one row, whose value is the table's name."""
+    for database in {table.partition(".")[0] for table in tables}:
+        site.admin.strom("database", "create", database)
+    for table in tables:
+        site.admin.fill(table, [{"k": 1, "v": table}], "--primary-key", "k")
+
+
+def assert_resolves(connection, name, table):
+    for text in (BY_KEY, GENERAL):
+        assert connection.execute(text.replace("notes", name), [1]).fetchall() == [(table,)], text
+    assert connection.execute("SELECT %s::regclass = %s::regclass", [name, table]).fetchall() == [(True,)]
+
+
+def test_public_is_the_database_of_the_connection_for_a_user_who_may_read_only_that(site):
+    create_tables(site, "shop.orders")
+    site.admin.grant("bob", "READ", "--database", "shop")
+    with site.connect("bob", database="shop") as bob:
+        for name in ("orders", "public.orders", '"public"."orders"', "shop.public.orders", "shop.orders"):
+            assert_resolves(bob, name, "shop.orders")
+        listing = "SELECT table_schema, table_name FROM information_schema.tables WHERE table_schema = %s"
+        for schema in ("public", "shop"):
+            assert bob.execute(listing, [schema]).fetchall() == [(schema, "orders")]
+        bob.execute("SET search_path = public")
+        assert_resolves(bob, "orders", "shop.orders")
+        for text in (BY_KEY, GENERAL):
+            assert failure(bob, text.replace("notes", "public.absent"), 1)[0] == "42P01"
+            assert failure(bob, text.replace("notes", "fluss.notes"), 1)[0] == "42501"
+
+
+def test_the_search_path_skips_only_the_tables_that_the_user_may_not_see(site):
+    create_tables(site, "a.granted", "a.hidden", "a.described", "b.granted", "b.hidden", "b.described", "b.own")
+    site.admin.grant("bob", "READ", "--table", "a.granted")
+    site.admin.grant("bob", "DESCRIBE", "--table", "a.described")
+    site.admin.grant("bob", "READ", "--database", "b")
+    with site.connect("bob", database="b") as bob:
+        bob.execute("SET search_path = a, b")
+        for table in ("a.granted", "b.hidden", "b.own"):
+            assert_resolves(bob, table.partition(".")[2], table)
+        for name in ("described", "a.hidden", "a.own"):
+            assert [failure(bob, text.replace("notes", name), 1)[0] for text in (BY_KEY, GENERAL)] == ["42501"] * 2, name
+
+
 def test_a_login_does_not_reveal_which_databases_exist(site):
     site.admin.strom("database", "create", "hidden")
     for database in ("hidden", "absent"):

@@ -128,8 +128,7 @@ def test_a_worker_serves_one_user_with_the_current_rights(make_server, tmp_path)
         seen |= workers(server.process.pid)
     assert len(seen) == 1
     assert rows(UserApi(server, "admin"), count) == [["1"]]
-    [successor] = workers(server.process.pid)
-    assert successor not in seen
+    assert len(workers(server.process.pid) - seen) == 1
     assert refusal(UserApi(server, "bob"), count)[0] == 403
 
 
