@@ -5,6 +5,7 @@
 #include <set>
 
 #include "client/lake.h"
+#include "client/retry.h"
 #include "query/lake_access.h"
 #include "query/lake_pool.h"
 #include "tier/table_reader.h"
@@ -79,12 +80,14 @@ std::optional<int64_t> estimate_table_rows(const Source& patient, const model::T
     Result<TieredRows> found = tiered_rows(source, table);
     return found.ok() ? *std::move(found) : TieredRows();
   };
-  const auto sample = sample_partitions(source, table);
+  auto sample = sample_partitions(source, table);
   if (sample.ok() && table.has_primary_key()) {
-    if (const auto keys = stored_keys(source, table, *sample); keys.ok()) {
+    const auto keys = stored_keys(source, table, *sample);
+    if (keys.ok()) {
       const bool lake_may_have_more = table.is_partitioned() || table.options.kv_ttl.has_value();
       return lake_may_have_more ? std::max(*keys, read_lake().rows) : *keys;
     }
+    if (client::may_pass(keys.code())) sample = keys.error();  // The offsets would wait as long.
   }
   const tier::TableReader reader(source.connection, table, table.schema.columns(), source.timeout);
   const auto buckets =

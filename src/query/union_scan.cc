@@ -25,6 +25,16 @@ Error with_schema_change(const ScanParts& parts, const Error& error) {
   return reword(error, "{}. Table {} was altered during the scan; run it again", error.message, table.path);
 }
 
+// Many requests name the table, so one that has taken its name causes errors of any kind.
+Status check_not_replaced(const ScanParts& parts, const Error& error) {
+  const ScanRequest& request = parts.request();
+  if (request.cut == nullptr || error.code == ErrorCode::kNetwork || error.code == ErrorCode::kRequestTimeOut)
+    return {};
+  const auto now = parts.source().ask(&client::Admin::table, request.table.path);
+  if (now.ok() ? now->table_id == request.table.table_id : now.code() != ErrorCode::kTableNotExist) return {};
+  return request.cut->lose(request.table.path, "it was dropped since");
+}
+
 // Returns the error, with the offer to read the lake alone if a bucket is unavailable.
 Error with_lake_offer(const ScanParts& parts, Error error) {
   const bool unavailable =
@@ -73,7 +83,10 @@ Status UnionScan::plan() {
     const bool raced = planned.code() == ErrorCode::kLakeSnapshotNotExist ||
                        planned.code() == ErrorCode::kPartitionNotExists;
     if (++attempts_ < kMaxPlans && raced) continue;
-    if (!planned.ok()) return with_lake_offer(*parts_, planned.error());
+    if (!planned.ok()) {
+      STROM_TRY(check_not_replaced(*parts_, planned.error()));
+      return with_lake_offer(*parts_, planned.error());
+    }
     plan_ = *std::move(planned);
     next_part_ = finished_parts_ = 0;
     progress_ = plan_->parts.empty() ? 1 : 0;
@@ -114,6 +127,7 @@ Result<Batch> UnionScan::pull(Cursor& cursor) {
 // A later lake commit lets expiry delete the plan's files, and retention its log records and partitions.
 Status UnionScan::recover(const Error& error) {
   STROM_TRY(parts_->check_running());
+  STROM_TRY(check_not_replaced(*parts_, error));
   const auto latest = usable_snapshot(*parts_);
   const bool replaced = latest.ok() && *latest && plan_->snapshot != (*latest)->node.latest()->id;
   // A new plan names the earliest time that retention has left.

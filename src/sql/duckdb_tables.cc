@@ -109,11 +109,20 @@ Result<columnar::SchemaPtr> declared_schema(const TableReference& reference, Tab
     if (!table.ok() || !table->has_value() || (*table)->path == reference.table().path) return {};
     return sql_column_names((*table)->schema.columns());
   };
+  std::vector<std::string> doubts;
   const SpelledTable table{reference.name(), columns, other_columns, access.catalog.expander().macros().names,
-                           [&](const std::string& text) { access.catalog.warn(text); }};
+                           [&](const std::string& text) { doubts.push_back(text); }};
   for (const SqlTokens* tokens : access.written) {
     const Status checked = check_column_spelling(*tokens, table);
     if (!checked.ok()) return access.catalog.refuse(checked.error());
+  }
+  for (const std::string& doubt : doubts) {
+    // Such a client may never show a warning.
+    if (access.catalog.source().refuse_untimed_rows) {
+      return access.catalog.refuse(make_error(
+          kQueryInvalid, "{}; write out the names, or send the header `incomplete_results: warn`", doubt));
+    }
+    access.catalog.warn(doubt);
   }
   return columnar::from_arrow(columnar::row_schema(columns)->WithNames(sql_column_names(columns)));
 }

@@ -128,6 +128,8 @@ Result<int64_t> delete_keyed_rows(StatementContext& context, const ClusterStatem
     return std::exchange(removes, true) ? Status() : check_removal(context, *removal);
   };
   if (purge) STROM_TRY(require_removal());
+  // Only a statement that can erase hidden expired rows sees them. It has no subquery, which would too.
+  context.catalog().read_newest(table.path, true);
   const int64_t deleted = STROM_TRY(write_rows(context, statement, {.on_lake_only = require_removal}));
   if (!removes) return deleted;
   const auto removed = run_removal(context, *removal);
@@ -183,11 +185,11 @@ void warn_of_kept_rows(StatementContext& context, const TableInfo& table, const 
   if (rows.ok() && *rows == 0) return;
   const std::string kept =
       !rows.ok() || *rows < 0 ? "the tiered rows" : fmt::format("{} {}", *rows, *rows == 1 ? "row" : "rows");
-  warn_of_removal(
-      source,
-      fmt::format("the lake keeps {} of partition {} of {} as last tiered, and queries still return them; "
-                  "to remove them, add PURGE to the statement",
-                  kept, spec.to_string(), table.path));
+  warn_of_removal(source,
+                  fmt::format("the lake keeps {} of partition {} of {} as last tiered{}; to remove them, add "
+                              "PURGE to the statement",
+                              kept, spec.to_string(), table.path,
+                              query::hides_expired_rows(table) ? "" : ", and queries still return them"));
 }
 
 }  // namespace

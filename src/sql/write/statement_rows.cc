@@ -209,8 +209,10 @@ Result<WriteQuery> query_of(const ClusterStatement& statement, QueryUse use,
 Result<StatementRows> open_rows(StatementContext& context, const ClusterStatement& statement, QueryUse use) {
   const std::vector<std::string> value_types = STROM_TRY(types_of_values(context, statement));
   WriteQuery query = STROM_TRY(query_of(statement, use, value_types));
-  if (const auto* change = std::get_if<ChangeStatement>(&statement.body))
-    context.catalog().read_newest(statement.table->path, change->columns.empty());
+  if (std::holds_alternative<ChangeStatement>(statement.body)) {
+    const model::TablePath& target = statement.table->path;
+    context.catalog().read_newest(target, context.catalog().deletes_from(target));
+  }
   auto result = context.query(query.text);
   const bool composed = !query.targets.empty() || std::holds_alternative<CopyStatement>(statement.body);
   if (!result.ok()) return composed ? without_query_text(result.error()) : result.error();
