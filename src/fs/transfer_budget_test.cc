@@ -107,15 +107,19 @@ Task<void> write_while_copies_wait(FileSystem& files, async::EventLoop& loop) {
   Semaphore::Permit only_thread = co_await files.budget()->bulk_threads().acquire(loop, {});
   const std::string path = files.root() + "/small";
   auto copy = async::start(loop, files.upload(loop, {path, path + "-copy"}));
+  auto read_ahead = async::start(loop, files.prefetch_range(loop, path, 1, 2));
   (co_await files.write(loop, path, Buffer(3))).value();
   co_await async::sleep_until(loop, async::Deadline::after(loop, 1s));
   EXPECT_FALSE(copy.done());
+  EXPECT_FALSE(read_ahead.done());
   only_thread.reset();
+  const Buffer range = (co_await read_ahead.join()).value();
+  EXPECT_EQ(range.size(), 2U);
   const Content copied = (co_await copy.join()).value();
   EXPECT_EQ(copied.size, 3U);
 }
 
-TEST(TransferBudgetTest, CopiesInADirectoryLeaveAThreadToSmallFiles) {
+TEST(TransferBudgetTest, CopiesAndReadAheadInADirectoryLeaveAThreadToSmallFiles) {
   const auto test = async::make_test_runtime("simulated", 1);
   const auto files = open_file_system(test->runtime(), test->directory()).value();
   files->use_budget(TransferBudget::create(TransferBudget::kDefaultBytes, 2));

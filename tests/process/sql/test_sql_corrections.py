@@ -7,9 +7,10 @@ import pytest
 import cli
 import postgres
 import sql
-from application_api import rows_of
+from application_api import call, rows_of
+from cut_tables import interfaces
 from http_api import Api
-from key_interfaces import connect, listeners
+from key_interfaces import connect, flight_client, listeners
 from server import Server
 
 # In each of these, the two intervals give different values.
@@ -64,6 +65,14 @@ def test_equally_long_intervals_stay_apart(server, month, days):
                 assert sql.values(server, text) == [alone], pair
 
 
+def test_a_month_and_thirty_days_differ_on_every_interface(server):
+    text = "SELECT day(d + INTERVAL 1 MONTH) AS a, day(d + INTERVAL 30 DAY) AS b FROM t"
+    with interfaces(server) as site:
+        assert [run(text) for run in site if run.__name__ != "port"] == [[(28, 2)]] * 4
+        days = "SELECT extract(day FROM d + interval '1 month')::int, extract(day FROM d + interval '30 days')::int FROM t"
+        assert site.port(days) == [(28, 2)]
+
+
 def test_intervals_without_a_type_stay_apart(server):
     buckets = "SELECT time_bucket({}, d)::VARCHAR AS a, time_bucket({}, d)::VARCHAR AS b FROM t"
     for pair in (["1 month", "30 days"], ["1 quarter", "90 days"], ["1 month", "720:00:00"]):
@@ -99,7 +108,17 @@ def test_arithmetic_with_intervals_is_that_of_postgres(server, zone):
         time = f"{generator.choice(days)} {generator.choice([0, 1, 15, 23]):02}:30:00+00"
         return f"({i}, TIMESTAMPTZ '{time}', {interval()}, CAST({generator.uniform(0.1, 9):.3f} AS DOUBLE PRECISION))"
 
-    sums = ["z + v", "z - v", "v + z", "z::TIMESTAMP - v", "z::DATE + v", "z + v * f", "z + v / f", "z + i * v", "z + (v - 2 * v)"]
+    sums = [
+        "z + v",
+        "z - v",
+        "v + z",
+        "z::TIMESTAMP - v",
+        "z::DATE + v",
+        "z + v * f",
+        "z + v / f",
+        "z + i * v",
+        "z + (v - 2 * v)",
+    ]
     items = ", ".join(f"round(extract(epoch FROM {one}) * 1000)::BIGINT AS c{i}" for i, one in enumerate(sums))
     text = f"SELECT {items} FROM (VALUES {', '.join(map(row, range(300)))}) AS s(i, z, v, f) ORDER BY i"
     with postgres.Postgres() as oracle:
@@ -110,7 +129,12 @@ def test_arithmetic_with_intervals_is_that_of_postgres(server, zone):
 
 
 def test_nulls_infinities_and_overflows(server):
-    items = ["NULL::DATE + to_days(n)", "d + NULL::INTERVAL", "'infinity'::DATE - to_months(n)", "'-infinity'::TIMESTAMPTZ + to_days(n)"]
+    items = [
+        "NULL::DATE + to_days(n)",
+        "d + NULL::INTERVAL",
+        "'infinity'::DATE - to_months(n)",
+        "'-infinity'::TIMESTAMPTZ + to_days(n)",
+    ]
     text = ", ".join(f"({item})::VARCHAR" for item in items)
     assert over_http(server, f"SELECT {text} FROM t") == [(None, None, "infinity", "-infinity")]
     for item in ("d + to_years(300000)", "to_days(2000000000) * 2", "to_days(n) * 'nan'::DOUBLE"):
@@ -125,6 +149,7 @@ def test_a_value_that_arrow_would_change_is_an_error(server, value):
     pivot = f"PIVOT (SELECT 1 AS k, {value} AS v) ON k USING first(v)"
     for text in (*(f"SELECT {shape} FROM t" for shape in shapes), pivot):
         assert "cast it to VARCHAR" in over_http(server, text), text
+        assert "cast it to VARCHAR" in call(Api(server), "/api/v2/sql", {"sql": text}, 400), text
 
 
 def test_the_other_values_of_those_types_keep_their_names_and_order(server):
@@ -152,6 +177,9 @@ def test_hidden_names_of_columns_that_differ_in_case_warn(server):
     ]
     for text in hidden:
         assert cli.run(server, "sql", text).stderr.count("takes the first for either name; the other is") == 1, text
+    with flight_client(server) as (_, flight):  # Its clients may hide warnings.
+        assert all("takes the first for either name" in flight(text)["error"] for text in hidden[1:])
+        assert flight("SELECT id, ID_1 FROM twins")["rows"] == []
     assert sql.rows(server, "SELECT id, ID_1, COLUMNS(* EXCLUDE (id)) FROM twins") == []
 
 
@@ -166,7 +194,9 @@ def test_a_setting_that_would_change_a_view_is_an_error(server, setting):
 
 
 def test_the_port_does_not_round_text_to_compare_it_with_a_number(server):
-    tests = "x = 10, x < 10, 10 > x, x IN (9, 10), x = 9.5, '9.5'::text = 10, big = 9223372036854775807, x = ANY(ARRAY(SELECT 10))"
+    tests = (
+        "x = 10, x < 10, 10 > x, x IN (9, 10), x = 9.5, '9.5'::text = 10, big = 9223372036854775807, x = ANY(ARRAY(SELECT 10))"
+    )
     with connect(server) as port:
         found = port.execute(f"SELECT {tests} FROM (VALUES ('9.5', '9223372036854775807')) AS s(x, big)").fetchone()
         for join in ("JOIN (SELECT 10) b(k) USING (k)", "NATURAL JOIN (SELECT 10) b(k)"):

@@ -1,101 +1,31 @@
 """A statement, and a REPEATABLE READ transaction, read each bucket at one offset: by scan, key, index or view."""
 
-import contextlib
-import itertools
-import json
-import random
-import threading
-
 import psycopg
 import pytest
 
 import cli
 import sql
-from application_api import JSON, table_url
+from cut_tables import DIFFERENCES, KINDS, NAMES, make_table, readings, write, writer
 from http_api import Api
-from indexed import await_complete
 from key_interfaces import connect, flight_client, listeners
 from lake import lake_options, sync
 from server import Server
-
-NAMES = (f"t{number}" for number in itertools.count())
-LAKE = "'table.datalake.enabled' = 'true', 'table.datalake.freshness' = '{}'"
-KINDS = {
-    "log": ("", ""),
-    "keys": (", PRIMARY KEY (id)", ""),
-    "lake log": ("", LAKE),
-    "lake keys": (", PRIMARY KEY (id)", LAKE),
-    "wal": (", PRIMARY KEY (id)", "'table.changelog.image' = 'WAL'"),
-    "lake wal": (", PRIMARY KEY (id)", LAKE + ", 'table.changelog.image' = 'WAL'"),
-    "ttl": (", PRIMARY KEY (id)", "'table.kv.ttl' = '1d'"),
-}
-# Each of these is 0 if all mentions of the table agree.
-DIFFERENCES = [
-    "SELECT (SELECT sum(seq) FROM {t}) - (SELECT sum(seq) FROM {t} WHERE seq >= 0)",
-    "SELECT 1 - least(count(*), 1) FROM {t} WHERE seq = (SELECT max(seq) FROM {t})",
-    "SELECT (SELECT coalesce(sum(seq), 0) FROM {t} WHERE id IN (1, 2)) - sum(CASE WHEN id < 3 AND id > 0 THEN seq ELSE 0 END) FROM {t}",
-    "SELECT (SELECT coalesce(sum(seq), 0) FROM {t} WHERE tag = 1) - sum(CASE WHEN tag = 1 THEN seq ELSE 0 END) FROM {t}",
-    "SELECT (SELECT total FROM {t}_total) - sum(seq) FROM {t}",
-    "SELECT (SELECT count(*) FROM {t} WHERE __bucket >= 0) - count(*) FROM {t}",
-]
 
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
     directory = tmp_path_factory.mktemp("cuts")
-    with Server(directory).with_options(listeners() | {"strom.http.writes": "true"} | lake_options("iceberg", directory / "lake")) as made:
+    with Server(directory).with_options(
+        listeners() | {"strom.http.writes": "true"} | lake_options("iceberg", directory / "lake")
+    ) as made:
         yield made.start()
-
-
-def write(server, script):
-    sql.rows(server, "--write", script)
-
-
-def make_table(server, kind, freshness="1h", rows=20):
-    table = next(NAMES)
-    key, options = KINDS[kind]
-    options = f"WITH ({options.format(freshness)})" if options else ""
-    write(server, f"""CREATE TABLE {table} (id INT, seq BIGINT, tag INT{key}) DISTRIBUTED BY (id) INTO 2 BUCKETS {options};
-                      CREATE VIEW {table}_total AS SELECT sum(seq) AS total FROM {table};
-                      INSERT INTO {table} SELECT range, range, range % 3 FROM range({rows});
-                      {f"CREATE INDEX by_tag ON {table} (tag)" if key else ""}""")
-    if key:
-        await_complete(server, table)
-    if "lake" in kind:
-        sync(server, table)
-    return table
-
-
-@contextlib.contextmanager
-def writer(server, table, kind):
-    """Writes random keys without a pause, and yields the list of its acknowledged requests."""
-    done, written = threading.Event(), []
-
-    def run():
-        generator, api = random.Random(table), Api(server)
-        for seq in itertools.count(100):
-            rows = [{"id": generator.randrange(30), "seq": seq, "tag": generator.randrange(3)} for _ in range(3)]
-            deletes = "log" not in kind and generator.random() < 0.3
-            route, body = ("/rows/delete", [{"id": generator.randrange(20, 30)}]) if deletes else ("/rows", rows)
-            written.append(api.call("POST", table_url(table, route), {}, json.dumps(body), JSON)[0])
-            if done.is_set():
-                return
-
-    thread = threading.Thread(target=run)
-    thread.start()
-    try:
-        yield written
-    finally:
-        done.set()
-        thread.join()
-    assert len(written) > 20 and set(written) == {200}
 
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_the_mentions_of_a_table_agree_beside_a_writer(server, kind):
     table = make_table(server, kind, freshness="1s")
     texts = [one.format(t=table) for one in DIFFERENCES]
-    with writer(server, table, kind), connect(server) as port:
+    with writer(Api(server), table, kind), connect(server) as port:
         notices = []
         port.add_notice_handler(lambda notice: notices.append(notice.message_primary))
         for text in texts * 8:
@@ -112,7 +42,7 @@ def test_the_mentions_of_a_table_agree_beside_a_writer(server, kind):
 def test_the_statements_of_an_implicit_repeatable_transaction_agree(server):
     table = make_table(server, "keys")
     total = f"SELECT sum(seq) FROM {table}"
-    with writer(server, table, "keys"), connect(server) as port:
+    with writer(Api(server), table, "keys"), connect(server) as port:
         for _ in range(10):
             results = port.execute(f"SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; {total}; {total}; {total}")
             assert len({results.fetchone() for _ in range(3) if results.nextset()}) == 1
@@ -120,15 +50,10 @@ def test_the_statements_of_an_implicit_repeatable_transaction_agree(server):
 
 def test_http_and_flight_have_a_cut_too(server):
     table = make_table(server, "keys")
-    with writer(server, table, "keys"), flight_client(server) as (_, flight):
+    with writer(Api(server), table, "keys"), flight_client(server) as (_, flight):
         for text in [f"SELECT ({one.format(t=table)})::INT AS n" for one in DIFFERENCES] * 4:
             assert Api(server).sql(text)[1]["rows"] == [["0"]], text
             assert flight(text)["rows"] == [["[0]"]], text
-
-
-def readings(port, table):
-    conditions = ["true", "id IN (1, 2, 3, 50)", "tag = 1", "__timestamp > '2020-01-01' OR true"]
-    return [sorted(port.execute(f"SELECT id, seq, tag FROM {table} WHERE {one}").fetchall()) for one in conditions]
 
 
 def change(server, table, kind):
@@ -206,7 +131,7 @@ def test_an_erasure_ends_the_transactions_that_could_see_the_rows(server, kind):
     with connect(server) as port:
         port.execute(f"BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT * FROM {table}")
         cli.strom(server, "sql", "--write", f"DELETE FROM {table} WHERE id = 4 PURGE")
-        with pytest.raises(psycopg.errors.SerializationFailure, match="rows were (deleted|purged)"):
+        with pytest.raises(psycopg.errors.SerializationFailure, match=r"rows were (deleted|purged)"):
             port.execute(f"SELECT * FROM {table}")
 
 

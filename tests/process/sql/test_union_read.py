@@ -144,26 +144,32 @@ def test_an_unreadable_lake_never_loses_rows_silently(site):
     assert "--no-lake" in cli.failure(site, "scan", "trimmed")
 
 
-def test_a_scan_starts_again_if_its_snapshot_is_replaced_before_the_first_row(site, tmp_path):
-    """The scan waits on a named pipe in place of its only file, and then fails to read it, as after an expiry."""
-    create_lake_table(site, "raced", COLUMNS, properties={"table.datalake.auto-compaction": "false"})
-    put(site, "raced", [("a", 1, 1)], "append")
-    sync(site, "raced")
-    file, = (site.directory / table_location(site.format, "warehouse", "raced")).rglob("*.parquet")
+@pytest.mark.parametrize(("direct", "ids"), [("true", 1), ("false", 3)])
+def test_a_scan_starts_again_if_its_snapshot_is_replaced_before_the_first_row(site, tmp_path, direct, ids):
+    """The scan waits on a named pipe in place of its only file, and then fails to read it, as after an expiry.
+
+    After DuckDB's reader, Strom's takes over at the statement's cut. After its own failure, it takes a new one.
+    """
+    table = f"raced_{direct}"
+    create_lake_table(site, table, COLUMNS, properties={"table.datalake.auto-compaction": "false"})
+    put(site, table, [("a", 1, 1)], "append")
+    sync(site, table)
+    file, = (site.directory / table_location(site.format, "warehouse", table)).rglob("*.parquet")
     saved, pipe = file.rename(tmp_path / "saved"), tmp_path / "pipe"
     os.mkfifo(pipe)
     file.symlink_to(pipe)
-    command = [BINARY, "sql", "SELECT sum(id) AS ids FROM raced", "--output", "csv", "--server", f"localhost:{site.port}"]
+    script = f"SET direct_parquet_scan = {direct}; SELECT sum(id) AS ids FROM {table}"
+    command = [BINARY, "sql", script, "--output", "csv", "--server", f"localhost:{site.port}"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as query:
         try:
             threads = pathlib.Path(f"/proc/{query.pid}/task")
             poll(lambda: any(state.read_text() in ("wait_for_partner", "fifo_open") for state in threads.glob("*/wchan")),
                  "the scan does not open the file")
             saved.replace(file)
-            put(site, "raced", [("a", 2, 2)], "append")
-            sync(site, "raced")
+            put(site, table, [("a", 2, 2)], "append")
+            sync(site, table)
             os.close(os.open(pipe, os.O_WRONLY))
-            assert query.communicate(timeout=60) == ("ids\n3\n", "")
+            assert query.communicate(timeout=60) == (f"ids\n{ids}\n", "")
         finally:
             query.kill()
 
