@@ -15,7 +15,6 @@ namespace {
 // A client that pipelines must not starve the others.
 constexpr size_t kStepsPerTurn = 64;
 constexpr size_t kLongStatementBytes = 1024;
-constexpr size_t kMaxNameBytes = 1024;
 
 Failure check_sql_text(std::string_view sql) {
   if (is_utf8(sql)) return std::nullopt;
@@ -41,17 +40,14 @@ Session::Session(const Context& context, const SharedSettings& settings)
       activity_(context.activity),
       transaction_(settings, context.memory),
       reported_(settings),
-      portal_alarm_(context.stream.loop()) {}
+      portals_(context.stream.loop()) {}
 
 void Session::cancel() {
   if (running_ != nullptr) running_->request_stop();
 }
 
 void Session::cancel_all() {
-  for (const auto& [name, portal] : portals_) {
-    if (portal->query && !portal->fetching)
-      portal->fail(diagnostic(sqlstate::kCanceled, "the query was cancelled at the request of a user"));
-  }
+  portals_.cancel_queries();
   cancel();
 }
 
@@ -115,14 +111,14 @@ Task<Failure> Session::process(Message message) {
 void Session::report(const pgwire::Diagnostic& error) {
   pgwire::write_diagnostic(stream_.out(), pgwire::Severity::kError, error);
   metrics_.errors.add();
-  if (!transaction_.in_block()) close_portals(false);
+  if (!transaction_.in_block()) portals_.end_transaction(false);
   transaction_.fail();
 }
 
 void Session::write_ready() {
   if (!transaction_.in_block()) {
     transaction_.end(true);
-    close_portals(true);
+    portals_.end_transaction(true);
   }
   if (reported_ != transaction_.settings()) {
     transaction_.settings()->report(stream_.out(), reported_.get());
@@ -145,7 +141,7 @@ Task<Failure> Session::query(std::string_view body) {
   if (!text.ok()) co_return pgwire::diagnostic_of(text.error());
   if (Failure failure = check_sql_text(*text)) co_return failure;
   statements_.erase("");
-  portals_.erase("");
+  portals_.close("");
   StatementSplitter splitter(*text);
   StatementText current = co_await next_statement(splitter, stream_.loop());
   for (size_t steps = 1;; ++steps) {
@@ -203,22 +199,11 @@ Task<Failure> Session::parse(std::string_view body) {
   co_return failure;
 }
 
-Failure Session::admit_portal(std::string_view name) const {
-  if (portals_.contains(name))
-    return diagnostic(sqlstate::kDuplicatePortal, R"(portal "{}" already exists)", excerpt(name));
-  if (portals_.size() < kMaxPortals && name.size() <= kMaxNameBytes) return std::nullopt;
-  return diagnostic(
-      sqlstate::kLimitExceeded,
-      "a session may have {} portals and cursors, with names of up to {} bytes; close one, or end "
-      "the transaction",
-      kMaxPortals, kMaxNameBytes);
-}
-
 Failure Session::bind(std::string_view body) {
   pgwire::Bind message;
   if (const Status decoded = pgwire::decode_bind(body, message); !decoded.ok())
     return pgwire::diagnostic_of(decoded.error());
-  if (message.portal.empty()) portals_.erase("");
+  if (message.portal.empty()) portals_.close("");
   std::shared_ptr<Statement> statement;
   if (Failure failure = find_statement(message.statement, statement)) return failure;
   if (Failure failure = admit(statement->command)) return failure;
@@ -227,7 +212,7 @@ Failure Session::bind(std::string_view body) {
                       R"(bind message supplies {} parameters, but prepared statement "{}" requires {})",
                       message.values.size(), excerpt(message.statement), statement->types.size());
   }
-  if (Failure failure = admit_portal(message.portal)) return failure;
+  if (Failure failure = portals_.admit(message.portal)) return failure;
   std::shared_ptr<Portal> portal;
   if (Failure failure = make_portal(statement, portal)) return failure;
   if (portal->statement == statement) {
@@ -240,7 +225,7 @@ Failure Session::bind(std::string_view body) {
     if (Failure failure = portal->accept_fields(fields)) return failure;
   }
   if (Failure failure = portal->update_charge()) return failure;
-  portals_.emplace(message.portal, std::move(portal));
+  portals_.add(message.portal, std::move(portal));
   pgwire::write_signal(stream_.out(), Signal::kBindComplete);
   return std::nullopt;
 }
@@ -251,14 +236,14 @@ Task<Failure> Session::describe(std::string_view body) {
   std::shared_ptr<Portal> portal;
   std::shared_ptr<Statement> statement;
   Failure failure =
-      target->is_portal ? find_portal(target->name, portal) : find_statement(target->name, statement);
+      target->is_portal ? portals_.find(target->name, portal) : find_statement(target->name, statement);
   if (failure) co_return failure;
   if (portal != nullptr) statement = portal->statement;
   const Command& command = statement->command;
   const bool is_query = command.kind == Command::Kind::kQuery;
   const bool wraps = portal != nullptr ? portal->wraps_query() : command.wraps_query();
   std::shared_ptr<Portal> cursor;
-  const bool fetches = command.kind == Command::Kind::kFetch && !find_cursor(command.name, cursor);
+  const bool fetches = command.kind == Command::Kind::kFetch && !portals_.find_cursor(command.name, cursor);
   const SharedFields& fields = fetches             ? cursor->fields
                                : portal != nullptr ? portal->fields
                                                    : statement->fields;
@@ -272,7 +257,7 @@ Task<Failure> Session::describe(std::string_view body) {
       failure = co_await queries_.describe(*statement, call);
     } else if (!portal->started && !wraps) {
       failure = co_await start(*portal, call);
-      if (!failure) failure = park(*portal);
+      if (!failure) failure = portals_.park(*portal);
     }
   }
   if (failure) co_return failure;
@@ -291,7 +276,7 @@ Task<Failure> Session::execute(std::string_view body) {
   const Result<pgwire::Execute> message = pgwire::decode_execute(body);
   if (!message.ok()) co_return pgwire::diagnostic_of(message.error());
   std::shared_ptr<Portal> portal;
-  if (Failure failure = find_portal(message->portal, portal)) co_return failure;
+  if (Failure failure = portals_.find(message->portal, portal)) co_return failure;
   if (Failure failure = admit(portal->statement->command)) co_return failure;
   co_return co_await run_portal(*portal, static_cast<size_t>(message->max_rows), false);
 }
@@ -301,7 +286,7 @@ Failure Session::close(std::string_view body) {
   if (!target.ok()) return pgwire::diagnostic_of(target.error());
   const std::string name(target->name);
   if (target->is_portal) {
-    portals_.erase(name);
+    portals_.close(name);
   } else {
     statements_.erase(name);
   }

@@ -8,9 +8,9 @@
 #include <memory>
 #include <string>
 
-#include "async/alarm.h"
 #include "base/clock.h"
 #include "pg/metrics.h"
+#include "pg/portals.h"
 #include "pg/queries.h"
 #include "pg/transaction.h"
 #include "rpc/activities.h"
@@ -20,8 +20,6 @@ namespace strom::pg {
 class Session {
  public:
   static constexpr size_t kMaxStatements = 10'000;
-  static constexpr size_t kMaxPortals = 100;
-  static constexpr size_t kMaxOpenQueries = 16;  // portals whose worker has not finished
 
   struct Limits {
     Millis statement_timeout{0};
@@ -71,8 +69,6 @@ class Session {
   Failure analyze(Statement& statement, const StatementText& text, std::vector<pgwire::Oid> types);
   async::Task<Failure> keep(std::string name, std::shared_ptr<Statement> statement, bool validate);
   Failure find_statement(std::string_view name, std::shared_ptr<Statement>& statement) const;
-  Failure find_portal(std::string_view name, std::shared_ptr<Portal>& portal) const;
-  Failure admit_portal(std::string_view name) const;
   Failure make_portal(const std::shared_ptr<Statement>& statement, std::shared_ptr<Portal>& portal);
   async::Task<Failure> start(Portal& portal, const QueryCall& call);
   async::Task<Failure> run_portal(Portal& portal, size_t max_rows, bool with_fields);
@@ -81,15 +77,11 @@ class Session {
   async::Task<Failure> pass_rows(Portal& portal, size_t wanted, const RowWriter& write, const QueryCall& call,
                                  size_t& sent);
   async::Task<Failure> suspend(Portal& portal, const QueryCall& call);
-  Failure park(Portal& portal);
-  void expire_portals();
 
   // session_streams.cc: COPY and cursors.
   async::Task<Failure> run_copy(Portal& portal, const CopyOptions& options, const QueryCall& call);
   async::Task<Failure> run_declare(Portal& portal, const CursorOptions& options, const QueryCall& call);
   async::Task<Failure> run_fetch(Portal& portal, size_t max_rows, bool with_fields, const QueryCall& call);
-  Failure find_cursor(std::string_view name, std::shared_ptr<Portal>& cursor) const;
-  void close_portals(bool commits);
 
   // session_commands.cc: the statements that the listener answers.
   Failure run_command(Portal& portal, const QueryCall& call);
@@ -107,8 +99,7 @@ class Session {
   Transaction transaction_;
   SharedSettings reported_;  // as the client knows them
   std::map<std::string, std::shared_ptr<Statement>, std::less<>> statements_;
-  std::map<std::string, std::shared_ptr<Portal>, std::less<>> portals_;
-  async::Alarm portal_alarm_;
+  Portals portals_;
   async::StopSource* running_ = nullptr;  // of the current message
   bool skipping_ = false;                 // An extended query has failed, and its Sync is still to come.
   bool more_statements_ = false;          // The current Query message has further statements.

@@ -49,14 +49,12 @@ Failure Session::run_transaction_command(const Command& command, const QueryCall
   if (command.kind == kRelease) return transaction_.release(command.name);
   if (command.kind == kRollbackTo) {
     if (Failure failure = transaction_.roll_back_to(command.name)) return failure;
-    std::erase_if(portals_, [this](const auto& entry) {
-      return entry.second->cursor && entry.second->cursor->serial > transaction_.savepoint_serial();
-    });
+    portals_.close_cursors_after(transaction_.savepoint_serial());
     return std::nullopt;
   }
   if (!transaction_.in_block()) call.warn(sqlstate::kNoTransaction, "there is no transaction in progress");
   const std::string level = transaction_.isolation();
-  close_portals(command.kind == kCommit && !transaction_.failed());
+  portals_.end_transaction(command.kind == kCommit && !transaction_.failed());
   transaction_.end(command.kind == kCommit);
   if (!command.chain) return std::nullopt;
   transaction_.begin(clock_.wall_ms());
@@ -70,10 +68,10 @@ Failure Session::run_cleanup_command(const Command& command) {
     return diagnostic(sqlstate::kActiveTransaction, "DISCARD ALL cannot run inside a transaction block");
   if (discards || command.kind == kResetAll) transaction_.reset_all();
   if (discards) transaction_.end(true);
-  if (discards || command.kind == kCloseAll) portals_.clear();
+  if (discards || command.kind == kCloseAll) portals_.close_all();
   if (discards || command.kind == kDeallocateAll)
     std::erase_if(statements_, [](const auto& entry) { return !entry.first.empty(); });
-  if (command.kind == kClose && portals_.erase(command.name) == 0)
+  if (command.kind == kClose && !portals_.close(command.name))
     return diagnostic(sqlstate::kUnknownPortal, R"(cursor "{}" does not exist)", excerpt(command.name));
   if (command.kind == kDeallocate && statements_.erase(command.name) == 0) {
     return diagnostic(sqlstate::kUnknownStatement, R"(prepared statement "{}" does not exist)",

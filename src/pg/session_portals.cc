@@ -99,14 +99,6 @@ Failure Session::find_statement(std::string_view name, std::shared_ptr<Statement
   return std::nullopt;
 }
 
-Failure Session::find_portal(std::string_view name, std::shared_ptr<Portal>& portal) const {
-  const auto found = portals_.find(name);
-  if (found == portals_.end())
-    return diagnostic(sqlstate::kUnknownPortal, R"(portal "{}" does not exist)", excerpt(name));
-  portal = found->second;
-  return std::nullopt;
-}
-
 // The portal of an EXECUTE statement is one of the statement that it names.
 Failure Session::make_portal(const std::shared_ptr<Statement>& statement, std::shared_ptr<Portal>& portal) {
   const Command& command = statement->command;
@@ -139,12 +131,8 @@ Task<Failure> Session::start(Portal& portal, const QueryCall& call) {
     portal.finish(co_await run_prepare(command));
   } else if (command.kind != Command::Kind::kQuery) {
     portal.finish(run_command(portal, call));
-  } else if (portals_.size() >= kMaxOpenQueries && std::ranges::count_if(portals_, [](const auto& other) {
-                                                     return other.second->query.has_value();
-                                                   }) >= static_cast<ptrdiff_t>(kMaxOpenQueries)) {
-    portal.finish(diagnostic(sqlstate::kLimitExceeded,
-                             "a session may have {} unfinished queries; fetch or close one of their portals",
-                             kMaxOpenQueries));
+  } else if (Failure refusal = portals_.admit_query()) {
+    portal.finish(std::move(refusal));
   } else {
     co_await queries_.start(portal, call);
   }
@@ -230,30 +218,7 @@ Task<Failure> Session::suspend(Portal& portal, const QueryCall& call) {
   while (!portal.complete && portal.rows.size() < MessageStream::kFlushBytes)
     co_await queries_.fetch(portal, call);
   if (Failure failure = portal.failure ? call.interruption() : std::nullopt) co_return failure;
-  co_return park(portal);
-}
-
-// The portal now waits for the client.
-Failure Session::park(Portal& portal) {
-  if (portal.query) expire_portals();
-  Failure failure = portal.update_charge();
-  if (failure) portal.fail(failure);
-  return failure;
-}
-
-// A portal that is being fetched from has its expiry in the deadline.
-void Session::expire_portals() {
-  const async::Instant now = stream_.loop().now();
-  async::Instant next = async::Instant::never();
-  for (const auto& [name, portal] : portals_) {
-    if (!portal->query) continue;
-    if (portal->expiry > now) {
-      next = std::min(next, portal->expiry);
-    } else if (!portal->fetching) {
-      portal->finish(statement_timed_out());
-    }
-  }
-  portal_alarm_.set(next, [](void* self) { static_cast<Session*>(self)->expire_portals(); }, this);
+  co_return portals_.park(portal);
 }
 
 }  // namespace strom::pg

@@ -63,28 +63,23 @@ Task<Failure> Session::run_declare(Portal& portal, const CursorOptions& options,
     co_return diagnostic(sqlstate::kNoTransaction,
                          "DECLARE CURSOR can only be used in transaction blocks, unless it has WITH HOLD");
   }
-  if (Failure failure = admit_portal(name)) co_return failure;
+  if (Failure failure = portals_.admit(name)) co_return failure;
   const auto cursor = std::make_shared<Portal>(portal.statement, memory_);
   cursor->cursor = Cursor{options, transaction_.next_serial(), call.settings->style().extra_float_digits < 1};
   cursor->values = std::move(portal.values);
   cursor->value_formats = std::move(portal.value_formats);
   if (Failure failure = co_await start(*cursor, call)) co_return failure;
-  portals_.emplace(name, cursor);
-  if (Failure failure = park(*cursor)) co_return failure;
+  portals_.add(name, cursor);
+  if (Failure failure = portals_.park(*cursor)) co_return failure;
   pgwire::write_command_complete(stream_.out(), "DECLARE CURSOR");
   co_return std::nullopt;
-}
-
-Failure Session::find_cursor(std::string_view name, std::shared_ptr<Portal>& cursor) const {
-  if (!find_portal(name, cursor) && cursor->fields != nullptr && !cursor->wraps_query()) return std::nullopt;
-  return diagnostic(sqlstate::kUnknownPortal, R"(cursor "{}" does not exist)", excerpt(name));
 }
 
 Task<Failure> Session::run_fetch(Portal& portal, size_t max_rows, bool with_fields, const QueryCall& call) {
   const Command& command = portal.statement->command;
   const bool moves = command.kind == Command::Kind::kMove;
   std::shared_ptr<Portal> cursor;
-  if (Failure failure = find_cursor(command.name, cursor)) co_return failure;
+  if (Failure failure = portals_.find_cursor(command.name, cursor)) co_return failure;
   if (!cursor->cursor)
     co_return diagnostic(sqlstate::kNotSupported, "{} needs a cursor from DECLARE", command.tag);
   if (with_fields && cursor->cursor->options.is_binary) portal.result_formats = {1};
@@ -132,15 +127,6 @@ Task<Failure> Session::run_fetch(Portal& portal, size_t max_rows, bool with_fiel
     pgwire::write_command_complete(stream_.out(), fmt::format("{} {}", command.tag, sent));
   }
   co_return std::nullopt;
-}
-
-// A cursor WITH HOLD outlasts the transaction that declared it, if that commits.
-void Session::close_portals(bool commits) {
-  std::erase_if(portals_, [commits](const auto& entry) {
-    Portal& portal = *entry.second;
-    if (commits && portal.cursor && portal.cursor->options.with_hold) portal.cursor->is_held = true;
-    return !portal.cursor || !portal.cursor->is_held;
-  });
 }
 
 }  // namespace strom::pg

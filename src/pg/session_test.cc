@@ -97,7 +97,7 @@ TEST(SessionTest, SurvivesAMalformedBody) {
 TEST(SessionTest, BoundsWhatAClientCanMakeItKeep) {
   std::string statements;
   std::string portals = parse("", "SELECT 1");
-  for (size_t i = 0; i <= Session::kMaxPortals; ++i) {
+  for (size_t i = 0; i <= Portals::kMaxPortals; ++i) {
     statements += parse(std::to_string(i), "SELECT " + std::string(10'000, 'x'));
     portals += bind_portal(std::to_string(i), "");
   }

@@ -19,6 +19,10 @@ namespace {
 
 constexpr int32_t kMaxZoneOffset = 24 * 3600 - 60;
 
+// MSK meant UTC+4 from 2011-03-26 23:00 to 2014-10-25 22:00 UTC.
+constexpr int64_t kMskRaised = 1'301'180'400;
+constexpr int64_t kMskLowered = 1'414'274'400;
+
 // The offsets are in minutes.
 constexpr std::pair<std::string_view, int32_t> kZoneAbbreviations[] = {
     {"z", 0},       {"zulu", 0},    {"ut", 0},     {"utc", 0},    {"gmt", 0},    {"wet", 0},
@@ -129,7 +133,10 @@ Result<SessionZone> SessionZone::find(std::string_view name) {
 
 Result<SessionZone> SessionZone::find_in_value(std::string_view name) {
   for (const auto& [abbreviation, minutes] : kZoneAbbreviations) {
-    if (equal_ignoring_case(abbreviation, name)) return fixed(minutes * 60);
+    if (!equal_ignoring_case(abbreviation, name)) continue;
+    SessionZone zone = fixed(minutes * 60);
+    zone.is_msk_ = abbreviation == "msk";
+    return zone;
   }
   if (!hours_offset(name)) return find(name);
   if (const auto seconds = posix_offset(name)) return fixed(*seconds);
@@ -137,6 +144,7 @@ Result<SessionZone> SessionZone::find_in_value(std::string_view name) {
 }
 
 int32_t SessionZone::offset_at(int64_t epoch_seconds) const {
+  if (is_msk_ && epoch_seconds >= kMskRaised && epoch_seconds < kMskLowered) return 4 * 3600;
   // The rules repeat every 400 years, and std::chrono's calendar ends in the year 32767.
   constexpr int64_t kCycle = int64_t{146'097} * 86'400;
   if (epoch_seconds > 2 * kCycle) epoch_seconds = kCycle + epoch_seconds % kCycle;
@@ -144,6 +152,7 @@ int32_t SessionZone::offset_at(int64_t epoch_seconds) const {
 }
 
 int32_t SessionZone::offset_of_local(int64_t local_seconds) const {
+  if (is_msk_) return offset_at(local_seconds - 3 * 3600);
   const int32_t after = offset_at(local_seconds + 86'400);
   return offset_at(local_seconds - after) == after ? after : offset_at(local_seconds - 86'400);
 }

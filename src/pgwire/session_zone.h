@@ -29,6 +29,9 @@ class SessionZone {
   // The name under which ICU knows the zone.
   const std::string& icu_name() const { return icu_name_; }
 
+  // Whether it is the abbreviation MSK, whose offset has changed. ICU's name then has today's offset.
+  bool is_msk() const { return is_msk_; }
+
   // The seconds to add to UTC at that instant.
   int32_t offset_at(int64_t epoch_seconds) const;
   // The offset of a wall-clock time. As in PostgreSQL, a skipped time has the offset from before the change,
@@ -39,6 +42,7 @@ class SessionZone {
   std::string name_ = "UTC";
   std::string icu_name_ = "UTC";
   model::TimeZone zone_;
+  bool is_msk_ = false;
 };
 
 }  // namespace strom::pgwire

@@ -6,7 +6,6 @@
 #include "sql/duckdb_api.h"
 #include "sql/query_errors.h"
 #include "sql/sql_engine.h"
-#include "tier/table_reader.h"
 
 namespace strom::sql {
 
@@ -68,7 +67,10 @@ Status SqlCatalog::fix_table(TableInfo& table) {
   const model::SchemaId id(static_cast<int32_t>(cut_->fix(Fact::kSchemaId, name, table.schema_id.value)));
   if (id == table.schema_id) return {};
   model::Schema first = STROM_TRY(source_.ask(&Admin::schema, table.path, std::optional(id))).schema;
-  if (!tier::check_same_columns(table.schema.columns(), first.columns()).ok())
+  const auto is_same = [](const model::Column& a, const model::Column& b) {
+    return a.id == b.id && a.type == b.type;
+  };
+  if (std::ranges::mismatch(first.columns(), table.schema.columns(), is_same).in1 != first.columns().end())
     return cut_->lose(table.path, "a column has changed since");
   table.schema = std::move(first);
   table.schema_id = id;

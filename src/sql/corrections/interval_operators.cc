@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "base/strings.h"
+#include "pgwire/calendar.h"
 #include "sql/corrections/interval_arithmetic.h"
 #include "sql/duckdb_scalar.h"
 #include "sql/query_errors.h"
@@ -243,9 +244,39 @@ Status register_interval_operator(duckdb_v2_connection_handle connection, const 
   return {};
 }
 
+// DuckDB's own least() and greatest() do not compare intervals by their length.
+Status choose_intervals(int sign, const ScalarCall& call) {
+  const auto length = [sign](const Interval& own) {
+    return sign * ((__int128_t{own.months} * 30 + own.days) * pgwire::kDayMicros + own.micros);
+  };
+  std::vector<const Interval*> chosen(call.rows);
+  for (duckdb_v2_vector_handle argument : call.arguments) {
+    const duckdb_v2_vector_view view = STROM_TRY(view_of_vector(argument));
+    for (idx_t row = 0; row < call.rows; ++row) {
+      const Interval* own = cell_of<Interval>(view, row);
+      if (own != nullptr && (chosen[row] == nullptr || length(*own) > length(*chosen[row])))
+        chosen[row] = own;
+    }
+  }
+  Interval* results = STROM_TRY(call.results<Interval>());
+  for (idx_t row = 0; row < call.rows; ++row) {
+    results[row] = chosen[row] != nullptr ? *chosen[row] : Interval();
+    if (chosen[row] == nullptr) STROM_TRY(call.set_null(row));
+  }
+  return {};
+}
+
 }  // namespace
 
 Status register_interval_operators(duckdb_v2_connection_handle connection) {
+  for (const int sign : {-1, 1}) {
+    STROM_TRY(
+        register_scalar(connection, {.name = sign < 0 ? "least" : "greatest",
+                                     .parameters = {{"first", "INTERVAL"}, {"others", "INTERVAL", true}},
+                                     .result = "INTERVAL",
+                                     .run = std::bind_front(choose_intervals, sign),
+                                     .takes_nulls = true}));
+  }
   for (const IntervalOperator& own : kIntervalOperators) {
     STROM_TRY(register_interval_operator(connection, own, false));
     if (own.commutes) STROM_TRY(register_interval_operator(connection, own, true));

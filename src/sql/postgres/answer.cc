@@ -104,6 +104,7 @@ class Answer {
   }
 
   Status execute(const Translated& translated) {
+    if (!translated.warning.empty()) call_.source.warn(translated.warning);
     SqlResult result = STROM_TRY(call_.engine.run_query(translated.sql));
     std::vector<BoundColumn> bound;
     for (const std::string& name : result.schema->field_names())

@@ -145,6 +145,8 @@ Expr applied(Typing& typing, const Rule& rule, const Call& call) {
   if (!std::string_view("1EA").contains(rule.result))
     return expr(std::move(sql), type_of_letter(rule.result));
   const SqlType& first = arguments.front().type;
+  if (call.name == "array_agg" && (first.is_list() || arguments.front().label == "row"))
+    typing.note_nesting(arguments.front(), true);
   SqlType type = rule.result == '1' ? first : rule.result == 'E' ? first.element() : first.array();
   type.is_declared = false;
   return expr(std::move(sql), std::move(type));

@@ -178,10 +178,11 @@ std::string Typing::output_text(const Expr& value) {
       return fmt::format("left({}, 1)", as_varchar(value));
     case oid::kNumeric:
       if (!value.exact.empty()) return value.exact;
+      if (type.is_free || type.is_trimmed) return host("trim_scale", {as_varchar(value)});
       // DuckDB writes no zero before the point of a decimal without whole digits.
-      return type.is_free || type.whole_digits() == 0
-                 ? host(type.is_free ? "trim_scale" : "numeric", {as_varchar(value)})
-                 : as_varchar(value);
+      return type.whole_digits() == 0 ? host("numeric", {as_varchar(value)}) : as_varchar(value);
+    case oid::kBpchar:
+      return type.length == 0 ? value.sql : fmt::format("rpad({}, {}, ' ')", value.sql, type.length);
     case oid::kBytea:
       return fmt::format("('\\x' || lower(hex({})))", value.sql);
     case oid::kDate:
@@ -198,7 +199,7 @@ std::string Typing::output_text(const Expr& value) {
 }
 
 std::string Typing::cast_text(const Expr& value) {
-  return value.type.oid == oid::kBool ? as_varchar(value) : output_text(value);
+  return value.type.oid == oid::kBool || value.type.is_text() ? as_varchar(value) : output_text(value);
 }
 
 std::string Typing::json_text(const Expr& value) {

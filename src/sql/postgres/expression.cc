@@ -5,6 +5,7 @@
 #include "base/parse_integer.h"
 #include "pgwire/datetime.h"
 #include "pgwire/values.h"
+#include "sql/postgres/host_functions.h"
 #include "sql/sql_tokens.h"
 
 namespace strom::sql::postgres {
@@ -125,6 +126,7 @@ SqlType SqlType::element() const {
 SqlType SqlType::array() const {
   SqlType type = *this;
   type.oid = pgwire::array_of(oid);
+  type.is_vector = false;
   if (!storage.empty()) type.storage += "[]";
   return type;
 }
@@ -142,6 +144,8 @@ std::optional<SqlType> common_type(const SqlType& a, const SqlType& b) {
   if (a.oid == b.oid && a.storage == b.storage && a.is_free == b.is_free) {
     SqlType same = a;
     same.is_declared = a.is_declared && b.is_declared;
+    same.is_trimmed = a.is_trimmed && b.is_trimmed;
+    if (a.length != b.length) same.length = 0;
     return same;
   }
   if (a.is_text() && b.is_text()) return SqlType::of(a.oid == b.oid ? a.oid : oid::kText);
@@ -155,6 +159,7 @@ std::optional<SqlType> common_type(const SqlType& a, const SqlType& b) {
   const int scale = std::max(a.scale, b.scale);
   type = SqlType::numeric(std::max(a.whole_digits(), b.whole_digits()) + scale, scale);
   type.is_free = a.is_free || b.is_free;
+  type.is_trimmed = (a.is_trimmed || a.scale == 0) && (b.is_trimmed || b.scale == 0);
   return type;
 }
 
@@ -169,6 +174,11 @@ Expr free_numeric(std::string text_sql) {
   Expr value = expr(cast_sql(text_sql, type.storage), type);
   value.exact = std::move(text_sql);
   return value;
+}
+
+std::string sort_key(const Expr& value) {
+  return value.type.oid == oid::kJsonb ? fmt::format("{}('jsonb_key', {})", kHostFunction, value.sql)
+                                       : value.sql;
 }
 
 std::string cast_sql(std::string_view sql, std::string_view storage) {

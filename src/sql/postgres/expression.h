@@ -25,11 +25,13 @@ struct SqlType {
   // DuckDB has, such as STRUCT, or one that could not be inferred.
   Oid oid = pgwire::oid::kUnknown;
   std::string storage = {};  // DuckDB's name of the type. It is empty if it is not known.
-  // These four apply to numeric and its array.
+  // These five apply to numeric and its array.
   int precision = 0;
   int scale = 0;
   bool is_declared = false;  // The type has a modifier, as a column has.
   bool is_free = false;      // Trailing zeros are not part of the value.
+  bool is_trimmed = false;   // The same, but only for its text; arithmetic uses the scale.
+  size_t length = 0;         // The text of a character(n) is padded to it. Its value has no trailing blanks.
   bool is_vector = false;    // It is an int2vector or oidvector, whose subscripts start at 0.
   std::string reg = {};      // An OID is shown as a name of this type, such as regclass.
 
@@ -85,6 +87,8 @@ inline Expr expr(std::string sql, Oid type) { return {std::move(sql), SqlType::o
 Expr labelled(Expr value, std::string label);
 // Returns a numeric for SQL that gives its text.
 Expr free_numeric(std::string text_sql);
+// Returns SQL that compares and sorts as the value does in PostgreSQL.
+std::string sort_key(const Expr& value);
 std::string cast_sql(std::string_view sql, std::string_view storage);
 std::string joined_sql(const std::vector<Expr>& values, std::string_view separator = ", ");
 // Returns SQL that fails with this SQLSTATE and message when it is evaluated.

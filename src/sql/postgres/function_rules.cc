@@ -61,9 +61,7 @@ constexpr Rule kRules[] = {
      "CASE WHEN $1 = 0 THEN !(22008 there is no year 0) ELSE make_date($1 + CAST($1 < 0 AS INTEGER), $2, $3) "
      "END"},
     {"make_time", "iif", 'm', "make_time($1, $2, $3)"},
-    {"make_timestamp", "iiiiif", 't', "make_timestamp($1, $2, $3, $4, $5, $6)"},
-    {"make_timestamptz", "iiiiif", 'z', "CAST(make_timestamp($1, $2, $3, $4, $5, $6) AS TIMESTAMPTZ)"},
-    {"make_timestamptz", "iiiiifs", 'z', "timezone(@zone($7), make_timestamp($1, $2, $3, $4, $5, $6))"},
+    {"make_timestamp", "iiiiif", 't', "make_timestamp($1 + CAST($1 < 0 AS INTEGER), $2, $3, $4, $5, $6)"},
     {"make_interval", "iiiiiif", 'v',
      "(to_months($1 * 12 + $2) + to_days($3 * 7 + $4) + to_hours($5) + to_minutes($6) + "
      "to_microseconds(CAST($7 * 1000000 AS BIGINT)))"},
@@ -78,7 +76,8 @@ constexpr Rule kRules[] = {
     {"to_char", "vs", 's', "@to_char(~1, $2)"},
     {"to_char", "ms", 's', "@to_char(~1, $2)"},
     {"to_char", "ns", 's', "@number_to_char(#1, $2)"},
-    {"to_char", "fs", 's', "@number_to_char(@float_numeric(~1), $2)"},
+    {"to_char", "fs", 's', "@number_to_char(@float_numeric(~1), $2, '15')"},
+    {"to_char", "rs", 's', "@number_to_char(@float_numeric(~1), $2, '6')"},
 
     // Numbers. number_functions.cc has those whose type depends on a scale.
     {"^ power pow", "ff", 'f',
@@ -108,7 +107,8 @@ constexpr Rule kRules[] = {
     {"gcd lcm", "ll", 'l', "$_($1, $2)"},
     {"factorial", "i", 'N', "CAST(factorial($1) AS VARCHAR)"},
     {"trim_scale", "n", 'N', "@trim_scale(#1)"},
-    {"scale", "n", 'i', "CAST(length(split_part(#1, '.', 2)) AS INTEGER)"},
+    {"scale", "n", 'i',
+     "CASE WHEN right(#1, 1) <= '9' THEN CAST(length(split_part(#1, '.', 2)) AS INTEGER) END"},
     {"width_bucket", "fffi", 'i',
      "CAST(CASE WHEN $1 + $2 + $3 + $4 IS NOT NULL THEN greatest(0, least($4 + 1, floor($4 * ($1 - $2) // "
      "($3 - $2)) + 1)) END AS INTEGER)"},
@@ -164,8 +164,6 @@ constexpr Rule kRules[] = {
     {"regexp_count", "ss", 'i', "CAST(len(regexp_extract_all($1, @regex($2, ''))) AS INTEGER)"},
     {"regexp_substr", "ss", 's', "regexp_extract_all($1, @regex($2, ''))[1]"},
     {"regexp_replace", "sss", 's', "regexp_replace($1, @regex($2, ''), @replacement($3))"},
-    {"regexp_split_to_array", "ss", 'S', "regexp_split_to_array($1, @regex($2, ''))"},
-    {"regexp_split_to_array", "sss", 'S', "regexp_split_to_array($1, @regex($2, $3))"},
     {"similar_to", "sss", 'b', "regexp_full_match($1, @similar($2, $3))"},
     {"string_to_array", "ss", 'S',
      "CASE WHEN $1 = '' THEN [] WHEN $2 = '' AND $1 IS NOT NULL THEN [$1] ELSE string_split($1, coalesce($2, "
@@ -210,6 +208,11 @@ constexpr Rule kRules[] = {
     {"?& jsonb_exists_all", "JS", 'b',
      "list_has_all(CAST(CAST(@json_parts($1, 'names') AS JSON) AS VARCHAR[]), $2)"},
     {"||", "JJ", 'J', "@json_concat($1, $2)"},
+    {"-", "Js", 'J', "@json_without($1, 'names', '[' || %2 || ']')"},
+    {"-", "JS", 'J', "@json_without($1, 'names', %2)"},
+    {"-", "Ji", 'J', "@json_without($1, 'index', #2)"},
+    {"jsonb_strip_nulls", "J", 'J', "@jsonb(@json_strip_nulls($1))"},
+    {"json_strip_nulls", "j", 'j', "@json_strip_nulls($1)"},
     {"to_json row_to_json array_to_json", "x", 'j', "%1"},
     {"to_jsonb", "x", 'J', "@jsonb(%1)"},
     {"json_typeof jsonb_typeof", "j", 's', "@json_type($1)"},
@@ -240,7 +243,7 @@ constexpr Rule kRules[] = {
     {"sum", "r", 'r', "CAST(sum{$1} AS FLOAT)"},
     {"sum avg", "f", 'f', "$_{$1}"},
     {"stddev stddev_samp stddev_pop variance var_samp var_pop", "n", 'F', "$_{CAST($1 AS DOUBLE)}"},
-    {"stddev stddev_samp stddev_pop variance var_samp var_pop", "f", 'f', "$_{$1}"},
+    {"stddev stddev_samp stddev_pop variance var_samp var_pop", "f", 'f', "($_{$1} + 0 * max{$1})"},
     {"corr regr_slope regr_intercept", "ff", 'f', "nullif($_{$1, $2}, CAST('NaN' AS DOUBLE))"},
     {"covar_pop covar_samp regr_avgx regr_avgy regr_r2 regr_sxx regr_sxy regr_syy", "ff", 'f', "$_{$1, $2}"},
     {"regr_count", "ff", 'l', "CAST(regr_count{$1, $2} AS BIGINT)"},

@@ -49,11 +49,16 @@ std::optional<Expr> session_function(Typing& typing, const Call& call) {
     return typing.array_of(std::move(schemas));
   }
   if (name == "pg_typeof" && count == 1) {
+    // The argument is evaluated, because it may aggregate or multiply the rows.
     const SqlType& type = call.arguments[0].type;
-    return typing.constant(!type.reg.empty()  ? type.reg
-                           : type.is_nested() ? "json"
-                                              : type.name(),
-                           oid::kText);
+    const std::string own = !type.reg.empty() ? type.reg : type.is_nested() ? "json" : type.name();
+    return expr(fmt::format("if({0} IS NULL, {1}, {1})", call.arguments[0].sql, string_literal(own)),
+                oid::kText);
+  }
+  // pg_dump takes the name from pg_settings, to skip a setting that the server lacks.
+  if (name == "set_config" && count == 3 && call.arguments[0].label == "name") {
+    const std::string refusal = raise_sql("0A000", "set_config of a name from a table is not supported");
+    return expr(cast_sql(refusal, "VARCHAR"), oid::kText);
   }
   if (name == "set_config") return typing.unsupported("set_config in a query that does anything else");
   if (count != 0) return std::nullopt;
@@ -97,7 +102,11 @@ std::optional<Expr> unifying_function(Typing& typing, const Call& call) {
   if (values.empty()) return std::nullopt;
   if (lists_word("coalesce greatest least", call.name) && call.is_plain()) {
     const SqlType type = typing.unify(values);
-    return expr(fmt::format("{}({})", call.name, joined_sql(values)), type);
+    if (type.oid != oid::kJsonb || call.name == "coalesce")
+      return expr(fmt::format("{}({})", call.name, joined_sql(values)), type);
+    for (Expr& value : values)
+      value.sql = fmt::format("if({0} IS NULL, NULL, [{1}, {0}])", value.sql, sort_key(value));
+    return expr(fmt::format("{}({})[2]", call.name, joined_sql(values)), type);
   }
   if (call.name == "nullif" && values.size() == 2) {
     const Expr value =
@@ -116,6 +125,8 @@ std::optional<Expr> unifying_function(Typing& typing, const Call& call) {
           fmt::format("CAST({} IS {}NULL AS INTEGER)", value.sql, call.name == "num_nulls" ? "" : "NOT ");
     return expr(fmt::format("({})", joined_sql(values, " + ")), oid::kInt4);
   }
+  if (call.name == "count" && call.is_distinct && values.size() == 1 && values[0].type.oid == oid::kJsonb)
+    return expr(call.aggregate(call.name, sort_key(values[0])), oid::kInt8);
   if (call.name == "grouping")
     return expr(fmt::format("CAST(grouping({}) AS INTEGER)", joined_sql(values)), oid::kInt4);
   if (!lists_word("lag lead", call.name) || values.size() > 3) return std::nullopt;
@@ -200,7 +211,13 @@ bool is_aggregate(std::string_view name) {
 
 Expr call_function(Typing& typing, const SqlName& name, Call call) {
   if (typing.failed()) return {};
-  return labelled(unlabelled_call(typing, name, std::move(call)), name.back());
+  const bool spans_rows = !call.is_plain() || is_aggregate(call.name);
+  const bool is_volatile =
+      call.arguments.empty() && lists_word("random gen_random_uuid uuid uuidv4 uuidv7", call.name);
+  Expr result = labelled(unlabelled_call(typing, name, std::move(call)), name.back());
+  if (is_volatile) typing.volatiles().add(result);
+  if (spans_rows && typing.volatiles().release(result.sql)) typing.volatiles().release(result.exact);
+  return result;
 }
 
 }  // namespace strom::sql::postgres

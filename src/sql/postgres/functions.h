@@ -42,6 +42,9 @@ Expr quantified(Typing& typing, const std::string& name, Expr value, Expr array,
 // `name` is LIKE or ILIKE.
 Expr like(Typing& typing, std::string_view name, Expr value, Expr pattern, const std::optional<Expr>& escape);
 
+// Returns the member of a JSON object in a form that can be cast to `type`.
+Expr json_member(Typing& typing, const Expr& object, const std::string& name, const SqlType& type);
+
 // --- the parts of call_function() and apply_operator(); each returns nothing if the call is not its own
 
 // A rule of function_rules.cc, whose head describes the notation.

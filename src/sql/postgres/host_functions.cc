@@ -87,8 +87,13 @@ HostResult timestamp_as_json(HostArguments arguments) {
   return host_value(text + '"');
 }
 
+// The second argument is the epoch second of the value, and the third says whether that is a local time.
 HostResult icu_zone(HostArguments arguments) {
-  return host_value(STROM_TRY(pgwire::SessionZone::find_in_value(*arguments[0])).icu_name());
+  const pgwire::SessionZone zone = STROM_TRY(pgwire::SessionZone::find_in_value(*arguments[0]));
+  if (!zone.is_msk()) return host_value(zone.icu_name());
+  const int64_t second = parse_integer(*arguments[1], -(int64_t{1} << 50), int64_t{1} << 50).value_or(0);
+  const int32_t offset = arguments[2] == "local" ? zone.offset_of_local(second) : zone.offset_at(second);
+  return host_value(pgwire::SessionZone::fixed(offset).icu_name());
 }
 
 HostResult icu_zone_of_interval(HostArguments arguments) {
@@ -153,7 +158,7 @@ constexpr HostFunction kValueFunctions[] = {
     {"array_element", 1, array_element},
     {"float_numeric", 3, float_as_numeric},
     {"json_timestamp", 3, timestamp_as_json},
-    {"zone", 1, icu_zone},
+    {"zone", 3, icu_zone},
     {"interval_zone", 1, icu_zone_of_interval},
     {"justify", 4, justified_interval},
     {"to_char", 4, time_to_char},
@@ -165,8 +170,8 @@ constexpr HostFunction kValueFunctions[] = {
 
 const HostFunction* find_host_function(std::string_view name) {
   for (const std::span<const HostFunction> group :
-       {std::span<const HostFunction>(kValueFunctions), host_number_functions(), host_text_functions(),
-        host_json_functions()}) {
+       {std::span<const HostFunction>(kValueFunctions), host_number_functions(), host_math_functions(),
+        host_text_functions(), host_json_functions()}) {
     if (const auto found = std::ranges::find(group, name, &HostFunction::name); found != group.end())
       return &*found;
   }

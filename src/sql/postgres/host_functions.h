@@ -35,9 +35,12 @@ inline Error raised(std::string_view sqlstate, std::string_view message) {
 inline HostResult host_value(std::string text) { return std::optional(std::move(text)); }
 
 std::span<const HostFunction> host_number_functions();
+std::span<const HostFunction> host_math_functions();
 std::span<const HostFunction> host_text_functions();
 std::span<const HostFunction> host_json_functions();
 
+// The scale of a quotient of numerics, each given by its digits without leading zeros and by its scale.
+int quotient_scale(std::string_view a, int a_scale, std::string_view b, int b_scale);
 // The number of capturing groups of a regular expression.
 int regex_groups(std::string_view pattern);
 

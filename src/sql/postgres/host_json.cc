@@ -2,6 +2,7 @@
 // to json has validated the text; other text gives an arbitrary result.
 #include <algorithm>
 #include <map>
+#include <utility>
 #include <vector>
 
 #include "base/parse_integer.h"
@@ -16,6 +17,8 @@ namespace strom::sql::postgres {
 namespace {
 
 constexpr int kMaxJsonbDepth = 100;
+
+Error too_deep() { return raised("54001", fmt::format("jsonb is nested more than {} deep", kMaxJsonbDepth)); }
 
 // Removes one value and the separators before it.
 std::string_view take_json(std::string_view& rest) {
@@ -76,8 +79,9 @@ HostResult json_get(HostArguments arguments) {
   if (arguments[1] == "element" && !json.starts_with('[') && !json.starts_with('{') &&
       (arguments[2] == "0" || arguments[2] == "-1"))
     return host_value(std::string(json));
-  if (arguments[1] != "path")
-    json = json_child(json, *arguments[2], arguments[1] == "key", arguments[1] != "key");
+  if (arguments[1] == "member" && !json.starts_with('{')) return raised("22023", "expected a JSON object");
+  const bool by_key = arguments[1] == "key" || arguments[1] == "member";
+  if (arguments[1] != "path") json = json_child(json, *arguments[2], by_key, !by_key);
   for (const std::string_view step : json_children(arguments[1] == "path" ? *arguments[2] : ""))
     json = json_child(json, json_unquoted(step), true, true);
   return json.empty() ? std::optional<std::string>() : std::optional<std::string>(json);
@@ -127,8 +131,7 @@ HostResult json_parts(HostArguments arguments) {
 
 // jsonb orders the keys by length and then by bytes, and keeps the last value of each.
 Status append_jsonb(std::string& out, std::string_view json, int depth) {
-  if (depth > kMaxJsonbDepth)
-    return raised("54001", fmt::format("jsonb is nested more than {} deep", kMaxJsonbDepth));
+  if (depth > kMaxJsonbDepth) return too_deep();
   if (json.starts_with('"')) {
     pgwire::append_json_string(out, json_unquoted(json));
   } else if (json.starts_with('[')) {
@@ -200,6 +203,86 @@ HostResult json_concatenated(HostArguments arguments) {
   return as_jsonb(whole);
 }
 
+// Removes the members or the strings that a JSON array names, or the element with an index.
+HostResult json_without(HostArguments arguments) {
+  const std::string_view json = *arguments[0];
+  const bool is_object = json.starts_with('{');
+  if (!json.starts_with('[') && !(is_object && arguments[1] == "names"))
+    return raised("22023",
+                  is_object ? "cannot delete from an object by index" : "cannot delete from a scalar");
+  const std::vector<std::string_view> children = json_children(json);
+  const std::vector<std::string_view> names = json_children(arguments[1] == "names" ? *arguments[2] : "");
+  const std::optional<int64_t> index = parse_integer(*arguments[2], -std::ssize(children));
+  std::string kept;
+  for (size_t i = 0; i < children.size(); i += is_object ? 2 : 1) {
+    const bool is_removed = index
+                                ? std::cmp_equal(i, *index < 0 ? *index + std::ssize(children) : *index)
+                                : children[i].starts_with('"') && std::ranges::count(names, children[i]) > 0;
+    if (is_removed) continue;
+    kept.append(kept.empty() ? "" : ", ").append(children[i]);
+    if (is_object) kept.append(": ").append(children[i + 1]);
+  }
+  return host_value(is_object ? "{" + kept + "}" : "[" + kept + "]");
+}
+
+Status append_without_nulls(std::string& out, std::string_view json, int depth) {
+  if (depth > kMaxJsonbDepth) return too_deep();
+  const bool is_object = json.starts_with('{');
+  if (!is_object && !json.starts_with('[')) return out += json, Status();
+  const std::vector<std::string_view> children = json_children(json);
+  const size_t start = (out += json.front()).size();
+  for (size_t i = is_object ? 1 : 0; i < children.size(); i += is_object ? 2 : 1) {
+    if (is_object && children[i] == "null") continue;
+    if (out.size() > start) out += ',';
+    if (is_object) out.append(children[i - 1]).append(":");
+    STROM_TRY(append_without_nulls(out, children[i], depth + 1));
+  }
+  out += is_object ? '}' : ']';
+  return {};
+}
+
+HostResult json_without_nulls(HostArguments arguments) {
+  std::string json;
+  STROM_TRY(append_without_nulls(json, trim(*arguments[0]), 0));
+  return host_value(std::move(json));
+}
+
+// The key has the sign, the number of whole digits and the digits, which are complemented if it is negative.
+void append_number_key(std::string& key, std::string_view number) {
+  const bool is_negative = number.starts_with('-');
+  number = pgwire::without_trailing_zeros(number.substr(is_negative ? 1 : 0));
+  std::string digits = fmt::format("{:07}{}", std::min(number.find('.'), number.size()), number);
+  std::erase(digits, '.');
+  for (char& digit : digits) digit = is_negative ? static_cast<char>('9' - digit + '0') : digit;
+  key.append(is_negative ? "-" : "0").append(digits).append(is_negative ? "~" : " ");
+}
+
+// The order is null, strings, numbers, booleans, arrays and objects. A longer array or object is greater.
+Status append_sort_key(std::string& key, std::string_view json, int depth) {
+  if (depth > kMaxJsonbDepth) return too_deep();
+  if (json.starts_with('[') || json.starts_with('{')) {
+    const std::vector<std::string_view> children = json_children(json);
+    key += fmt::format("{}{:09}", json.starts_with('{') ? 'f' : 'e', children.size());
+    for (const std::string_view child : children) STROM_TRY(append_sort_key(key, child, depth + 1));
+  } else if (json.starts_with('"')) {
+    key += 'b';
+    for (const char c : json_unquoted(json)) key.append(c == 1 ? "\1\2" : std::string_view(&c, 1));
+    key += "\1\1";
+  } else if (json == "null" || json == "true" || json == "false") {
+    key += json == "null" ? "a" : json == "true" ? "dt" : "df";
+  } else {
+    append_number_key(key += 'c', json);
+  }
+  return {};
+}
+
+// Returns a text that compares as the jsonb does. PostgreSQL puts an empty array before everything.
+HostResult jsonb_sort_key(HostArguments arguments) {
+  std::string key;
+  if (arguments[0] != "[]") STROM_TRY(append_sort_key(key, *arguments[0], 0));
+  return host_value(std::move(key));
+}
+
 constexpr HostFunction kJsonFunctions[] = {
     {"json_get", 3, json_get},
     {"json_text", 1, json_as_text},
@@ -210,6 +293,9 @@ constexpr HostFunction kJsonFunctions[] = {
     {"jsonb", 1, as_jsonb},
     {"json_contains", 2, json_contains},
     {"json_concat", 2, json_concatenated},
+    {"json_without", 3, json_without},
+    {"json_strip_nulls", 1, json_without_nulls},
+    {"jsonb_key", 1, jsonb_sort_key},
 };
 
 }  // namespace

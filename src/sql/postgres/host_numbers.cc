@@ -55,16 +55,16 @@ struct ExactNumber {
     if (size() + wanted - scale > kWideDigits) return too_many_digits();
     return unscaled.IncreaseScaleBy(wanted - scale);
   }
-
-  // PostgreSQL stores digits of base 10,000. Returns the exponent and the value of the first one.
-  std::pair<int, int> leading_group() const {
-    if (digits.empty()) return {0, 0};
-    const int exponent = size() - scale - 1;
-    const auto length = static_cast<size_t>(pgwire::floor_modulo(exponent, 4) + 1);
-    return {static_cast<int>(pgwire::floor_divide(exponent, 4)),
-            parse_integer<int>((digits + "000").substr(0, length)).value_or(0)};
-  }
 };
+
+// PostgreSQL stores digits of base 10,000. Returns the exponent and the value of the first one.
+std::pair<int, int> leading_group(std::string_view digits, int scale) {
+  if (digits.empty()) return {0, 0};
+  const int exponent = static_cast<int>(digits.size()) - scale - 1;
+  std::string first(digits.substr(0, 4));
+  first.resize(static_cast<size_t>(pgwire::floor_modulo(exponent, 4) + 1), '0');
+  return {static_cast<int>(pgwire::floor_divide(exponent, 4)), parse_integer<int>(first).value_or(0)};
+}
 
 HostResult number_result(const Wide& unscaled, int scale) {
   std::string text = arrow::Decimal256(Wide::Abs(unscaled)).ToIntegerString();
@@ -99,10 +99,7 @@ HostResult number_operation(HostArguments arguments) {
   if (kOperator != '+' && kOperator != '-' && b.digits.empty()) return raised("22012", "division by zero");
   int scale = std::max(a.scale, b.scale);
   if (kOperator == '/') {
-    // A quotient has at least 16 significant digits.
-    const auto [a_weight, a_first] = a.leading_group();
-    const auto [b_weight, b_first] = b.leading_group();
-    scale = std::max(scale, 16 - 4 * (a_weight - b_weight - (a_first <= b_first ? 1 : 0)));
+    scale = quotient_scale(a.digits, a.scale, b.digits, b.scale);
     return number_result(wide_quotient(STROM_TRY(a.at_scale(scale + b.scale)), b.unscaled, true), scale);
   }
   const Wide left = STROM_TRY(a.at_scale(scale));
@@ -134,6 +131,7 @@ HostResult trimmed_number(HostArguments arguments) {
 // A unit is used up to 10,239.
 HostResult pretty_size(HostArguments arguments) {
   const ExactNumber bytes = STROM_TRY(ExactNumber::of(*arguments[0]));
+  if (bytes.size() - bytes.scale < 5) return host_value(fmt::format("{} bytes", *arguments[0]));
   Wide unit = Wide(1).IncreaseScaleBy(std::min(bytes.scale, kWideDigits - 16));
   for (const std::string_view name : {"bytes", "kB", "MB", "GB", "TB"}) {
     const Wide count = wide_quotient(bytes.unscaled, unit, true);
@@ -145,7 +143,12 @@ HostResult pretty_size(HostArguments arguments) {
 }
 
 HostResult number_to_char(HostArguments arguments) {
-  const NumberPattern pattern = STROM_TRY(NumberPattern::parse(*arguments[1]));
+  NumberPattern pattern = STROM_TRY(NumberPattern::parse(*arguments[1]));
+  // A third argument is the number of digits that a float has.
+  if (const auto limit = arguments.size() > 2 ? parse_integer<size_t>(*arguments[2]) : std::nullopt) {
+    const std::string_view whole = trim(arguments[0]->substr(0, arguments[0]->find('.')), "-");
+    pattern.limit_fraction(*limit - std::min(*limit, whole.size()));
+  }
   const std::string digits = std::to_string(pattern.fraction_digits);
   const std::optional<std::string_view> rounding[] = {arguments[0], digits};
   return host_value(pattern.format(*STROM_TRY(with_digits<true>(rounding))));
@@ -169,5 +172,12 @@ constexpr HostFunction kNumberFunctions[] = {
 }  // namespace
 
 std::span<const HostFunction> host_number_functions() { return kNumberFunctions; }
+
+// A quotient has at least 16 significant digits.
+int quotient_scale(std::string_view a, int a_scale, std::string_view b, int b_scale) {
+  const auto [a_weight, a_first] = leading_group(a, a_scale);
+  const auto [b_weight, b_first] = leading_group(b, b_scale);
+  return std::max({a_scale, b_scale, 16 - 4 * (a_weight - b_weight - (a_first <= b_first ? 1 : 0))});
+}
 
 }  // namespace strom::sql::postgres

@@ -53,8 +53,14 @@ std::string_view regex_escape(char letter) {
 // RE2's classes have only ASCII letters, and it has another escape for a code point.
 std::string with_unicode_classes(std::string_view part) {
   constexpr std::pair<std::string_view, std::string_view> kClasses[] = {
-      {"[:alpha:]", "\\pL"},    {"[:alnum:]", "\\pL\\pN"}, {"[:upper:]", "\\p{Lu}"},
-      {"[:lower:]", "\\p{Ll}"}, {"\\w", "\\pL\\pN_"},      {"\\\\", "\\\\"}};
+      {"[:alpha:]", "\\pL"},
+      {"[:alnum:]", "\\pL\\pN"},
+      {"[:upper:]", "\\p{Lu}"},
+      {"[:lower:]", "\\p{Ll}"},
+      {"[:graph:]", "\\pL\\pM\\pN\\pP\\pS"},
+      {"[:print:]", "\\pL\\pM\\pN\\pP\\pS\\p{Zs}"},
+      {"\\w", "\\pL\\pN_"},
+      {"\\\\", "\\\\"}};
   std::string regex;
   while (!part.empty()) {
     const auto* known =

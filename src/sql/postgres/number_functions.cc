@@ -86,15 +86,41 @@ Expr exact_sum(const Call& call, const Expr& value) {
   return typed_as(sum, type);
 }
 
-// PostgreSQL computes these in numeric if an argument is one. Here they have the 15 digits of a double.
-std::optional<Expr> through_double(Typing& typing, const Call& call) {
+// PostgreSQL computes powers, roots and logarithms in numeric if an argument is one, and none is a float.
+std::optional<Expr> transcendental(Typing& typing, Call call) {
   const auto is_numeric = [](const Expr& value) { return value.type.oid == oid::kNumeric; };
-  const auto is_float = [](const Expr& value) { return value.type.is_float(); };
-  std::optional<Expr> result = apply_rules(typing, call);
-  if (!result || std::ranges::none_of(call.arguments, is_numeric) ||
-      std::ranges::any_of(call.arguments, is_float))
-    return result;
-  return typing.to_numeric(*result);
+  const auto is_exact = [](const Expr& value) { return value.type.is_exact() || value.type.is_unknown(); };
+  const bool has_base = call.name == "log" && call.arguments.size() == 2;
+  const std::string name = lists_word("^ pow", call.name) ? "power"
+                           : call.name == "log10"         ? "log"
+                                                          : call.name;
+  if (call.arguments.size() != (name == "power" || has_base ? 2 : 1) ||
+      !std::ranges::all_of(call.arguments, is_exact) ||
+      (!has_base && std::ranges::none_of(call.arguments, is_numeric)))
+    return apply_rules(typing, call);
+  std::vector<std::string> texts;
+  if (name == "log" && !has_base) texts.emplace_back("'10'");
+  for (Expr& value : call.arguments) texts.push_back(typing.output_text(typing.to_numeric(std::move(value))));
+  return free_numeric(Typing::host(name, texts));
+}
+
+// The squares are summed without their point, as integers of any size.
+Expr exact_spread(Typing& typing, const Call& call) {
+  const Expr value = typing.plain(typing.to_numeric(call.arguments.front()));
+  const std::string text = cast_sql(value.sql, "VARCHAR");
+  const std::string wide =
+      cast_sql(value.sql, SqlType::numeric(kNarrowPrecision + 1, value.type.scale).storage);
+  const std::string square = value.type.precision <= kNarrowPrecision + 1
+                                 ? cast_sql(fmt::format("{0} * {0}", wide), "VARCHAR")
+                                 : Typing::host("multiply", {text, text});
+  const auto total = [&](std::string_view name, const std::string& sql) {
+    return cast_sql(call.aggregate(name, sql), "VARCHAR");
+  };
+  std::vector<std::string> parts{
+      string_literal(call.name), total("count", value.sql), total("sum", value.sql),
+      total("sum", cast_sql(fmt::format("replace({}, '.', '')", square), "BIGNUM"))};
+  if (value.type.is_free || value.type.is_trimmed) parts.emplace_back("'free'");
+  return free_numeric(Typing::host("variance", parts));
 }
 
 }  // namespace
@@ -103,7 +129,7 @@ std::optional<Expr> number_operator(Typing& typing, const std::string& name, con
                                     const Expr& right) {
   const auto is_operand = [](const Expr& value) { return value.type.is_number() || value.type.is_unknown(); };
   if (!is_operand(left) || !is_operand(right)) return std::nullopt;
-  if (name == "^") return through_double(typing, {name, {left, right}});
+  if (name == "^") return transcendental(typing, {name, {left, right}});
   if (!lists_word("+ - * / % & | # << >>", name)) return std::nullopt;
   if (left.type.is_unknown() && right.type.is_unknown())
     return typing.fail("42725", fmt::format("operator is not unique: unknown {} unknown", name));
@@ -130,8 +156,11 @@ std::optional<Expr> number_function(Typing& typing, const Call& call) {
     const std::string rows = cast_sql(call.aggregate("count", first.sql), "VARCHAR");
     return free_numeric(Typing::host("divide", {typing.output_text(sum), rows}));
   }
+  if (lists_word("stddev stddev_samp stddev_pop variance var_samp var_pop", name) && count == 1 &&
+      first.type.is_exact() && !call.is_distinct && !typing.volatiles().occur_in(first.sql))
+    return exact_spread(typing, call);
   if (!call.is_plain()) return std::nullopt;
-  if (lists_word("power pow sqrt exp ln log log10", name)) return through_double(typing, call);
+  if (lists_word("power pow sqrt exp ln log log10", name)) return transcendental(typing, call);
   if (name == "mod" && count == 2) return number_operator(typing, "%", first, call.arguments[1]);
   if (lists_word("round trunc", name) && count == 2 && (first.type.is_exact() || first.type.is_unknown()))
     return rounded(typing, call);

@@ -51,9 +51,14 @@ Result<NumberPattern> NumberPattern::parse(std::string_view pattern) {
     } else if (used == 2) {
       parsed.parts.push_back({pair == "MI" ? 'M' : 'G'});
     } else if (first == '"') {
-      used = std::min(pattern.find('"', 1), pattern.size());
-      parsed.parts.push_back({'"', std::string(pattern.substr(1, used - 1))});
+      parsed.parts.push_back({'"'});
+      for (; used < pattern.size() && pattern[used] != '"'; ++used)
+        parsed.parts.back().text +=
+            pattern[pattern[used] == '\\' && used + 1 < pattern.size() ? ++used : used];
       used = std::min(used + 1, pattern.size());
+    } else if (pair == "\\\"") {
+      parsed.parts.push_back({'"', "\""});
+      used = 2;
     } else if (std::string_view("90.,DGS").contains(first)) {
       const char kind = first == 'D' ? '.' : first == 'G' ? ',' : first;
       if (kind == '.' && std::exchange(has_point, true)) return raised("42601", "multiple decimal points");
@@ -64,7 +69,17 @@ Result<NumberPattern> NumberPattern::parse(std::string_view pattern) {
     }
     pattern.remove_prefix(used);
   }
+  parsed.limit_fraction(parsed.fraction_digits);
   return parsed;
+}
+
+void NumberPattern::limit_fraction(size_t digits) {
+  fraction_digits = std::min(fraction_digits, digits);
+  size_t seen = 0;
+  std::erase_if(parts, [&](const Part& part) {
+    const bool is_digit = part.kind == '9' || part.kind == '0';
+    return is_digit ? ++seen > whole_digits + fraction_digits : part.kind == '.' && fraction_digits == 0;
+  });
 }
 
 std::string NumberPattern::format(std::string_view number) const {

@@ -43,6 +43,8 @@ void make_comparable(Typing& typing, Expr& left, Expr& right) {
   if (left.type.oid == oid::kJsonb || right.type.oid == oid::kJsonb) {
     left = typing.convert(std::move(left), oid::kJsonb);
     right = typing.convert(std::move(right), oid::kJsonb);
+    left.sql = sort_key(left);
+    right.sql = sort_key(right);
   }
 }
 
@@ -128,7 +130,8 @@ Expr compare(Typing& typing, const std::string& name, Expr left, Expr right) {
 Expr is_in(Typing& typing, Expr value, std::vector<Expr> list) {
   if (list.empty()) return condition_of("false");
   const auto mixes = [&](const Expr& item) { return mixes_text_and_number(value.type, item.type); };
-  if (value.form == Expr::Form::kRow || list.size() == 1 || std::ranges::any_of(list, mixes)) {
+  if (value.form == Expr::Form::kRow || list.size() == 1 || value.type.oid == oid::kJsonb ||
+      std::ranges::any_of(list, mixes)) {
     for (Expr& item : list) item = compare(typing, "=", value, std::move(item));
     return condition_of(fmt::format("({})", joined_sql(list, " OR ")));
   }
@@ -153,7 +156,8 @@ Expr quantified(Typing& typing, const std::string& name, Expr value, Expr array,
   array = typing.coerce(std::move(array),
                         (value.type.is_unknown() ? SqlType::of(oid::kText) : value.type).array());
   value = typing.coerce(std::move(value), array.type.element());
-  if (name != (all ? "<>" : "=") || mixes_text_and_number(value.type, array.type.element())) {
+  if (name != (all ? "<>" : "=") || value.type.oid == oid::kJsonb ||
+      mixes_text_and_number(value.type, array.type.element())) {
     const std::string results = typing.transform(
         array, [&](const Expr& item) { return apply_operator(typing, name, value, item).sql; });
     return condition_of(
@@ -178,6 +182,7 @@ Expr like(Typing& typing, std::string_view name, Expr value, Expr pattern,
           const std::optional<Expr>& escape) {
   value = typing.settle(std::move(value));
   pattern = typing.settle(std::move(pattern));
+  if (value.type.length > 0) value.sql = typing.output_text(value);
   if (value.type.is_text() || !value.type.reg.empty()) value = typing.convert(std::move(value), oid::kText);
   // Without ESCAPE, DuckDB turns a pattern into a prefix or a substring search.
   const bool escapes = escape ? escape->literal != "" : !pattern.literal || pattern.literal->contains('\\');
@@ -202,9 +207,9 @@ Expr apply_operator(Typing& typing, const std::string& name, Expr left, Expr rig
     return fmt::format("({} {} {})", operands[0].sql, name == "/" ? "//" : name, operands[1].sql);
   };
   if (name.contains('~')) {
-    return by_rules(typing, name, typing.convert(std::move(left), oid::kText),
-                    typing.convert(std::move(right), oid::kText))
-        .value_or(Expr());
+    const std::optional<Expr> result = by_rules(typing, name, typing.convert(std::move(left), oid::kText),
+                                                typing.convert(std::move(right), oid::kText));
+    return result ? *result : no_operator(typing, name);
   }
   const std::vector<Expr> operands{typing.settle(std::move(left)), typing.settle(std::move(right))};
   return expr(make(operands), typing.probe(operands, make));
@@ -213,6 +218,8 @@ Expr apply_operator(Typing& typing, const std::string& name, Expr left, Expr rig
 Expr apply_prefix(Typing& typing, const std::string& name, Expr value) {
   value = typing.plain(typing.coerce(std::move(value), SqlType::of(name == "~" ? oid::kInt4 : oid::kFloat8)));
   value.type.is_declared = false;
+  // DuckDB would take a signed integer in GROUP BY or ORDER BY for a position.
+  if (value.literal && value.type.oid == oid::kInt4) value.sql = cast_sql(value.sql, value.type.storage);
   if (name == "@") return labelled(call_function(typing, {"abs"}, {"abs", {std::move(value)}}), "?column?");
   if (name == "-" && !value.exact.empty())
     return free_numeric(Typing::host("subtract", {"'0'", value.exact}));

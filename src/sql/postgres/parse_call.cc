@@ -90,7 +90,7 @@ std::optional<Expr> Parser::special_call(const std::string& name) {
     expect("as");
     const TypeName type = type_name();
     expect(")");
-    if (name == "cast") return cast(std::move(value), type);
+    if (name == "cast") return cast_as(typing_, std::move(value), type);
     return expr(fmt::format("TRY_CAST({} AS {})", typing_.settle(std::move(value)).sql, type.type.storage),
                 type.type);
   }
@@ -129,6 +129,16 @@ Expr Parser::call(const SqlName& name) {
       call.arguments.front().form == Expr::Form::kScalar &&
       lists_word("array_agg string_agg json_agg jsonb_agg", call.name))
     call.order = " ORDER BY " + call.arguments.front().sql;
+  // ADBC lists a key's columns without ORDER BY, because PostgreSQL's plan keeps the order of conkey.
+  if (call.name == "array_agg" && call.order.empty() && !call.is_distinct && call.suffix.empty() && scope_) {
+    const std::vector<Column>& all = scope_->visible.columns;
+    const auto label = [](const Column& column) -> const std::string& { return column.value.label; };
+    const auto key = std::ranges::find(all, "conkey", label);
+    const auto number = std::ranges::find(all, "attnum", label);
+    if (key != all.end() && number != all.end() && key->value.type.storage == "SMALLINT[]" &&
+        number->value.type.is_integer())
+      call.order = fmt::format(" ORDER BY list_position({0}, {1}), {1}", key->value.sql, number->value.sql);
+  }
   if (call.arguments.size() != 1 || name.size() != 1) return call_function(typing_, name, std::move(call));
   // The name of a type is also that of a cast, and the current time may have a precision.
   for (const pgwire::ScalarType& type : pgwire::scalar_types()) {
@@ -138,7 +148,8 @@ Expr Parser::call(const SqlName& name) {
   if (!lists_word("current_timestamp localtimestamp localtime current_time", call.name))
     return call_function(typing_, name, std::move(call));
   const Expr now = call_function(typing_, name, {call.name});
-  return cast(now, {now.type, call.name, parse_integer<int>(call.arguments.front().literal.value_or(""))});
+  return cast_as(typing_, now,
+                 {now.type, call.name, parse_integer<int>(call.arguments.front().literal.value_or(""))});
 }
 
 }  // namespace strom::sql::postgres

@@ -34,7 +34,7 @@ Expr Parser::expression(Level level) {
   const Nested nested(*this);
   Expr left = prefixed();
   // Each operator of a chain nests the translation one level deeper.
-  for (size_t operators = 0; take_infix(left, level); ++operators) {
+  for (size_t operators = 0; typing_.volatiles().bind(left), take_infix(left, level); ++operators) {
     if (operators > 4 * kMaxNesting || left.sql.size() > kMaxTranslationBytes) break;
   }
   if (left.sql.size() > kMaxTranslationBytes || (operator_level() && *operator_level() >= level))
@@ -214,7 +214,8 @@ Expr Parser::subscript(const Expr& array) {
   };
   Expr result;
   if (array.type.is_json()) {
-    result = apply_operator(typing_, "->", array, expression());
+    result =
+        apply_operator(typing_, "#>", array, typing_.array_of({typing_.convert(expression(), oid::kText)}));
   } else if (!array.type.is_list()) {
     const auto make = [](const std::vector<Expr>& parts) {
       return fmt::format("({})[{}]", parts[0].sql, parts[1].sql);
@@ -242,6 +243,8 @@ Expr Parser::collated(Expr value) {
   value = typing_.settle(std::move(value));
   if (lists_word("default c posix ucs_basic c.utf8 c.utf-8", name)) return value;
   const std::string language = name.substr(0, name.find_first_of("_-."));
+  if (lists_word("tr az lt", language))
+    typing_.warn("a collation changes only the order of text, not its case");
   value.sql = fmt::format("({} COLLATE {})", value.sql,
                           quoted_name(language == "und" || language.empty() ? "en" : language));
   value.literal.reset();
@@ -251,13 +254,13 @@ Expr Parser::collated(Expr value) {
 Expr Parser::postfix(Expr value) {
   for (size_t count = 0; count < kMaxNesting && value.sql.size() <= kMaxTranslationBytes; ++count) {
     if (take("::")) {
-      value = cast(std::move(value), type_name());
+      value = cast_as(typing_, std::move(value), type_name());
     } else if (take("[")) {
       value = subscript(value);
     } else if (take("collate")) {
       value = collated(std::move(value));
     } else if (take(".")) {
-      value = field(value, take_name());
+      value = names_.field(value, take_name());
     } else {
       break;
     }

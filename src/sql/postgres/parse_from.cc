@@ -22,6 +22,7 @@ std::vector<Column> bound_columns(const std::vector<BoundColumn>& bound, bool of
     SqlType type = SqlType::of_duckdb(storage);
     type.is_vector = of_catalog && lists_word("indkey indoption indclass indcollation proargtypes", name);
     if (of_catalog && lists_word(kFunctionColumns, name)) type.reg = "regproc";
+    if (of_catalog && name.ends_with("name") && name != "name" && !name.contains('_')) type.oid = oid::kName;
     columns.push_back({labelled(expr("", std::move(type)), name)});
   }
   return columns;
@@ -30,6 +31,36 @@ std::vector<Column> bound_columns(const std::vector<BoundColumn>& bound, bool of
 void append_columns(Relation& to, const Relation& from) {
   to.columns.insert(to.columns.end(), from.columns.begin(), from.columns.end());
   to.is_known = to.is_known && from.is_known;
+}
+
+// Finds the first table of the search path that the user may see. The servers deny any other name, whether it
+// exists or not.
+std::string cluster_table(Typing& typing, SqlName name, Relation& source) {
+  const pgwire::WorkerRequest& request = typing.request();
+  const std::string written = fmt::format("{}", fmt::join(name, "."));
+  if (name.size() == 3 && equal_ignoring_case(name.front(), request.database)) name.erase(name.begin());
+  std::vector<std::string> schemas =
+      name.size() == 1 ? request.search_path : std::vector{name[name.size() - 2]};
+  if (schemas.empty()) schemas.push_back(request.database);
+  if (name.size() == 2 && name.front() == "public") schemas = {request.public_schema};
+  std::optional<Error> denial;
+  for (const std::string& schema : schemas) {
+    const std::string sql = quoted_name(name.size() > 2 ? name : SqlName{schema, name.back()});
+    if (typing.failed() || schema.empty() || schema == "$user" || schema == "pg_catalog") continue;
+    const auto bound = typing.bind("SELECT * FROM " + sql);
+    if (bound.ok()) {
+      source.columns = bound_columns(*bound, false);
+      source.table = {schema, name.back()};
+      return sql;
+    }
+    if (bound.code() == kQueryDenied && !typing.catalog().is_visible({schema, name.back()})) {
+      if (!denial) denial = bound.error();
+    } else if (bound.code() != ErrorCode::kTableNotExist) {
+      typing.fail_binding(bound.error());
+    }
+  }
+  if (denial) typing.fail_binding(*denial);
+  return typing.fail("42P01", fmt::format("relation \"{}\" does not exist", written)).sql;
 }
 
 }  // namespace
@@ -77,41 +108,12 @@ std::string Parser::table_options() {
   return sql;
 }
 
-// Finds the first table of the search path that the user may see. The servers deny any other name, whether it
-// exists or not.
-std::string Parser::cluster_table(SqlName name, Relation& source) {
-  const pgwire::WorkerRequest& request = typing_.request();
-  const std::string written = fmt::format("{}", fmt::join(name, "."));
-  if (name.size() == 3 && equal_ignoring_case(name.front(), request.database)) name.erase(name.begin());
-  std::vector<std::string> schemas =
-      name.size() == 1 ? request.search_path : std::vector{name[name.size() - 2]};
-  if (schemas.empty()) schemas.push_back(request.database);
-  if (name.size() == 2 && name.front() == "public") schemas = {request.public_schema};
-  std::optional<Error> denial;
-  for (const std::string& schema : schemas) {
-    const std::string sql = quoted_name(name.size() > 2 ? name : SqlName{schema, name.back()});
-    if (typing_.failed() || schema.empty() || schema == "$user" || schema == "pg_catalog") continue;
-    const auto bound = typing_.bind("SELECT * FROM " + sql);
-    if (bound.ok()) {
-      source.columns = bound_columns(*bound, false);
-      source.table = {schema, name.back()};
-      return sql;
-    }
-    if (bound.code() == kQueryDenied && !typing_.catalog().is_visible({schema, name.back()})) {
-      if (!denial) denial = bound.error();
-    } else if (bound.code() != ErrorCode::kTableNotExist) {
-      typing_.fail_binding(bound.error());
-    }
-  }
-  if (denial) typing_.fail_binding(*denial);
-  return typing_.fail("42P01", fmt::format("relation \"{}\" does not exist", written)).sql;
-}
-
 // A relation of the catalog has these columns, although * does not show them.
 std::string Parser::with_system_columns(std::string sql, const SqlName& name, const Relation& source) {
   std::string columns;
   for (const std::string own : {"tableoid", "xmin"}) {
-    if (std::ranges::count(tokens_, own, &Token::text) == 0 || find_column(source.columns, own)) continue;
+    if (std::ranges::count(tokens_, own, &Token::text) == 0 || names_.find_column(source.columns, own))
+      continue;
     const std::string value =
         own == "xmin" ? "1"
                       : typing_.checked(typing_.catalog().oid_of_name("regclass", "", quoted_name(name)));
@@ -137,7 +139,7 @@ std::string Parser::table_item(const SqlName& name, Relation& source) {
     source.columns = bound_columns(typing_.checked(typing_.bind("SELECT * FROM " + sql)), true);
     sql = with_system_columns(std::move(sql), name, source);
   } else {
-    sql = cluster_table(name, source);
+    sql = cluster_table(typing_, name, source);
     is_table = true;
   }
   const std::string early_options = table_options();
@@ -173,11 +175,36 @@ std::string Parser::set_item(const Expr& set, bool has_ordinality, Relation& sou
   return fmt::format("({})", query.sql());
 }
 
+// Reads the list of columns that follows json_to_record() and the like.
+std::string Parser::record_item(const Call& call, Relation& source) {
+  const Expr json =
+      typing_.convert(call.arguments[0], call.name.starts_with("jsonb") ? oid::kJsonb : oid::kJson);
+  const Expr rows = call.name.ends_with("set")
+                        ? call_function(typing_, {"json_array_elements"}, {"json_array_elements", {json}})
+                        : json;
+  Query query{.tail = fmt::format(" FROM (SELECT {} AS strom_record)", rows.sql)};
+  take("as");
+  if (!peek().is("(")) source.name = take_name();
+  expect("(");
+  do {
+    const std::string name = take_name();
+    const TypeName type = type_name();
+    const Expr member = json_member(typing_, expr("strom_record", json.type), name, type.type);
+    query.result.columns.push_back({labelled(cast_as(typing_, member, type), name)});
+  } while (take(","));
+  expect(")");
+  source.columns = columns_under(source.name, query.result.columns, false);
+  return fmt::format("({}) AS {}", query.sql(), quoted_name(source.name));
+}
+
 std::string Parser::function_item(const SqlName& qualified, Relation& source) {
   const SqlName name(qualified.begin() + (qualified.size() > 1 && qualified.front() == "pg_catalog" ? 1 : 0),
                      qualified.end());
   source.name = name.back();
   Call call = call_arguments(name.back());
+  if (lists_word("json_to_record jsonb_to_record json_to_recordset jsonb_to_recordset", call.name) &&
+      call.arguments.size() == 1)
+    return record_item(call, source);
   const bool has_ordinality = take_all("with", "ordinality");
   CatalogCall own{name, {}, true};
   for (const Expr& value : call.arguments) own.arguments.push_back(value.sql);
@@ -249,7 +276,7 @@ std::string Parser::from_item(Relation& visible) {
     std::string metadata;
     for (const std::string name : {"__bucket", "__offset", "__timestamp"}) {
       const bool is_named = std::ranges::count(tokens_, name, &Token::text) > 0;
-      if (is_named && !source.table.empty() && !find_column(source.columns, name))
+      if (is_named && !source.table.empty() && !names_.find_column(source.columns, name))
         metadata += ", " + quoted_name(SqlName{source.name, name});
     }
     const std::string marker = typing_.new_name();
@@ -272,7 +299,7 @@ std::string Parser::join_condition(const std::string& kind, Relation& left, Rela
   std::string sql;
   if (kind.contains("natural")) {
     for (const Column& column : left.columns) {
-      if (find_column(right.columns, column.value.label)) names.push_back(column.value.label);
+      if (names_.find_column(right.columns, column.value.label)) names.push_back(column.value.label);
     }
   } else if (take("using")) {
     names = take_names();
@@ -291,7 +318,8 @@ std::string Parser::join_condition(const std::string& kind, Relation& left, Rela
   std::vector<Expr> equalities;
   bool would_round = false;
   for (const std::string& name : names) {
-    const std::optional<Expr> sides[] = {find_column(left.columns, name), find_column(right.columns, name)};
+    const std::optional<Expr> sides[] = {names_.find_column(left.columns, name),
+                                         names_.find_column(right.columns, name)};
     if (!sides[0] || !sides[1]) continue;
     would_round = would_round || mixes_text_and_number(sides[0]->type, sides[1]->type);
     equalities.push_back(compare(typing_, "=", *sides[0], *sides[1]));

@@ -239,7 +239,11 @@ Query Parser::subquery() {
   for (Column& column : inner.result.columns) {
     // DuckDB gives a bare NULL the type INTEGER.
     column.value = typing_.settle(std::move(column.value));
+    typing_.note_nesting(column.value, false);
+    typing_.volatiles().release(column.value.sql);
   }
+  typing_.volatiles().release(inner.head);
+  typing_.volatiles().release(inner.tail);
   return inner;
 }
 

@@ -15,6 +15,24 @@ namespace {
 constexpr std::string_view kAfterSelectList =
     "from into where group having window qualify union intersect except order limit offset fetch for ) ;";
 
+// PostgreSQL expands such a set after DISTINCT ON, and DuckDB before it.
+bool is_other_set(const Column& column, const std::vector<std::string>& keys) {
+  return !column.value.list.empty() && std::ranges::count(keys, column.value.sql) == 0;
+}
+
+// A set operation may still convert an item, so a number would then mean something else. An item that is a
+// constant key is NULL in the grouping sets without it, which DuckDB sees only if both are the same cast.
+std::string group_key(Typing& typing, Relation& result, Expr key) {
+  Expr value = typing.settle(key);
+  if (value.literal || value.is_sample || value.form == Expr::Form::kNull)
+    value = expr(cast_sql(value.sql, value.type.storage), value.type);
+  for (Column& column : result.columns) {
+    if (column.value.sql == key.sql && column.value.parameter == key.parameter)
+      column.value = labelled(value, column.value.label);
+  }
+  return value.sql;
+}
+
 }  // namespace
 
 // Returns the index of the token that ends the select list.
@@ -56,7 +74,7 @@ bool Parser::star_item(Relation& result) {
     return true;
   }
   for (const std::string& name : excluded) {
-    if (!find_column(source->columns, name))
+    if (!names_.find_column(source->columns, name))
       typing_.fail("42703", fmt::format("column \"{}\" does not exist", name));
   }
   for (const Column& column : source->columns) {
@@ -90,14 +108,14 @@ std::optional<size_t> Parser::take_output(const Relation& result, bool is_groupi
       typing_.fail("42P10", fmt::format("{} BY position {} is not in select list",
                                         is_grouping ? "GROUP" : "ORDER", first.text));
     if (index) --*index;
-  } else if (at_name() && !(is_grouping && find_column(scope_->visible.columns, first.text))) {
+  } else if (at_name() && !(is_grouping && names_.find_column(scope_->visible.columns, first.text))) {
     for (const bool exactly : {true, false}) {
       for (size_t i = 0; i < result.columns.size() && !index; ++i) {
         const std::string& label = result.columns[i].value.label;
         if (exactly ? label == first.text : equal_ignoring_case(label, first.text)) index = i;
       }
       // An input column of this very name takes precedence over a label in another case.
-      if (index || find_column(scope_->visible.columns, first.text)) break;
+      if (index || names_.find_column(scope_->visible.columns, first.text)) break;
     }
   }
   if (index) ++at_;
@@ -121,14 +139,8 @@ std::string Parser::group_item(Relation& result) {
     return opening.empty() && items.size() == 1 ? items.front()
                                                 : fmt::format("{}({})", opening, fmt::join(items, ", "));
   }
-  if (const std::optional<size_t> index = take_output(result, true)) {
-    // A set operation may still convert the item, so a number would then mean something else.
-    Expr& value = result.columns[*index].value;
-    value = typing_.settle(std::move(value));
-    return value.literal || value.is_sample ? cast_sql(value.sql, value.type.storage) : value.sql;
-  }
-  const Expr value = typing_.settle(expression());
-  return value.literal || value.is_sample ? cast_sql(value.sql, value.type.storage) : value.sql;
+  const std::optional<size_t> index = take_output(result, true);
+  return group_key(typing_, result, index ? result.columns[*index].value : expression());
 }
 
 // `result` is null within a call. An item of the select list is repeated, because the list may later hold its
@@ -145,7 +157,9 @@ std::string Parser::sort_list(const Relation* result, bool ordinals) {
     } else {
       const Expr value = index ? result->columns[*index].value : typing_.settle(expression());
       const bool is_shown = !value.exact.empty() || needs_text(value);
-      if (index && (ordinals || !is_shown)) {
+      if (value.type.oid == oid::kJsonb && !ordinals) {
+        sql += sort_key(value);
+      } else if (index && (ordinals || !is_shown)) {
         sql += std::to_string(*index + 1);
       } else {
         sql += value.literal || value.is_sample ? cast_sql(value.sql, value.type.storage) : value.sql;
@@ -187,40 +201,6 @@ std::string Parser::group_clause(Relation& result, std::vector<std::string>& ite
   } while (take(","));
   for (Column& column : result.columns) column.may_show_text = column.has_aggregate;
   return fmt::format(" GROUP BY {}", fmt::join(items, ", "));
-}
-
-// A query that groups by a table's primary key may use its other columns. DuckDB needs them in GROUP BY.
-std::string Parser::dependent_columns(const std::vector<std::string>& groups, const Query& query) {
-  std::string sql;
-  const std::string used = groups.empty() ? "" : to_lower(query.sql());
-  for (const Relation& source : scope_->sources) {
-    const auto is_grouped = [&](const std::string& name) {
-      const std::string column = quoted_name(SqlName{source.name, name});
-      return std::ranges::any_of(
-          groups, [&](const std::string& group) { return equal_ignoring_case(group, column); });
-    };
-    const std::vector<std::string> key = groups.empty() ? SqlName() : typing_.primary_key(source.table);
-    if (key.empty() || !std::ranges::all_of(key, is_grouped)) continue;
-    if (!source.marker.empty()) sql += ", " + source.marker;
-    for (const Column& column : source.columns) {
-      if (!is_grouped(column.value.label) && used.contains(to_lower(column.value.sql)))
-        sql += ", " + column.value.sql;
-    }
-  }
-  return sql;
-}
-
-void Parser::find_origins(Relation& result) {
-  std::map<std::string, ColumnOrigin> origins;  // A query may spell a column in another case.
-  for (const Relation& source : scope_->sources) {
-    const Oid table = typing_.failed() ? 0 : typing_.catalog().table_oid(source.table);
-    for (size_t i = 0; table != 0 && i < source.columns.size(); ++i)
-      origins[to_lower(source.columns[i].value.sql)] = {table, static_cast<int16_t>(i + 1)};
-  }
-  for (Column& column : result.columns) {
-    if (const auto found = origins.find(to_lower(column.value.sql)); found != origins.end())
-      column.origin = found->second;
-  }
 }
 
 std::string Parser::later_clauses() {
@@ -275,6 +255,9 @@ Query Parser::select(bool is_alone) {
         items.push_back(index ? query.result.columns[*index].value.sql : typing_.settle(expression()).sql);
       } while (peek().is(","));
       expect(")");
+      if (std::ranges::any_of(query.result.columns,
+                              [&](const Column& column) { return is_other_set(column, items); }))
+        typing_.unsupported("DISTINCT ON beside a set-returning function");
       query.head += fmt::format("DISTINCT ON ({}) ", fmt::join(items, ", "));
     }
 
@@ -286,8 +269,8 @@ Query Parser::select(bool is_alone) {
   clauses += group_clause(query.result, groups);
   query.tail = later_clauses();
   if (is_alone) order_and_limit(query);
-  query.tail = clauses + dependent_columns(groups, query) + query.tail;
-  if (outer == nullptr) find_origins(query.result);
+  query.tail = clauses + names_.dependent_columns(groups, query) + query.tail;
+  if (outer == nullptr) names_.find_origins(query.result);
   scope_ = outer;
   in_filter_ = was_in_filter;
   return query;

@@ -8,6 +8,7 @@ namespace strom::sql::postgres {
 
 namespace {
 
+constexpr int kMaxCharacterLength = 10'485'760;
 constexpr std::string_view kIntervalFields = "year month day hour minute second";
 
 // Other spellings of the names in pg_type. Some are DuckDB's.
@@ -46,7 +47,7 @@ std::string rounded_seconds(const Expr& value, int digits) {
   for (int i = digits; i < 6; ++i) unit *= 10;
   const std::string excess = fmt::format("(epoch_us({0}) + {1}) % {2}", value.sql, unit / 2, unit);
   const std::string change = fmt::format("to_microseconds({0} - ({1} + {2}) % {2})", unit / 2, excess, unit);
-  return fmt::format("({} + {})", value.sql, change);
+  return fmt::format("coalesce({0} + {1}, {0})", value.sql, change);  // An infinity has no epoch.
 }
 
 }  // namespace
@@ -86,6 +87,8 @@ TypeName Parser::type_name() {
   }
   if (is_float && !modifiers.empty() && modifiers.front() <= 24) name = "float4";
   if ((name == "char" || (is_character && name == "bpchar")) && modifiers.empty()) modifiers.push_back(1);
+  if (name == "bpchar" && !modifiers.empty() && modifiers.front() > kMaxCharacterLength)
+    typing_.fail("22023", fmt::format("length for type char cannot exceed {}", kMaxCharacterLength));
   if (name == "interval" && !modifiers.empty() && modifiers.front() < 6)
     typing_.unsupported("the precision of an interval");
   const std::optional<SqlType> type = type_named(name);
@@ -107,22 +110,30 @@ TypeName Parser::type_name() {
   return result;
 }
 
-Expr Parser::cast(Expr value, const TypeName& type) {
+Expr cast_as(Typing& typing, Expr value, const TypeName& type) {
   const SqlType& target = type.type;
   const bool keeps_scale =
       type.is_plain_numeric && (value.type.is_unknown() || value.type.element().oid == oid::kNumeric);
   if (type.is_plain_numeric && !target.is_array()) {
-    value = typing_.to_numeric(std::move(value));
+    value = typing.to_numeric(std::move(value));
   } else {
-    value =
-        keeps_scale ? typing_.coerce(std::move(value), target) : typing_.convert(std::move(value), target);
+    value = keeps_scale ? typing.coerce(std::move(value), target) : typing.convert(std::move(value), target);
   }
   Expr changed = expr("", value.type);
   if (type.modifier && target.is_text() &&
       !(target.oid == oid::kChar && value.literal && value.literal->size() == 1)) {
     changed.sql = fmt::format("left({}, {})", value.sql, *type.modifier);
     // Blanks at the end of a character(n) do not count.
-    if (target.oid == oid::kBpchar) changed.sql = fmt::format("rtrim({}, ' ')", changed.sql);
+    if (target.oid == oid::kBpchar) {
+      changed.sql = fmt::format("rtrim({}, ' ')", changed.sql);
+      changed.type.length = static_cast<size_t>(*type.modifier);
+    }
+    // In a "char", a backslash and three digits are one byte.
+    if (target.oid == oid::kChar) {
+      changed.sql =
+          fmt::format("if(regexp_full_match({}, '\\\\[0-7]{{3}}'), {}, {})", value.sql,
+                      raise_sql("0A000", "an octal escape in a \"char\" is not supported"), changed.sql);
+    }
   } else if (type.modifier && *type.modifier < 6 && (target.is_instant() || target.oid == oid::kTime)) {
     changed.sql = rounded_seconds(value, *type.modifier);
   }
@@ -145,6 +156,9 @@ Expr Parser::interval_literal() {
     value = typing_.constant(text, oid::kInterval);
   } else {
     std::string unit = next().text;
+    const size_t clock = text.find(':');
+    if (unit == "minute" && peek().is("to") && clock != std::string::npos && clock == text.rfind(':'))
+      text.insert(text.find_last_of(" +-", clock) + 1, "0:");
     if (take("to")) unit = take_name();
     if (text.find_first_not_of("+-.0123456789 ") == std::string::npos &&
         text.find('-', 1) == std::string::npos)
@@ -167,7 +181,7 @@ std::optional<Expr> Parser::typed_literal() {
   }
   if (peek().is("n") && peek(1).kind == Token::Kind::kString) {
     ++at_;
-    return cast(Typing::string_constant(next().text), {SqlType::of(oid::kBpchar), "bpchar"});
+    return cast_as(typing_, Typing::string_constant(next().text), {SqlType::of(oid::kBpchar), "bpchar"});
   }
   // Looks past the words and modifiers of a type for a string.
   size_t end = at_ + (peek().is("pg_catalog") && peek(1).is(".") ? 3 : 1);
@@ -178,7 +192,7 @@ std::optional<Expr> Parser::typed_literal() {
   if (peek().is_any_of("b x")) return typing_.unsupported("a bit string");
   const TypeName type = type_name();
   if (at_ != end) return syntax_error();
-  return cast(Typing::string_constant(next().text), type);
+  return cast_as(typing_, Typing::string_constant(next().text), type);
 }
 
 }  // namespace strom::sql::postgres

@@ -104,16 +104,20 @@ std::string Parser::explain_options() {
 
 bool needs_text(const Expr& value) {
   return !value.type.reg.empty() || value.type.is_vector || value.form == Expr::Form::kRow ||
-         value.type.oid == oid::kTimetz || value.type.oid == oid::kInterval;
+         value.type.oid == oid::kTimetz || value.type.oid == oid::kInterval ||
+         (value.type.length > 0 && !value.type.is_list());
 }
 
 // Some values have digits or names that only their text shows, so the query returns that.
 void Parser::finish(Query query, Translated& result) {
   for (Column& column : query.result.columns) column.value = typing_.settle(std::move(column.value));
   const auto is_special = [](const Column& column) { return needs_text(column.value); };
-  // Otherwise the query would compare the texts in place of the values.
-  const bool is_last_step =
-      query.has_list && !query.head.ends_with("DISTINCT ") && !query.tail.contains(" ORDER BY ALL");
+  const auto is_volatile = [&](const Column& column) {
+    return typing_.volatiles().occur_in(column.value.sql);
+  };
+  // Otherwise the query would compare the texts in place of the values, or draw other values for them.
+  const bool is_last_step = query.has_list && std::ranges::none_of(query.result.columns, is_volatile) &&
+                            !query.head.ends_with("DISTINCT ") && !query.tail.contains(" ORDER BY ALL");
   const bool is_wrapped = !is_last_step && std::ranges::any_of(query.result.columns, is_special);
   if (is_wrapped) query = selected_from(query);
   std::vector<OutputColumn> columns;
@@ -132,6 +136,7 @@ void Parser::finish(Query query, Translated& result) {
     columns.push_back(std::move(output));
   }
   result.sql += query.sql();
+  typing_.volatiles().release(result.sql);
   if (query.result.is_known) result.columns = std::move(columns);
 }
 

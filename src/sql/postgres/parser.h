@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "sql/postgres/functions.h"
+#include "sql/postgres/names.h"
 #include "sql/postgres/tokens.h"
 
 namespace strom::sql::postgres {
@@ -22,44 +23,6 @@ inline constexpr std::string_view kReservedWords =
     "notnull null offset on only or order outer overlaps placing primary qualify references returning right "
     "select similar some symmetric table tablesample then to trailing true union unique using variadic when "
     "where window with";
-
-// A column of a FROM item or of a query. Its name is the label.
-struct Column {
-  Expr value;
-  std::string table = {};  // The quoted alias, if it is a column of one of the cluster's tables.
-  bool has_aggregate = false;
-  bool may_show_text = true;  // The select list may hold its text in place of the value.
-  ColumnOrigin origin = {};
-};
-
-struct Relation {
-  std::string name = {};
-  std::vector<Column> columns = {};
-  bool is_known = true;      // Otherwise only DuckDB knows the columns.
-  bool is_scalar = false;    // It is a function with one column, for which its name also stands.
-  SqlName table = {};        // of the cluster, if the columns have their own names
-  size_t position = 0;       // of its first token
-  bool is_nullable = false;  // An outer join may replace its row by nulls.
-  std::string marker = {};   // See Expr::marker.
-};
-
-// What the names in an expression can refer to.
-struct NameScope {
-  const NameScope* parent = nullptr;
-  std::vector<Relation> sources = {};
-  Relation visible = {};  // the columns of *, which need no qualifier
-  const std::vector<Column>* outputs = nullptr;
-};
-
-// The SQL is the head, the select list and the tail. Set operations convert the list later.
-struct Query {
-  std::string head = "SELECT ";
-  Relation result = {};
-  std::string tail = {};
-  bool has_list = true;  // Otherwise the head is the whole query, and the result only describes it.
-
-  std::string sql() const;
-};
 
 struct TypeName {
   SqlType type;
@@ -142,8 +105,6 @@ class Parser {
   bool star_item(Relation& result);
   std::string group_clause(Relation& result, std::vector<std::string>& items);
   std::string later_clauses();
-  void find_origins(Relation& result);
-  std::string dependent_columns(const std::vector<std::string>& groups, const Query& query);
   std::string group_item(Relation& result);
   std::optional<size_t> take_output(const Relation& result, bool is_grouping);
   std::string sort_list(const Relation* result, bool ordinals);
@@ -159,7 +120,7 @@ class Parser {
   std::string table_item(const SqlName& name, Relation& source);
   std::string function_item(const SqlName& qualified, Relation& source);
   std::string set_item(const Expr& set, bool has_ordinality, Relation& source);
-  std::string cluster_table(SqlName name, Relation& source);
+  std::string record_item(const Call& call, Relation& source);
   std::string take_alias(Relation& source, bool is_table);
   std::string table_options();
 
@@ -188,10 +149,6 @@ class Parser {
   Expr array_expression();
   Expr struct_expression();
   Expr named();
-  std::optional<Expr> find_column(const std::vector<Column>& columns, const std::string& name);
-  Expr column(SqlName name);
-  Expr whole_row(const Relation& source);
-  Expr field(const Expr& row, const std::string& name);
 
   // parse_call.cc
   Expr call(const SqlName& name);
@@ -206,7 +163,6 @@ class Parser {
   std::string type_words();
   std::optional<Expr> typed_literal();
   Expr interval_literal();
-  Expr cast(Expr value, const TypeName& type);
 
   Typing& typing_;
   const std::vector<Token> tokens_;
@@ -214,6 +170,7 @@ class Parser {
   size_t at_ = 0;
   size_t depth_ = 0;
   NameScope* scope_ = nullptr;
+  const Names names_{typing_, scope_, marked_};
   std::vector<Relation> common_tables_;  // The innermost one is the last.
   // The query that starts at this token is the body of the last common table, which is recursive.
   std::optional<size_t> recursive_body_;
@@ -221,12 +178,8 @@ class Parser {
   size_t aggregates_ = 0;   // the number of aggregate calls so far
 };
 
+Expr cast_as(Typing& typing, Expr value, const TypeName& type);
 // Whether Arrow cannot carry the value to the client: it has names for OIDs, or an interval's many hours.
 bool needs_text(const Expr& value);
-// The names by which DuckDB can tell these columns apart, in quotes.
-std::vector<std::string> distinct_sql_names(const std::vector<Column>& columns);
-// Returns what another query sees of these columns under this alias.
-std::vector<Column> columns_under(const std::string& alias, const std::vector<Column>& columns,
-                                  bool is_table);
 
 }  // namespace strom::sql::postgres

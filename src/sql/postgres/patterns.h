@@ -38,6 +38,8 @@ struct NumberPattern {
   bool is_compact = false;
 
   static Result<NumberPattern> parse(std::string_view pattern);
+  // Removes the further fraction digits, and the point if none remains.
+  void limit_fraction(size_t digits);
   // `number` is canonical, and has `fraction_digits`.
   std::string format(std::string_view number) const;
   Result<std::string> scan(std::string_view text) const;

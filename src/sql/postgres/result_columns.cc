@@ -215,7 +215,7 @@ Result<std::vector<ResultColumn>> result_columns(const Translated& translated,
     columns.push_back(
         {own.name,
          {type.oid, type.is_declared ? pgwire::numeric_modifier(type.precision, type.scale) : -1},
-         type.is_free,
+         type.is_free || type.is_trimmed,
          false,
          own.origin,
          own.vector_type});

@@ -95,6 +95,17 @@ std::optional<Expr> json_set(Typing& typing, const Call& call) {
 
 }  // namespace
 
+Expr json_member(Typing& typing, const Expr& object, const std::string& name, const SqlType& type) {
+  const std::string member = Typing::host("json_get", {object.sql, "'member'", string_literal(name)});
+  const Expr json = expr(fmt::format("nullif({}, 'null')", member), object.type);
+  const auto unquoted = [](const Expr& item) { return Typing::host("json_text", {item.sql}); };
+  if (type.is_json()) return json;
+  if (!type.is_array()) return expr(unquoted(json), oid::kText);
+  const Expr elements = expr(json_list(typing, json, "elements"), json.type.array());
+  if (type.element().is_json()) return elements;
+  return expr(typing.transform(elements, unquoted), SqlType::of(oid::kText).array());
+}
+
 std::optional<Expr> set_function(Typing& typing, const Call& call) {
   const std::string& name = call.name;
   const size_t count = call.arguments.size();
@@ -118,8 +129,8 @@ std::optional<Expr> set_function(Typing& typing, const Call& call) {
   if (first.type.is_vector && name == "array_upper")
     return expr(fmt::format("CAST(len({}) - 1 AS INTEGER)", first.sql), oid::kInt4);
   if (name == "regexp_split_to_table" || name == "string_to_table") {
-    const auto array = apply_rules(typing, {name.substr(0, name.size() - 5) + "array", call.arguments});
-    if (array) return set_of(array->sql, SqlType::of(oid::kText));
+    const std::string whole = name.substr(0, name.size() - 5) + "array";
+    return set_of(call_function(typing, {whole}, {whole, call.arguments}).sql, SqlType::of(oid::kText));
   }
   if (count == 1 && (name.starts_with("json_") || name.starts_with("jsonb_"))) return json_set(typing, call);
   return std::nullopt;

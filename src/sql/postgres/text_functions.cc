@@ -38,6 +38,17 @@ std::string all_matches(Typing& typing, const Call& call) {
                      arguments, index, fmt::join(parts, ", "));
 }
 
+// An empty match splits only between characters that no other match touches. DuckDB's regexp_replace() skips
+// those after a match. It encloses the others in noncharacters, so that those at the ends can be removed.
+std::string split_sql(Typing& typing, const Call& call) {
+  const std::string marked = fmt::format("regexp_replace({}, {}, '\uFDD0\\0\uFDD1', 'g')",
+                                         text_argument(typing, call, 0), regex_of(typing, call, 2));
+  return fmt::format(
+      "regexp_split_to_array(regexp_replace({}, '^\uFDD0\uFDD1|\uFDD0\uFDD1$', '', 'g'), "
+      "'\uFDD0[^\uFDD1]*\uFDD1')",
+      marked);
+}
+
 std::optional<Expr> regex_function(Typing& typing, const Call& call) {
   const size_t count = call.arguments.size();
   const SqlType texts = SqlType::of(oid::kText).array();
@@ -47,6 +58,7 @@ std::optional<Expr> regex_function(Typing& typing, const Call& call) {
     const std::string list = all_matches(typing, call) + (is_global ? "" : "[1:1]");
     return Expr{.sql = fmt::format("unnest({})", list), .type = texts, .list = list};
   }
+  if (call.name == "regexp_split_to_array" && count <= 3) return expr(split_sql(typing, call), texts);
   const SqlType& second = call.arguments[1].type;
   if (call.name == "regexp_replace" && count == 4) {
     if (call.arguments[3].type.is_number()) return typing.unsupported("regexp_replace with a start position");
@@ -139,6 +151,10 @@ std::optional<Expr> text_function(Typing& typing, const Call& call) {
   if (lists_word("json_build_object jsonb_build_object json_build_array jsonb_build_array", name))
     return built_json(typing, call);
   if (count == 0) return std::nullopt;
+  // DuckDB's function of this name takes keys and values in turn.
+  if (name == "json_object" &&
+      (call.arguments[0].type.is_list() || call.arguments[0].literal.value_or("").starts_with('{')))
+    return typing.unsupported("json_object of arrays");
   if (name == "concat" || name == "concat_ws")
     return expr(fmt::format("{}({})", name, fmt::join(output_texts(typing, call), ", ")), oid::kText);
   if (name == "format") return expr(Typing::host("format", output_texts(typing, call)), oid::kText);

@@ -51,30 +51,47 @@ Expr extracted(Typing& typing, const Call& call) {
     return typing.unsupported(fmt::format("unit \"{}\" for type date", unit));
   if (unit.starts_with("timezone") && type != oid::kTimestamptz && type != oid::kTimetz)
     return typing.unsupported(fmt::format("unit \"{}\" for type {}", unit, value.type.name()));
+  // ICU counts the years before 1 in another way.
+  if (type == oid::kTimestamptz && lists_word("year isoyear decade", unit))
+    value.sql = cast_sql(value.sql, "TIMESTAMP");
+  // DuckDB returns NULL for each part of an infinity, PostgreSQL only for those that repeat.
+  const auto finite = [&](const std::string& sql) {
+    if (!value.type.is_instant() || !lists_word("epoch julian year isoyear decade century millennium", unit))
+      return sql;
+    return fmt::format("coalesce({}, CASE WHEN isinf({}) THEN {} END)", sql, value.sql,
+                       raise_sql("0A000", fmt::format("unit \"{}\" of infinity is not supported", unit)));
+  };
   const auto part = [&](std::string_view name) {
-    return fmt::format("date_part('{}', {})", name, value.sql);
+    return finite(fmt::format("date_part('{}', {})", name, value.sql));
   };
   std::string sql = part(unit);
   if (unit == "epoch" && type != oid::kDate) {
     // A year of an interval has 365.25 days, and not 12 months of 30.
     const std::string years = type == oid::kInterval ? fmt::format(" + {} * 453600000000", part("year")) : "";
-    sql = fmt::format("epoch_us({}){}", value.sql, years);
+    sql = finite(fmt::format("epoch_us({}){}", value.sql, years));
+    if (type == oid::kTimetz) sql += fmt::format(" - {} * 1000000", part("timezone"));
     if (call.name == "extract") return scaled_down(sql, 6);
     return expr(fmt::format("(CAST({} AS DOUBLE) / 1000000)", sql), oid::kFloat8);
   }
   if (unit == "julian" && type != oid::kDate) return typing.to_numeric(expr(sql, oid::kFloat8));
   if (unit == "second" || unit == "milliseconds")
     return scaled_down(part("microseconds"), unit == "second" ? 6 : 3);
-  if (unit == "year" && type != oid::kInterval) sql = fmt::format("{0} - CAST({0} <= 0 AS INTEGER)", sql);
+  if (unit.ends_with("year") && type != oid::kInterval)
+    sql = fmt::format("{0} - CAST({0} <= 0 AS INTEGER)", sql);
+  if (unit == "decade" && type != oid::kInterval) sql = fmt::format("floor({} / 10)", part("year"));
   const SqlType whole = SqlType::numeric(15, 0);
   return expr(cast_sql(sql, whole.storage), whole);
 }
 
-// Returns the SQL of the zone's name for ICU.
-std::string zone_of(Typing& typing, const Expr& argument) {
+// Returns the SQL of the name under which ICU knows the zone at the time `at`.
+std::string zone_of(Typing& typing, const Expr& argument, const Expr& at) {
   const Expr zone = typing.settle(argument);
   if (zone.type.oid == oid::kInterval) return Typing::host("interval_zone", {cast_sql(zone.sql, "VARCHAR")});
-  if (!zone.literal) return Typing::host("zone", {typing.convert(zone, oid::kText).sql});
+  if (!zone.literal || equal_ignoring_case(*zone.literal, "msk")) {
+    const std::string second = fmt::format("CAST(coalesce(epoch_us({}) // 1000000, 0) AS VARCHAR)", at.sql);
+    return Typing::host("zone", {typing.convert(zone, oid::kText).sql, second,
+                                 at.type.oid == oid::kTimestamp ? "'local'" : "''"});
+  }
   const auto found = pgwire::SessionZone::find_in_value(*zone.literal);
   return found.ok() ? string_literal(found->icu_name())
                     : typing.fail(pgwire::diagnostic_of(found.error())).sql;
@@ -88,10 +105,17 @@ Expr instant_of(Typing& typing, const Expr& value) {
 }
 
 std::string truncated_sql(const std::string& unit, const std::string& sql, Oid type) {
-  // PostgreSQL's centuries begin with the year 1.
-  if ((unit == "century" || unit == "millennium") && type != oid::kInterval)
-    return fmt::format("(date_trunc('{}', {} - INTERVAL 1 YEAR) + INTERVAL 1 YEAR)", unit, sql);
-  return fmt::format("date_trunc('{}', {})", unit, sql);
+  if (!lists_word("decade century millennium", unit) || type == oid::kInterval)
+    return fmt::format("date_trunc('{}', {})", unit, sql);
+  // PostgreSQL's centuries begin with the year 1, and it also rounds the years before that down.
+  const std::string local = cast_sql(sql, "TIMESTAMP");
+  const std::string year = fmt::format("CAST(floor((year({0}) - {1}) / {2}) * {2} + {1} AS BIGINT)", local,
+                                       unit == "decade" ? 0 : 1,
+                                       unit == "decade"    ? 10
+                                       : unit == "century" ? 100
+                                                           : 1000);
+  return cast_sql(fmt::format("coalesce(make_timestamp({}, 1, 1, 0, 0, 0), {})", year, local),
+                  SqlType::of(type).storage);
 }
 
 Expr truncated(Typing& typing, const Call& call) {
@@ -105,7 +129,7 @@ Expr truncated(Typing& typing, const Call& call) {
   if (value.type.oid != oid::kTimestamptz || (!has_zone && !lists_word(kClockUnits, unit)))
     return expr(truncated_sql(unit, value.sql, value.type.oid), value.type);
   const std::string zone =
-      has_zone ? zone_of(typing, call.arguments[2]) : string_literal(typing.zone().icu_name());
+      has_zone ? zone_of(typing, call.arguments[2], value) : string_literal(typing.zone().icu_name());
   if (zone == "'UTC'" && !has_zone) return expr(truncated_sql(unit, value.sql, value.type.oid), value.type);
   const std::string local = fmt::format("timezone({}, {})", zone, value.sql);
   const std::string start = truncated_sql(unit, local, oid::kTimestamp);
@@ -132,6 +156,18 @@ Expr interval_of_fields(Typing& typing, const Call& call) {
                   : typing.fail("42883", "make_interval takes integers, and a number of seconds");
 }
 
+// Unlike after AT TIME ZONE, a zone that is only an offset counts east.
+std::optional<Expr> made_timestamptz(Typing& typing, const Call& call) {
+  const std::optional<Expr> local = apply_rules(
+      typing, {"make_timestamp", std::vector<Expr>(call.arguments.begin(), call.arguments.begin() + 6)});
+  if (!local) return std::nullopt;
+  if (call.arguments.size() == 6) return typing.convert(*local, oid::kTimestamptz);
+  const std::string name = typing.convert(call.arguments[6], oid::kText).sql;
+  const Expr zone =
+      expr(fmt::format("if(left({0}, 1) IN ('+', '-'), translate({0}, '+-', '-+'), {0})", name), oid::kText);
+  return expr(fmt::format("timezone({}, {})", zone_of(typing, zone, *local), local->sql), oid::kTimestamptz);
+}
+
 }  // namespace
 
 std::optional<Expr> time_function(Typing& typing, const Call& call) {
@@ -140,13 +176,14 @@ std::optional<Expr> time_function(Typing& typing, const Call& call) {
   if (call.name == "date_part" && count == 2) return typing.convert(extracted(typing, call), oid::kFloat8);
   if (call.name == "date_trunc" && (count == 2 || count == 3)) return truncated(typing, call);
   if (call.name == "make_interval") return interval_of_fields(typing, call);
+  if (call.name == "make_timestamptz" && (count == 6 || count == 7)) return made_timestamptz(typing, call);
   if (call.name == "current_time") return expr(cast_sql(typing.now(), "TIMETZ"), oid::kTimetz);
   if (call.name != "timezone" || count != 2) return std::nullopt;
   const Expr value = instant_of(typing, call.arguments[1]);
   const Oid type = value.type.oid == oid::kTimestamp     ? oid::kTimestamptz
                    : value.type.oid == oid::kTimestamptz ? oid::kTimestamp
                                                          : oid::kUnspecified;
-  return expr(fmt::format("timezone({}, {})", zone_of(typing, call.arguments[0]), value.sql), type);
+  return expr(fmt::format("timezone({}, {})", zone_of(typing, call.arguments[0], value), value.sql), type);
 }
 
 }  // namespace strom::sql::postgres

@@ -126,7 +126,10 @@ Result<std::string> field_word(const PatternPart& part, const TimeFields& time) 
     return raised("22007", fmt::format("the pattern {} is not valid for an interval or a time", field));
   if (lists_word("BC AD B.C. A.D.", field))
     return std::string(time.date.year <= 0 ? (has_dots ? "B.C." : "BC") : (has_dots ? "A.D." : "AD"));
-  if (field == "Y,YYY") return fmt::format("{},{:03}", time.date.year / 1000, time.date.year % 1000);
+  if (field == "Y,YYY") {
+    const int64_t year = time.date.year > 0 ? time.date.year : 1 - time.date.year;
+    return fmt::format("{},{:03}", year / 1000, year % 1000);
+  }
   if (field.starts_with("TZ") || field == "OF") return zone_text(field, time);
   const auto month = static_cast<size_t>(time.date.month - 1);
   const std::string_view name =

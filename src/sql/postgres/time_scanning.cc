@@ -39,17 +39,14 @@ class TimeScanner {
       const PatternPart& part = parts[i];
       if (part.field.empty()) {
         // A separator matches any one separator or none, and a letter matches any character.
-        if (is_alphanumeric(part.written.front()) || !is_alphanumeric(rest_.front())) {
-          after_minus_ = rest_.front() == '-';
+        if (is_alphanumeric(part.written.front()) || !is_alphanumeric(rest_.front()))
           rest_.remove_prefix(std::max<size_t>(first_character(rest_).size, 1));
-        }
         continue;
       }
       rest_.remove_prefix(std::min(rest_.find_first_not_of(' '), rest_.size()));
       const bool is_packed = !part.is_compact && i + 1 < parts.size() && field_width(parts[i + 1].field) > 0;
       STROM_TRY(field_width(part.field) > 0 ? read_number(part.field, is_packed) : read_word(part.field));
       if (part.ordinal != 0) rest_.remove_prefix(std::min<size_t>(2, rest_.size()));
-      after_minus_ = false;
     }
     return {};
   }
@@ -65,8 +62,9 @@ class TimeScanner {
       return raised("22008", fmt::format("date/time field value out of range: \"{}\"", excerpt(text_)));
     int64_t seconds = *day * 86'400 + hour * 3600 + value("MI", 0) * 60 + value("SS", 0);
     if (zone != nullptr)
-      seconds -= fields_.contains("TZH") ? zone_sign_ * (value("TZH", 0) * 3600 + value("TZM", 0) * 60)
-                                         : zone->offset_of_local(seconds);
+      seconds -= fields_.contains("TZH") || fields_.contains("TZM")
+                     ? zone_sign_ * (value("TZH", 0) * 3600 + value("TZM", 0) * 60)
+                     : zone->offset_of_local(seconds);
     return seconds * pgwire::kSecondMicros + value("US", 0);
   }
 
@@ -101,7 +99,7 @@ class TimeScanner {
   Status read_number(std::string_view field, bool is_packed) {
     if (field == "TZH") {
       const bool has_sign = rest_.starts_with('-') || rest_.starts_with('+');
-      zone_sign_ = (has_sign ? rest_.starts_with('-') : after_minus_) ? -1 : 1;
+      zone_sign_ = rest_.starts_with('-') ? -1 : 1;
       rest_.remove_prefix(has_sign ? 1 : 0);
     }
     std::string digits(rest_.substr(
@@ -144,7 +142,6 @@ class TimeScanner {
   std::string_view rest_;
   std::map<std::string_view, int64_t> fields_;
   int64_t zone_sign_ = 1;
-  bool after_minus_ = false;  // A separator of the pattern may have taken the sign of TZH.
 };
 
 }  // namespace

@@ -52,6 +52,7 @@ struct Translated {
   std::vector<Oid> parameters = {};
   std::optional<std::vector<OutputColumn>> columns = std::nullopt;  // Nothing if only DuckDB knows them.
   bool is_plan = false;
+  std::string warning = {};
 };
 
 Translated translate(const TranslationInput& input);

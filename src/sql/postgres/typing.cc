@@ -27,7 +27,8 @@ Expr numeric_constant(const std::string& text) {
   const size_t whole = std::min(digits.find('.'), digits.size());
   const size_t scale = digits.size() - std::min(whole + 1, digits.size());
   if (whole + scale > kMaxPrecision || text.back() > '9') return free_numeric(string_literal(text));
-  const SqlType type = SqlType::numeric(static_cast<int>(whole + scale), static_cast<int>(scale));
+  SqlType type = SqlType::numeric(static_cast<int>(whole + scale), static_cast<int>(scale));
+  type.is_trimmed = scale > 0 && text.back() != '0';
   return expr(cast_sql(string_literal(text), type.storage), type);
 }
 
@@ -181,6 +182,7 @@ SqlType Typing::unify(std::span<Expr> values) {
   if (type && type->is_unknown()) type = SqlType::of(oid::kText);
   // A literal may have more digits than the other numerics, so the type is found again.
   for (Expr& value : values) {
+    note_nesting(value, false);
     if (type || value.parameter != 0)
       value = coerce(std::move(value), type.value_or(SqlType::of(oid::kText)));
   }
@@ -190,7 +192,20 @@ SqlType Typing::unify(std::span<Expr> values) {
   return *type;
 }
 
+void Typing::note_nesting(const Expr& value, bool is_element) {
+  if (value.form == Expr::Form::kRow) {
+    warn(
+        "unlike in PostgreSQL, a row value in an array, a subquery or a choice of values is json; "
+        "build it with json_build_object(), or pass its fields");
+  } else if (is_element && value.type.is_list()) {
+    warn(
+        "unlike in PostgreSQL, an array of arrays has one dimension and the type json; "
+        "build it with json_agg() or json_build_array()");
+  }
+}
+
 Expr Typing::array_of(std::vector<Expr> elements) {
+  if (!elements.empty()) note_nesting(elements.front(), true);
   const SqlType element = unify(elements);
   Expr array = expr(fmt::format("[{}]", joined_sql(elements)), element.array());
   array.type.is_declared = false;

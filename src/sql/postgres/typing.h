@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "sql/postgres/translate.h"
+#include "sql/postgres/volatile_calls.h"
 
 namespace strom::sql::postgres {
 
@@ -21,12 +22,15 @@ class Typing {
   SystemCatalog& catalog() const { return input_.catalog; }
   const pgwire::SessionZone& zone() const { return input_.style.zone; }
 
+  VolatileCalls& volatiles() { return volatiles_; }
+
   bool failed() const { return result_.failure || result_.bind_error; }
   Expr fail(pgwire::Diagnostic diagnostic);
   Expr fail(std::string sqlstate, std::string message) {
     return fail(pgwire::Diagnostic{std::move(sqlstate), std::move(message)});
   }
   Expr unsupported(std::string_view what) { return fail("0A000", fmt::format("{} is not supported", what)); }
+  void warn(std::string message) { result_.warning = std::move(message); }
   void fail_binding(const Error& error);
   // Returns an empty value after an error.
   template <class T>
@@ -62,6 +66,8 @@ class Typing {
   Expr to_numeric(Expr value);
   // Converts the values to their common type, and returns it. Values of different kinds are left to DuckDB.
   SqlType unify(std::span<Expr> values);
+  // Warns if the value is a row that loses its fields' types, or an array that becomes an element of one.
+  void note_nesting(const Expr& value, bool is_element);
   Expr array_of(std::vector<Expr> elements);
   // Truncates nanoseconds, which DuckDB would round, and widens the types that PostgreSQL lacks.
   Expr plain(Expr value);
@@ -89,6 +95,7 @@ class Typing {
 
   const TranslationInput& input_;
   Translated& result_;
+  VolatileCalls volatiles_;
   int names_ = 0;
   int lambdas_ = 0;  // the depth of transform()
 };

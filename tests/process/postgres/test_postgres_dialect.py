@@ -225,12 +225,27 @@ def test_duckdbs_additions_keep_postgres_operators(both):
     assert plan.description[0].name == "QUERY PLAN" and len(plan.fetchall()) > 5
 
 
+def test_nested_values_that_arrive_as_json_come_with_a_warning(both):
+    strom, _ = both
+    notices = []
+    strom.add_notice_handler(lambda notice: notices.append(notice.message_primary))
+    assert strom.execute("SELECT json_agg(ints), array_to_json(array_agg(o)) IS NULL FROM v, orders o").fetchone()
+    assert notices == []
+    assert strom.execute("SELECT array_agg(ints) FROM v WHERE id = 1").fetchall() == [([[1, 2, 3]],)]
+    assert strom.execute("SELECT r FROM (SELECT o AS r FROM (SELECT 1 AS a) o) s").fetchall() == [({"a": 1},)]
+    assert ["json_agg()" in notices[0], "json_build_object()" in notices[1]] == [True, True]
+
+
 def test_what_has_no_translation_is_refused(both):
     strom, _ = both
     refused = {
         "SELECT id FROM v ORDER BY id FETCH FIRST 1 ROW WITH TIES": "0A000",
         "SELECT '{{1},{2}}'::int[]": "0A000",
         "SELECT B'01'": "0A000",
+        "SELECT extract(year FROM date 'infinity')": "0A000",
+        "SELECT json_object('{a}', '{1}')": "0A000",
+        "SELECT DISTINCT ON (ok) ok, unnest(ints) FROM v": "0A000",
+        "SELECT exp(1e4)": "22003",
         "SELECT to_char(tz, 'TZ') FROM v": "0A000",
         "SELECT x ~ '(l)\\1' FROM v": "2201B",
         "SELECT 1e30 / 7 + i > 0 FROM v": "22003",

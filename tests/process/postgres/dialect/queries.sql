@@ -83,6 +83,56 @@ SELECT key, value FROM v, json_each_text(doc::json) WHERE id = 1 ORDER BY 1
 SELECT e, e->>0, jsonb_object_keys('{"b": 1}') FROM v, jsonb_array_elements(doc::jsonb->'list') AS e WHERE id = 1 ORDER BY e::text
 SELECT * FROM lower('A'), abs(-1) AS a
 
+-- Whole rows of an outer join
+SELECT v.id, count(o.*), count(o), json_agg(o ORDER BY o.id) FROM v LEFT JOIN (SELECT id, customer FROM orders) o ON o.customer = v.id GROUP BY 1 ORDER BY 1
+SELECT id, row_to_json(r), r::text, r IS NULL FROM v LEFT JOIN (VALUES (NULL::int)) r(x) ON id = 1 ORDER BY 1
+SELECT count(o.*), count(e.*), count(*) FROM orders o FULL JOIN events e ON e.n = o.id * 500
+SELECT count(o.*), count(e.*) FROM (orders o JOIN v ON true) RIGHT JOIN events e ON e.n = o.id
+SELECT id, to_jsonb(l) FROM v LEFT JOIN LATERAL (SELECT status FROM orders WHERE customer = v.id ORDER BY 1 LIMIT 1) l ON true ORDER BY 1
+SELECT v.id, count(o.*), count(e.*) FROM v LEFT JOIN orders o LEFT JOIN events e ON e.n = o.id * 500 ON o.customer = v.id GROUP BY 1 ORDER BY 1
+SELECT to_jsonb(o) -> 'id', count(*) FROM v LEFT JOIN orders o ON o.customer = v.id GROUP BY o.id ORDER BY o.id
+
+-- Constants as grouping keys
+SELECT 'all' AS k, 5, count(*) FROM v GROUP BY ROLLUP (1, 2) ORDER BY 1, 2
+SELECT 1::bigint, - (12), count(*) FROM v GROUP BY GROUPING SETS ((1::bigint, 2), ()) ORDER BY 1
+SELECT * FROM (SELECT 1 AS one, ok, count(*) FROM v GROUP BY GROUPING SETS (1, 2)) g WHERE one = 1
+
+-- A volatile operand is evaluated once.
+SELECT count(CASE floor(random() * 3) WHEN 0 THEN 1 WHEN 1 THEN 1 WHEN 2 THEN 1 END) FROM events
+SELECT max(nullif(floor(random() * 2), 1)), max(nullif(floor(random() * 2)::int, 1)) FROM events
+SELECT bool_and(floor(random() * 2)::int = ANY (ARRAY[0, 1 + 0 * n])) FROM events
+SELECT bool_and(nullif((SELECT floor(random() * 2) WHERE n >= 0), 1) IS DISTINCT FROM 1) FROM events
+SELECT count(*), sum(c) FROM (SELECT CASE floor(random() * 2) WHEN 0 THEN 'a' WHEN 1 THEN 'b' END, count(*) c FROM events GROUP BY 1) g
+
+-- jsonb
+SELECT j FROM unnest('{10,9,-1,-1.5,-10,0,0.5,true,false,null,[],[1],"{}","\"b\"","\"ab\"","[0,0]","{\"a\":2}"}'::text[]) t, LATERAL (SELECT coalesce(t, 'null')::jsonb) l(j) ORDER BY j
+SELECT doc::jsonb > '9', doc::jsonb = '100.0', doc::jsonb IN ('100.00', '[]'), greatest(doc::jsonb, '99'), least(doc::jsonb, '101') FROM v ORDER BY id
+SELECT count(DISTINCT j) FROM (VALUES ('1'::jsonb), ('1.0'), ('2')) t(j)
+SELECT doc::jsonb - 'a', doc::jsonb - ARRAY['list', 'none'], jsonb_strip_nulls(doc::jsonb), (doc::jsonb -> 'list') - -1, (doc::jsonb)['list']['1'] FROM v WHERE id = 1
+SELECT json_strip_nulls('{"a": null, "b": [null, {"c": null, "d": 1.50}]}'), ('1'::jsonb)[0]
+SELECT * FROM jsonb_to_recordset('[{"a": 1, "b": "x", "c": [1, null], "d": {"e": 1}}, {"b": null, "day": "2024-02-29"}]') AS r(a int, b text, c int[], d jsonb, day date)
+SELECT r.* FROM v, json_to_record(doc::json) AS r(price numeric(5, 1), a json, none text) WHERE id = 1
+SELECT (jsonb_each(doc::jsonb)).key FROM v WHERE id = 1
+
+-- The digits of numerics
+SELECT sqrt(abs(n)), ln(abs(n)), log(abs(w)), log(2, abs(n)), exp(n / 100), n ^ 3, power(abs(n), 0.5), power(n, -2) FROM v ORDER BY id
+SELECT sqrt(2e36), 0.5 ^ 17, 1.0001 ^ 100000, exp(-70.0), ln(1.000000000001), 0.0 ^ 0.0, 10.0 ^ -2000000000, sqrt('inf'::numeric)
+SELECT variance(i), var_pop(b), stddev(n), stddev_pop(w), var_samp(s) FILTER (WHERE id = 1), stddev_pop(s) FILTER (WHERE id = 1) FROM v
+SELECT var_pop(i) OVER (ORDER BY id ROWS 1 PRECEDING), var_pop('inf'::float8) OVER (PARTITION BY id) FROM v ORDER BY id
+SELECT 1.5 UNION SELECT i FROM v ORDER BY 1
+SELECT ARRAY[1, 2.25], scale('NaN'::numeric), pg_size_pretty(10.5), pg_typeof(sum(i))::text FROM v
+
+-- Corners of text and time
+SELECT x::char(12), x::char(3) || '|', length(x::char(20)), concat(digits::char(4), '|'), digits::char(3) LIKE '42' FROM v ORDER BY id
+SELECT regexp_split_to_array(x, '\s*'), regexp_split_to_array(x, 'l*'), regexp_split_to_array(x, '[Hd]') FROM v ORDER BY id
+SELECT to_char(7, 'FM99.'), to_char(7, '\"9"a\"b"'), to_char(1e14::float8, '999999999999999.99'), to_char(date '0044-03-15 BC', 'Y,YYY')
+SELECT make_timestamptz(2024, 7, 1, 0, 0, 0, '+2'), make_timestamptz(2024, 7, 1, 0, 0, 0, '-05:30'), make_timestamp(-44, 3, 15, 0, 0, 0)
+SELECT '2012-01-01 MSK'::timestamptz, timestamp '2011-03-27 02:30' AT TIME ZONE 'MSK', timestamptz '2014-10-25 21:30Z' AT TIME ZONE 'MSK', tz AT TIME ZONE 'MSK' FROM v ORDER BY id
+SELECT extract(year FROM t), extract(isoyear FROM t), extract(decade FROM t), date_trunc('century', t::timestamp), date_trunc('decade', t::timestamp) FROM (VALUES (timestamptz '0055-08-10 12:00Z BC'), ('2000-06-01Z')) l(t)
+SELECT 'infinity'::timestamp(2), interval '1 2:03' minute to second, extract(epoch FROM timetz '13:30-04'), to_timestamp('2000 -10', 'YYYY TZH'), to_timestamp('2000 -10', 'YYYY  TZH')
+SELECT least(interval '124 days', interval '2 months', NULL), greatest(interval '124 days', interval '2 months')
+SELECT ROW(0, o.*)::text, row_to_json(g.*) FROM (SELECT id, status FROM orders) o, generate_series(1, 1) WITH ORDINALITY g ORDER BY id
+
 -- Both must refuse these with the same SQLSTATE.
 SELECT 1/0
 SELECT 1.0/0
@@ -136,12 +186,3 @@ SELECT 1 UNION SELECT 1, 2
 SELECT id FROM v WHERE
 SELECT id,, i FROM v
 SELECT 'open
-
--- Whole rows of an outer join
-SELECT v.id, count(o.*), count(o), json_agg(o ORDER BY o.id) FROM v LEFT JOIN (SELECT id, customer FROM orders) o ON o.customer = v.id GROUP BY 1 ORDER BY 1
-SELECT id, row_to_json(n), n::text, n IS NULL FROM v LEFT JOIN (VALUES (NULL::int)) n(x) ON id = 1 ORDER BY 1
-SELECT count(o.*), count(e.*), count(*) FROM orders o FULL JOIN events e ON e.n = o.id * 500
-SELECT count(o.*), count(e.*) FROM (orders o JOIN v ON true) RIGHT JOIN events e ON e.n = o.id
-SELECT id, to_jsonb(l) FROM v LEFT JOIN LATERAL (SELECT status FROM orders WHERE customer = v.id ORDER BY 1 LIMIT 1) l ON true ORDER BY 1
-SELECT v.id, count(o.*), count(e.*) FROM v LEFT JOIN orders o LEFT JOIN events e ON e.n = o.id * 500 ON o.customer = v.id GROUP BY 1 ORDER BY 1
-SELECT to_jsonb(o) -> 'id', count(*) FROM v LEFT JOIN orders o ON o.customer = v.id GROUP BY o.id ORDER BY o.id
