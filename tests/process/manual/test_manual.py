@@ -7,6 +7,7 @@ import resource
 import shutil
 import sys
 
+import psycopg
 import pytest
 
 from cli import scan, strom, write
@@ -296,8 +297,15 @@ def test_consumer_groups(reader, local_cluster):
 @follows("operations/monitoring")
 def test_monitoring(reader, standalone, local_cluster):
     standalone.limits[resource.RLIMIT_NOFILE] = 1024
-    create_orders(standalone.start(), "orders")
-    reader.run(until="strom cluster start")
+    port = free_port()
+    create_orders(standalone.with_options({"strom.postgres.listen": f"127.0.0.1:{port}"}).start(), "orders")
+    reader.run(until="strom statement list")
+    with contextlib.closing(psycopg.connect(f"host=127.0.0.1 port={port} dbname=fluss user=ada gssencmode=disable")) as session:
+        session.pgconn.send_query(b"SELECT count(*) FROM orders, range(1000000000000000)")
+        poll(lambda: "active" in strom(standalone, "statement", "list"), "the statement has not started")
+        reader.replacements["1804289383"] = session.info.backend_pid
+        reader.run(until="strom cluster start")
+        assert "cancel" in session.pgconn.get_result().get_error_message()
     connect(reader, local_cluster)
     reader.run()
 
