@@ -17,11 +17,11 @@ import search_path  # noqa: F401
 import host
 import page
 import paired
-from serving_sites import GENERAL_QUERY, KEY_QUERY, PostgresSite, StromSite
+from serving_sites import GENERAL_QUERY, KEY_QUERY, PostgresSite, SecuredSite, StromSite
 
 CONNECTIONS = 16
-MAX_GENERAL_MS, MAX_IDLE_MB = 15, 50
-WORKLOADS = ["prepared", "latency", "http", "general", "idle", "index"]
+MAX_GENERAL_MS, MAX_IDLE_MB = 10, 50
+WORKLOADS = ["prepared", "latency", "http", "general", "users", "copy", "idle", "index"]
 SIZES = {"rows": 1_000_000, "queries": 100_000, "upserts": 1_000_000, "pairs": paired.DEFAULT_PAIRS, "idle": 1000}
 SHORT_SIZES = {"rows": 100_000, "queries": 16_000, "upserts": 100_000, "pairs": paired.FEWEST_PAIRS, "idle": 1000}
 
@@ -66,7 +66,7 @@ class Report:
         self.add([title, *figures, page.ratio_text(found.estimate), page.ratio_text(found.control), target], verdict)
 
 
-def measure(sites, size, only):
+def measure(sites, secured_sites, size, only):
     strom = sites[paired.STROM]
     report = Report(size.pairs)
     if "idle" in only:  # It comes first, because freed memory of other sessions would hide its cost.
@@ -90,6 +90,21 @@ def measure(sites, size, only):
             return statistics.median(sites[side].latencies_us(GENERAL_QUERY, max(size.queries // 1000, 3), "simple")) / 1000
 
         report.compare("p50 of a GROUP BY over 1,000 rows, against PostgreSQL", "ms", general_ms, limit=MAX_GENERAL_MS)
+    if "users" in only:
+
+        def in_turn_ms(side):
+            return statistics.median(secured_sites[side].latencies_in_turn_ms(max(size.queries // 10_000, 1)))
+
+        report.compare("The same with ten users in turn", "ms", in_turn_ms, limit=MAX_GENERAL_MS)
+    if "copy" in only:
+        for side in (paired.STROM, paired.CONTROL):
+            sites[side].fill_lake()
+        assert len({site.copy("tiered") for site in sites.values()}) == 1
+
+        def copy_ms(side):
+            return 1000 * sites[side].cpu_s_of(lambda: sites[side].copy("tiered"))
+
+        report.compare("CPU time of a binary COPY of a lake table, against PostgreSQL", "ms", copy_ms, ratio=1)
     if "index" in only:
         title = "CPU time per upsert with one index, against Strom without it"
         report.compare(title, "µs", lambda side: strom.upsert_cpu_us(size.upserts, indexed=side != paired.PEER), ratio=1.5)
@@ -111,13 +126,15 @@ def main():
     with contextlib.ExitStack() as stack:
         directory = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="strom-bench.")))
         peer = PostgresSite(stack, directory / paired.PEER, size.rows)
-        sites = {paired.PEER: peer}
+        sites, secured_sites = {paired.PEER: peer}, {paired.PEER: peer}
         for side in (paired.STROM, paired.CONTROL):
             sites[side] = StromSite(stack, directory / side, size.rows, size.buckets, peer.programs)
+            if "users" in size.only:
+                secured_sites[side] = SecuredSite(stack, directory / side / "secured", peer.programs)
             for query in (f"SELECT * FROM orders WHERE id = {size.rows // 2}", GENERAL_QUERY):
                 assert sites[side].rows_of(query) == peer.rows_of(query) != [], query
         print(f"{host.machine()}; PostgreSQL {peer.rows_of('SHOW server_version')[0][0]}; {size.rows:,} rows\n")
-        return int(measure(sites, size, size.only))
+        return int(measure(sites, secured_sites, size, size.only))
 
 
 if __name__ == "__main__":

@@ -14,7 +14,9 @@ import host
 import psycopg
 
 import cli
+import secured
 from harness import poll
+from lake import lake_options, sync
 from ports import free_port
 from postgres import Postgres
 from server import Server
@@ -24,6 +26,7 @@ KEY_QUERY = "\\set id random(1, :rows)\nSELECT * FROM orders WHERE id = :id"
 GENERAL_QUERY = "SELECT status, count(*), max(amount) FROM recent GROUP BY status ORDER BY status"
 COLUMNS = "id BIGINT PRIMARY KEY, customer BIGINT, status VARCHAR, amount DECIMAL(12, 2), note VARCHAR"
 RECENT_ROWS = 1000
+USERS = [f"reader{number}" for number in range(10)]
 
 
 def fill(table, rows):
@@ -75,6 +78,25 @@ class Site:
         ticks = pathlib.Path(f"/proc/{self.pid}/stat").read_text().rpartition(")")[2].split()[13:15]
         return host.cpu_s([self.pid]) + running + sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
 
+    def latencies_in_turn_ms(self, rounds):
+        """Each of the users runs the general query once per round. The first round is not measured."""
+        latencies = []
+        with contextlib.ExitStack() as stack:
+            sessions = [stack.enter_context(self.log_in(user)) for user in USERS]
+            for session in sessions * (rounds + 1):
+                start = time.perf_counter()
+                assert len(session.execute(GENERAL_QUERY, prepare=False).fetchall()) == 4
+                latencies.append(1000 * (time.perf_counter() - start))
+        return latencies[len(USERS) :]
+
+    def log_in(self, user):
+        return psycopg.connect(self.address, autocommit=True)
+
+    def copy(self, table):
+        """Returns the length of the table's binary export."""
+        command = [self.programs / "psql", "--no-psqlrc", self.address, "--command", f"COPY {table} TO STDOUT (FORMAT binary)"]
+        return len(subprocess.run(command, capture_output=True, check=True).stdout)
+
     def wait_for_disconnects(self):
         pass
 
@@ -90,8 +112,8 @@ class PostgresSite(Site):
     def __init__(self, stack, directory, rows):
         directory.mkdir()
         server = stack.enter_context(Postgres(shared_buffers="512MB", autovacuum="off")).start()
-        statements = [f"CREATE TABLE {table} ({COLUMNS})" for table in ("orders", "recent")]
-        statements += [fill("orders", rows), fill("recent", RECENT_ROWS), "VACUUM (FREEZE, ANALYZE)", "CHECKPOINT"]
+        statements = [f"CREATE TABLE {table} ({COLUMNS})" for table in ("orders", "recent", "tiered")]
+        statements += [fill("orders", rows), fill("tiered", rows), fill("recent", RECENT_ROWS), "VACUUM (FREEZE, ANALYZE)", "CHECKPOINT"]
         server.database(DATABASE).administer(*statements)
         super().__init__(directory, rows, server.programs, server.port, server.process.pid)
 
@@ -111,6 +133,7 @@ class StromSite(Site):
         directory.mkdir()
         port, self.http_port, self.buckets = free_port(), free_port(), buckets
         options = {"strom.postgres.listen": f"127.0.0.1:{port}", "strom.http.listen": f"127.0.0.1:{self.http_port}"}
+        options |= lake_options("iceberg", directory / "warehouse")
         self.server = stack.enter_context(Server(directory).with_options(options)).start()
         stack.callback(self.server.stop)
         self.write(f"CREATE DATABASE {DATABASE}")
@@ -119,6 +142,12 @@ class StromSite(Site):
 
     def create(self, table):
         return f"CREATE TABLE {DATABASE}.{table} ({COLUMNS}) DISTRIBUTED BY (id) INTO {self.buckets} BUCKETS"
+
+    def fill_lake(self):
+        lake = "WITH ('table.datalake.enabled' = 'true', 'table.datalake.freshness' = '1h')"
+        self.write(f"{self.create('tiered')} {lake}", fill(f"{DATABASE}.tiered", self.rows))
+        sync(self.server, f"{DATABASE}.tiered")
+        self.settle()
 
     def write(self, *statements):
         cli.strom(self.server, "sql", "--write", ";".join(statements))
@@ -162,6 +191,26 @@ class StromSite(Site):
         used = self.cpu_s_of(lambda: (self.write(fill(f"{DATABASE}.written", count)), self.settle()))
         self.write(f"DROP TABLE {DATABASE}.written PURGE")
         return 1e6 * used / count
+
+
+class SecuredSite(Site):
+    """Strom with logins and ACLs, whose workers each serve one user."""
+
+    def __init__(self, stack, directory, programs):
+        directory.mkdir()
+        port = free_port()
+        server = Server(directory).with_options(secured.SECURED | {"strom.postgres.listen": f"127.0.0.1:{port}"})
+        admin = secured.User(secured.start(stack.enter_context(server)), "admin")
+        stack.callback(server.stop)
+        create = f"CREATE DATABASE {DATABASE}; CREATE TABLE {DATABASE}.recent ({COLUMNS})"
+        admin.strom("sql", "--write", f"{create}; {fill(f'{DATABASE}.recent', RECENT_ROWS)}")
+        for user in USERS:
+            admin.strom("user", "create", user, stdin=secured.password(user) + "\n")
+            admin.grant(user, "read", "--database", DATABASE)
+        super().__init__(directory, RECENT_ROWS, programs, port, server.process.pid)
+
+    def log_in(self, user):
+        return psycopg.connect(self.address, user=user, password=secured.password(user), autocommit=True)
 
 
 def http_body(connection):

@@ -154,7 +154,7 @@ def test_serving_benchmark_prints_a_row_per_target(drive, capsys):
     with pytest.raises(SystemExit):
         drive("serving.py", "--rows", 1000, "--queries", 64, "--upserts", 1000, "--idle", 20, "--pairs", 1)
     head, _, *rows = [line.split("|") for line in capsys.readouterr().out.splitlines() if line.startswith("|")]
-    assert [len(row) for row in rows] == [len(head)] * 6
+    assert [len(row) for row in rows] == [len(head)] * 8
     assert all(float(row[2].split()[0].replace(",", "")) > 0 for row in rows[1:])
 
 
