@@ -427,7 +427,7 @@ STROM_OPTION(kHttpSqlMaxConcurrent, "strom.http.sql.max-concurrent", int32_t, "2
 STROM_OPTION(kSqlMaxWorkers, "strom.sql.max-workers", int32_t, "0", kServer, between(0, 64),
              "Maximum number of running query workers, which run the SQL of the HTTP API and the PostgreSQL "
              "port and share a quarter of the memory. 0 is one worker per 5 GiB of memory, up to 8, but at "
-             "least strom.http.sql.max-concurrent.")
+             "least strom.http.sql.max-concurrent. Two small spare workers run catalog queries beyond it.")
 STROM_OPTION(kSqlMaxIdleWorkers, "strom.sql.max-idle-workers", int32_t, "0", kServer, between(0, 256),
              "Maximum number of query workers that are kept without a statement. Each serves one user. 0 is "
              "one per 512 MiB of memory, up to 32, but at least the maximum number of running workers.")

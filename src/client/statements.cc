@@ -73,13 +73,15 @@ Task<Result<StatementList>> list_statements(Connection& connection, bool with_id
   co_return list;
 }
 
-Task<Result<bool>> cancel_statement(Connection& connection, int32_t id, bool end_session, Deadline deadline) {
+Task<Result<bool>> cancel_statement(Connection& connection, int32_t id, bool end_session, Deadline deadline,
+                                    std::string* state) {
   const StatementList list = STROM_CO_TRY(co_await list_statements(connection, true, deadline));
   const auto found = std::ranges::find(list.statements, id, &StatementInfo::id);
   if (found == list.statements.end()) {
     if (list.warnings.empty()) co_return false;
     co_return make_error(ErrorCode::kNetwork, "statement {} not found, but {}", id, list.warnings.front());
   }
+  if (state != nullptr) *state = found->state;
   proto::CancelStatementRequest request;
   request.set_id(id);
   request.set_end_session(end_session);

@@ -37,8 +37,9 @@ async::Task<Result<StatementList>> list_statements(Connection& connection, bool 
                                                    async::Deadline deadline);
 
 // Returns false if the user reaches no statement or session with this ID, and kNetwork if it may be on a
-// server that does not respond. An idle session is left as it is, unless `end_session`.
+// server that does not respond. An idle session is left as it is, unless `end_session`. `state` gets the
+// state that it had.
 async::Task<Result<bool>> cancel_statement(Connection& connection, int32_t id, bool end_session,
-                                           async::Deadline deadline);
+                                           async::Deadline deadline, std::string* state = nullptr);
 
 }  // namespace strom::client

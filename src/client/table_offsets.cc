@@ -79,12 +79,13 @@ Task<Result<PartitionOffsets>> list_partition_offsets(Connection& connection, mo
   const model::PhysicalTablePath& path = partition.path;
   const Deadline deadline = Deadline::after(connection.loop(), patience);
   PartitionOffsets offsets;
-  if (on_wait) {
-    const auto early = co_await admin.offsets(path, Position::latest(),
-                                              deadline.earlier(connection.loop().now() + kQuietWait));
-    if (!early.ok() && may_pass(early.code()) && on_wait) std::exchange(on_wait, nullptr)(early.error());
+  const Deadline first = on_wait ? deadline.earlier(connection.loop().now() + kQuietWait) : deadline;
+  const bool is_probe = on_wait != nullptr;
+  auto starts = co_await admin.offsets(path, Position::earliest(), first);
+  if (is_probe && !starts.ok() && may_pass(starts.code())) {
+    if (on_wait) std::exchange(on_wait, nullptr)(starts.error());
+    starts = co_await admin.offsets(path, Position::earliest(), deadline);
   }
-  const auto starts = co_await admin.offsets(path, Position::earliest(), deadline);
   const auto ends = starts.ok() ? co_await admin.offsets(path, Position::latest(), deadline) : starts;
   if (ends.code() == ErrorCode::kPartitionNotExists) co_return offsets;
   if (!ends.ok()) co_return ends.error();
@@ -113,7 +114,18 @@ Task<Result<std::vector<PartitionOffsets>>> list_table_offsets(Connection& conne
     return list_partition_offsets(connection, table, partitions[i], patience, how.on_wait);
   };
   auto listed = co_await async::for_each(connection.loop(), missing, kPartitionsAtOnce, list_one);
-  for (size_t i = 0; i < missing.size(); ++i) all[missing[i]] = STROM_CO_TRY(std::move(listed[i]));
+  std::vector<ListedPartition> recovered;
+  for (size_t i = 0; i < missing.size(); ++i) {
+    all[missing[i]] = STROM_CO_TRY(std::move(listed[i]));
+    if (how.loss_epochs != nullptr) recovered.push_back(partitions[missing[i]]);
+  }
+  if (recovered.empty()) co_return all;
+  // Only this request returns loss epochs, and a failover is when they change.
+  std::vector<PartitionOffsets> again = co_await list_offsets_by_server(
+      connection, table, recovered, how, Deadline::after(connection.loop(), patience));
+  for (size_t i = 0; i < missing.size(); ++i) {
+    if (!again[i].empty()) all[missing[i]] = std::move(again[i]);
+  }
   co_return all;
 }
 

@@ -32,11 +32,6 @@ bool is_key_candidate(Statement& statement, const Settings& settings) {
   return statement.by_key->is_candidate();
 }
 
-// The path by key tries only the first schema, and a table that the user may not see there may be in another.
-bool is_final(const Error& error, const Settings& settings) {
-  return error.code != ErrorCode::kAuthorization || settings.search_path().size() < 2;
-}
-
 // A query by key reads the newest rows.
 bool has_cut(const QueryCall& call) {
   return call.transaction.reads() != nullptr && call.transaction.reads()->cut.has_value();
@@ -144,9 +139,8 @@ Task<Result<bool>> ClusterQueries::describe_by_key(Statement& statement, const Q
 Task<Failure> ClusterQueries::describe(Statement& statement, const QueryCall& call) {
   if (is_key_candidate(statement, *call.settings) && !has_cut(call)) {
     const Result<bool> described = co_await describe_by_key(statement, call);
-    if (!described.ok() && is_final(described.error(), *call.settings))
-      co_return query_failure(described.error(), call);
-    if (described.ok() && *described) co_return std::nullopt;
+    if (!described.ok()) co_return query_failure(described.error(), call);
+    if (*described) co_return std::nullopt;
   }
   co_return co_await describe_in_worker(statement, call);
 }
@@ -183,8 +177,7 @@ Task<void> ClusterQueries::start(Portal& portal, const QueryCall& call) {
   portal.reads = call.transaction.reads();
   if (is_key_candidate(*portal.statement, *call.settings) && !has_cut(call)) {
     const Result<bool> answered = co_await run_by_key(portal, call);
-    if (!answered.ok() && is_final(answered.error(), *call.settings))
-      portal.finish(query_failure(answered.error(), call));
+    if (!answered.ok()) portal.finish(query_failure(answered.error(), call));
     if (portal.complete) co_return;
   }
   portal.expiry = port_.loop.now() + port_.host.options.get(option::kPostgresStatementTimeout);

@@ -14,11 +14,12 @@ namespace {
 
 constexpr size_t kMaxLightBytes = size_t{256} << 10;
 
-// A wrong guess costs only time.
+// A wrong guess costs time, and leaves the statement less memory for sharing rows.
 bool seems_to_read_no_table(std::string_view sql) {
   const std::string text = to_lower(sql);
-  return text.contains("pg_") || text.contains("information_schema") ||
-         (!text.contains("from") && !text.contains("table"));
+  const auto starts_name = [&](char before) { return text.contains(before + std::string("pg_")); };
+  return std::ranges::any_of(std::string_view(" \t\n\"'(,."), starts_name) ||
+         text.contains("information_schema") || (!text.contains("from") && !text.contains("table"));
 }
 
 pgwire::Diagnostic invalid_worker_response() {

@@ -156,7 +156,8 @@ Task<Failure> Listener::run_session(MessageStream& stream, SessionMemory& memory
   entry.session = nullptr;
   if (stream.stalled() && !stream.stop().stop_requested())
     log_warn("pg", "connection closed, the client does not read peer={}", stream.peer());
-  if ((failure || stream.stalled()) && !stream.stop().stop_requested()) port_.metrics.ended_sessions.add();
+  if (entry.is_terminated || ((failure || stream.stalled()) && !stream.stop().stop_requested()))
+    port_.metrics.ended_sessions.add();
   co_return failure;
 }
 

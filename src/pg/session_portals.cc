@@ -22,6 +22,17 @@ size_t statement_bytes(const Statement& statement) {
          256 * (statement.fields != nullptr ? statement.fields->size() : 0);
 }
 
+// A client that streams a result may pause for as long as the statement may take. A cancel request frees the
+// worker meanwhile.
+Task<bool> flush_rows(MessageStream& stream, Portal& portal, const QueryCall& call) {
+  async::StopCallback on_cancel;
+  const auto cancel = [](void* own) {
+    static_cast<Portal*>(own)->fail(diagnostic(sqlstate::kCanceled, "the query was cancelled"));
+  };
+  if (call.deadline.stop != nullptr) on_cancel.arm(call.deadline.stop, cancel, &portal);
+  co_return co_await stream.flush(call.deadline.at);
+}
+
 }  // namespace
 
 QueryCall Session::new_call() const {
@@ -206,8 +217,7 @@ Task<Failure> Session::pass_rows(Portal& portal, size_t wanted, const RowWriter&
       rest.remove_prefix(size);
     }
     if (out.size() < MessageStream::kFlushBytes) continue;
-    // A client that streams a result may pause for as long as the statement may take.
-    if (!co_await stream_.flush(call.deadline.at)) co_return connection_lost();
+    if (!co_await flush_rows(stream_, portal, call)) co_return connection_lost();
     if (Failure failure = call.interruption()) co_return failure;
   }
   co_return sent < wanted ? portal.failure : std::nullopt;

@@ -29,6 +29,11 @@ Failure write_in_formats(std::string& out, std::string_view row, const std::vect
       values.append(version).append(*text);
       continue;
     }
+    if (pgwire::element_of(fields[i].type) != 0 &&
+        pgwire::most_array_elements(*text, false) > pgwire::kMaxListenerElements)
+      return diagnostic(sqlstate::kLimitExceeded,
+                        "a binary FETCH returns arrays of up to {} elements; fetch text, or use SELECT",
+                        pgwire::kMaxListenerElements);
     const Result<format::Value> value = pgwire::decode(*text, fields[i].type, false, style);
     if (!value.ok()) return pgwire::diagnostic_of(value.error());
     pgwire::write_column(values, *value, fields[i].type, true, style);

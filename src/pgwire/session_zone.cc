@@ -25,12 +25,11 @@ constexpr int64_t kMskLowered = 1'414'274'400;
 
 // The offsets are in minutes.
 constexpr std::pair<std::string_view, int32_t> kZoneAbbreviations[] = {
-    {"z", 0},       {"zulu", 0},    {"ut", 0},     {"utc", 0},    {"gmt", 0},    {"wet", 0},
-    {"bst", 60},    {"cet", 60},    {"met", 60},   {"cest", 120}, {"eet", 120},  {"eest", 180},
-    {"msk", 180},   {"ist", 120},   {"hkt", 480},  {"sgt", 480},  {"jst", 540},  {"kst", 540},
-    {"aest", 600},  {"aedt", 660},  {"nzst", 720}, {"nzdt", 780}, {"ast", -240}, {"adt", -180},
-    {"est", -300},  {"edt", -240},  {"cst", -360}, {"cdt", -300}, {"mst", -420}, {"mdt", -360},
-    {"akst", -540}, {"akdt", -480}, {"pst", -480}, {"pdt", -420}, {"hst", -600}};
+    {"z", 0},      {"zulu", 0},    {"ut", 0},      {"utc", 0},    {"gmt", 0},    {"wet", 0},    {"bst", 60},
+    {"cet", 60},   {"met", 60},    {"cest", 120},  {"eet", 120},  {"eest", 180}, {"msk", 180},  {"ist", 120},
+    {"hkt", 480},  {"jst", 540},   {"kst", 540},   {"aest", 600}, {"aedt", 660}, {"nzst", 720}, {"nzdt", 780},
+    {"ast", -240}, {"adt", -180},  {"est", -300},  {"edt", -240}, {"cst", -360}, {"cdt", -300}, {"mst", -420},
+    {"mdt", -360}, {"akst", -540}, {"akdt", -480}, {"pst", -480}, {"pdt", -420}, {"hst", -600}};
 
 // Maps the lower-case names of the system's database to their spelling.
 const std::map<std::string, std::string>& zone_spellings() {
@@ -132,6 +131,7 @@ Result<SessionZone> SessionZone::find(std::string_view name) {
 }
 
 Result<SessionZone> SessionZone::find_in_value(std::string_view name) {
+  if (equal_ignoring_case(name, "sgt")) return find("Asia/Singapore");  // Its offset has changed.
   for (const auto& [abbreviation, minutes] : kZoneAbbreviations) {
     if (!equal_ignoring_case(abbreviation, name)) continue;
     SessionZone zone = fixed(minutes * 60);

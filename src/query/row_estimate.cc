@@ -84,7 +84,8 @@ std::optional<int64_t> estimate_table_rows(const Source& patient, const model::T
   if (sample.ok() && table.has_primary_key()) {
     const auto keys = stored_keys(source, table, *sample);
     if (keys.ok()) {
-      const bool lake_may_have_more = table.is_partitioned() || table.options.kv_ttl.has_value();
+      const bool lake_may_have_more =
+          !hides_expired_rows(table) && (table.is_partitioned() || table.options.kv_ttl.has_value());
       return lake_may_have_more ? std::max(*keys, read_lake().rows) : *keys;
     }
     if (client::may_pass(keys.code())) sample = keys.error();  // The offsets would wait as long.

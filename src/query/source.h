@@ -28,7 +28,7 @@ struct Source {
   bool refuse_untimed_rows = false;
   // A statement keeps at most this many bytes of changed keys for direct scans, and four times `merge_bytes`.
   size_t changed_key_bytes = SIZE_MAX;
-  // It is called at once when a scan begins to wait for an unavailable bucket. Any thread.
+  // It is called once a scan has waited a second for an unavailable bucket. Any thread.
   std::function<void(const Error&)> on_wait = {};
 
   // Runs the task that `make(admin, arguments..., deadline)` returns on the connection's loop. `make` may be

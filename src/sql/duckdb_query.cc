@@ -75,6 +75,11 @@ bool is_top_n(const SqlTokens& tokens) {
   return has("ORDER") && has("LIMIT") && !has("GROUP") && !has("DISTINCT") && !has("JOIN") && !has("OVER");
 }
 
+ptrdiff_t count_names(const SqlTokens& tokens, std::string_view name) {
+  return std::ranges::count_if(
+      tokens, [&](const SqlToken& token) { return equal_ignoring_case(token.name(), name); });
+}
+
 // Whether the statement seems to use a common table expression twice. DuckDB binds it once, but may scan it
 // for each use.
 bool repeats_common_table(const SqlTokens& tokens) {
@@ -82,8 +87,7 @@ bool repeats_common_table(const SqlTokens& tokens) {
   for (size_t i = 1; i < tokens.size() && in.balanced(); ++i) {
     const size_t after = in.word(i + 1) == "(" ? in.after(i + 1) : i + 1;
     if (in.is(i - 1, {"WITH", "RECURSIVE", ","}) && in.word(after) == "AS" &&
-        in.is(after + 1, {"(", "NOT", "MATERIALIZED"}) &&
-        std::ranges::count(tokens, tokens[i].word, &SqlToken::word) > 2)
+        in.is(after + 1, {"(", "NOT", "MATERIALIZED"}) && count_names(tokens, tokens[i].name()) > 2)
       return true;
   }
   return false;
@@ -165,8 +169,11 @@ Result<bool> QueryRunner::learn_filters(const DuckdbStatement& statement) {
 Status QueryRunner::share_repeated_rows(const SqlTokens& tokens) {
   const bool repeats = repeats_common_table(tokens);
   for (const auto& [path, mentions] : access_.mentions) {
-    catalog_.cut()->use_of(path).is_named_once = mentions < 2 && !repeats;
-    if (mentions < 2 && !repeats) continue;
+    // The text of a view or a macro may repeat a common table expression too.
+    const bool is_named_once =
+        mentions < 2 && !repeats && count_names(tokens, path.table) > 0 && !access_.view_has_with;
+    catalog_.cut()->use_of(path).is_named_once = is_named_once;
+    if (mentions < 2 && !repeats && !access_.view_has_with) continue;
     const std::optional<model::TableInfo> table = STROM_TRY(catalog_.find(path));
     catalog_.cut()->use_of(path).shares_rows = table && query::should_share_rows(catalog_.source(), *table);
   }
@@ -178,6 +185,7 @@ Result<SqlResult> QueryRunner::run_parsed(const DuckdbStatement& statement, cons
   // Binding first tells which tables the statement reads. Execution reports any error.
   access_.direct.begin_binding();
   access_.mentions.clear();
+  access_.view_has_with = false;
   const auto bound = session_.bind(statement);
   STROM_TRY(share_repeated_rows(tokens));
   const std::vector<std::string> types = bound.ok() ? *bound : std::vector<std::string>();

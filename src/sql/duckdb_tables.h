@@ -25,6 +25,7 @@ struct TableAccess {
   std::vector<const SqlTokens*> written;
   std::map<model::TablePath, size_t> mentions;  // how often DuckDB has bound each table
   size_t intervals = 0;  // the count_intervals() of the statement and of the stored views that it has bound
+  bool view_has_with = false;  // One of those views may have a common table expression.
   std::optional<std::vector<ExplainedScan>> explained;  // only during EXPLAIN
 };
 

@@ -4,7 +4,7 @@
 // its own, which starts with the first statement. The process must ignore SIGPIPE. Design:
 // docs/decisions/0099-query-workers.md.
 //
-//     WorkerQuery query = pool.submit(request, parameters);
+//     WorkerQuery query = pool.submit(interface, request, {.parameters = parameters});
 //     while (true) {
 //       const WorkerFrame frame = STROM_CO_TRY(co_await query.next(loop, deadline));
 //       if (frame.kind == WorkerFrame::Kind::kEnd) break;

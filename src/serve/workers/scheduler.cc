@@ -52,6 +52,7 @@ void WorkerScheduler::update_metrics() const {
 async::Task<std::optional<WorkerScheduler::Exchange>> WorkerScheduler::try_in_spare_worker(
     WorkerJob& job, async::Deadline deadline) {
   JobInput& input = job.input;
+  deadline = deadline.earlier(loop_.now() + kTrialTime);  // Meanwhile, the job has no place in the queue.
   while (true) {
     if (running_.size() < options_.workers) co_return std::nullopt;
     if (users_on_trial_.size() < kSpareWorkers && users_on_trial_.insert(input.principal).second) break;

@@ -83,6 +83,9 @@ async::Task<Status> enable_hiding_expired(coordinator::Coordinator& active, coor
   const model::Properties given = properties_given(event);
   const std::string* value = given.find(model::kKvTtlHideExpiredKey);
   if (value == nullptr || !equal_ignoring_case(*value, "true")) co_return Status();
+  const auto* alter = std::get_if<coordinator::AlterTable>(&event);
+  if (alter != nullptr && active.state().find_table(alter->path) == nullptr) co_return Status();
+  STROM_CO_TRY(model::TableOptions::parse(given));
   co_return co_await coordinator::require_feature(active, model::feature::kHideExpired);
 }
 

@@ -249,9 +249,21 @@ Status choose_intervals(int sign, const ScalarCall& call) {
   const auto length = [sign](const Interval& own) {
     return sign * ((__int128_t{own.months} * 30 + own.days) * pgwire::kDayMicros + own.micros);
   };
+  duckdb_v2_factory_handle factory = nullptr;
+  STROM_TRY(STROM_DUCKDB_CALL(context_get_factory, call.context, &factory));
+  const auto type = STROM_TRY(duckdb_type(factory, "INTERVAL"));
+  const std::vector types(call.arguments.size(), type.get());
+  auto chunk = STROM_DUCKDB_OWNER(data_chunk);
+  STROM_TRY(STROM_DUCKDB_CALL(data_chunk_create, factory, types.data(), idx_t{types.size()}, chunk.out()));
   std::vector<const Interval*> chosen(call.rows);
-  for (duckdb_v2_vector_handle argument : call.arguments) {
-    const duckdb_v2_vector_view view = STROM_TRY(view_of_vector(argument));
+  for (idx_t i = 0; i < types.size(); ++i) {
+    duckdb_v2_vector_handle intervals = nullptr;
+    bool converted = false;
+    STROM_TRY(STROM_DUCKDB_CALL(data_chunk_get_vector, chunk.get(), i, &intervals));
+    STROM_TRY(STROM_DUCKDB_CALL(vector_cast, factory, call.arguments[i], intervals,
+                                DUCKDB_V2_CAST_MODE_NORMAL, &converted,
+                                static_cast<DuckdbErrorOut>(nullptr)));
+    const duckdb_v2_vector_view view = STROM_TRY(view_of_vector(intervals));
     for (idx_t row = 0; row < call.rows; ++row) {
       const Interval* own = cell_of<Interval>(view, row);
       if (own != nullptr && (chosen[row] == nullptr || length(*own) > length(*chosen[row])))
@@ -269,13 +281,17 @@ Status choose_intervals(int sign, const ScalarCall& call) {
 }  // namespace
 
 Status register_interval_operators(duckdb_v2_connection_handle connection) {
-  for (const int sign : {-1, 1}) {
-    STROM_TRY(
-        register_scalar(connection, {.name = sign < 0 ? "least" : "greatest",
-                                     .parameters = {{"first", "INTERVAL"}, {"others", "INTERVAL", true}},
-                                     .result = "INTERVAL",
-                                     .run = std::bind_front(choose_intervals, sign),
-                                     .takes_nulls = true}));
+  // The other arguments may be literals, for which DuckDB prefers ANY.
+  for (const auto& [first, second] :
+       {std::pair{"INTERVAL", "INTERVAL"}, {"INTERVAL", "ANY"}, {"ANY", "INTERVAL"}}) {
+    for (const int sign : {-1, 1}) {
+      STROM_TRY(register_scalar(
+          connection, {.name = sign < 0 ? "least" : "greatest",
+                       .parameters = {{"first", first}, {"second", second}, {"others", "ANY", true}},
+                       .result = "INTERVAL",
+                       .run = std::bind_front(choose_intervals, sign),
+                       .takes_nulls = true}));
+    }
   }
   for (const IntervalOperator& own : kIntervalOperators) {
     STROM_TRY(register_interval_operator(connection, own, false));

@@ -7,7 +7,7 @@
 namespace strom::sql {
 
 // Sets `changed_keys` and `deleted` of the files that may need them. kRecordTooLarge if together they exceed
-// four times Source::merge_bytes.
+// Source::changed_key_bytes or four times Source::merge_bytes.
 // `held_bytes` counts their memory for all tables of the statement.
 Status load_hidden_rows(const DirectContext& context, DirectPlan& plan, size_t& held_bytes);
 

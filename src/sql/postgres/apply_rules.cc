@@ -92,6 +92,10 @@ std::vector<Expr> converted_arguments(Typing& typing, const Rule& rule, std::vec
       arguments[i] = typing.settle(arguments[i]);
     } else if (letter != 'a' && letter != 'e') {
       const bool stays = letter == 'j' && arguments[i].type.oid == oid::kJsonb;
+      // A pattern sees the blanks of a character(n).
+      if (i == 0 && arguments[i].type.length > 0 && letter == 's' &&
+          (rule.names.contains('~') || rule.names == "similar_to" || rule.names == "octet_length"))
+        arguments[i].sql = typing.output_text(arguments[i]);
       if (!stays) arguments[i] = typing.convert(arguments[i], type_of_letter(letter));
     }
   }

@@ -182,7 +182,9 @@ std::string Typing::output_text(const Expr& value) {
       // DuckDB writes no zero before the point of a decimal without whole digits.
       return type.whole_digits() == 0 ? host("numeric", {as_varchar(value)}) : as_varchar(value);
     case oid::kBpchar:
-      return type.length == 0 ? value.sql : fmt::format("rpad({}, {}, ' ')", value.sql, type.length);
+      return type.length == 0
+                 ? value.sql
+                 : fmt::format("({0} || repeat(' ', {1} - length({0})))", value.sql, type.length);
     case oid::kBytea:
       return fmt::format("('\\x' || lower(hex({})))", value.sql);
     case oid::kDate:

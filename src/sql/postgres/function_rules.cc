@@ -61,7 +61,9 @@ constexpr Rule kRules[] = {
      "CASE WHEN $1 = 0 THEN !(22008 there is no year 0) ELSE make_date($1 + CAST($1 < 0 AS INTEGER), $2, $3) "
      "END"},
     {"make_time", "iif", 'm', "make_time($1, $2, $3)"},
-    {"make_timestamp", "iiiiif", 't', "make_timestamp($1 + CAST($1 < 0 AS INTEGER), $2, $3, $4, $5, $6)"},
+    {"make_timestamp", "iiiiif", 't',
+     "CASE WHEN $1 = 0 THEN !(22008 there is no year 0) ELSE make_timestamp($1 + CAST($1 < 0 AS INTEGER), "
+     "$2, $3, $4, $5, $6) END"},
     {"make_interval", "iiiiiif", 'v',
      "(to_months($1 * 12 + $2) + to_days($3 * 7 + $4) + to_hours($5) + to_minutes($6) + "
      "to_microseconds(CAST($7 * 1000000 AS BIGINT)))"},
@@ -76,8 +78,8 @@ constexpr Rule kRules[] = {
     {"to_char", "vs", 's', "@to_char(~1, $2)"},
     {"to_char", "ms", 's', "@to_char(~1, $2)"},
     {"to_char", "ns", 's', "@number_to_char(#1, $2)"},
-    {"to_char", "fs", 's', "@number_to_char(@float_numeric(~1), $2, '15')"},
-    {"to_char", "rs", 's', "@number_to_char(@float_numeric(~1), $2, '6')"},
+    {"to_char", "fs", 's', "@number_to_char(CAST(CAST($1 AS DOUBLE) AS VARCHAR), $2, '15')"},
+    {"to_char", "rs", 's', "@number_to_char(CAST(CAST($1 AS DOUBLE) AS VARCHAR), $2, '6')"},
 
     // Numbers. number_functions.cc has those whose type depends on a scale.
     {"^ power pow", "ff", 'f',
@@ -109,6 +111,10 @@ constexpr Rule kRules[] = {
     {"trim_scale", "n", 'N', "@trim_scale(#1)"},
     {"scale", "n", 'i',
      "CASE WHEN right(#1, 1) <= '9' THEN CAST(length(split_part(#1, '.', 2)) AS INTEGER) END"},
+    {"width_bucket", "nnni", 'i',
+     "CAST(CASE WHEN #1 || #2 || #3 || #4 IS NOT NULL THEN greatest(0, least($4 + 1, "
+     "CAST(@div(@add(@multiply(#4, @subtract(#1, #2)), @subtract(#3, #2)), @subtract(#3, #2)) AS DOUBLE))) "
+     "END AS INTEGER)"},
     {"width_bucket", "fffi", 'i',
      "CAST(CASE WHEN $1 + $2 + $3 + $4 IS NOT NULL THEN greatest(0, least($4 + 1, floor($4 * ($1 - $2) // "
      "($3 - $2)) + 1)) END AS INTEGER)"},

@@ -102,6 +102,8 @@ std::optional<Expr> unifying_function(Typing& typing, const Call& call) {
   if (values.empty()) return std::nullopt;
   if (lists_word("coalesce greatest least", call.name) && call.is_plain()) {
     const SqlType type = typing.unify(values);
+    if (type.oid == pgwire::array_of(oid::kInterval) && call.name != "coalesce")
+      return typing.unsupported(call.name + " of arrays of intervals");
     if (type.oid != oid::kJsonb || call.name == "coalesce")
       return expr(fmt::format("{}({})", call.name, joined_sql(values)), type);
     for (Expr& value : values)

@@ -43,7 +43,8 @@ Expr quantified(Typing& typing, const std::string& name, Expr value, Expr array,
 Expr like(Typing& typing, std::string_view name, Expr value, Expr pattern, const std::optional<Expr>& escape);
 
 // Returns the member of a JSON object in a form that can be cast to `type`.
-Expr json_member(Typing& typing, const Expr& object, const std::string& name, const SqlType& type);
+Expr json_member(Typing& typing, const Expr& object, const std::string& name, const SqlType& type,
+                 std::optional<int> length);
 
 // --- the parts of call_function() and apply_operator(); each returns nothing if the call is not its own
 

@@ -164,6 +164,10 @@ Result<std::string> power(const BigNumber& x, const BigNumber& y) {
   });
 }
 
+double power_limit(double x, double y) {
+  return (x < 0 && y != std::floor(y) && !std::isnan(y)) || (x == 0 && y < 0) ? std::nan("") : std::pow(x, y);
+}
+
 // With NaN or an infinity as an argument, the result is that of `kLimit`.
 template <auto kExact, auto kLimit>
 HostResult math_function(HostArguments arguments) {
@@ -200,7 +204,7 @@ constexpr HostFunction kMathFunctions[] = {
     {"ln", 1, math_function<natural_logarithm, [](double x, double) { return std::log(x); }>},
     {"log", 2, math_function<logarithm, [](double base, double x) { return std::log(x) / std::log(base); }>},
     {"exp", 1, math_function<exponential, [](double x, double) { return std::exp(x); }>},
-    {"power", 2, math_function<power, [](double x, double y) { return std::pow(x, y); }>},
+    {"power", 2, math_function<power, power_limit>},
     {"variance", 4, exact_variance},
 };
 

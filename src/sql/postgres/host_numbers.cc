@@ -1,5 +1,6 @@
 // The host functions for numerics. A result has the digits and the scale that PostgreSQL gives it.
 #include <algorithm>
+#include <cmath>
 
 #include <arrow/util/decimal.h>
 
@@ -131,7 +132,8 @@ HostResult trimmed_number(HostArguments arguments) {
 // A unit is used up to 10,239.
 HostResult pretty_size(HostArguments arguments) {
   const ExactNumber bytes = STROM_TRY(ExactNumber::of(*arguments[0]));
-  if (bytes.size() - bytes.scale < 5) return host_value(fmt::format("{} bytes", *arguments[0]));
+  if (std::abs(std::strtod(std::string(*arguments[0]).c_str(), nullptr)) < 10'240)
+    return host_value(fmt::format("{} bytes", *arguments[0]));
   Wide unit = Wide(1).IncreaseScaleBy(std::min(bytes.scale, kWideDigits - 16));
   for (const std::string_view name : {"bytes", "kB", "MB", "GB", "TB"}) {
     const Wide count = wide_quotient(bytes.unscaled, unit, true);
@@ -146,8 +148,11 @@ HostResult number_to_char(HostArguments arguments) {
   NumberPattern pattern = STROM_TRY(NumberPattern::parse(*arguments[1]));
   // A third argument is the number of digits that a float has.
   if (const auto limit = arguments.size() > 2 ? parse_integer<size_t>(*arguments[2]) : std::nullopt) {
-    const std::string_view whole = trim(arguments[0]->substr(0, arguments[0]->find('.')), "-");
-    pattern.limit_fraction(*limit - std::min(*limit, whole.size()));
+    const double value = std::strtod(std::string(*arguments[0]).c_str(), nullptr);
+    pattern.limit_fraction(*limit - std::min(*limit, fmt::formatted_size("{:.0f}", std::abs(value))));
+    const std::string rounded = fmt::format("{:.{}f}", value, pattern.fraction_digits);
+    if (std::isfinite(value))
+      return host_value(pattern.format(STROM_TRY(pgwire::canonical_numeric(rounded))));
   }
   const std::string digits = std::to_string(pattern.fraction_digits);
   const std::optional<std::string_view> rounding[] = {arguments[0], digits};

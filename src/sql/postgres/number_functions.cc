@@ -119,7 +119,7 @@ Expr exact_spread(Typing& typing, const Call& call) {
   std::vector<std::string> parts{
       string_literal(call.name), total("count", value.sql), total("sum", value.sql),
       total("sum", cast_sql(fmt::format("replace({}, '.', '')", square), "BIGNUM"))};
-  if (value.type.is_free || value.type.is_trimmed) parts.emplace_back("'free'");
+  if (value.type.is_free) parts.emplace_back("'free'");
   return free_numeric(Typing::host("variance", parts));
 }
 

@@ -131,7 +131,7 @@ Expr is_in(Typing& typing, Expr value, std::vector<Expr> list) {
   if (list.empty()) return condition_of("false");
   const auto mixes = [&](const Expr& item) { return mixes_text_and_number(value.type, item.type); };
   if (value.form == Expr::Form::kRow || list.size() == 1 || value.type.oid == oid::kJsonb ||
-      std::ranges::any_of(list, mixes)) {
+      typing.volatiles().occur_in(value.sql) || std::ranges::any_of(list, mixes)) {
     for (Expr& item : list) item = compare(typing, "=", value, std::move(item));
     return condition_of(fmt::format("({})", joined_sql(list, " OR ")));
   }

@@ -24,6 +24,25 @@ Expr facing(Typing& typing, Expr value, const Query& rows) {
   return widens ? typing.convert(std::move(value), oid::kFloat8) : std::move(value);
 }
 
+// The conditions of a subquery are noted on their own.
+void note_filter(Typing& typing, const Expr& condition) {
+  const std::string& sql = condition.sql;
+  if ((sql.contains("nspname") || sql.contains("schema")) && !sql.contains(" FROM "))
+    typing.catalog().note_schema_filter(sql);
+}
+
+// Compares a value with the rows of a subquery. `comparison` is IN, NOT IN, or an operator with ANY or ALL.
+Expr against_rows(Typing& typing, Expr value, const std::string& comparison, const Query& rows) {
+  value = facing(typing, std::move(value), rows);
+  std::string sql = rows.sql();
+  if (value.type.oid == oid::kJsonb) {
+    value.sql = sort_key(value);
+    sql = fmt::format("SELECT {} FROM ({}) AS strom_rows(strom_row)", sort_key(expr("strom_row", value.type)),
+                      sql);
+  }
+  return expr(fmt::format("({} {} ({}))", value.sql, comparison, sql), oid::kBool);
+}
+
 Expr negated_if(bool negate, Expr value) {
   return negate ? expr(fmt::format("(NOT {})", value.sql), oid::kBool) : std::move(value);
 }
@@ -34,7 +53,7 @@ Expr Parser::expression(Level level) {
   const Nested nested(*this);
   Expr left = prefixed();
   // Each operator of a chain nests the translation one level deeper.
-  for (size_t operators = 0; typing_.volatiles().bind(left), take_infix(left, level); ++operators) {
+  for (size_t operators = 0; typing_.evaluate_once(left), take_infix(left, level); ++operators) {
     if (operators > 4 * kMaxNesting || left.sql.size() > kMaxTranslationBytes) break;
   }
   if (left.sql.size() > kMaxTranslationBytes || (operator_level() && *operator_level() >= level))
@@ -111,10 +130,9 @@ Expr Parser::operation(const std::string& name, Expr left, Level level) {
   const bool all = next().is("all");
   if (!at_subquery()) return quantified(typing_, name, std::move(left), parenthesized(), all);
   const Query inner = subquery();
-  left = facing(typing_, std::move(left), inner);
   if (!lists_word("= <> < <= > >=", name))
     return typing_.unsupported(name + " with ANY or ALL of a subquery");
-  return expr(fmt::format("({} {} {}({}))", left.sql, name, all ? "ALL" : "ANY", inner.sql()), oid::kBool);
+  return against_rows(typing_, std::move(left), name + (all ? " ALL" : " ANY"), inner);
 }
 
 // Reads what follows IS.
@@ -149,7 +167,10 @@ Expr Parser::between(const Expr& value) {
 
 Expr Parser::predicate(Expr value) {
   const bool negate = take("not");
-  if (take("between")) return negated_if(negate, between(value));
+  if (take("between")) {
+    typing_.volatiles().release(value.sql);  // PostgreSQL also evaluates it twice.
+    return negated_if(negate, between(value));
+  }
   if (peek().is_any_of("like ilike"))
     return operation(fmt::format("{}~~{}", negate ? "!" : "", next().is("ilike") ? "*" : ""),
                      std::move(value), kOther);
@@ -161,11 +182,7 @@ Expr Parser::predicate(Expr value) {
                    : typing_.fail("42883", "SIMILAR TO needs operands of type text");
   }
   expect("in");
-  if (at_subquery()) {
-    const Query inner = subquery();
-    value = facing(typing_, std::move(value), inner);
-    return expr(fmt::format("({} {}IN ({}))", value.sql, negate ? "NOT " : "", inner.sql()), oid::kBool);
-  }
+  if (at_subquery()) return against_rows(typing_, std::move(value), negate ? "NOT IN" : "IN", subquery());
   expect("(");
   std::vector<Expr> list = expressions();
   expect(")");
@@ -175,7 +192,6 @@ Expr Parser::predicate(Expr value) {
 bool Parser::take_infix(Expr& left, Level level) {
   constexpr std::string_view kPredicates = "between in like ilike similar";
   const SqlType truth = SqlType::of(oid::kBool);
-  const bool is_schema = in_filter_ && (left.label == "nspname" || left.label.contains("schema"));
   if ((level <= kOr && peek().is("or")) || (level <= kAnd && peek().is("and"))) {
     const std::string word = peek().text;
     std::string sql = "(" + typing_.coerce(std::move(left), truth).sql;
@@ -188,16 +204,16 @@ bool Parser::take_infix(Expr& left, Level level) {
   } else if (level <= kIs && peek().is_any_of("isnull notnull")) {
     left = expr(fmt::format("({} IS {}NULL)", left.sql, next().is("isnull") ? "" : "NOT "), truth);
   } else if (level <= kPredicate && peek(peek().is("not") ? 1 : 0).is_any_of(kPredicates)) {
-    const bool selects = is_schema && !peek().is("not");
+    const bool selects = in_filter_ && !peek().is("not");
     left = predicate(std::move(left));
-    if (selects) typing_.catalog().note_schema_filter(left.sql);
+    if (selects) note_filter(typing_, left);
   } else if (level <= kZone && take_all("at", "time")) {
     expect("zone");
     left = call_function(typing_, {"timezone"}, {"timezone", {expression(kUnary), std::move(left)}});
   } else if (const std::optional<Level> own = operator_level(); own && *own >= level) {
     const std::string name = take_operator();
     left = operation(name, std::move(left), static_cast<Level>(*own + 1));
-    if (is_schema && lists_word("= ~ ~* ~~ ~~*", name)) typing_.catalog().note_schema_filter(left.sql);
+    if (in_filter_ && lists_word("= ~ ~* ~~ ~~*", name)) note_filter(typing_, left);
   } else {
     if (peek().is("overlaps")) typing_.unsupported("OVERLAPS");
     return false;
@@ -228,8 +244,7 @@ Expr Parser::subscript(const Expr& array) {
         expr(fmt::format("list_slice({0}, if({1} < 1, 1, {1}), if({2} < 0, 0, {2}))", array.sql, first, last),
              array.type);
   } else {
-    result =
-        expr(fmt::format("list_extract({0}, if({1} < 0, 0, {1}))", array.sql, first), array.type.element());
+    result = expr(fmt::format("list_extract({0}, greatest({1}, 0))", array.sql, first), array.type.element());
   }
   expect("]");
   result.label = array.label;

@@ -63,6 +63,21 @@ std::string cluster_table(Typing& typing, SqlName name, Relation& source) {
   return typing.fail("42P01", fmt::format("relation \"{}\" does not exist", written)).sql;
 }
 
+// A relation of the catalog has these columns, although * does not show them.
+std::string with_system_columns(Typing& typing, const std::vector<Token>& tokens, std::string sql,
+                                const SqlName& name, const Relation& source) {
+  std::string columns;
+  for (const std::string own : {"tableoid", "xmin"}) {
+    if (std::ranges::count(tokens, own, &Token::text) == 0 ||
+        std::ranges::any_of(source.columns, [&](const Column& column) { return column.value.label == own; }))
+      continue;
+    const std::string value =
+        own == "xmin" ? "1" : typing.checked(typing.catalog().oid_of_name("regclass", "", quoted_name(name)));
+    columns += fmt::format(", {} AS {}", cast_sql(value, "BIGINT"), own);
+  }
+  return columns.empty() ? sql : fmt::format("(SELECT *{} FROM {})", columns, sql);
+}
+
 }  // namespace
 
 // Returns the alias clause. `source` has the default name, and gets the columns that other clauses see.
@@ -108,20 +123,6 @@ std::string Parser::table_options() {
   return sql;
 }
 
-// A relation of the catalog has these columns, although * does not show them.
-std::string Parser::with_system_columns(std::string sql, const SqlName& name, const Relation& source) {
-  std::string columns;
-  for (const std::string own : {"tableoid", "xmin"}) {
-    if (std::ranges::count(tokens_, own, &Token::text) == 0 || names_.find_column(source.columns, own))
-      continue;
-    const std::string value =
-        own == "xmin" ? "1"
-                      : typing_.checked(typing_.catalog().oid_of_name("regclass", "", quoted_name(name)));
-    columns += fmt::format(", {} AS {}", cast_sql(value, "BIGINT"), own);
-  }
-  return columns.empty() ? sql : fmt::format("(SELECT *{} FROM {})", columns, sql);
-}
-
 std::string Parser::table_item(const SqlName& name, Relation& source) {
   source.name = name.back();
   take("*");
@@ -137,7 +138,7 @@ std::string Parser::table_item(const SqlName& name, Relation& source) {
   } else if (const auto query = typing_.checked(typing_.catalog().relation(name))) {
     sql = *query;
     source.columns = bound_columns(typing_.checked(typing_.bind("SELECT * FROM " + sql)), true);
-    sql = with_system_columns(std::move(sql), name, source);
+    sql = with_system_columns(typing_, tokens_, std::move(sql), name, source);
   } else {
     sql = cluster_table(typing_, name, source);
     is_table = true;
@@ -189,7 +190,7 @@ std::string Parser::record_item(const Call& call, Relation& source) {
   do {
     const std::string name = take_name();
     const TypeName type = type_name();
-    const Expr member = json_member(typing_, expr("strom_record", json.type), name, type.type);
+    const Expr member = json_member(typing_, expr("strom_record", json.type), name, type.type, type.modifier);
     query.result.columns.push_back({labelled(cast_as(typing_, member, type), name)});
   } while (take(","));
   expect(")");
@@ -316,12 +317,13 @@ std::string Parser::join_condition(const std::string& kind, Relation& left, Rela
   }
   Relation joined;
   std::vector<Expr> equalities;
-  bool would_round = false;
+  bool needs_on = false;
   for (const std::string& name : names) {
     const std::optional<Expr> sides[] = {names_.find_column(left.columns, name),
                                          names_.find_column(right.columns, name)};
     if (!sides[0] || !sides[1]) continue;
-    would_round = would_round || mixes_text_and_number(sides[0]->type, sides[1]->type);
+    needs_on = needs_on || mixes_text_and_number(sides[0]->type, sides[1]->type) ||
+               sides[0]->type.oid == oid::kJsonb;
     equalities.push_back(compare(typing_, "=", *sides[0], *sides[1]));
     const SqlType type = common_type(sides[0]->type, sides[1]->type).value_or(SqlType());
     const Expr merged = kind.contains("full")
@@ -331,7 +333,7 @@ std::string Parser::join_condition(const std::string& kind, Relation& left, Rela
     std::erase_if(left.columns, [&](const Column& column) { return column.value.label == sides[0]->label; });
     std::erase_if(right.columns, [&](const Column& column) { return column.value.label == sides[1]->label; });
   }
-  if (would_round && equalities.size() == names.size()) sql = " ON " + joined_sql(equalities, " AND ");
+  if (needs_on && equalities.size() == names.size()) sql = " ON " + joined_sql(equalities, " AND ");
   append_columns(joined, left);
   if (!kind.contains("semi") && !kind.contains("anti")) append_columns(joined, right);
   left = std::move(joined);

@@ -221,6 +221,9 @@ Query Parser::query() {
       self.columns[i].value.label = named[i].value.label;
   }
   if (peek().is_any_of(kSetOperators)) whole = set_operation(std::move(whole));
+  const auto is_jsonb = [](const Column& column) { return column.value.type.oid == oid::kJsonb; };
+  if (!whole.has_list && peek().is("order") && std::ranges::any_of(whole.result.columns, is_jsonb))
+    whole = selected_from(whole);
   NameScope scope{.parent = scope_,
                   .visible = whole.has_list ? whole.result : Relation{.is_known = whole.result.is_known}};
   NameScope* const outer = std::exchange(scope_, &scope);

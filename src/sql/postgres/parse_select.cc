@@ -1,6 +1,5 @@
 // SELECT and its clauses, except for FROM.
 #include <algorithm>
-#include <map>
 
 #include <fmt/ranges.h>
 
@@ -17,20 +16,18 @@ constexpr std::string_view kAfterSelectList =
 
 // PostgreSQL expands such a set after DISTINCT ON, and DuckDB before it.
 bool is_other_set(const Column& column, const std::vector<std::string>& keys) {
-  return !column.value.list.empty() && std::ranges::count(keys, column.value.sql) == 0;
+  const std::string& sql = column.value.sql;
+  return (!column.value.list.empty() || (sql.contains("unnest(") && !sql.contains("SELECT "))) &&
+         std::ranges::count(keys, column.value.sql) == 0;
 }
 
 // A set operation may still convert an item, so a number would then mean something else. An item that is a
 // constant key is NULL in the grouping sets without it, which DuckDB sees only if both are the same cast.
-std::string group_key(Typing& typing, Relation& result, Expr key) {
-  Expr value = typing.settle(key);
-  if (value.literal || value.is_sample || value.form == Expr::Form::kNull)
-    value = expr(cast_sql(value.sql, value.type.storage), value.type);
-  for (Column& column : result.columns) {
-    if (column.value.sql == key.sql && column.value.parameter == key.parameter)
-      column.value = labelled(value, column.value.label);
-  }
-  return value.sql;
+std::string group_key(Typing& typing, Expr& key) {
+  key = typing.settle(std::move(key));
+  if (key.literal || key.is_sample || key.form == Expr::Form::kNull)
+    key = labelled(expr(cast_sql(key.sql, key.type.storage), key.type), key.label);
+  return key.sql;
 }
 
 }  // namespace
@@ -140,7 +137,13 @@ std::string Parser::group_item(Relation& result) {
                                                 : fmt::format("{}({})", opening, fmt::join(items, ", "));
   }
   const std::optional<size_t> index = take_output(result, true);
-  return group_key(typing_, result, index ? result.columns[*index].value : expression());
+  Expr key = index ? Expr() : expression();
+  const auto is_key = [&](const Column& own) {
+    return own.value.sql == key.sql && own.value.parameter == key.parameter;
+  };
+  const auto item = index ? result.columns.begin() + static_cast<ptrdiff_t>(*index)
+                          : std::ranges::find_if(result.columns, is_key);
+  return group_key(typing_, item != result.columns.end() ? item->value : key);
 }
 
 // `result` is null within a call. An item of the select list is repeated, because the list may later hold its

@@ -134,6 +134,10 @@ Expr cast_as(Typing& typing, Expr value, const TypeName& type) {
           fmt::format("if(regexp_full_match({}, '\\\\[0-7]{{3}}'), {}, {})", value.sql,
                       raise_sql("0A000", "an octal escape in a \"char\" is not supported"), changed.sql);
     }
+  } else if (type.modifier && target.is_array()) {
+    const TypeName element{target.element(), type.label, type.modifier};
+    changed.sql =
+        typing.transform(value, [&](const Expr& item) { return cast_as(typing, item, element).sql; });
   } else if (type.modifier && *type.modifier < 6 && (target.is_instant() || target.oid == oid::kTime)) {
     changed.sql = rounded_seconds(value, *type.modifier);
   }

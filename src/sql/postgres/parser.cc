@@ -110,10 +110,13 @@ bool needs_text(const Expr& value) {
 
 // Some values have digits or names that only their text shows, so the query returns that.
 void Parser::finish(Query query, Translated& result) {
-  for (Column& column : query.result.columns) column.value = typing_.settle(std::move(column.value));
+  for (Column& column : query.result.columns) {
+    column.value = typing_.settle(std::move(column.value));
+    if (typing_.volatiles().occur_in(column.value.sql)) column.may_show_text = false;
+  }
   const auto is_special = [](const Column& column) { return needs_text(column.value); };
   const auto is_volatile = [&](const Column& column) {
-    return typing_.volatiles().occur_in(column.value.sql);
+    return is_special(column) && typing_.volatiles().occur_in(column.value.sql);
   };
   // Otherwise the query would compare the texts in place of the values, or draw other values for them.
   const bool is_last_step = query.has_list && std::ranges::none_of(query.result.columns, is_volatile) &&

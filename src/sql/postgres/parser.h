@@ -116,7 +116,6 @@ class Parser {
   std::string join_condition(const std::string& kind, Relation& left, Relation right);
   std::string from_item(Relation& visible);
   std::string nested_join(Relation& visible, Relation& source);
-  std::string with_system_columns(std::string sql, const SqlName& name, const Relation& source);
   std::string table_item(const SqlName& name, Relation& source);
   std::string function_item(const SqlName& qualified, Relation& source);
   std::string set_item(const Expr& set, bool has_ordinality, Relation& source);

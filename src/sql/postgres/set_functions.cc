@@ -95,11 +95,17 @@ std::optional<Expr> json_set(Typing& typing, const Call& call) {
 
 }  // namespace
 
-Expr json_member(Typing& typing, const Expr& object, const std::string& name, const SqlType& type) {
+Expr json_member(Typing& typing, const Expr& object, const std::string& name, const SqlType& type,
+                 std::optional<int> length) {
   const std::string member = Typing::host("json_get", {object.sql, "'member'", string_literal(name)});
   const Expr json = expr(fmt::format("nullif({}, 'null')", member), object.type);
   const auto unquoted = [](const Expr& item) { return Typing::host("json_text", {item.sql}); };
   if (type.is_json()) return json;
+  if (type.is_text() && length) {
+    return expr(fmt::format("if(length(rtrim({0}, ' ')) > {1}, {2}, {0})", unquoted(json), *length,
+                            raise_sql("22001", fmt::format("value too long for column \"{}\"", name))),
+                oid::kText);
+  }
   if (!type.is_array()) return expr(unquoted(json), oid::kText);
   const Expr elements = expr(json_list(typing, json, "elements"), json.type.array());
   if (type.element().is_json()) return elements;

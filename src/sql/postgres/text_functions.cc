@@ -20,7 +20,20 @@ std::vector<std::string> output_texts(Typing& typing, const Call& call) {
   return texts;
 }
 
+// In PostgreSQL, the first quantifier decides whether the whole match is the longest or the shortest.
+bool mixes_greediness(std::string_view pattern) {
+  bool has_lazy = false;
+  bool has_greedy = false;
+  for (size_t i = 0; i < pattern.size(); i += pattern[i] == '\\' ? 2 : 1) {
+    if (std::string_view("*+}").contains(pattern[i]))
+      (pattern.substr(i + 1).starts_with('?') ? has_lazy : has_greedy) = true;
+  }
+  return has_lazy && has_greedy;
+}
+
 std::string regex_of(Typing& typing, const Call& call, size_t flags) {
+  if (mixes_greediness(call.arguments[1].literal.value_or("")))
+    typing.warn("unlike in PostgreSQL, each quantifier of a regular expression is greedy or lazy on its own");
   return Typing::host("regex", {text_argument(typing, call, 1),
                                 flags < call.arguments.size() ? text_argument(typing, call, flags) : "''"});
 }

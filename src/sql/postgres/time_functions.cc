@@ -156,6 +156,23 @@ Expr interval_of_fields(Typing& typing, const Call& call) {
                   : typing.fail("42883", "make_interval takes integers, and a number of seconds");
 }
 
+Call by_position(Typing& typing, const Call& call) {
+  std::vector<std::string_view> names{
+      "year", "month", call.name == "make_date" ? "day" : "mday", "hour", "min", "sec", "timezone"};
+  if (call.name == "make_time") names.erase(names.begin(), names.begin() + 3);
+  names.resize(call.arguments.size());
+  Call ordered{call.name, call.arguments};
+  for (size_t i = 0; i < names.size(); ++i) {
+    const auto found = std::ranges::find(call.argument_names, names[i]);
+    if (found != call.argument_names.end()) {
+      ordered.arguments[i] = call.arguments[static_cast<size_t>(found - call.argument_names.begin())];
+    } else if (!call.argument_names[i].empty()) {
+      typing.fail("42883", fmt::format("{} lacks its argument {}", call.name, i + 1));
+    }
+  }
+  return ordered;
+}
+
 // Unlike after AT TIME ZONE, a zone that is only an offset counts east.
 std::optional<Expr> made_timestamptz(Typing& typing, const Call& call) {
   const std::optional<Expr> local = apply_rules(
@@ -176,6 +193,9 @@ std::optional<Expr> time_function(Typing& typing, const Call& call) {
   if (call.name == "date_part" && count == 2) return typing.convert(extracted(typing, call), oid::kFloat8);
   if (call.name == "date_trunc" && (count == 2 || count == 3)) return truncated(typing, call);
   if (call.name == "make_interval") return interval_of_fields(typing, call);
+  if (lists_word("make_date make_time make_timestamp make_timestamptz", call.name) &&
+      !call.argument_names.empty())
+    return call_function(typing, {call.name}, by_position(typing, call));
   if (call.name == "make_timestamptz" && (count == 6 || count == 7)) return made_timestamptz(typing, call);
   if (call.name == "current_time") return expr(cast_sql(typing.now(), "TIMETZ"), oid::kTimetz);
   if (call.name != "timezone" || count != 2) return std::nullopt;

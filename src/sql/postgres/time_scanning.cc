@@ -79,8 +79,10 @@ class TimeScanner {
     int64_t year = value("YYYY", value("IYYY", 0));
     if (value("BC", 0) != 0) year = 1 - year;
     if (fields_.contains("IW")) {
+      const int64_t weekday = (value("DAY", 1) + 6) % 7 + 1;
       const int64_t fourth = pgwire::days_of({year, 1, 4});  // It is always in the first week.
-      return fourth - pgwire::floor_modulo(fourth + 3, 7) + (value("IW", 1) - 1) * 7 + value("ID", 1) - 1;
+      return fourth - pgwire::floor_modulo(fourth + 3, 7) + (value("IW", 1) - 1) * 7 + value("ID", weekday) -
+             1;
     }
     if (fields_.contains("DDD")) {
       const int64_t day = pgwire::days_of({year, 1, 1}) + value("DDD", 1) - 1;
@@ -111,7 +113,8 @@ class TimeScanner {
     if (!number || (is_fraction && length > field_width(field))) return invalid(field);
     rest_.remove_prefix(length);
     const int32_t century = field != "YY" || length > 2 ? 0 : *number < 70 ? 2000 : 1900;
-    fields_[is_fraction ? "US" : field == "YY" ? "YYYY" : field == "HH12" ? "HH" : field] = *number + century;
+    if (is_fraction) fields_["US"] += *number;
+    if (!is_fraction) fields_[field == "YY" ? "YYYY" : field == "HH12" ? "HH" : field] = *number + century;
     return {};
   }
 

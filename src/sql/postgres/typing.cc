@@ -47,6 +47,13 @@ void Typing::fail_binding(const Error& error) {
   if (!failed()) result_.bind_error = error;
 }
 
+void Typing::evaluate_once(Expr& value) {
+  if (!volatiles_.bind(value))
+    warn(
+        "beside a subquery or a set, an operand such as random() is evaluated more than once; compute it in "
+        "WITH … AS MATERIALIZED");
+}
+
 std::string Typing::new_name() { return fmt::format("strom_{}", ++names_); }
 
 SqlType Typing::probe(const std::vector<Expr>& arguments,

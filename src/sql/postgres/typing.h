@@ -23,6 +23,7 @@ class Typing {
   const pgwire::SessionZone& zone() const { return input_.style.zone; }
 
   VolatileCalls& volatiles() { return volatiles_; }
+  void evaluate_once(Expr& value);
 
   bool failed() const { return result_.failure || result_.bind_error; }
   Expr fail(pgwire::Diagnostic diagnostic);

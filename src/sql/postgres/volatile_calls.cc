@@ -21,17 +21,19 @@ bool VolatileCalls::occur_in(std::string_view sql) const {
   return !calls_.empty() && sql.contains(kMarkStart);
 }
 
-void VolatileCalls::bind(Expr& value) const {
-  if (!occur_in(value.sql) || !value.list.empty()) return;
+bool VolatileCalls::bind(Expr& value) const {
+  if (!occur_in(value.sql) || !value.list.empty()) return true;
   for (std::string* sql : {&value.sql, &value.exact}) {
     for (const std::string& call : calls_) {
       if (sql->find(call) == sql->rfind(call)) continue;
       // Equal expressions must have equal SQL, for GROUP BY.
       const std::string name = fmt::format("strom_value_{}", std::ranges::count(*sql, '('));
-      *sql = fmt::format("list_transform([{}], lambda {}: {})[1]", call, name,
-                         boost::replace_all_copy(*sql, call, name));
+      const std::string body = boost::replace_all_copy(*sql, call, name);
+      if (body.contains("(SELECT ") || body.contains("(WITH ") || body.contains("unnest(")) return false;
+      *sql = fmt::format("list_transform([{}], lambda {}: {})[1]", call, name, body);
     }
   }
+  return true;
 }
 
 bool VolatileCalls::release(std::string& sql) const {

@@ -15,8 +15,9 @@ class VolatileCalls {
  public:
   void add(Expr& call);
   bool occur_in(std::string_view sql) const;
-  // Replaces each call that the value repeats by the parameter of a lambda.
-  void bind(Expr& value) const;
+  // Replaces each call that the value repeats by the parameter of a lambda. Returns false if one stays,
+  // because a lambda cannot hold a subquery or a set.
+  bool bind(Expr& value) const;
   // Removes the marks from SQL whose calls run for the rows of another query or of an aggregate. Returns
   // whether it had any.
   bool release(std::string& sql) const;

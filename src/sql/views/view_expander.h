@@ -1,7 +1,7 @@
 // ViewExpander: turns a stored view into a query that means the same in every session. Anybody with CREATE
 // can store any text, so each statement checks it again, with the reader's rights. It is bound on its own in
 // a second, locked DuckDB instance, which has none of the session's objects. Decision 100 gives the reasons.
-// Lives on: the engine's thread, also inside the session's replacement scan.
+// One thread at a time, also inside the session's replacement scan and the catalog's functions.
 #pragma once
 
 #include <map>

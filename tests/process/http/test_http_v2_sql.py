@@ -94,7 +94,7 @@ def test_a_type_that_would_arrive_changed_is_refused(api):
         for output in FORMATS:
             assert "cast it to VARCHAR" in call(api, SQL, {"sql": f"SELECT {value}"}, 400, format=output)
         assert rows_of(api, f"SELECT {value}::VARCHAR AS v") == [{"v": text}]
-    for value in ("{'a': '101'::BIT}", "MAP {1: 2::BIGNUM}", "[1::UHUGEINT]", "1::VARIANT"):
+    for value in ("{'a': '101'::BIT}", "MAP {1: 2::BIGNUM}", f"[{2**127}::UHUGEINT]", "1::VARIANT"):
         assert "cast it to VARCHAR" in call(api, SQL, {"sql": f"SELECT {value}"}, 400)
     assert rows_of(api, "SELECT {'uhugeint': 1, 'bit': 'BIT'::ENUM('BIT')} AS v") == [{"v": {"uhugeint": 1, "bit": "BIT"}}]
 

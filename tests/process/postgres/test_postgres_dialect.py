@@ -236,6 +236,17 @@ def test_nested_values_that_arrive_as_json_come_with_a_warning(both):
     assert ["json_agg()" in notices[0], "json_build_object()" in notices[1]] == [True, True]
 
 
+@pytest.mark.parametrize(
+    "item", ["regexp_match('a1', '(.*?)([0-9]+)')", "'i' COLLATE \"tr\"", "nullif(floor(random() * 2), (SELECT 1))"]
+)
+def test_an_answer_that_may_differ_comes_with_a_warning(both, item):
+    strom, _ = both
+    notices = []
+    strom.add_notice_handler(lambda notice: notices.append(notice.severity))
+    assert len(strom.execute(f"SELECT {item}").fetchall()) == 1
+    assert notices == ["WARNING"]
+
+
 def test_what_has_no_translation_is_refused(both):
     strom, _ = both
     refused = {
@@ -245,6 +256,8 @@ def test_what_has_no_translation_is_refused(both):
         "SELECT extract(year FROM date 'infinity')": "0A000",
         "SELECT json_object('{a}', '{1}')": "0A000",
         "SELECT DISTINCT ON (ok) ok, unnest(ints) FROM v": "0A000",
+        "SELECT DISTINCT ON (ok) ok, unnest(ints) + 1 FROM v": "0A000",
+        """SELECT * FROM json_to_record('{"a": "abc"}') r(a varchar(2))""": "22001",
         "SELECT exp(1e4)": "22003",
         "SELECT to_char(tz, 'TZ') FROM v": "0A000",
         "SELECT x ~ '(l)\\1' FROM v": "2201B",

@@ -141,6 +141,8 @@ def test_public_is_the_database_of_the_connection_for_a_user_who_may_read_only_t
         listing = "SELECT table_schema, table_name FROM information_schema.tables WHERE table_schema = %s"
         for schema in ("public", "shop"):
             assert bob.execute(listing, [schema]).fetchall() == [(schema, "orders")]
+        for condition in ("'public' = schemaname", "(schemaname, tablename) = ('public', 'orders')"):
+            assert bob.execute(f"SELECT tablename FROM pg_tables WHERE {condition}").fetchall() == [("orders",)]
         bob.execute("SET search_path = public")
         assert_resolves(bob, "orders", "shop.orders")
         for text in (BY_KEY, GENERAL):

@@ -88,6 +88,15 @@ def test_a_slow_statement_leaves_its_spare_worker_and_can_be_cancelled_in_both_p
             await_gauges(site, running=1, queued=0)
 
 
+def test_cancelling_an_export_frees_its_worker_although_the_client_does_not_read(site):
+    with site.raw() as client, site.connect() as operator:
+        client.send(query("COPY (SELECT i, repeat('x', 200) FROM generate_series(1, 2000000000) i) TO STDOUT"))
+        await_gauges(site, running=1, queued=0)
+        cancel = "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query LIKE 'COPY%'"
+        assert operator.execute(cancel).fetchall() == [(True,)]
+        await_gauges(site, running=0, queued=0)
+
+
 def test_a_worker_has_the_priority_of_the_server(site):
     with site.connect() as connection:
         connection.execute("SELECT count(*) FROM items")

@@ -38,6 +38,7 @@ DIFFERENCES = [
     "SELECT (SELECT count(*) FROM {t} WHERE __bucket >= 0) - count(*) FROM {t}",
     "SELECT count(*) FROM {t} a FULL JOIN {t} b ON a.id = b.id AND a.seq = b.seq WHERE a.id IS NULL OR b.id IS NULL",
     "SELECT count(*) FROM {t} a WHERE id = 1 AND NOT EXISTS (SELECT 1 FROM {t} b WHERE b.seq = a.seq AND b.tag = a.tag)",
+    'WITH "k" AS NOT MATERIALIZED (SELECT sum(seq) AS seq FROM {t} WHERE id = 1) SELECT a.seq - b.seq FROM k a, k b',
     "SELECT count(*) - (SELECT count(*) FROM {t}) FROM {t} WHERE seq >= 0",
 ]
 

@@ -73,6 +73,14 @@ def test_a_month_and_thirty_days_differ_on_every_interface(server):
         assert site.port(days) == [(28, 2)]
 
 
+def test_the_greatest_interval_is_the_longest(server):
+    day, hours = "INTERVAL '1 day'", "INTERVAL '25 hours'"
+    calls = [f"greatest({day}, {hours})", f"greatest({day}, '25 hours', NULL)", f"greatest('25 hours', {day})"]
+    calls += [f"least({hours}, INTERVAL '1 month', '2 days')", "greatest('a', 'b')", "least(NULL, 2, 1)"]
+    items = ", ".join(f"{call}::VARCHAR" for call in calls)
+    assert sql.values(server, f"SELECT {items}") == [("25:00:00",) * 4 + ("b", "1")]
+
+
 def test_intervals_without_a_type_stay_apart(server):
     buckets = "SELECT time_bucket({}, d)::VARCHAR AS a, time_bucket({}, d)::VARCHAR AS b FROM t"
     for pair in (["1 month", "30 days"], ["1 quarter", "90 days"], ["1 month", "720:00:00"]):

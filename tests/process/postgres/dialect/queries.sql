@@ -98,6 +98,7 @@ SELECT 1::bigint, - (12), count(*) FROM v GROUP BY GROUPING SETS ((1::bigint, 2)
 SELECT * FROM (SELECT 1 AS one, ok, count(*) FROM v GROUP BY GROUPING SETS (1, 2)) g WHERE one = 1
 
 -- A volatile operand is evaluated once.
+SELECT count(*), min((SELECT ARRAY['a'])[1 + floor(random())::int]) FROM events WHERE floor(random() * 2)::int IN (0, 1)
 SELECT count(CASE floor(random() * 3) WHEN 0 THEN 1 WHEN 1 THEN 1 WHEN 2 THEN 1 END) FROM events
 SELECT max(nullif(floor(random() * 2), 1)), max(nullif(floor(random() * 2)::int, 1)) FROM events
 SELECT bool_and(floor(random() * 2)::int = ANY (ARRAY[0, 1 + 0 * n])) FROM events
@@ -121,8 +122,15 @@ SELECT variance(i), var_pop(b), stddev(n), stddev_pop(w), var_samp(s) FILTER (WH
 SELECT var_pop(i) OVER (ORDER BY id ROWS 1 PRECEDING), var_pop('inf'::float8) OVER (PARTITION BY id) FROM v ORDER BY id
 SELECT 1.5 UNION SELECT i FROM v ORDER BY 1
 SELECT ARRAY[1, 2.25], scale('NaN'::numeric), pg_size_pretty(10.5), pg_typeof(sum(i))::text FROM v
+SELECT width_bucket(0.3, 0.1, 0.5, 2), width_bucket(n, 0, 25, 2), width_bucket(i, 10, -10, 4), to_char(12345678::real, '99999999'), to_char(2.675::float8, '9.99') FROM v ORDER BY id
+SELECT x / 7, random() < 2, random() BETWEEN -1 AND (SELECT 2) FROM (VALUES (0.00000001)) t(x)
+SELECT '10'::jsonb > ANY (SELECT '9'::jsonb), '1'::jsonb IN (SELECT '1.0'::jsonb), (SELECT count(*) FROM (SELECT '1'::jsonb j) a JOIN (SELECT '1.0'::jsonb j) b USING (j))
+SELECT '10'::jsonb AS j UNION SELECT '9' ORDER BY j
+SELECT 1 AS a, 1 AS b, x::text FROM (VALUES ('a'::char(3))) t(x) GROUP BY x, ROLLUP (a) ORDER BY 1
 
 -- Corners of text and time
+SELECT make_time(min => 3, hour => 4, sec => 0), make_date(2024, day => 2, month => 3), to_date('2024 10 Wed', 'IYYY IW Dy'), to_timestamp('2024 01.020.001230', 'YYYY SS.MS.US')
+SELECT 'a'::char(3) ~ 'a$', 'a'::char(3) SIMILAR TO 'a', ARRAY['abcd']::varchar(2)[], timestamptz '1975-01-01 SGT'
 SELECT x::char(12), x::char(3) || '|', length(x::char(20)), concat(digits::char(4), '|'), digits::char(3) LIKE '42' FROM v ORDER BY id
 SELECT regexp_split_to_array(x, '\s*'), regexp_split_to_array(x, 'l*'), regexp_split_to_array(x, '[Hd]') FROM v ORDER BY id
 SELECT to_char(7, 'FM99.'), to_char(7, '\"9"a\"b"'), to_char(1e14::float8, '999999999999999.99'), to_char(date '0044-03-15 BC', 'Y,YYY')
