@@ -32,7 +32,7 @@ USERS = [f"reader{number}" for number in range(10)]
 def fill(table, rows):
     """Both servers run this statement."""
     return f"""INSERT INTO {table}
-               SELECT i, i * 7919 % {max(rows // 10, 1)}, 'status ' || i % 4, i % 10000 * 0.25, md5(i::VARCHAR)
+               SELECT i, i::BIGINT * 7919 % {max(rows // 10, 1)}, 'status ' || i % 4, i % 10000 * 0.25, md5(i::VARCHAR)
                FROM generate_series(1, {rows}) AS series(i)"""
 
 
