@@ -8,6 +8,7 @@
 #include "base/parse_integer.h"
 #include "query/cut.h"
 #include "sql/duckdb_sqlstate.h"
+#include "sql/postgres/plain_cells.h"
 #include "sql/postgres/result_columns.h"
 
 namespace strom::sql::postgres {
@@ -137,20 +138,27 @@ class Answer {
     while (const columnar::Batch batch = STROM_TRY(result.rows())) {
       STROM_TRY(send_cut());
       const arrow::ArrayVector& arrays = batch->columns();
+      std::vector<PlainCells> cells;
+      cells.reserve(columns.size());
+      for (size_t i = 0; i < columns.size(); ++i)
+        cells.emplace_back(columns[i], *arrays[i], pgwire::is_binary(request_.result_formats, i));
       for (int64_t row = 0; row < batch->num_rows(); ++row) {
         message.clear();
-        STROM_TRY(write_row(message, writers, arrays, row));
+        STROM_TRY(write_row(message, cells, writers, arrays, row));
         STROM_TRY(call_.out.write_message(message));
       }
     }
     return {};
   }
 
-  static Status write_row(std::string& out, const std::vector<ColumnWriter>& writers,
-                          const arrow::ArrayVector& arrays, int64_t row) {
+  static Status write_row(std::string& out, const std::vector<PlainCells>& cells,
+                          const std::vector<ColumnWriter>& writers, const arrow::ArrayVector& arrays,
+                          int64_t row) {
     pgwire::MessageWriter message(out, 'D');
     message.int16(static_cast<int16_t>(writers.size()));
-    for (size_t i = 0; i < writers.size(); ++i) STROM_TRY(writers[i].write(out, *arrays[i], row));
+    for (size_t i = 0; i < writers.size(); ++i) {
+      if (!cells[i].write(out, row)) STROM_TRY(writers[i].write(out, *arrays[i], row));
+    }
     return {};
   }
 

@@ -185,6 +185,20 @@ def test_random_values_are_written_alike(both, settings):
         assert [pair for pair in zip(ours, theirs, strict=True) if pair[0] != pair[1]] == []
 
 
+@pytest.mark.parametrize("binary", [False, True])
+def test_random_cells_have_the_same_bytes(both, binary):
+    generator = random.Random(binary)
+
+    def row(number):
+        digits = generator.getrandbits(generator.randint(1, 56)) * generator.choice([1, -1, 100, -100]) // 10**4 * 10 ** (number % 5)
+        text = "".join(generator.choices("abcdefghijklmnop\x01\x7f" * 4 + "é", k=generator.randint(0, 20)))
+        return f"({number}, {digits}, '{text}')" if number % 10 else f"({number}, NULL, NULL)"
+
+    scales = ", ".join(f"(n * 1e-{scale})::numeric(38, {scale})" for scale in (0, 1, 2, 3, 4, 7, 16, 17))
+    rows = ", ".join(row(number) for number in range(400))
+    assert_same(both, [("", f"SELECT i, n, n::float8, t, {scales} FROM (VALUES {rows}) r(i, n, t) ORDER BY i")], binary)
+
+
 def test_values_that_postgres_lacks(filled, both):
     strom, _ = both
     statements = [
