@@ -13,7 +13,7 @@ namespace {
 
 // Blanks replace what precedes the query, so that the position of an error in it stays the same.
 std::string query_in_place(std::string_view sql, const char* begin, const char* end) {
-  return std::string(count_characters({sql.data(), begin}), ' ').append(begin, end);
+  return std::string(count_characters({sql.begin(), begin}), ' ').append(begin, end);
 }
 
 // `rest` starts with the parenthesis, and then follows the closing one.
@@ -24,7 +24,7 @@ Result<std::string> take_copied_query(std::string_view sql, std::string_view& re
     if (next.kind == Lexeme::Kind::kEnd)
       return make_error(ErrorCode::kInvalidConfig, "a bracket is not closed");
     depth += next.text == "(" ? 1 : next.text == ")" ? -1 : 0;
-    if (depth == 0) return query_in_place(sql, begin, next.text.data());
+    if (depth == 0) return query_in_place(sql, begin, next.text.begin());
   }
 }
 
@@ -54,7 +54,7 @@ Status parse_copy(std::string_view sql, Command& command) {
   for (int words = 0; words < 2; words += next.kind == Lexeme::Kind::kComment ? 0 : 1)
     next = text::take_lexeme(rest);
   const bool has_query = next.text == "(";
-  if (next.kind != Lexeme::Kind::kEnd) rest = {next.text.data(), sql.end()};
+  if (next.kind != Lexeme::Kind::kEnd) rest = {next.text.begin(), sql.end()};
   if (has_query) command.value = STROM_TRY(take_copied_query(sql, rest));
   // A table may have thousands of columns.
   constexpr size_t kMaxLexemes = 65'536;
@@ -89,7 +89,7 @@ Status parse_declare(std::string_view sql, SqlCursor& cursor, Command& command) 
   options.with_hold = !cursor.take("WITHOUT HOLD") && cursor.take("WITH HOLD");
   STROM_TRY(cursor.expect("FOR"));
   if (cursor.at_end()) return cursor.unexpected("a query");
-  command.value = query_in_place(sql, cursor.peek().text.data(), sql.end());
+  command.value = query_in_place(sql, cursor.peek().text.begin(), sql.end());
   return {};
 }
 

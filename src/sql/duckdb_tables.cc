@@ -47,7 +47,7 @@ Status replace_view(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_conte
   if (const Status checked = check_view_settings(context, *query); !checked.ok())
     return catalog.refuse(in_context(checked.error(), "failed to read view {}", view->path));
   access.intervals += count_intervals(*query);
-  access.view_has_with |= to_upper(*query).contains("WITH ");
+  access.view_has_with |= to_upper(*query).contains("WITH");
   return replace_by_query(info, *query);
 }
 

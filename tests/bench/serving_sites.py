@@ -113,7 +113,8 @@ class PostgresSite(Site):
         directory.mkdir()
         server = stack.enter_context(Postgres(shared_buffers="512MB", autovacuum="off")).start()
         statements = [f"CREATE TABLE {table} ({COLUMNS})" for table in ("orders", "recent", "tiered")]
-        statements += [fill("orders", rows), fill("tiered", rows), fill("recent", RECENT_ROWS), "VACUUM (FREEZE, ANALYZE)", "CHECKPOINT"]
+        statements += [fill("orders", rows), fill("tiered", rows), fill("recent", RECENT_ROWS)]
+        statements += ["VACUUM (FREEZE, ANALYZE)", "CHECKPOINT"]
         server.database(DATABASE).administer(*statements)
         super().__init__(directory, rows, server.programs, server.port, server.process.pid)
 

@@ -93,9 +93,7 @@ class ClusterObjects {
   const std::vector<std::pair<std::string, std::string>>& settings() const { return settings_; }
 
   // Returns the database that a schema's name stands for.
-  const std::string& resolve(const std::string& schema) const {
-    return schema == "public" ? public_ : schema;
-  }
+  std::string resolve(const std::string& schema) const { return schema == "public" ? public_ : schema; }
   // A statement that selects the schema `public` by its name finds the database of the connection under it.
   // No listing has a table twice.
   void note_schema_filter(std::string_view sql);

@@ -34,8 +34,11 @@ void note_filter(Typing& typing, const Expr& condition) {
 // Compares a value with the rows of a subquery. `comparison` is IN, NOT IN, or an operator with ANY or ALL.
 Expr against_rows(Typing& typing, Expr value, const std::string& comparison, const Query& rows) {
   value = facing(typing, std::move(value), rows);
+  const auto is_jsonb = [](const Expr& own) { return own.type.oid == oid::kJsonb; };
+  if (value.form == Expr::Form::kRow && std::ranges::any_of(value.items, is_jsonb))
+    typing.warn("unlike in PostgreSQL, jsonb in a row is compared with a subquery as text");
   std::string sql = rows.sql();
-  if (value.type.oid == oid::kJsonb) {
+  if (is_jsonb(value) && rows.result.columns.size() == 1) {
     value.sql = sort_key(value);
     sql = fmt::format("SELECT {} FROM ({}) AS strom_rows(strom_row)", sort_key(expr("strom_row", value.type)),
                       sql);

@@ -98,7 +98,7 @@ std::optional<Expr> json_set(Typing& typing, const Call& call) {
 Expr json_member(Typing& typing, const Expr& object, const std::string& name, const SqlType& type,
                  std::optional<int> length) {
   const std::string member = Typing::host("json_get", {object.sql, "'member'", string_literal(name)});
-  const Expr json = expr(fmt::format("nullif({}, 'null')", member), object.type);
+  Expr json = expr(fmt::format("nullif({}, 'null')", member), object.type);
   const auto unquoted = [](const Expr& item) { return Typing::host("json_text", {item.sql}); };
   if (type.is_json()) return json;
   if (type.is_text() && length) {
@@ -107,7 +107,7 @@ Expr json_member(Typing& typing, const Expr& object, const std::string& name, co
                 oid::kText);
   }
   if (!type.is_array()) return expr(unquoted(json), oid::kText);
-  const Expr elements = expr(json_list(typing, json, "elements"), json.type.array());
+  Expr elements = expr(json_list(typing, json, "elements"), json.type.array());
   if (type.element().is_json()) return elements;
   return expr(typing.transform(elements, unquoted), SqlType::of(oid::kText).array());
 }

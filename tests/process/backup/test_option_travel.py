@@ -28,7 +28,8 @@ TABLES = {
         "merge-engine=versioned merge-engine.versioned.ver-column=n delete.behavior=disable kv.format=INDEXED "
         "kv.format-version=1 kv.reject-misrouted-keys=true kv.standby-replica.enabled=false"),
     "expiring": (KEYED,
-        "kv.ttl=9d kv.ttl.time-column=n kv.value-layout-version=2 changelog.image=WAL auto-increment.cache-size=7"),
+        "kv.ttl=9d kv.ttl.time-column=n kv.ttl.hide-expired=true kv.value-layout-version=2 "
+        "changelog.image=WAL auto-increment.cache-size=7"),
     "groups": ([*KEYED, "--set", "fields.n.sequence-group=v"], "index.by_day=day"),
     "paimon": (["--primary-key", "k,day", "--partition-by", "day"],
         "auto-partition.enabled=true auto-partition.key=day auto-partition.time-unit=YEAR auto-partition.time-format=yyyy "

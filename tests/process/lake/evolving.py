@@ -180,7 +180,10 @@ class Evolving:
         cases = {"true": lambda row: True, f"id = {key}": lambda row: row["id"] == key}
         cases.update((f"{name} >= {bound}", keep) for name, bound, keep in self.filters())
         script = ";".join(f"SELECT {n} AS __case, * FROM {self.name} WHERE {where}" for n, where in enumerate(cases))
-        rows = sql.rows(self.server, script, *arguments)
+        done = cli.run(self.server, "sql", "--output", "json", script, *arguments)
+        warned = ["whose TTL has expired" in line for line in sql.NOTICES.sub("", done.stderr).splitlines()]
+        assert (done.returncode, warned) == (0, [True] if self.seen and "--no-lake" not in arguments else []), done.stderr
+        rows = [json.loads(line) for line in done.stdout.split("\n") if line]
         for number, (where, keep) in enumerate(cases.items()):
             expected = self.expected(keep, expired="--no-lake" not in arguments)
             assert self.found(row for row in rows if row["__case"] == number) == expected, where

@@ -44,14 +44,16 @@ TEMPLATES = {
     "f": "<f> {+|-|*|/} <f>; <f> * <i>; <f> + <n>; {round|trunc|floor|ceil|abs|sign}(<f>); <i>::float8; date_part('doy', <t>)",
     "s": """<s> || <s>; <s> || <i>; {upper|lower|reverse|btrim|ltrim|initcap|md5|quote_literal|quote_ident}(<s>)
         {left|right}(<s>, <i>); substr(<s>, <i>); substr(<s>, <i>, <i>); {lpad|rpad}(<s>, <i> % 9, <s>); replace(<s>, <s>, <s>)
-        translate(<s>, <s>, <s>); split_part(<s>, <s>, <i>); {btrim|rtrim}(<s>, <s>); concat(<s>, <b>, <d>); concat_ws(<s>, <i>, <s>)
+        translate(<s>, <s>, <s>); split_part(<s>, <s>, <i>); {btrim|rtrim}(<s>, <s>); concat(<s>, <b>, <d>)
+        concat_ws(<s>, <i>, <s>)
         <i>::text; <b>::text; <d>::text; <t>::text; <z>::text; <v>::text; <a>::text; <j>::text; <j> ->> <s>; <j> ->> <i>
         to_char(<z>, 'YYYY-MM-DD HH24:MI Dy IW'); to_char(<n>, 'FM9990.00'); format('%s %L', <i>, <s>); jsonb_typeof(<j>)
         array_to_string(<a>, ','); overlay(<s> PLACING <s> FROM {1|2|5}); regexp_replace(<s>, {'a'|'(a)(b)'|'b+'}, '[\\&]', 'g')
         substring(<s> FROM {'a.'|'(b)?c'}); ROW(<i>, <s>)::text; string_to_array(<s>, <s>)::text""",
     "b": "; ".join(f"<{kind}> {{COMPARE}} <{kind}>" for kind in ORDERED)
     + """; <i> {COMPARE} <n>; <l> {COMPARE} <f>; <d> {COMPARE} <t>; <t> {COMPARE} <z>; <b> {AND|OR} <b>; <b> {AND|OR} <b>; NOT <b>
-        <s> IS NULL; <b> IS {NOT TRUE|FALSE|UNKNOWN}; <i> {IN|NOT IN} (<i>, <l>, <n>); <s> {IN|NOT IN} (<s>, <s>); <v> IN (<v>, <v>)
+        <s> IS NULL; <b> IS {NOT TRUE|FALSE|UNKNOWN}; <i> {IN|NOT IN} (<i>, <l>, <n>); <s> {IN|NOT IN} (<s>, <s>)
+        <v> IN (<v>, <v>)
         <n> {BETWEEN|NOT BETWEEN|BETWEEN SYMMETRIC} <i> AND <n>; <s> {LIKE|NOT LIKE|ILIKE} {'a%'|'_b%'|'%\\%%'|''}; <j> ? <s>
         <s> {~|!~*} {'^a'|'b$'|'[0-9]+'}; <i> {=|<>|<} {ANY|ALL} (<a>); <a> && <a>; starts_with(<s>, <s>); <j> IN (<j>, <j>)
         (<i>, <s>) {=|<>|<|>=} (<i>, <s>); (<i>, <d>) IS {NULL|NOT NULL}; <j> @> <j>; <a> @> <a>""",

@@ -190,7 +190,8 @@ def test_random_cells_have_the_same_bytes(both, binary):
     generator = random.Random(binary)
 
     def row(number):
-        digits = generator.getrandbits(generator.randint(1, 56)) * generator.choice([1, -1, 100, -100]) // 10**4 * 10 ** (number % 5)
+        digits = generator.getrandbits(generator.randint(1, 56)) * generator.choice([1, -1, 100, -100])
+        digits = digits // 10**4 * 10 ** (number % 5)
         text = "".join(generator.choices("abcdefghijklmnop\x01\x7f" * 4 + "é", k=generator.randint(0, 20)))
         return f"({number}, {digits}, '{text}')" if number % 10 else f"({number}, NULL, NULL)"
 

@@ -70,7 +70,7 @@ SCENARIOS = {
         f"BEGIN; DECLARE a CURSOR FOR {ORDERS}; SAVEPOINT s; DECLARE b CURSOR WITH HOLD FOR {ORDERS}; FETCH a; ROLLBACK TO s",
         *("DECLARE b CURSOR FOR SELECT 1 + 1; FETCH a; FETCH b", "COMMIT", "FETCH b"),
     ),
-    "abandoned fetch": [query(f"BEGIN; DECLARE c CURSOR FOR {ORDERS}"), run("FETCH 4 c", rows=1), run("FETCH c"), run("MOVE 9 c")],
+    "left fetch": [query(f"BEGIN; DECLARE c CURSOR FOR {ORDERS}"), run("FETCH 4 c", rows=1), run("FETCH c"), run("MOVE 9 c")],
     "isolation outlasts the defaults": queries(
         "BEGIN ISOLATION LEVEL REPEATABLE READ; RESET ALL; SHOW transaction_isolation",
         "SET default_transaction_isolation = 'read committed'; SHOW transaction_isolation; COMMIT; SHOW transaction_isolation",

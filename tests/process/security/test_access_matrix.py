@@ -6,12 +6,14 @@ Rows for servers or for the cluster need nothing here. A row about tables or dat
 import collections
 import re
 
+import psycopg
 import pytest
 
 import access
 import rows
 import wire
 from access import CLUSTER, NOT_AUTHENTICATED, NOT_AUTHORIZED, acl
+from ports import free_port
 from server import ROOT, Server
 from wire import blob, number, text
 
@@ -38,7 +40,7 @@ ROWS = [row for row in api_rows() if row.kind != "Handshake"]
 PERMISSIONS = sorted({(row.operation, row.resource) for row in ROWS if row.operation != "INTERNAL"})
 
 
-def requests(table):
+def requests(table, session_id):
     path, by_id = blob(1, wire.path(TABLE)), number(1, table.id)
     bucket = by_id + number(3, 0)
     spec = blob(2, blob(1, text(1, "k") + text(2, "1"))) + number(3, True)
@@ -128,6 +130,8 @@ def requests(table):
         "STROM_DELETE_GROUP": Request(text(1, "readers")),
         "STROM_LIST_TRANSACTIONS": Request(text(2, "job")),
         "STROM_ABORT_TRANSACTION": Request(text(1, "job")),
+        "STROM_LIST_STATEMENTS": Request(number(1, True), has(1)),
+        "STROM_CANCEL_STATEMENT": Request(number(1, session_id), exists),
         "STROM_CREATE_GROUP_TABLE": Request(number(1, 1)),
     }
 
@@ -175,7 +179,9 @@ def world(tmp_path_factory):
     users = [user_with(*permission) for permission in PERMISSIONS] + [user_without(one) for one in access.OPERATIONS]
     with Server(tmp_path_factory.mktemp("matrix")) as server:
         server.with_options({"kafka.database": "vault"})  # for the subjects of the schema registry
-        access.secure(server, *users, options={"kv.snapshot.interval": "100ms", "kv.snapshot.num-retained": "100"})
+        sql_port = free_port()
+        server.with_options({"strom.postgres.listen": f"127.0.0.1:{sql_port}"})
+        access.secure(server, "owner", *users, options={"kv.snapshot.interval": "100ms", "kv.snapshot.num-retained": "100"})
         with access.log_in(server.port, "root") as root:
             root.create_database("vault")
             root.call(20150, view("vault.v"))
@@ -190,8 +196,10 @@ def world(tmp_path_factory):
             versions = root.call(wire.API_VERSIONS, text(1, "test") + text(2, "1"))[1]
             server.served = {wire.one(wire.parse(row), 1) for row in versions}
         server.table = table
-        server.requests = requests(table)
-        yield server
+        login = {"user": "owner", "password": access.password("owner"), "gssencmode": "disable"}
+        with psycopg.connect(host="127.0.0.1", port=sql_port, dbname="postgres", **login) as session:
+            server.requests = requests(table, session.info.backend_pid)
+            yield server
 
 
 def is_allowed(client, row, request):

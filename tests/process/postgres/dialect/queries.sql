@@ -130,7 +130,7 @@ SELECT 1 AS a, 1 AS b, x::text FROM (VALUES ('a'::char(3))) t(x) GROUP BY x, ROL
 
 -- Corners of text and time
 SELECT make_time(min => 3, hour => 4, sec => 0), make_date(2024, day => 2, month => 3), to_date('2024 10 Wed', 'IYYY IW Dy'), to_timestamp('2024 01.020.001230', 'YYYY SS.MS.US')
-SELECT 'a'::char(3) ~ 'a$', 'a'::char(3) SIMILAR TO 'a', ARRAY['abcd']::varchar(2)[], timestamptz '1975-01-01 SGT'
+SELECT 'a'::char(3) ~ 'a$', regexp_like('a'::char(3), 'a$'), 'a'::char(3) SIMILAR TO 'a', ARRAY['abcd']::varchar(2)[], timestamptz '1975-01-01 SGT'
 SELECT x::char(12), x::char(3) || '|', length(x::char(20)), concat(digits::char(4), '|'), digits::char(3) LIKE '42' FROM v ORDER BY id
 SELECT regexp_split_to_array(x, '\s*'), regexp_split_to_array(x, 'l*'), regexp_split_to_array(x, '[Hd]') FROM v ORDER BY id
 SELECT to_char(7, 'FM99.'), to_char(7, '\"9"a\"b"'), to_char(1e14::float8, '999999999999999.99'), to_char(date '0044-03-15 BC', 'Y,YYY')
