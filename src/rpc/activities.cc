@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "auth/crypto.h"
+#include "base/bytes.h"
 #include "base/endian.h"
 #include "base/strings.h"
 
