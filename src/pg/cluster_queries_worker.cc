@@ -81,6 +81,13 @@ std::optional<std::string_view> take_worker_message(std::string_view& bytes) {
   return message;
 }
 
+// Removes the whole DataRow messages at the front of `bytes`, and returns them.
+std::string_view take_worker_rows(std::string_view& bytes) {
+  const std::string_view all = bytes;
+  while (bytes.starts_with('D') && take_worker_message(bytes)) continue;
+  return all.substr(0, all.size() - bytes.size());
+}
+
 // For any message but a DataRow and a ParameterDescription.
 Failure read_worker_head(std::string_view message, const QueryCall& call, SharedFields& fields) {
   const std::string_view body = message.substr(pgwire::kHeaderBytes);
@@ -102,12 +109,11 @@ Failure read_worker_head(std::string_view message, const QueryCall& call, Shared
 Failure queue_worker_data(Portal& portal, std::string_view data, const QueryCall& call) {
   portal.partial_message += data;
   std::string_view rest = portal.partial_message;
-  while (const std::optional<std::string_view> message = take_worker_message(rest)) {
+  while (true) {
+    if (!portal.failure && portal.fields != nullptr) portal.rows.back() += take_worker_rows(rest);
+    const std::optional<std::string_view> message = take_worker_message(rest);
+    if (!message) break;
     if (portal.failure) continue;
-    if (message->front() == 'D' && portal.fields != nullptr) {
-      portal.rows.back() += *message;
-      continue;
-    }
     SharedFields fields;
     portal.failure = read_worker_head(*message, call, fields);
     if (fields == nullptr) continue;

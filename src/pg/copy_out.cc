@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "base/bytes.h"
 #include "base/display_text.h"
 #include "base/endian.h"
 #include "base/strings.h"
@@ -173,7 +174,21 @@ Failure CopyWriter::begin(std::string& out, std::span<const pgwire::Field> field
   return std::nullopt;
 }
 
-void CopyWriter::add(std::string& out, std::string_view row) {
+std::string_view take_row(std::string_view& rows) {
+  const std::string_view message = rows.substr(0, load_be<uint32_t>(as_bytes(rows).data() + 1) + size_t{1});
+  rows.remove_prefix(message.size());
+  return message.substr(pgwire::kHeaderBytes);
+}
+
+void CopyWriter::add(std::string& out, std::string_view rows) {
+  const bool is_binary = options_.format == CopyFormat::kBinary;
+  while (!rows.empty() && (!is_binary || !pending_.empty())) add_row(out, take_row(rows));
+  // A binary row differs from its DataRow only in the type of the message.
+  out += rows;
+  for (; !rows.empty(); take_row(rows)) out[out.size() - rows.size()] = 'd';
+}
+
+void CopyWriter::add_row(std::string& out, std::string_view row) {
   pgwire::MessageWriter message(out, 'd');
   if (options_.format == CopyFormat::kBinary) {
     message.bytes(std::exchange(pending_, {})).bytes(row);

@@ -35,12 +35,13 @@ class CopyWriter {
 
   // Writes CopyOutResponse and any header line.
   Failure begin(std::string& out, std::span<const pgwire::Field> fields);
-  // `row` is the body of a DataRow, whose values are binary if the format is.
-  void add(std::string& out, std::string_view row);
+  // `rows` are DataRow messages, whose values are binary if the format is.
+  void add(std::string& out, std::string_view rows);
   // Ends with CopyDone.
   void end(std::string& out);
 
  private:
+  void add_row(std::string& out, std::string_view row);
   void add_value(std::string& out, size_t column, std::optional<std::string_view> value,
                  bool is_quoted) const;
 
@@ -52,5 +53,7 @@ class CopyWriter {
 
 // Removes the next value from the body of a DataRow after its count. A null is nothing.
 std::optional<std::string_view> take_row_value(std::string_view& values);
+// Removes the first of several whole messages, and returns its body.
+std::string_view take_row(std::string_view& rows);
 
 }  // namespace strom::pg

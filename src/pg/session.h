@@ -47,7 +47,7 @@ class Session {
   void cancel_all();
 
  private:
-  // It takes the body of a DataRow. Without one, the messages are sent as they are.
+  // It takes whole DataRow messages. Without one, they are sent as they are.
   using RowWriter = std::function<Failure(std::string_view)>;
 
   // session.cc: the protocol's messages.

@@ -210,12 +210,7 @@ Task<Failure> Session::pass_rows(Portal& portal, size_t wanted, const RowWriter&
     if (portal.rows.size() == 0) co_await queries_.fetch(portal, call);
     taken.clear();
     sent += portal.rows.move_to(write ? taken : out, MessageStream::kFlushBytes, wanted - sent);
-    for (std::string_view rest = taken; !rest.empty();) {
-      const size_t size = pgwire::message_size(rest)->value_or(rest.size());
-      if (Failure failure = write(rest.substr(pgwire::kHeaderBytes, size - pgwire::kHeaderBytes)))
-        co_return failure;
-      rest.remove_prefix(size);
-    }
+    if (Failure failure = write ? write(taken) : std::nullopt) co_return failure;
     if (out.size() < MessageStream::kFlushBytes) continue;
     if (!co_await flush_rows(stream_, portal, call)) co_return connection_lost();
     if (Failure failure = call.interruption()) co_return failure;

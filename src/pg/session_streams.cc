@@ -49,8 +49,8 @@ Task<Failure> Session::run_copy(Portal& portal, const CopyOptions& options, cons
   if (Failure failure = co_await start(portal, call)) co_return failure;
   CopyWriter writer(options);
   if (Failure failure = writer.begin(stream_.out(), *portal.fields)) co_return failure;
-  const RowWriter add = [&](std::string_view row) -> Failure {
-    writer.add(stream_.out(), row);
+  const RowWriter add = [&](std::string_view rows) -> Failure {
+    writer.add(stream_.out(), rows);
     return std::nullopt;
   };
   size_t sent = 0;
@@ -99,9 +99,12 @@ Task<Failure> Session::run_fetch(Portal& portal, size_t max_rows, bool with_fiel
     if (cursor->cursor->rounds_floats)
       co_return diagnostic(sqlstate::kNotSupported,
                            "a binary FETCH needs a cursor that was declared with extra_float_digits above 0");
-    write = [&](std::string_view row) {
-      return write_in_formats(stream_.out(), row, *portal.fields, portal.result_formats,
-                              call.settings->style());
+    write = [&](std::string_view rows) {
+      Failure failure;
+      while (!rows.empty() && !failure)
+        failure = write_in_formats(stream_.out(), take_row(rows), *portal.fields, portal.result_formats,
+                                   call.settings->style());
+      return failure;
     };
   }
   Cursor& state = *cursor->cursor;
