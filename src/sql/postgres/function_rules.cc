@@ -250,7 +250,7 @@ constexpr Rule kRules[] = {
     {"sum", "r", 'r', "CAST(sum{$1} AS FLOAT)"},
     {"sum avg", "f", 'f', "$_{$1}"},
     {"stddev stddev_samp stddev_pop variance var_samp var_pop", "n", 'F', "$_{CAST($1 AS DOUBLE)}"},
-    {"stddev stddev_samp stddev_pop variance var_samp var_pop", "f", 'f', "($_{$1} + 0 * max{$1})"},
+    {"stddev stddev_samp stddev_pop variance var_samp var_pop", "f", 'f', "abs($_{$1} + 0 * max{$1})"},
     {"corr regr_slope regr_intercept", "ff", 'f', "nullif($_{$1, $2}, CAST('NaN' AS DOUBLE))"},
     {"covar_pop covar_samp regr_avgx regr_avgy regr_r2 regr_sxx regr_sxy regr_syy", "ff", 'f', "$_{$1, $2}"},
     {"regr_count", "ff", 'l', "CAST(regr_count{$1, $2} AS BIGINT)"},
