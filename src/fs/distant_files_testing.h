@@ -58,9 +58,11 @@ class DistantFiles final : public FileSystem {
     return direct->list(loop, std::move(path));
   }
   Task<Status> remove(EventLoop& loop, std::string path, Deadline) override {
+    if (keeps(path)) return async::ready(Status(Error{ErrorCode::kRequestTimeOut, "no response"}));
     return direct->remove(loop, std::move(path));
   }
   Task<Status> remove_all(EventLoop& loop, std::string path, Deadline) override {
+    if (keeps(path)) return async::ready(Status(Error{ErrorCode::kRequestTimeOut, "no response"}));
     return direct->remove_all(loop, std::move(path));
   }
   Task<Result<uint64_t>> free_bytes(EventLoop& loop, std::string path) override {
@@ -75,6 +77,8 @@ class DistantFiles final : public FileSystem {
   // These two apply to read() alone.
   bool serves_whole_files = true;
   std::function<bool(const std::string& path)> denies = [](const std::string&) { return false; };
+  // Tells whether a deletion fails.
+  std::function<bool(const std::string& path)> keeps = [](const std::string&) { return false; };
   std::vector<std::string> requests;  // their paths
   size_t in_flight = 0;
   size_t most_in_flight = 0;

@@ -12,6 +12,7 @@ namespace strom::model {
 namespace {
 
 constexpr ErrorCode kBadManifest = ErrorCode::kCorruptRecord;
+constexpr int64_t kMaxGeneration = int64_t{1} << 62;  // A higher one counts as absent, so none overflows.
 
 Json remote_segment_to_json(const RemoteSegment& segment) {
   Json json{
@@ -177,6 +178,7 @@ std::string RemoteLogManifest::to_json() const {
   json["remote_log_segments"] = std::move(list);
   if (!writers.empty()) json["strom_writers"] = writers;
   if (!inline_writers.empty()) json["strom_inline_writers"] = inline_writers;
+  if (generation > 0) json["strom_generation"] = generation;
   return dump_json(json);
 }
 
@@ -207,6 +209,8 @@ Result<RemoteLogManifest> RemoteLogManifest::parse_json(std::string_view text) {
   manifest.copied_end = std::max(manifest.copied_end, Offset(copied.value_or(kNoEnd.value)));
   manifest.writers = STROM_TRY(object.optional_text("strom_writers")).value_or("");
   manifest.inline_writers = STROM_TRY(object.optional_text("strom_inline_writers")).value_or("");
+  manifest.generation = STROM_TRY(object.optional_int64("strom_generation")).value_or(0);
+  if (manifest.generation < 0 || manifest.generation > kMaxGeneration) manifest.generation = 0;
   return manifest;
 }
 

@@ -67,6 +67,8 @@ struct RemoteLogManifest {
   // Of another bucket: the writer snapshot at `copied_end`, if it was not uploaded as a file. Earlier
   // releases drop it from their manifests, whereas they would carry `writers` on to later offsets.
   std::string inline_writers = {};
+  // Exceeds that of the manifest that this one replaces. Earlier releases and rebuilds restart it at 0.
+  int64_t generation = 0;
 
   Offset start() const { return segments.empty() ? kNoStart : segments.front().logical_start; }
   Offset end() const { return segments.empty() ? kNoEnd : segments.back().logical_end; }

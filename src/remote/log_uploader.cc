@@ -230,7 +230,9 @@ Task<Status> LogUploader::clean_up(bool has_work) {
         base_->directory, orphans.segments.size());
   }
   if (!has_work && orphans.segments.empty() && orphans.manifests.empty()) co_return Status();
-  const auto permit = STROM_CO_TRY(co_await commit(base_->manifest, {}));
+  RemoteLogManifest fence = base_->manifest;
+  ++fence.generation;  // This one outranks the attempts that it fences, which have the next generation.
+  const auto permit = STROM_CO_TRY(co_await commit(std::move(fence), {}));
   for (const std::string& id : orphans.segments)
     STROM_CO_TRY(co_await set_aside_if_unique(log_, base_->directory, id));
   if (!orphans.segments.empty()) {
@@ -358,6 +360,7 @@ Task<Result<fs::ReleasePermit>> LogUploader::commit(RemoteLogManifest manifest,
     if (auto found = log_.found_record_times().extract(segment.id)) segment.max_record_time = found.mapped();
   }
   log_.found_record_times().clear();
+  ++manifest.generation;
   const std::string name = manifest_file_name(new_id(), manifest);
   const std::string path = manifest_dir_of(*base_) + "/" + name;
   const std::string json = manifest.to_json();
@@ -395,6 +398,9 @@ Task<Result<fs::ReleasePermit>> LogUploader::commit(RemoteLogManifest manifest,
 Task<Status> LogUploader::discard(Listing files) {
   // A merge replaces hundreds of segments, and the round waits for their deletion.
   constexpr size_t kDeletionsAtOnce = 8;
+  // A restore may adopt any manifest that it finds, so none may outlast its segments.
+  for (const std::string& name : files.manifests)
+    STROM_CO_TRY(co_await store_.files().remove(store_.loop(), manifest_dir_of(*base_) + "/" + name));
   std::vector<Task<Status>> deletions;
   for (const RemoteSegment& segment : files.replaced) {
     if (log_.audit().damage().contains(segment.id)) {  // It may have a marker.
@@ -409,8 +415,6 @@ Task<Status> LogUploader::discard(Listing files) {
   }
   for (const std::string& id : files.segments)
     STROM_CO_TRY(co_await store_.files().remove_all(store_.loop(), base_->directory + "/" + id));
-  for (const std::string& name : files.manifests)
-    STROM_CO_TRY(co_await store_.files().remove(store_.loop(), manifest_dir_of(*base_) + "/" + name));
   co_return Status();
 }
 

@@ -43,6 +43,7 @@ class BucketSearch {
  private:
   Task<Status> read_manifests(std::string directory);
   Status check_segments(const FoundManifest& candidate);
+  Task<Status> skip_abandoned_manifests();
   const FoundManifest& choose_manifest();
   Task<Status> find_log();
   Task<Result<model::KvSnapshotNode>> check_snapshot(std::string directory, int64_t id);
@@ -98,7 +99,25 @@ Status BucketSearch::check_segments(const FoundManifest& candidate) {
   return {};
 }
 
-// Returns the first complete one of those that reach furthest. A rejected manifest may outlast its segments.
+// A commit never moves the end back, so a manifest was not committed if a later generation ends before it.
+// A deposed leader can write such a manifest after its successor has deleted the segments.
+Task<Status> BucketSearch::skip_abandoned_manifests() {
+  if (manifests_.empty()) co_return Status();
+  // A listing is not atomic: while the old cluster runs, it may show a manifest but miss its last segment.
+  if (const FoundManifest& first = manifests_.front(); !check_segments(first).ok())
+    listings_[first.directory] =
+        STROM_CO_TRY(co_await remote::list_bucket_files(files_, loop_, first.directory));
+  const auto outranks_first = [this](const FoundManifest& other) {
+    const model::RemoteLogManifest& first = manifests_.front().manifest;
+    return other.manifest.generation > first.generation && other.manifest.copied_end < first.copied_end &&
+           first.generation > 0;
+  };
+  while (!check_segments(manifests_.front()).ok() && std::ranges::any_of(manifests_, outranks_first))
+    manifests_.erase(manifests_.begin());
+  co_return Status();
+}
+
+// Returns the first complete one of those that reach furthest. A replaced manifest may outlast its segments.
 const FoundManifest& BucketSearch::choose_manifest() {
   for (const FoundManifest& candidate : manifests_) {
     if (candidate.manifest.copied_end < manifests_.front().manifest.copied_end) break;
@@ -117,6 +136,7 @@ Task<Status> BucketSearch::find_log() {
     const bool is_named = query_.named_log && query_.named_log->manifest_path == one.path;
     return std::tuple(one.manifest.copied_end, one.manifest.start(), one.modified_ms, is_named);
   });
+  STROM_CO_TRY(co_await skip_abandoned_manifests());
   // A shorter manifest is never adopted: the later segments would be deleted as orphans. The leader's audit
   // deals with the damage that the operator has accepted.
   if (query_.named_log &&
@@ -129,10 +149,6 @@ Task<Status> BucketSearch::find_log() {
     if (has_segments_) note_damage(fmt::format("{} has segments, but no manifest", relative));
     co_return Status();
   }
-  // A listing is not atomic: while the old cluster runs, it may show a manifest but miss its last segment.
-  if (const FoundManifest& first = manifests_.front(); !check_segments(first).ok())
-    listings_[first.directory] =
-        STROM_CO_TRY(co_await remote::list_bucket_files(files_, loop_, first.directory));
   const FoundManifest& adopted = choose_manifest();
   const model::RemoteLogManifest& manifest = adopted.manifest;
   // A leader continues at the node's end, which must not fall back when all segments have expired.
