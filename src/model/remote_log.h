@@ -67,8 +67,10 @@ struct RemoteLogManifest {
   // Of another bucket: the writer snapshot at `copied_end`, if it was not uploaded as a file. Earlier
   // releases drop it from their manifests, whereas they would carry `writers` on to later offsets.
   std::string inline_writers = {};
-  // Exceeds that of the manifest that this one replaces. Earlier releases and rebuilds restart it at 0.
+  // It is one more than that of the replaced manifest, or 0 after a rebuild or an earlier release. The bits
+  // from kSeriesShift up are chosen at random when counting starts.
   int64_t generation = 0;
+  static constexpr int kSeriesShift = 32;
 
   Offset start() const { return segments.empty() ? kNoStart : segments.front().logical_start; }
   Offset end() const { return segments.empty() ? kNoEnd : segments.back().logical_end; }
@@ -86,6 +88,13 @@ struct RemoteLogManifest {
   Offset base_end() const;
   // How many of the offsets from `from` on have lost their records to compaction, as far as that is known.
   int64_t removed_records(Offset from) const;
+
+  // Whether this one proves that `other` was never committed. Committed or not, it descends from a committed
+  // manifest of every earlier generation, and no commit moves the end back.
+  bool disproves(const RemoteLogManifest& other) const {
+    return other.generation > 0 && generation >> kSeriesShift == other.generation >> kSeriesShift &&
+           generation > other.generation && copied_end < other.copied_end;
+  }
 
   std::string to_json() const;
   // Accepts overlapping segments in any order, and omits those that others cover. kCorruptRecord.

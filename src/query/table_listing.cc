@@ -106,9 +106,13 @@ class CutFixer {
 
   Status fix_bucket(SourceBucket& bucket) {
     const std::string id = subject_of(bucket.id);
-    if (bucket.loss_epoch &&
-        cut_.fix(Fact::kLossEpoch, id, bucket.loss_epoch->value) != bucket.loss_epoch->value)
-      return cut_.lose(table_.path, "its log has lost records since");
+    // An earlier release returns no loss epoch, and a listing during a failover may miss it.
+    constexpr int64_t kUnknownEpoch = INT64_MIN;
+    const int64_t epoch = bucket.loss_epoch ? bucket.loss_epoch->value : kUnknownEpoch;
+    if (const int64_t fixed = cut_.fix(Fact::kLossEpoch, id, epoch); fixed != epoch) {
+      const bool is_known = std::min(fixed, epoch) != kUnknownEpoch;
+      return cut_.lose(table_.path, is_known ? "its log has lost records since" : "its leader has changed");
+    }
     std::optional<int64_t> end = cut_.find(Fact::kEnd, id);
     if (!end) end = cut_.fix(Fact::kEnd, id, STROM_TRY(first_end(bucket)).value);
     end = cut_.find(Fact::kStoreEnd, id).value_or(*end);

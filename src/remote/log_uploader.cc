@@ -31,6 +31,7 @@ namespace {
 constexpr size_t kUploadCheckBytes = 1 << 20;
 // The parts of one keep an object store busy while the other is checked, begun or completed.
 constexpr size_t kSegmentUploadsAtOnce = 2;
+constexpr uint64_t kSeries = 1 << 20;  // A generation then fits into a JSON reader's double.
 constexpr size_t kMaxInlineWritersBytes = 16 << 10;
 
 std::string file_name_of(const std::string& path) { return path.substr(path.rfind('/') + 1); }
@@ -230,9 +231,9 @@ Task<Status> LogUploader::clean_up(bool has_work) {
         base_->directory, orphans.segments.size());
   }
   if (!has_work && orphans.segments.empty() && orphans.manifests.empty()) co_return Status();
-  RemoteLogManifest fence = base_->manifest;
-  ++fence.generation;  // This one outranks the attempts that it fences, which have the next generation.
-  const auto permit = STROM_CO_TRY(co_await commit(std::move(fence), {}));
+  // A fenced attempt has the generation of the first commit, so only a second one disproves it.
+  if (!orphans.segments.empty()) STROM_CO_TRY(co_await commit(base_->manifest, {}));
+  const auto permit = STROM_CO_TRY(co_await commit(base_->manifest, {}));
   for (const std::string& id : orphans.segments)
     STROM_CO_TRY(co_await set_aside_if_unique(log_, base_->directory, id));
   if (!orphans.segments.empty()) {
@@ -360,6 +361,9 @@ Task<Result<fs::ReleasePermit>> LogUploader::commit(RemoteLogManifest manifest,
     if (auto found = log_.found_record_times().extract(segment.id)) segment.max_record_time = found.mapped();
   }
   log_.found_record_times().clear();
+  if (manifest.generation == 0)
+    manifest.generation = static_cast<int64_t>(runtime_.random() % kSeries)
+                          << RemoteLogManifest::kSeriesShift;
   ++manifest.generation;
   const std::string name = manifest_file_name(new_id(), manifest);
   const std::string path = manifest_dir_of(*base_) + "/" + name;

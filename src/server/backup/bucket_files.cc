@@ -99,20 +99,17 @@ Status BucketSearch::check_segments(const FoundManifest& candidate) {
   return {};
 }
 
-// A commit never moves the end back, so a manifest was not committed if a later generation ends before it.
-// A deposed leader can write such a manifest after its successor has deleted the segments.
+// A deposed leader can write a manifest after its successor has deleted the segments.
 Task<Status> BucketSearch::skip_abandoned_manifests() {
   if (manifests_.empty()) co_return Status();
   // A listing is not atomic: while the old cluster runs, it may show a manifest but miss its last segment.
   if (const FoundManifest& first = manifests_.front(); !check_segments(first).ok())
     listings_[first.directory] =
         STROM_CO_TRY(co_await remote::list_bucket_files(files_, loop_, first.directory));
-  const auto outranks_first = [this](const FoundManifest& other) {
-    const model::RemoteLogManifest& first = manifests_.front().manifest;
-    return other.manifest.generation > first.generation && other.manifest.copied_end < first.copied_end &&
-           first.generation > 0;
+  const auto disproves_first = [this](const FoundManifest& other) {
+    return other.manifest.disproves(manifests_.front().manifest);
   };
-  while (!check_segments(manifests_.front()).ok() && std::ranges::any_of(manifests_, outranks_first))
+  while (!check_segments(manifests_.front()).ok() && std::ranges::any_of(manifests_, disproves_first))
     manifests_.erase(manifests_.begin());
   co_return Status();
 }

@@ -81,5 +81,35 @@ TEST(BucketFiles, ALostSegmentIsDamageAlsoBesideEarlierManifests) {
   EXPECT_EQ(found.end(), committed->manifest.end());
 }
 
+// The manifests of cleanups whose commits never took effect must not pass for later ones.
+TEST(BucketFiles, ALostSegmentIsDamageAlsoBesideUncommittedManifests) {
+  for (const int failing_commit : {1, 2}) {
+    Tiering tiering(1);
+    append(tiering, 80);
+    tiering.round().value();
+    tiering.write(tiering.committed()->directory + "/orphan/file");
+    const auto reliable = tiering.commit;
+    int commits = 0;
+    tiering.commit = [&](const ManifestCommit& one) {
+      return ++commits == failing_commit ? CommitResult{CommitResult::Outcome::kUnknown} : reliable(one);
+    };
+    EXPECT_FALSE(tiering.site.run(tiering.uploader().run(true)).ok());
+    append(tiering, 80);
+    tiering.site.run(tiering.uploader().run(false)).value();
+    tiering.remove(tiering.records_of(tiering.committed()->manifest.segments.back()));
+    EXPECT_THAT(search(tiering).damage, ::testing::ElementsAre(::testing::HasSubstr("is missing")));
+  }
+}
+
+TEST(BucketFiles, GenerationsOfAnotherSeriesProveNothing) {
+  const model::RemoteLogManifest further{
+      .path = {}, .bucket = {}, .copied_end = Offset(200), .generation = (int64_t{3} << 32) + 1};
+  model::RemoteLogManifest other{
+      .path = {}, .bucket = {}, .copied_end = Offset(100), .generation = further.generation + 50};
+  EXPECT_TRUE(other.disproves(further));
+  other.generation += int64_t{1} << 32;
+  EXPECT_FALSE(other.disproves(further));
+}
+
 }  // namespace
 }  // namespace strom::server::backup
