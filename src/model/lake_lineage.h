@@ -73,5 +73,7 @@ bool was_prepared_after_another(std::string_view uri, std::optional<int64_t> reg
 
 // Whether the lake may have rows that the servers never had or have dropped with their partition.
 bool has_lake_only_rows(const LakeTableNode& node, bool partitioned);
+// Records that the registered snapshot, if there is one, may have such rows.
+void note_lake_only_rows(LakeTableNode& node);
 
 }  // namespace strom::model

@@ -56,9 +56,8 @@ class Planner {
     adopt(STROM_TRY(list_table(parts_, selection_)));
     const auto keys = lookup_keys();
     if (!keys) STROM_TRY(choose_complete_index());
-    const bool reads_lake = keys     ? table_.is_partitioned()
-                            : index_ ? table_.is_partitioned() || has_lake_only_rows()
-                                     : request_.from.kind != Position::Kind::kLatest;
+    const bool reads_lake = keys || index_ ? table_.is_partitioned() || has_lake_only_rows()
+                                           : request_.from.kind != Position::Kind::kLatest;
     if (snapshot_ && reads_lake) STROM_TRY(add_lake());
     warn_of_expired_keys();
     if (keys && plan_lookup(*keys)) return plan_;

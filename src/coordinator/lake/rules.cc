@@ -1,6 +1,7 @@
 #include "coordinator/lake/rules.h"
 
 #include "format/key/key_encoder.h"
+#include "model/lake_lineage.h"
 #include "model/lake_path.h"
 #include "model/lake_vectors.h"
 #include "model/names.h"
@@ -90,6 +91,8 @@ model::LakeTableNode lake_node_after_loss(const TableState& table) {
   model::LakeTableNode node = table.lake.value_or(model::LakeTableNode());
   node.prepared.push_back({.losses = lake_losses(table) + 1});
   if (node.prepared.size() > model::LakeTableNode::kMaxPrepared) node.prepared.erase(node.prepared.begin());
+  // A KV store that cannot load a disabled lake goes on without its rows.
+  if (!is_lake_table(table) && !table.schema.primary_key().empty()) model::note_lake_only_rows(node);
   return node;
 }
 

@@ -69,8 +69,7 @@ Status note_dropped_partitions(const TableRebase& rebase, std::string_view old_o
   const auto stored = nodes.find(node_paths::lake_table(rebase.target().id));
   if (stored == nodes.end() || std::ranges::none_of(old.offsets, is_dropped)) return {};
   auto node = STROM_TRY(model::LakeTableNode::parse_json(stored->second));
-  if (node.latest() == nullptr) return {};
-  node.lake_only_since = std::max<int64_t>(model::offsets_file_number(node.latest()->tiered_file), 1);
+  model::note_lake_only_rows(node);
   stored->second = node.to_json();
   return {};
 }

@@ -76,6 +76,7 @@ class TableRestore {
   Status raise_auto_increment(const model::TableInfo& table, int64_t buckets);
   Status adopt(const TableBucket& bucket, BucketFiles found);
   Status raise_restored_end(const TableBucket& bucket, model::Offset end);
+  Status note_salvaged_state(const BucketQuery& query);
   Status adopt_tail(const BucketQuery& query, const BucketFiles& found);
 
   fs::FileSystem& files_;
@@ -277,6 +278,16 @@ Status TableRestore::adopt_tail(const BucketQuery& query, const BucketFiles& fou
   return {};
 }
 
+// The lake may have the changes that the KV store has lost.
+Status TableRestore::note_salvaged_state(const BucketQuery& query) {
+  const auto stored = nodes_.find(node_paths::lake_table(query.bucket.table));
+  if (stored == nodes_.end() || stored->second.empty()) return {};
+  auto node = STROM_TRY(model::LakeTableNode::parse_json(stored->second));
+  model::note_lake_only_rows(node);
+  stored->second = node.to_json();
+  return {};
+}
+
 Task<Result<std::vector<RestoredTable>>> TableRestore::run() {
   STROM_CO_TRY(take_old_nodes());
   for (auto& [path, registration] : STROM_CO_TRY(tables_in(nodes_)))
@@ -291,6 +302,7 @@ Task<Result<std::vector<RestoredTable>>> TableRestore::run() {
     if (request_.is_new_cluster && (!files.damage.empty() || files.log != queries_[i].named_log)) {
       files = STROM_CO_TRY(co_await salvage_bucket(files_, loop_, request_.remote_roots, queries_[i],
                                                    request_.now.value_or(model::Timestamp(0))));
+      if (queries_[i].has_kv_store && !files.damage.empty()) STROM_CO_TRY(note_salvaged_state(queries_[i]));
     }
     if (diskless_.contains(queries_[i].bucket)) STROM_CO_TRY(adopt_tail(queries_[i], files));
     STROM_CO_TRY(adopt(queries_[i].bucket, std::move(files)));

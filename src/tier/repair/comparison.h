@@ -32,13 +32,14 @@ struct Comparison {
 };
 
 struct Differences {
-  int64_t from_servers = 0;   // rows that the lake gets from the log or the KV store
-  int64_t overdue = 0;        // those of them, and of the deletes, that the registered snapshot should have
-  int64_t from_snapshot = 0;  // rows that it gets from the registered snapshot
-  int64_t deleted = 0;        // keys that it loses because the servers have deleted them
-  int64_t lake_only = 0;      // rows that it keeps although the servers do not have them
-  int64_t stay_deleted = 0;   // rows of a log that expired in it, or that were deleted from it
-  bool has_gap = false;       // a changelog no longer reaches back to the registered offset
+  int64_t from_servers = 0;    // rows that the lake gets from the log or the KV store
+  int64_t overdue = 0;         // those of them, and of the deletes, that the registered snapshot should have
+  int64_t from_snapshot = 0;   // rows that it gets from the registered snapshot
+  int64_t deleted = 0;         // keys that it loses because the servers have deleted them
+  int64_t lake_only = 0;       // rows that it keeps although the servers do not have them
+  int64_t stay_deleted = 0;    // rows of a log that expired in it, or that were deleted from it
+  bool has_gap = false;        // a changelog no longer reaches back to the registered offset
+  bool outlives_loss = false;  // after a loss, it keeps rows that a KV store does not take
   bool restores_removed = false;    // Rows that a removal took out of the lake may return.
   std::vector<std::string> losses;  // rows that are nowhere, or that match_servers deletes
 

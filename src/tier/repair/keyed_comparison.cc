@@ -240,7 +240,7 @@ class KeyedComparison {
         (rolled_back && !key.in_snapshot && expectation_.was_tiered(row.offset, row.timestamp)) ||
         was_deleted_unseen(row);
     if (!deleted && !(has_state_ && how_.match_servers)) {
-      key.lake_wins = true;
+      key.lake_wins = keeps_lake_rows_ = true;
       needs_lake_state_ = needs_lake_state_ || is_lake_newer_ || how_.lineage == model::LakeLineage::kForeign;
       return false;
     }
@@ -284,6 +284,8 @@ class KeyedComparison {
     SourceBucket read = *log_;
     read.end = end_;
     const Offset end = is_lake_newer_ ? std::max(end_, lake_end_) : end_;
+    if (keeps_lake_rows_ && !needs_lake_state_ && how_.record.losses.value_or(0) > 0)
+      found_.outlives_loss = true;
     // A log that restarts is what makes the leader take the lake's state.
     partition_.conclude(read, needs_lake_state_ ? std::max(end, end_.next()) : end);
   }
@@ -302,6 +304,7 @@ class KeyedComparison {
   int64_t state_read_ms_ = 0;
   Offset lake_end_{0};
   bool needs_lake_state_ = false;
+  bool keeps_lake_rows_ = false;
   int64_t unordered_ = 0;    // undated lake rows that the servers' rows replace
   int64_t unexplained_ = 0;  // rows that match_servers deletes
 };

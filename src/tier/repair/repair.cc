@@ -245,8 +245,8 @@ Result<int64_t> LakeRepair::commit() {
   const client::LakePrepareOptions how{
       .losses = record_.losses,
       .is_repair = true,
-      .has_lake_only_rows =
-          adds_foreign_rows && found.lake_only > 0 && (!table_.has_primary_key() || table_.is_partitioned())};
+      .has_lake_only_rows = found.outlives_loss || (adds_foreign_rows && found.lake_only > 0 &&
+                                                    (!table_.has_primary_key() || table_.is_partitioned()))};
   const std::string path = STROM_TRY(ask([&](Deadline until) {
     return coordinator_.prepare(table_.path, table_.table_id, found.offsets, how, until);
   }));

@@ -242,6 +242,24 @@ def test_every_bucket_serves_what_is_left_after_an_accepted_loss(site, tmp_path)
     take_copy(server, tmp_path / "vault2")
 
 
+def test_queries_by_key_find_the_lost_changes_that_the_lake_has(site, tmp_path):
+    vault, original = tmp_path / "vault", site("prod", {"kv.snapshot.interval": "0s"}).start()
+    lake = ["--set", "table.datalake.enabled=true", "--set", "table.datalake.format=iceberg"]
+    strom(original, "table", "create", "t", *COLUMNS, "--buckets", 1, "--primary-key", "k", *lake)
+    for start in (0, 2, 4):
+        write(original, "upsert", "t", rows(start, start + 2))
+        strom(original, "backup", "now")
+    sync(original, "t")
+    take_copy(original, vault)
+    original.stop()
+    object_of(vault, r"/t-.*/0+2\.log$").write_bytes(b"corrupt")
+    server = site("new")
+    expect(restore(server, "--from", vault, "--accept-loss")["stderr"], "offsets 2 to 3 are left out")
+    wait_until_green(server.start())
+    assert sorted(keys(server, "t")) == list(range(6))
+    assert sql.values(server, "SELECT k FROM t WHERE k IN (1, 2, 7) ORDER BY k") == [(1,), (2,)]
+
+
 def test_a_changelog_or_a_lake_makes_up_for_lost_files(site, tmp_path):
     vault, original = tmp_path / "vault", site("prod").start()
     lost = {"orders": "/shared/.*", "cloud_orders": "/_METADATA", "iceberg_orders": r"/0+\.log", "paimon": r"-p1/0/.*/0+\.log"}

@@ -9,6 +9,7 @@ import shutil
 import pytest
 
 import cli
+import sql
 from harness import poll
 from lake import create_lake_table, lake_options, table_location
 from other_engine import OtherEngine
@@ -78,6 +79,10 @@ class LakeSite:
 
     def keys(self, *arguments):
         return sorted(row["k"] for row in cli.scan(self.server, "t", *arguments))
+
+    def keys_by_lookup(self, keys):
+        """Those of the keys that a query by key finds."""
+        return sorted(k for key in keys for (k,) in sql.values(self.server, f"SELECT k FROM t WHERE k = {key}"))
 
     def lake_keys(self):
         return sorted(row["k"] for row in self.other("read"))

@@ -195,6 +195,13 @@ def test_a_start_position_reaches_the_rows_of_a_dropped_partition_of_the_same_na
     assert site.keys("--from", start) == [0, 1, 2, 3]
 
 
+def test_queries_by_key_find_the_rows_that_the_first_round_adopted(site):
+    site.create(True).other("insert", rows=[{"k": 100, "v": "other"}, {"k": 101, "v": "other"}])
+    site.round([1, 101])
+    cli.write(site.server, "delete", "t", [{"k": 101}])
+    assert site.keys_by_lookup([1, 2, 100, 101]) == site.keys() == [1, 100]
+
+
 def test_a_second_backfill_keeps_the_rows_that_only_the_lake_has(site):
     site.create(True, table__kv__ttl="1s").round(range(3))
     site.other("insert", rows=[{"k": 100, "v": "other"}])

@@ -176,6 +176,10 @@ def test_an_unreadable_lake_keeps_a_keyed_bucket_offline(start, tmp_path):
     accept_loss(server, "fixed")
     assert [row["k"] for row in lookup(server, "fixed", range(10))] == list(range(9))
 
+    set_lake(server, "disabled", True)
+    assert keys(server, "disabled") == list(range(9))
+    assert sql.values(server, "SELECT k FROM disabled WHERE k IN (4, 8, 9) ORDER BY k") == [(4,), (8,)]
+
 
 @pytest.mark.full
 def test_the_remote_log_resumes_after_the_gap(start):

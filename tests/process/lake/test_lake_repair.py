@@ -177,6 +177,18 @@ def test_a_gap_in_the_changelog_of_a_table_with_dropped_partitions_needs_a_decis
     assert site.keys() == [3]
 
 
+def test_queries_by_key_find_the_rows_that_a_repair_kept(site):
+    site.create(True).round([0, 1, 2])
+    cli.strom(site.server, "cluster", "elect", "t", 0, "--accept-loss")
+    site.round([3])
+    site.alter("table.datalake.enabled=false")
+    cli.write(site.server, "delete", "t", [{"k": 2}])
+    site.release_log(5)
+    site.alter("table.datalake.enabled=true")
+    assert site.repair()["rows"]["lake_only"] == 1
+    assert site.keys_by_lookup(range(5)) == site.keys() == [0, 1, 2, 3]
+
+
 def test_an_undecodable_batch_is_set_aside(site, tmp_path):
     bad = wire.indexed_batch([(1, InvalidText("12345678"))])
     with site.server.client() as client:
