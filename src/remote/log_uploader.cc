@@ -116,8 +116,12 @@ Task<Status> LogUploader::run(bool remove_orphans) {
   Status cleaned;
   // The node must exist before the first segment does: it tells the coordinator to clean up after a drop.
   if (remove_orphans || base_->committed_path.empty()) cleaned = co_await clean_up(has_work);
-  // Once the cleanup has committed, only deletions can have failed. That stops merges, but no upload.
+  // Once the cleanup has committed, earlier attempts are fenced. Its failure then stops merges, but no
+  // upload.
   if (!has_work || (!cleaned.ok() && base_->committed_path == loaded_path)) co_return cleaned;
+
+  // A successor can disprove only a manifest of a series that it knows.
+  if (base_->manifest.generation == 0) STROM_CO_TRY(co_await commit(base_->manifest, {}));
 
   RemoteLogManifest next = base_->manifest;
   std::vector<std::string> added;
@@ -217,6 +221,21 @@ Task<Result<LogUploader::Listing>> LogUploader::list_orphans() {
   co_return orphans;
 }
 
+// Whether a restore has forked the series. What the other branch has left must not disprove this one's
+// manifests.
+Task<Result<bool>> LogUploader::has_later_generation(std::vector<std::string> manifests) {
+  const int64_t own = base_->manifest.generation;
+  for (const std::string& name : manifests) {
+    const auto text =
+        STROM_CO_TRY(co_await store_.files().read(store_.loop(), manifest_dir_of(*base_) + "/" + name));
+    const auto other = RemoteLogManifest::parse_json(text ? as_text(*text) : "");
+    if (other.ok() && other->generation > own + 1 &&
+        other->generation >> RemoteLogManifest::kSeriesShift == own >> RemoteLogManifest::kSeriesShift)
+      co_return true;
+  }
+  co_return false;
+}
+
 // Commits the same segments again. That fences earlier attempts, and shows that the store and the coordinator
 // work before large files are uploaded.
 Task<Status> LogUploader::clean_up(bool has_work) {
@@ -231,6 +250,11 @@ Task<Status> LogUploader::clean_up(bool has_work) {
         base_->directory, orphans.segments.size());
   }
   if (!has_work && orphans.segments.empty() && orphans.manifests.empty()) co_return Status();
+  if (STROM_CO_TRY(co_await has_later_generation(orphans.manifests))) {
+    RemoteLogManifest forked = base_->manifest;
+    forked.generation = 0;
+    STROM_CO_TRY(co_await commit(std::move(forked), {}));
+  }
   // A fenced attempt has the generation of the first commit, so only a second one disproves it.
   if (!orphans.segments.empty()) STROM_CO_TRY(co_await commit(base_->manifest, {}));
   const auto permit = STROM_CO_TRY(co_await commit(base_->manifest, {}));
@@ -374,6 +398,11 @@ Task<Result<fs::ReleasePermit>> LogUploader::commit(RemoteLogManifest manifest,
                       fs::kMaxWholeReadBytes);
   }
   if (done.ok()) done = co_await store_.files().write(store_.loop(), path, Buffer(json.begin(), json.end()));
+  if (!done.ok() &&
+      fs::is_transient(done.error())) {  // The manifest may still arrive, and need its segments.
+    log_.activity().may_have_orphans = true;
+    co_return done.error();
+  }
   if (done.ok()) {
     const CommitResult result = co_await round_.commit(
         {manifest.bucket, path, base_->committed_path, manifest.start(), manifest.end()});

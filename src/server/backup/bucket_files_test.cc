@@ -101,6 +101,24 @@ TEST(BucketFiles, ALostSegmentIsDamageAlsoBesideUncommittedManifests) {
   }
 }
 
+// A restore has adopted an earlier generation, and the other branch's last manifest cannot be deleted.
+TEST(BucketFiles, ALostSegmentIsDamageAlsoBesideAnotherBranch) {
+  Tiering tiering(1);
+  append(tiering, 80);
+  tiering.round().value();
+  model::RemoteLogManifest other = tiering.committed()->manifest;
+  other.generation += 9;
+  const std::string json = other.to_json();
+  tiering.write(tiering.committed()->directory + "/metadata/other.manifest",
+                Buffer(json.begin(), json.end()));
+  use_faulty_store(tiering).keeps = [](const std::string& path) { return path.ends_with("other.manifest"); };
+  append(tiering, 80);
+  (void)tiering.site.run(tiering.uploader().run(true));
+  ASSERT_GT(tiering.committed()->manifest.copied_end, other.copied_end);
+  tiering.remove(tiering.records_of(tiering.committed()->manifest.segments.back()));
+  EXPECT_THAT(search(tiering).damage, ::testing::ElementsAre(::testing::HasSubstr("is missing")));
+}
+
 TEST(BucketFiles, GenerationsOfAnotherSeriesProveNothing) {
   const model::RemoteLogManifest further{
       .path = {}, .bucket = {}, .copied_end = Offset(200), .generation = (int64_t{3} << 32) + 1};
