@@ -167,6 +167,15 @@ def test_stores_benchmark_prints_a_row_per_store_and_two_against_a_baseline(driv
     assert capsys.readouterr().out.count("without a store |") == 2
 
 
+@pytest.mark.full
+def test_size_benchmark_checks_every_answer(drive, capsys):
+    with pytest.raises(SystemExit, match=r"^0$"):
+        drive("size.py", "--rows", 2000, 4000, "--scale", 0.01, "--formats", "iceberg", "--stores", "local",
+              "--passes", "updates", "--repeats", 1, "--ordered-indexes")
+    printed = capsys.readouterr().out
+    assert printed.count("| The next 20 keys;") == 2 and "| All queries |" in printed and "failed" not in printed
+
+
 def test_filling_ends_although_the_kernel_keeps_more_memory_free(monkeypatch):
     reserve, steps = 2 * memory.LEFT_FREE, []
     monkeypatch.setattr(memory, "free", lambda: reserve)
