@@ -26,6 +26,7 @@ struct FlightArguments {
   std::string database = "fluss";
   std::string time_limit = "5 min";
   std::optional<std::string> memory_limit;
+  std::optional<std::string> spill_size;
   size_t max_queries = 4;
   std::string certificate;
   std::string key;
@@ -62,6 +63,11 @@ Result<int32_t> flight_message_limit(const FlightArguments& arguments) {
   return make_error(ErrorCode::kInvalidConfig, "--max-message-size: expected 4mb to 1gb, found '{}'", text);
 }
 
+Result<int64_t> flight_spill_bytes(const FlightArguments& arguments) {
+  if (!arguments.spill_size) return Options().get(option::kSqlSpillSize).bytes;
+  return *arguments.spill_size == "0" ? 0 : parse_size_option("--spill-size", *arguments.spill_size);
+}
+
 Result<sql::FlightOptions> flight_options(const FlightArguments& arguments) {
   const auto address = parse_host_port(arguments.listen);
   if (!address.ok()) {
@@ -86,7 +92,8 @@ Result<sql::FlightOptions> flight_options(const FlightArguments& arguments) {
                                         .write = arguments.write,
                                         .options = STROM_TRY(load_lake_options(arguments.lake)),
                                         .memory_limit_bytes = memory.operator_bytes,
-                                        .scan_memory_bytes = memory.scan_bytes}};
+                                        .scan_memory_bytes = memory.scan_bytes,
+                                        .spill_bytes = STROM_TRY(flight_spill_bytes(arguments))}};
 }
 
 Status load_listener_certificate(const FlightArguments& arguments, sql::FlightOptions& options) {
@@ -201,6 +208,9 @@ Command add_flight_command(CLI::App& app) {
   command->add_option(
       "--memory-limit", arguments->memory_limit,
       "Memory limit of a query. Default: 1gb, or less if --max-queries such queries would not fit.");
+  command->add_option("--spill-size", arguments->spill_size,
+                      "Temporary disk space of a query that exceeds its memory limit. Default: 16gb; 0 makes "
+                      "such a query fail.");
   command
       ->add_option("--max-queries", arguments->max_queries,
                    "Number of queries that run at a time; others wait.")

@@ -35,7 +35,8 @@ Result<process::CacheSettings> lake_cache_settings(const model::Properties& opti
   const Options parsed = STROM_TRY(Options::from_settings(settings));
   if (parsed.unknown_keys().empty()) return process::CacheSettings::of(parsed);
   return make_error(ErrorCode::kInvalidConfig,
-                    "unknown option {}; valid keys: strom.lake.cache.dir, strom.lake.cache.size, "
+                    "unknown option {}; valid keys: strom.lake.cache.dir, strom.lake.cache.index-size, "
+                    "strom.lake.cache.size, "
                     "strom.lake.cache.ttl",
                     parsed.unknown_keys().front());
 }

@@ -31,7 +31,9 @@ void exit_with_query_error(const Error& error) {
 
 Error QueryLimits::memory_exceeded() const {
   return make_error(sql::kQueryOutOfMemory,
-                    "the query exceeded its memory limit of {}; simplify it, or run it with strom sql",
+                    "the query exceeded its memory limit of {}; simplify it, raise strom.sql.spill-size (in "
+                    "strom flight, --spill-size) if "
+                    "it sorts, joins or groups many rows, or run it with strom sql",
                     format_memory_size(operator_bytes_));
 }
 

@@ -63,7 +63,8 @@ void QueryWorker::set_source(const WorkerRequest& request, model::Properties set
     auto cache = lake_cache_settings(settings);
     const lake::ReadCacheOptions reads{.disk = cache.ok() ? *std::move(cache) : process::CacheSettings(),
                                        .memory_bytes = request.scan_memory_bytes / 4,
-                                       .readers = kCores};
+                                       .readers = kCores,
+                                       .row_bytes = static_cast<size_t>(request.scan_memory_bytes) / 4};
     lakes = std::make_shared<query::LakePool>(reads, runtime_.clock());
   }
   source_.emplace(query::Source{
@@ -93,7 +94,8 @@ Status QueryWorker::respond(const WorkerRequest& request, const std::string& par
                                 .write = request.write,
                                 .acknowledged = &limits_.acknowledged(),
                                 // Most Flight SQL drivers hide warnings.
-                                .time_zone = request.time_zone};
+                                .time_zone = request.time_zone,
+                                .spill_bytes = request.spill_bytes};
   if (engine_ == nullptr) {
     auto engine = sql::SqlEngine::open(*source_, options);
     if (!engine.ok()) return Error{sql::kQueryFailed, engine.error().message};

@@ -16,6 +16,7 @@
 #include "lake/worker.h"
 #include "lake_options.h"
 #include "model/store_settings.h"
+#include "process/cache_expiry.h"
 #include "rpc/login_properties.h"
 #include "subcommands.h"
 #include "tier/lake_tiering.h"
@@ -153,6 +154,10 @@ Status run_tier(const TierArguments& arguments) {
   model::Properties options = STROM_TRY(tier_options(arguments));
   const tier::TieringLimits limits = STROM_TRY(tiering_limits(options));
   const std::string name = worker_name(arguments, options);
+  // A misspelled key turns the cache off rather than stopping all tiering.
+  const Result<process::CacheSettings> wanted = lake_cache_settings(options);
+  if (!wanted.ok()) log_warn("lake", "tiering without a key index reason={}", wanted.error().message);
+  const process::CacheSettings cache = wanted.ok() ? *wanted : process::CacheSettings();
   const sigset_t blocked = block_stop_signals();
   const int signals = signalfd(-1, &blocked, SFD_CLOEXEC);
   std::optional<StartupGuard> starting(std::in_place, blocked);
@@ -162,7 +167,8 @@ Status run_tier(const TierArguments& arguments) {
   set_log_level(model::setting_or(options, "strom.logging.level"));
   async::SystemRuntime runtime(
       {.shards = 1, .pool_threads = 1, .remote_threads = limits.threads + limits.concurrent_tables});
-  tier::TieringResources resources(runtime, session->connection(), std::move(options), limits);
+  tier::TieringResources resources(runtime, session->connection(), std::move(options), limits, cache);
+  const process::CacheExpiry expiry(cache);
   const auto worker = session->run([&](async::Deadline) { return start_worker(resources, name); });
   starting.reset();
   log_info("lake", "tiering worker started name={} threads={} memory_bytes={}", name, limits.threads,

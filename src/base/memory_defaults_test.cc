@@ -17,8 +17,12 @@ TEST(MemoryDefaults, BudgetsAreValidAndFitHalfOfTheMemory) {
   }
 }
 
-TEST(MemoryDefaults, LargeMachinesKeepTheDefaults) {
+TEST(MemoryDefaults, OnlyTheCacheAndTheMemtablesGrowWithTheMachine) {
   EXPECT_TRUE(memory_defaults(uint64_t{3} << 30).empty());
+  const Options options = Options::from_settings(memory_defaults(uint64_t{24} << 30)).value();
+  EXPECT_EQ(options.get(option::kKvBlockCacheSize).bytes, int64_t{2} << 30);
+  EXPECT_EQ(options.get(option::kKvSharedWriteBufferSize).bytes, int64_t{1} << 30);
+  EXPECT_EQ(memory_defaults(uint64_t{1} << 40).size(), 2U);
 }
 
 }  // namespace

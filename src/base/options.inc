@@ -206,14 +206,21 @@ STROM_OPTION(kLakeWorkerTimeout, "strom.lake.worker-timeout", Duration, "15 s", 
              "job has 2 minutes.")
 STROM_OPTION(kLakeExecutable, "strom.lake.executable", std::string, "", kServer, {},
              "Path of `strom-lake`. Defaults to the directory of `strom`, then PATH.")
-STROM_OPTION(kLakeCacheDir, "strom.lake.cache.dir", std::string, "", kServer, {},
-             "Directory below which SQL queries cache the files of a lake on S3. Defaults to "
-             "$STROM_LAKE_CACHE_DIR, then to the user's cache directory, or to the temporary directory if "
-             "that is not writable.")
+STROM_OPTION(
+    kLakeCacheDir, "strom.lake.cache.dir", std::string, "", kServer, {},
+    "Directory for the cached files of a lake in an object store, and for the key index. Defaults to "
+    "$STROM_LAKE_CACHE_DIR, then to the user's cache directory, or to the temporary directory if "
+    "that is not writable.")
+STROM_OPTION(
+    kLakeCacheIndexSize, "strom.lake.cache.index-size", MemorySize, "1tb", kServer, {},
+    "Maximum disk space of the index from primary keys to lake rows, which also takes at most a "
+    "quarter of the free space; 0 turns the index off. If only strom.lake.cache.size is set, that is "
+    "the default.")
 STROM_OPTION(kLakeCacheSize, "strom.lake.cache.size", MemorySize, "2gb", kServer, {},
              "Maximum disk space of the lake cache; 0 turns the cache off.")
-STROM_OPTION(kLakeCacheTtl, "strom.lake.cache.ttl", Duration, "1 d", kServer, at_least(1),
-             "Time after which the bytes in the lake cache are deleted, even if they are in use.")
+STROM_OPTION(
+    kLakeCacheTtl, "strom.lake.cache.ttl", Duration, "1 d", kServer, at_least(1),
+    "Time after which cached lake files are deleted, even if they are in use, and an unused key index.")
 STROM_OPTION(kLakeLookupProcesses, "strom.lake.lookup.processes", int32_t, "2", kTablet, between(1, 64),
              "Maximum number of strom-lake child processes that look up keys of historical partitions.")
 STROM_OPTION(kLakeLookupTimeout, "strom.lake.lookup.timeout", Duration, "20 s", kTablet, between(1, 3600000),
@@ -298,7 +305,8 @@ STROM_OPTION(
 
 // Primary-key tables.
 STROM_OPTION(kKvSnapshotInterval, "kv.snapshot.interval", Duration, "10 min", kTablet, at_least(0),
-             "Interval between KV snapshots of each changed bucket; 0 disables snapshots.")
+             "Interval between KV snapshots of each changed bucket; 0 disables snapshots. If it is not set "
+             "and backups are on, a large store with few changes waits for up to a day.")
 
 // Idempotent writers.
 STROM_OPTION(kWriterIdExpirationTime, "server.writer-id.expiration-time", Duration, "7 d", kTablet,
@@ -365,6 +373,8 @@ STROM_OPTION(kIngestMaxLag, "strom.ingest.max-lag", Duration, "5 min", kCoordina
 STROM_OPTION(kIngestPromoteQuietPeriod, "strom.ingest.promote.quiet-period", Duration, "10 s", kCoordinator,
              between(10, 3600000),
              "Time for which the end offsets of a mirror's source must not change before a promotion.")
+STROM_OPTION(kIngestAutoBuckets, "strom.ingest.auto-buckets", bool, "false", kCoordinator, {},
+             "Whether a new database pipeline without --buckets gets --buckets auto.")
 STROM_OPTION(kIngestSecretsDir, "strom.ingest.secrets.dir", std::string, "", kCoordinator, {},
              "If set, a pipeline may name only password and certificate files below this directory.")
 STROM_OPTION(kRegistryUrl, "strom.registry.url", std::string, "", kServer, {},
@@ -438,6 +448,9 @@ STROM_OPTION(kSqlQueueSize, "strom.sql.queue.size", int32_t, "256", kServer, bet
              "once if no worker is free.")
 STROM_OPTION(kSqlQueueTimeout, "strom.sql.queue.timeout", Duration, "1 min", kServer, at_least(1),
              "Time after which a SQL statement that waits for a query worker fails.")
+STROM_OPTION(kSqlSpillSize, "strom.sql.spill-size", MemorySize, "16gb", kServer, {},
+             "Maximum temporary disk space of one SQL statement whose sorts, joins or groups exceed its "
+             "memory; 0 makes such a statement fail.")
 STROM_OPTION(kSqlSpoolSize, "strom.sql.spool-size", MemorySize, "1gb", kServer, {},
              "Maximum total size of the temporary files that hold the unread SQL results of slow clients, so "
              "that their query workers can serve other statements.")

@@ -9,6 +9,7 @@ namespace {
 // A row makes its option dynamic, so the code must read the current value at each use. An option for new
 // tables or pipelines is read at their creation, and the result is stored with them.
 constexpr auto kSwitchedDefaults = std::to_array<SwitchedDefault>({
+    {"strom.ingest.auto-buckets", "true"},
     {"strom.lake.format-for-bucket-keys", "true"},
     {"strom.s3.read-only-clients", "true"},
     {"strom.security.removal-needs-drop", "true"},

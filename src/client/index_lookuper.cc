@@ -8,6 +8,7 @@
 #include "client/call.h"
 #include "client/index_status.h"
 #include "format/index_hash.h"
+#include "format/index_order.h"
 #include "rpc/bucket_messages.h"
 #include "rpc/proto/index.pb.h"
 #include "rpc/remote_error.h"
@@ -25,11 +26,16 @@ namespace {
 constexpr size_t kFirstIndexPagesPerRequest = 1024;
 constexpr size_t kFurtherIndexPagesPerRequest = 4;
 
-// Returns the hashes of the values as an entry begins with them.
-Result<std::string> index_prefix_of(std::span<const format::Value> values) {
-  Buffer prefix(values.size() * format::kIndexHashSize);
-  for (size_t i = 0; i < values.size(); ++i)
-    store_be(prefix.data() + i * format::kIndexHashSize, STROM_TRY(format::index_hash(values[i])));
+// Returns the bytes with which the entries of these values begin.
+Result<std::string> index_prefix_of(std::span<const format::Value> values, bool ordered) {
+  Buffer prefix(ordered ? 0 : values.size() * format::kIndexHashSize);
+  for (size_t i = 0; i < values.size(); ++i) {
+    if (ordered) {
+      STROM_TRY(format::append_ordered(values[i], prefix));
+    } else {
+      store_be(prefix.data() + i * format::kIndexHashSize, STROM_TRY(format::index_hash(values[i])));
+    }
+  }
   return std::string(as_text(prefix));
 }
 
@@ -93,6 +99,40 @@ IndexLookuper::IndexLookuper(Connection& connection, model::TableInfo table, mod
 
 Result<IndexLookup> IndexLookuper::begin(const std::vector<RowValue>& values,
                                          std::optional<std::vector<IndexBucket>> buckets) const {
+  IndexLookup lookup = STROM_TRY(begin_values(values, 1, std::move(buckets)));
+  if (index_.ordered) lookup.ranges_.emplace_back();
+  return lookup;
+}
+
+Result<IndexLookup> IndexLookuper::begin_range(const std::vector<RowValue>& values, const IndexRange& range,
+                                               std::optional<std::vector<IndexBucket>> buckets,
+                                               std::optional<IndexProbe> probe) const {
+  IndexLookup lookup = STROM_TRY(begin_values(values, 0, std::move(buckets)));
+  lookup.probe_ = probe;
+  const size_t next = values.empty() ? 0 : values.front().fields.size();
+  if (index_.ordered && !range.is_bounded() && range.with_nulls && (!probe || probe->rows == 0)) {
+    lookup.ranges_.emplace_back();
+    return lookup;
+  }
+  if (!index_.ordered || next == index_.columns.size() ||
+      !is_value_of(range.min, index_.columns[next].type) ||
+      !is_value_of(range.max, index_.columns[next].type)) {
+    return make_error(ErrorCode::kCorruptRecord, "the range does not fit index '{}' of {}", index_.name,
+                      table_.path);
+  }
+  const std::string null(1, static_cast<char>(format::kOrderedNull));
+  std::string first;
+  std::string last(1, static_cast<char>(format::kOrderedNull - 1));
+  if (!range.min.is_null()) first = STROM_TRY(index_prefix_of({&range.min, 1}, true));
+  if (!range.max.is_null()) last = STROM_TRY(index_prefix_of({&range.max, 1}, true));
+  if (range.with_values && first <= last) lookup.ranges_.emplace_back(first, last);
+  if (range.with_nulls) lookup.ranges_.emplace_back(null, null);
+  return lookup;
+}
+
+// Each of the values has at least `least` columns.
+Result<IndexLookup> IndexLookuper::begin_values(const std::vector<RowValue>& values, size_t least,
+                                                std::optional<std::vector<IndexBucket>> buckets) const {
   if (values.size() > kMaxIndexLookupValues) {
     return make_error(ErrorCode::kCorruptRecord, "a lookup by index '{}' has {} values, the limit is {}",
                       index_.name, values.size(), kMaxIndexLookupValues);
@@ -100,14 +140,14 @@ Result<IndexLookup> IndexLookuper::begin(const std::vector<RowValue>& values,
   IndexLookup lookup;
   for (const RowValue& value : values) {
     const size_t count = value.fields.size();
-    bool fits = count > 0 && count <= index_.columns.size() && count == values.front().fields.size();
+    bool fits = count >= least && count <= index_.columns.size() && count == values.front().fields.size();
     for (size_t i = 0; fits && i < count; ++i) fits = is_value_of(value.fields[i], index_.columns[i].type);
     if (!fits) {
       return make_error(ErrorCode::kCorruptRecord, "{} does not fit the leading columns of index '{}' of {}",
                         format::debug_text(value), index_.name, table_.path);
     }
     if (std::ranges::none_of(value.fields, &format::Value::is_null))
-      lookup.values_.emplace(STROM_TRY(index_prefix_of(value.fields)), value);
+      lookup.values_.emplace(STROM_TRY(index_prefix_of(value.fields, index_.ordered)), value);
   }
   lookup.chosen_ = buckets.has_value();
   lookup.located_ = lookup.chosen_ || lookup.values_.empty();
@@ -168,7 +208,22 @@ Task<Status> IndexLookuper::ask(Round& round, model::ServerId server, Deadline d
   request.set_table_id(table_.table_id.value);
   request.set_max_bytes(static_cast<int32_t>(std::min<size_t>(page_bytes_, INT32_MAX)));
   for (const model::Column& column : index_.columns) request.add_column_ids(column.id);
-  for (const auto& [prefix, value] : round.lookup.values_) request.add_prefixes(prefix);
+  if (index_.ordered) request.set_ordered(true);
+  const auto& values = round.lookup.values_;
+  for (auto value = values.begin(); value != values.end(); value = values.upper_bound(value->first)) {
+    if (!index_.ordered) request.add_prefixes(value->first);
+    for (const auto& [first, last] : round.lookup.ranges_) {
+      proto::PbIndexRange& range = *request.add_ranges();
+      range.set_first(value->first + first);
+      range.set_last(value->first + last);
+    }
+  }
+  if (const std::optional<IndexProbe>& probe = round.lookup.probe_) {
+    request.mutable_probe()->set_rows(static_cast<uint32_t>(std::min<size_t>(probe->rows, UINT32_MAX)));
+    request.mutable_probe()->set_descending(probe->descending);
+    request.mutable_probe()->set_max_entries(
+        static_cast<uint32_t>(std::min<size_t>(probe->max_entries, UINT32_MAX)));
+  }
   for (const auto& [bucket, count] : asked) {
     proto::PbIndexLookupBucket& entry = *request.add_buckets();
     rpc::set_bucket(entry, bucket->where.id);
@@ -232,7 +287,7 @@ Task<Result<std::vector<RowValue>>> IndexLookuper::next(IndexLookup& lookup, Dea
   co_return std::vector<RowValue>();
 }
 
-// The servers have compared only hashes.
+// The servers have compared only hashes, or the first bytes.
 Task<Result<std::vector<RowValue>>> IndexLookuper::decode(Round& round, Deadline deadline) {
   const auto& wanted = round.lookup.values_;
   const size_t compared = wanted.begin()->second.fields.size();
@@ -243,7 +298,7 @@ Task<Result<std::vector<RowValue>>> IndexLookuper::decode(Round& round, Deadline
     if (!rows_.knows(stored.schema)) STROM_CO_TRY(co_await rows_.learn(stored.schema, deadline));
     RowValue row = STROM_CO_TRY(read_row(*rows_.mappings(), stored)).value();  // There is no filter.
     const auto indexed = std::span<const format::Value>(row.fields).subspan(columns_.size(), compared);
-    const auto [first, last] = wanted.equal_range(STROM_CO_TRY(index_prefix_of(indexed)));
+    const auto [first, last] = wanted.equal_range(STROM_CO_TRY(index_prefix_of(indexed, index_.ordered)));
     bool matches = false;
     for (auto candidate = first; candidate != last && !matches; ++candidate) {
       matches = true;

@@ -29,6 +29,26 @@ struct IndexBucket {
   model::TableBucket id;
 };
 
+// Some values of one column. Both bounds are inclusive, and a null is open.
+struct IndexRange {
+  format::Value min = {};
+  format::Value max = {};
+  bool with_values = true;
+  bool with_nulls = false;
+
+  bool is_bounded() const { return !with_values || !min.is_null() || !max.is_null(); }
+};
+
+// A probe asks each bucket once, and no server scans for it. IndexLookup::scanned() then means that an index
+// is incomplete, or that the probe has met more than `max_entries` in a bucket.
+struct IndexProbe {
+  // So many rows come from the start of each bucket's range, for each value and separately for the nulls, as
+  // far as they fit into a page. With 0 the servers only count.
+  size_t rows = 0;
+  bool descending = false;  // from its end
+  size_t max_entries = SIZE_MAX;
+};
+
 // The progress of one lookup. It holds nothing on the servers, so it may be abandoned.
 class IndexLookup {
  public:
@@ -47,8 +67,10 @@ class IndexLookup {
     bool finished = false;
   };
 
-  // The values by their hashes.
+  // The values by the bytes with which their entries start.
   std::multimap<std::string, format::RowValue> values_;
+  std::vector<std::pair<std::string, std::string>> ranges_;  // of an ordered index, after each of those
+  std::optional<IndexProbe> probe_;
   std::vector<Bucket> buckets_;
   std::vector<model::TableBucket> origins_;
   bool located_ = false;
@@ -69,6 +91,11 @@ class IndexLookuper {
   // values do not fit the index, or are more than kMaxIndexLookupValues.
   Result<IndexLookup> begin(const std::vector<format::RowValue>& values,
                             std::optional<std::vector<IndexBucket>> buckets = std::nullopt) const;
+  // For an ordered index: the rows whose next column after the values is in the range. To name no leading
+  // column, pass one empty row. The result may also have texts that share their first 256 bytes with a bound.
+  Result<IndexLookup> begin_range(const std::vector<format::RowValue>& values, const IndexRange& range,
+                                  std::optional<std::vector<IndexBucket>> buckets = std::nullopt,
+                                  std::optional<IndexProbe> probe = std::nullopt) const;
   // The next rows, in no order; there may be none before the end. Failures that may pass are retried until
   // the deadline. kTableNotExist, also for a recreated table; kInvalidColumnProjection after a widening;
   // kPartitionNotExists only for chosen buckets. After an error the lookup cannot continue.
@@ -76,6 +103,8 @@ class IndexLookuper {
 
  private:
   struct Round;
+  Result<IndexLookup> begin_values(const std::vector<format::RowValue>& values, size_t least,
+                                   std::optional<std::vector<IndexBucket>> buckets) const;
   async::Task<Status> locate(IndexLookup& lookup, async::Deadline deadline);
   async::Task<Status> route(Round& round, async::Deadline deadline);
   async::Task<Status> ask(Round& round, model::ServerId server, async::Deadline deadline);

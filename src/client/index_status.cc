@@ -25,7 +25,8 @@ Task<Status> ask_index_status(Channel channel, model::TableId table, std::vector
     const std::vector<int32_t> columns = status.index.column_ids();
     for (const proto::PbBucketIndexes& bucket : response.buckets()) {
       for (const proto::PbIndexState& state : bucket.indexes()) {
-        if (!std::equal(columns.begin(), columns.end(), state.column_ids().begin(), state.column_ids().end()))
+        if (state.ordered() != status.index.ordered ||
+            !std::equal(columns.begin(), columns.end(), state.column_ids().begin(), state.column_ids().end()))
           continue;
         status.complete_buckets += state.complete() ? 1 : 0;
         status.bytes += state.bytes();

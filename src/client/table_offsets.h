@@ -17,6 +17,12 @@ struct ListedPartition {
   std::optional<model::PartitionId> id;
 };
 
+// The rows of a KV store after the changes below an offset.
+struct CountedRows {
+  int64_t count = 0;
+  model::Offset offset;
+};
+
 struct BucketOffsets {
   model::Offset start;  // the first offset that the servers still have
   model::Offset end;    // the high watermark
@@ -33,6 +39,8 @@ struct OffsetListing {
   std::function<void(const Error&)> on_wait = {};
   // It receives LeaderAndIsr::loss_epoch of the buckets whose servers tell it.
   std::map<model::TableBucket, model::LeaderEpoch>* loss_epochs = nullptr;
+  // It receives the rows of the KV stores that keep a count.
+  std::map<model::TableBucket, CountedRows>* row_counts = nullptr;
 };
 
 // The offsets of each partition, in their order, as Admin::offsets() returns them. Partitions on servers that

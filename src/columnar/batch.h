@@ -53,6 +53,8 @@ Result<Batch> conform(const Batch& batch, const SchemaPtr& schema);
 // `batches` is not empty, and all have one schema.
 Result<Batch> concatenate(const std::vector<Batch>& batches);
 Result<Batch> take(const Batch& batch, const std::vector<int32_t>& rows);
+// Keeps the rows whose bits are set. It copies whole runs, so it beats take() if few rows go.
+Result<Batch> filter_rows(const Batch& batch, std::vector<uint8_t> kept);
 // Bytes of the buffers that the batch keeps alive.
 size_t memory_of(const arrow::RecordBatch& batch);
 

@@ -3,6 +3,7 @@
 #include <arrow/record_batch.h>
 #include <arrow/type.h>
 
+#include "columnar/keyed_files.h"
 #include "columnar/split_files.h"
 
 namespace strom::columnar {
@@ -51,6 +52,9 @@ std::vector<Split> ColumnView::adapt(std::vector<Split> splits) const {
     split.open = adapted(std::move(split.open));
     if (split.files == nullptr) continue;
     auto files = std::make_shared<SplitFiles>(*split.files);
+    const auto is_unchanged = [this](const FieldPtr& column) { return keys_.contains(column->name()); };
+    if (files->keyed != nullptr && !std::ranges::all_of(files->keyed->key->fields(), is_unchanged))
+      files->keyed = nullptr;
     files->newer_keys = adapted(std::move(files->newer_keys));
     files->newer_rows = adapted(std::move(files->newer_rows));
     files->lake_field = [view, stored = split.files->lake_field](const FieldPtr& column) -> Result<FieldPtr> {

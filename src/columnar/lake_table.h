@@ -18,6 +18,7 @@
 namespace strom::lake {
 class Store;
 class TableCopies;
+struct RowScope;
 }  // namespace strom::lake
 
 namespace strom::columnar {
@@ -27,6 +28,8 @@ struct LakeBucket {
   std::vector<format::Value> partition;  // typed values in the order of the partition keys; never null
   int32_t bucket = 0;
   int32_t bucket_count = 0;  // of the partition; 0: that of the lake table
+  // Whether earlier rounds have tiered this very bucket, and not only an earlier partition of its name.
+  bool is_continued = false;
 };
 
 enum class WriteMode : uint8_t {
@@ -56,6 +59,11 @@ class Transaction {
   // Makes the commit remove every file that was live at the refresh(), so that all buckets start empty. Call
   // it before write_bucket(). The commit is then fenced by any other commit.
   virtual Status remove_all() = 0;
+  // Declares that all changes come from this FULL changelog, of a KV store that has never lost or expired a
+  // key. If that held for all earlier commits, no insert replaces a row, and this commit gets
+  // lake::kChangelogProperty. Call it before write_bucket(). Once all writers have finished, an empty name
+  // withdraws the declaration.
+  virtual void set_changelog(std::string name) = 0;
   // Whether it has so many files that the round should end at the next opportunity. Any thread.
   virtual bool is_full() const { return false; }
   // Commits one snapshot, even an empty one, with the property `fluss-offsets`, and returns its ID. Retries
@@ -134,6 +142,13 @@ class LakeTable {
 
   // Sets the stamp of the transactions that begin later.
   virtual void set_owner(std::string owner) = 0;
+  // As of the last refresh(), without I/O: the lake::kChangelogProperty of the current snapshot, or else
+  // empty.
+  virtual std::string changelog() const = 0;
+  // Lets later transactions use the cache, or later plans if the table was opened for queries.
+  virtual void set_row_scope(const lake::RowScope& scope) = 0;
+  // Sets how many buckets compact() may rewrite at a time. The default is 1.
+  virtual void set_threads(size_t threads) = 0;
   // Removes the table's only snapshot if lake::is_stale_commit() holds for it, and returns whether it did.
   // Call refresh() afterwards.
   virtual Result<bool> discard_stale_commit() = 0;

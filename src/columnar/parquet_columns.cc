@@ -62,6 +62,12 @@ Result<std::optional<FileColumns>> columns_in_footer(const parquet::FileMetaData
       ColumnStatistics statistics = leaf_statistics(footer, field.column_index, *field.field->type());
       result.columns.back().min = std::move(statistics.min);
       result.columns.back().max = std::move(statistics.max);
+      for (int index = 0; index < footer.num_row_groups(); ++index) {
+        const auto group = footer.RowGroup(index);
+        result.columns.back().groups.push_back(
+            {group->num_rows(),
+             chunk_statistics(*group->ColumnChunk(field.column_index), *field.field->type())});
+      }
     } else {
       if (rules.defaults.contains(field_id(*wanted[i])) || !wanted[i]->nullable()) return uncertain;
       result.columns.emplace_back();

@@ -7,9 +7,15 @@
 #include <string>
 #include <vector>
 
+#include "columnar/parquet_writer.h"
 #include "columnar/split_files.h"
 
 namespace strom::columnar {
+
+struct GroupStatistics {
+  int64_t rows = 0;
+  ColumnStatistics values;
+};
 
 struct FileColumn {
   FieldPtr stored;  // null if the file lacks the column, whose values are then null
@@ -17,6 +23,7 @@ struct FileColumn {
   // Bounds of the stored values, which need not be among them. Null if unknown or not asked for.
   format::Value min = {};
   format::Value max = {};
+  std::vector<GroupStatistics> groups = {};  // likewise, by row group
 };
 
 struct FileColumns {

@@ -1,11 +1,13 @@
 #include "columnar/parquet_reader.h"
 
 #include <arrow/api.h>
+#include <arrow/util/bitmap_ops.h>
 #include <parquet/arrow/reader.h>
 #include <parquet/arrow/schema.h>
 #include <parquet/file_reader.h>
 #include <parquet/statistics.h>
 
+#include "base/bit_words.h"
 #include "columnar/arrow_status.h"
 #include "columnar/parquet_footer.h"
 #include "columnar/row_groups.h"
@@ -233,17 +235,19 @@ class ParquetCursor {
   Result<Batch> without_deleted(const Batch& batch) {
     if (rows_left_ < 0)
       return make_error(ErrorCode::kCorruptRecord, "a column has more rows than the footer says");
-    std::vector<int32_t> live;
-    live.reserve(static_cast<size_t>(batch->num_rows()));
-    for (int32_t row = 0; row < batch->num_rows(); ++row, ++row_in_group_) {
-      if (row_in_group_ == groups_[group_].rows) {
-        ++group_;
-        row_in_group_ = 0;
-      }
-      const auto position = static_cast<size_t>(groups_[group_].first_row + row_in_group_);
-      if (position >= deleted_->size() || !(*deleted_)[position]) live.push_back(row);
+    const int64_t rows = batch->num_rows();
+    std::vector<uint8_t> live(static_cast<size_t>(arrow::bit_util::BytesForBits(rows)), UINT8_MAX);
+    const auto* deleted = reinterpret_cast<const uint8_t*>(words_of(*deleted_).data());
+    for (int64_t row = 0; row < rows;) {
+      for (; row_in_group_ == groups_[group_].rows; row_in_group_ = 0) ++group_;
+      const int64_t count = std::min(rows - row, groups_[group_].rows - row_in_group_);
+      const int64_t position = groups_[group_].first_row + row_in_group_;
+      if (const int64_t listed = std::min(count, std::ssize(*deleted_) - position); listed > 0)
+        arrow::internal::InvertBitmap(deleted, position, listed, live.data(), row);
+      row += count;
+      row_in_group_ += count;
     }
-    return std::ssize(live) == batch->num_rows() ? batch : take(batch, live);
+    return filter_rows(batch, std::move(live));
   }
 
   // Returns the leaves of the columns that the part reads.

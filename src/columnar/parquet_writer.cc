@@ -19,8 +19,6 @@ namespace {
 
 // Of Arrow data. Bounds the encoded pages that a writer holds, and what a reader fetches at once.
 constexpr int64_t kRowGroupBytes = int64_t{48} << 20;
-// Row groups are what readers skip and share among threads. This is a multiple of DuckDB's vector size.
-constexpr int64_t kRowGroupRows = 122'880;
 constexpr int64_t kWriteSliceRows = 65'536;
 constexpr int kZstdLevel = 1;
 // A column with more distinct values gains little from a dictionary, and hashing them dominates the CPU time.
@@ -76,7 +74,10 @@ struct ParquetWriter::OpenFile {
 
 ParquetWriter::ParquetWriter(lake::Store& store, SchemaPtr schema, std::function<std::string()> next_path,
                              ParquetOptions options)
-    : store_(store), schema_(std::move(schema)), next_path_(std::move(next_path)), options_(options) {}
+    : store_(store),
+      schema_(std::move(schema)),
+      next_path_(std::move(next_path)),
+      options_(std::move(options)) {}
 ParquetWriter::ParquetWriter(ParquetWriter&&) noexcept = default;
 ParquetWriter::~ParquetWriter() = default;
 
@@ -98,19 +99,21 @@ Status ParquetWriter::write(const Batch& batch) {
   if (batch->num_rows() == 0) return {};
   const Batch rows = STROM_TRY(conform(batch, schema_));
   if (open_ == nullptr) STROM_TRY(open());
+  if (options_.observer != nullptr) STROM_TRY(options_.observer->add_rows(rows));
   for (size_t i = 0; i < open_->nan_counts.size(); ++i) {
     const arrow::Array& column = *rows->columns()[i];
     if (column.type_id() == arrow::Type::FLOAT) open_->nan_counts[i] += count_nan<float>(column);
     if (column.type_id() == arrow::Type::DOUBLE) open_->nan_counts[i] += count_nan<double>(column);
   }
   for (int64_t first = 0; first < rows->num_rows();) {
-    if (open_->row_group_rows == kRowGroupRows ||
+    if (open_->row_group_rows == options_.row_group_rows ||
         open_->row_group_bytes >= std::min(kRowGroupBytes, options_.target_file_bytes)) {
       STROM_TRY(from_arrow(open_->writer->NewBufferedRowGroup()));
       open_->row_group_bytes = 0;
       open_->row_group_rows = 0;
     }
-    const Batch slice = rows->Slice(first, std::min(kWriteSliceRows, kRowGroupRows - open_->row_group_rows));
+    const Batch slice =
+        rows->Slice(first, std::min(kWriteSliceRows, options_.row_group_rows - open_->row_group_rows));
     first += slice->num_rows();
     open_->row_group_rows += slice->num_rows();
     STROM_TRY(from_arrow(open_->writer->WriteRecordBatch(*slice)));
@@ -130,6 +133,7 @@ Status ParquetWriter::close() {
   for (size_t i = 0; i < written.columns.size(); ++i) written.columns[i].nan_count = file->nan_counts[i];
   add_chunk_extents(*footer, written);
   STROM_TRY(store_.upload(fmt::format("/proc/self/fd/{}", file->fd), written.path));
+  if (options_.observer != nullptr) options_.observer->close_file(written);
   files_.push_back(std::move(written));
   return {};
 }

@@ -37,15 +37,27 @@ struct ParquetFile {
   std::vector<LeafSize> leaves = {};
 };
 
+class ParquetObserver {
+ public:
+  virtual ~ParquetObserver() = default;
+  // These rows, in the writer's schema, go to the open file.
+  virtual Status add_rows(const Batch& rows) = 0;
+  virtual void close_file(const ParquetFile& file) = 0;
+};
+
 struct ParquetOptions {
   int64_t target_file_bytes = int64_t{128} << 20;  // checked after each write(), which never spans files
   bool int96_timestamps = false;                   // for all timestamps of the file
+  // Row groups are what readers skip and share among threads. This is a multiple of DuckDB's vector size.
+  int64_t row_group_rows = 122'880;
+  std::shared_ptr<ParquetObserver> observer = nullptr;
 };
 
 class ParquetWriter {
  public:
   // `schema` has the types to store, with field IDs (with_field_id) at every level. Decimals up to 18 digits
-  // are stored as integers; pages are compressed with Zstandard. `next_path` names each file.
+  // are stored as integers; pages are compressed with Zstandard. `next_path` names each file once it is
+  // complete.
   ParquetWriter(lake::Store& store, SchemaPtr schema, std::function<std::string()> next_path,
                 ParquetOptions options = {});
   ParquetWriter(ParquetWriter&&) noexcept;

@@ -22,8 +22,9 @@ struct PlainFile {
   std::function<ColumnRules()> rules;
   // Returns the deleted rows by position; rows past its end are live. Null if the file has no deletes.
   std::function<Result<std::vector<bool>>()> deleted_rows = nullptr;
-  int64_t max_deleted_rows = 0;
 };
+
+struct KeyedFiles;
 
 struct SplitFiles {
   lake::Store* store = nullptr;
@@ -37,6 +38,11 @@ struct SplitFiles {
   int64_t newer_records = 0;
   std::function<Result<BatchStream>(const SchemaPtr&)> newer_keys = nullptr;  // of deletes too; may repeat
   std::function<Result<BatchStream>(const SchemaPtr&)> newer_rows = nullptr;  // merged
+  // If set, it returns all files of the split, with the rows that newer records override among the deleted
+  // ones. It returns none if the key index is unavailable. The argument's error ends it.
+  std::function<Result<std::vector<PlainFile>>(const std::function<Status()>&)> flatten = nullptr;
+  // The files of the split's bucket. It is set only for queries of a primary-key table.
+  std::shared_ptr<const KeyedFiles> keyed = nullptr;
 };
 
 }  // namespace strom::columnar

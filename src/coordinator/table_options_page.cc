@@ -39,7 +39,7 @@ constexpr std::string_view kCustomPropertiesSection = R"(
 ## Secondary indexes
 
 `table.index.NAME` defines a [secondary index](../guides/tables.md#secondary-indexes) of a primary-key table, and is alterable. Its value
-is a comma-separated list of columns, whose names may stand in double quotes.
+is a comma-separated list of columns, whose names may stand in double quotes. `table.ordered-index.NAME` defines an ordered one.
 
 ## Custom properties
 

@@ -4,15 +4,17 @@
 
 #include <arrow/record_batch.h>
 
+#include "base/bit_words.h"
 #include "base/contains.h"
 #include "columnar/sorter.h"
+#include "iceberg/compaction_policy.h"
+#include "iceberg/row_order.h"
 
 namespace strom::iceberg {
 namespace {
 
 constexpr size_t kCompactionSortBytes = size_t{32} << 20;
-
-int64_t count_deleted(const DeletedRows& deleted) { return std::count(deleted.begin(), deleted.end(), true); }
+constexpr size_t kMaxUnwrittenDeletes = size_t{4} << 20;
 
 bool has_lower_id(const FilePtr& a, const FilePtr& b) {
   return a->path != b->path ? a->path < b->path : a != b && a->id() < b->id();
@@ -30,15 +32,27 @@ std::vector<FilePtr> all_files(const BucketFiles& bucket) {
 }  // namespace
 
 BucketEditor::BucketEditor(lake::Store& store, StagedFiles& staged, const Layout& layout,
-                           const BucketFiles& files)
+                           const BucketFiles& files, lake::RowScope scope)
     : layout_(layout),
-      reader_(store, layout),
+      reader_(store, layout, scope),
       writer_(store, staged, layout, files.partition),
       initial_(files),
-      files_(files) {}
+      files_(files),
+      scope_(std::move(scope)) {}
+
+// Until the commit, queries still need the entries of the initial files.
+const FileWriter& BucketEditor::writer() {
+  if (!index_) {
+    const auto keyed = keyed_files(scope_, layout_, initial_, reader_);
+    index_ = keyed != nullptr ? keyed->open_index() : nullptr;
+    writer_.set_index(*index_);
+  }
+  return writer_;
+}
 
 Status BucketEditor::normalize() {
-  if (files_.is_normalized()) return {};
+  if (std::exchange(is_normalized_, true)) return {};
+  if (files_.is_normalized(layout_)) return deletes_.count();
   const BucketFiles before = files_;
   files_.shared_deletes.clear();
   files_.position_deletes.clear();
@@ -48,49 +62,55 @@ Status BucketEditor::normalize() {
     if (has_one) files_.position_deletes.insert(*first);
     if (has_one && before.shared_deletes.empty()) continue;
     DeletedRows deleted = STROM_TRY(reader_.deleted_rows(*file, before));
-    if (count_deleted(deleted) != files_.deleted_rows(*file)) STROM_TRY(set_deleted(file, deleted));
+    if (count_set(deleted) != files_.deleted_rows(*file)) STROM_TRY(set_deleted(file, std::move(deleted)));
   }
   return {};
 }
 
-void BucketEditor::remove_all() { files_ = {.partition = files_.partition}; }
+void BucketEditor::remove_all() {
+  files_ = {.partition = files_.partition};
+  deletes_.forget_all();
+}
 
 void BucketEditor::add(const std::vector<FilePtr>& data_files) {
-  files_.data.insert(files_.data.end(), data_files.begin(), data_files.end());
-}
-
-Status BucketEditor::delete_keys(const KeyMap& keys, const Pruner& bounds) {
-  for (const FilePtr& file : std::vector(files_.data)) {
-    DeletedRows found;
-    if (!bounds.may_match(*file) || !STROM_TRY(reader_.mark_keys(*file, layout_.key, keys, INT64_MIN, found)))
-      continue;
-    DeletedRows deleted = STROM_TRY(reader_.deleted_rows(*file, files_));
-    deleted.resize(std::max(deleted.size(), found.size()));
-    bool changed = false;
-    for (size_t row = 0; row < found.size(); ++row) {
-      if (found[row] && !deleted[row]) changed = deleted[row] = true;
-    }
-    if (changed) STROM_TRY(set_deleted(file, deleted));
+  for (const FilePtr& file : data_files) {
+    files_.data.push_back(file);
+    first_rows_[file->path] = std::exchange(added_rows_, added_rows_ + file->rows);
   }
-  return {};
 }
 
-Status BucketEditor::set_deleted(const FilePtr& file, const DeletedRows& deleted) {
-  files_.position_deletes.erase(file->path);
-  const int64_t count = count_deleted(deleted);
+Status BucketEditor::delete_keys(std::span<const ChangedKeys> changes, bool is_whole_bucket) {
+  writer();
+  const KeySearch search{layout_, reader_, deletes_, files_, first_rows_, changes};
+  const Positions positions = STROM_TRY(search.run(scope_, index_->get(), is_whole_bucket));
+  for (const FilePtr& file : std::vector(files_.data)) {
+    const auto own = positions.find(file->path);
+    if (own == positions.end()) continue;
+    deletes_.add(*file, own->second);
+    if (files_.deleted_rows(*file) < file->rows && layout_.options.rewrite_deleted_percent > 0) continue;
+    // The count is too high if another engine has listed a position twice.
+    DeletedRows deleted = STROM_TRY(deletes_.of(*file));
+    if (count_set(deleted) == file->rows || layout_.options.rewrite_deleted_percent == 0)
+      STROM_TRY(set_deleted(file, std::move(deleted)));
+  }
+  return deletes_.unwritten_rows() > kMaxUnwrittenDeletes ? deletes_.flush() : Status();
+}
+
+Status BucketEditor::set_deleted(const FilePtr& file, DeletedRows deleted) {
+  deletes_.forget(*file);
+  const int64_t count = count_set(deleted);
   if (count == 0) return {};
   if (count == file->rows) {
     replace({&file, 1}, {});
     return {};
   }
   if (layout_.options.rewrite_deleted_percent == 0) {
-    columnar::ParquetWriter output = writer_.open_rewrite(order_of(*file, layout_));
+    columnar::ParquetWriter output = writer().open_rewrite(order_of(*file, layout_));
     Status copied = copy_rows(file, deleted, output);
     if (copied.ok()) replace({&file, 1}, STROM_TRY(writer_.finish_data(output)));
     if (copied.ok() || !skipped_.contains(file)) return copied;
   }
-  files_.position_deletes.emplace(file->path, STROM_TRY(writer_.write_deletes(*file, deleted)));
-  return {};
+  return deletes_.set(*file, std::move(deleted));
 }
 
 Status BucketEditor::compact(const std::function<bool()>& stop) {
@@ -124,10 +144,10 @@ Result<bool> BucketEditor::remove_matching(const columnar::RowRemoval& removal, 
   bool has_rewritten = false;
   for (const FilePtr& file : std::vector(files_.data)) {
     if (!bounds.may_match(*file)) continue;
-    DeletedRows deleted = STROM_TRY(reader_.deleted_rows(*file, files_));
-    const int64_t before = count_deleted(deleted);
+    DeletedRows deleted = STROM_TRY(deletes_.of(*file));
+    const int64_t before = count_set(deleted);
     if (!STROM_TRY(mark_matching(*file, removal, deleted))) continue;
-    removed += count_deleted(deleted) - before;
+    removed += count_set(deleted) - before;
     STROM_TRY(rewrite_without(file, std::move(deleted)));
     has_rewritten = true;
   }
@@ -158,17 +178,17 @@ Result<bool> BucketEditor::mark_matching(const ContentFile& file, const columnar
 
 Status BucketEditor::purge_deleted_rows(const std::function<Status()>& keep_going) {
   for (const FilePtr& file : std::vector(files_.data)) {
-    if (!files_.position_deletes.contains(file->path)) continue;
+    if (files_.deleted_rows(*file) == 0) continue;
     STROM_TRY(keep_going());
-    STROM_TRY(rewrite_without(file, STROM_TRY(reader_.deleted_rows(*file, files_))));
+    STROM_TRY(rewrite_without(file, STROM_TRY(deletes_.of(*file))));
   }
   return {};
 }
 
 // The output keeps the file's sequence number, as in a compaction.
 Status BucketEditor::rewrite_without(const FilePtr& file, DeletedRows deleted) {
-  columnar::ParquetWriter output = writer_.open_rewrite(order_of(*file, layout_));
-  if (count_deleted(deleted) < file->rows) STROM_TRY(copy_rows(file, std::move(deleted), output));
+  columnar::ParquetWriter output = writer().open_rewrite(order_of(*file, layout_));
+  if (count_set(deleted) < file->rows) STROM_TRY(copy_rows(file, std::move(deleted), output));
   replace({&file, 1}, STROM_TRY(writer_.finish_data(output, file->sequence)));
   return {};
 }
@@ -197,22 +217,17 @@ Status BucketEditor::copy_rows(const FilePtr& file, DeletedRows deleted, columna
 }
 
 Result<std::vector<FilePtr>> BucketEditor::concatenate(const Merge& merge, int64_t sequence) {
-  columnar::ParquetWriter output = writer_.open_rewrite(FileOrder::kUnsorted);
-  for (const FilePtr& file : merge.inputs)
-    STROM_TRY(copy_rows(file, STROM_TRY(reader_.deleted_rows(*file, files_)), output));
+  columnar::ParquetWriter output = writer().open_rewrite(FileOrder::kUnsorted);
+  for (const FilePtr& file : merge.inputs) STROM_TRY(copy_rows(file, STROM_TRY(deletes_.of(*file)), output));
   return writer_.finish_data(output, sequence);
 }
 
 Result<std::vector<FilePtr>> BucketEditor::sort(const Merge& merge, int64_t sequence) {
-  std::vector<columnar::SortColumn> order;
-  order.reserve(layout_.order.fields.size());
-  for (const SortField& field : layout_.order.fields)
-    order.push_back({layout_.schema.find(field.source_id)->name, field.descending, field.nulls_last});
-  columnar::Sorter sorter(std::move(order), kCompactionSortBytes);
+  columnar::Sorter sorter(sort_columns(layout_), kCompactionSortBytes);
   int64_t live_rows = 0;
   for (const FilePtr& file : merge.inputs) {
     const auto open = [this, file]() -> Result<columnar::BatchStream> {
-      return rows_to_rewrite(file, STROM_TRY(reader_.deleted_rows(*file, files_)));
+      return rows_to_rewrite(file, STROM_TRY(deletes_.of(*file)));
     };
     if (order_of(*file, layout_) == FileOrder::kUnsorted) {
       STROM_TRY(sorter.add_all(STROM_TRY(open())));
@@ -221,10 +236,13 @@ Result<std::vector<FilePtr>> BucketEditor::sort(const Merge& merge, int64_t sequ
     }
     live_rows += file->rows - files_.deleted_rows(*file);
   }
+  const bool has_updates = std::ranges::all_of(merge.inputs, [this](const FilePtr& file) {
+    return is_small({file->bytes, file->rows}, layout_.options);
+  });
   const bool stays_clustered =
       merge.inputs.size() == 1 && order_of(*merge.inputs[0], layout_) == FileOrder::kClustered;
-  columnar::ParquetWriter output =
-      writer_.open_rewrite(merge.outputs > 1 || stays_clustered ? FileOrder::kClustered : FileOrder::kSorted);
+  columnar::ParquetWriter output = writer().open_rewrite(
+      merge.outputs > 1 || stays_clustered ? FileOrder::kClustered : FileOrder::kSorted, has_updates);
   const int64_t rows_per_file = merge.outputs > 1 ? live_rows / merge.outputs + 1 : INT64_MAX;
   std::vector<FilePtr> files;
   int64_t written = 0;
@@ -247,16 +265,18 @@ Result<std::vector<FilePtr>> BucketEditor::sort(const Merge& merge, int64_t sequ
 void BucketEditor::replace(std::span<const FilePtr> inputs, const std::vector<FilePtr>& outputs) {
   files_.data.insert(std::ranges::find(files_.data, inputs.front()), outputs.begin(), outputs.end());
   for (const FilePtr& file : inputs) {
-    files_.position_deletes.erase(file->path);
+    deletes_.forget(*file);
     std::erase(files_.data, file);
   }
 }
 
-void BucketEditor::report(Changes& changes) const {
+Status BucketEditor::finish(Changes& changes) {
+  STROM_TRY(deletes_.flush());
   const std::vector<FilePtr> before = all_files(initial_);
   const std::vector<FilePtr> after = all_files(files_);
   std::ranges::set_difference(after, before, std::back_inserter(changes.added), has_lower_id);
   std::ranges::set_difference(before, after, std::back_inserter(changes.removed), has_lower_id);
+  return {};
 }
 
 }  // namespace strom::iceberg

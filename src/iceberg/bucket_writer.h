@@ -14,8 +14,17 @@ using Editors = std::vector<std::unique_ptr<BucketEditor>>;
 // Receives the files that a writer has added and removed, from its finish().
 using ChangeSink = std::function<void(const Changes&)>;
 
-// `layout` has no time fields, and outlives the writer.
-std::unique_ptr<columnar::BucketWriter> make_bucket_writer(const Layout& layout, Editors editors,
-                                                           columnar::WriteMode mode, ChangeSink done);
+// The references outlive the writer.
+struct ChangeWriterTarget {
+  const Layout& layout;  // It has no time fields.
+  Editors editors;
+  columnar::WriteMode mode = columnar::WriteMode::kChanges;
+  bool has_new_inserts = false;  // No insert replaces a row.
+  // It gets the first batch of a primary-key bucket before `layout.order` is read, and may change that.
+  std::function<Status(const arrow::RecordBatch&)> choose_order;
+  ChangeSink done;
+};
+
+std::unique_ptr<columnar::BucketWriter> make_bucket_writer(ChangeWriterTarget target);
 
 }  // namespace strom::iceberg

@@ -55,7 +55,8 @@ class BucketKeys {
   std::map<int32_t, std::optional<Layout>> by_spec_;
 };
 
-// The files that we remove or delete from must be live. Deletes that were added to a file that we rewrite
+// The files that we remove, or that get deletes of their own, must be live. A round's shared file may keep
+// positions in a removed one, which delete nothing. Deletes that were added to a file that we rewrite
 // would be lost, and so would ours if we replaced a delete file. Our deletes do not cover rows that were
 // added to a primary-key bucket meanwhile.
 Status check_dependencies(TableHandle& table, const PendingSnapshot& pending, const Metadata& latest) {
@@ -147,6 +148,8 @@ Snapshot next_snapshot(int64_t id, const Metadata& metadata, int64_t now_ms, con
                                 {"engine-name", "strom"}}};
   if (metadata.format_version >= 3) snapshot.first_row_id = metadata.next_row_id;
   if (!pending.owner.empty()) snapshot.summary[lake::kOwnerProperty] = pending.owner;
+  if (!pending.changelog.empty() && id_of(metadata.current()) == id_of(pending.base->current()))
+    snapshot.summary[lake::kChangelogProperty] = pending.changelog;
   if (pending.changes.is_removal) snapshot.summary[lake::kRemovalProperty] = std::to_string(id);
   return snapshot;
 }
@@ -178,6 +181,14 @@ Error undo_commit(TableHandle& table, int64_t id, StagedFiles& staged) {
 
 }  // namespace
 
+std::string changelog_of(const Metadata& metadata) {
+  const Snapshot* current = metadata.current();
+  const bool has_one = current != nullptr && current->is_tiering() &&
+                       current->summary.contains(lake::kChangelogProperty) &&
+                       !current->summary.contains("source-snapshot-id");
+  return has_one ? current->summary.at(lake::kChangelogProperty) : "";
+}
+
 Result<Committed> commit_snapshot(TableHandle& table, const PendingSnapshot& pending, StagedFiles& staged,
                                   const std::string& offsets_path) {
   // All attempts use one ID, so at most one succeeds, even if an earlier request arrives late.
@@ -202,6 +213,7 @@ Result<Committed> commit_snapshot(TableHandle& table, const PendingSnapshot& pen
                     .remove_properties = lake::copied_secrets(latest->properties),
                     .snapshot = snapshot};
     if (pending.expired_rows) updates.set_properties[kExpiredRowsProperty] = *pending.expired_rows;
+    if (pending.row_order) updates.set_properties[kRowOrderProperty] = *pending.row_order;
     const int32_t version = latest->format_version;
     const auto next = table.commit(*latest, updates);
     if (!next.ok()) {

@@ -26,8 +26,13 @@ struct PendingSnapshot {
   // The primary-key buckets that were written, by the partition_key() of Layout::bucket_of().
   std::set<std::string> keyed_buckets = {};
   std::optional<std::string> expired_rows =
-      std::nullopt;  // the new kExpiredRowsProperty, if partitions expire
+      std::nullopt;                                     // the new kExpiredRowsProperty, if partitions expire
+  std::optional<std::string> row_order = std::nullopt;  // the new kRowOrderProperty
+  std::string changelog = {};  // the snapshot's lake::kChangelogProperty, unless empty
 };
+
+// The lake::kChangelogProperty of the current snapshot; empty if it has none.
+std::string changelog_of(const Metadata& metadata);
 
 // As columnar::Transaction::commit; returns the metadata that has the snapshot. Tells `staged` what to keep.
 struct Committed {

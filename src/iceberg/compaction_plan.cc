@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/crc32c.h"
 #include "iceberg/compaction_policy.h"
 #include "iceberg/file_reader.h"
 
@@ -42,8 +43,10 @@ class MergePlanner {
 
  private:
   FileSize size_of(const FilePtr& file) const {
+    const int64_t spread = layout_.options.rewrite_spread_percent;
     return {file->bytes, file->rows, files_.deleted_rows(*file),
-            is_parquet(*file) && !skipped_.contains(file)};
+            is_parquet(*file) && !skipped_.contains(file),
+            (crc32c(as_bytes(file_name(file->path))) % ((2 * spread) + 1)) - spread};
   }
 
   void add_by_size(std::span<const FilePtr> files) {
@@ -56,7 +59,8 @@ class MergePlanner {
     }
   }
 
-  // Groups by the bounds of the first sort column. Files of ascending keys stay apart.
+  // Groups by the bounds of the first sort column. Files of ascending values stay apart, even if they share
+  // one, unless a second column orders them.
   std::vector<std::vector<FilePtr>> overlapping_groups(std::vector<FilePtr> files) const {
     const Field& column = *layout_.schema.find(layout_.order.fields.front().source_id);
     const auto lower = [&](const FilePtr& file) {
@@ -67,8 +71,9 @@ class MergePlanner {
     std::vector<std::vector<FilePtr>> groups;
     Datum reach;
     for (const FilePtr& file : files) {
-      const bool starts =
-          groups.empty() || groups.back().size() == kMaxClusteredFiles || is_less(reach, lower(file));
+      const bool starts = groups.empty() || groups.back().size() == kMaxClusteredFiles ||
+                          is_less(reach, lower(file)) ||
+                          (layout_.order.fields.size() == 1 && !is_null(reach) && reach == lower(file));
       if (starts) groups.emplace_back();
       groups.back().push_back(file);
       Datum upper = decode_bound(file->metrics(column.id).upper, column);

@@ -44,7 +44,7 @@ std::vector<Rewrite> plan_rewrites(std::span<const FileSize> files, const Option
     const FileSize& file = files[first];
     size_t count = longest_merge(files.subspan(first), options);
     if (count == 0 && file.readable && file.deleted_rows > 0 &&
-        file.deleted_rows * 100 >= file.rows * options.rewrite_deleted_percent) {
+        file.deleted_rows * 100 >= file.rows * (options.rewrite_deleted_percent + file.percent_offset)) {
       count = 1;
     }
     if (count > 0) rewrites.push_back({first, count});

@@ -19,6 +19,7 @@ struct FileSize {
   int64_t rows = 0;
   int64_t deleted_rows = 0;
   bool readable = true;
+  int64_t percent_offset = 0;  // from Options::rewrite_deleted_percent
 };
 
 int64_t live_bytes(const FileSize& file);

@@ -6,6 +6,7 @@
 #include <arrow/record_batch.h>
 #include <arrow/type.h>
 
+#include "base/bit_words.h"
 #include "base/strings.h"
 #include "columnar/parquet_reader.h"
 #include "iceberg/row_lineage.h"
@@ -15,6 +16,7 @@ namespace {
 
 constexpr int64_t kChunkRows = 500'000;
 constexpr size_t kCachedChunks = 2;
+constexpr size_t kCachedRounds = 16;
 constexpr size_t kCachedDeleteFiles = 10'000;
 constexpr int64_t kMaxFileRows = int64_t{1} << 32;
 
@@ -43,6 +45,11 @@ Result<columnar::BatchStream> open_file(lake::Store& store, const ContentFile& f
     if (batch ? rows > expected : rows != expected) return wrong_row_count(path, expected);
     return batch;
   });
+}
+
+std::string deletes_key(const ContentFile& deletes) {
+  return fmt::format("{} {} {} {} {}", deletes.referenced_file.value_or("rounds"), deletes.id().second,
+                     deletes.bytes, deletes.rows, deletes.path);
 }
 
 void mark(DeletedRows& deleted, int64_t row) {
@@ -93,26 +100,97 @@ Result<columnar::Keys> keys_of(const arrow::RecordBatch& batch, const std::vecto
   return columnar::Keys::of(batch, names);
 }
 
-FileReader::FileReader(lake::Store& store, const Layout& layout)
+FileReader::FileReader(lake::Store& store, const Layout& layout, lake::RowScope scope)
     : store_(store),
       schema_(layout.schema),
       rules_(layout),
       rewritten_(rewritten_fields(layout)),
-      has_row_lineage_(layout.format_version >= 3) {}
+      has_row_lineage_(layout.format_version >= 3),
+      file_prefix_(layout.file_prefix),
+      scope_(std::move(scope)) {}
 
 Result<DeletedRows> FileReader::deleted_rows(const ContentFile& file, const BucketFiles& bucket) {
   DeletedRows deleted;
   if (const FilePtr vector = bucket.deletion_vector(file)) {
-    deleted = STROM_TRY(read_deletion_vector(store_, *vector, file));
+    STROM_TRY(mark_own_deletes(file, *vector, deleted));
   } else {
     for (auto [entry, end] = bucket.position_deletes.equal_range(file.path); entry != end; ++entry)
-      STROM_TRY(mark_positions(file, *entry->second, deleted));
+      STROM_TRY(mark_own_deletes(file, *entry->second, deleted));
     for (const FilePtr& deletes : bucket.shared_deletes) {
-      if (deletes->content == Content::kPositionDeletes) STROM_TRY(mark_positions(file, *deletes, deleted));
+      if (deletes->content != Content::kPositionDeletes || deletes->sequence < file.sequence) continue;
+      if (!is_round_deletes(*deletes, file_prefix_)) {
+        STROM_TRY(mark_positions(file, *deletes, deleted));
+      } else if (const auto positions = STROM_TRY(round_deletes(*deletes)); positions->contains(file.path)) {
+        const std::vector<uint32_t>& own = positions->at(file.path);
+        const auto end = std::ranges::lower_bound(own, file.rows, std::less());
+        if (end != own.begin()) mark(deleted, end[-1]);  // This grows it once.
+        set_bits(deleted, std::span(own.begin(), end));
+      }
     }
   }
   for (const Chunk& chunk : equality_chunks(bucket)) STROM_TRY(mark_equal_rows(file, chunk, deleted));
   return deleted;
+}
+
+void FileReader::remember(const ContentFile& deletes, DeletedRows rows) const {
+  const size_t bytes = rows.capacity() / 8;
+  scope_.keep(deletes_key(deletes), std::make_shared<DeletedRows>(std::move(rows)), bytes);
+}
+
+void FileReader::remember(const ContentFile& deletes, std::shared_ptr<Positions> positions) {
+  size_t bytes = 0;
+  for (auto& [path, own] : *positions) {
+    own.shrink_to_fit();
+    bytes += sizeof(Positions::value_type) + path.size() + (own.size() * sizeof(uint32_t));
+  }
+  scope_.keep(deletes_key(deletes), positions, bytes);
+  if (rounds_.size() == kCachedRounds) rounds_.pop_back();
+  rounds_.emplace_front(deletes.path, std::move(positions));
+}
+
+Result<std::shared_ptr<const Positions>> FileReader::round_deletes(const ContentFile& deletes) {
+  // Held while loading, as in load().
+  const std::scoped_lock lock(mutex_);
+  for (const auto& [path, positions] : rounds_) {
+    if (path == deletes.path) return positions;
+  }
+  if (auto kept = scope_.find<Positions>(deletes_key(deletes))) return std::shared_ptr<const Positions>(kept);
+  const auto positions = std::make_shared<Positions>();
+  auto stream =
+      STROM_TRY(open_file(store_, deletes, file_schema(position_delete_fields()), rules_.of(deletes)));
+  auto own = positions->end();
+  while (const columnar::Batch batch = STROM_TRY(stream())) {
+    const auto& paths = static_cast<const arrow::StringArray&>(*batch->column(0));
+    const auto* values = batch->column_data(1)->GetValues<int64_t>(1);
+    for (int64_t row = 0; row < batch->num_rows(); ++row) {
+      if (own == positions->end() || own->first != paths.GetView(row))
+        own = positions->try_emplace(paths.GetString(row)).first;
+      if (values[row] < 0 || values[row] >= kMaxFileRows ||
+          (!own->second.empty() && values[row] <= own->second.back()))
+        return make_error(ErrorCode::kCorruptRecord, "the positions in {} do not ascend from 0",
+                          deletes.path);
+      own->second.push_back(static_cast<uint32_t>(values[row]));
+    }
+  }
+  remember(deletes, positions);
+  return std::shared_ptr<const Positions>(positions);
+}
+
+// `deletes` concern no other file.
+Status FileReader::mark_own_deletes(const ContentFile& file, const ContentFile& deletes,
+                                    DeletedRows& deleted) {
+  if (!deleted.empty() || deletes.sequence < file.sequence) return mark_positions(file, deletes, deleted);
+  if (const auto kept = scope_.find<DeletedRows>(deletes_key(deletes))) {
+    deleted = *kept;
+    return {};
+  }
+  if (deletes.deletion_vector) {
+    deleted = STROM_TRY(read_deletion_vector(store_, deletes, file));
+  } else {
+    STROM_TRY(mark_positions(file, deletes, deleted));
+  }
+  if (scope_.cache != nullptr) remember(deletes, deleted);
+  return {};
 }
 
 Status FileReader::mark_positions(const ContentFile& file, const ContentFile& deletes, DeletedRows& deleted) {
@@ -182,14 +260,14 @@ Result<FileReader::KeysPtr> FileReader::load(const Chunk& chunk, const std::vect
 }
 
 Result<bool> FileReader::mark_keys(const ContentFile& file, const std::vector<Field>& key, const KeyMap& keys,
-                                   int64_t after, DeletedRows& deleted) const {
+                                   int64_t after, DeletedRows& deleted, bool by_position) const {
   auto stream = STROM_TRY(open_file(store_, file, file_schema(key), rules_.of(file)));
   bool found = false;
   int64_t position = 0;
   while (const columnar::Batch batch = STROM_TRY(stream())) {
     const columnar::Keys stored = STROM_TRY(keys_of(*batch, key));
     for (size_t row = 0; row < stored.size(); ++row, ++position) {
-      if (keys.find(stored[row]) <= after) continue;
+      if (keys.find(stored[row]) <= after + (by_position ? position : 0)) continue;
       mark(deleted, position);
       found = true;
     }

@@ -9,14 +9,17 @@
 #include <arrow/scalar.h>
 #include <arrow/type.h>
 
+#include "base/bit_words.h"
 #include "columnar/arrow_status.h"
 #include "iceberg/row_lineage.h"
+#include "iceberg/table_handle.h"
 #include "model/partition.h"
 
 namespace strom::iceberg {
 namespace {
 
 constexpr size_t kDeleteBatchRows = 8192;
+constexpr int64_t kUpdateRowGroupRows = 16'384;
 constexpr size_t kMaxDirectoryPart = 64;
 
 arrow::FieldVector arrow_fields(const std::vector<Field>& fields);
@@ -132,20 +135,31 @@ FileWriter::FileWriter(lake::Store& store, StagedFiles& staged, const Layout& la
   }
 }
 
-columnar::ParquetWriter FileWriter::open_data(int64_t target_file_bytes) const {
-  return {store_,
-          file_schema(written_fields(layout_.schema)),
-          [&staged = staged_, directory = directory_] { return staged.new_path(directory, ".parquet"); },
-          {.target_file_bytes = target_file_bytes}};
+columnar::ParquetOptions FileWriter::data_options(int64_t target_file_bytes, bool has_updates) const {
+  columnar::ParquetOptions options{
+      .target_file_bytes = target_file_bytes,
+      .observer = columnar::index_while_writing(index_, file_schema(layout_.key))};
+  if (has_updates && !layout_.key.empty() && layout_.order.fields.front().source_id != layout_.key.front().id)
+    options.row_group_rows = kUpdateRowGroupRows;
+  return options;
 }
 
-columnar::ParquetWriter FileWriter::open_rewrite(FileOrder order) const {
-  return {store_,
-          file_schema(rewritten_fields(layout_)),
+columnar::ParquetWriter FileWriter::open_data(int64_t target_file_bytes, std::function<FileOrder()> order,
+                                              bool has_updates) const {
+  return {store_, file_schema(written_fields(layout_.schema)),
+          [&staged = staged_, &layout = layout_, directory = directory_, order = std::move(order)] {
+            return staged.new_path(directory,
+                                   data_file_suffix(layout.order, order ? order() : FileOrder::kUnsorted));
+          },
+          data_options(target_file_bytes, has_updates)};
+}
+
+columnar::ParquetWriter FileWriter::open_rewrite(FileOrder order, bool has_updates) const {
+  return {store_, file_schema(rewritten_fields(layout_)),
           [&staged = staged_, directory = directory_, suffix = data_file_suffix(layout_.order, order)] {
             return staged.new_path(directory, suffix);
           },
-          {.target_file_bytes = INT64_MAX}};
+          data_options(INT64_MAX, has_updates)};
 }
 
 Result<std::vector<FilePtr>> FileWriter::finish_data(columnar::ParquetWriter& writer,
@@ -177,40 +191,53 @@ Result<std::vector<FilePtr>> FileWriter::finish_data(columnar::ParquetWriter& wr
   return files;
 }
 
-Result<FilePtr> FileWriter::write_deletes(const ContentFile& data_file, const DeletedRows& deleted) const {
-  if (layout_.format_version >= 3)
-    return write_deletion_vector(store_, staged_.new_path(directory_, "-deletes.puffin"), data_file, deleted);
+Result<ContentFile> FileWriter::write_positions(const Positions& positions, std::string_view suffix) const {
   const columnar::SchemaPtr schema = file_schema(position_delete_fields());
-  columnar::ParquetWriter writer(store_, schema,
-                                 [&] { return staged_.new_path(directory_, "-deletes.parquet"); },
+  columnar::ParquetWriter writer(store_, schema, [&] { return staged_.new_path(directory_, suffix); },
                                  {.target_file_bytes = INT64_MAX});
-  std::shared_ptr<arrow::Array> paths;
-  for (size_t row = 0; row < deleted.size();) {
-    std::vector<int64_t> positions;
-    for (; row < deleted.size() && positions.size() < kDeleteBatchRows; ++row) {
-      if (deleted[row]) positions.push_back(static_cast<int64_t>(row));
+  for (const auto& [path, own] : positions) {
+    const auto paths = STROM_TRY(columnar::from_arrow(arrow::MakeArrayFromScalar(
+        arrow::StringScalar(path), static_cast<int64_t>(std::min(own.size(), kDeleteBatchRows)))));
+    for (auto next = own.begin(); next != own.end();) {
+      const int64_t count = std::min<int64_t>(own.end() - next, paths->length());
+      auto column = std::make_shared<arrow::Int64Array>(
+          count, arrow::Buffer::FromVector(std::vector<int64_t>(next, next + count)));
+      next += count;
+      STROM_TRY(
+          writer.write(arrow::RecordBatch::Make(schema, count, {paths->Slice(0, count), std::move(column)})));
     }
-    const int64_t count = std::ssize(positions);
-    if (count == 0) break;
-    // No later batch is larger than the first.
-    if (!paths)
-      paths = STROM_TRY(
-          columnar::from_arrow(arrow::MakeArrayFromScalar(arrow::StringScalar(data_file.path), count)));
-    auto column = std::make_shared<arrow::Int64Array>(count, arrow::Buffer::FromVector(std::move(positions)));
-    STROM_TRY(
-        writer.write(arrow::RecordBatch::Make(schema, count, {paths->Slice(0, count), std::move(column)})));
   }
   const std::vector<columnar::ParquetFile> written = STROM_TRY(writer.finish());
-  STROM_CHECK(written.size() == 1, "{} delete files for {}", written.size(), data_file.path);
-  ContentFile file{.content = Content::kPositionDeletes,
-                   .path = written[0].path,
-                   .spec_id = layout_.spec_id,
-                   .partition = partition_,
-                   .rows = written[0].rows,
-                   .bytes = written[0].bytes,
-                   .referenced_file = data_file.path};
+  STROM_CHECK(written.size() == 1, "{} delete files in {}", written.size(), directory_);
+  return ContentFile{.content = Content::kPositionDeletes,
+                     .path = written[0].path,
+                     .spec_id = layout_.spec_id,
+                     .partition = partition_,
+                     .rows = written[0].rows,
+                     .bytes = written[0].bytes};
+}
+
+Result<FilePtr> FileWriter::write_deletes(const ContentFile& data_file, const DeletedRows& deleted) const {
+  Positions positions;
+  std::vector<uint32_t>& own = positions[data_file.path];
+  visit_set(deleted, 0, deleted.size(), [&own](size_t row) { own.push_back(static_cast<uint32_t>(row)); });
+  ContentFile file = STROM_TRY(write_positions(positions, "-deletes.parquet"));
+  file.referenced_file = data_file.path;
   file.columns[kDeletePathId] = {.lower = data_file.path, .upper = data_file.path};
   return std::make_shared<const ContentFile>(std::move(file));
+}
+
+Result<FilePtr> FileWriter::write_round_deletes(const Positions& positions) const {
+  ContentFile file = STROM_TRY(write_positions(positions, kRoundDeletesSuffix));
+  // Equal bounds would make it the one delete file of a data file.
+  const std::string& first = positions.begin()->first;
+  file.columns[kDeletePathId] = {.lower = first.substr(0, first.size() - 1),
+                                 .upper = positions.rbegin()->first};
+  return std::make_shared<const ContentFile>(std::move(file));
+}
+
+Result<std::vector<FilePtr>> FileWriter::finish_vectors(PuffinWriter& vectors) const {
+  return vectors.finish(store_, staged_.new_path(directory_, "-deletes.puffin"));
 }
 
 }  // namespace strom::iceberg

@@ -4,6 +4,7 @@
 
 #include <vector>
 
+#include "columnar/keyed_files.h"
 #include "columnar/parquet_writer.h"
 #include "iceberg/file_order.h"
 #include "iceberg/files.h"
@@ -18,26 +19,41 @@ columnar::SchemaPtr file_schema(const std::vector<Field>& fields);
 std::vector<Field> written_fields(const Schema& schema);
 std::vector<Field> position_delete_fields();
 
+// Ascending positions, by the path of their data file.
+using Positions = std::map<std::string, std::vector<uint32_t>>;
+
 class FileWriter {
  public:
   // All references outlive it.
   FileWriter(lake::Store& store, StagedFiles& staged, const Layout& layout, Partition partition);
 
-  columnar::ParquetWriter open_data(int64_t target_file_bytes) const;
+  // The data files of writers that are opened later are added to the index, which may be null.
+  void set_index(std::shared_ptr<lake::KeyIndex> index) { index_ = std::move(index); }
+
+  // `order` is asked when a file is complete. A range of time reads one row group of each file of updates, so
+  // `has_updates` makes them small.
+  columnar::ParquetWriter open_data(int64_t target_file_bytes, std::function<FileOrder()> order = {},
+                                    bool has_updates = false) const;
   // For existing rows, which have the columns of rewritten_fields(). Only finish_data() ends a file.
-  columnar::ParquetWriter open_rewrite(FileOrder order) const;
+  columnar::ParquetWriter open_rewrite(FileOrder order, bool has_updates = false) const;
   // The files that `writer` has written since its last finish().
   Result<std::vector<FilePtr>> finish_data(columnar::ParquetWriter& writer,
                                            int64_t sequence = kUncommitted) const;
-  // Writes a position delete file, or in format version 3 a deletion vector. At least one row is deleted.
+  // These two write a position delete file: of one data file, or of a round. At least one row is deleted.
   Result<FilePtr> write_deletes(const ContentFile& data_file, const DeletedRows& deleted) const;
+  Result<FilePtr> write_round_deletes(const Positions& positions) const;
+  Result<std::vector<FilePtr>> finish_vectors(PuffinWriter& vectors) const;
 
  private:
+  columnar::ParquetOptions data_options(int64_t target_file_bytes, bool has_updates) const;
+  Result<ContentFile> write_positions(const Positions& positions, std::string_view suffix) const;
+
   lake::Store& store_;
   StagedFiles& staged_;
   const Layout& layout_;
   Partition partition_;
   std::string directory_;
+  std::shared_ptr<lake::KeyIndex> index_;
 };
 
 }  // namespace strom::iceberg

@@ -30,6 +30,7 @@ class FaultyStore final : public lake::Store {
  public:
   lake::MemoryStore memory;
   std::function<bool()> fails_to_read;
+  std::map<std::string, int64_t> range_bytes;  // that were read, by path
 
   Result<std::optional<Buffer>> read(const std::string& path) override {
     STROM_TRY(before_read());
@@ -37,6 +38,7 @@ class FaultyStore final : public lake::Store {
   }
   Result<Buffer> read_range(const std::string& path, uint64_t offset, uint64_t length) override {
     STROM_TRY(before_read());
+    range_bytes[path] += static_cast<int64_t>(length);
     return memory.read_range(path, offset, length);
   }
   Result<std::vector<fs::FileEntry>> list(const std::string& directory) override {
@@ -113,7 +115,11 @@ class Fixture {
     table = open();
   }
 
-  std::unique_ptr<columnar::LakeTable> open() const { return catalog->open_table(info).value(); }
+  std::unique_ptr<columnar::LakeTable> open() const {
+    auto opened = catalog->open_table(info).value();
+    opened->set_row_scope(scope);
+    return opened;
+  }
   MetadataPtr metadata() { return handle.reload().value(); }
   Layout layout() { return Layout::of(*metadata(), info.descriptor()).value(); }
   // The partitions of all specs.
@@ -176,8 +182,10 @@ class Fixture {
     }
     STROM_TRY(target.refresh());
     auto transaction = STROM_TRY(target.begin());
+    if (!changelog.empty()) transaction->set_changelog(changelog);
     for (const auto& [bucket, batches] : by_bucket) {
-      const auto writer = STROM_TRY(transaction->write_bucket({{bucket.first}, bucket.second}, mode));
+      const auto writer =
+          STROM_TRY(transaction->write_bucket({{bucket.first}, bucket.second, 0, is_continued}, mode));
       for (const Changes& batch : batches) STROM_TRY(writer->write(batch_of(batch)));
       STROM_TRY(writer->finish());
     }
@@ -241,6 +249,9 @@ class Fixture {
   std::unique_ptr<columnar::Catalog> catalog = open_catalog(options, store).value();
   std::unique_ptr<Metastore> metastore = open_hadoop_metastore(options, store).value();
   TableHandle handle{*metastore, store, info.path};  // another engine's view
+  lake::RowScope scope;                              // of the tables that are opened later
+  std::string changelog;                             // that rounds declare
+  bool is_continued = true;
   std::unique_ptr<columnar::LakeTable> table;
   Rows model;
   std::function<int64_t(int64_t)>

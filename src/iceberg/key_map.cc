@@ -13,22 +13,19 @@ uint32_t hash_of_key(std::string_view key) {
 
 }  // namespace
 
-std::vector<int32_t> KeyMap::add(columnar::Keys keys, int64_t value) {
+void KeyMap::add(columnar::Keys keys, int64_t value) {
   const columnar::Keys& stored = storage_.emplace_back(std::move(keys));
   reserve(entries_.size() + stored.size());
-  std::vector<int32_t> rows;
   for (size_t row = stored.size(); row-- > 0;) {
     const uint32_t hash = hash_of_key(stored[row]);
     Slot& slot = slots_[slot_of(stored[row], hash)];
     if (slot.entry == 0) {
       entries_.push_back({stored[row], value});
       slot = {hash, static_cast<uint32_t>(entries_.size())};
-      rows.push_back(static_cast<int32_t>(row));
     } else {
       entries_[slot.entry - 1].value = std::max(entries_[slot.entry - 1].value, value);
     }
   }
-  return rows;
 }
 
 int64_t KeyMap::find(std::string_view key) const {

@@ -12,9 +12,8 @@ namespace strom::iceberg {
 
 class KeyMap {
  public:
-  // Maps each key to `value` unless it is there with a greater one. Returns the last row of each key that is
-  // new, in descending order.
-  std::vector<int32_t> add(columnar::Keys keys, int64_t value);
+  // Maps each key to `value` unless it is there with a greater one.
+  void add(columnar::Keys keys, int64_t value);
   // INT64_MIN if the key is absent.
   int64_t find(std::string_view key) const;
 

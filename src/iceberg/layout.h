@@ -27,6 +27,11 @@ inline constexpr const char* kFormatVersionProperty = "format-version";
 // This table property records what partition retention has removed.
 inline constexpr const char* kExpiredRowsProperty = "strom.expired";
 
+// This one has the field ID of the time column by which Strom sorts a primary-key table, or one of two words.
+inline constexpr const char* kRowOrderProperty = "strom.row-order";
+inline constexpr const char* kKeyOrder = "key";
+inline constexpr const char* kUndecidedOrder = "undecided";
+
 struct NewTable {
   Schema schema;
   int32_t last_column_id = 0;

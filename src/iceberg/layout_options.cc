@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/contains.h"
+#include "base/parse_integer.h"
 
 namespace strom::iceberg {
 namespace {
@@ -125,6 +126,11 @@ RowOrder row_order(const Metadata& metadata, const std::vector<Field>& key) {
       !is_offset_order(metadata.schema, declared) || applied_option(metadata, model::kLakeSortByKey);
   if (!declared.empty() && is_chosen && std::ranges::all_of(declared, can_follow))
     return {std::move(declared), metadata.sort_order_id};
+  const auto chosen = metadata.properties.find(kRowOrderProperty);
+  if (chosen != metadata.properties.end() && !key.empty()) {
+    const SortField time{.source_id = parse_integer<int32_t>(chosen->second).value_or(-1)};
+    if (can_follow(time)) return {{time}, std::nullopt};
+  }
   RowOrder order;
   for (const Field& field : key) order.fields.push_back({.source_id = field.id});
   return order;

@@ -14,7 +14,8 @@ std::optional<std::string> applied_option(const Metadata& metadata, std::string_
 Status add_layout_updates(const Metadata& metadata, const model::TableDescriptor& previous,
                           const model::TableDescriptor& table, Updates& updates);
 
-// Returns the table's default sort order if Strom can follow it, and else that of `key`, which may be empty.
+// Returns the table's default sort order if Strom can follow it, and else the one that it has chosen, or that
+// of `key`, which may be empty.
 RowOrder row_order(const Metadata& metadata, const std::vector<Field>& key);
 
 // Whether the table has ever had a spec or a sort order that takes a bucket's rows out of offset order.

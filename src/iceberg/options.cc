@@ -57,6 +57,7 @@ Status read_property(const std::string& key, const std::string& value, Options& 
     if (!number)
       return invalid_property(key, value, fmt::format("an integer from {} to {}", option.min, option.max));
     options.*option.member = *number;
+    if (option.member == &Options::rewrite_deleted_percent) options.rewrite_spread_percent = 0;
   }
   for (const BooleanOption& option : kBooleanOptions) {
     if (key != option.key) continue;

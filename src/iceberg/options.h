@@ -25,6 +25,9 @@ struct MetricsMode {
 struct Options {
   int64_t target_file_bytes = int64_t{128} << 20;
   int64_t rewrite_deleted_percent = 30;  // 0: copy-on-write
+  // Unless that is set, each file gets a threshold of its own, up to this far from it. Random updates then do
+  // not make all files due at once.
+  int64_t rewrite_spread_percent = 10;
   int64_t merge_manifests_at = 30;
   int64_t max_snapshot_age_ms = 3'600'000;
   int64_t min_snapshots = 10;

@@ -8,6 +8,7 @@
 #include "columnar/arrow_status.h"
 #include "columnar/parquet_reader.h"
 #include "iceberg/file_reader.h"
+#include "iceberg/table_handle.h"
 #include "lake/deletion_vector.h"
 
 namespace strom::iceberg {
@@ -108,10 +109,12 @@ Result<PathRewriter::Rewritten> PathRewriter::rewrite_deletes(const ContentFile&
   const std::string directory =
       beside.starts_with(how_.location + "/") ? beside.substr(0, beside.rfind('/')) : how_.location + "/data";
   if (!deletes.deletion_vector)
-    return rewrite_positions(deletes, staged_.new_path(directory, "-deletes.parquet"));
-  const FilePtr vector = STROM_TRY(
-      write_encoded_vector(how_.to, staged_.new_path(directory, "-deletes.puffin"),
-                           {.path = how_.target(*deletes.referenced_file)}, *std::move(blob), deletes.rows));
+    return rewrite_positions(deletes, staged_.new_path(directory, deletes.path.ends_with(kRoundDeletesSuffix)
+                                                                      ? kRoundDeletesSuffix
+                                                                      : "-deletes.parquet"));
+  const FilePtr vector =
+      STROM_TRY(write_encoded_vector(how_.to, staged_.new_path(directory, "-deletes.puffin"),
+                                     {.path = how_.target(*deletes.referenced_file)}, *blob, deletes.rows));
   return Rewritten{vector->path, vector->bytes, *vector->referenced_file, *vector->referenced_file,
                    vector->deletion_vector->offset};
 }

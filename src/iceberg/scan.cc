@@ -14,6 +14,7 @@
 #include "iceberg/evolution.h"
 #include "iceberg/expiry.h"
 #include "iceberg/file_reader.h"
+#include "iceberg/key_search.h"
 #include "iceberg/layout_options.h"
 #include "iceberg/pruning.h"
 #include "iceberg/puffin.h"
@@ -25,8 +26,8 @@ namespace {
 
 // What the splits of a plan share.
 struct ScanSource {
-  ScanSource(lake::Store& store, const Layout& layout, Buckets files)
-      : schema(layout.schema), reader(store, layout), buckets(std::move(files)) {}
+  ScanSource(lake::Store& store, const Layout& layout, Buckets files, const lake::RowScope& scope)
+      : schema(layout.schema), reader(store, layout, scope), buckets(std::move(files)) {}
 
   const Schema schema;
   FileReader reader;
@@ -65,23 +66,21 @@ columnar::FieldPtr field_to_read(const Schema& schema, const columnar::FieldPtr&
 }
 
 // Null for a file that open_split() refuses.
-std::shared_ptr<const columnar::SplitFiles> files_of_split(lake::Store& store,
-                                                           const std::shared_ptr<ScanSource>& source,
-                                                           const BucketFiles& bucket, const FilePtr& file) {
+std::shared_ptr<const columnar::SplitFiles> files_of_split(
+    lake::Store& store, const std::shared_ptr<ScanSource>& source, const BucketFiles& bucket,
+    const FilePtr& file, std::shared_ptr<const columnar::KeyedFiles> keyed) {
   if (!is_parquet(*file) || file->rows > int64_t{UINT32_MAX}) return nullptr;
-  columnar::PlainFile plain{.path = file->path,
-                            .bytes = file->bytes,
-                            .rows = file->rows,
-                            .rules = [source, file] { return source->reader.rules_of(*file); },
-                            .max_deleted_rows = bucket.deleted_rows(*file)};
-  if (!bucket.shared_deletes.empty()) plain.max_deleted_rows = file->rows;
+  columnar::PlainFile plain{
+      .path = file->path, .bytes = file->bytes, .rows = file->rows, .rules = [source, file] {
+        return source->reader.rules_of(*file);
+      }};
   if (!bucket.shared_deletes.empty() || bucket.position_deletes.contains(file->path))
     plain.deleted_rows = [source, &bucket, file] { return source->reader.deleted_rows(*file, bucket); };
   const auto lake_field = [source](const columnar::FieldPtr& column) -> Result<columnar::FieldPtr> {
     return field_to_read(source->schema, column);
   };
-  return std::make_shared<const columnar::SplitFiles>(
-      columnar::SplitFiles{.store = &store, .files = {std::move(plain)}, .lake_field = lake_field});
+  return std::make_shared<const columnar::SplitFiles>(columnar::SplitFiles{
+      .store = &store, .files = {std::move(plain)}, .lake_field = lake_field, .keyed = std::move(keyed)});
 }
 
 std::vector<columnar::FileRead> reads_of_split(const BucketFiles& bucket, const ContentFile& file) {
@@ -145,12 +144,13 @@ Result<Layout> tiered_layout(const Metadata& metadata, const model::TableDescrip
 class SpecPlanner {
  public:
   SpecPlanner(TableHandle& handle, const Metadata& metadata, const model::TableDescriptor& table,
-              Layout tiered, std::vector<Range> ranges)
+              Layout tiered, std::vector<Range> ranges, lake::RowScope scope)
       : handle_(handle),
         metadata_(metadata),
         table_(table),
         tiered_(std::move(tiered)),
         ranges_(std::move(ranges)),
+        scope_(std::move(scope)),
         is_reordered_(!table.has_primary_key() && reorders_rows(metadata)) {}
 
   Result<std::vector<columnar::Split>> plan(const Snapshot& snapshot) {
@@ -218,9 +218,10 @@ class SpecPlanner {
         if (spec != id) bucket.shared_deletes.push_back(file);
       }
     }
-    const auto source = std::make_shared<ScanSource>(handle_.store(), layout, std::move(buckets));
+    const auto source = std::make_shared<ScanSource>(handle_.store(), layout, std::move(buckets), scope_);
     for (const auto& entry : source->buckets) {
       const BucketFiles& bucket = entry.second;
+      const auto keyed = keyed_files(scope_, layout, bucket, source->reader);
       for (const FilePtr& file : bucket.data) {
         // Deletes hide old versions in their own file, so a range on any column is safe.
         if (!pruner.may_match(*file)) continue;
@@ -228,7 +229,7 @@ class SpecPlanner {
         split.open = [source, &bucket, file](const columnar::SchemaPtr& schema) {
           return open_split(*source, bucket, *file, schema);
         };
-        split.files = files_of_split(handle_.store(), source, bucket, file);
+        split.files = files_of_split(handle_.store(), source, bucket, file, keyed);
         if (columnar::is_cached_file(handle_.store(), file->path))
           split.reads = [source, &bucket, file] { return reads_of_split(bucket, *file); };
         splits_.push_back(std::move(split));
@@ -275,6 +276,7 @@ class SpecPlanner {
   const model::TableDescriptor& table_;
   const Layout tiered_;
   const std::vector<Range> ranges_;
+  const lake::RowScope scope_;
   const bool is_reordered_;
   std::map<int32_t, Pruner> pruners_;                        // by spec
   std::vector<std::pair<int32_t, FilePtr>> global_deletes_;  // with the ID of their spec
@@ -297,13 +299,13 @@ std::vector<Range> to_ranges(const Layout& layout, const std::vector<columnar::C
 Result<std::vector<columnar::Split>> plan_scan(TableHandle& handle, const model::TableInfo& info,
                                                int64_t snapshot,
                                                const std::vector<columnar::ColumnRange>& ranges,
-                                               MetadataPtr metadata) {
+                                               MetadataPtr metadata, const lake::RowScope& scope) {
   if (metadata == nullptr) metadata = STROM_TRY(handle.reload());
   if (metadata->snapshot(snapshot) == nullptr) return snapshot_not_found(handle, snapshot);
   const model::TableDescriptor table = info.descriptor();
   const auto view = STROM_TRY(columnar::ColumnView::make(info, lake_columns(*metadata)));
   const Layout layout = STROM_TRY(tiered_layout(*metadata, table));
-  SpecPlanner planner(handle, *metadata, table, layout, to_ranges(layout, view.usable(ranges)));
+  SpecPlanner planner(handle, *metadata, table, layout, to_ranges(layout, view.usable(ranges)), scope);
   auto splits = planner.plan(*metadata->snapshot(snapshot));
   if (splits.ok()) return view.adapt(std::move(*splits));
   const auto latest = handle.reload();

@@ -6,6 +6,7 @@
 #include "columnar/lake_table.h"
 #include "iceberg/pruning.h"
 #include "iceberg/table_handle.h"
+#include "lake/row_cache.h"
 
 namespace strom::iceberg {
 
@@ -16,7 +17,8 @@ std::vector<Range> to_ranges(const Layout& layout, const std::vector<columnar::C
 Result<std::vector<columnar::Split>> plan_scan(TableHandle& handle, const model::TableInfo& table,
                                                int64_t snapshot,
                                                const std::vector<columnar::ColumnRange>& ranges,
-                                               MetadataPtr metadata = nullptr);
+                                               MetadataPtr metadata = nullptr,
+                                               const lake::RowScope& scope = {});
 // As columnar::LakeTable::plan_verified.
 Result<std::vector<columnar::Split>> plan_verified_scan(TableHandle& handle, const model::TableInfo& table,
                                                         const Snapshot& snapshot);

@@ -86,6 +86,10 @@ class IcebergTable final : public columnar::LakeTable {
 
   void set_owner(std::string owner) override { state_->owner = std::move(owner); }
 
+  std::string changelog() const override { return changelog_of(*state_->base); }
+  void set_row_scope(const lake::RowScope& scope) override { state_->rows = scope; }
+  void set_threads(size_t threads) override { state_->threads = threads; }
+
   Result<bool> discard_stale_commit() override {
     return discard_stale_snapshot(state_->handle, state_->owner);
   }
@@ -152,7 +156,8 @@ class IcebergTable final : public columnar::LakeTable {
 
   Result<std::vector<columnar::Split>> plan(int64_t snapshot,
                                             const std::vector<columnar::ColumnRange>& ranges) override {
-    return plan_scan(state_->handle, info_, snapshot, ranges, for_queries_ ? state_->base : nullptr);
+    return plan_scan(state_->handle, info_, snapshot, ranges, for_queries_ ? state_->base : nullptr,
+                     for_queries_ ? state_->rows : lake::RowScope());
   }
 
   Result<std::vector<columnar::Split>> plan_verified(int64_t snapshot) override {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "iceberg/files.h"
+
 namespace strom::iceberg {
 namespace {
 
@@ -56,9 +58,19 @@ void sort_by_offset(std::vector<FilePtr>& files, const Layout& layout) {
 
 }  // namespace
 
-bool BucketFiles::is_normalized() const {
+bool is_round_deletes(const ContentFile& file, std::string_view table_prefix) {
+  return file.content == Content::kPositionDeletes && file.path.ends_with(kRoundDeletesSuffix) &&
+         is_staged_name(file_name(file.path), table_prefix);
+}
+
+bool BucketFiles::is_normalized(const Layout& layout) const {
+  const auto may_stay = [&](const FilePtr& file) {
+    return layout.format_version == 2 && layout.options.rewrite_deleted_percent > 0 &&
+           is_round_deletes(*file, layout.file_prefix);
+  };
   const auto has_one = [&](const FilePtr& file) { return position_deletes.count(file->path) == 1; };
-  return shared_deletes.empty() && std::ranges::count_if(data, has_one) == std::ssize(position_deletes);
+  return std::ranges::all_of(shared_deletes, may_stay) &&
+         std::ranges::count_if(data, has_one) == std::ssize(position_deletes);
 }
 
 FilePtr BucketFiles::deletion_vector(const ContentFile& file) const {
@@ -69,8 +81,9 @@ FilePtr BucketFiles::deletion_vector(const ContentFile& file) const {
 }
 
 int64_t BucketFiles::deleted_rows(const ContentFile& file) const {
-  if (const FilePtr vector = deletion_vector(file)) return std::min(vector->rows, file.rows);
-  int64_t rows = 0;
+  const auto others = other_deletes.find(file.path);
+  int64_t rows = others != other_deletes.end() ? others->second : 0;
+  if (const FilePtr vector = deletion_vector(file)) return std::min(rows + vector->rows, file.rows);
   for (auto [entry, end] = position_deletes.equal_range(file.path); entry != end; ++entry)
     rows += entry->second->rows;
   return std::min(rows, file.rows);

@@ -22,12 +22,21 @@ struct BucketFiles {
   std::multimap<std::string, FilePtr> position_deletes;  // by the path of their data file
   std::vector<FilePtr> shared_deletes;                   // equality deletes, and positions in several files
 
-  // Every delete file belongs to one live data file, which has no other.
-  bool is_normalized() const;
+  // By the path of a data file: its deleted rows that `position_deletes` lack. Only a BucketDeletes counts
+  // them.
+  std::map<std::string, int64_t> other_deletes = {};
+
+  // Whether the deletes are as Strom leaves them: at most one file per live data file, and a few of its
+  // rounds.
+  bool is_normalized(const Layout& layout) const;
   // Returns null if the file has none. A vector replaces all position deletes of its file.
   FilePtr deletion_vector(const ContentFile& file) const;
   int64_t deleted_rows(const ContentFile& file) const;  // by its position deletes
 };
+// In format version 2, a round writes one position delete file for all data files of a bucket.
+inline constexpr std::string_view kRoundDeletesSuffix = "-round-deletes.parquet";
+bool is_round_deletes(const ContentFile& file, std::string_view table_prefix);
+
 // By partition_key().
 using Buckets = std::map<std::string, BucketFiles>;
 

@@ -2,8 +2,10 @@
 #include <gmock/gmock.h>
 
 #include "base/logging.h"
+#include "iceberg/bucket_deletes.h"
 #include "iceberg/expiry.h"
 #include "iceberg/fixture_testing.h"
+#include "lake/row_cache_testing.h"
 
 namespace strom::iceberg::testing {
 namespace {
@@ -63,7 +65,9 @@ void expect_true_totals(Fixture& fixture) {
   int64_t rows = 0;
   int64_t deleted = 0;
   for (const auto& [key, bucket] : fixture.buckets()) {
-    EXPECT_TRUE(bucket.is_normalized());
+    EXPECT_TRUE(bucket.is_normalized(fixture.layout()));
+    EXPECT_LE(bucket.shared_deletes.size(), kMaxRoundDeleteFiles);
+    for (const FilePtr& file : bucket.shared_deletes) deleted += file->rows;
     for (const FilePtr& file : bucket.data) {
       rows += file->rows;
       deleted += bucket.deleted_rows(*file);
@@ -110,10 +114,12 @@ std::vector<ModelVariant> model_variants() {
 }
 
 TEST(IcebergTable, EverySnapshotEqualsTheModel) {
-  for (uint64_t seed = 0; seed < model_variants().size(); ++seed) {
+  for (uint64_t seed = 0; seed < 2 * model_variants().size(); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
-    const auto [primary_key, alterations] = model_variants()[seed];
+    const auto [primary_key, alterations] = model_variants()[seed % model_variants().size()];
+    lake::TemporaryRowCache cache;
     Fixture fixture(table_info(primary_key, kShortHistory));
+    if (seed >= model_variants().size()) fixture.table->set_row_scope(fixture.scope = cache.open());
     fixture.time_of_id = [](int64_t id) { return (id * 5 % 7 - 3) * 3'600'000; };
     Generator generator(seed, primary_key);
     std::map<int64_t, Rows> history;

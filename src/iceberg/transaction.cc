@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "base/logging.h"
+#include "columnar/parallel.h"
 #include "iceberg/bucket_writer.h"
+#include "iceberg/row_order.h"
 #include "iceberg/scan.h"
 #include "iceberg/time_writer.h"
 
@@ -24,6 +26,15 @@ void remove_data_files(const BucketFiles& partition, std::span<const FilePtr> fi
     std::ranges::copy(partition.shared_deletes, std::back_inserter(changes.removed));
 }
 
+// It reads no file, so it takes each data file for the target of all deletes of the rounds.
+bool may_need_compaction(BucketFiles files, const Layout& layout) {
+  if (!files.is_normalized(layout) || !plan_merges(files, layout, {}).empty()) return true;
+  for (const FilePtr& deletes : files.shared_deletes) {
+    for (const FilePtr& file : files.data) files.other_deletes[file->path] += deletes->rows;
+  }
+  return !files.shared_deletes.empty() && !plan_merges(files, layout, {}).empty();
+}
+
 // `place` is the result of Layout::bucket_of().
 std::vector<format::Value> partition_values(const model::TableInfo& table, const Partition& place) {
   std::vector<format::Value> values;
@@ -38,7 +49,34 @@ std::vector<format::Value> partition_values(const model::TableInfo& table, const
 SnapshotTransaction::SnapshotTransaction(std::shared_ptr<TableState> table, Layout layout)
     : table_(std::move(table)),
       pending_{.base = table_->base, .layout = std::move(layout), .owner = table_->owner},
-      staged_(table_->handle.store(), pending_.layout.file_prefix) {}
+      staged_(table_->handle.store(), pending_.layout.file_prefix) {
+  const Metadata& base = *pending_.base;
+  if (pending_.layout.key.empty()) return;
+  const auto order = base.properties.find(kRowOrderProperty);
+  if (order == base.properties.end() && base.snapshots.empty()) pending_.row_order = kUndecidedOrder;
+  const bool is_undecided =
+      order != base.properties.end() ? order->second == kUndecidedOrder : base.snapshots.empty();
+  may_choose_order_ = is_undecided && !pending_.layout.order.id;
+}
+
+// Other writers read the order once they have passed here, so only the first may choose.
+Status SnapshotTransaction::choose_order(const arrow::RecordBatch& rows) {
+  const std::scoped_lock lock(mutex_);
+  if (!std::exchange(may_choose_order_, false)) return {};
+  const std::optional<const Field*> time = STROM_TRY(choose_time_order(pending_.layout, rows));
+  if (!time) return {};
+  pending_.row_order = *time != nullptr ? std::to_string((*time)->id) : kKeyOrder;
+  if (*time == nullptr) return {};
+  log_info("iceberg", "sorting data files by time table={} column={}", table_->handle.path(), (*time)->name);
+  pending_.layout.order.fields = {{.source_id = (*time)->id}};
+  return {};
+}
+
+void SnapshotTransaction::set_changelog(std::string name) {
+  const bool continues = pending_.base->snapshots.empty() || changelog_of(*pending_.base) == name;
+  pending_.changelog = continues ? std::move(name) : "";
+  has_new_inserts_ = !pending_.changelog.empty();
+}
 
 const Layout* SnapshotTransaction::layout_of(int32_t spec_id) {
   if (spec_id == pending_.layout.spec_id) return &pending_.layout;
@@ -48,7 +86,8 @@ const Layout* SnapshotTransaction::layout_of(int32_t spec_id) {
 }
 
 std::unique_ptr<BucketEditor> SnapshotTransaction::editor_of(const PartitionFiles& partition) {
-  return std::make_unique<BucketEditor>(table_->handle.store(), staged_, *partition.layout, partition.files);
+  return std::make_unique<BucketEditor>(table_->handle.store(), staged_, *partition.layout, partition.files,
+                                        table_->rows);
 }
 
 Status SnapshotTransaction::load_files() {
@@ -123,7 +162,11 @@ Result<std::unique_ptr<columnar::BucketWriter>> SnapshotTransaction::write_bucke
       (files.layout == &layout ? editors.front() : editors.emplace_back()) = editor_of(files);
   }
   if (editors.front() == nullptr) editors.front() = editor_of({&layout, {.partition = partition}});
-  return make_bucket_writer(layout, std::move(editors), mode, done);
+  // These rows are of an earlier partition with the same name, or of another changelog.
+  const bool has_others = !bucket.is_continued && std::ranges::any_of(editors, &BucketEditor::has_data);
+  if (has_others) pending_.changelog.clear();
+  return make_bucket_writer({layout, std::move(editors), mode, has_new_inserts_ && !has_others,
+                             std::bind_front(&SnapshotTransaction::choose_order, this), done});
 }
 
 bool SnapshotTransaction::is_full() const { return time_files_ >= kMaxTimeFilesPerRound; }
@@ -145,17 +188,25 @@ Status SnapshotTransaction::remove_all() {
 Result<bool> SnapshotTransaction::compact(const std::function<bool()>& stop) {
   Changes& changes = pending_.changes;
   changes.is_compaction = true;
-  for (const auto& [key, bucket] : std::exchange(untouched_, {})) {
-    for (const PartitionFiles& partition : bucket) {
-      if (partition.files.is_normalized() && plan_merges(partition.files, *partition.layout, {}).empty())
-        continue;
-      if (stop()) break;
-      const auto editor = editor_of(partition);
-      STROM_TRY(editor->normalize());
-      STROM_TRY(editor->compact(stop));
-      editor->report(changes);
+  pending_.changelog = changelog_of(*pending_.base);
+  std::vector<PartitionFiles> due;
+  for (auto& [key, bucket] : std::exchange(untouched_, {})) {
+    for (PartitionFiles& partition : bucket) {
+      if (may_need_compaction(partition.files, *partition.layout)) due.push_back(std::move(partition));
     }
   }
+  STROM_TRY(columnar::run_in_parallel(due.size(), table_->threads, [&](size_t index) -> Status {
+    if (stop()) return {};
+    const auto editor = editor_of(due[index]);
+    STROM_TRY(editor->normalize());
+    STROM_TRY(editor->compact(stop));
+    Changes own;
+    STROM_TRY(editor->finish(own));
+    const std::scoped_lock lock(mutex_);
+    std::ranges::move(own.added, std::back_inserter(changes.added));
+    std::ranges::move(own.removed, std::back_inserter(changes.removed));
+    return {};
+  }));
   return !changes.added.empty() || !changes.removed.empty();
 }
 
@@ -193,6 +244,7 @@ Result<int64_t> SnapshotTransaction::remove_rows(const columnar::RowRemoval& rem
                       table_->handle.path(), *skipped_spec_, pending_.layout.spec_id);
   }
   pending_.changes.is_removal = true;
+  pending_.changelog = changelog_of(*pending_.base);
   int64_t removed = 0;
   for (const auto& [key, bucket] : std::exchange(untouched_, {})) {
     const Partition place = bucket.front().layout->bucket_of(bucket.front().files.partition);
@@ -209,7 +261,7 @@ Result<int64_t> SnapshotTransaction::remove_from_bucket(const std::vector<Partit
   bool has_matches = false;
   Editors editors;
   for (const PartitionFiles& partition : bucket) {
-    if (scope == Scope::kNone && partition.files.is_normalized()) continue;
+    if (scope == Scope::kNone && partition.files.is_normalized(*partition.layout)) continue;
     BucketEditor& editor = *editors.emplace_back(editor_of(partition));
     STROM_TRY(editor.normalize());
     if (scope == Scope::kAll) editor.remove_all(removed);
@@ -221,7 +273,7 @@ Result<int64_t> SnapshotTransaction::remove_from_bucket(const std::vector<Partit
   const bool purges = has_matches && !pending_.layout.key.empty() && !removal.is_by_key;
   for (const auto& editor : editors) {
     if (purges) STROM_TRY(editor->purge_deleted_rows(removal.keep_going));
-    editor->report(pending_.changes);
+    STROM_TRY(editor->finish(pending_.changes));
   }
   return removed;
 }
@@ -235,10 +287,10 @@ Result<int64_t> SnapshotTransaction::commit(const std::string& offsets_path) {
   // Some readers fail on a table that has any equality deletes, so idle buckets are converted too.
   for (const auto& [key, bucket] : untouched_) {
     for (const PartitionFiles& partition : bucket) {
-      if (partition.files.is_normalized()) continue;
+      if (partition.files.is_normalized(*partition.layout)) continue;
       const auto editor = editor_of(partition);
       STROM_TRY(editor->normalize());
-      editor->report(pending_.changes);
+      STROM_TRY(editor->finish(pending_.changes));
     }
   }
   untouched_.clear();

@@ -20,6 +20,8 @@ struct TableState {
   TableHandle handle;
   MetadataPtr base;  // as of the last refresh, or of our last commit
   std::string owner = {};
+  lake::RowScope rows = {};
+  size_t threads = 1;
 };
 
 class SnapshotTransaction final : public columnar::Transaction {
@@ -33,6 +35,7 @@ class SnapshotTransaction final : public columnar::Transaction {
   Result<std::unique_ptr<columnar::BucketWriter>> write_bucket(const columnar::LakeBucket& bucket,
                                                                columnar::WriteMode mode) override;
   Status remove_all() override;
+  void set_changelog(std::string name) override;
   bool is_full() const override;
   Result<int64_t> commit(const std::string& offsets_path) override;
 
@@ -52,6 +55,7 @@ class SnapshotTransaction final : public columnar::Transaction {
   // Returns null if Strom cannot write the spec.
   const Layout* layout_of(int32_t spec_id);
   std::unique_ptr<BucketEditor> editor_of(const PartitionFiles& partition);
+  Status choose_order(const arrow::RecordBatch& rows);
   Result<Partition> partition_of(const columnar::LakeBucket& bucket) const;
   Result<int64_t> remove_from_bucket(const std::vector<PartitionFiles>& bucket,
                                      const columnar::RowRemoval& removal, columnar::RowRemoval::Scope scope);
@@ -65,6 +69,8 @@ class SnapshotTransaction final : public columnar::Transaction {
   std::mutex mutex_;  // guards the rest, and the changes of `pending_`
   std::map<std::string, std::vector<PartitionFiles>> untouched_;  // by bucket, as `keyed_buckets`
   bool has_writers_ = false;
+  bool may_choose_order_ = false;
+  bool has_new_inserts_ = false;  // Every row of the base came from the changelog that is being written.
   size_t unfinished_ = 0;
 };
 

@@ -101,7 +101,9 @@ TEST(IcebergVersion3, ASharedPuffinFileStaysUntilItsLastVectorIsGone) {
   Buffer content;
   iceberg::Changes theirs;
   for (const auto& [key, bucket] : fixture.buckets()) {
-    ContentFile vector = *write_deletion_vector(fixture.store, shared, *bucket.data[0], {true}).value();
+    PuffinWriter writer;
+    EXPECT_TRUE(writer.add(*bucket.data[0], DeletedRows{true}).ok());
+    ContentFile vector = *writer.finish(fixture.store, shared).value().front();
     vector.deletion_vector->offset += std::ssize(content);
     std::ranges::copy(read_existing(fixture.store, shared).value(), std::back_inserter(content));
     theirs.added.push_back(std::make_shared<const ContentFile>(vector));

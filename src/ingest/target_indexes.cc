@@ -26,7 +26,7 @@ void warn_of_index_change(const Worker& worker, const model::TableInfo& table,
                           const client::PropertyChange& change, std::string_view reason) {
   log_warn("ingest", "{} secondary index pipeline={} table={} index={} reason={}",
            change.value ? "rebuilding" : "dropped", worker.pipeline().name, table.path,
-           std::string_view(change.key).substr(model::kIndexKeyPrefix.size()), reason);
+           model::index_name_in(change.key), reason);
 }
 
 std::vector<client::PropertyChange> moved_indexes(const model::TableInfo& table,
@@ -42,8 +42,7 @@ std::vector<client::PropertyChange> moved_indexes(const model::TableInfo& table,
       if (!model::contains(names, now.name)) names.push_back(now.name);
     }
     if (names == index.column_names()) continue;
-    changes.push_back({model::index_key(index.name),
-                       fits ? std::optional(model::print_index_columns(names)) : std::nullopt});
+    changes.push_back({index.key(), fits ? std::optional(model::print_index_columns(names)) : std::nullopt});
   }
   return changes;
 }
@@ -64,8 +63,7 @@ async::Task<Result<bool>> drop_indexes_on(Worker& worker, model::TableInfo table
     const auto is_dropped = [&](const model::Column& column) {
       return model::contains(columns, column.name);
     };
-    if (std::ranges::any_of(index.columns, is_dropped))
-      changes.push_back({model::index_key(index.name), std::nullopt});
+    if (std::ranges::any_of(index.columns, is_dropped)) changes.push_back({index.key(), std::nullopt});
   }
   if (changes.empty()) co_return false;
   client::Admin admin(worker.connection());

@@ -51,17 +51,19 @@ void IndexTurns::end() {
   waiting_.notify_one();
 }
 
-Index::Index(IndexSite& site, ColumnIds columns)
+Index::Index(IndexSite& site, IndexId id)
     : site_(site),
-      columns_(std::move(columns)),
+      id_(std::move(id)),
       directory_(async::join_path(StoreDirectory(site.around.runtime.disk(), site.directory).indexes(),
-                                  name_of(columns_))),
+                                  name_of(id_))),
       changed_(site.around.loop) {}
 
-std::string Index::name_of(const ColumnIds& columns) { return fmt::to_string(fmt::join(columns, "-")); }
+std::string Index::name_of(const IndexId& id) {
+  return fmt::format("{}{}", fmt::join(id.columns, "-"), id.ordered ? "-ordered" : "");
+}
 
 void Index::keep() {
-  layout_ = std::make_shared<const IndexLayout>(*site_.table, columns_);
+  layout_ = std::make_shared<const IndexLayout>(*site_.table, id_);
   wanted_ = true;
   if (running_ || site_.scope.stopping()) return;
   running_ = opening_ = true;
@@ -142,7 +144,7 @@ Task<Status> Index::open() {
 
 Task<void> Index::discard() {
   live_.reset();
-  stale_prefixes_.clear();
+  stale_ranges_.clear();
   co_await close(false);
   const Status removed =
       co_await async::run_on(pool(), loop(), [this] { return site_.around.stores.remove(directory_); });
@@ -211,8 +213,8 @@ Task<Result<IndexPage>> Index::lookup(IndexQuery query, ValueReader values) {
   ++users_;
   Result<IndexPage> page = co_await async::run_on(pool(), loop(), std::move(work));
   release();
-  if (page.ok() && page->suspects_stale_entries && maintained_ && stale_prefixes_.size() < kMaxStaleReports) {
-    stale_prefixes_.push_back(std::move(query.prefixes));
+  if (page.ok() && page->suspects != nullptr && maintained_ && stale_ranges_.size() < kMaxStaleReports) {
+    stale_ranges_.push_back(page->suspects);
     changed_.notify_all();
   }
   co_return page;

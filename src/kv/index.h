@@ -43,10 +43,10 @@ class IndexTurns {
 
 class Index : public std::enable_shared_from_this<Index> {
  public:
-  Index(IndexSite& site, ColumnIds columns);
+  Index(IndexSite& site, IndexId id);
 
   // The name of its directory.
-  static std::string name_of(const ColumnIds& columns);
+  static std::string name_of(const IndexId& id);
 
   // The site's table has this index.
   void keep();
@@ -97,7 +97,7 @@ class Index : public std::enable_shared_from_this<Index> {
   // --- index_fill.cc
   enum class StepKind : uint8_t { kRows, kEntries, kStaleEntries };
   // Returns an empty last step if the index no longer works.
-  async::Task<Result<IndexStep>> step(StepKind kind, std::string from, IndexPrefixes prefixes = nullptr);
+  async::Task<Result<IndexStep>> step(StepKind kind, std::string from, IndexRanges ranges = nullptr);
   async::Task<Status> fill();
   async::Task<Status> replay(model::Offset end);
   async::Task<Status> build();
@@ -109,11 +109,11 @@ class Index : public std::enable_shared_from_this<Index> {
   async::Task<Status> keep_clean();
   async::Task<void> begin_tracking();
   async::Task<Status> sweep();
-  async::Task<Status> sweep_prefixes(IndexPrefixes prefixes);
+  async::Task<Status> sweep_ranges(IndexRanges ranges);
   async::Task<Status> erase_unless_live(const BufferedPut& entries);
 
   IndexSite& site_;
-  const ColumnIds columns_;
+  const IndexId id_;
   const std::string directory_;
   std::shared_ptr<const IndexLayout> layout_;
   std::unique_ptr<Store> store_;
@@ -137,7 +137,7 @@ class Index : public std::enable_shared_from_this<Index> {
   // During a sweep, it has every entry that must stay.
   std::optional<KeyFilter> live_;
   uint64_t live_salt_ = 0;
-  std::deque<IndexPrefixes> stale_prefixes_;  // that lookups have reported
+  std::deque<IndexRanges> stale_ranges_;  // that lookups have reported
   int64_t built_rows_ = 0;
   int64_t swept_entries_ = 0;
 };

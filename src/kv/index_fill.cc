@@ -20,7 +20,7 @@ IndexTurns& index_turns_of(const TabletSurroundings& around) {
 
 }  // namespace
 
-Task<Result<IndexStep>> Index::step(StepKind kind, std::string from, IndexPrefixes prefixes) {
+Task<Result<IndexStep>> Index::step(StepKind kind, std::string from, IndexRanges ranges) {
   IndexTurns& turns = index_turns_of(site_.around);
   if (!co_await turns.begin(site_.scope.until_stopped())) co_return IndexStep{};
   Result<IndexStep> done = IndexStep{};
@@ -33,7 +33,7 @@ Task<Result<IndexStep>> Index::step(StepKind kind, std::string from, IndexPrefix
       const std::unique_ptr<StoreCursor> rows = std::move(own_rows);
       if (kind == StepKind::kRows) return entries_of_rows(*rows, from, *layout);
       if (kind == StepKind::kEntries) return stored_entries(*entries, from);
-      return stale_entries(*entries, *rows, from, *prefixes, *layout);
+      return stale_entries(*entries, *rows, from, *ranges, *layout);
     };
     done = co_await async::run_on(pool(), loop(), std::move(work));
   }

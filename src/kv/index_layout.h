@@ -1,6 +1,6 @@
 // IndexLayout: how the rows of a table become the entries of one secondary index. Immutable; any thread.
 // Format: docs/formats/secondary-index.md.
-//     entry    the hash of each indexed column, then the row's key       its value is empty
+//     entry    the hash or the ordered bytes of each indexed column, then the row's key; its value is empty
 #pragma once
 
 #include <algorithm>
@@ -12,21 +12,32 @@
 
 #include "format/index_hash.h"
 #include "kv/table.h"
+#include "model/table_index.h"
 
 namespace strom::kv {
 
 using ColumnIds = std::vector<int32_t>;
 
+// Indexes that differ only in their names share a store.
+struct IndexId {
+  ColumnIds columns;
+  bool ordered = false;
+
+  static IndexId of(const model::TableIndex& index) { return {index.column_ids(), index.ordered}; }
+  auto operator<=>(const IndexId&) const = default;
+};
+
 class IndexLayout {
  public:
   // A column that a schema lacks is null in its rows.
-  IndexLayout(const Table& table, const ColumnIds& columns);
+  IndexLayout(const Table& table, const IndexId& index);
 
-  size_t hashes_size() const { return columns_ * format::kIndexHashSize; }
-  ByteView key_in(ByteView entry) const { return entry.subspan(std::min(hashes_size(), entry.size())); }
+  ByteView key_in(ByteView entry) const;
+  // Whether the entries that start with these bytes are in the order of their rows' keys.
+  bool has_all_hashes(std::string_view prefix) const { return !ordered_ && prefix.size() == hashes_size(); }
 
   // Replaces `entry` with that of a plain value. Returns false for a row that has no entry, because its first
-  // indexed column is null. kCorruptRecord.
+  // hashed column is null. kCorruptRecord.
   Result<bool> entry_of_plain(ByteView key, ByteView value, Buffer& entry) const;
   // The same of a value as it is stored.
   Result<bool> entry_of(ByteView key, ByteView stored, Buffer& entry) const;
@@ -43,7 +54,10 @@ class IndexLayout {
     std::vector<std::optional<Field>> fields;
   };
 
+  size_t hashes_size() const { return columns_ * format::kIndexHashSize; }
+
   size_t columns_;
+  bool ordered_;
   size_t tag_size_;
   std::map<model::SchemaId, SchemaFields> schemas_;
 };

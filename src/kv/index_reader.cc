@@ -16,7 +16,7 @@ class IndexPageReader final : private RowVisitor {
       : query_(query), layout_(layout), rows_(rows), values_(values) {}
 
   Result<IndexPage> read(StoreCursor* entries) {
-    if (query_.prefixes->empty()) return IndexPage();
+    if (query_.ranges->empty()) return IndexPage();
     if (entries != nullptr && collect_candidates(*entries)) {
       STROM_TRY(check_candidates());
     } else {
@@ -29,26 +29,31 @@ class IndexPageReader final : private RowVisitor {
   // Returns false if they are too many or unreadable. A corrupt store reports that to its index.
   bool collect_candidates(StoreCursor& entries) {
     entries_ = &entries;
-    for (const std::string& prefix : *query_.prefixes) {
-      const bool is_in_key_order = prefix.size() == layout_.hashes_size();
-      const std::string first = is_in_key_order ? prefix + query_.from_key : prefix;
-      entries.seek(as_bytes(first));
-      const Result<bool> stopped = entries.visit(as_bytes(prefix), *this);
-      page_.suspects_stale_entries = stopped.ok() && *stopped;
-      if (!stopped.ok() || *stopped) return false;
+    for (const IndexRange& range : *query_.ranges) {
+      range_ = &range;
+      entries.seek(
+          as_bytes(layout_.has_all_hashes(range.first) ? range.first + query_.from_key : range.first));
+      const bool failed = !entries.visit(as_bytes(range.prefix()), *this).ok();
+      if (has_too_many()) page_.suspects = query_.ranges;
+      if (failed || has_too_many()) return false;
     }
     std::ranges::sort(candidates_);
     return true;
   }
 
   bool visit(ByteView /*value*/) override {
+    if (range_->ends_before(as_text(entries_->key()))) return false;
     const std::string_view key = as_text(layout_.key_in(entries_->key()));
     if (key >= query_.from_key) {
       candidates_.emplace_back(key);
       candidate_bytes_ += key.size();
     }
-    return std::cmp_less_equal(++page_.entries_read, query_.max_entries) &&
-           candidate_bytes_ <= kMaxCandidateBytes;
+    ++page_.entries_read;
+    return !has_too_many();
+  }
+
+  bool has_too_many() const {
+    return std::cmp_greater(page_.entries_read, query_.max_entries) || candidate_bytes_ > kMaxCandidateBytes;
   }
 
   Status check_candidates() {
@@ -65,8 +70,7 @@ class IndexPageReader final : private RowVisitor {
       ++page_.rows_read;
       if (STROM_TRY(find_stored_key(rows_, as_bytes(key)))) STROM_TRY(take_if_it_matches());
     }
-    const int64_t stale = checked - matches_;
-    page_.suspects_stale_entries = stale > kFewStaleEntries && stale > checked / 4;
+    if (has_many_stale_entries(checked - matches_, checked)) page_.suspects = query_.ranges;
     return {};
   }
 
@@ -87,16 +91,11 @@ class IndexPageReader final : private RowVisitor {
   bool is_full() const { return !page_.values.empty() && page_.bytes >= query_.max_bytes; }
 
   Status take_if_it_matches() {
-    if (!STROM_TRY(layout_.entry_of({}, rows_.value(), hashes_))) return {};
-    const std::vector<std::string>& prefixes = *query_.prefixes;
-    const std::string_view prefix = as_text(hashes_).substr(0, prefixes.front().size());
-    if (!std::binary_search(prefixes.begin(), prefixes.end(), prefix)) return {};
+    if (!STROM_TRY(layout_.entry_of({}, rows_.value(), indexed_)) ||
+        !has_entry(*query_.ranges, as_text(indexed_)))
+      return {};
     ++matches_;
-    std::optional<ByteView> value = rows_.value();
-    if (!values_.is_transparent()) value = STROM_TRY(values_.read(*value));
-    if (!value) return {};
-    page_.bytes += value->size();
-    page_.values.push_back(to_string(*value));
+    STROM_TRY(add_index_row(rows_.value(), values_, page_));
     return {};
   }
 
@@ -105,10 +104,11 @@ class IndexPageReader final : private RowVisitor {
   StoreCursor& rows_;
   ValueReader& values_;
   StoreCursor* entries_ = nullptr;
+  const IndexRange* range_ = nullptr;
   std::vector<std::string> candidates_;
   size_t candidate_bytes_ = 0;
   int64_t matches_ = 0;  // with expired rows
-  Buffer hashes_;
+  Buffer indexed_;
   IndexPage page_;
 };
 
@@ -116,7 +116,21 @@ class IndexPageReader final : private RowVisitor {
 
 Result<IndexPage> read_index_page(const IndexQuery& query, const IndexLayout& layout, StoreCursor* entries,
                                   StoreCursor& rows, ValueReader& values) {
+  if (query.probed_rows && entries != nullptr) return probe_index(query, layout, *entries, rows, values);
   return IndexPageReader(query, layout, rows, values).read(entries);
+}
+
+bool has_many_stale_entries(int64_t stale, int64_t checked) {
+  return stale > kFewStaleEntries && stale > checked / 4;
+}
+
+Result<bool> add_index_row(ByteView stored, ValueReader& values, IndexPage& page) {
+  std::optional<ByteView> value = stored;
+  if (!values.is_transparent()) value = STROM_TRY(values.read(stored));
+  if (!value) return false;
+  page.bytes += value->size();
+  page.values.push_back(to_string(*value));
+  return true;
 }
 
 Result<bool> find_stored_key(StoreCursor& cursor, ByteView key) {

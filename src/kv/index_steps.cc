@@ -48,24 +48,24 @@ Result<IndexStep> stored_entries(StoreCursor& entries, std::string_view from) {
 }
 
 Result<IndexStep> stale_entries(StoreCursor& entries, StoreCursor& rows, std::string_view from,
-                                const std::vector<std::string>& prefixes, const IndexLayout& layout) {
+                                const std::vector<IndexRange>& ranges, const IndexLayout& layout) {
   IndexStep step{};
   ChangeCopier stale;
   Buffer current;
-  for (const std::string_view prefix : prefixes) {
+  for (const IndexRange& range : ranges) {
     if (step.next) break;
-    if (prefix < from.substr(0, prefix.size())) continue;
-    entries.seek(as_bytes(std::max(prefix, from)));
-    while (STROM_TRY(entries.next()) && as_text(entries.key()).starts_with(prefix)) {
+    if (range.ends_before(from)) continue;
+    entries.seek(as_bytes(std::max<std::string_view>(range.first, from)));
+    while (STROM_TRY(entries.next()) && !range.ends_before(as_text(entries.key()))) {
       if (step.examined == kIndexStepRowChecks) {
         step.next = to_string(entries.key());
         break;
       }
       ++step.examined;
       const ByteView key = layout.key_in(entries.key());
-      const bool has_entry =
+      const bool is_indexed =
           STROM_TRY(find_stored_key(rows, key)) && STROM_TRY(layout.entry_of(key, rows.value(), current));
-      if (!has_entry || as_text(current) != as_text(entries.key())) stale.put(entries.key(), ByteView());
+      if (!is_indexed || as_text(current) != as_text(entries.key())) stale.put(entries.key(), ByteView());
     }
   }
   step.entries = std::move(stale).finish({});

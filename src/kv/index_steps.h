@@ -19,9 +19,9 @@ struct IndexStep {
 Result<IndexStep> entries_of_rows(StoreCursor& rows, std::string_view from, const IndexLayout& layout);
 // The entries of the index from `from` on.
 Result<IndexStep> stored_entries(StoreCursor& entries, std::string_view from);
-// Those of them that have one of the prefixes and no matching row. Both cursors show the same moment.
+// Those of them that are in one of the ranges and have no matching row. Both cursors show the same moment.
 Result<IndexStep> stale_entries(StoreCursor& entries, StoreCursor& rows, std::string_view from,
-                                const std::vector<std::string>& prefixes, const IndexLayout& layout);
+                                const std::vector<IndexRange>& ranges, const IndexLayout& layout);
 // The entries of the rows that whole batches of the changelog write. Their mark is the end of the batches.
 Result<BufferedPut> entries_of_changelog(ByteView records, const Table& table, const IndexLayout& layout);
 

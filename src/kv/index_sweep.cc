@@ -50,10 +50,10 @@ Task<Status> Index::keep_clean() {
       if (changes_ > 0 || site_.table->info()->options.kv_ttl) STROM_CO_TRY(co_await sweep());
       earliest = loop().now() + std::max(kMinSweepPause, 9 * (loop().now() - now));
       latest = loop().now() + kMaxSweepPause;
-    } else if (!stale_prefixes_.empty()) {
-      IndexPrefixes prefixes = std::move(stale_prefixes_.front());
-      stale_prefixes_.pop_front();
-      STROM_CO_TRY(co_await sweep_prefixes(std::move(prefixes)));
+    } else if (!stale_ranges_.empty()) {
+      IndexRanges ranges = std::move(stale_ranges_.front());
+      stale_ranges_.pop_front();
+      STROM_CO_TRY(co_await sweep_ranges(std::move(ranges)));
     } else {
       awaits_changes_ = !is_sweep_due();
       co_await changed_.wait({awaits_changes_ ? latest : earliest, &site_.scope.stop_source()});
@@ -96,10 +96,10 @@ Task<Status> Index::sweep() {
 }
 
 // It gives up where most entries are current, since the lookup then only had many matches.
-Task<Status> Index::sweep_prefixes(IndexPrefixes prefixes) {
+Task<Status> Index::sweep_ranges(IndexRanges ranges) {
   co_await begin_tracking();
   for (std::optional<std::string> from = ""; from && is_working();) {
-    IndexStep done = STROM_CO_TRY(co_await step(StepKind::kStaleEntries, *std::move(from), prefixes));
+    IndexStep done = STROM_CO_TRY(co_await step(StepKind::kStaleEntries, *std::move(from), ranges));
     from = done.entries.changes.size() >= done.examined / 8 ? std::move(done.next) : std::nullopt;
     STROM_CO_TRY(co_await erase_unless_live(done.entries));
   }

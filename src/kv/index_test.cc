@@ -4,12 +4,14 @@
 // alone.
 #include <cstdlib>
 #include <numeric>
+#include <random>
 #include <set>
 
 #include <gtest/gtest.h>
 
 #include "base/endian.h"
 #include "base/logging.h"
+#include "format/index_order.h"
 #include "format/row/field_values.h"
 #include "kv/indexes.h"
 #include "kv/model_testing.h"
@@ -38,10 +40,14 @@ std::string store_path(TabletSite& site) {
 std::string indexes_path(TabletSite& site) { return store_path(site) + "/index"; }
 
 // An empty list of columns drops the index.
-void set_index(TabletSite& site, const std::string& name, const std::vector<std::string>& columns) {
+void set_index(TabletSite& site, const std::string& name, const std::vector<std::string>& columns,
+               bool ordered = false) {
   auto info = std::make_shared<model::TableInfo>(*site.table->info());
   info->properties.erase(model::index_key(name));
-  if (!columns.empty()) info->properties.set(model::index_key(name), model::print_index_columns(columns));
+  info->properties.erase(model::ordered_index_key(name));
+  if (!columns.empty())
+    info->properties.set(ordered ? model::ordered_index_key(name) : model::index_key(name),
+                         model::print_index_columns(columns));
   site.table = Table::make(info, site.table->rows()->schemas).value();
   site.tablet->set_table(site.table);
 }
@@ -56,16 +62,23 @@ void await_complete(TabletSite& site) {
   ASSERT_TRUE(site.site.world.run_until(is_done, std::chrono::minutes(10)));
 }
 
-IndexQuery query_of(ColumnIds columns, const std::vector<RowValue>& values) {
-  std::set<std::string> prefixes;
+std::string ordered_bytes(const std::vector<Value>& values) {
+  Buffer bytes;
+  for (const Value& value : values) EXPECT_TRUE(format::append_ordered(value, bytes).ok());
+  return std::string(as_text(bytes));
+}
+
+IndexQuery query_of(ColumnIds columns, const std::vector<RowValue>& values, bool ordered = false) {
+  std::set<IndexRange> ranges;
   for (const RowValue& value : values) {
-    Buffer prefix(value.fields.size() * format::kIndexHashSize);
+    Buffer hashes(value.fields.size() * format::kIndexHashSize);
     for (size_t i = 0; i < value.fields.size(); ++i)
-      store_be(prefix.data() + i * format::kIndexHashSize, format::index_hash(value.fields[i]).value());
-    prefixes.emplace(as_text(prefix));
+      store_be(hashes.data() + i * format::kIndexHashSize, format::index_hash(value.fields[i]).value());
+    const std::string prefix = ordered ? ordered_bytes(value.fields) : std::string(as_text(hashes));
+    ranges.insert({prefix, prefix});
   }
-  return {.columns = std::move(columns),
-          .prefixes = std::make_shared<const std::vector<std::string>>(prefixes.begin(), prefixes.end())};
+  return {.index = {std::move(columns), ordered},
+          .ranges = std::make_shared<const std::vector<IndexRange>>(ranges.begin(), ranges.end())};
 }
 
 // All pages as one.
@@ -135,7 +148,7 @@ IndexPage rows_of_user(TabletSite& site, int32_t user) {
   return look_up_all(site, query_of({1}, {RowValue{{Value(user)}}}));
 }
 
-const Index& user_index(TabletSite& site) { return *site.tablet->indexes()->find({1}); }
+const Index& user_index(TabletSite& site) { return *site.tablet->indexes()->find({{1}}); }
 
 int32_t fifth_of(int32_t id) { return id / 5; }
 
@@ -164,6 +177,64 @@ TEST_F(IndexTest, HashesAreStableAndTheSameInEveryRowFormat) {
       const format::FieldBytes field = format::encode_field(row_format, type, value, memory).value();
       EXPECT_EQ(format::index_hash(row_format, type, field).value(), hash) << value;
     }
+  }
+}
+
+// The bytes were computed from the format's document.
+TEST_F(IndexTest, OrderedBytesAreStableAndTheSameInEveryRowFormat) {
+  using std::string_literals::operator""s;
+  const std::vector<std::tuple<DataType, Value, std::string>> cases{
+      {DataType::tiny_int(), Value(int8_t{7}), "\x08\x80\0\0\0\0\0\0\x07"s},
+      {DataType::big_int(), Value(int64_t{-1}), "\x08\x7f" + std::string(7, '\xff')},
+      {DataType::character(20), Value("a\1z"), "\0a\1\2z\0"s},
+      {DataType::decimal(30, 2), Value(format::Decimal{-2, 30, 2}),
+       "\x10\x7f" + std::string(14, '\xff') + "\xfe"},
+      {DataType::timestamp(6), Value(format::Timestamp{1, 456'789}), "\x0a\x80\0\0\0\0\0\0\x01\x01\xc8"s}};
+  for (const auto& [type, value, bytes] : cases) {
+    EXPECT_EQ(ordered_bytes({value}), bytes) << value;
+    for (const format::RowFormat row_format : {format::RowFormat::kCompacted, format::RowFormat::kIndexed}) {
+      Buffer memory;
+      Buffer found;
+      const format::FieldBytes field = format::encode_field(row_format, type, value, memory).value();
+      ASSERT_TRUE(format::append_ordered(row_format, type, field, found).ok());
+      EXPECT_EQ(as_text(found), bytes) << value;
+    }
+  }
+}
+
+TEST_F(IndexTest, OrderedBytesKeepTheOrderOfTextAndEndWhereTheyShould) {
+  std::mt19937 random(1);  // NOLINT(cert-msc32-c,cert-msc51-cpp)
+  std::set<std::string> texts;
+  while (texts.size() < 2000) {
+    std::string text(random() % 2 == 0 ? 0 : format::kMaxOrderedText - 3, 'a');
+    for (size_t i = random() % 7; i > 0; --i) text += "\0\1\2\x7f\xff"[random() % 5];
+    texts.insert(text);
+  }
+  std::string previous;
+  for (const std::string& text : texts) {
+    const std::string bytes = ordered_bytes({Value(text)});
+    ASSERT_LE(previous, bytes);
+    ASSERT_TRUE(previous.empty() || previous == bytes || !bytes.starts_with(previous));
+    const std::string entry = ordered_bytes({Value(text), Value(), Value(0), Value(text)}) + text;
+    ASSERT_EQ(as_text(format::skip_ordered(as_bytes(entry), 4)), text);
+    previous = bytes;
+  }
+}
+
+TEST_F(IndexTest, AProbeSweepsTheStaleEntriesThatItHasMet) {
+  for (const bool descending : {false, true}) {
+    TabletSite site(users_table({{"table.ordered-index.by_user", "user"}}));
+    put_users(site, 0, 900, std::identity());
+    put_users(site, descending ? 800 : 0, descending ? 900 : 100, [](int32_t) { return 450; });
+    await_complete(site);
+    IndexQuery query = query_of({1}, {RowValue()}, true);
+    query.probed_rows = 10;
+    query.descending = descending;
+    EXPECT_EQ(look_up_all(site, query).entries_read, 110);
+    site.site.world.run_for(seconds(1));
+    const IndexPage page = look_up_all(site, query);
+    EXPECT_LE(page.entries_read, 15);
+    EXPECT_EQ(site.values(as_bytes(page.values.at(9))).fields[0], Value(descending ? 790 : 109));
   }
 }
 
@@ -336,7 +407,7 @@ class IndexModelRun {
       const std::string& name = any_of(site_.table->info()->schema.columns()).name;
       if (std::ranges::count(columns, name) == 0) columns.push_back(name);
     }
-    set_index(site_, std::to_string(number), columns);
+    set_index(site_, std::to_string(number), columns, chance(0.5));
   }
 
   void put_some() {
@@ -395,7 +466,10 @@ class IndexModelRun {
   }
 
   void check() {
-    for (const model::TableIndex& index : model::table_indexes(*site_.table->info())) check(index);
+    for (const model::TableIndex& index : model::table_indexes(*site_.table->info())) {
+      check(index);
+      if (index.ordered) check_range(index);
+    }
   }
 
   void check(const model::TableIndex& index) {
@@ -418,7 +492,7 @@ class IndexModelRun {
     for (const auto& [key, row] : rows) {
       if (std::ranges::count(wanted, indexed(row)) > 0) expected.insert(format::debug_text(row));
     }
-    IndexQuery query = query_of(index.column_ids(), wanted);
+    IndexQuery query = query_of(index.column_ids(), wanted, index.ordered);
     if (chance(0.5)) query.max_bytes = static_cast<size_t>(random(0, 400));
     if (chance(0.1)) query.max_entries = static_cast<size_t>(random(0, 30));
     const IndexPage page = look_up_all(site_, query);
@@ -427,10 +501,44 @@ class IndexModelRun {
       found.insert(format::debug_text(site_.values(as_bytes(value))));
     // A row may have expired meanwhile.
     if (found != expected && site_.rows().size() < rows.size()) return;
-    ASSERT_EQ(found, expected) << "index " << Index::name_of(index.column_ids()) << ", scanned "
-                               << page.scanned;
-    has_swept_ = has_swept_ || site_.tablet->indexes()->find(query.columns)->swept_entries() > 0;
+    ASSERT_EQ(found, expected) << "index " << Index::name_of(query.index) << ", scanned " << page.scanned;
+    has_swept_ = has_swept_ || site_.tablet->indexes()->find(query.index)->swept_entries() > 0;
     indexed_lookups_ += page.scanned || found.empty() ? 0 : 1;
+  }
+
+  void check_range(const model::TableIndex& index) {
+    const size_t column = *site_.table->info()->schema.index_of(index.columns.front().name);
+    const auto bound = [&] { return schemas_.from_model(newest(), random_row()).fields[column]; };
+    const auto precedes = [](const Value& a, const Value& b) {
+      return !a.is_null() && (b.is_null() || format::sql_order(a, b) < 0);
+    };
+    const auto [min, max] = std::ranges::minmax({bound(), bound()}, precedes);
+    const std::map<std::string, RowValue> rows = site_.rows();
+    std::vector<Value> expected;
+    for (const auto& [key, row] : rows) {
+      if (!precedes(row.fields[column], min) && !precedes(max, row.fields[column]))
+        expected.push_back(row.fields[column]);
+    }
+    std::ranges::sort(expected, precedes);
+    IndexQuery query{.index = IndexId::of(index),
+                     .ranges = std::make_shared<const std::vector<IndexRange>>(
+                         1, IndexRange{ordered_bytes({min}), ordered_bytes({max})})};
+    if (chance(0.6)) {
+      query.probed_rows = random(1, 20);
+      query.descending = chance(0.5);
+      if (query.descending) std::ranges::reverse(expected);
+      expected.resize(std::min(expected.size(), *query.probed_rows));
+    } else if (chance(0.5)) {
+      query.max_bytes = static_cast<size_t>(random(0, 400));
+    }
+    const IndexPage page = look_up_all(site_, query);
+    std::vector<Value> found;
+    found.reserve(page.values.size());
+    for (const std::string& value : page.values)
+      found.push_back(site_.values(as_bytes(value)).fields[column]);
+    if (!query.probed_rows) std::ranges::sort(found, precedes);
+    if ((query.probed_rows && page.scanned) || site_.rows().size() < rows.size()) return;
+    ASSERT_EQ(found, expected) << "index " << Index::name_of(query.index) << " from " << min << " to " << max;
   }
 
   const testing::ModelEngine& engine_;

@@ -16,17 +16,17 @@ Indexes::Indexes(TabletSurroundings around, log::Log& log, Store& rows, std::str
 void Indexes::set_table(std::shared_ptr<Table> table) {
   if (table == site_.table) return;
   site_.table = std::move(table);
-  std::set<ColumnIds> wanted;
+  std::set<IndexId> wanted;
   for (const model::TableIndex& index : model::table_indexes(*site_.table->info()))
-    wanted.insert(index.column_ids());
+    wanted.insert(IndexId::of(index));
   std::erase_if(indexes_,
                 [](const auto& entry) { return !entry.second->is_wanted() && !entry.second->is_running(); });
-  for (const auto& [columns, index] : indexes_) {
-    if (!wanted.contains(columns)) index->drop();
+  for (const auto& [id, index] : indexes_) {
+    if (!wanted.contains(id)) index->drop();
   }
-  for (const ColumnIds& columns : wanted) {
-    std::shared_ptr<Index>& index = indexes_[columns];
-    if (index == nullptr) index = std::make_shared<Index>(site_, columns);
+  for (const IndexId& id : wanted) {
+    std::shared_ptr<Index>& index = indexes_[id];
+    if (index == nullptr) index = std::make_shared<Index>(site_, id);
     index->keep();
   }
 }
@@ -34,7 +34,7 @@ void Indexes::set_table(std::shared_ptr<Table> table) {
 std::vector<std::shared_ptr<Index>> Indexes::snapshot() const {
   std::vector<std::shared_ptr<Index>> all;
   all.reserve(indexes_.size());
-  for (const auto& [columns, index] : indexes_) all.push_back(index);
+  for (const auto& [id, index] : indexes_) all.push_back(index);
   return all;
 }
 
@@ -43,20 +43,20 @@ Task<void> Indexes::await_opening() {
 }
 
 Status Indexes::apply(const BufferedPut& put) {
-  for (const auto& [columns, index] : indexes_) STROM_TRY(index->apply(put));
+  for (const auto& [id, index] : indexes_) STROM_TRY(index->apply(put));
   STROM_TRY(site_.rows.apply(put));
   site_.mark = put.mark;
   return {};
 }
 
-std::shared_ptr<Index> Indexes::find(const ColumnIds& columns) const {
-  const auto found = indexes_.find(columns);
+std::shared_ptr<Index> Indexes::find(const IndexId& id) const {
+  const auto found = indexes_.find(id);
   return found != indexes_.end() && found->second->is_wanted() ? found->second : nullptr;
 }
 
 float Indexes::pressure() const {
   float most = 0;
-  for (const auto& [columns, index] : indexes_) most = std::max(most, index->pressure());
+  for (const auto& [id, index] : indexes_) most = std::max(most, index->pressure());
   return most;
 }
 
@@ -79,7 +79,7 @@ Status remove_unused_indexes(async::Disk& disk, const std::string& directory, co
   if (!disk.exists(parent)) return {};
   std::set<std::string> used;
   for (const model::TableIndex& index : model::table_indexes(table))
-    used.insert(Index::name_of(index.column_ids()));
+    used.insert(Index::name_of(IndexId::of(index)));
   if (used.empty()) return disk.remove_all(parent);
   for (const async::DirectoryEntry& entry : STROM_TRY(disk.list(parent))) {
     if (!used.contains(entry.name)) STROM_TRY(disk.remove_all(async::join_path(parent, entry.name)));

@@ -23,9 +23,9 @@ class Indexes {
   Status apply(const BufferedPut& put);
 
   // With those that are still being deleted.
-  const std::map<ColumnIds, std::shared_ptr<Index>>& all() const { return indexes_; }
+  const std::map<IndexId, std::shared_ptr<Index>>& all() const { return indexes_; }
   // Null unless the table has this index.
-  std::shared_ptr<Index> find(const ColumnIds& columns) const;
+  std::shared_ptr<Index> find(const IndexId& id) const;
   float pressure() const;
 
   async::Task<void> flush();
@@ -38,7 +38,7 @@ class Indexes {
   std::vector<std::shared_ptr<Index>> snapshot() const;
 
   IndexSite site_;
-  std::map<ColumnIds, std::shared_ptr<Index>> indexes_;
+  std::map<IndexId, std::shared_ptr<Index>> indexes_;
 };
 
 // Deletes the stores of indexes that the table no longer has. None is open. Blocks.

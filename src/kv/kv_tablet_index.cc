@@ -18,11 +18,16 @@ Task<Result<IndexPage>> KvTablet::index_lookup(IndexQuery query) {
   auto self = shared_from_this();
   Call call(*this);
   STROM_CO_TRY(usable());
-  const std::shared_ptr<Index> index = indexes_ != nullptr ? indexes_->find(query.columns) : nullptr;
+  const std::shared_ptr<Index> index = indexes_ != nullptr ? indexes_->find(query.index) : nullptr;
   if (index != nullptr && index->is_complete() && !query.scan)
     co_return co_await index->lookup(std::move(query), value_reader());
+  if (query.probed_rows) {
+    IndexPage refused;
+    refused.scanned = true;
+    co_return refused;
+  }
   const std::shared_ptr<const IndexLayout> layout =
-      index != nullptr ? index->layout() : std::make_shared<const IndexLayout>(*spec_.table, query.columns);
+      index != nullptr ? index->layout() : std::make_shared<const IndexLayout>(*spec_.table, query.index);
   auto work = [&query, &layout, values = value_reader(),
                owned = store_->cursor(CursorUse::kSweep)]() mutable {
     const std::unique_ptr<StoreCursor> rows = std::move(owned);  // gone before the store can be closed

@@ -181,6 +181,16 @@ void RunsCursor::seek(ByteView key) {
   choose();
 }
 
+const PlacedChange* RunsCursor::last_before(ByteView key) const {
+  const PlacedChange* last = nullptr;
+  for (const auto& run : runs_) {
+    const auto& changes = run->changes();
+    const auto at = std::lower_bound(changes.begin(), changes.end(), PlacedChange::of_key(key), std::less());
+    if (at != changes.begin() && (last == nullptr || *last <= at[-1])) last = &at[-1];
+  }
+  return last;
+}
+
 void RunsCursor::advance(size_t head) {
   constexpr std::ptrdiff_t kAhead = 4;  // of each run
   Head& moved = heads_[head];

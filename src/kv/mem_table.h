@@ -103,6 +103,8 @@ class RunsCursor {
   // To the first key that is not before `key`.
   void seek(ByteView key);
   void next();
+  // The newest change of the last key before `key`, or null. It does not move the cursor.
+  const PlacedChange* last_before(ByteView key) const;
   // Null behind the last.
   const PlacedChange* at() const { return chosen_ < heads_.size() ? heads_[chosen_].at : nullptr; }
 

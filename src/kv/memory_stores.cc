@@ -74,6 +74,12 @@ class MemoryCursor final : public StoreCursor {
     return true;
   }
   void seek(ByteView key) override { next_ = rows_->lower_bound(as_text(key)); }
+  Result<bool> move_before(ByteView key) override {
+    seek(key);
+    if (next_ == rows_->begin()) return false;
+    at_ = std::prev(next_);
+    return true;
+  }
   void pause() override {}
   ByteView key() const override { return as_bytes(at_->first); }
   ByteView value() const override { return at_->second.view(); }

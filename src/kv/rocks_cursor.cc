@@ -25,7 +25,30 @@ class RocksCursor final : public StoreCursor {
 
   void seek(ByteView key) override {
     from_ = as_text(key);
-    placed_ = is_behind_ = ended_ = false;
+    placed_ = is_behind_ = ended_ = moves_back_ = false;
+  }
+
+  Result<bool> move_before(ByteView key) override {
+    // A seek would cross the same deleted entries again.
+    const bool continues = moves_back_ && as_text(key) == as_text(key_);
+    seek(key);
+    if (rows_ == nullptr) open();
+    if (!continues) rows_->SeekForPrev(from_);
+    for (;; from_ = to_string(key_)) {
+      const PlacedChange* change = changes_->last_before(as_bytes(from_));
+      if (rows_->Valid() && rows_->key() == from_) rows_->Prev();
+      if (!rows_->Valid() && (change == nullptr || !rows_->status().ok())) return check_files();
+      if (change == nullptr || (rows_->Valid() && as_text(change->key()) < rows_->key().ToStringView())) {
+        key_ = as_bytes(rows_->key().ToStringView());
+        value_ = as_bytes(rows_->value().ToStringView());
+        return moves_back_ = true;
+      }
+      key_ = change->key();
+      if (const auto value = change->value()) {
+        value_ = *value;
+        return moves_back_ = true;
+      }
+    }
   }
 
   void pause() override {
@@ -33,7 +56,7 @@ class RocksCursor final : public StoreCursor {
       from_ = to_string(key_);
       is_behind_ = true;
     }
-    placed_ = false;
+    placed_ = moves_back_ = false;
     changes_.reset();
     rows_.reset();
   }
@@ -139,6 +162,7 @@ class RocksCursor final : public StoreCursor {
   std::string from_;        // where they will be placed,
   bool is_behind_ = false;  // or behind that key
   bool ended_ = false;
+  bool moves_back_ = false;  // `rows_` stands on the last of its keys that is not after `key_`
   int64_t steps_ = 0;
 };
 

@@ -34,6 +34,7 @@ class NumberedValues : public StoreCursor {
     return true;
   }
   void seek(ByteView key) override { read_ = static_cast<size_t>(load_le<int16_t>(key.data())) - 1; }
+  Result<bool> move_before(ByteView /*key*/) override { return false; }
   void pause() override {
     holds_files_ = false;
     value_.clear();

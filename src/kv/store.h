@@ -65,6 +65,8 @@ class StoreCursor {
   virtual Result<bool> visit(ByteView prefix, RowVisitor& visitor);
   // The next entry is the first whose key is not before `key`.
   virtual void seek(ByteView key) = 0;
+  // Moves to the last entry before `key`; false if there is none. Call seek() to read forward again.
+  virtual Result<bool> move_before(ByteView key) = 0;
   // Lets go of memory and files until the next call: for a scan whose reader takes its time.
   virtual void pause() = 0;
   // Valid until next(), seek() or pause().

@@ -152,6 +152,10 @@ TEST_P(StoreContract, VisitsTheRowsOfAPrefix) {
       EXPECT_TRUE(visitor.found == expected) << "prefix " << prefix;
     }
   }
+  std::vector<std::pair<const std::string, std::string>> backward;
+  while (cursor->move_before(as_bytes(backward.empty() ? std::string("x") : backward.back().first)).value())
+    backward.emplace_back(to_string(cursor->key()), to_string(cursor->value()));
+  EXPECT_TRUE(std::equal(backward.begin(), backward.end(), rows.rbegin(), rows.rend()));
 }
 
 // After a kill the store has at least what was flushed, and says exactly from where on the changelog is due.

@@ -47,8 +47,7 @@ std::shared_ptr<Table> with_columns(const Table& table, std::vector<model::Colum
     const auto is_dropped = [&](int32_t id) {
       return std::ranges::count(info->schema.columns(), id, &model::Column::id) == 0;
     };
-    if (std::ranges::any_of(index.column_ids(), is_dropped))
-      info->properties.erase(model::index_key(index.name));
+    if (std::ranges::any_of(index.column_ids(), is_dropped)) info->properties.erase(index.key());
   }
   model::adapt_indexes(info->properties, table.info()->schema, info->schema).value();
   std::map<model::SchemaId, std::shared_ptr<const model::Schema>> all;

@@ -4,6 +4,7 @@
 #include <bit>
 #include <deque>
 
+#include "base/bit_words.h"
 #include "codec/compression.h"
 #include "format/bitmap_containers.h"
 
@@ -113,9 +114,8 @@ Buffer encode_positions(const std::vector<bool>& deleted) {
   for (size_t base = 0; base < deleted.size(); base += kContainerPositions) {
     values.clear();
     const size_t count = std::min(kContainerPositions, deleted.size() - base);
-    for (size_t i = 0; i < count; ++i) {
-      if (deleted[base + i]) values.push_back(static_cast<uint16_t>(i));
-    }
+    visit_set(deleted, base, base + count,
+              [&](size_t row) { values.push_back(static_cast<uint16_t>(row - base)); });
     if (values.empty()) continue;
     const BitmapContainer::Kind kind = encode_container(values, contents.emplace_back());
     containers.push_back({static_cast<uint16_t>(base / kContainerPositions), kind,

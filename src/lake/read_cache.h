@@ -35,6 +35,7 @@ struct ReadCacheOptions {
   int64_t memory_bytes = int64_t{64} << 20;  // for requests; parsed footers take up to a quarter more
   size_t readers = 1;                        // the number of threads that read files
   std::function<void(const std::string&)> warn = {};
+  size_t row_bytes = size_t{256} << 20;  // for a RowCache beside it
 };
 
 class ReadCache {

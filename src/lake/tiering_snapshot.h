@@ -15,6 +15,9 @@ inline constexpr const char* kOwnerProperty = "strom.owner";
 // A snapshot property by which expiry knows that earlier snapshots may have rows that were removed on
 // purpose.
 inline constexpr const char* kRemovalProperty = "strom.removal";
+// A snapshot property that names the changelog of which the snapshot has exactly the rows. Any commit that
+// does not repeat it, such as a repair or that of another engine, ends that promise for the table.
+inline constexpr const char* kChangelogProperty = "strom.changelog";
 
 struct TieringSnapshot {
   int64_t id = 0;            // not ordered: Iceberg's are random

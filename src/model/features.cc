@@ -23,7 +23,7 @@ const Features& supported_features() {
       std::string(feature::kKafkaTransactions), std::string(feature::kKafkaAcls),
       std::string(feature::kRegistryMetadata),  std::string(feature::kKafkaTimestamps),
       std::string(feature::kMirrors),           std::string(feature::kIngestColumnLists),
-      std::string(feature::kHideExpired),
+      std::string(feature::kHideExpired),       std::string(feature::kOrderedIndexes),
   };
   return features;
 }

@@ -143,12 +143,13 @@ bool was_prepared_after_another(std::string_view uri, std::optional<int64_t> reg
   return name.starts_with(kPreparedAfter) && !name.starts_with(prepared_after_prefix(registered));
 }
 
-// Earlier releases did not record that a partition was dropped.
 void note_lake_only_rows(LakeTableNode& node) {
   if (node.latest() == nullptr) return;
-  node.lake_only_since = std::max<int64_t>(offsets_file_number(node.latest()->tiered_file), 1);
+  node.lake_only_since =
+      std::max<int64_t>({node.lake_only_since, offsets_file_number(node.latest()->tiered_file), 1});
 }
 
+// Earlier releases did not record that a partition was dropped.
 bool has_lake_only_rows(const LakeTableNode& node, bool partitioned) {
   return node.lake_only_since > 0 || (partitioned && node.latest() != nullptr && node.prepared_count == 0);
 }

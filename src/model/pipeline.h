@@ -97,6 +97,7 @@ struct Pipeline {
   // For new target tables. As in `strom table create`, keys without the prefix `table.` are custom.
   Properties table_properties = {};
   std::optional<int32_t> buckets = {};
+  bool auto_buckets = false;  // Without `buckets`, the size of a database's table decides.
 
   // Set by the coordinator.
   std::string id = {};  // 16 random hexadecimal digits

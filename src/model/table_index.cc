@@ -15,8 +15,6 @@ bool is_index_name_character(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '-';
 }
 
-std::string_view index_name_in(std::string_view key) { return key.substr(kIndexKeyPrefix.size()); }
-
 // Takes one name from the start of `rest`, and leaves `rest` empty or at a comma.
 std::optional<std::string> take_index_column(std::string_view& rest) {
   const auto skip_blanks = [&rest] {
@@ -44,7 +42,7 @@ std::optional<std::string> take_index_column(std::string_view& rest) {
 
 Result<TableIndex> resolve_index(std::string_view key, std::string_view value, const Schema& schema) {
   const std::vector<std::string> names = STROM_TRY(parse_index_property(key, value));
-  TableIndex index{std::string(index_name_in(key)), {}};
+  TableIndex index{std::string(index_name_in(key)), {}, key.starts_with(kOrderedIndexKeyPrefix)};
   for (const std::string& name : names) {
     const Column* column = schema.find(name);
     if (column == nullptr) {
@@ -65,6 +63,8 @@ Result<TableIndex> resolve_index(std::string_view key, std::string_view value, c
 
 }  // namespace
 
+std::string TableIndex::key() const { return ordered ? ordered_index_key(name) : index_key(name); }
+
 std::vector<std::string> TableIndex::column_names() const {
   std::vector<std::string> names;
   names.reserve(columns.size());
@@ -80,6 +80,14 @@ std::vector<int32_t> TableIndex::column_ids() const {
 }
 
 std::string index_key(std::string_view name) { return fmt::format("{}{}", kIndexKeyPrefix, name); }
+
+std::string ordered_index_key(std::string_view name) {
+  return fmt::format("{}{}", kOrderedIndexKeyPrefix, name);
+}
+
+std::string_view index_name_in(std::string_view key) {
+  return key.substr((key.starts_with(kIndexKeyPrefix) ? kIndexKeyPrefix : kOrderedIndexKeyPrefix).size());
+}
 
 bool has_indexes(const Properties& properties) {
   return std::ranges::any_of(properties, [](const auto& entry) { return is_index_key(entry.first); });
@@ -152,6 +160,10 @@ Status check_indexes(const Properties& properties, const Schema& schema) {
       return make_error(ErrorCode::kInvalidConfig,
                         "index '{}' needs a primary-key table, but this is a log table", index.name);
     }
+    if (index.ordered && properties.contains(index_key(index.name))) {
+      return make_error(ErrorCode::kInvalidConfig,
+                        "two indexes are named '{}'; drop one, or choose another name", index.name);
+    }
     if (++count > kMaxIndexes) {
       return make_error(ErrorCode::kInvalidConfig, "a table has at most {} indexes; drop one first",
                         kMaxIndexes);
@@ -172,7 +184,7 @@ Status adapt_indexes(Properties& properties, const Schema& before, const Schema&
       }
       names.push_back(found->name);
     }
-    if (names != index.column_names()) properties.set(index_key(index.name), print_index_columns(names));
+    if (names != index.column_names()) properties.set(index.key(), print_index_columns(names));
   }
   return {};
 }

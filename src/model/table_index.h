@@ -1,5 +1,6 @@
-// TableIndex: a secondary index of a primary-key table, as its property `table.index.NAME` defines it. Pure;
-// any thread. Format: docs/formats/secondary-index.md. Fluss has no counterpart.
+// TableIndex: a secondary index of a primary-key table, as its property `table.index.NAME` or
+// `table.ordered-index.NAME` defines it. Pure; any thread. Format: docs/formats/secondary-index.md. Fluss has
+// no counterpart.
 #pragma once
 
 #include <optional>
@@ -12,6 +13,7 @@
 namespace strom::model {
 
 inline constexpr std::string_view kIndexKeyPrefix = "table.index.";
+inline constexpr std::string_view kOrderedIndexKeyPrefix = "table.ordered-index.";
 inline constexpr size_t kMaxIndexes = 16;  // of one table
 inline constexpr size_t kMaxIndexColumns = 8;
 inline constexpr size_t kMaxIndexNameBytes = 63;
@@ -19,18 +21,27 @@ inline constexpr size_t kMaxIndexNameBytes = 63;
 namespace feature {
 // A table may have secondary indexes, whose properties an older coordinator would refuse in every ALTER.
 inline constexpr std::string_view kSecondaryIndexes = "secondary-indexes";
+// The same for ordered ones.
+inline constexpr std::string_view kOrderedIndexes = "ordered-indexes";
 }  // namespace feature
 
 struct TableIndex {
   std::string name;             // It is unique within the table.
   std::vector<Column> columns;  // An index serves equality on any number of its leading columns.
+  bool ordered = false;         // It also serves a range of the next column.
 
+  std::string key() const;  // of its property
   std::vector<std::string> column_names() const;
   std::vector<int32_t> column_ids() const;
 };
 
-inline bool is_index_key(std::string_view key) { return key.starts_with(kIndexKeyPrefix); }
+inline bool is_index_key(std::string_view key) {
+  return key.starts_with(kIndexKeyPrefix) || key.starts_with(kOrderedIndexKeyPrefix);
+}
 std::string index_key(std::string_view name);
+std::string ordered_index_key(std::string_view name);
+// `key` is an index's.
+std::string_view index_name_in(std::string_view key);
 bool has_indexes(const Properties& properties);
 
 // The indexes in the order of their names. One whose property does not fit the schema is left out.

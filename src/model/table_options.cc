@@ -251,6 +251,7 @@ constexpr auto kOptionFamilies = std::to_array<std::pair<std::string_view, Optio
     {kStartOffsetsKey, {.internal = true, .copied = Copied::kNever}},
     {"table.kafka.message.timestamp.", {.feature = feature::kKafkaTimestamps}},
     {kIndexKeyPrefix, {.feature = feature::kSecondaryIndexes}},
+    {kOrderedIndexKeyPrefix, {.feature = feature::kOrderedIndexes}},
     {"table.datalake.paimon.", kCatalogOption},
     {"table.datalake.iceberg.", kCatalogOption},
     {"table.datalake.lance.", kCatalogOption},

@@ -217,6 +217,8 @@ class Committer {
     snapshot["id"] = previous.id + 1;
     if (const int64_t removal = changes_.is_removal ? previous.id + 1 : head_.last_removal(); removal > 0)
       snapshot["properties"][lake::kRemovalProperty] = std::to_string(removal);
+    if (!changes_.source_changelog.empty() && previous.is_same(base_.head.latest.value_or(Snapshot())))
+      snapshot["properties"][lake::kChangelogProperty] = changes_.source_changelog;
     snapshot["schemaId"] = schema_id;
     snapshot["timeMillis"] = std::max(directory_.store().now_ms(), previous.time_ms);
     snapshot["totalRecordCount"] = total_rows(*live) + net_rows(changes_.data);

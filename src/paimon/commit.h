@@ -22,6 +22,7 @@ struct TableVersion {
   // In these buckets, another engine may have restored deleted rows on purpose since then.
   std::set<BucketKey> overwritten = {};
 
+  std::string source_changelog() const { return head.latest ? head.latest->changelog : ""; }
   const DataFiles& files_of(const BucketKey& bucket) const { return files_in(*files, bucket); }
 };
 
@@ -34,6 +35,7 @@ struct Changes {
   bool is_removal = false;   // It rewrites files as a compaction does, but without some rows.
   // The new index files of these buckets. With TableOptions::key_vectors, every changed bucket is listed.
   std::map<BucketKey, IndexFiles> vectors;
+  std::string source_changelog = {};  // the snapshot's lake::kChangelogProperty, unless empty
 };
 
 // See columnar::Transaction::commit(). Keeps `files` if the commit succeeded or may have.

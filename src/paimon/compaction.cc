@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "columnar/column_resolution.h"
+#include "columnar/parallel.h"
 #include "paimon/data_reader.h"
 #include "paimon/vectors.h"
 
@@ -102,7 +103,9 @@ class BucketCompaction {
     const size_t count = std::min(kMaxFanIn, section.size() - kMaxFanIn + 1);
     const Section smallest(section.end() - static_cast<ptrdiff_t>(count), section.end());
     section.resize(section.size() - count);
-    DataWriter writer(context_, target_);
+    DataTarget temporary = target_;
+    temporary.is_temporary = true;
+    DataWriter writer(context_, std::move(temporary));
     STROM_TRY(merge_into(writer, smallest, Tombstones::kKeep));
     SortedRun merged = STROM_TRY(writer.finish());
     if (!merged.empty()) section.push_back(std::move(merged));
@@ -238,17 +241,18 @@ Result<DataFilePtr> first_to_keep(const WriteContext& context, const DataFiles& 
   return DataFilePtr();
 }
 
-Status compact_table(Transaction& transaction, const std::function<bool()>& stop) {
+Status compact_table(Transaction& transaction, const std::function<bool()>& stop, size_t threads) {
   const TableVersion& base = transaction.context().base;
-  const LiveFiles& buckets = *base.files;
+  std::vector<const LiveFiles::value_type*> buckets;
+  for (const auto& bucket : *base.files) buckets.push_back(&bucket);
   if (buckets.empty()) return {};
-  auto next =
-      std::next(buckets.begin(), static_cast<ptrdiff_t>(base.directory->store().random() % buckets.size()));
-  for (size_t i = 0; i < buckets.size(); ++i) {
-    STROM_TRY(compact_bucket(transaction, next->first, next->second, stop));
-    if (++next == buckets.end()) next = buckets.begin();
-  }
-  return {};
+  const size_t first = base.directory->store().random() % buckets.size();
+  // The order of a log table's files needs the directory's caches, which one thread may use at a time.
+  return columnar::run_in_parallel(buckets.size(), base.schema->has_primary_key() ? threads : 1,
+                                   [&](size_t i) {
+                                     const auto& [bucket, files] = *buckets[(first + i) % buckets.size()];
+                                     return compact_bucket(transaction, bucket, files, stop);
+                                   });
 }
 
 }  // namespace strom::paimon

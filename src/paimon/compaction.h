@@ -35,6 +35,6 @@ Result<DataFilePtr> first_to_keep(const WriteContext& context, const DataFiles& 
 
 // Adds the rewrites to the transaction. Starts at a random bucket, so that `stop` does not starve the last
 // ones.
-Status compact_table(Transaction& transaction, const std::function<bool()>& stop);
+Status compact_table(Transaction& transaction, const std::function<bool()>& stop, size_t threads);
 
 }  // namespace strom::paimon

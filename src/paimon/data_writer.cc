@@ -18,12 +18,42 @@ Result<DataTarget> data_target(const WriteContext& context, const BucketKey& buc
       .total_buckets = configured < 0 || existing.empty() ? configured : existing.front()->total_buckets};
 }
 
+KeyedFilesPtr WriteContext::keyed_files_of(const BucketKey& bucket) const {
+  DataFiles live = base.files_of(bucket);
+  const std::scoped_lock lock(mutex_);
+  std::ranges::copy(files_in(indexed_, bucket), std::back_inserter(live));
+  return keyed_files(base.directory, layout, bucket, live);
+}
+
+void WriteContext::add_indexed(const BucketKey& bucket, const DataFiles& written) {
+  const std::scoped_lock lock(mutex_);
+  std::ranges::copy(written, std::back_inserter(indexed_[bucket]));
+}
+
+namespace {
+
+// Vectors need every file that a compaction may keep. Without them only queries search, and those index the
+// small files of level 0 themselves.
+bool is_indexed(const WriteContext& context, const DataTarget& target) {
+  return std::string_view(target.kind) == "data" && !target.is_temporary &&
+         (target.level > 0 || context.base.options.key_vectors);
+}
+
+std::shared_ptr<columnar::ParquetObserver> indexing_observer(const WriteContext& context,
+                                                             const DataTarget& target) {
+  const KeyedFilesPtr keyed = is_indexed(context, target) ? context.keyed_files_of(target.bucket) : nullptr;
+  return keyed != nullptr ? columnar::index_while_writing(keyed->open_index(), keyed->key) : nullptr;
+}
+
+}  // namespace
+
 DataWriter::DataWriter(WriteContext& context, DataTarget target)
     : context_(context),
       target_(std::move(target)),
       parquet_(context.base.directory->store(), context.layout.stored, [this] { return next_path(); },
                {.target_file_bytes = target_.single_file ? kMaxCount : context.base.options.target_file_bytes,
-                .int96_timestamps = context.layout.int96_timestamps}) {}
+                .int96_timestamps = context.layout.int96_timestamps,
+                .observer = indexing_observer(context, target_)}) {}
 
 // Called when a file is complete.
 std::string DataWriter::next_path() {
@@ -112,6 +142,7 @@ Result<DataFiles> DataWriter::finish() {
               summaries.size());
   DataFiles files;
   for (size_t i = 0; i < written.size(); ++i) files.push_back(STROM_TRY(describe(written[i], summaries[i])));
+  if (is_indexed(context_, target_)) context_.add_indexed(target_.bucket, files);
   return files;
 }
 

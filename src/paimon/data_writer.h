@@ -2,9 +2,12 @@
 // thread at a time.
 #pragma once
 
+#include <mutex>
+
 #include "columnar/parquet_writer.h"
 #include "paimon/commit.h"
 #include "paimon/file_layout.h"
+#include "paimon/key_positions.h"
 
 namespace strom::paimon {
 
@@ -16,6 +19,15 @@ struct WriteContext {
   const TableVersion base;
   const FileLayout layout;
   NewFiles files;
+
+  // With deletion vectors, tiering keeps the key index of each bucket. It has the files of the base, and
+  // those that were written since. Returns null if there is none.
+  KeyedFilesPtr keyed_files_of(const BucketKey& bucket) const;
+  void add_indexed(const BucketKey& bucket, const DataFiles& written);
+
+ private:
+  mutable std::mutex mutex_;
+  LiveFiles indexed_;
 };
 
 struct DataTarget {
@@ -27,6 +39,7 @@ struct DataTarget {
   bool single_file = false;    // else a new file starts at the target size
   int64_t first_sequence = 0;  // log tables, whose files do not store it
   int32_t total_buckets = -1;  // of the partition
+  bool is_temporary = false;
 };
 
 Result<DataTarget> data_target(const WriteContext& context, const BucketKey& bucket);

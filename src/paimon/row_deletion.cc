@@ -5,6 +5,7 @@
 #include <arrow/record_batch.h>
 #include <arrow/type.h>
 
+#include "base/bit_words.h"
 #include "columnar/keys.h"
 #include "lake/deletion_vector.h"
 #include "paimon/data_reader.h"
@@ -12,6 +13,9 @@
 
 namespace strom::paimon {
 namespace {
+
+// The matches of these keys are in memory at once.
+constexpr size_t kMaxIndexedMatches = 2'000'000;
 
 struct RowJoin {
   const TableVersion& base;
@@ -111,14 +115,9 @@ Status apply_matches(RowJoin& join, DataFiles& files) {
     if (found.empty()) continue;
     const std::vector<bool>& matches = found.mapped();
     std::vector<bool> deleted = STROM_TRY(read_deleted_rows(join.base.directory->store(), *file));
-    deleted.resize(std::max(deleted.size(), matches.size()));
-    bool changed = false;
-    for (size_t row = 0; row < matches.size(); ++row) {
-      if (!matches[row] || deleted[row]) continue;
-      deleted[row] = true;
-      changed = true;
-    }
-    if (!changed) continue;
+    const int64_t before = count_set(deleted);
+    set_bits(deleted, matches);
+    if (count_set(deleted) == before) continue;
     file = with_deleted_rows(*file, std::move(deleted));
     if (deleted_row_count(*file) == file->rows) file = nullptr;
   }
@@ -126,12 +125,50 @@ Status apply_matches(RowJoin& join, DataFiles& files) {
   return {};
 }
 
-Status delete_matches(RowJoin join, const DataFiles& sources, int32_t level, DataFiles& files) {
+// Returns false if the index is unavailable, or has too many rows or two live ones for the keys.
+Result<bool> match_by_index(RowJoin& join, const columnar::KeyedFiles& keyed, const DataFiles& sources,
+                            const DataFiles& targets) {
+  const TableDirectory& directory = *join.base.directory;
+  const std::unique_ptr<lake::KeyIndex> index = keyed.open_index();
+  std::vector<std::vector<std::pair<int64_t, uint32_t>>> found(targets.size());
+  size_t matches_found = 0;
+  const auto note = [&](int64_t key, size_t file, uint32_t position) {
+    if (++matches_found <= kMaxIndexedMatches) found[file].emplace_back(key, position);
+  };
+  if (index == nullptr ||
+      !STROM_TRY(find_rows(keyed, *index,
+                           STROM_TRY(read_files(directory, *join.base.schema, sources, keyed.key)),
+                           STROM_TRY(indexed_files(directory, *join.base.schema, targets)), note)) ||
+      matches_found > kMaxIndexedMatches)
+    return false;
+  std::vector<bool> has_row;  // by key
+  for (size_t file = 0; file < targets.size(); ++file) {
+    if (found[file].empty()) continue;
+    const std::vector<bool> deleted = STROM_TRY(read_deleted_rows(directory.store(), *targets[file]));
+    std::vector<bool>& matches = join.matches[targets[file]->name];
+    matches.resize(static_cast<size_t>(targets[file]->rows));
+    for (const auto& [key, position] : found[file]) {
+      if (position < deleted.size() && deleted[position]) continue;
+      has_row.resize(std::max(has_row.size(), static_cast<size_t>(key) + 1));
+      if (has_row[static_cast<size_t>(key)]) return false;
+      has_row[static_cast<size_t>(key)] = true;
+      matches[position] = true;
+    }
+  }
+  return true;
+}
+
+// With `keyed`, only keys are compared.
+Status delete_matches(RowJoin join, const DataFiles& sources, int32_t level, DataFiles& files,
+                      const KeyedFilesPtr& keyed = nullptr) {
   const TableSchema& schema = *join.base.schema;
   DataFiles targets = files;
   std::erase_if(targets, [level](const DataFilePtr& file) { return file->level <= level; });
   targets = STROM_TRY(overlapping_files(schema, targets, sources));
   if (targets.empty()) return {};
+  if (keyed != nullptr && STROM_TRY(match_by_index(join, *keyed, sources, targets)))
+    return apply_matches(join, files);
+  join.matches.clear();
   const Section target_runs = STROM_TRY(sorted_runs(schema, targets));
   const Section source_runs = STROM_TRY(sorted_runs(schema, sources));
   for (std::span<const SortedRun> rest = source_runs; !rest.empty();) {
@@ -146,7 +183,9 @@ Status delete_matches(RowJoin join, const DataFiles& sources, int32_t level, Dat
 
 Status delete_overridden_rows(const WriteContext& context, const DataFiles& newer, int32_t level,
                               DataFiles& files) {
-  return delete_matches(make_row_join(context, context.layout.keys), newer, level, files);
+  if (newer.empty()) return {};
+  return delete_matches(make_row_join(context, context.layout.keys), newer, level, files,
+                        context.keyed_files_of(newer.front()->location));
 }
 
 Status delete_revived_rows(const WriteContext& context, const DataFile& earlier, DataFiles& files) {

@@ -1,5 +1,5 @@
-// Finds rows of a primary-key bucket by a merge join on their keys, and adds them to the deletion vectors. It
-// holds one batch per sorted run, and one bit per row of the files that it changes. Any thread.
+// Finds rows of a primary-key bucket through the key index or by a merge join, and adds them to the deletion
+// vectors. It holds one batch per sorted run, and one bit per row of the files that it changes. Any thread.
 #pragma once
 
 #include "paimon/data_writer.h"

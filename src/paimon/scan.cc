@@ -85,6 +85,9 @@ class ScanPlanner {
     const Values partition =
         STROM_TRY(decode_binary_row(schema_.row_type(schema_.partition_keys), bucket.partition));
     if (excludes_partition(partition)) return {};
+    const lake::RowCache* cache = directory_->rows().cache;
+    const bool is_query = cache != nullptr && cache->role() == lake::RowCache::Role::kQueries;
+    keyed_ = is_query ? keyed_files(directory_, *layout_, bucket, files) : nullptr;
     // A file can be dropped on its own by its keys, but by its other columns only if it overrides nothing.
     const DataFiles wanted = STROM_TRY(wanted_files(files, schema_.has_primary_key() && !resolved));
     if (resolved) {
@@ -157,9 +160,10 @@ class ScanPlanner {
       for (const DataFilePtr& file : run) split.rows += file->rows;
       if (!run.empty()) split.bucket_count = std::max(run.front()->total_buckets, 0);
     }
-    split.files = reader_->files_of(runs);
+    split.files = reader_->files_of(runs, keyed_);
+    const bool is_flattened = split.files != nullptr && split.files->flatten;
     if (columnar::is_cached_file(directory_->store(), directory_->root()))
-      split.reads = [reader = reader_, runs] { return reader->reads_of(runs); };
+      split.reads = [reader = reader_, runs, is_flattened] { return reader->reads_of(runs, is_flattened); };
     split.open = [reader = reader_, runs = std::move(runs)](const columnar::SchemaPtr& wanted) {
       return reader->current_rows(runs, wanted);
     };
@@ -172,6 +176,7 @@ class ScanPlanner {
   const TableSchema& schema_;
   const std::vector<ColumnRange>& ranges_;
   std::optional<Buffer> bucket_key_;
+  KeyedFilesPtr keyed_;  // of the bucket that is being added
   std::vector<columnar::Split> splits_;
 };
 

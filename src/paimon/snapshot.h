@@ -17,6 +17,7 @@ struct Snapshot {
   int64_t time_ms = 0;
   std::optional<std::string> offsets_path;  // set if a tiering service committed it
   std::string owner;                        // its stamp, if it has one
+  std::string changelog;                    // see lake::kChangelogProperty
   int64_t last_removal = 0;  // the ID of the latest snapshot up to this one that removed rows; 0 if none
   Json stored;
 

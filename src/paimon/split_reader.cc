@@ -82,15 +82,34 @@ std::optional<columnar::PlainFile> SplitReader::plain_file(const DataFile& file)
       .path = *std::move(path), .bytes = file.bytes, .rows = file.rows, .rules = [rules] { return *rules; }};
   if (file.vector == nullptr) return plain;
   plain.deleted_rows = [store = &directory_->store(), file] { return read_deleted_rows(*store, file); };
-  plain.max_deleted_rows = file.vector->range.cardinality.value_or(file.rows);
   return plain;
 }
 
-std::shared_ptr<const columnar::SplitFiles> SplitReader::files_of(const Section& runs) {
+void SplitReader::add_flatten(const Section& runs, columnar::SplitFiles& split) {
+  DataFiles files;
+  for (const SortedRun& run : runs) files.insert(files.end(), run.begin(), run.end());
+  std::vector<columnar::PlainFile> plain;
+  for (const DataFilePtr& file : files) {
+    std::optional<columnar::PlainFile> one = plain_file(*file);
+    if (!one || file->rows > lake::kMaxSegmentRows) return;
+    plain.push_back(*std::move(one));
+  }
+  split.flatten = [self = shared_from_this(), keyed = split.keyed, files,
+                   plain](const lake::KeepGoing& keep_going) {
+    return flatten_section(*self->directory_, *self->layout_, *keyed, files, plain, keep_going);
+  };
+}
+
+std::shared_ptr<const columnar::SplitFiles> SplitReader::files_of(const Section& runs,
+                                                                  const KeyedFilesPtr& keyed) {
   const Result<Layers> layers =
       layout_->keys.empty() ? Layers{.base = runs[0]} : section_layers(*layout_->schema, runs);
-  if (!layers || layers->base.empty()) return nullptr;
-  auto split = std::make_shared<columnar::SplitFiles>(columnar::SplitFiles{.store = &directory_->store()});
+  if (!layers) return nullptr;
+  auto split = std::make_shared<columnar::SplitFiles>(
+      columnar::SplitFiles{.store = &directory_->store(), .keyed = keyed});
+  // A range of keys reads little of the newer files, and leaves out some of their targets.
+  if (keyed != nullptr && !layers->newer.empty() && key_ranges_.empty()) add_flatten(runs, *split);
+  if (layers->base.empty() && !split->flatten) return nullptr;
   for (const DataFilePtr& file : layers->base) {
     std::optional<columnar::PlainFile> plain = plain_file(*file);
     if (!plain) return nullptr;
@@ -110,13 +129,14 @@ std::shared_ptr<const columnar::SplitFiles> SplitReader::files_of(const Section&
 
 // The newer records of a split are read first, and need the columns of a merge. So do the other files if the
 // newer ones are no small part.
-std::vector<columnar::FileRead> SplitReader::reads_of(const Section& runs) const {
+std::vector<columnar::FileRead> SplitReader::reads_of(const Section& runs, bool is_flattened) const {
   const Result<Layers> layers =
       layout_->keys.empty() ? Layers{.base = runs[0]} : section_layers(*layout_->schema, runs);
   std::vector<columnar::FileRead> reads;
   if (!layers) return reads;
   std::vector<std::string> for_merge = layout_->keys;
   for_merge.insert(for_merge.end(), {kSequenceColumn, kKindColumn});
+  if (is_flattened) for_merge.clear();
   const auto add = [&](const DataFile& file, bool merged) {
     Result<std::string> path = directory_->data_path(*layout_->schema, file);
     if (!path || file.is_external()) return;

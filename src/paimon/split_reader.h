@@ -8,6 +8,7 @@
 #include "columnar/scan_prefetcher.h"
 #include "columnar/split_files.h"
 #include "paimon/data_reader.h"
+#include "paimon/key_positions.h"
 
 namespace strom::paimon {
 
@@ -20,9 +21,9 @@ class SplitReader : public std::enable_shared_from_this<SplitReader> {
   // As Split::open.
   Result<columnar::BatchStream> current_rows(const Section& runs, const columnar::SchemaPtr& wanted) const;
   // Null if all files need a merge, or if one is unreadable, which current_rows() then reports.
-  std::shared_ptr<const columnar::SplitFiles> files_of(const Section& runs);
+  std::shared_ptr<const columnar::SplitFiles> files_of(const Section& runs, const KeyedFilesPtr& keyed);
   // As Split::reads.
-  std::vector<columnar::FileRead> reads_of(const Section& runs) const;
+  std::vector<columnar::FileRead> reads_of(const Section& runs, bool is_flattened) const;
 
  private:
   // Null if the table has no such column.
@@ -30,6 +31,7 @@ class SplitReader : public std::enable_shared_from_this<SplitReader> {
   // Without `merge`, it returns every record of the runs, tombstones included.
   Result<columnar::BatchStream> read(const Section& runs, const columnar::SchemaPtr& wanted,
                                      bool merge) const;
+  void add_flatten(const Section& runs, columnar::SplitFiles& split);
   std::optional<columnar::PlainFile> plain_file(const DataFile& file);
 
   const std::shared_ptr<TableDirectory> directory_;

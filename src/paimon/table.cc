@@ -155,7 +155,7 @@ Result<std::unique_ptr<columnar::Transaction>> Table::compact(const std::functio
   if (base.options.key_vectors && base.resolved != base.files)
     return std::unique_ptr<columnar::Transaction>();
   auto transaction = std::make_unique<Transaction>(std::move(base), /*compaction=*/true);
-  STROM_TRY(compact_table(*transaction, stop));
+  STROM_TRY(compact_table(*transaction, stop, threads_));
   if (transaction->empty()) transaction.reset();
   return std::unique_ptr<columnar::Transaction>(std::move(transaction));
 }

@@ -24,6 +24,9 @@ class Table final : public columnar::LakeTable {
   Result<std::optional<lake::TieringSnapshot>> tiering_snapshot(int64_t id) override;
   Status visit_history(const std::function<bool(lake::SnapshotSummary)>& visit) override;
   void set_owner(std::string owner) override { owner_ = std::move(owner); }
+  std::string changelog() const override { return head_.latest ? head_.latest->changelog : ""; }
+  void set_row_scope(const lake::RowScope& scope) override { directory_->set_rows(scope); }
+  void set_threads(size_t threads) override { threads_ = threads; }
   Result<bool> discard_stale_commit() override;
   Result<bool> evolved_since_snapshot() override;
   Status check_columns() override;
@@ -64,6 +67,7 @@ class Table final : public columnar::LakeTable {
   lake::LakeFields tiered_fields_;  // of the newest tiering snapshot, if the column map needs them
   std::optional<bool> has_tags_;    // or branches; looked up only while the main branch is empty
   std::string owner_;
+  size_t threads_ = 1;
   Pin pin_;
   IdleExpiry idle_expiry_;
 };

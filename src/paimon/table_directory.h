@@ -6,6 +6,7 @@
 #include <deque>
 #include <mutex>
 
+#include "lake/row_cache.h"
 #include "lake/store.h"
 #include "paimon/file_version.h"
 #include "paimon/index_manifest.h"
@@ -24,6 +25,9 @@ class TableDirectory {
   TableDirectory(lake::Store& store, std::string root) : store_(store), root_(std::move(root)) {}
 
   lake::Store& store() const { return store_; }
+  // Set it only while no other thread uses the directory.
+  void set_rows(lake::RowScope scope) { rows_ = std::move(scope); }
+  const lake::RowScope& rows() const { return rows_; }
   const std::string& root() const { return root_; }
   std::string path(std::string_view relative) const { return fmt::format("{}/{}", root_, relative); }
   std::string schema_path(int64_t id) const { return path(fmt::format("schema/schema-{}", id)); }
@@ -75,6 +79,7 @@ class TableDirectory {
 
   lake::Store& store_;
   const std::string root_;
+  lake::RowScope rows_;
   mutable std::mutex schemas_mutex_;
   mutable std::map<int64_t, TableSchemaPtr> schemas_;
   FileVersion latest_schema_file_;

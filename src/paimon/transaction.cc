@@ -169,6 +169,10 @@ Result<std::unique_ptr<columnar::BucketWriter>> Transaction::write_bucket(const 
     if (!changes_.removes_all) STROM_TRY(check_partition_bucket_count(*context_.base.files, target));
   }
   const DataFiles& existing = context_.base.files_of(key);
+  if (!bucket.is_continued && !existing.empty()) {
+    const std::scoped_lock lock(mutex_);
+    changes_.source_changelog.clear();
+  }
   for (const DataFilePtr& file : existing)
     target.first_sequence = std::max(target.first_sequence, file->max_sequence + 1);
   if (!schema.has_primary_key())

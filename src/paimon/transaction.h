@@ -9,11 +9,17 @@ namespace strom::paimon {
 class Transaction final : public columnar::Transaction {
  public:
   Transaction(TableVersion base, bool compaction)
-      : context_(std::move(base)), changes_{.compaction = compaction} {}
+      : context_(std::move(base)), changes_{.compaction = compaction} {
+    if (compaction) changes_.source_changelog = context_.base.source_changelog();
+  }
 
   Result<std::unique_ptr<columnar::BucketWriter>> write_bucket(const columnar::LakeBucket& bucket,
                                                                columnar::WriteMode mode) override;
   Status remove_all() override;
+  void set_changelog(std::string name) override {
+    const bool continues = !context_.base.head.latest || context_.base.source_changelog() == name;
+    changes_.source_changelog = continues ? std::move(name) : "";
+  }
   Result<int64_t> commit(const std::string& offsets_path) override;
 
   WriteContext& context() { return context_; }
@@ -25,6 +31,7 @@ class Transaction final : public columnar::Transaction {
   // Call it after the last change. Streaming readers skip an overwrite, and no changelog repeats its rows.
   void mark_as_removal() {
     changes_.is_removal = true;
+    changes_.source_changelog = context_.base.source_changelog();
     changes_.overwrites = !empty();
   }
   bool empty() const { return changes_.data.empty(); }

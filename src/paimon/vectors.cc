@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/bit_words.h"
 #include "lake/deletion_vector.h"
 #include "paimon/data_writer.h"
 
@@ -19,13 +20,35 @@ DataFilePtr with_vector(DataFile file, FileVector vector) {
   return std::make_shared<const DataFile>(std::move(file));
 }
 
+// A data file's newest vector replaces the others in the cache.
+struct KeptVector {
+  std::string place;
+  std::vector<bool> deleted;
+};
+
+std::string vector_place(const std::string& index_path, const VectorRange& range) {
+  return fmt::format("{} {} {}", range.offset, range.length, index_path);
+}
+
+void keep_vector(const lake::RowScope& scope, const std::string& index_path, const VectorRange& range,
+                 std::vector<bool> deleted) {
+  const size_t bytes = deleted.capacity() / 8;
+  scope.keep("vector " + range.data_file,
+             std::make_shared<KeptVector>(KeptVector{vector_place(index_path, range), std::move(deleted)}),
+             bytes);
+}
+
 Result<std::vector<bool>> read_stored_vector(lake::Store& store, const FileVector& stored, int64_t rows) {
   const VectorRange& range = stored.range;
+  const auto kept =
+      stored.decoded != nullptr ? stored.decoded->find<KeptVector>("vector " + range.data_file) : nullptr;
+  if (kept != nullptr && kept->place == vector_place(stored.index_path, range)) return kept->deleted;
   const Buffer bytes = *STROM_TRY(lake::read_blob(store, stored_vector_blob(stored)));
   lake::DeletionVector vector = STROM_TRY(lake::decode_deletion_vector(bytes, rows));
   if (listed_length(vector.bytes, vector.width) != range.length ||
       vector.cardinality != range.cardinality.value_or(vector.cardinality))
     return Error{ErrorCode::kCorruptRecord, "its length or cardinality differs from the index manifest's"};
+  if (stored.decoded != nullptr) keep_vector(*stored.decoded, stored.index_path, range, vector.deleted);
   return std::move(vector.deleted);
 }
 
@@ -34,10 +57,12 @@ Result<IndexFile> write_index_file(WriteContext& context, const BucketKey& bucke
   const TableVersion& base = context.base;
   lake::Store& store = base.directory->store();
   const auto width = base.options.wide_vectors ? lake::VectorWidth::k64 : lake::VectorWidth::k32;
+  const std::string path =
+      context.files.add(STROM_TRY(base.directory->index_directory(*base.schema, bucket)), "index");
   IndexFile index;
   Buffer content = {kIndexFileVersion};
   for (const auto& [name, file] : files) {
-    const std::vector<bool> deleted = STROM_TRY(read_deleted_rows(store, *file));
+    std::vector<bool> deleted = STROM_TRY(read_deleted_rows(store, *file));
     const Buffer encoded = STROM_TRY(lake::encode_deletion_vector(deleted, width));
     if (content.size() + encoded.size() > INT32_MAX) {
       return make_error(ErrorCode::kInvalidTable,
@@ -46,11 +71,10 @@ Result<IndexFile> write_index_file(WriteContext& context, const BucketKey& bucke
     }
     index.vectors.push_back({file->name, static_cast<int32_t>(content.size()),
                              static_cast<int32_t>(listed_length(std::ssize(encoded), width)),
-                             std::count(deleted.begin(), deleted.end(), true)});
+                             count_set(deleted)});
     append(content, encoded);
+    keep_vector(base.directory->rows(), path, index.vectors.back(), std::move(deleted));
   }
-  const std::string path =
-      context.files.add(STROM_TRY(base.directory->index_directory(*base.schema, bucket)), "index");
   index.name = file_name_of(path);
   index.bytes = std::ssize(content);
   STROM_TRY(store.write(path, std::move(content)));
@@ -70,7 +94,7 @@ Result<std::shared_ptr<const LiveFiles>> with_vectors(const TableDirectory& dire
       std::string path;
       if (!file.external_path) path = STROM_TRY(directory.index_path(schema, bucket, file));
       for (const VectorRange& range : file.vectors)
-        vectors[range.data_file] = {.index_path = path, .range = range};
+        vectors[range.data_file] = {.index_path = path, .range = range, .decoded = &directory.rows()};
     }
     for (DataFilePtr& file : in_bucket) {
       if (const auto found = vectors.find(file->name); found != vectors.end())
@@ -81,7 +105,7 @@ Result<std::shared_ptr<const LiveFiles>> with_vectors(const TableDirectory& dire
 }
 
 DataFilePtr with_deleted_rows(const DataFile& file, std::vector<bool> deleted) {
-  const int64_t count = std::count(deleted.begin(), deleted.end(), true);
+  const int64_t count = count_set(deleted);
   return with_vector(file, {.range = {.cardinality = count}, .unstored = std::move(deleted)});
 }
 

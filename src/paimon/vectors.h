@@ -13,6 +13,7 @@ struct FileVector {
   std::string index_path;  // It is empty for a vector that is not stored yet, or not below the table.
   VectorRange range;
   std::optional<std::vector<bool>> unstored;
+  const lake::RowScope* decoded = nullptr;  // It keeps stored vectors.
 };
 
 // Returns the files with DataFile::vector set, or `files` itself if the snapshot has no vectors.

@@ -147,7 +147,7 @@ TEST_F(PaimonVectors, ScansPruneByValueAndNeedNoMerge) {
   const auto files = table->plan(2, {}).value().at(0).files;
   EXPECT_EQ(files->newer_records, 0);
   EXPECT_EQ(files->files.at(0).deleted_rows().value(), (std::vector{true, true}));
-  EXPECT_EQ(files->files.at(0).max_deleted_rows, 2);
+  EXPECT_EQ(std::ranges::count(files->files.at(0).deleted_rows().value(), true), 2);
 }
 
 TEST_F(PaimonVectors, ExpiryDeletesIndexFilesExceptThoseOfTags) {

@@ -14,6 +14,7 @@
 
 #include "base/crc32c.h"
 #include "base/endian.h"
+#include "process/index_directory.h"
 
 namespace strom::process {
 namespace {
@@ -42,9 +43,13 @@ std::string absolute_variable(const char* name) {
 
 std::string cache_file_name(uint64_t name) { return fmt::format("{:016x}{}", name, kCacheFileSuffix); }
 
+std::string cache_path_in(const std::string& parent) {
+  return fmt::format("{}/strom-lake-cache-{}", parent, ::geteuid());
+}
+
 // The parent may be shared with other users, as /tmp is, so neither a link nor their directory is accepted.
 Descriptor open_private_directory(const std::string& parent, bool create) {
-  const std::string path = fmt::format("{}/strom-lake-cache-{}", parent, ::geteuid());
+  const std::string path = cache_path_in(parent);
   constexpr int kFlags = O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC;
   Descriptor directory(::open(path.c_str(), kFlags));
   if (directory.get() < 0 && create) {
@@ -116,6 +121,10 @@ bool write_at(int file, int64_t offset, ByteView bytes) {
 
 CacheSettings CacheSettings::of(const Options& options) {
   CacheSettings settings{{}, options.get(option::kLakeCacheSize).bytes, options.get(option::kLakeCacheTtl)};
+  const bool follows_size =
+      options.is_set(option::kLakeCacheSize) && !options.is_set(option::kLakeCacheIndexSize);
+  settings.max_index_bytes =
+      follows_size ? settings.max_bytes : options.get(option::kLakeCacheIndexSize).bytes;
   const char* variable = std::getenv("STROM_LAKE_CACHE_DIR");
   std::string chosen = options.get(option::kLakeCacheDir);
   if (chosen.empty() && variable != nullptr) chosen = variable;
@@ -162,11 +171,12 @@ CacheDirectory::CacheDirectory(CacheSettings settings, const Clock& clock)
     : settings_(std::move(settings)), clock_(clock) {}
 
 // The directory is opened for each call, so it can be deleted at any time.
-Descriptor CacheDirectory::open_directory(bool create) {
-  if (settings_.max_bytes == 0) return {};
+Descriptor CacheDirectory::open_directory(bool create, std::string* path) {
+  if (settings_.max_bytes == 0 && path == nullptr) return {};
   for (const std::string& parent : settings_.parents) {
     Descriptor directory = open_private_directory(parent, create);
     if (directory.get() < 0) continue;
+    if (path != nullptr) *path = cache_path_in(parent);
     if (::faccessat(directory.get(), ".", W_OK, 0) == 0 || (!create && &parent == &settings_.parents.back()))
       return directory;
   }
@@ -174,6 +184,11 @@ Descriptor CacheDirectory::open_directory(bool create) {
 }
 
 bool CacheDirectory::is_usable() { return open_directory(true).get() >= 0; }
+
+std::string CacheDirectory::path() {
+  std::string path;
+  return open_directory(true, &path).get() >= 0 ? path : "";
+}
 
 // The lock ends with the descriptor.
 bool CacheDirectory::lock(const Descriptor& directory) {
@@ -285,6 +300,7 @@ void CacheDirectory::expire() {
   for (const std::string& parent : settings_.parents) {
     const Descriptor directory = open_private_directory(parent, false);
     if (directory.get() < 0) continue;
+    IndexDirectory::expire(cache_path_in(parent), settings_, clock_);
     const auto usage = read_cache_stamp(open_cache_file(directory, kCacheUsageFile, O_RDONLY));
     if (usage && !is_older(usage->created_ms, settings_.ttl - (settings_.ttl / kCacheTtlSteps))) continue;
     lock(directory);

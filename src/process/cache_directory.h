@@ -22,6 +22,7 @@ struct CacheSettings {
   std::vector<std::string> parents;  // The cache is in the first of these directories that is writable.
   int64_t max_bytes = 0;             // With 0, nothing is read or added, but files still expire.
   Millis ttl{0};
+  int64_t max_index_bytes = 0;  // of index_directory.h
 
   // Reads strom.lake.cache.* and the environment.
   static CacheSettings of(const Options& options);
@@ -47,6 +48,8 @@ class CacheDirectory {
   const CacheSettings& settings() const { return settings_; }
   // Creates the directory if it is missing. Returns false if no parent can hold it.
   bool is_usable();
+  // The same, but it returns the directory's path, or an empty one.
+  std::string path();
 
   // Opens a file for reading, and counts that as a use. Returns no descriptor if it is missing or expired.
   Descriptor open(uint64_t name);
@@ -59,7 +62,7 @@ class CacheDirectory {
   void expire();
 
  private:
-  Descriptor open_directory(bool create);
+  Descriptor open_directory(bool create, std::string* path = nullptr);
   bool lock(const Descriptor& directory);
   bool is_older(int64_t created_ms, Millis age) const;
   CacheStamp current_usage(const Descriptor& directory);

@@ -150,7 +150,10 @@ Result<BatchStream> read_state_at_cut(const ScanParts& parts, const SourceBucket
 Result<BatchStream> rewind_found_rows(const ScanParts& parts, const std::vector<SourceBucket>& buckets,
                                       FoundRows found) {
   // A store has no change past its high watermark, so these ends bound what the lookup has seen.
-  const std::map<model::TableBucket, Offset> ends = STROM_TRY(parts.reader().ends(buckets));
+  auto listed = parts.reader().ends(buckets);
+  if (listed.code() == ErrorCode::kFencedLeaderEpoch)
+    return parts.request().cut->lose(parts.request().table.path, "its log has lost records since");
+  const std::map<model::TableBucket, Offset> ends = STROM_TRY(std::move(listed));
   std::vector<Part> all;
   for (const SourceBucket& bucket : buckets) {
     const Offset end = ends.at(bucket.id);

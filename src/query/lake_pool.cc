@@ -47,8 +47,7 @@ Result<std::shared_ptr<LakePool::OpenWarehouse>> LakePool::warehouse_of(const So
 Result<std::unique_ptr<LakePool::OpenTable>> LakePool::take(std::shared_ptr<OpenWarehouse> warehouse,
                                                             const model::TableInfo& table,
                                                             const model::LakeRecord& record) {
-  // The owner has the cluster, the table's ID and its creation time.
-  const std::string scope = fmt::format("{} {}", warehouse->warehouse.endpoint, record.owner);
+  const std::string scope = warehouse->warehouse.scope_of(record.owner);
   auto wanted = std::make_unique<OpenTable>(OpenTable{
       std::move(warehouse), fmt::format("{} {} {}", scope, table.path, table.schema_id), table.descriptor()});
   {
@@ -68,6 +67,7 @@ Result<std::unique_ptr<LakePool::OpenTable>> LakePool::take(std::shared_ptr<Open
     return *wanted->store;
   };
   wanted->table = STROM_TRY(wanted->warehouse->warehouse.catalog->open_for_queries(table, with_cache));
+  wanted->table->set_row_scope({&rows_, scope});
   return wanted;
 }
 
@@ -90,7 +90,8 @@ Result<LentLake> LakePool::lend(const Source& source, const model::TableInfo& ta
   std::shared_ptr<LakePool> pool = source.lakes;
   if (pool == nullptr) {
     pool = std::make_shared<LakePool>(
-        lake::ReadCacheOptions{.readers = async::read_resource_limits().cpu_cores}, source.runtime.clock());
+        lake::ReadCacheOptions{.readers = async::read_resource_limits().cpu_cores, .row_bytes = 0},
+        source.runtime.clock());
   }
   auto open = pool->take(STROM_TRY(pool->warehouse_of(source, table, even_if_disabled)), table, record);
   const auto refreshed = open.ok() ? (*open)->table->refresh() : open.error();

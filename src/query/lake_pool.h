@@ -8,6 +8,7 @@
 #include <mutex>
 
 #include "lake/caching_store.h"
+#include "lake/row_cache.h"
 #include "model/lake_lineage.h"
 #include "query/source.h"
 #include "tier/warehouse.h"
@@ -23,7 +24,9 @@ struct LentLake {
 
 class LakePool {
  public:
-  LakePool(lake::ReadCacheOptions options, const Clock& clock) : cache_(std::move(options), clock) {}
+  LakePool(const lake::ReadCacheOptions& options, const Clock& clock)
+      : cache_(options, clock),
+        rows_(options.disk, options.row_bytes, lake::RowCache::Role::kQueries, clock) {}
 
   // Lends from the source's pool, or from a new one without a disk cache. `record` identifies the table. With
   // `even_if_disabled`, the server is asked for the catalog of a table that does not name it.
@@ -52,6 +55,7 @@ class LakePool {
   void put_back(std::unique_ptr<OpenTable> table);
 
   lake::ReadCache cache_;
+  lake::RowCache rows_;
   std::mutex mutex_;  // guards the rest
   std::list<std::weak_ptr<OpenWarehouse>> warehouses_;
   std::list<std::unique_ptr<OpenTable>> idle_;  // The most recently used is first.

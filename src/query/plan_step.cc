@@ -12,8 +12,10 @@ using model::Offset;
 using tier::SourceBucket;
 
 PlanStep log_step(const SourceBucket& bucket, Offset from) {
-  return {[bucket, from](const ScanParts& parts) { return std::vector<Part>{parts.log(bucket, from)}; },
-          bucket.end - from};
+  return {
+      .parts = [bucket, from](const ScanParts& parts) { return std::vector<Part>{parts.log(bucket, from)}; },
+      .estimated_rows = bucket.end - from,
+      .reads_lake = false};
 }
 
 PlanStep split_step(Split split, const LakeRowFilter& filter) {
@@ -21,6 +23,17 @@ PlanStep split_step(Split split, const LakeRowFilter& filter) {
                 split.rows};
   if (filter.keeps_all_rows()) step.splits.push_back(std::move(split));
   return step;
+}
+
+PlanStep current_step(Split split) {
+  return {[split](const ScanParts& parts) { return parts.current_parts(split); }, split.rows, {split}};
+}
+
+PlanStep count_step(const SourceBucket& bucket) {
+  return {[bucket](const ScanParts& parts) {
+            return std::vector<Part>{parts.count(bucket, parts.state(bucket, nullptr))};
+          },
+          bucket.rows->count};
 }
 
 PlanStep state_step(const SourceBucket& bucket, Offset* end) {
@@ -38,7 +51,8 @@ PlanStep merge_step(const SourceBucket& bucket, std::vector<Split> splits, Offse
                 rows};
   // The historical partition's changes belong to several partitions, so they are not described as a bucket's.
   if (bucket.is_historical()) return step;
-  return {std::move(step.parts), rows, std::move(splits), bucket, from};
+  const bool reads_lake = !splits.empty();
+  return {std::move(step.parts), rows, std::move(splits), bucket, from, reads_lake};
 }
 
 PlanStep rewind_step(const SourceBucket& bucket, std::vector<Split> splits, Offset tiered) {

@@ -18,11 +18,14 @@ struct PlanStep {
   std::vector<columnar::Split> splits = {};
   std::optional<tier::SourceBucket> changes = std::nullopt;
   model::Offset from = {};
+  bool reads_lake = true;  // It is false only if the step certainly reads no lake file.
 };
 
 // ScanParts describes the arguments.
 PlanStep log_step(const tier::SourceBucket& bucket, model::Offset from);
 PlanStep split_step(columnar::Split split, const LakeRowFilter& filter = {});
+PlanStep current_step(columnar::Split split);
+PlanStep count_step(const tier::SourceBucket& bucket);
 PlanStep state_step(const tier::SourceBucket& bucket, model::Offset* end);
 PlanStep merge_step(const tier::SourceBucket& bucket, std::vector<columnar::Split> splits, model::Offset from,
                     model::Offset* end, bool state_has_rows);

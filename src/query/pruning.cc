@@ -17,6 +17,7 @@ using model::TypeRoot;
 namespace {
 
 constexpr size_t kMaxBucketKeys = 1024;
+constexpr uint64_t kMaxListedRange = 256;
 
 bool less(const Value& a, const Value& b) { return !b.is_null() && format::sql_order(a, b) < 0; }
 
@@ -63,6 +64,22 @@ Value partition_value(std::string_view text, const model::DataType& type) {
   }
 }
 
+template <class T>
+std::optional<std::vector<Value>> values_between(const Value& min, const Value& max) {
+  if (!min.is<T>() || !max.is<T>() || min.get<T>() > max.get<T>() ||
+      static_cast<uint64_t>(max.get<T>()) - static_cast<uint64_t>(min.get<T>()) >= kMaxListedRange)
+    return std::nullopt;
+  std::vector<Value> values{min};
+  for (T value = min.get<T>(); value < max.get<T>();) values.emplace_back(++value);
+  return values;
+}
+
+std::optional<std::vector<Value>> listed_values(columnar::Constraint constraint, bool short_ranges) {
+  if (constraint.values || !short_ranges) return std::move(constraint.values);
+  return constraint.min.is<int32_t>() ? values_between<int32_t>(constraint.min, constraint.max)
+                                      : values_between<int64_t>(constraint.min, constraint.max);
+}
+
 // A null in `known` stands for any value.
 bool may_match(const Predicate& filter, const RowValue& known) {
   if (const auto* test = std::get_if<format::Comparison>(&filter.node)) {
@@ -103,12 +120,13 @@ bool partition_may_match(const model::TableInfo& table, const Predicate& filter,
 }
 
 std::optional<std::vector<RowValue>> candidate_keys(const model::TableInfo& table, const Predicate& filter,
-                                                    const std::vector<std::string>& columns, size_t limit) {
+                                                    const std::vector<std::string>& columns, size_t limit,
+                                                    bool short_ranges) {
   std::vector<RowValue> keys(1);
   for (const std::string& name : columns) {
     const size_t column = table.schema.index_of(name).value();
     if (!has_exact_keys(table.schema.columns()[column].type)) return std::nullopt;
-    auto values = columnar::constraint_on(filter, column).values;
+    auto values = listed_values(columnar::constraint_on(filter, column), short_ranges);
     if (!values) return std::nullopt;
     std::ranges::sort(*values, less);
     values->erase(std::unique(values->begin(), values->end()), values->end());

@@ -23,11 +23,12 @@ using columnar::column_ranges;
 bool has_exact_keys(const model::DataType& type);
 
 // The values that `columns` can have in a matching row, as rows of these columns. nullopt if the filter does
-// not restrict each of them to a list, or if there are more than `limit` combinations.
+// not restrict each of them to a list, or if there are more than `limit` combinations. With
+// `short_ranges`, a short range of integers or dates counts as a list.
 std::optional<std::vector<format::RowValue>> candidate_keys(const model::TableInfo& table,
                                                             const format::Predicate& filter,
                                                             const std::vector<std::string>& columns,
-                                                            size_t limit);
+                                                            size_t limit, bool short_ranges = false);
 
 // The buckets that can hold a matching row, whichever client wrote it; nullopt means all.
 std::optional<std::set<int32_t>> candidate_buckets(const model::TableInfo& table,

@@ -1,7 +1,10 @@
 // The parts of ScanParts that merge a primary-key bucket's splits with its changelog tail.
 #include <arrow/record_batch.h>
 
+#include "base/bit_words.h"
 #include "columnar/arrow_status.h"
+#include "format/change_type.h"
+#include "query/bucket_tail.h"
 #include "query/changelog_tail.h"
 #include "query/scan_parts.h"
 #include "query/shared_load.h"
@@ -34,7 +37,78 @@ std::vector<Part> ScanParts::merge_parts(const tier::SourceBucket& bucket,
                                          const std::vector<columnar::Split>& splits, Offset from, Offset* end,
                                          bool state_has_rows) const {
   const Part fallback = state_has_rows ? state(bucket, end) : halves(bucket, splits, from, {});
-  return share_parts(bucket, splits, from, {}, state_has_rows, fallback);
+  return by_position(splits, TailRange{bucket, from},
+                     share_parts(bucket, splits, from, {}, state_has_rows, fallback));
+}
+
+std::vector<Part> ScanParts::current_parts(const columnar::Split& split) const {
+  return by_position({split}, std::nullopt, divided_split(split));
+}
+
+// Only the first part that runs can tell which of the two lists is read, so each part takes a share of
+// either.
+std::vector<Part> ScanParts::by_position(const std::vector<columnar::Split>& splits,
+                                         const std::optional<TailRange>& tail,
+                                         std::vector<Part> by_key) const {
+  if (!may_hide_by_position(splits, tail)) return by_key;
+  size_t count = 1;
+  for (const columnar::Split& split : splits) count += divided_parts(split);
+  using Parts = std::vector<Part>;
+  const auto chosen = std::make_shared<SharedLoad<Parts>>(
+      [this, splits, tail,
+       by_key = std::make_shared<const Parts>(std::move(by_key))]() -> Result<std::shared_ptr<const Parts>> {
+        std::optional<PlainSplits> plain = STROM_TRY(hide_by_position(*this, splits, tail));
+        if (!plain) return by_key;
+        Parts parts;
+        for (const columnar::Split& split : plain->splits)
+          std::ranges::move(divided_split(split), std::back_inserter(parts));
+        if (tail) parts.push_back(tail_rows(*tail, *std::move(plain->tail)));
+        return std::make_shared<const Parts>(std::move(parts));
+      });
+  Parts parts;
+  for (size_t i = 0; i < count; ++i) {
+    chosen->add_user();
+    parts.emplace_back([chosen, i, count]() -> Result<BatchStream> {
+      const auto all = STROM_TRY(chosen->take());
+      const auto bound = [&](size_t part) {
+        return all->begin() + static_cast<ptrdiff_t>(part * all->size() / count);
+      };
+      return chain({bound(i), bound(i + 1)})();
+    });
+  }
+  return parts;
+}
+
+Part ScanParts::tail_rows(const TailRange& tail, TailView view) const {
+  return [this, tail, view = std::make_shared<const TailView>(std::move(view))]() -> Result<BatchStream> {
+    if (request_.columns.empty()) return counted_rows(count_set(view->is_current));
+    BatchStream changes = [view, next = size_t{0}]() mutable -> Result<Batch> {
+      return next < view->rows->size() ? (*view->rows)[next++] : Batch();
+    };
+    if (!view->rows) changes = STROM_TRY(read_changes(tail.bucket, tail.from));
+    const auto current = [view, from = tail.from](const Batch& batch) {
+      return current_rows(batch, *view, from);
+    };
+    return projected(map_batches(std::move(changes), current), tail.bucket.id.bucket.value);
+  };
+}
+
+Part ScanParts::count(const tier::SourceBucket& bucket, Part fallback) const {
+  return [this, bucket, fallback = std::move(fallback)]() -> Result<BatchStream> {
+    const auto [first, end] = std::minmax(bucket.rows->offset, bucket.end);
+    int64_t added = 0;
+    BatchStream changes = first < end ? STROM_TRY(reader_.read_log(bucket, first, end)) : no_batches();
+    for (Result<Batch> batch = changes(); !batch.ok() || *batch != nullptr; batch = changes()) {
+      if (!batch.ok()) return batch.code() == ErrorCode::kLogOffsetOutOfRange ? fallback() : batch.error();
+      STROM_TRY(check_running());
+      const std::span types(
+          (*batch)->column_data((*batch)->num_columns() - 1)->GetValues<format::ChangeType>(1),
+          static_cast<size_t>((*batch)->num_rows()));
+      added += std::ranges::count(types, format::ChangeType::kInsert) -
+               std::ranges::count(types, format::ChangeType::kDelete);
+    }
+    return counted_rows(bucket.rows->count + (end == bucket.end ? added : -added));
+  };
 }
 
 BatchStream ScanParts::only_share(BatchStream rows, std::vector<std::string> key, KeyShare share) {

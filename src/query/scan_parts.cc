@@ -237,8 +237,26 @@ BatchStream ScanParts::projected(BatchStream stream, int32_t bucket) const {
                      [this, bucket](const Batch& batch) { return project(batch, bucket); });
 }
 
+// A small query does not ask, since no log is lost, elected and written again in so short a time.
+Status ScanParts::check_no_loss(const tier::SourceBucket& bucket) const {
+  constexpr int64_t kQuickestLossNs = 50'000'000;
+  if (request_.cut == nullptr || source_.runtime.clock().monotonic_ns() - began_ns_ < kQuickestLossNs ||
+      reader_.ends({bucket}).code() != ErrorCode::kFencedLeaderEpoch)
+    return {};
+  return request_.cut->lose(request_.table.path, "its log has lost records since");
+}
+
+BatchStream ScanParts::without_loss(const tier::SourceBucket& bucket, BatchStream records) const {
+  return [this, bucket, records = std::move(records)]() mutable -> Result<Batch> {
+    Batch batch = STROM_TRY(records());
+    if (batch == nullptr) STROM_TRY(check_no_loss(bucket));
+    return batch;
+  };
+}
+
 Result<BatchStream> ScanParts::read_changes(const tier::SourceBucket& bucket, Offset from) const {
-  if (!bucket.is_historical()) return reader_.read_log(bucket, from, bucket.end);
+  if (!bucket.is_historical())
+    return without_loss(bucket, STROM_TRY(reader_.read_log(bucket, from, bucket.end)));
   const model::TableInfo& table = request_.table;
   const std::string& key = table.partition_keys.front();
   std::vector<model::Column> columns = read_;
@@ -246,6 +264,7 @@ Result<BatchStream> ScanParts::read_changes(const tier::SourceBucket& bucket, Of
   BatchStream changes =
       STROM_TRY(tier::TableReader(source_.connection, table, std::move(columns), source_.timeout)
                     .read_log(bucket, from, bucket.end));
+  changes = without_loss(bucket, std::move(changes));
   const std::string* wanted = request_.partitions.find(key);
   if (wanted == nullptr) return changes;
   return map_batches(std::move(changes), [&table, wanted](const Batch& batch) -> Result<Batch> {
@@ -288,7 +307,8 @@ std::vector<Part> ScanParts::divided_split(const columnar::Split& split, const L
 Part ScanParts::state(const tier::SourceBucket& bucket, Offset* end) const {
   return [this, bucket, end]() -> Result<BatchStream> {
     if (request_.cut != nullptr)
-      return projected(STROM_TRY(read_state_at_cut(*this, bucket)), bucket.id.bucket.value);
+      return projected(without_loss(bucket, STROM_TRY(read_state_at_cut(*this, bucket))),
+                       bucket.id.bucket.value);
     tier::BucketState state = STROM_TRY(reader_.read_state(bucket));
     if (end != nullptr) *end = state.offset;
     return projected(std::move(state.rows), bucket.id.bucket.value);

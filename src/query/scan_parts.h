@@ -21,6 +21,8 @@ namespace strom::query {
 
 class ChangelogTail;
 struct IndexMatch;
+struct TailRange;
+struct TailView;
 
 // The columns that identify a row within its bucket; none for a log table.
 std::vector<std::string> bucket_local_key(const model::TableInfo& table);
@@ -78,9 +80,18 @@ class ScanParts {
   // the first part to the last.
   std::vector<Part> merge_parts(const tier::SourceBucket& bucket, const std::vector<columnar::Split>& splits,
                                 model::Offset from, model::Offset* end, bool state_has_rows) const;
+  // The rows of a primary-key bucket's split that has no changelog tail.
+  std::vector<Part> current_parts(const columnar::Split& split) const;
+  // For a request without columns: as many rows as the bucket has at its end, by SourceBucket::rows. It reads
+  // `fallback` if the changelog in between is gone.
+  Part count(const tier::SourceBucket& bucket, Part fallback) const;
   // `keys` are rows of the primary key's columns, and only `buckets` can have them.
   Part lookup(std::vector<format::RowValue> keys, std::vector<tier::SourceBucket> buckets) const;
   // The rows of these buckets that match.
+  // Loses the cut if the bucket has accepted a loss since it was listed. Call it after reading its records.
+  Status check_no_loss(const tier::SourceBucket& bucket) const;
+  // Returns the stream with that check at its end.
+  columnar::BatchStream without_loss(const tier::SourceBucket& bucket, columnar::BatchStream records) const;
   Part index_lookup(const IndexMatch& match, const std::vector<tier::SourceBucket>& buckets) const;
 
  private:
@@ -107,6 +118,10 @@ class ScanParts {
   // If load_tail() returns null, the last part reads `fallback` and the others are empty.
   std::vector<Part> share_parts(const tier::SourceBucket& bucket, const std::vector<columnar::Split>& splits,
                                 model::Offset from, KeyShare share, bool may_be_gone, Part fallback) const;
+  // Parts that hide rows by position, or else read those of `by_key`.
+  std::vector<Part> by_position(const std::vector<columnar::Split>& splits,
+                                const std::optional<TailRange>& tail, std::vector<Part> by_key) const;
+  Part tail_rows(const TailRange& tail, TailView view) const;
   Part halves(const tier::SourceBucket& bucket, const std::vector<columnar::Split>& splits,
               model::Offset from, KeyShare share) const;
   static columnar::BatchStream only_share(columnar::BatchStream rows, std::vector<std::string> key,
@@ -121,6 +136,7 @@ class ScanParts {
   const columnar::SchemaPtr schema_;
   const std::vector<columnar::ColumnRange> ranges_;
   const std::atomic<bool>* cancelled_;
+  const int64_t began_ns_ = source_.runtime.clock().monotonic_ns();
   std::atomic<bool> stopped_ = false;
 };
 

@@ -24,6 +24,7 @@ using tier::SourceBucket;
 namespace {
 
 constexpr size_t kMaxLookups = 16'384;  // keys times buckets
+constexpr size_t kMaxJoinedLookups = 64'000;
 
 // A partition, or an unpartitioned table. One that only the lake holds has no buckets.
 struct PartitionContent {
@@ -48,7 +49,10 @@ class Planner {
   Planner(const ScanParts& parts, bool tracks_ends)
       : parts_(parts), request_(parts.request()), table_(request_.table), tracks_ends_(tracks_ends) {}
 
-  bool names_keys() const { return lookup_keys().has_value() || !index_matches().empty(); }
+  bool names_keys() const {
+    return lookup_keys().has_value() || has_short_match(parts_.source(), table_, index_matches());
+  }
+  bool may_use_index() const { return may_look_up() && !lookup_keys(); }
 
   Result<std::shared_ptr<ScanPlan>> plan() {
     // Without a cut, the snapshot may be ahead of the listed end offsets, which only adds rows that were
@@ -139,7 +143,7 @@ class Planner {
     std::vector<SourceBucket> buckets;
     for (const auto& [name, partition] : partitions_)
       buckets.insert(buckets.end(), partition.buckets.begin(), partition.buckets.end());
-    IndexChoice choice = STROM_TRY(choose_index(parts_.source(), table_, std::move(matches), buckets));
+    IndexChoice choice = STROM_TRY(choose_index(parts_.source(), request_, std::move(matches), buckets));
     index_ = std::move(choice.match);
     plan_->index_explanation = std::move(choice.explanation);
     return {};
@@ -160,8 +164,10 @@ class Planner {
     if (!may_look_up()) return std::nullopt;
     int32_t buckets = table_.bucket_count;
     for (const auto& [name, partition] : partitions_) buckets = std::max(buckets, partition.bucket_count);
-    const size_t limit = std::max<size_t>(kMaxLookups / static_cast<size_t>(buckets), 1);
-    auto keys = candidate_keys(table_, request_.filter, table_.schema.primary_key(), limit);
+    const size_t limit =
+        std::max({kMaxLookups / static_cast<size_t>(buckets),
+                  std::min(kMaxJoinedKeys, kMaxJoinedLookups / static_cast<size_t>(buckets)), size_t{1}});
+    auto keys = candidate_keys(table_, request_.filter, table_.schema.primary_key(), limit, true);
     const auto encoder = client::TableKeys::whole(table_);
     if (!keys || !encoder.ok()) return std::nullopt;
     const auto valid = [&](const format::RowValue& key) {
@@ -170,13 +176,19 @@ class Planner {
     return std::ranges::all_of(*keys, valid) ? keys : std::nullopt;
   }
 
-  // Returns whether the lookup covers all keys. It leaves out a partition in which the lake may have one of
-  // them: that row may be from an earlier partition of the same name, which the KV store knows nothing about.
+  // Returns whether the lookup covers all keys. It leaves out a partition in which only the lake may have
+  // one of them, such as a row of an earlier partition of the same name.
   // If a partition expires before the lookup, that fails and the scan is planned again.
   bool plan_lookup(std::vector<format::RowValue> keys) {
     std::vector<SourceBucket> buckets;
     for (auto& [name, partition] : partitions_) {
-      partition.looked_up = !partition.buckets.empty() && partition.splits.empty();
+      const auto is_tiered = [&](const SourceBucket& bucket) {
+        return lake_end(bucket) || !partition.splits.contains(bucket.id.bucket.value);
+      };
+      const bool state_suffices = !has_lake_only_rows() && !partition.splits.contains(-1) &&
+                                  partition.lake_bucket_count <= partition.bucket_count &&
+                                  std::ranges::all_of(partition.buckets, is_tiered);
+      partition.looked_up = !partition.buckets.empty() && (partition.splits.empty() || state_suffices);
       if (partition.looked_up)
         buckets.insert(buckets.end(), partition.buckets.begin(), partition.buckets.end());
     }
@@ -219,6 +231,7 @@ class Planner {
     auto splits = STROM_TRY(open_lake_snapshot(parts_, *snapshot_, *plan_));
     if (!splits) return {};
     plan_->snapshot = snapshot_->node.latest()->id;
+    if (request_.filtered_snapshot.value_or(*plan_->snapshot) != *plan_->snapshot) return lake_past_cut();
     STROM_TRY(check_logs_reach_lake());
     if (lacks_system_columns(*plan_) && !table_.has_primary_key())
       tiered_rows_.emplace(parts_, *plan_, *snapshot_);
@@ -243,6 +256,18 @@ class Planner {
         name, table_.path, partition.bucket_count, partition.bucket_count == 1 ? "" : "s", in_lake);
   }
 
+  // Whether the KV store's count answers the request. Other engines may have changed the rows of the lake,
+  // unless it has the mark of the changelog. A filter only prunes, so all rows are right for any.
+  bool has_count(const SourceBucket& bucket, const std::vector<Split>& splits) const {
+    if (!request_.only_counted || !bucket.rows ||
+        table_.options.changelog_image != model::ChangelogImage::kFull)
+      return false;
+    if (!plan_->snapshot || (splits.empty() && !lake_end(bucket))) return true;
+    return bucket.loss_epoch && bucket.loss_epoch->value < 0 &&
+           plan_->lake->changelog() == snapshot_->owner &&
+           (request_.cut != nullptr || lake_end(bucket) <= bucket.end);
+  }
+
   Status plan_current_rows(PartitionContent& partition) {
     const bool replays = snapshot_ && replays_whole_changelog(request_, *plan_, *snapshot_);
     for (SourceBucket& bucket : partition.buckets) {
@@ -256,6 +281,11 @@ class Planner {
       const bool state_suffices = !parts_.keeps_expired_rows() && (splits.empty() || !has_more);
       if (index_ && state_suffices && !partition.splits.contains(-1)) {
         if (bucket.end > Offset(0) || !splits.empty()) indexed_.push_back(bucket);
+        splits.clear();
+        continue;
+      }
+      if (state_suffices && !partition.splits.contains(-1) && has_count(bucket, splits)) {
+        plan_->steps.push_back(count_step(bucket));
         splits.clear();
         continue;
       }
@@ -283,7 +313,7 @@ class Planner {
       splits.clear();
     }
     for (auto& [bucket, splits] : partition.splits) {
-      for (Split& split : splits) plan_->steps.push_back(split_step(std::move(split)));
+      for (Split& split : splits) plan_->steps.push_back(current_step(std::move(split)));
     }
     return {};
   }
@@ -487,6 +517,8 @@ Result<std::shared_ptr<ScanPlan>> plan_scan(const ScanParts& parts) {
 }
 
 Result<std::shared_ptr<ScanPlan>> plan_steps(const ScanParts& parts) { return Planner(parts, false).plan(); }
+
+bool may_use_index(const ScanParts& parts) { return Planner(parts, false).may_use_index(); }
 
 bool filter_names_keys(const ScanParts& parts) { return Planner(parts, false).names_keys(); }
 

@@ -20,6 +20,9 @@ class CachingStore;
 
 namespace strom::query {
 
+// In a table of up to 64 buckets, a filter with this many keys is always served by lookups.
+inline constexpr size_t kMaxJoinedKeys = 1000;
+
 struct ScanPlan {
   std::optional<int64_t> snapshot;
   std::shared_ptr<columnar::LakeTable> lake;
@@ -40,6 +43,8 @@ Result<std::shared_ptr<ScanPlan>> plan_scan(const ScanParts& parts);
 Result<std::shared_ptr<ScanPlan>> plan_steps(const ScanParts& parts);
 // Whether the filter names so few primary keys, or values of an index, that a plan would look them up.
 bool filter_names_keys(const ScanParts& parts);
+// Whether the scan would read through an index that fits its filter.
+bool may_use_index(const ScanParts& parts);
 // The records that were appended after `previous` was read, in new partitions too.
 Result<std::shared_ptr<ScanPlan>> plan_continuation(const ScanParts& parts, const ScanPlan& previous);
 

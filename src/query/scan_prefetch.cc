@@ -20,7 +20,10 @@ void prefetch_steps(ScanPlan& plan, const std::vector<PlanStep>& steps, const Sc
   for (const PlanStep& step : steps) {
     for (const columnar::Split& split : step.splits) {
       if (!split.reads) continue;
-      const bool merges = step.changes || (split.files != nullptr && split.files->newer_records > 0);
+      const bool has_newer = split.files != nullptr && split.files->newer_records > 0;
+      const bool by_position =
+          split.files != nullptr && split.files->keyed != nullptr && (!has_newer || split.files->flatten);
+      const bool merges = (step.changes || has_newer) && !by_position;
       const auto& columns = merges ? with_key : wanted;
       for (FileRead& read : split.reads()) {
         // Without columns, the manifests give the number of rows.

@@ -31,8 +31,15 @@ struct ScanRequest {
   // Columns of the table, and the bucket, offset, timestamp and change columns of columnar/batch.h. Offset
   // and timestamp are null for rows that do not come from a log record.
   std::vector<std::string> columns = {};
+  // There are no columns, and the plan will not be read with others. The servers' row counts may then
+  // suffice.
+  bool only_counted = false;
   // Used only to skip partitions, buckets and files: the caller must still filter the rows.
   format::Predicate filter = format::Predicate::all_of({});
+  // The filter is right only for the files of this lake snapshot. With another, the scan loses its cut.
+  std::optional<int64_t> filtered_snapshot = std::nullopt;
+  // The name of an ordered index that is known to have few entries for the filter.
+  std::string short_index = {};
   model::PartitionSpec partitions = {};  // empty: all
   std::set<int32_t> buckets = {};        // empty: all
   // Of a primary-key table: the changes that the servers hold, instead of the current rows.

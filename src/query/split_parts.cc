@@ -6,6 +6,7 @@
 #include <arrow/array/util.h>
 #include <arrow/record_batch.h>
 
+#include "base/bit_words.h"
 #include "columnar/arrow_status.h"
 #include "columnar/parquet_reader.h"
 #include "columnar/split_files.h"
@@ -28,15 +29,6 @@ constexpr int64_t kCountedBatchRows = int64_t{1} << 20;
 using FilesPtr = std::shared_ptr<const columnar::SplitFiles>;
 using ReadPtr = std::shared_ptr<const SplitRead>;
 using DeletedPositions = SharedLoad<std::vector<bool>>;
-
-BatchStream counted_rows(const columnar::SchemaPtr& schema, int64_t rows) {
-  return [schema, rows]() mutable -> Result<Batch> {
-    if (rows <= 0) return Batch();
-    const int64_t count = std::min(rows, kCountedBatchRows);
-    rows -= count;
-    return arrow::RecordBatch::Make(schema, count, arrow::ArrayVector());
-  };
-}
 
 // `positions` tells where each column of `schema` is in the batch, or is -1.
 Result<Batch> as_table_columns(const Batch& batch, const columnar::SchemaPtr& schema,
@@ -83,9 +75,10 @@ Result<BatchStream> read_plain_file(const columnar::SplitFiles& files, const Pla
 
 void add_file_parts(const FilesPtr& files, const PlainFile& file, const ReadPtr& read,
                     std::vector<Part>& parts) {
-  if (read->schema->num_fields() == 0 && !file.deleted_rows) {
-    parts.emplace_back(
-        [read, rows = file.rows]() -> Result<BatchStream> { return counted_rows(read->schema, rows); });
+  if (read->schema->num_fields() == 0) {
+    parts.emplace_back([files, &file]() -> Result<BatchStream> {
+      return counted_rows(file.rows - (file.deleted_rows ? count_set(STROM_TRY(file.deleted_rows())) : 0));
+    });
     return;
   }
   const auto deleted =
@@ -171,6 +164,19 @@ BatchStream map_batches(BatchStream stream, BatchMap map) {
     if (batch == nullptr) return batch;
     return map(batch);
   };
+}
+
+BatchStream counted_rows(int64_t rows) {
+  return [schema = arrow::schema(arrow::FieldVector()), rows]() mutable -> Result<Batch> {
+    if (rows <= 0) return Batch();
+    const int64_t count = std::min(rows, kCountedBatchRows);
+    rows -= count;
+    return arrow::RecordBatch::Make(schema, count, arrow::ArrayVector());
+  };
+}
+
+size_t divided_parts(const columnar::Split& split) {
+  return split.files->files.size() + static_cast<size_t>(split.rows / kRowsPerFilePart);
 }
 
 BatchStream no_batches() {

@@ -35,6 +35,10 @@ std::vector<Part> split_parts(const columnar::Split& split, const SplitRead& rea
 using BatchMap = std::function<Result<columnar::Batch>(const columnar::Batch&)>;
 columnar::BatchStream map_batches(columnar::BatchStream stream, BatchMap map);
 columnar::BatchStream no_batches();
+// Batches without columns.
+columnar::BatchStream counted_rows(int64_t rows);
+// About how many parts split_parts() makes of a split with plain files.
+size_t divided_parts(const columnar::Split& split);
 
 // A batch of `schema` with these columns, except that dictionaries keep their type.
 columnar::Batch batch_with_dictionaries(const columnar::SchemaPtr& schema, int64_t rows,

@@ -49,7 +49,7 @@ struct KeyColumn {
   std::string name;
   model::DataType type;  // The table's type, which the values have.
   std::string sql_type;  // DuckDB's name of it, such as VARCHAR or INTEGER[].
-  size_t position = 0;   // in the table, from 1; 0 in a plan
+  size_t position = 0;   // in the table, from 1; 0 in a plan and for a constant
 
   friend bool operator==(const KeyColumn&, const KeyColumn&) = default;
 };

@@ -9,6 +9,7 @@
 #include "model/assignment.h"
 #include "model/node_paths.h"
 #include "server/apis_testing.h"
+#include "server/storage/snapshot_pace.h"
 
 namespace strom::server {
 namespace {
@@ -261,6 +262,14 @@ TEST_F(KvSnapshotsTest, WhoWasReplacedRemovesNothing) {
   world().run_for(60s);
   EXPECT_THAT(directories(), ElementsAre("77"));
   EXPECT_THAT(committed(), IsEmpty());
+}
+
+TEST(SnapshotPace, OnlyALargeStoreWaitsForChangesAndAtMostADay) {
+  EXPECT_TRUE(may_postpone_snapshot({1 << 30, 2000, 99, 23h}));
+  EXPECT_FALSE(may_postpone_snapshot({1 << 30, 2000, 100, 1h}));
+  EXPECT_FALSE(may_postpone_snapshot({1 << 30, 2000, 1, 24h}));
+  EXPECT_FALSE(may_postpone_snapshot({1 << 20, 2000, 1, 1h}));
+  EXPECT_FALSE(may_postpone_snapshot({1 << 30, 0, 1, 1h}));
 }
 
 }  // namespace

@@ -4,12 +4,12 @@
 
 #include <arrow/type.h>
 
+#include "process/spill_directory.h"
 #include "sql/corrections/json_on_bytes.h"
 #include "sql/duckdb_catalog.h"
 #include "sql/duckdb_query.h"
 #include "sql/pg_catalog/pg_catalog.h"
 #include "sql/postgres/register_host.h"
-#include "sql/spill_directory.h"
 #include "sql/sql_engine.h"
 #include "sql/sql_names.h"
 #include "sql/sql_sandbox.h"
@@ -33,13 +33,15 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
  public:
   DuckdbEngine(const query::Source& source, const SqlOptions& options, std::unique_ptr<DuckdbSession> session)
       : options_(options),
-        spill_(options.sandbox ? nullptr : std::make_unique<SpillDirectory>()),
+        spill_(options.sandbox && options.spill_bytes == 0 ? nullptr
+                                                           : std::make_unique<process::SpillDirectory>()),
         catalog_(source, options.database),
         session_(std::move(session)),
         runner_(*session_, catalog_,
                 {.locked = options.sandbox,
                  .memory_bytes = options.memory_bytes,
-                 .spill_directory = spill_ ? spill_->path() : ""}) {}
+                 .spill_directory = spill_ ? spill_->path() : "",
+                 .spill_bytes = options.spill_bytes}) {}
 
   Status start() {
     hook_ = make_view_hook(*this, *session_, make_write_hook(*this));
@@ -232,7 +234,7 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
   }
 
   SqlOptions options_;
-  const std::unique_ptr<SpillDirectory> spill_;  // It must outlive the DuckDB instance.
+  const std::unique_ptr<process::SpillDirectory> spill_;  // It must outlive the DuckDB instance.
   SqlCatalog catalog_;
   const std::unique_ptr<DuckdbSession> session_;
   SqlNameScope names_{*session_, catalog_};

@@ -121,12 +121,15 @@ Predicate always() { return Predicate::all_of({}); }
 
 class FilterTranslator {
  public:
-  FilterTranslator(duckdb_v2_table_function_filter_pushdown_info_handle info, const model::Schema& schema)
-      : info_(info), schema_(schema) {}
+  FilterTranslator(duckdb_v2_table_function_filter_pushdown_info_handle info, const model::Schema& schema,
+                   size_t first_column, bool with_null_tests)
+      : info_(info), schema_(schema), first_column_(first_column), with_null_tests_(with_null_tests) {}
 
   Result<Predicate> translate(Expression expression, int depth) const {
     const DUCKDB_V2_EXPRESSION_TYPE type = STROM_TRY(type_of(expression));
     const std::vector<Expression> children = STROM_TRY(children_of(expression));
+    if (with_null_tests_ && type == DUCKDB_V2_EXPRESSION_TYPE_OPERATOR_IS_NULL && children.size() == 1)
+      return compare(children[0], Operator::kIsNull, {});
     if (depth > kMaxFilterDepth || children.size() < 2) return always();
     const bool all = type == DUCKDB_V2_EXPRESSION_TYPE_CONJUNCTION_AND;
     if (all || type == DUCKDB_V2_EXPRESSION_TYPE_CONJUNCTION_OR) {
@@ -157,6 +160,8 @@ class FilterTranslator {
     STROM_TRY(STROM_DUCKDB_CALL(expression_column_ref_get_index, column, &reference));
     STROM_TRY(
         STROM_DUCKDB_CALL(table_function_filter_pushdown_get_column_index, info_, reference, &position));
+    if (position < first_column_) return always();
+    position -= first_column_;
     auto column_type = STROM_DUCKDB_OWNER(logical_type);
     DUCKDB_V2_LOGICAL_TYPE_ID id{};
     STROM_TRY(STROM_DUCKDB_CALL(expression_get_return_type, column, column_type.out()));
@@ -175,19 +180,22 @@ class FilterTranslator {
 
   duckdb_v2_table_function_filter_pushdown_info_handle info_;
   const model::Schema& schema_;
+  size_t first_column_;
+  bool with_null_tests_;
 };
 
 }  // namespace
 
 Result<Predicate> implied_predicate(duckdb_v2_table_function_filter_pushdown_info_handle info,
-                                    const model::Schema& schema) {
+                                    const model::Schema& schema, size_t first_column, bool with_null_tests) {
   idx_t count = 0;
   STROM_TRY(STROM_DUCKDB_CALL(table_function_filter_pushdown_get_filter_count, info, &count));
   std::vector<Predicate> parts;
   for (idx_t i = 0; i < count; ++i) {
     Expression filter = nullptr;
     STROM_TRY(STROM_DUCKDB_CALL(table_function_filter_pushdown_get_filter, info, i, &filter));
-    parts.push_back(STROM_TRY(FilterTranslator(info, schema).translate(filter, 0)));
+    parts.push_back(
+        STROM_TRY(FilterTranslator(info, schema, first_column, with_null_tests).translate(filter, 0)));
   }
   return Predicate::all_of(std::move(parts));
 }

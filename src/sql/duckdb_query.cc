@@ -4,9 +4,12 @@
 #include <list>
 
 #include <arrow/array.h>
+#include <arrow/array/util.h>
 #include <arrow/record_batch.h>
 #include <arrow/scalar.h>
 
+#include "base/parse_integer.h"
+#include "columnar/arrow_status.h"
 #include "query/cut_reads.h"
 #include "sql/query_errors.h"
 #include "sql/rewrite/token_reader.h"
@@ -34,21 +37,38 @@ Status register_switch(duckdb_v2_connection_handle connection, std::string_view 
   return STROM_DUCKDB_CALL(connection_register_custom_option, connection, option.get());
 }
 
-// The name in `SELECT count(*) [[AS] alias] FROM name`. Empty for any other statement.
-SqlName counted_name(std::span<const SqlToken> tokens) {
-  if (!starts_with(tokens, {"SELECT", "COUNT", "(", "*", ")"})) return {};
-  tokens = tokens.subspan(5);
-  if (!tokens.empty() && tokens.back().kind == SqlToken::Kind::kTerminator)
-    tokens = tokens.first(tokens.size() - 1);
-  if (starts_with(tokens, {"AS"})) tokens = tokens.subspan(1);
-  if (!tokens.empty() && tokens[0].is_word() && tokens[0].word != "FROM") tokens = tokens.subspan(1);
-  if (!starts_with(tokens, {"FROM"}) || tokens.size() % 2 != 0) return {};
-  SqlName name;
-  for (size_t i = 1; i < tokens.size(); i += 2) {
-    if (!tokens[i].is_word() || (i > 1 && tokens[i - 1].text != ".")) return {};
-    name.push_back(tokens[i].name());
+// Whether the statement seems to need no column of some table. It affects only the speed.
+bool may_only_count(const SqlTokens& tokens) {
+  for (size_t i = 0; i + 2 < tokens.size(); ++i) {
+    const std::string name = to_upper(tokens[i].name());
+    const std::string_view argument = tokens[i + 2].text;
+    if (name == "COUNT_STAR" || (name == "COUNT" && (argument == "*" || argument == ")" || argument == "1" ||
+                                                     tokens[i + 2].word == "CAST")))
+      return true;
   }
-  return name;
+  return false;
+}
+
+columnar::BatchStream with_counted_rows(columnar::BatchStream count,
+                                        std::shared_ptr<std::atomic<int64_t>> counted) {
+  return [count = std::move(count), counted = std::move(counted)]() mutable -> Result<columnar::Batch> {
+    const columnar::Batch batch = STROM_TRY(count());
+    const int64_t rows = batch != nullptr && batch->num_rows() == 0 ? 0 : counted->exchange(0);
+    if (rows == 0) return batch;
+    if (batch == nullptr || batch->num_rows() != 1 || batch->column(0)->type_id() != arrow::Type::INT64)
+      return make_error(kQueryFailed, "count(*) has been redefined; drop the macro count_star");
+    const arrow::Int64Scalar total(rows + batch->column_data(0)->GetValues<int64_t>(1)[0]);
+    return arrow::RecordBatch::Make(batch->schema(), 1,
+                                    {STROM_TRY(columnar::from_arrow(arrow::MakeArrayFromScalar(total, 1)))});
+  };
+}
+
+std::string without_explain(const std::string& text, const SqlTokens& tokens) {
+  const size_t skipped = starts_with(tokens, {"EXPLAIN", "ANALYZE"}) ? 2
+                         : starts_with(tokens, {"EXPLAIN"})          ? 1
+                                                                     : 0;
+  if (skipped == 0 || tokens.size() == skipped) return text;
+  return text.substr(static_cast<size_t>(tokens[skipped].text.data() - text.data()));
 }
 
 // Whether the statement reads its tables now. A view, a macro or PREPARE must not keep a list of files.
@@ -180,11 +200,86 @@ Status QueryRunner::share_repeated_rows(const SqlTokens& tokens) {
   return {};
 }
 
-Result<SqlResult> QueryRunner::run_parsed(const DuckdbStatement& statement, const SqlTokens& tokens,
-                                          const columnar::Batch& parameters) {
+Result<QueryShape> QueryRunner::shape_of(const std::string& text, const SqlTokens& tokens,
+                                         const columnar::Batch& parameters) {
+  constexpr size_t kMaxShapedTokens = 4096;
+  const auto has = [&](std::string_view word) {
+    return std::ranges::count(tokens, word, &SqlToken::word) > 0;
+  };
+  const bool may_be_top = has("ORDER") && has("LIMIT") && !has("GROUP") && !access_.replaced.empty();
+  const bool may_be_count = access_.is_plain_count && !access_.explained && !access_.replaced.empty();
+  const bool may_join =
+      access_.replaced.size() > 1 ||
+      (access_.replaced.size() == 1 && access_.mentions[access_.replaced.begin()->second] > 1);
+  if (tokens.size() > kMaxShapedTokens || (!may_be_top && !may_join && !may_be_count)) return QueryShape();
+  // A collation would make strings equal that are different keys.
+  const auto settings =
+      settings_.locked
+          ? std::vector<std::string>()
+          : STROM_TRY(session_.strings(
+                "SELECT concat(current_setting('default_collation'), '/', current_setting('default_order'), "
+                "'/', current_setting('default_null_order'))"));
+  if (!settings.empty() && !settings.front().starts_with('/')) return QueryShape();
+  const auto json = STROM_TRY(session_.strings(
+      fmt::format("SELECT system.json_serialize_sql({}, skip_null := true, skip_empty := true)::VARCHAR",
+                  string_literal(text))));
+  const auto table = [this](const SqlName& name, size_t count) -> std::optional<ShapeContext::Table> {
+    const auto path = access_.replaced.find(name);
+    if (path == access_.replaced.end() || std::cmp_not_equal(access_.mentions[path->second], count))
+      return std::nullopt;
+    const auto found = catalog_.find(path->second);
+    if (!found.ok() || !*found) return std::nullopt;
+    return ShapeContext::Table{path->second, sql_column_names((*found)->schema.columns())};
+  };
+  const auto integer_parameter = [&](const std::string& name) -> std::optional<int64_t> {
+    const auto number =
+        parameters != nullptr ? parse_integer<int>(name, 1, parameters->num_columns()) : std::nullopt;
+    if (!number || parameters->num_rows() != 1 ||
+        !arrow::is_integer(parameters->column(*number - 1)->type_id()))
+      return std::nullopt;
+    return parse_integer<int64_t>(parameters->column(*number - 1)
+                                      ->GetScalar(0)
+                                      .ValueOr(arrow::MakeNullScalar(arrow::utf8()))
+                                      ->ToString());
+  };
+  const auto is_macro = [this](const std::string& name) {
+    return catalog_.expander().macros().names.contains(name);
+  };
+  const bool has_default_order =
+      settings.empty() || (settings.front().starts_with("/ASC") && settings.front().ends_with("/NULLS_LAST"));
+  return find_query_shape(json.empty() ? "" : json.front(),
+                          {table, is_macro, integer_parameter, has_default_order});
+}
+
+Result<SqlResult> QueryRunner::run_widening(const DuckdbStatement& statement,
+                                            const std::vector<std::string>& types,
+                                            const columnar::Batch& parameters) {
+  while (true) {
+    SqlResult result = STROM_TRY(session_.run(statement, types, parameters));
+    if (access_.explained) return result;
+    if (const auto& counted = access_.derived.counted_rows())
+      result.rows = with_counted_rows(std::move(result.rows), counted);
+    if (!access_.derived.is_bounded()) return result;
+    std::vector<columnar::Batch> batches;
+    int64_t rows = 0;
+    while (columnar::Batch batch = STROM_TRY(result.rows()))
+      rows += batches.emplace_back(std::move(batch))->num_rows();
+    result.rows = [batches = std::move(batches), next = size_t{0}]() mutable -> Result<columnar::Batch> {
+      return next < batches.size() ? std::move(batches[next++]) : columnar::Batch();
+    };
+    if (rows == access_.derived.top()->limit) return result;
+    if (catalog_.cancelled()) return make_error(kQueryInterrupted, "the query was cancelled");
+    access_.derived.widen();
+  }
+}
+
+Result<SqlResult> QueryRunner::run_parsed(const DuckdbStatement& statement, const std::string& text,
+                                          const SqlTokens& tokens, const columnar::Batch& parameters) {
   // Binding first tells which tables the statement reads. Execution reports any error.
   access_.direct.begin_binding();
   access_.mentions.clear();
+  access_.replaced.clear();
+  access_.derived.begin_statement();
   access_.view_has_with = false;
   const auto bound = session_.bind(statement);
   STROM_TRY(share_repeated_rows(tokens));
@@ -192,6 +287,10 @@ Result<SqlResult> QueryRunner::run_parsed(const DuckdbStatement& statement, cons
   const DUCKDB_V2_STATEMENT_TYPE type = STROM_TRY(DuckdbSession::type_of(statement));
   if (type != DUCKDB_V2_STATEMENT_TYPE_SET && access_.intervals + kept_intervals_ > 1)
     STROM_TRY(merging_.suspend(session_.connection()));
+  if ((type == DUCKDB_V2_STATEMENT_TYPE_SELECT || access_.explained) && bound.ok()) {
+    if (auto shape = shape_of(without_explain(text, tokens), tokens, parameters); shape.ok())
+      access_.derived.set_shape(*std::move(shape));
+  }
   const bool is_kept = type == DUCKDB_V2_STATEMENT_TYPE_CREATE || type == DUCKDB_V2_STATEMENT_TYPE_PREPARE;
   if (is_kept && !scans_at_once(type, tokens)) kept_intervals_ += access_.intervals;
   // The values of parameters are not known when the filters are learned.
@@ -206,7 +305,7 @@ Result<SqlResult> QueryRunner::run_parsed(const DuckdbStatement& statement, cons
     access_.direct.end();
   }
   if (catalog_.cancelled()) return make_error(kQueryInterrupted, "the query was cancelled");
-  Result<SqlResult> result = session_.run(statement, types, parameters);
+  Result<SqlResult> result = run_widening(statement, types, parameters);
   if (!access_.direct.replaced_any()) return result;
   if (result.ok()) {
     result->rows = [rows = std::move(result->rows),
@@ -221,7 +320,7 @@ Result<SqlResult> QueryRunner::run_parsed(const DuckdbStatement& statement, cons
   // No row has been returned. Strom's reader plans again, as often as the snapshot expires.
   access_.direct.end();
   catalog_.forget_failure();
-  result = session_.run(statement, types, parameters);
+  result = run_widening(statement, types, parameters);
   // The first failure has aborted the user's transaction, if there is one.
   if (!result.ok() && result.error().message.starts_with("TransactionContext Error")) return failure;
   return result;
@@ -240,7 +339,11 @@ Result<SqlResult> QueryRunner::run(const std::string& text, const SqlTokens& wri
     auto& query = quoted_queries.emplace_back(written[i].name(), SqlTokens());
     query.second = STROM_TRY(session_.tokenize(query.first));
   }
-  access_.only_counted = counted_name(tokens);
+  access_.may_only_count = may_only_count(tokens);
+  access_.is_plain_count = access_.may_only_count && std::ranges::none_of(tokens, [](const SqlToken& token) {
+                             return token.word == "WHERE" || token.word == "GROUP" || token.word == "JOIN" ||
+                                    token.word == "," || token.word == "OVER" || token.word == "DISTINCT";
+                           });
   access_.intervals = count_intervals(text);
   for (int i = 0; parameters != nullptr && i < parameters->num_columns(); ++i) {
     access_.intervals += may_be_interval(*parameters->column(i)) ? 1 : 0;
@@ -249,10 +352,10 @@ Result<SqlResult> QueryRunner::run(const std::string& text, const SqlTokens& wri
   access_.written = {&written};
   for (const auto& query : quoted_queries) access_.written.push_back(&query.second);
   if (starts_with(tokens, {"EXPLAIN"})) access_.explained.emplace();
-  Result<SqlResult> result = run_parsed(statement, tokens, parameters);
+  Result<SqlResult> result = run_parsed(statement, text, tokens, parameters);
   if (const auto scans = std::exchange(access_.explained, std::nullopt); scans && result.ok())
-    explain_indexes(*result, *scans, catalog_);
-  access_.only_counted.clear();
+    explain_indexes(*result, *scans, catalog_, access_.derived);
+  access_.may_only_count = access_.is_plain_count = false;
   access_.written.clear();
   access_.direct.end();
   return result;

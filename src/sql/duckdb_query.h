@@ -30,8 +30,13 @@ class QueryRunner {
   void interrupt() { session_.interrupt(); }
 
  private:
-  Result<SqlResult> run_parsed(const DuckdbStatement& statement, const SqlTokens& tokens,
-                               const columnar::Batch& parameters);
+  Result<QueryShape> shape_of(const std::string& text, const SqlTokens& tokens,
+                              const columnar::Batch& parameters);
+  // Runs a top-N query again until it has seen enough rows.
+  Result<SqlResult> run_widening(const DuckdbStatement& statement, const std::vector<std::string>& types,
+                                 const columnar::Batch& parameters);
+  Result<SqlResult> run_parsed(const DuckdbStatement& statement, const std::string& text,
+                               const SqlTokens& tokens, const columnar::Batch& parameters);
   // Optimizes the statement once. False if DuckDB cannot reuse that plan, as with now(), whose filters are
   // then unknown or may change.
   Result<bool> learn_filters(const DuckdbStatement& statement);

@@ -1,5 +1,7 @@
 #include "sql/duckdb_scan.h"
 
+#include <cstring>
+
 #include <arrow/record_batch.h>
 #include <arrow/type.h>
 
@@ -24,7 +26,10 @@ class ScanThread {
   // A feed takes one schema, so it is opened again whenever a column starts or stops being a dictionary.
   Status produce(duckdb_v2_table_function_exec_info_handle info, duckdb_v2_context_handle context) {
     if (schema_ == nullptr) {
-      waiting_ = STROM_TRY(stream_());
+      if (counted_ == 0) waiting_ = STROM_TRY(pull());
+      if (waiting_ != nullptr && waiting_->num_columns() == 0)
+        counted_ = std::exchange(waiting_, nullptr)->num_rows();
+      if (counted_ > 0) return produce_counted(info);
     } else {
       STROM_TRY(feed_.produce(info, [this] { return next(); }));
     }
@@ -37,10 +42,34 @@ class ScanThread {
   }
 
  private:
+  // DuckDB has asked only for the constant column, which is a BOOLEAN.
+  Status produce_counted(duckdb_v2_table_function_exec_info_handle info) {
+    duckdb_v2_data_chunk_handle output = nullptr;
+    duckdb_v2_vector_handle column = nullptr;
+    idx_t capacity = 0;
+    STROM_TRY(STROM_DUCKDB_CALL(table_function_exec_get_output_chunk, info, &output));
+    STROM_TRY(STROM_DUCKDB_CALL(data_chunk_get_capacity, output, &capacity));
+    STROM_TRY(STROM_DUCKDB_CALL(data_chunk_get_vector, output, idx_t{0}, &column));
+    const int64_t rows = std::min(counted_, static_cast<int64_t>(capacity));
+    counted_ -= rows;
+    void* values = nullptr;
+    STROM_TRY(STROM_DUCKDB_CALL(vector_get_data_mutable, column, &values));
+    std::memset(values, 1, static_cast<size_t>(rows));
+    return STROM_DUCKDB_CALL(vector_set_size, column, static_cast<idx_t>(rows));
+  }
+
+  // A chunk without rows would end the scan.
+  Result<columnar::Batch> pull() {
+    while (true) {
+      columnar::Batch batch = STROM_TRY(stream_());
+      if (batch == nullptr || batch->num_rows() > 0) return batch;
+    }
+  }
+
   // Returns null at the end, and also before a batch of another schema, which it leaves in `waiting_`.
   Result<columnar::Batch> next() {
     if (waiting_ != nullptr) return std::exchange(waiting_, nullptr);
-    columnar::Batch batch = STROM_TRY(stream_());
+    columnar::Batch batch = STROM_TRY(pull());
     if (batch == nullptr || batch->schema()->Equals(*schema_)) return batch;
     waiting_ = std::move(batch);
     return columnar::Batch();
@@ -51,6 +80,7 @@ class ScanThread {
   columnar::SchemaPtr schema_;  // of the feed
   columnar::Batch waiting_;
   ChunkFeed feed_;
+  int64_t counted_ = 0;  // These rows without columns are still to be returned.
 };
 
 void on_scan_thread(duckdb_v2_table_function_init_local_info_handle info, duckdb_v2_context_handle,

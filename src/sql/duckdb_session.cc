@@ -14,16 +14,16 @@ namespace {
 std::vector<std::string> assignments_of(const DuckdbSettings& settings) {
   std::vector<std::string> all;
   if (settings.memory_bytes > 0) all.push_back(fmt::format("memory_limit = '{}B'", settings.memory_bytes));
+  all.push_back("temp_directory = " + string_literal(settings.spill_directory));
   if (!settings.locked) {
-    all.push_back("temp_directory = " + string_literal(settings.spill_directory));
     all.insert(all.end(), {"enable_progress_bar_print = false", "enable_progress_bar = true"});
     return all;
   }
+  all.push_back(fmt::format("max_temp_directory_size = '{}B'", settings.spill_bytes));
   // The sandbox check refuses SET, so only set_time_zone() and ExpressionMerging use the exceptions.
-  all.insert(all.end(),
-             {"autoload_known_extensions = false", "allow_persistent_secrets = false", "temp_directory = ''",
-              "GLOBAL TimeZone = 'UTC'", "allowed_configs = ['TimeZone', 'disabled_optimizers']",
-              "enable_external_access = false", "lock_configuration = true"});
+  all.insert(all.end(), {"autoload_known_extensions = false", "allow_persistent_secrets = false",
+                         "GLOBAL TimeZone = 'UTC'", "allowed_configs = ['TimeZone', 'disabled_optimizers']",
+                         "enable_external_access = false", "lock_configuration = true"});
   return all;
 }
 

@@ -17,10 +17,12 @@ namespace strom::sql {
 using DuckdbStatement = DuckdbOwner<duckdb_v2_sql_statement_handle>;
 
 struct DuckdbSettings {
-  // A locked instance has no files, network, extensions or spilling, and its settings cannot be changed.
+  // A locked instance has no network, extensions or files except those that it spills, and its settings
+  // cannot be changed.
   bool locked = false;
-  int64_t memory_bytes = 0;          // 0 is DuckDB's default.
-  std::string spill_directory = {};  // This applies to an instance that is not locked.
+  int64_t memory_bytes = 0;  // 0 is DuckDB's default.
+  std::string spill_directory = {};
+  int64_t spill_bytes = 0;  // This applies to a locked instance.
 };
 
 class DuckdbSession {

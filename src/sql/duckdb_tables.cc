@@ -9,7 +9,9 @@
 #include <arrow/scalar.h>
 #include <arrow/type.h>
 
+#include "base/bit_words.h"
 #include "columnar/arrow_status.h"
+#include "columnar/row_condition.h"
 #include "query/union_scan.h"
 #include "sql/corrections/duckdb_corrections.h"
 #include "sql/duckdb_filter.h"
@@ -30,7 +32,7 @@ struct BoundTable {
   std::set<size_t> tested = {};  // the columns that the filters depend on
 };
 
-columnar::SchemaPtr counting_schema() { return arrow::schema({arrow::field("counted", arrow::boolean())}); }
+constexpr const char* kCountedColumn = "strom counted";
 
 Status replace_by_query(duckdb_v2_replacement_scan_info_handle info, const std::string& query) {
   const duckdb_v2_str text = duckdb_text(query);
@@ -42,6 +44,7 @@ Status replace_view(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_conte
   SqlCatalog& catalog = access.catalog;
   const std::optional<model::NamedView> view = STROM_TRY(catalog.view(name));
   if (!view) return {};
+  access.is_plain_count = false;
   const auto query = catalog.expander().query_of(*view);
   if (!query.ok()) return catalog.refuse(query.error());
   if (const Status checked = check_view_settings(context, *query); !checked.ok())
@@ -57,11 +60,23 @@ Status replace_name(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_conte
   const auto reference = STROM_TRY(access.catalog.reference(name));
   if (!reference) return replace_view(info, context, name, access);
   const std::string path = reference->name();
-  if (name == access.only_counted && reference->is_plain() && !reference->table().has_primary_key())
-    return replace_by_query(info,
-                            fmt::format("FROM {}({}, only_count := 1)", kScanFunction, string_literal(path)));
-  if (const auto query = access.direct.replacement(*reference, context))
-    return replace_by_query(info, *query);
+  const auto is_marker = [](const model::Column& column) {
+    return equal_ignoring_case(column.name, kCountedColumn);
+  };
+  const bool counts = access.may_only_count && reference->is_plain() &&
+                      std::ranges::none_of(reference->schema().columns(), is_marker);
+  if (reference->is_plain()) access.replaced.try_emplace(name, reference->table().path);
+  const bool is_read_by_key = access.direct.is_running() && reference->is_plain() &&
+                              (access.derived.has_indexed_top(reference->table()) ||
+                               STROM_TRY(access.derived.is_joined_by_key(reference->table().path)));
+  if (!is_read_by_key && (!counts || !access.is_plain_count)) {
+    if (const auto query = access.direct.replacement(*reference, context))
+      return replace_by_query(info, *query);
+  }
+  if (counts) {
+    return replace_by_query(info, fmt::format("SELECT * EXCLUDE (\"{}\") FROM {}({}, only_count := 1)",
+                                              kCountedColumn, kScanFunction, string_literal(path)));
+  }
 
   const duckdb_v2_str path_text = duckdb_text(path);
   const duckdb_v2_str function_text = duckdb_text(kScanFunction);
@@ -149,11 +164,15 @@ Status bind_table(TableAccess& access, duckdb_v2_function_bind_info_handle info,
   bound.retried = STROM_TRY(integer_argument(info, 5)) == 1;
   STROM_TRY(check_retried(bound, access.catalog));
   ++access.mentions[bound.reference.table().path];
-  if (!bound.only_count && !bound.retried) access.direct.note_scan(bound.reference, bound.filters);
+  if (!(bound.only_count && access.is_plain_count) && !bound.retried)
+    access.direct.note_scan(bound.reference, bound.filters);
+  if (bound.reference.is_plain() && !bound.retried) access.derived.note_scan(bound.reference, bound.filters);
   if (access.explained && bound.reference.is_plain())
     access.explained->push_back({bound.reference, bound.filters});
-  const columnar::SchemaPtr schema =
-      bound.only_count ? counting_schema() : STROM_TRY(declared_schema(bound.reference, access));
+  columnar::SchemaPtr schema = STROM_TRY(declared_schema(bound.reference, access));
+  if (bound.only_count)
+    schema =
+        STROM_TRY(columnar::from_arrow(schema->AddField(0, arrow::field(kCountedColumn, arrow::boolean()))));
   STROM_TRY(declare_columns(result, context, *schema));
   STROM_TRY(STROM_DUCKDB_CALL(table_function_bind_set_order_preservation, result,
                               DUCKDB_V2_ORDER_PRESERVATION_NO_ORDER));
@@ -171,15 +190,9 @@ Status bind_table(TableAccess& access, duckdb_v2_function_bind_info_handle info,
 // No filter is accepted: they only prune, and DuckDB applies them to the rows.
 Status note_filters(duckdb_v2_table_function_filter_pushdown_info_handle info) {
   auto& bound = state_of<BoundTable>(STROM_DUCKDB(table_function_filter_pushdown_get_bind_data), info);
-  if (bound.only_count) return {};
-  bound.filters->push_back(STROM_TRY(implied_predicate(info, bound.reference.schema())));
+  bound.filters->push_back(STROM_TRY(implied_predicate(
+      info, bound.reference.schema(), bound.only_count ? 1 : 0, bound.reference.is_plain())));
   return bound.reference.is_plain() ? Status() : add_tested_columns(info, bound.tested);
-}
-
-Result<columnar::Batch> as_counted_rows(const columnar::Batch& rows) {
-  const auto column = STROM_TRY(
-      columnar::from_arrow(arrow::MakeArrayFromScalar(arrow::BooleanScalar(true), rows->num_rows())));
-  return arrow::RecordBatch::Make(counting_schema(), rows->num_rows(), {column});
 }
 
 // Warns once per scan that a condition on a system column drops rows for which it is NULL. Any thread.
@@ -254,28 +267,56 @@ Status scan_retried_rows(duckdb_v2_table_function_init_global_info_handle info, 
   return start_scan(info, {1, make_cursor, [] { return 0.0; }}, catalog);
 }
 
-Status open_scan(duckdb_v2_table_function_init_global_info_handle info, duckdb_v2_context_handle,
-                 SqlCatalog& catalog) {
+Result<columnar::Batch> matching_rows(const columnar::Batch& batch, const columnar::RowCondition& condition) {
+  const std::vector<bool> matching = STROM_TRY(condition.matches(batch));
+  const auto* bits = reinterpret_cast<const uint8_t*>(words_of(matching).data());
+  return columnar::filter_rows(batch, {bits, bits + ((matching.size() + 7) / 8)});
+}
+
+Status open_scan(DerivedFilters& derived, duckdb_v2_table_function_init_global_info_handle info,
+                 duckdb_v2_context_handle, SqlCatalog& catalog) {
   const auto& bound = state_of<BoundTable>(STROM_DUCKDB(table_function_init_global_get_bind_data), info);
   if (bound.retried) return scan_retried_rows(info, bound, catalog);
-  const std::vector<size_t> columns =
-      bound.only_count ? std::vector<size_t>() : STROM_TRY(wanted_columns(info));
+  std::vector<size_t> columns = STROM_TRY(wanted_columns(info));
+  if (bound.only_count) {
+    if (std::erase(columns, 0) > 0 && !columns.empty())
+      return catalog.refuse(
+          make_error(kQueryInvalid, "the parameter only_count of {} is internal", kScanFunction));
+    for (size_t& column : columns) --column;
+  }
   query::ScanRequest request = bound.reference.request(
       columns,
       bound.filters->empty() ? format::Predicate::all_of({}) : format::Predicate::any_of(*bound.filters),
       bound.tested);
+  request.only_counted = columns.empty();
   request.cut = catalog.begin_scan(bound.reference);
   request.with_expired_rows = catalog.deletes_from(request.table.path);
   request.dictionaries = bound.reference.is_plain();
+  std::shared_ptr<const columnar::RowCondition> top;
+  if (bound.reference.is_plain()) {
+    format::AllOf joined = STROM_TRY(derived.join_filter(request.table.path, bound.filters.get()));
+    if (joined.parts.empty())
+      joined = STROM_TRY(derived.keys_of_alternatives(bound.reference, request.filter));
+    if (matches_nothing(joined)) return start_scan(info, {1, query::no_batches, [] { return 1.0; }}, catalog);
+    if (!joined.parts.empty())
+      request.filter = format::Predicate::all_of({std::move(request.filter), {std::move(joined)}});
+    if (auto exact = derived.bound(request))
+      top = std::make_shared<const columnar::RowCondition>(*std::move(exact), request.table.schema);
+  }
   const auto untimed = std::make_shared<UntimedRowsWarning>(catalog, request);
+  const auto counted = columns.empty() ? derived.counted_rows() : nullptr;
   const std::shared_ptr<query::UnionScan> scan =
       STROM_TRY(query::UnionScan::open(catalog.source(), std::move(request), &catalog.cancelled()));
-  const auto make_cursor = [scan, untimed, only_count = bound.only_count]() -> columnar::BatchStream {
-    return [shared = scan.get(), untimed, only_count,
+  const auto make_cursor = [scan, untimed, top, counted]() -> columnar::BatchStream {
+    return [shared = scan.get(), untimed, top, counted,
             cursor = query::UnionScan::Cursor()]() mutable -> Result<columnar::Batch> {
-      const columnar::Batch batch = STROM_TRY(shared->next(cursor));
+      columnar::Batch batch = STROM_TRY(shared->next(cursor));
+      while (counted != nullptr && batch != nullptr) {
+        *counted += batch->num_rows();
+        batch = STROM_TRY(shared->next(cursor));
+      }
       if (!shared->reports_missing_values()) STROM_TRY(untimed->check(batch));
-      return only_count && batch != nullptr ? as_counted_rows(batch) : with_change_names(batch);
+      return top != nullptr && batch != nullptr ? matching_rows(batch, *top) : with_change_names(batch);
     };
   };
   return start_scan(info, {scan->parallelism(), make_cursor, [scan] { return scan->progress(); }}, catalog);
@@ -290,15 +331,15 @@ void on_name(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_context_hand
 }  // namespace
 
 Status register_tables(duckdb_v2_connection_handle connection, TableAccess& access) {
-  STROM_TRY(register_table_function(
-      connection, kScanFunction,
-      {{"name", "VARCHAR"},
-       {"metadata", "VARCHAR", true},
-       {"at_unit", "VARCHAR", true},
-       {"at_value", "BIGINT", true},
-       {"only_count", "BIGINT", true},
-       {"retried", "BIGINT", true}},
-      {access.catalog, std::bind_front(bind_table, std::ref(access)), note_filters, open_scan}));
+  STROM_TRY(register_table_function(connection, kScanFunction,
+                                    {{"name", "VARCHAR"},
+                                     {"metadata", "VARCHAR", true},
+                                     {"at_unit", "VARCHAR", true},
+                                     {"at_value", "BIGINT", true},
+                                     {"only_count", "BIGINT", true},
+                                     {"retried", "BIGINT", true}},
+                                    {access.catalog, std::bind_front(bind_table, std::ref(access)),
+                                     note_filters, std::bind_front(open_scan, std::ref(access.derived))}));
   return register_table_names(connection, access);
 }
 

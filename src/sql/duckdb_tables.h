@@ -3,6 +3,7 @@
 // runs a union scan on DuckDB's threads.
 #pragma once
 
+#include "sql/derived_filters.h"
 #include "sql/direct/direct_scans.h"
 #include "sql/duckdb_api.h"
 #include "sql/explain_indexes.h"
@@ -11,16 +12,20 @@
 namespace strom::sql {
 
 // Its named parameters are `metadata`, a list such as '__offset,__bucket', and `at_unit` with `at_value`.
-// With `only_count := 1` it has one constant column instead of the table's.
+// With `only_count := 1` a constant column precedes the table's. DuckDB reads the first column if it needs
+// none, so the scan can then read nothing.
 inline constexpr std::string_view kScanFunction = "strom_scan";
 
 // How the tables of the running statement are read.
 struct TableAccess {
-  explicit TableAccess(SqlCatalog& tables) : catalog(tables), direct(tables) {}
+  explicit TableAccess(SqlCatalog& tables) : catalog(tables), direct(tables), derived(tables) {}
 
   SqlCatalog& catalog;
   DirectScans direct;
-  SqlName only_counted;  // The statement does nothing but count the rows of this name.
+  DerivedFilters derived;
+  std::map<SqlName, model::TablePath> replaced;  // the names that DuckDB has left to Strom, of current rows
+  bool may_only_count = false;                   // The statement may need no column of some table.
+  bool is_plain_count = false;  // It most likely needs none at all, so a direct scan would gain nothing.
   // While it is bound, these are its tokens before any rewriting, and those of each query('…') in it.
   std::vector<const SqlTokens*> written;
   std::map<model::TablePath, size_t> mentions;  // how often DuckDB has bound each table

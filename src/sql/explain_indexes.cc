@@ -14,9 +14,15 @@ namespace strom::sql {
 
 namespace {
 
-Result<std::string> index_explanation(const ExplainedScan& scan, SqlCatalog& catalog) {
-  if (scan.filters->empty()) return std::string();
-  query::ScanRequest request = scan.reference.request({}, format::Predicate::any_of(*scan.filters));
+Result<std::string> index_explanation(const ExplainedScan& scan, bool is_last, SqlCatalog& catalog,
+                                      DerivedFilters& derived) {
+  const bool is_top = is_last && derived.has_indexed_top(scan.reference.table());
+  format::AllOf filter = STROM_TRY(derived.join_filter(scan.reference.table().path, scan.filters.get()));
+  if (!scan.filters->empty()) filter.parts.push_back(format::Predicate::any_of(*scan.filters));
+  if (filter.parts.empty() && !is_top) return std::string();
+  query::ScanRequest request = scan.reference.request(
+      is_top ? std::vector{derived.top()->column.position} : std::vector<size_t>(), {std::move(filter)});
+  if (is_top) derived.bound(request);
   if (query::matching_indexes(request.table, request.filter).empty()) return std::string();
   query::Source quiet = catalog.source();
   quiet.warn = nullptr;
@@ -37,12 +43,13 @@ Result<columnar::Batch> index_plan_row(const columnar::SchemaPtr& schema, const 
 
 }  // namespace
 
-void explain_indexes(SqlResult& plan, const std::vector<ExplainedScan>& scans, SqlCatalog& catalog) {
+void explain_indexes(SqlResult& plan, const std::vector<ExplainedScan>& scans, SqlCatalog& catalog,
+                     DerivedFilters& derived) {
   if (plan.kind != SqlResult::Kind::kPlan || plan.schema->num_fields() != 2) return;
   // DuckDB binds a statement more than once.
   std::vector<std::string> lines;
   for (const ExplainedScan& scan : scans) {
-    Result<std::string> line = index_explanation(scan, catalog);
+    Result<std::string> line = index_explanation(scan, &scan == &scans.back(), catalog, derived);
     if (!line.ok())
       line = fmt::format("failed to plan the scan of {}: {}", scan.reference.name(), line.error().message);
     if (!line->empty() && !model::contains(lines, *line)) lines.push_back(*std::move(line));

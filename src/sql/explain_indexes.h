@@ -5,6 +5,7 @@
 #include <memory>
 #include <vector>
 
+#include "sql/derived_filters.h"
 #include "sql/direct/direct_scans.h"
 #include "sql/sql_engine.h"
 
@@ -16,7 +17,8 @@ struct ExplainedScan {
   std::shared_ptr<const PushedFilters> filters;
 };
 
-// Appends the row `index_plan` to a plan, with a line for each scan whose filter fits an index.
-void explain_indexes(SqlResult& plan, const std::vector<ExplainedScan>& scans, SqlCatalog& catalog);
+// Appends the row `index_plan` to a plan, with a line for each scan whose filter or order fits an index.
+void explain_indexes(SqlResult& plan, const std::vector<ExplainedScan>& scans, SqlCatalog& catalog,
+                     DerivedFilters& derived);
 
 }  // namespace strom::sql

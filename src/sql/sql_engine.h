@@ -32,12 +32,13 @@ inline constexpr std::string_view kCatalogName = "strom";
 
 struct SqlOptions {
   std::string database = "fluss";  // of unqualified table names
-  bool sandbox = false;            // only queries; no files, network, settings or spilling
+  bool sandbox = false;            // only queries; no files, network or settings
   int64_t memory_bytes = 0;        // of DuckDB's operators; 0: its default, 80% of the memory
   bool write = false;              // Statements may change the cluster's tables, also in the sandbox.
   // If it is given, every write adds its acknowledged rows to it. It outlives the engine.
   std::atomic<int64_t>* acknowledged = nullptr;
   std::string time_zone = "UTC";  // Only begin_request() applies it.
+  int64_t spill_bytes = 0;        // the temporary disk space of a sandbox
 };
 
 struct SqlResult {
@@ -80,8 +81,8 @@ class SqlEngine {
   virtual ~SqlEngine() = default;
 
   // These two enclose each request of a sandbox that serves several. The options replace those of open(),
-  // except for the memory. end_request() stops what still runs, and discards all state that a query can
-  // leave in a session. No result may be open, and interrupt() must not be called meanwhile.
+  // except for the memory and the spill size. end_request() stops what still runs, and discards all state
+  // that a query can leave in a session. No result may be open, and interrupt() must not be called meanwhile.
   virtual Status begin_request(const SqlOptions& options) = 0;
   virtual Status end_request() = 0;
 

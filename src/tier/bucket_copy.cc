@@ -90,7 +90,7 @@ Result<Copied> copy_bucket(const BucketCopy& copy, const BucketPlan& plan,
               "LAKE-8: bucket {} is planned from the deleted offset {}", plan.source.id, plan.from);
   if (plan.source.is_historical()) return copy_historical_bucket(copy, plan);
   ChunkWriter chunks(copy.table, copy.transaction,
-                     {{}, plan.source.id.bucket.value, plan.source.bucket_count},
+                     {{}, plan.source.id.bucket.value, plan.source.bucket_count, plan.is_continued},
                      plan.mode == kBackfill ? kBackfill : kChanges, copy.chunk_bytes);
   std::optional<StateExpectation> expectation;
   if (plan.mode == kReplace)

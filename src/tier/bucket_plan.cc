@@ -20,7 +20,8 @@ Result<std::optional<BucketPlan>> plan_bucket(const model::TableInfo& table, con
                       "the lake has {} up to offset {}, but its log ends at {}, so the log lost records; {}",
                       describe(source), from, source.end, model::lake_repair_advice(table.path));
   }
-  if (from >= source.start) return std::optional(BucketPlan{source, WriteMode::kChanges, from});
+  if (from >= source.start)
+    return std::optional(BucketPlan{source, WriteMode::kChanges, from, tiered.has_value()});
   if (table.has_primary_key() && !source.is_historical()) {
     return std::optional(BucketPlan{source, tiered ? WriteMode::kReplace : WriteMode::kBackfill, from});
   }

@@ -31,14 +31,36 @@ constexpr Millis kOrphanInterval = std::chrono::days(1);
 constexpr size_t kOpenTableBytes = size_t{32} << 10;
 constexpr size_t kOpenColumnBytes = size_t{4} << 10;
 
+// A key that was lost or has expired returns as an insert, and so do those that a gap or a late row brings.
+bool follows_whole_changelog(const model::TableInfo& table, const model::LakeRecord& record,
+                             const std::vector<BucketPlan>& plans) {
+  const auto is_whole = [](const BucketPlan& plan) {
+    // A restore sets the loss epochs, but need not count as a loss.
+    return plan.mode != columnar::WriteMode::kReplace && !plan.source.is_historical() &&
+           plan.source.loss_epoch && plan.source.loss_epoch->value < 0;
+  };
+  // The lake may store two such keys as one.
+  const auto is_rounded = [&](const std::string& name) {
+    using enum model::TypeRoot;
+    const model::DataType& type = table.schema.find(name)->type;
+    return type.root == kTime ||
+           ((type.root == kTimestamp || type.root == kTimestampLtz) && type.precision > 6);
+  };
+  return std::ranges::none_of(table.schema.primary_key(), is_rounded) && table.has_primary_key() &&
+         table.options.changelog_image == model::ChangelogImage::kFull && !table.options.kv_ttl &&
+         record.losses == 0 && std::ranges::all_of(plans, is_whole);
+}
+
 }  // namespace
 
 TieringResources::TieringResources(async::Runtime& runtime, client::Connection& connection,
-                                   model::Properties options, TieringLimits limits)
+                                   model::Properties options, TieringLimits limits,
+                                   const process::CacheSettings& cache)
     : runtime_(runtime),
       connection_(connection),
       options_(std::move(options)),
       limits_(limits),
+      rows_(cache, limits.memory_bytes / 2, lake::RowCache::Role::kTiering, runtime.clock()),
       data_threads_(limits.threads, "tier-data"),
       round_threads_(limits.concurrent_tables, "tier-round") {}
 
@@ -125,6 +147,7 @@ Task<Result<model::LakeSighting>> LakeTiering::refresh(std::string owner) {
       return model::LakeSighting{.damage = newest.error().message};
     if (!newest.ok()) return newest.error();
     lake_->set_owner(owner);
+    lake_->set_row_scope({&resources_.rows(), STROM_TRY(resources_.warehouse_of(table_))->scope_of(owner)});
     const bool is_of_other_table = *newest && !(*newest)->owner.empty() && (*newest)->owner != owner;
     if (is_of_other_table && STROM_TRY(lake_->discard_stale_commit())) STROM_TRY(lake_->refresh());
     return sighting_of(*lake_);
@@ -175,6 +198,9 @@ Result<std::vector<BucketPlan>> LakeTiering::plan(const model::LakeOffsets& tier
     plans.push_back(*std::move(plan));
   }
   std::ranges::shuffle(plans, std::mt19937_64(resources_.runtime().random()));
+  // The first rows that a new lake table gets decide its order, so they should be many.
+  if (tiered.empty())
+    std::ranges::sort(plans, std::greater(), [](const BucketPlan& one) { return one.source.end; });
   return plans;
 }
 
@@ -231,6 +257,9 @@ Result<lake::Written> LakeTiering::copy(const model::LakeRecord& record,
     if (!result) continue;
     written.offsets[source.id] = (*result)->reached;
     written.records += (*result)->records;
+    // No writer has seen whether the lake has rows of an earlier partition with this name.
+    if (table_.is_partitioned() && !plans[i].is_continued && (*result)->records == 0)
+      transaction_->set_changelog("");
   }
   STROM_CHECK(!failed, "LAKE-1: {} would commit the rows of a failed copy", table_.path);
   return written;
@@ -245,6 +274,7 @@ Task<Result<lake::Written>> LakeTiering::write(model::LakeRecord record, bool al
     if (plans.empty() && !always && !STROM_TRY(lake_->evolved_since_snapshot())) return lake::Written();
     STROM_CHECK(transaction_ == nullptr, "LAKE-1: {} has uncommitted rows of another round", table_.path);
     transaction_ = STROM_TRY(lake_->begin());
+    if (follows_whole_changelog(table_, record, plans)) transaction_->set_changelog(record.owner);
     return copy(record, plans);
   });
 }
@@ -258,6 +288,8 @@ Task<Result<bool>> LakeTiering::compact() {
     if (transaction_ != nullptr) return true;
     const std::optional<lake::TieringSnapshot> base = lake_->head().tiering;
     if (!table_.options.lake_auto_compaction || compacted_ == base) return false;
+    const std::unique_lock all_threads(resources_.compaction_threads(), std::try_to_lock);
+    lake_->set_threads(all_threads ? resources_.limits().threads : 1);
     transaction_ = STROM_TRY(lake_->compact(timer()));
     if (transaction_ == nullptr) compacted_ = base;
     return transaction_ != nullptr;

@@ -9,6 +9,7 @@
 
 #include "async/thread_worker.h"
 #include "lake/round.h"
+#include "lake/row_cache.h"
 #include "tier/bucket_plan.h"
 #include "tier/warehouse.h"
 
@@ -16,7 +17,7 @@ namespace strom::tier {
 
 struct TieringLimits {
   size_t concurrent_tables = 4;
-  size_t threads = 2;  // that copy or compact, for all tables together
+  size_t threads = 2;  // that copy, for all tables together; as many compact one table
   size_t memory_bytes = size_t{256} << 20;
 };
 
@@ -24,7 +25,7 @@ struct TieringLimits {
 class TieringResources {
  public:
   TieringResources(async::Runtime& runtime, client::Connection& connection, model::Properties options,
-                   TieringLimits limits);
+                   TieringLimits limits, const process::CacheSettings& cache = {});
   // Tables with the same catalog options share a warehouse. Any thread except a loop.
   Result<Warehouse*> warehouse_of(const model::TableInfo& table);
   // Whether this snapshot of the table is compared for the first time. A comparison reads the whole table,
@@ -35,14 +36,19 @@ class TieringResources {
   async::Runtime& runtime() { return runtime_; }
   client::Connection& connection() { return connection_; }
   const TieringLimits& limits() const { return limits_; }
+  lake::RowCache& rows() { return rows_; }
   async::Worker& round_threads() { return round_threads_; }
   async::Worker& data_threads() { return data_threads_; }
+  // The one table that holds it compacts with all threads, and the others with one.
+  std::mutex& compaction_threads() { return compaction_threads_; }
 
  private:
   async::Runtime& runtime_;
   client::Connection& connection_;
   const model::Properties options_;
   const TieringLimits limits_;
+  lake::RowCache rows_;
+  std::mutex compaction_threads_;
   std::mutex mutex_;
   std::map<std::string, Warehouse> warehouses_;
   std::map<model::TableId, int64_t> compared_;

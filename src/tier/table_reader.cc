@@ -41,6 +41,8 @@ Status add_buckets(client::Connection& connection, model::TableId table,
                    client::OffsetListing how, std::vector<SourceBucket>& buckets) {
   std::map<model::TableBucket, model::LeaderEpoch> loss_epochs;
   how.loss_epochs = &loss_epochs;
+  std::map<model::TableBucket, client::CountedRows> row_counts;
+  how.row_counts = &row_counts;
   const auto offsets = STROM_TRY(async::run_blocking(connection.loop(), [&] {
     return client::list_table_offsets(connection, table, partitions, patience, how);
   }));
@@ -51,6 +53,7 @@ Status add_buckets(client::Connection& connection, model::TableId table,
           {id, partitions[i].path.partition, start, end, static_cast<int32_t>(offsets[i].size())});
       if (const auto told = loss_epochs.find(id); told != loss_epochs.end())
         buckets.back().loss_epoch = told->second;
+      if (const auto told = row_counts.find(id); told != row_counts.end()) buckets.back().rows = told->second;
       ++id.bucket.value;
     }
   }
@@ -173,8 +176,16 @@ Result<std::map<model::TableBucket, model::Offset>> TableReader::ends(
   const auto asked = [&](int32_t bucket, int32_t count) { return numbers.contains({bucket, count}); };
   STROM_TRY(add_buckets(connection_, table_.table_id, partitions, patience_, {asked}, listed));
   std::map<model::TableBucket, model::Offset> found;
-  for (const SourceBucket& bucket : listed) found[bucket.id] = bucket.end;
+  std::map<model::TableBucket, std::optional<model::LeaderEpoch>> losses;
+  for (const SourceBucket& bucket : listed) {
+    found[bucket.id] = bucket.end;
+    losses[bucket.id] = bucket.loss_epoch;
+  }
   for (const SourceBucket& bucket : buckets) {
+    if (bucket.loss_epoch && losses[bucket.id] > bucket.loss_epoch) {
+      return make_error(ErrorCode::kFencedLeaderEpoch, "bucket {} of {} has accepted a loss during the scan",
+                        bucket.id, table_.path);
+    }
     if (found.contains(bucket.id)) continue;
     return make_error(ErrorCode::kPartitionNotExists, "bucket {} of {} was dropped during the scan",
                       bucket.id, table_.path);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/connection.h"
+#include "client/table_offsets.h"
 #include "columnar/batch.h"
 #include "model/partition.h"
 #include "model/table_info.h"
@@ -28,6 +29,7 @@ struct SourceBucket {
   model::Offset end;                                  // the high watermark
   int32_t bucket_count = 0;                           // of its partition
   std::optional<model::LeaderEpoch> loss_epoch = {};  // It changes if the bucket has lost records.
+  std::optional<client::CountedRows> rows = {};       // if its KV store keeps a count
 
   bool is_historical() const { return partition == model::kHistoricalPartition; }
 };
@@ -58,7 +60,8 @@ class TableReader {
   Result<std::vector<SourceBucket>> buckets(const std::function<bool(const std::string&)>& wanted = {},
                                             const std::function<bool(int32_t, int32_t)>& asked = {},
                                             PartitionIds* others = nullptr) const;
-  // The present end of each of these buckets. kPartitionNotExists if one was dropped.
+  // The present end of each of these buckets. kPartitionNotExists if one was dropped, and
+  // kFencedLeaderEpoch if one has accepted a loss.
   Result<std::map<model::TableBucket, model::Offset>> ends(const std::vector<SourceBucket>& buckets) const;
   // The records in [from, to); with `to` nullopt, the stream follows the log and yields an empty batch while
   // it is idle. kLogOffsetOutOfRange if records are no longer there.

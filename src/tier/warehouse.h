@@ -19,6 +19,9 @@ struct Warehouse {
   std::string endpoint = {};                   // With a path, it identifies a file. It has no secrets.
   std::string location = {};                   // It is empty if the catalog knows the warehouse by a name.
   std::optional<model::TableId> only_table = std::nullopt;  // Its credentials reach no other table.
+
+  // Starts the cache keys of a lake table. The owner has the cluster, the table's ID and its creation time.
+  std::string scope_of(const std::string& owner) const { return endpoint + " " + owner; }
 };
 
 // `options` are server configuration keys: `datalake.FORMAT.*` and those of stores. kInvalidConfig names the

@@ -7,5 +7,7 @@ namespace strom::fuzz {
 
 void lake_cache(ByteView input);
 std::vector<Buffer> lake_cache_seeds();
+void key_segment(ByteView input);
+std::vector<Buffer> key_segment_seeds();
 
 }  // namespace strom::fuzz

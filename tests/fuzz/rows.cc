@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "format/index_order.h"
 #include "format/key/key_encoder.h"
 #include "format/kv_batch.h"
 #include "format/log_batch_records.h"
@@ -135,6 +136,23 @@ std::vector<Buffer> kv_batch_seeds() {
       seeds.push_back(golden::bytes_of(line.at("hex")));
   }
   return seeds;
+}
+
+// The input is an entry of an ordered index, and also a value in another one.
+void ordered_entry(ByteView input) {
+  for (size_t columns = 0; columns < 4; ++columns) {
+    STROM_CHECK(format::skip_ordered(input, columns + 1).size() <=
+                format::skip_ordered(input, columns).size());
+  }
+  Buffer entry;
+  format::append_ordered(format::Value(Buffer(input.begin(), input.end())), entry).value();
+  append(entry, input);
+  STROM_CHECK(std::ranges::equal(format::skip_ordered(entry, 1), input),
+              "a value does not end before its key");
+}
+
+std::vector<Buffer> ordered_entry_seeds() {
+  return {Buffer{0, 'a', 1, 2, 0, 0x7f, 8, 0x80, 0, 0, 0, 0, 0, 0, 7, 'k'}};
 }
 
 }  // namespace strom::fuzz

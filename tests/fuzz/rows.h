@@ -16,5 +16,7 @@ std::vector<Buffer> key_seeds();
 // What clients upsert and delete, and the answers of scans.
 void kv_batches(ByteView input);
 std::vector<Buffer> kv_batch_seeds();
+void ordered_entry(ByteView input);
+std::vector<Buffer> ordered_entry_seeds();
 
 }  // namespace strom::fuzz

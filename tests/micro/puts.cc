@@ -118,6 +118,7 @@ class RepeatingCursor final : public kv::StoreCursor {
   }
   Result<bool> next() override { return left_ > 0 && left_-- > 0; }
   void seek(ByteView) override { left_ = rows_; }
+  Result<bool> move_before(ByteView) override { return false; }
   void pause() override {}
   const kv::StateMark& mark() const override { return mark_; }
   ByteView key() const override { return {}; }

@@ -59,18 +59,16 @@ std::string retention_text(const model::TableInfo& table) {
 }
 
 Json index_status_json(const client::IndexStatus& status) {
-  return {{"name", status.index.name},
-          {"columns", status.index.column_names()},
-          {"complete", status.is_complete()},
-          {"buckets", status.buckets},
-          {"complete_buckets", status.complete_buckets},
-          {"bytes", status.bytes},
-          {"error", status.error.empty() ? Json() : Json(status.error)}};
+  return {{"name", status.index.name},       {"columns", status.index.column_names()},
+          {"ordered", status.index.ordered}, {"complete", status.is_complete()},
+          {"buckets", status.buckets},       {"complete_buckets", status.complete_buckets},
+          {"bytes", status.bytes},           {"error", status.error.empty() ? Json() : Json(status.error)}};
 }
 
 std::string index_status_text(const client::IndexStatus& status) {
   std::string text =
-      fmt::format("{} ({}), complete", status.index.name, fmt::join(status.index.column_names(), ", "));
+      fmt::format("{} ({}), {}complete", status.index.name, fmt::join(status.index.column_names(), ", "),
+                  status.index.ordered ? "ordered, " : "");
   if (!status.is_complete())
     text += fmt::format(" in {} of {} buckets", status.complete_buckets, status.buckets);
   if (!status.error.empty()) text += "; rebuilding: " + status.error;

@@ -160,7 +160,14 @@ void add_pipeline_flags(CLI::App& command, PipelineFlags& flags, LoginArguments&
     command.add_flag("--clear-excludes", flags.clear_excludes, "Remove all earlier --exclude patterns.");
     add_repeated_flag(command, "--unset", flags.unset, "Key of an earlier --set to remove; may be repeated.");
   }
-  command.add_option("--buckets", flags.buckets, "Number of buckets of each new target table.");
+  command
+      .add_option(
+          "--buckets", flags.buckets,
+          "Number of buckets of each new target table, or auto to follow the size of a database's table.")
+      ->check([](const std::string& text) {
+        int32_t count = 0;
+        return text == "auto" || CLI::detail::lexical_cast(text, count) ? "" : "expected a number or auto";
+      });
   add_repeated_flag(command, "--set", flags.set,
                     "Option of each new target table, as key=value; may be repeated.");
   for (const SettingFlag& flag : kSourceFlags) add_setting_flag(command, flag, flags);
@@ -186,7 +193,12 @@ void add_pipeline_flags(CLI::App& command, PipelineFlags& flags, LoginArguments&
 
 Result<model::Pipeline> apply_pipeline_flags(const PipelineFlags& flags, model::Pipeline pipeline) {
   if (flags.from) pipeline.from = *flags.from;
-  if (flags.buckets) pipeline.buckets = flags.buckets;
+  if (flags.buckets) {
+    int32_t count = 0;
+    const bool is_auto = !CLI::detail::lexical_cast(*flags.buckets, count);
+    pipeline.buckets = is_auto ? std::nullopt : std::optional(count);
+    pipeline.auto_buckets = is_auto;
+  }
   STROM_TRY(model::SourceUrl::parse(pipeline.from));
   for (const auto& [key, value] : flags.settings) {
     // A relative path works where the command runs on the server's machine.

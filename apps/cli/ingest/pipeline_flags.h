@@ -12,7 +12,7 @@ namespace strom::app {
 struct PipelineFlags {
   std::optional<std::string> from;
   std::optional<std::string> database;
-  std::optional<int32_t> buckets;
+  std::optional<std::string> buckets;
   std::vector<std::string> tables, topics, exclude, set, unset, kafka_properties;
   bool clear_excludes = false;
   model::Properties settings;  // an empty value removes the setting

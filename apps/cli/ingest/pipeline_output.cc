@@ -51,6 +51,7 @@ Json pipeline_facts(const PipelineStatus& status) {
           {"settings", json_of(pipeline.settings)},
           {"table_options", json_of(pipeline.table_properties)},
           {"buckets", count_or_null(pipeline.buckets)},
+          {"auto_buckets", pipeline.auto_buckets},
           {"slot", text_or_null(pipeline.from.starts_with("postgres") ? pipeline.slot_name() : "")},
           {"position", text_or_null(status.report.position)},
           {"lag_ms", lag_ms(status)},

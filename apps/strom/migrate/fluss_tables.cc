@@ -36,7 +36,7 @@ bool is_harmless_option(const model::TableInfo& table, std::string_view key, std
 
 std::string option_remedy(const model::TableInfo& table, std::string_view key) {
   if (key == model::kMirrorKey) return "promote the table with `strom ingest promote`";
-  if (key.starts_with(model::kIndexKeyPrefix)) return "drop the index";
+  if (model::is_index_key(key)) return "drop the index";
   // The batches with statistics stay in the log, and a lake table keeps its name.
   const bool can_unset =
       model::is_alterable_table_option(key) && key != model::kStatisticsColumnsKey && !key.ends_with("-name");

@@ -216,6 +216,10 @@ Task<Result<IngestJobResult>> Pipelines::create(model::PipelineChange change) {
   StoredPipeline stored{with_definition({}, change.pipeline), {}};
   Pipeline& pipeline = stored.pipeline;
   STROM_CO_TRY(check_definition(context_.coordinator, pipeline));
+  const auto options = context_.options().altered(context_.coordinator.state().config.entries);
+  if (options.ok() && options->get(option::kIngestAutoBuckets) && pipeline.reads_database() &&
+      !pipeline.buckets)
+    pipeline.auto_buckets = true;
   if (runners_.contains(pipeline.name)) {
     co_return make_error(ErrorCode::kInvalidConfig,
                          "pipeline {0} already exists; change it with `strom ingest alter {0}`",

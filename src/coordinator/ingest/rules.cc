@@ -74,6 +74,8 @@ Pipeline with_definition(Pipeline stored, const Pipeline& given) {
   stored.settings = given.settings;
   stored.table_properties = given.table_properties;
   stored.buckets = given.buckets;
+  // An earlier client does not send it back.
+  stored.auto_buckets = !given.buckets && (given.auto_buckets || stored.auto_buckets);
   return stored;
 }
 

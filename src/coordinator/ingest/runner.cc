@@ -32,7 +32,8 @@ model::IngestJob IngestContext::job(StoredPipeline stored) const {
   model::IngestJob made{std::move(stored.pipeline), std::move(stored.checkpoint), server};
   for (const auto& [key, setting] : options().settings()) {
     if (key.starts_with("strom.ingest.") || key.starts_with("strom.registry.") ||
-        key == "strom.logging.level" || key == "kafka.database" || key == "default.bucket.number")
+        key == "strom.logging.level" || key == "kafka.database" || key == "default.bucket.number" ||
+        key == "max.bucket.num")
       made.options.set(key, setting.value);
   }
   if (!made.pipeline.reads_topics())

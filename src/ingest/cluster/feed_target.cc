@@ -38,7 +38,7 @@ std::vector<client::PropertyChange> properties_in_the_way(const model::TableInfo
   for (const model::TableIndex& index : model::table_indexes(target)) {
     const std::vector<std::string> columns = index.column_names();
     if (std::ranges::find_first_of(columns, leaving) != columns.end())
-      removals.push_back({model::index_key(index.name), std::nullopt});
+      removals.push_back({index.key(), std::nullopt});
   }
   for (const auto& [key, value] : target.custom_properties) {
     if (model::is_sequence_group_property(key) && (names_any(key) || names_any(value)))

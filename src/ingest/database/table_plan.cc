@@ -129,8 +129,25 @@ async::Task<Status> TablePlanner::plan_table(const SourceTable& table, model::Pl
 // The coordinator checks the descriptor afterwards, with the cluster's defaults and limits.
 async::Task<Status> TablePlanner::plan_new_target(const SourceTable& table, model::PlannedTable& plan) {
   const model::Schema schema = STROM_CO_TRY(target_schema(table, worker_.rules()));
-  model::TableDescriptor target = STROM_CO_TRY(new_target(worker_, schema));
+  model::TableDescriptor target = STROM_CO_TRY(new_target(worker_, schema, table.estimated_rows));
   describe(table, target, plan);
+  if (const auto count = buckets_for_size(worker_, table.estimated_rows); count && target.has_primary_key()) {
+    if (target.bucket_count()) {
+      plan.notes.push_back(fmt::format(
+          "{} buckets{}", *count,
+          plan.key.size() > 1
+              ? fmt::format(", which fill evenly only if {} has many values", plan.bucket_key.front())
+              : ""));
+    } else {
+      warn(plan,
+           {"few_buckets",
+            fmt::format("{} has about {} rows, which need {} buckets, and a target cannot get more later",
+                        plan.source, table.estimated_rows, *count),
+            fmt::format("Add --buckets auto. If the pipeline exists, run `strom ingest alter {0} --buckets "
+                        "auto`, `strom table drop {1}.{2}` and `strom ingest resync {0} {2}`.",
+                        worker_.pipeline().name, worker_.pipeline().database, plan.table)});
+    }
+  }
   if (is_known(plan)) co_return Status();
   plan.descriptor = target.to_json();
   if (!STROM_CO_TRY(model::TableOptions::parse(target.properties)).lake_enabled) co_return Status();

@@ -19,9 +19,27 @@ void erase_prefixes(model::Properties& properties, std::initializer_list<std::st
 
 }  // namespace
 
-Result<model::TableDescriptor> new_target(const Worker& worker, const model::Schema& schema) {
+// More buckets would slow every range query, which reads a row group of each.
+std::optional<int32_t> buckets_for_size(const Worker& worker, int64_t estimated_rows) {
+  constexpr int64_t kRowsPerBucket = 16'000'000;
+  constexpr int64_t kSmallBuckets = 16;
+  constexpr int64_t kRowsPerLargeBucket = 64'000'000;
+  constexpr int64_t kMostBuckets = 256;
+  const int64_t but_one = std::max<int64_t>(estimated_rows, 1) - 1;
+  int64_t count = std::clamp((but_one / kRowsPerLargeBucket) + 1,
+                             std::min((but_one / kRowsPerBucket) + 1, kSmallBuckets), kMostBuckets);
+  count = std::min<int64_t>(count, worker.options().get(option::kMaxBucketNum));
+  if (worker.pipeline().buckets || count <= worker.options().get(option::kDefaultBucketNumber))
+    return std::nullopt;
+  return static_cast<int32_t>(count);
+}
+
+Result<model::TableDescriptor> new_target(const Worker& worker, const model::Schema& schema,
+                                          int64_t estimated_rows) {
   model::TableDescriptor table =
       target_descriptor(worker, STROM_TRY(with_usable_key(schema, target_lake_format(worker))));
+  if (const auto count = buckets_for_size(worker, estimated_rows); count && worker.pipeline().auto_buckets)
+    table.distribution->bucket_count = count;
   if (table.has_primary_key()) return table;
   // Without a bucket key, all rows of a source go to one bucket.
   table.distribution->bucket_count = 1;
@@ -54,7 +72,7 @@ Status check_usable_target(const model::TableInfo& target, const SourceTable& ta
 
 async::Task<Result<model::TableInfo>> recreate_target(Worker& worker, model::TableInfo old,
                                                       model::Schema schema) {
-  model::TableDescriptor table = STROM_CO_TRY(new_target(worker, schema));
+  model::TableDescriptor table = STROM_CO_TRY(new_target(worker, schema, 0));
   table.comment = old.comment;
   table.properties = old.properties;
   table.custom_properties = old.custom_properties;

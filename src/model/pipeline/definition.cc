@@ -115,6 +115,8 @@ Status check_mirror_setting(const Pipeline& pipeline, std::string_view key) {
 // Checks the source, the selection and the targets against the mode.
 Status check_mirror_definition(const Pipeline& pipeline) {
   const auto refuse = [](std::string_view why) { return Error{ErrorCode::kInvalidConfig, std::string(why)}; };
+  if (pipeline.auto_buckets && !pipeline.reads_database())
+    return refuse("--buckets auto requires a database in --from; give a number");
   if (pipeline.table_properties.contains(kMirrorKey))
     return refuse("--set table.mirror: a mirror sets this option itself; leave it out");
   if (!pipeline.mirrors()) {

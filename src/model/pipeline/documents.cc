@@ -240,6 +240,7 @@ void members(Is<Pipeline> auto& value, auto visit) {
   visit("resync_all", value.resync_all);
   visit("resync_tables", value.resync_tables);
   visit_if_set(visit, "verify", value.verify);
+  visit_if_set(visit, "auto_buckets", value.auto_buckets);
 }
 
 void members(Is<PipelineTable> auto& value, auto visit) {

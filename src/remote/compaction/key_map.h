@@ -9,13 +9,10 @@
 #include <optional>
 
 #include "base/bytes.h"
+#include "base/siphash.h"
 #include "model/ids.h"
 
 namespace strom::remote {
-
-using Hash128 = std::array<uint64_t, 2>;
-
-Hash128 siphash128(const Hash128& secret, ByteView bytes);
 
 class KeyMap {
  public:

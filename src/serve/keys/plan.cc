@@ -68,6 +68,7 @@ class KeyPlanner {
           static_cast<size_t>(std::ranges::count(plan_.outputs, column)) > kMaxOutputsPerColumn)
         return repeats_too_often();
     }
+    used.erase(KeyPlan::kOne);
     used.insert(plan_.compared.begin(), plan_.compared.end());
     used.insert(plan_.ordered.begin(), plan_.ordered.end());
     plan_.used.assign(used.begin(), used.end());
@@ -110,12 +111,17 @@ class KeyPlanner {
       for (size_t i = 0; i < columns_.size(); ++i) add(i, columns_[i].name);
       return {};
     }
-    const size_t column = STROM_TRY(column_of(output.column));
-    if (!output.alias) {
-      add(column, columns_[column].name);
+    const bool is_postgres = dialect_ == SqlDialect::kPostgres;
+    std::optional<std::string> alias;
+    if (output.alias)
+      alias = is_postgres && !output.alias->quoted ? to_lower(output.alias->text) : output.alias->text;
+    if (output.is_one) {
+      plan_.outputs.push_back(KeyPlan::kOne);
+      description_.columns.push_back({alias.value_or(is_postgres ? "?column?" : "1"), DataType::integer(),
+                                      sql_type_name(DataType::integer())});
     } else {
-      const bool folds = dialect_ == SqlDialect::kPostgres && !output.alias->quoted;
-      add(column, folds ? to_lower(output.alias->text) : output.alias->text);
+      const size_t column = STROM_TRY(column_of(output.column));
+      add(column, alias.value_or(columns_[column].name));
     }
     return {};
   }
@@ -141,6 +147,7 @@ class KeyPlanner {
     }
     if (named.size() > 1)
       return make_error(kDeclined, "ORDER BY {} is ambiguous", excerpt(path.front().text));
+    if (named.contains(KeyPlan::kOne)) return make_error(kDeclined, "ORDER BY names a constant");
     const size_t column = named.empty() ? STROM_TRY(column_of(path)) : *named.begin();
     if (!is_comparable(columns_[column].type)) {
       return make_error(kDeclined, "ORDER BY names {}, which is a {}", columns_[column].name,
@@ -197,7 +204,11 @@ class KeyPlanner {
       plan_.key_conditions = std::move(leading);
       plan_.index = std::move(index);
     }
-    if (!plan_.key_conditions.empty()) return {};
+    const size_t next = plan_.key_conditions.size();
+    plan_.is_indexed_top = statement_.limit && plan_.index.ordered && next < plan_.index.columns.size() &&
+                           !plan_.ordered.empty() &&
+                           columns_[plan_.ordered.front()].id == plan_.index.columns[next].id;
+    if (next > 0) return {};
     for (const size_t column : plan_.compared) {
       if (is_stored_exactly(columns_[column].type) || std::ranges::count(key, columns_[column].name) == 0)
         continue;

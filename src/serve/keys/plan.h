@@ -9,6 +9,8 @@ namespace strom::serve {
 
 // Columns are positions in the table's schema.
 struct KeyPlan {
+  static constexpr size_t kOne = SIZE_MAX;  // an output that is the constant 1
+
   enum class Access : uint8_t { kPrimaryKey, kPrefix, kIndex };
 
   Access access = Access::kPrimaryKey;
@@ -19,6 +21,7 @@ struct KeyPlan {
   std::vector<size_t> outputs = {};
   std::vector<size_t> used = {};  // all of these columns, once each
   bool repeats_output = false;
+  bool is_indexed_top = false;  // It has a LIMIT, and sorts by the next column of an ordered index.
   std::shared_ptr<const KeyDescription> description = nullptr;
 };
 

@@ -126,8 +126,13 @@ Status finish_rows(const KeyStatement& statement, const KeyPlan& plan, const mod
   for (RowValue& row : rows) {
     std::vector<Value> fields;
     fields.reserve(plan.outputs.size());
-    for (const size_t column : plan.outputs)
-      fields.push_back(plan.repeats_output ? Value(row.fields[column]) : std::move(row.fields[column]));
+    for (const size_t column : plan.outputs) {
+      if (column == KeyPlan::kOne) {
+        fields.emplace_back(int32_t{1});
+      } else {
+        fields.push_back(plan.repeats_output ? Value(row.fields[column]) : std::move(row.fields[column]));
+      }
+    }
     row.fields = std::move(fields);
   }
   return {};

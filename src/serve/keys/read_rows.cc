@@ -30,9 +30,21 @@ size_t approximate_bytes(const std::vector<format::Value>& values) {
   return bytes;
 }
 
+// A worker reads only the first rows in the index's order, however many match.
+Task<Status> require_few_entries(client::IndexLookuper& lookuper, const KeyPlan& plan,
+                                 const std::vector<RowValue>& keys, Deadline deadline) {
+  constexpr size_t kMaxSortedEntries = 256;
+  client::IndexLookup probe = STROM_CO_TRY(lookuper.begin_range(
+      keys, {.with_nulls = true}, std::nullopt, client::IndexProbe{.max_entries = kMaxSortedEntries}));
+  while (!probe.done() && !probe.scanned()) STROM_CO_TRY(co_await lookuper.next(probe, deadline));
+  if (!probe.scanned()) co_return Status();
+  co_return make_error(kDeclined, "index {} has many more rows than the LIMIT needs", plan.index.name);
+}
+
 Task<Result<std::vector<RowValue>>> read_by_index(CachedTable& table, const KeyPlan& plan,
                                                   std::vector<RowValue> keys, Deadline deadline) {
   client::IndexLookuper& lookuper = table.index_lookuper(plan.index);
+  if (plan.is_indexed_top) STROM_CO_TRY(co_await require_few_entries(lookuper, plan, keys, deadline));
   client::IndexLookup lookup = STROM_CO_TRY(lookuper.begin(keys));
   std::vector<RowValue> rows;
   size_t bytes = 0;
@@ -80,8 +92,8 @@ Task<Result<std::vector<RowValue>>> read_rows(CachedTable& table, const KeyPlan&
   client::Matches found = STROM_CO_TRY(std::move(matches));
   if (found.has_newer_schema)
     co_return make_error(kTableAltered, "{} was altered during the query", info.path);
-  // A stored row supersedes the lake's. A worker too trusts a miss in a table without partitions or TTL.
-  if (has_lake && found.keys_without_rows > 0 && (info.is_partitioned() || info.options.kv_ttl)) {
+  // A stored row supersedes the lake's.
+  if (has_lake && found.keys_without_rows > 0) {
     if (found.lacks_partition) table.forget_lake();
     STROM_CO_TRY(co_await require_all_rows_on_servers(table, deadline));
   }

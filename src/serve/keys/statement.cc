@@ -91,7 +91,8 @@ class KeyStatementParser {
   Result<KeyStatement::Output> output() {
     if (in_.take("*")) return KeyStatement::Output{.column = {}, .all = true};
     const bool enclosed = in_.next_is("(");
-    KeyStatement::Output found{.column = STROM_TRY(column())};
+    KeyStatement::Output found{.column = {}, .is_one = in_.take("1")};
+    if (!found.is_one) found.column = STROM_TRY(column());
     found.all = !enclosed && found.column.size() == 1 && in_.take(". *");
     if (!found.all && (in_.take("AS") || next_is_bare_alias())) found.alias = STROM_TRY(name(true));
     return found;

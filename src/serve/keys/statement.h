@@ -1,6 +1,6 @@
 // KeyStatement: a SELECT in the form of a query by key, before its names are resolved. Pure; any thread.
 //
-//     [EXPLAIN [ANALYZE]] SELECT columns|* FROM table [alias] WHERE condition [AND …]
+//     [EXPLAIN [ANALYZE]] SELECT columns|*|1 FROM table [alias] WHERE condition [AND …]
 //         [ORDER BY columns] [LIMIT n] [OFFSET n]
 #pragma once
 
@@ -42,6 +42,7 @@ struct KeyStatement {
   struct Output {
     KeyPath column;  // With `all`, it is only the qualifier.
     bool all = false;
+    bool is_one = false;  // The constant 1, with which ORMs test whether a row exists.
     std::optional<KeyName> alias = std::nullopt;
   };
   struct Order {

@@ -72,6 +72,7 @@ WorkerPoolOptions WorkerPoolOptions::of(const Options& options, uint64_t memory_
           .queue_timeout = options.get(option::kSqlQueueTimeout),
           .idle_timeout = options.get(option::kSqlWorkerIdleTimeout),
           .spool_bytes = static_cast<size_t>(options.get(option::kSqlSpoolSize).bytes),
+          .spill_bytes = options.get(option::kSqlSpillSize).bytes,
           .remedy =
               "strom.sql.queue.size, strom.sql.queue.timeout, strom.sql.max-workers or "
               "strom.http.sql.max-concurrent",
@@ -162,6 +163,7 @@ WorkerQuery WorkerPool::submit(QueryInterface interface, WorkerRequest request, 
   });
   request.memory_limit_bytes = state_->options.memory.operator_bytes;
   request.scan_memory_bytes = state_->options.memory.scan_bytes;
+  request.spill_bytes = state_->options.spill_bytes;
   request.parameter_bytes = std::ssize(parameters);
   request.time_limit = std::clamp(request.time_limit, Millis(1), kMaxWorkerTime);
   Result<std::string> frame = worker_request_frame(request, parameters);

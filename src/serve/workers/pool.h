@@ -44,6 +44,7 @@ struct WorkerPoolOptions {
   size_t spool_bytes = size_t{1} << 30;
   // If the files are full too, a client that reads nothing for this long loses its worker.
   Millis stall_timeout{5'000};
+  int64_t spill_bytes = 0;  // of each worker
   std::string remedy = {};  // What the error of a full queue recommends besides a retry.
   WorkerMetrics metrics = {};
   std::shared_ptr<rpc::Activities> activities = nullptr;  // It lists the statements of kHttp.

@@ -48,6 +48,7 @@ std::string WorkerRequest::to_json() const {
                            {"time_limit_ms", time_limit.count()},
                            {"memory_limit_bytes", memory_limit_bytes},
                            {"scan_memory_bytes", scan_memory_bytes},
+                           {"spill_bytes", spill_bytes},
                            {"time_zone", time_zone},
                            {"format", format},
                            {"arguments", worker_json_strings(arguments)},
@@ -80,6 +81,7 @@ Result<WorkerRequest> WorkerRequest::parse_json(std::string_view text) {
       given.optional_int64("memory_limit_bytes", kMemory).value_or(request.memory_limit_bytes);
   request.scan_memory_bytes =
       given.optional_int64("scan_memory_bytes", kMemory).value_or(request.scan_memory_bytes);
+  request.spill_bytes = given.optional_int64("spill_bytes", {0, INT64_MAX}).value_or(0);
   request.parameter_bytes =
       given.optional_int64("parameter_bytes", {0, kMaxWorkerParameterBytes}).value_or(0);
   request.log_in = given.optional_boolean("log_in").value_or(false);

@@ -37,10 +37,11 @@ struct WorkerRequest {
   model::Properties options = {};  // The lake's settings, and the login of rpc/login_properties.h.
   bool log_in = false;  // The worker verifies the login with a new connection instead of reusing one.
 
-  // A pool sets these three.
+  // A pool sets these four.
   int64_t memory_limit_bytes = int64_t{1} << 30;
   int64_t scan_memory_bytes = int64_t{256} << 20;  // on top of DuckDB's limit
-  int64_t parameter_bytes = 0;                     // The size of the parameters that follow the request.
+  int64_t spill_bytes = 0;
+  int64_t parameter_bytes = 0;  // The size of the parameters that follow the request.
 
   // Identifies the user whose rights the statement has. It is no text for display.
   std::string principal() const;

@@ -5,7 +5,10 @@
 #include <sys/stat.h>
 
 #include "async/asio_net.h"
+#include "async/thread_worker.h"
+#include "async/worker.h"
 #include "base/logging.h"
+#include "process/spill_directory.h"
 #include "serve/workers/errors.h"
 #include "serve/workers/request.h"
 
@@ -86,6 +89,11 @@ async::Task<void> WorkerProcess::stop(async::Duration patience) {
     co_await async::wait_readable(loop_, child_->exit_descriptor(),
                                   async::Deadline::after(loop_, kWorkerExitPoll));
   }
+  async::ThreadWorker cleaner(1, "spill-cleanup");
+  co_await async::run_on(cleaner, loop_, [] {
+    process::SpillDirectory::remove_abandoned();
+    return true;
+  });
 }
 
 std::string WorkerProcess::last_errors() const {

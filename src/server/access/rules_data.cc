@@ -137,6 +137,18 @@ Task<rpc::Response> guard_scan(GuardedCall call) {
   co_return rpc::reply(response);
 }
 
+// The offsets need DESCRIBE, but the row counts READ.
+Task<rpc::Response> guard_list_table_offsets(GuardedCall call) {
+  const auto request = STROM_CO_TRY(rpc::parse_message<proto::ListTableOffsetsRequest>(call.body));
+  const model::TableId table(request.table_id());
+  STROM_CO_TRY(call.require(table));
+  const auto allowed = call.tables.allowed(call.context.connection, table);
+  if (allowed && auth::contains(*allowed, auth::Operation::kRead)) co_return co_await call.pass();
+  auto response = STROM_CO_TRY(co_await call.ask<proto::ListTableOffsetsResponse>(request));
+  for (proto::PbBucketOffsetRange& bucket : *response.mutable_buckets()) bucket.clear_row_count();
+  co_return rpc::reply(response);
+}
+
 }  // namespace
 
 void add_data_rules(AccessRules& rules) {
@@ -148,7 +160,7 @@ void add_data_rules(AccessRules& rules) {
   rules[kPrefixLookup] = guard_buckets<rpc::PrefixLookupRequest, rpc::PrefixLookupResponse>;
   rules[kFetchLog] = guard_fetch;
   rules[kListOffsets] = guard_table_id<proto::ListOffsetsRequest>;
-  rules[kListTableOffsets] = guard_table_id<proto::ListTableOffsetsRequest>;
+  rules[kListTableOffsets] = guard_list_table_offsets;
   rules[kIndexLookup] = guard_table_id<proto::IndexLookupRequest>;
   rules[kIndexStatus] = guard_table_id<proto::IndexStatusRequest>;
   rules[kProduceRecord] = guard_table_id<proto::ProduceRecordRequest>;

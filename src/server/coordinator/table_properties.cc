@@ -7,6 +7,7 @@
 #include "base/strings.h"
 #include "coordinator/feature_gate.h"
 #include "coordinator/plan.h"
+#include "model/option_traits.h"
 #include "model/property_effects.h"
 #include "model/sequence_groups.h"
 #include "model/table_index.h"
@@ -60,6 +61,8 @@ async::Task<Status> enable_indexes(coordinator::Coordinator& active, coordinator
     if (found == nullptr) co_return Status();
     STROM_CO_TRY(model::check_indexes(given, found->schema));
   }
+  if (model::features_of_options(given, {}).contains(std::string(model::feature::kOrderedIndexes)))
+    STROM_CO_TRY(co_await coordinator::require_feature(active, model::feature::kOrderedIndexes));
   co_return co_await coordinator::require_feature(active, model::feature::kSecondaryIndexes);
 }
 

@@ -85,7 +85,7 @@ async::Task<Result<ServerSample>> sample_shards(const Services& services, Sample
 }
 
 void sample_indexes(const kv::Indexes& indexes, ReplicaSample& sample) {
-  for (const auto& [columns, index] : indexes.all()) {
+  for (const auto& [id, index] : indexes.all()) {
     sample.index_bytes += static_cast<int64_t>(index->size_bytes());
     if (index->is_wanted() && !index->is_complete()) ++sample.incomplete_indexes;
   }

@@ -1,5 +1,5 @@
 // KvSnapshots: takes snapshots of the primary-key buckets that this server leads, each once in an interval
-// (kv.snapshot.interval), when something changed:
+// (kv.snapshot.interval), when something changed and snapshot_pace.h does not postpone it:
 //     checkpoint (on the bucket's shard) -> upload -> commit through the coordinator -> the log may go up to
 //     it
 // A few at a time; the first of each bucket comes at a moment of its own, so that they spread over the
@@ -90,6 +90,7 @@ class KvSnapshots {
     // The leader epoch in which its remote directory was looked at: other leaders may have been there before.
     std::optional<model::LeaderEpoch> tidy_in;
     std::optional<model::KvSnapshot> base;  // the last one that was committed
+    std::optional<async::Instant> taken;    // when this server last committed one
     std::weak_ptr<const void> store;        // what `base` was taken of
     std::set<std::string> corrupt_files;    // remote names of files of `base` that failed the scrub
     std::optional<async::Instant> scrub_at;

@@ -23,6 +23,7 @@
 #include "server/storage/failed_deletions.h"
 #include "server/storage/kv_snapshots.h"
 #include "server/storage/remote_storage.h"
+#include "server/storage/snapshot_pace.h"
 #include "server/storage/stored_snapshots.h"
 
 namespace strom::server {
@@ -61,6 +62,7 @@ struct Progress {
   bool is_widening = false;
   model::Timestamp purged;
   bool holds_expired_log = false;
+  int64_t rows = 0;  // 0 if unknown, or if no server may have to replay much of the changelog
 };
 
 Result<Progress> progress_of(TabletShard& shard, const TableBucket& bucket, model::Timestamp now) {
@@ -74,7 +76,8 @@ Result<Progress> progress_of(TabletShard& shard, const TableBucket& bucket, mode
                   .widened_to = state->mark().widened_to,
                   .is_widening = state->is_widening(),
                   .purged = state->mark().purged,
-                  .holds_expired_log = replica::snapshot_holds_expired_log(*replica, now)};
+                  .holds_expired_log = replica::snapshot_holds_expired_log(*replica, now),
+                  .rows = replica->table().is_diskless() ? 0 : state->mark().row_count.value_or(0)};
 }
 
 Task<Result<Checkpoint>> make_checkpoint(TabletShard& shard, TableBucket bucket, std::string directory) {
@@ -170,11 +173,19 @@ Task<Status> KvSnapshots::take_if_changed(Bucket& bucket, Occasion occasion) {
     bucket.owed_snapshots = std::max(bucket.owed_snapshots, options_.get(option::kKvSnapshotsRetained) - 1);
   }
   const auto is_narrow = [&] { return bucket.base && bucket.base->widened_to < progress->widened_to; };
+  // Without backups, the snapshot may be the only remote copy of the newest changes.
+  const auto is_postponed = [&] {
+    return is_routine && bucket.base && bucket.taken && !progress->holds_expired_log &&
+           !options_.is_set(option::kKvSnapshotInterval) && !options_.get(option::kBackupDir).empty() &&
+           may_postpone_snapshot({bucket.base->total_bytes(), progress->rows,
+                                  progress->applied - bucket.base->log_offset,
+                                  scope_.loop().now() - *bucket.taken});
+  };
   const auto is_outdated = [&] {
     const bool changed = progress->applied > (bucket.base ? bucket.base->log_offset : model::Offset(0));
     // Clients that read a snapshot see its expired rows.
     const uint64_t swept_before = same(bucket.store, progress->store) ? bucket.swept_rows : 0;
-    return changed ||
+    return (changed && !is_postponed()) ||
            (bucket.base && (progress->swept_rows > swept_before || progress->purged > bucket.base->purged)) ||
            bucket.owed_snapshots > 0;
   };
@@ -232,6 +243,7 @@ Task<Status> KvSnapshots::take(Bucket& bucket, std::string directory) {
            snapshot.incremental_bytes, (scope_.loop().now() - begin).count() / 1'000'000);
   if (bucket.owed_snapshots > 0) --bucket.owed_snapshots;
   bucket.base = std::move(snapshot);
+  bucket.taken = begin;
   bucket.store = checkpoint.store;
   bucket.swept_rows = checkpoint.swept_rows;
   bucket.snapshot_widened_to = checkpoint.mark.widened_to;

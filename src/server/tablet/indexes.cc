@@ -21,6 +21,7 @@ namespace {
 constexpr int kMaxIndexLookupBuckets = 1024;
 constexpr int kMaxIndexStatusBuckets = 10'000;
 constexpr int kMaxIndexPrefixes = 16'384;
+constexpr int kMaxIndexRanges = 2 * kMaxIndexPrefixes;
 constexpr int32_t kMaxIndexPageBytes = 16 << 20;
 
 struct IndexLookupPart {
@@ -39,30 +40,59 @@ Status check_index_request_size(std::string_view what, int count, int limit) {
                     what, limit);
 }
 
+Result<std::vector<kv::IndexRange>> hashed_ranges_of(const proto::IndexLookupRequest& request,
+                                                     size_t columns) {
+  STROM_TRY(check_index_request_size("prefixes", request.prefixes_size(), kMaxIndexPrefixes));
+  std::vector<kv::IndexRange> ranges;
+  for (const std::string& prefix : request.prefixes()) {
+    if (prefix.empty() || prefix.size() % format::kIndexHashSize != 0 ||
+        prefix.size() > columns * format::kIndexHashSize || prefix.size() != request.prefixes(0).size()) {
+      return make_error(ErrorCode::kInvalidConfig,
+                        "invalid prefix of {} bytes: expected the same 1 to {} hashes of {} bytes in each",
+                        prefix.size(), columns, format::kIndexHashSize);
+    }
+    ranges.push_back({prefix, prefix});
+  }
+  std::ranges::sort(ranges);
+  ranges.erase(std::unique(ranges.begin(), ranges.end()), ranges.end());
+  return ranges;
+}
+
+Result<std::vector<kv::IndexRange>> ordered_ranges_of(const proto::IndexLookupRequest& request) {
+  STROM_TRY(check_index_request_size("ranges", request.ranges_size(), kMaxIndexRanges));
+  std::vector<kv::IndexRange> ranges;
+  for (const proto::PbIndexRange& given : request.ranges()) {
+    kv::IndexRange range{given.first(), given.last()};
+    if (range.ends_before(range.first) || (!ranges.empty() && !ranges.back().ends_before(range.first))) {
+      return make_error(ErrorCode::kInvalidConfig, "range {} is empty, or does not follow the previous one",
+                        ranges.size() + 1);
+    }
+    ranges.push_back(std::move(range));
+  }
+  return ranges;
+}
+
 Result<kv::IndexQuery> index_query_of(const proto::IndexLookupRequest& request) {
   STROM_TRY(check_index_request_size("buckets", request.buckets_size(), kMaxIndexLookupBuckets));
-  STROM_TRY(check_index_request_size("prefixes", request.prefixes_size(), kMaxIndexPrefixes));
   const auto columns = static_cast<size_t>(request.column_ids_size());
   if (columns == 0 || columns > model::kMaxIndexColumns) {
     return make_error(ErrorCode::kInvalidConfig, "the index has {} columns, expected 1 to {}", columns,
                       model::kMaxIndexColumns);
   }
-  std::vector<std::string> prefixes(request.prefixes().begin(), request.prefixes().end());
-  for (const std::string& prefix : prefixes) {
-    if (!prefix.empty() && prefix.size() % format::kIndexHashSize == 0 &&
-        prefix.size() <= columns * format::kIndexHashSize && prefix.size() == prefixes.front().size())
-      continue;
-    return make_error(ErrorCode::kInvalidConfig,
-                      "invalid prefix of {} bytes: expected the same 1 to {} hashes of {} bytes in each",
-                      prefix.size(), columns, format::kIndexHashSize);
-  }
-  std::ranges::sort(prefixes);
-  prefixes.erase(std::unique(prefixes.begin(), prefixes.end()), prefixes.end());
   const int32_t bytes = request.has_max_bytes() ? request.max_bytes() : kMaxIndexPageBytes;
-  return kv::IndexQuery{.columns = kv::ColumnIds(request.column_ids().begin(), request.column_ids().end()),
-                        .prefixes = std::make_shared<const std::vector<std::string>>(std::move(prefixes)),
-                        .max_bytes = static_cast<size_t>(std::clamp(bytes, 0, kMaxIndexPageBytes) /
-                                                         std::max(request.buckets_size(), 1))};
+  kv::IndexQuery query{
+      .index = {kv::ColumnIds(request.column_ids().begin(), request.column_ids().end()), request.ordered()},
+      .ranges = std::make_shared<const std::vector<kv::IndexRange>>(
+          STROM_TRY(request.ordered() ? ordered_ranges_of(request) : hashed_ranges_of(request, columns))),
+      .max_bytes = static_cast<size_t>(std::clamp(bytes, 0, kMaxIndexPageBytes) /
+                                       std::max(request.buckets_size(), 1))};
+  if (!request.has_probe()) return query;
+  if (!request.ordered()) return make_error(ErrorCode::kInvalidConfig, "only an ordered index can be probed");
+  query.probed_rows = request.probe().rows();
+  query.descending = request.probe().descending();
+  if (request.probe().has_max_entries())
+    query.max_entries = std::min<size_t>(query.max_entries, request.probe().max_entries());
+  return query;
 }
 
 Task<Result<kv::IndexPage>> look_up_by_index(TabletShard& shard, IndexLookupPart part) {
@@ -71,10 +101,11 @@ Task<Result<kv::IndexPage>> look_up_by_index(TabletShard& shard, IndexLookupPart
   STROM_CO_TRY(check_routing(shard, *replica, part.routing));
   STROM_CO_TRY(check_not_behind_lake(*replica));
   const auto tablet = STROM_CO_TRY(co_await replica->caught_up_kv());
+  const bool is_probe = part.query.probed_rows.has_value();
   kv::IndexPage page = STROM_CO_TRY(co_await tablet->index_lookup(std::move(part.query)));
   count_lookup(*replica, began, kv::PrefixTotals{.rows = page.values.size(), .bytes = page.bytes});
   replica->table_traffic().indexes.add({.lookups = 1,
-                                        .scans = page.scanned ? 1 : 0,
+                                        .scans = page.scanned && !is_probe ? 1 : 0,
                                         .entries_read = page.entries_read,
                                         .rows_read = page.rows_read});
   co_return page;
@@ -113,10 +144,11 @@ Task<Result<proto::PbBucketIndexes>> bucket_indexes(TabletShard& shard, IndexSta
   proto::PbBucketIndexes entry;
   rpc::set_bucket(entry, part.bucket);
   if (tablet->indexes() == nullptr) co_return entry;
-  for (const auto& [columns, index] : tablet->indexes()->all()) {
+  for (const auto& [id, index] : tablet->indexes()->all()) {
     if (!index->is_wanted()) continue;
     proto::PbIndexState& state = *entry.add_indexes();
-    for (const int32_t column : columns) state.add_column_ids(column);
+    for (const int32_t column : id.columns) state.add_column_ids(column);
+    if (id.ordered) state.set_ordered(true);
     state.set_complete(index->is_complete());
     state.set_bytes(static_cast<int64_t>(index->size_bytes()));
     if (!index->error().empty()) state.set_error(index->error());

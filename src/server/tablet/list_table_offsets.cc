@@ -23,6 +23,8 @@ struct ReadableRange {
   model::Offset end;
   model::Offset high_watermark;
   model::LeaderEpoch loss_epoch;
+  std::optional<int64_t> row_count = std::nullopt;
+  model::Offset row_count_offset = {};
 };
 
 // The high watermark is read last, so that it is not below the start. A new leader reports it only once it
@@ -34,8 +36,13 @@ Task<Result<ReadableRange>> readable_range(TabletShard& shard, RoutedBucket aske
   STROM_CO_TRY(check_routing(shard, *replica, asked.bucket_count));
   const model::Offset start = STROM_CO_TRY(co_await replica->readable_start());
   STROM_CO_TRY(co_await replica->catch_up());
-  co_return ReadableRange{start, replica->readable_end(), replica->high_watermark(),
-                          replica->state().loss_epoch};
+  ReadableRange range{start, replica->readable_end(), replica->high_watermark(), replica->state().loss_epoch};
+  if (!replica->table().has_primary_key() || replica->table().options.kv_ttl) co_return range;
+  if (const auto store = replica->kv(); store.ok() && (*store)->mark().applied <= range.end) {
+    range.row_count = (*store)->mark().row_count;
+    range.row_count_offset = (*store)->mark().applied;
+  }
+  co_return range;
 }
 
 Task<Result<proto::ListTableOffsetsResponse>> list_table_offsets(Services& services,
@@ -61,6 +68,10 @@ Task<Result<proto::ListTableOffsetsResponse>> list_table_offsets(Services& servi
     entry.set_start_offset(range->start.value);
     entry.set_high_watermark(range->end.value);
     entry.set_loss_epoch(range->loss_epoch.value);
+    if (range->row_count) {
+      entry.set_row_count(*range->row_count);
+      entry.set_row_count_offset(range->row_count_offset.value);
+    }
     if (range->high_watermark > range->end) entry.set_unstable_end(range->high_watermark.value);
   }
   co_return response;

@@ -7,6 +7,7 @@
 #include <arrow/type.h>
 
 #include "model/store_settings.h"
+#include "query/bucket_tail.h"
 #include "query/pruning.h"
 #include "sql/direct/column_sql.h"
 
@@ -17,7 +18,7 @@ using columnar::Split;
 
 namespace {
 
-// The keys and positions that hide rows stay in memory for the whole scan. Splits beyond this
+// The keys that hide rows stay in memory for the whole scan. Splits beyond this
 // limit are left to Strom's reader, whose memory is bounded per bucket.
 constexpr int64_t kMaxHidingRecords = 4'000'000;
 // Planning reads each file's footer, and DuckDB reads it again. For small files that outweighs the faster
@@ -60,17 +61,24 @@ class DirectPlanner {
   }
 
   Status add(query::PlanStep step) {
-    const int64_t changes = step.changes ? step.changes->end - step.from : 0;
-    KeyGroup group{step.changes, step.from};
+    const auto tail = step.changes ? std::optional(query::TailRange{*step.changes, step.from}) : std::nullopt;
+    std::optional<query::PlainSplits> plain;
+    if (query::may_hide_by_position(step.splits, tail) &&
+        (!tail || is_one_pass(step.splits.front(), tail->bucket.end - tail->from)))
+      plain = STROM_TRY(query::hide_by_position(parts_, step.splits, tail));
+    const bool has_changes = tail && !plain;
+    const int64_t changes = has_changes ? step.changes->end - step.from : 0;
+    KeyGroup group{has_changes ? step.changes : std::nullopt, step.from};
     std::vector<Split> left;
     bool any_direct = false;
-    for (const Split& split : step.splits) {
+    for (size_t i = 0; i < step.splits.size(); ++i) {
+      const Split& split = plain ? plain->splits[i] : step.splits[i];
       STROM_TRY(parts_.check_running());
-      if (!fits(split, changes, any_direct) || !add_files(split, step.changes.has_value())) {
-        left.push_back(split);
+      if (!fits(split, changes, any_direct) || !add_files(split, has_changes)) {
+        left.push_back(step.splits[i]);
         continue;
       }
-      hiding_records_ += hiding_records(split) + (any_direct ? 0 : changes);
+      hiding_records_ += split.files->newer_records + (any_direct ? 0 : changes);
       any_direct = true;
       small_splits_ += split.rows < kSmallSplitRows ? 1 : 0;
       if (split.files->newer_records == 0) continue;
@@ -85,7 +93,9 @@ class DirectPlanner {
     } else if (step.changes) {
       plan_.rest.push_back(query::merge_step(*step.changes, std::move(left), step.from, nullptr, false));
     } else {
-      for (Split& split : left) plan_.rest.push_back(query::split_step(std::move(split)));
+      for (Split& split : left)
+        plan_.rest.push_back(key_.empty() ? query::split_step(std::move(split))
+                                          : query::current_step(std::move(split)));
     }
     if (any_direct && (group.changes || !group.with_newer_records.empty()))
       plan_.groups.push_back(std::move(group));
@@ -93,12 +103,6 @@ class DirectPlanner {
   }
 
  private:
-  static int64_t hiding_records(const Split& split) {
-    int64_t records = split.files->newer_records;
-    for (const PlainFile& file : split.files->files) records += file.max_deleted_rows;
-    return records;
-  }
-
   // Estimates the memory of one change in a tail, which holds whole rows, from the size of the stored ones.
   static int64_t bytes_per_change(const Split& split) {
     int64_t bytes = 0;
@@ -111,15 +115,18 @@ class DirectPlanner {
            (kAssumedCompression * std::max<int64_t>(bytes, 0) / std::max<int64_t>(rows, 1));
   }
 
-  // A tail that is too large for one pass is better served by Strom's reader, which can use the KV store.
+  // A tail that is too large for one pass is better served by Strom's reader, which can stream it.
+  bool is_one_pass(const Split& split, int64_t changes) const {
+    return changes <= static_cast<int64_t>(parts_.source().merge_bytes) / bytes_per_change(split);
+  }
+
   bool fits(const Split& split, int64_t changes, bool changes_counted) const {
     if (split.files == nullptr || (split.rows < kSmallSplitRows && small_splits_ == kMaxSmallSplits))
       return false;
     const int64_t newer = split.files->newer_records;
     if ((changes > 0 || newer > 0) && !has_joinable_key_) return false;
-    return changes <= static_cast<int64_t>(parts_.source().merge_bytes) / bytes_per_change(split) &&
-           newer <= split.rows - newer &&
-           hiding_records_ + hiding_records(split) + (changes_counted ? 0 : changes) <= kMaxHidingRecords;
+    return is_one_pass(split, changes) && newer <= split.rows - newer &&
+           hiding_records_ + newer + (changes_counted ? 0 : changes) <= kMaxHidingRecords;
   }
 
   // Nullopt if the file is not fit for DuckDB's reader. Strom's reader reports any error.

@@ -27,6 +27,8 @@ class DirectScans {
   // Whether the plan that DuckDB is making will be thrown away.
   bool is_rehearsal() const { return phase_ == Phase::kBind || phase_ == Phase::kLearn; }
 
+  bool is_running() const { return phase_ == Phase::kRun; }
+
   void begin_binding() { begin(Phase::kBind); }
   void begin_learning() { begin(Phase::kLearn); }
   // For a top-N query, `tail_directory` is a private directory for copy_tail(). Otherwise it is empty.

@@ -4,7 +4,7 @@
 
 #include <arrow/record_batch.h>
 
-#include "async/thread_worker.h"
+#include "columnar/parallel.h"
 
 namespace strom::sql {
 
@@ -78,26 +78,8 @@ Result<std::unique_ptr<query::ScanParts>> parts_for_columns(const DirectContext&
 }
 
 Status run_planning_jobs(const std::vector<std::function<Status()>>& jobs) {
-  std::atomic<size_t> next = 0;
-  std::mutex mutex;
-  Status outcome;
-  const auto work = [&] {
-    for (size_t index = next++; index < jobs.size(); index = next++) {
-      Status done = jobs[index]();
-      if (done.ok()) continue;
-      next = jobs.size();
-      const std::lock_guard lock(mutex);
-      if (outcome.ok()) outcome = std::move(done);
-    }
-  };
-  {
-    const size_t others = std::clamp<size_t>(jobs.size(), 1, kPlanningThreads) - 1;
-    std::optional<async::ThreadWorker> pool;
-    if (others > 0) pool.emplace(others, "plan");
-    for (size_t i = 0; i < others; ++i) pool->submit(work);
-    work();
-  }
-  return outcome;
+  return columnar::run_in_parallel(jobs.size(), kPlanningThreads,
+                                   [&](size_t index) { return jobs[index](); });
 }
 
 }  // namespace strom::sql

@@ -43,6 +43,7 @@ serve::WorkerPoolOptions flight_pool_options(const FlightOptions& options) {
           .memory = {options.sandbox.memory_limit_bytes, options.sandbox.scan_memory_bytes},
           .queue_size = options.max_queries + kMaxWaitingFlightCalls,
           .queue_timeout = options.sandbox.time_limit,
+          .spill_bytes = options.sandbox.spill_bytes,
           .remedy = "--max-queries"};
 }
 

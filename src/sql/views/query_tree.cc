@@ -7,12 +7,11 @@
 #include "base/display_text.h"
 #include "json/json.h"
 #include "sql/query_errors.h"
+#include "sql/tree_node.h"
 
 namespace strom::sql {
 
 namespace {
-
-using TreeNode = json::Sorted;
 
 // These table functions read only their arguments, or a table of the cluster.
 constexpr auto kViewTableFunctions = std::to_array<std::string_view>(
@@ -24,17 +23,6 @@ constexpr auto kSessionFunctions = std::to_array<std::string_view>(
      "format_type", "pg_get_viewdef", "pg_get_constraintdef"});
 constexpr auto kReadingNodes =
     std::to_array<std::string_view>({"SELECT_NODE", "SET_OPERATION_NODE", "RECURSIVE_CTE_NODE", "CTE_NODE"});
-
-const TreeNode& tree_member(const TreeNode& node, const char* name) {
-  static const TreeNode kAbsent;
-  const auto found = node.find(name);
-  return found == node.end() ? kAbsent : *found;
-}
-
-std::string tree_text(const TreeNode& node, const char* name) {
-  const TreeNode& member = tree_member(node, name);
-  return member.is_string() ? member.get<std::string>() : std::string();
-}
 
 class TreeInspector {
  public:
@@ -92,10 +80,7 @@ class TreeInspector {
                           excerpt(function));
     }
     if (type != "BASE_TABLE") return {};
-    SqlName name;
-    for (const TreeNode& part : tree_member(tree_member(node, "qualified_name"), "path")) {
-      if (part.is_string()) name.push_back(part.get<std::string>());
-    }
+    SqlName name = tree_name(tree_member(tree_member(node, "qualified_name"), "path"));
     // `recurring.name` is the result so far of a recursive query.
     const bool may_be_cte = name.size() == 1 || (name.size() == 2 && to_lower(name[0]) == "recurring");
     if (!may_be_cte || !contains(ctes_, to_lower(name.back()))) tree_.tables.push_back(std::move(name));

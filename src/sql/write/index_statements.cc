@@ -26,13 +26,15 @@ void warn_of_index(StatementContext& context, const std::string& text) {
   if (const query::Source& source = context.catalog().source(); source.warn) source.warn(text);
 }
 
-// Returns the name as the table has it. An exact match takes precedence.
+// Returns the key of its property. An exact match of the name takes precedence.
 std::optional<std::string> existing_index(const model::TableInfo& table, const std::string& name) {
-  if (table.properties.contains(model::index_key(name))) return name;
+  std::optional<std::string> found;
   for (const auto& [key, value] : table.properties) {
-    if (equal_ignoring_case(key, model::index_key(name))) return key.substr(model::kIndexKeyPrefix.size());
+    if (!model::is_index_key(key)) continue;
+    if (model::index_name_in(key) == name) return key;
+    if (!found && equal_ignoring_case(model::index_name_in(key), name)) found = key;
   }
-  return std::nullopt;
+  return found;
 }
 
 // Returns TABLE_COLUMNS_idx, as PostgreSQL does, with a number if that is taken.
@@ -109,26 +111,30 @@ Status create_index(StatementContext& context, const ClusterStatement& statement
                       table.path);
   }
   if (const auto existing = given.name.empty() ? std::nullopt : existing_index(table, given.name.back())) {
-    const std::string text = fmt::format("index {} of {} already exists", *existing, table.path);
+    const std::string text =
+        fmt::format("index {} of {} already exists", model::index_name_in(*existing), table.path);
     if (!given.conditional) return Error{kQueryInvalid, text};
     warn_of_index(context, text);
     return {};
   }
   std::vector<std::string> columns;
   const std::vector<model::Column>& all = table.schema.columns();
-  for (const size_t column :
-       STROM_TRY(find_sql_columns(all, std::get<CreateIndexStatement>(statement.body).columns)))
+  const auto& create = std::get<CreateIndexStatement>(statement.body);
+  for (const size_t column : STROM_TRY(find_sql_columns(all, create.columns)))
     columns.push_back(all[column].name);
   const std::string name = given.name.empty() ? default_index_name(table, columns) : given.name.back();
-  const client::PropertyChange change{model::index_key(name), model::print_index_columns(columns)};
+  const client::PropertyChange change{
+      create.ordered ? model::ordered_index_key(name) : model::index_key(name),
+      model::print_index_columns(columns)};
   table.properties = model::Properties{{change.key, *change.value}};
   if (const Status valid = model::check_indexes(table.properties, table.schema); !valid.ok())
     return Error{kQueryInvalid, valid.error().message};
   STROM_TRY(set_index_property(context.catalog().source(), table, change));
   if (const model::DataType& type = table.schema.find(columns.front())->type; !query::has_exact_keys(type)) {
-    warn_of_index(context, fmt::format("most queries cannot use index {}, whose first column is {}; use "
-                                       "TIMESTAMP(3) or TIMESTAMP(6)",
-                                       name, type));
+    warn_of_index(
+        context,
+        fmt::format("most queries cannot use index {}, whose first column is {}{}", name, type,
+                    type.root == model::TypeRoot::kTime ? "" : "; use TIMESTAMP(3) or TIMESTAMP(6)"));
   }
   if (!given.concurrently) wait_for_index(context, table, name);
   return {};
@@ -136,10 +142,8 @@ Status create_index(StatementContext& context, const ClusterStatement& statement
 
 Status drop_index(StatementContext& context, const ClusterStatement& statement) {
   const StatementHead::IndexName& given = statement.head.index;
-  const auto name = statement.table ? existing_index(*statement.table, given.name.back()) : std::nullopt;
-  if (name)
-    return set_index_property(context.catalog().source(), *statement.table,
-                              {model::index_key(*name), std::nullopt});
+  const auto key = statement.table ? existing_index(*statement.table, given.name.back()) : std::nullopt;
+  if (key) return set_index_property(context.catalog().source(), *statement.table, {*key, std::nullopt});
   if (given.conditional) return {};
   return make_error(kQueryInvalid, "index {} does not exist; SHOW CREATE TABLE lists a table's indexes",
                     excerpt(given.name.back(), 200));

@@ -13,7 +13,7 @@ Error expression_in_index() {
       "in a column of its own");
 }
 
-// An index serves only equality, so an order changes nothing.
+// An ordered index is read in both directions, so an order changes nothing.
 Result<std::string> parse_index_column(SqlCursor& in) {
   if (!in.peek().is_name()) return in.next_is(")") ? in.unexpected("a column") : expression_in_index();
   std::string name = STROM_TRY(in.name());
@@ -43,10 +43,13 @@ Result<CreateIndexStatement> parse_create_index(const StatementHead& head, SqlCu
     return make_error(kQueryInvalid, "OR REPLACE is not supported for an index; drop it first");
   if (head.index.name.size() > 1)
     return make_error(kQueryInvalid, "an index belongs to its table; write its name without a database");
-  if (in.take("USING") && !in.take("BTREE") && !in.take("HASH") && !in.take("ART"))
-    return make_error(kQueryInvalid,
-                      "an index serves only = and IN, and has no other method; leave out USING");
   CreateIndexStatement create;
+  if (in.take("USING")) {
+    create.ordered = in.take("ORDERED");
+    if (!create.ordered && !in.take("BTREE") && !in.take("ART") && !in.take("HASH"))
+      return make_error(kQueryInvalid,
+                        "an index has no such method; write USING ordered, or leave out USING");
+  }
   STROM_TRY(in.expect("("));
   do {
     if (create.columns.size() == kMaxStatementColumns) return in.unexpected("fewer columns");

@@ -128,6 +128,7 @@ struct CreateDatabaseStatement {
 
 struct CreateIndexStatement {
   std::vector<std::string> columns;
+  bool ordered = false;
 };
 
 struct DropStatement {

@@ -30,7 +30,7 @@ TABLES = {
     "expiring": (KEYED,
         "kv.ttl=9d kv.ttl.time-column=n kv.ttl.hide-expired=true kv.value-layout-version=2 "
         "changelog.image=WAL auto-increment.cache-size=7"),
-    "groups": ([*KEYED, "--set", "fields.n.sequence-group=v"], "index.by_day=day"),
+    "groups": ([*KEYED, "--set", "fields.n.sequence-group=v"], "index.by_day=day ordered-index.by_n=n"),
     "paimon": (["--primary-key", "k,day", "--partition-by", "day"],
         "auto-partition.enabled=true auto-partition.key=day auto-partition.time-unit=YEAR auto-partition.time-format=yyyy "
         "auto-partition.time-zone=UTC auto-partition.num-precreate=1 auto-partition.num-retention=3 datalake.enabled=true "
@@ -94,7 +94,7 @@ def test_the_tables_have_every_option(site):
     with Client(site.port) as client:
         refusal = error_of(lambda: client.create_table("db.none", properties={"table.x": "1"})).message
     known = set(re.findall(r"\btable\.[\w.-]+\w", refusal))
-    assert known | {"table.index.by_day"} == {key for name in NAMES for key in options(site, name)}
+    assert known | {"table.index.by_day", "table.ordered-index.by_n"} == {key for name in NAMES for key in options(site, name)}
 
 
 def test_show_create_gives_the_same_table(site, other):

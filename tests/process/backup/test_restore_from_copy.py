@@ -258,6 +258,9 @@ def test_queries_by_key_find_the_lost_changes_that_the_lake_has(site, tmp_path):
     wait_until_green(server.start())
     assert sorted(keys(server, "t")) == list(range(6))
     assert sql.values(server, "SELECT k FROM t WHERE k IN (1, 2, 7) ORDER BY k") == [(1,), (2,)]
+    write(server, "upsert", "t", rows(2, 3))  # The KV store takes it for an insert.
+    sync(server, "t")
+    assert sql.values(server, 'SELECT count(*) FROM t UNION ALL SELECT count(k) FROM "t$lake"') == [(6,), (6,)]
 
 
 def test_a_changelog_or_a_lake_makes_up_for_lost_files(site, tmp_path):

@@ -213,6 +213,37 @@ def test_create_shows_its_plan_and_alter_keeps_its_rules(shared, source, pipelin
     assert "--exclude" in pipeline.failure("alter", "--exclude", "*")
 
 
+def test_large_tables_get_buckets_by_their_size(make_server, source):
+    server = make_server(INGEST_OPTIONS).start()
+    sizes = {"small": (16e6, 1), "medium": (40e6, 3), "large": (1e9, 16), "huge": (1.2e9, 19)}
+    for name, (rows, _) in sizes.items():
+        source.execute(f"CREATE TABLE {name} (id int PRIMARY KEY) WITH (autovacuum_enabled = false)")
+        source.execute(f"INSERT INTO {name} VALUES (1)")
+        source.administer(f"UPDATE pg_class SET reltuples = {rows}, relpages = 1 WHERE relname = '{name}'")
+    create = ["ingest", "create", "sized", *source.arguments, "--tables", ",".join(sizes)]
+    advice = run(server, *create, "--dry-run").stderr
+    expect(advice, "public.medium has about 40000000 rows, which need 3 buckets", "--buckets auto")
+    assert "buckets" not in run(server, *create, "--dry-run", "--buckets", 2).stderr
+    assert "3 buckets" in strom(server, *create, "--dry-run", "--buckets", "auto")
+    assert "a number or auto" in run(server, *create, "--buckets", "many").stderr
+    advice = run(server, "ingest", "create", "late", *source.arguments, "--tables", "medium").stderr
+    strom(server, "ingest", "sync", "late")
+    for remedy in re.findall(r"`strom ([^`]*)`", advice.partition("Add --buckets auto")[2])[:3]:
+        strom(server, *remedy.split())
+    strom(server, "ingest", "sync", "late")
+    assert len(json.loads(strom(server, "table", "info", "late.medium", "--buckets", "--output", "json"))) == 3
+    assert scan(server, "late.medium") == [{"id": 1}]
+    strom(server, "ingest", "drop", "late")
+
+    strom(server, "cluster", "config", "--set", "strom.defaults=0.5")
+    strom(server, *create)
+    strom(server, "ingest", "sync", "sized")
+    for name, (_, buckets) in sizes.items():
+        assert len(json.loads(strom(server, "table", "info", f"sized.{name}", "--buckets", "--output", "json"))) == buckets
+        assert scan(server, f"sized.{name}") == [{"id": 1}]
+    strom(server, "ingest", "drop", "sized")
+
+
 def test_a_check_reports_all_its_problems_and_its_timeout(source, pipeline):
     names = [f"a_table_that_belongs_to_another_user_with_the_number_{number}" for number in range(40)]
     source.administer(*(f"CREATE TABLE {name} (id int PRIMARY KEY)" for name in names))

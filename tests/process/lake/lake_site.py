@@ -11,6 +11,7 @@ import pytest
 import cli
 import sql
 from harness import poll
+from http_api import ANY_PORT, Api
 from lake import create_lake_table, lake_options, table_location
 from other_engine import OtherEngine
 from status_api import issues
@@ -28,7 +29,7 @@ class LakeSite:
         self.server, self.engine = server, engine
         self.keyed = False
         self.point_at(warehouse)
-        server.with_options(FAST_RETENTION)
+        server.with_options(FAST_RETENTION | ANY_PORT)
 
     def point_at(self, warehouse):
         """It takes effect with the next start."""
@@ -81,8 +82,11 @@ class LakeSite:
         return sorted(row["k"] for row in cli.scan(self.server, "t", *arguments))
 
     def keys_by_lookup(self, keys):
-        """Those of the keys that a query by key finds."""
-        return sorted(k for key in keys for (k,) in sql.values(self.server, f"SELECT k FROM t WHERE k = {key}"))
+        """Those of the keys that a query by key finds, in the shell and in the server itself."""
+        queries = [f"SELECT k FROM t WHERE k = {key}" for key in keys]
+        found = [k for query in queries for (k,) in sql.values(self.server, query)]
+        assert [int(k) for query in queries for [k] in Api(self.server).sql(query)[1]["rows"]] == found
+        return sorted(found)
 
     def lake_keys(self):
         return sorted(row["k"] for row in self.other("read"))

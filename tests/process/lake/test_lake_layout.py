@@ -124,7 +124,8 @@ def test_a_key_is_in_one_file_and_deletion_vectors_hide_old_rows(site):
     assert [file["keys"] for file in site.other("files", where="k = 30")] == [list(range(21, 42))]
     cli.write(site.server, "delete", "t", [{"k": 0}])
     site.round([30], "b")
-    assert len(find(site.location, "**/*.puffin")) == 2
+    [vectors] = find(site.location, "**/*.puffin")
+    assert vectors.read_bytes().count(b"deletion-vector-v1") == 2
     expected = [(key, "b" if key == 30 else "a") for key in range(1, 80)]
     assert pairs_of(site.other("read")) == pairs_of(cli.scan(site.server, "t")) == expected
     assert pairs_of(sql(site, "SET direct_parquet_retry = false; SELECT k, v FROM t")) == expected

@@ -2,17 +2,23 @@
 
 import contextlib
 import json
+import os
 import pathlib
 import re
+import signal
 import subprocess
+import threading
 
+import psycopg
 import pytest
 
 import cli
 from fake_lake import FakeLake
 from harness import poll
 from http_api import ANY_PORT, Api
+from key_interfaces import connect, listeners
 from namespaces import with_memory_limit
+from query_workers import workers
 from server import BINARY
 
 MIB = 1 << 20
@@ -107,3 +113,30 @@ def test_the_oom_killer_prefers_a_foreground_child_to_the_server(make_server, tm
     own.write_text("600")  # Kubernetes sets such a score.
     cli.strom(server, *LAKE_TABLE)
     assert int(score.read_text()) == 1000
+
+
+def test_a_worker_sorts_five_times_its_memory_and_leaves_no_file(start, tmp_path, monkeypatch):
+    temporary = tmp_path / "temporary"
+    temporary.mkdir()
+    monkeypatch.setenv("TMPDIR", str(temporary))
+    server = start(2048 * MIB, listeners() | {"strom.sql.spill-size": "1gb"})  # A query gets 128 MiB.
+    query = """SELECT min(text) FROM (SELECT md5(range::VARCHAR) || repeat('x', 288) AS text, range
+               FROM range({0}) ORDER BY range DESC OFFSET {0} - 1) AS sorted"""
+    with connect(server) as port:
+        assert port.execute(query.format(2_200_000)).fetchall() == [("cfcd208495d565ef66e7dff9f98764da" + "x" * 288,)]
+        poll(lambda: not list(temporary.glob("strom-spill-*/*.tmp")), "a query leaves files")
+        with pytest.raises(psycopg.Error, match=r"strom\.sql\.spill-size"):
+            port.execute(query.format(100_000_000))
+
+        def kill_spilling_worker():
+            poll(lambda: list(temporary.glob("strom-spill-*/*.tmp")), "the query does not spill")
+            for pid in workers(server.process.pid):
+                os.kill(pid, signal.SIGKILL)
+
+        poll(lambda: not list(temporary.glob("strom-spill-*/*.tmp")), "a failed query leaves files")
+        killer = threading.Thread(target=kill_spilling_worker)
+        killer.start()
+        with pytest.raises(psycopg.Error):
+            port.execute(query.format(100_000_000))
+        killer.join()
+        poll(lambda: not list(temporary.glob("strom-spill-*")), "a killed worker leaves files")

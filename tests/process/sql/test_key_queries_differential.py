@@ -227,6 +227,10 @@ def test_every_column_type_has_the_same_name_and_values(server, over_flight):
         port = functools.partial(over_port, connection)
         for run, arguments in [(functools.partial(over_http, api), []), (over_flight, []), (port, []), (port, [None, True])]:
             assert len(assert_same_on_both_paths(run, text, *arguments)["rows"]) == 7
+            for outputs in ("1", '1 AS "a", k, 1 One'):
+                exists = f"SELECT {outputs} FROM typed WHERE k IN (3, 7) LIMIT 1"
+                assert "Lookup in" in over_http(api, "EXPLAIN " + exists)["rows"][0][1]
+                assert len(assert_same_on_both_paths(run, exists, *arguments)["rows"]) == 1
 
 
 def test_every_keyword_is_quoted_in_a_type_name_as_duckdb_quotes_it(server):

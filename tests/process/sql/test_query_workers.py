@@ -84,7 +84,9 @@ def test_a_reused_worker_sees_the_current_lake_snapshot(make_server):
 def test_requests_share_no_session_state_and_stay_in_the_sandbox(make_server, tmp_path):
     server = make_server(ONE_WORKER).start()
     api = Api(server)
-    state = """SELECT (SELECT list(name || value ORDER BY name) FROM duckdb_settings()), (SELECT count(*) FROM duckdb_types()),
+    # Each worker has its own directory to spill to.
+    state = """SELECT (SELECT list(name || regexp_replace(value, 'strom-spill-.{6}', '') ORDER BY name) FROM duckdb_settings()),
+        (SELECT count(*) FROM duckdb_types()),
         (SELECT count(*) FROM duckdb_variables()), (SELECT count(*) FROM duckdb_tables()), (SELECT count(*) FROM duckdb_logs()),
         (SELECT count(*) FROM duckdb_prepared_statements()), (SELECT count(*) FROM duckdb_external_resource_types())"""
     before = rows(api, state)

@@ -134,6 +134,24 @@ def test_a_statement_that_loses_its_cut_starts_over_or_fails(site, relay, loss, 
         assert outcome in [[(one, one)] for one in sums] or (may_fail and outcome[:5] == "40001"), outcomes
 
 
+@pytest.mark.parametrize(("key", "request_key"), [("", wire.FETCH_LOG), (" PRIMARY KEY", wire.SCAN_KV)], ids=["log", "keys"])
+def test_a_statement_starts_over_if_its_bucket_accepts_a_loss_during_the_read(site, relay, key, request_key):
+    relay.raced_keys = {request_key}
+
+    def prepare():
+        table = next(NAMES)
+        write(site.target, f"CREATE TABLE {table} (n INT{key}); INSERT INTO {table} VALUES (1), (2)")
+        return table
+
+    def lose(table):
+        cli.strom(site.target, "cluster", "elect", table, 0, "--accept-loss")
+        for value in (4, 8):
+            write(site.target, f"INSERT INTO {table} VALUES ({value})")
+
+    outcomes = at_each_request(relay, prepare, lose, lambda table: site.port(f"SELECT sum(n)::BIGINT FROM {table}"))
+    assert next(outcomes) == [(15,)]
+
+
 def begin(port, table="t"):
     port.execute("BEGIN ISOLATION LEVEL REPEATABLE READ")
     return port.execute(f"SELECT count(*), sum(k) FROM {table}").fetchall()

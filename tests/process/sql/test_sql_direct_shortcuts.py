@@ -219,8 +219,10 @@ def test_a_table_whose_changed_keys_exceed_their_memory_takes_stroms_reader(site
     # The last case shows that the changes of one bucket fit, so only the keys of all buckets together are too large.
     for memory, condition, direct in (("64mb", "true", True), ("96kb", "true", False), ("96kb", "b = 4", True)):
         query = f"SELECT count(*)::INT, sum(v)::INT, sum(b * v)::INT FROM crowded WHERE {condition}"
-        plan, rows = run_on_path(site, "true", [f"EXPLAIN (FORMAT json) {query}", query], "--merge-memory", memory)
-        assert ("strom_visible" in str(plan), [rows]) == (direct, model.run([query])), (memory, condition)
+        for index, is_direct in (("0", direct), ("1gb", True)):  # With the key index, no key stays in memory.
+            flags = ["--merge-memory", memory, "-D", f"strom.lake.cache.index-size={index}"]
+            plan, rows = run_on_path(site, "true", [f"EXPLAIN (FORMAT json) {query}", query], *flags)
+            assert ("strom_visible" in str(plan), [rows]) == (is_direct, model.run([query])), (memory, condition, index)
 
 
 @pytest.mark.full

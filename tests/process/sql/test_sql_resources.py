@@ -89,7 +89,8 @@ def test_the_changed_keys_of_a_statement_count_against_its_memory_limit(server):
         sql.rows(server, "--write", upsert.format(table, 2, 1))
     query = "SELECT (SELECT sum(v) FROM a)::INT AS a, (SELECT sum(v) FROM b)::INT AS b"
     for limit, direct in (("1gb", 2), ("96mb", 1), ("40mb", 0)):
-        plan, sums = sql.values(server, "--memory-limit", limit, f"EXPLAIN (FORMAT json) {query}; {query}")
+        flags = ["--memory-limit", limit, "-D", "strom.lake.cache.index-size=0"]  # With the index, no key stays in memory.
+        plan, sums = sql.values(server, *flags, f"EXPLAIN (FORMAT json) {query}; {query}")
         assert (str(plan).count("strom_visible"), sums) == (direct, (24_000, 24_000)), limit
 
 

@@ -64,7 +64,8 @@ def check_rights(query, denied):
     for table in ("archive", "orders"):
         assert query("alice", f"SELECT v FROM {table} ORDER BY k") == [["one"], ["two"]]
         assert denied in query("bob", f"SELECT v FROM {table}")
-    assert denied in query("bob", "SELECT count(*) FROM archive")
+    for table in ("archive", "orders"):
+        assert denied in query("bob", f"SELECT count(*) FROM {table}")
     assert denied in query("bob", "SELECT v FROM orders WHERE k = 1")
     assert denied in query("alice", "SELECT v FROM salaries")
     assert query("alice", "SELECT v FROM ORDERS WHERE k = 1") == [["one"]]

@@ -6,7 +6,7 @@
 
 #include "process/descriptor.h"
 
-namespace strom::sql {
+namespace strom::process {
 
 class SpillDirectory {
  public:
@@ -16,12 +16,15 @@ class SpillDirectory {
   // Removes the directory with its content.
   ~SpillDirectory();
 
+  // Removes the directories of processes that have ended.
+  static void remove_abandoned();
+
   // Empty if the temporary directory is not writable.
   const std::string& path() const { return path_; }
 
  private:
   std::string path_;
-  process::Descriptor lock_;
+  Descriptor lock_;
 };
 
-}  // namespace strom::sql
+}  // namespace strom::process

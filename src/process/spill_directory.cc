@@ -1,4 +1,4 @@
-#include "sql/spill_directory.h"
+#include "process/spill_directory.h"
 
 #include <cstdlib>
 #include <filesystem>
@@ -8,17 +8,17 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-namespace strom::sql {
+namespace strom::process {
 namespace {
 
 constexpr std::string_view kSpillPrefix = "strom-spill-";
 constexpr int kSpillDirectoryAttempts = 8;
 
 // Whether `path` is a directory of this user that no other process has locked or removed.
-bool lock_spill_directory(const std::string& path, process::Descriptor& lock) {
+bool lock_spill_directory(const std::string& path, Descriptor& lock) {
   lock.reset(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
   struct stat status{};
-  if (::fstat(lock.get(), &status) != 0 || status.st_uid != ::geteuid()) return false;
+  if (lock.get() < 0 || ::fstat(lock.get(), &status) != 0 || status.st_uid != ::geteuid()) return false;
   return ::flock(lock.get(), LOCK_EX | LOCK_NB) == 0 && ::access(path.c_str(), F_OK) == 0;
 }
 
@@ -27,7 +27,7 @@ void remove_abandoned_spills(const std::filesystem::path& parent) {
   for (std::filesystem::directory_iterator entry(parent, error), end; !error && entry != end;
        entry.increment(error)) {
     if (!entry->path().filename().native().starts_with(kSpillPrefix)) continue;
-    process::Descriptor lock;
+    Descriptor lock;
     std::error_code ignored;
     if (lock_spill_directory(entry->path(), lock)) std::filesystem::remove_all(entry->path(), ignored);
   }
@@ -53,9 +53,15 @@ SpillDirectory::SpillDirectory() {
   }
 }
 
+void SpillDirectory::remove_abandoned() {
+  std::error_code error;
+  const std::filesystem::path parent = std::filesystem::temp_directory_path(error);
+  if (!error) remove_abandoned_spills(parent);
+}
+
 SpillDirectory::~SpillDirectory() {
   std::error_code ignored;
   if (!path_.empty()) std::filesystem::remove_all(path_, ignored);
 }
 
-}  // namespace strom::sql
+}  // namespace strom::process
