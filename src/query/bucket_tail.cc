@@ -25,6 +25,8 @@ constexpr size_t kMinTailRecordBytes = 16;
 // A tail keeps its rows while it takes at most this percentage of its share of the cache. Deletes need the
 // rest.
 constexpr size_t kTailRowPercent = 75;
+// A tail may take the merge memory of so many threads, as far as the cache has it.
+constexpr size_t kMaxTailMergeShares = 8;
 constexpr int64_t kSmallTailBatchRows = 2048;
 constexpr uint32_t kNeverSuperseded = UINT32_MAX;
 
@@ -36,7 +38,7 @@ const int64_t* offsets_of(const Batch& changes) {
 size_t cache_share(const ScanParts& parts, const KeyedFiles& keyed) {
   const model::TableInfo& table = parts.request().table;
   const size_t share = keyed.scope.cache->max_bytes() / static_cast<size_t>(table.bucket_count);
-  return table.is_partitioned() ? std::min(share, parts.source().merge_bytes) : share;
+  return std::min(share, parts.source().merge_bytes * (table.is_partitioned() ? 1 : kMaxTailMergeShares));
 }
 
 size_t most_key_bytes(const ScanParts& parts, const KeyedFiles& keyed) {
