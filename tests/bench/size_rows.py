@@ -61,6 +61,11 @@ class DuckDb:
         self.rows_of(f"CREATE OR REPLACE VIEW {name} AS FROM read_parquet('{file}')")
 
 
+def write_parquet(duckdb, file, query):
+    duckdb.rows_of(f"COPY ({query}) TO '{file}'")
+    return file
+
+
 class Rows:
     """Writes the Parquet files of a table of `count` orders. Each is also a view of the same name in `duckdb`."""
 
@@ -69,8 +74,7 @@ class Rows:
         self.customers = max(count // ORDERS_PER_CUSTOMER, 1)
 
     def write(self, name, query):
-        file = self.directory / f"{name}.parquet"
-        self.duckdb.rows_of(f"COPY ({query}) TO '{file}'")
+        file = write_parquet(self.duckdb, self.directory / f"{name}.parquet", query)
         self.duckdb.view(name, file)
         return file
 

@@ -39,7 +39,7 @@ class SizeSite(Site):
 
     settle = StromSite.settle
 
-    def __init__(self, stack, directory, lake_format, store):
+    def __init__(self, stack, directory, lake_format, store, more_options=None):
         self.state_file = directory / "state.json"
         self.state = json.loads(self.state_file.read_text()) if self.state_file.exists() else {}
         if not self.state and directory.exists():
@@ -57,7 +57,7 @@ class SizeSite(Site):
             options = {key: value for key, value in self.store.minio.options().items() if key.startswith("s3.")}
             options |= {"s3.endpoint": self.store.endpoint} | lake_options(lake_format, self.store.minio.root("warehouse"))
         options["strom.postgres.listen"] = f"127.0.0.1:{port}"
-        self.server = stack.enter_context(Server(directory).with_options(options)).start()
+        self.server = stack.enter_context(Server(directory).with_options(options | (more_options or {}))).start()
         stack.callback(self.stop)
         super().__init__(directory, rows=None, programs=None, port=port, pid=self.server.process.pid)
         if not self.state:
