@@ -15,6 +15,7 @@
 
 #include "async/join.h"
 #include "ingest/database/mirror.h"
+#include "ingest/database/page_reader.h"
 #include "ingest/database/pass.h"
 
 namespace strom::ingest::database {
@@ -37,8 +38,6 @@ class Driver {
   async::Task<Status> run();
 
  private:
-  static constexpr size_t kPageBytes = 2 << 20;
-
   struct PendingVerify {
     model::VerifyRequest request;
     LogPosition position = 0;                  // the end of the source's log when the request arrived
@@ -65,6 +64,7 @@ class Driver {
     SourceTable described;
     ColumnProgress columns;
     Mirror mirror;
+    PageReader pages;
     std::string error;  // why it is stopped until the next run
     bool listed =
         true;  // in checkpoints; false if it is another pipeline's, or left the source before a copy

@@ -151,19 +151,16 @@ async::Task<Result<std::optional<CopyPage>>> Driver::accept_page(Table& table, R
 
 async::Task<Status> Driver::copy_page(Table& table) {
   TableState& state = table.state;
-  Result<CopyPage> read = co_await ask(&Source::copy_page, table.described, state.last_key, kPageBytes);
+  Result<CopyPage> read = co_await table.pages.read(worker_, source_, table.described, state);
   std::optional<CopyPage> page = STROM_CO_TRY(co_await accept_page(table, std::move(read)));
   // A snapshot cannot repeat a page.
   if (!page && table.mirror.is_log() && table.is_copying())
     restart_log(table, "the table was altered during its copy");
   if (!page) co_return Status();
   STROM_CHECK(state.phase == Phase::kCopying && !table.following, "copied rows precede all changes");
-  const int64_t rows = std::ssize(page->rows);
-  const Status written = co_await table.mirror.copy(state.count, table.described, std::move(page->rows));
+  const Status written =
+      co_await table.pages.write(worker_, source_, table.mirror, table.described, state, *page);
   if (!written.ok()) co_return absorb(table, written);
-  if (rows > 0) state.last_key = std::move(page->last_key);
-  state.copied_rows += rows;
-  if (table.mirror.is_log()) state.count = state.count + rows;
   if (!page->last) co_return Status();
   state.consistent_at = STROM_CO_TRY(co_await ask(&Source::current_position));
   state.phase = Phase::kCopied;
