@@ -48,7 +48,8 @@ class Cut {
   struct TableUse {
     std::mutex listing;  // It is held from listing the buckets until they are fixed, and guards the next two.
     std::optional<std::optional<model::LakeRecord>> snapshot;
-    std::optional<Error> unavailable;  // A listing has waited in vain, so the others do not.
+    std::optional<Error> unavailable;                  // A listing has waited in vain, so the others do not.
+    std::atomic<int64_t> first_listed_ns = INT64_MAX;  // by the monotonic clock
     std::atomic<int> scans = 0;
     std::atomic<bool> is_named_once = false;
     std::atomic<bool> reads_changelog = false;

@@ -90,7 +90,7 @@ struct Rewind {
   Result<bool> collect(KeyVersions& versions, Offset to) const {
     if (to == bucket.end) return true;
     const size_t budget = std::max(parts.source().merge_bytes, kMinUndoBytes);
-    BatchStream changes = STROM_TRY(reader.read_log(bucket, bucket.end, to));
+    BatchStream changes = parts.without_loss(bucket, STROM_TRY(reader.read_log(bucket, bucket.end, to)));
     while (const Batch batch = STROM_TRY(changes())) {
       STROM_TRY(parts.check_running());
       if (batch->num_rows() > 0) STROM_TRY(versions.undo(batch));

@@ -97,7 +97,8 @@ Part ScanParts::count(const tier::SourceBucket& bucket, Part fallback) const {
   return [this, bucket, fallback = std::move(fallback)]() -> Result<BatchStream> {
     const auto [first, end] = std::minmax(bucket.rows->offset, bucket.end);
     int64_t added = 0;
-    BatchStream changes = first < end ? STROM_TRY(reader_.read_log(bucket, first, end)) : no_batches();
+    BatchStream changes =
+        first < end ? without_loss(bucket, STROM_TRY(reader_.read_log(bucket, first, end))) : no_batches();
     for (Result<Batch> batch = changes(); !batch.ok() || *batch != nullptr; batch = changes()) {
       if (!batch.ok()) return batch.code() == ErrorCode::kLogOffsetOutOfRange ? fallback() : batch.error();
       STROM_TRY(check_running());

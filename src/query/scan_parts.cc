@@ -240,10 +240,17 @@ BatchStream ScanParts::projected(BatchStream stream, int32_t bucket) const {
 // A small query does not ask, since no log is lost, elected and written again in so short a time.
 Status ScanParts::check_no_loss(const tier::SourceBucket& bucket) const {
   constexpr int64_t kQuickestLossNs = 50'000'000;
-  if (request_.cut == nullptr || source_.runtime.clock().monotonic_ns() - began_ns_ < kQuickestLossNs ||
-      reader_.ends({bucket}).code() != ErrorCode::kFencedLeaderEpoch)
-    return {};
-  return request_.cut->lose(request_.table.path, "its log has lost records since");
+  if (request_.cut == nullptr) return {};
+  const int64_t listed_ns = request_.cut->use_of(request_.table.path).first_listed_ns;
+  if (source_.runtime.clock().monotonic_ns() - kQuickestLossNs < listed_ns) return {};
+  const auto ends = reader_.ends({bucket});
+  if (ends.code() == ErrorCode::kFencedLeaderEpoch)
+    return request_.cut->lose(request_.table.path, "its log has lost records since");
+  // A drop takes nothing from what was read.
+  const bool is_dropped = ends.code() == ErrorCode::kPartitionNotExists ||
+                          ends.code() == ErrorCode::kTableNotExist ||
+                          ends.code() == ErrorCode::kUnknownTableOrBucket;
+  return ends.ok() || is_dropped ? Status() : Status(ends.error());
 }
 
 BatchStream ScanParts::without_loss(const tier::SourceBucket& bucket, BatchStream records) const {

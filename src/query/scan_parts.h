@@ -136,7 +136,6 @@ class ScanParts {
   const columnar::SchemaPtr schema_;
   const std::vector<columnar::ColumnRange> ranges_;
   const std::atomic<bool>* cancelled_;
-  const int64_t began_ns_ = source_.runtime.clock().monotonic_ns();
   std::atomic<bool> stopped_ = false;
 };
 

@@ -185,7 +185,9 @@ class Planner {
       const auto is_tiered = [&](const SourceBucket& bucket) {
         return lake_end(bucket) || !partition.splits.contains(bucket.id.bucket.value);
       };
-      const bool state_suffices = !has_lake_only_rows() && !partition.splits.contains(-1) &&
+      // Another engine's commit removes the mark of the changelog.
+      const bool state_suffices = plan_->snapshot && plan_->lake->changelog() == snapshot_->owner &&
+                                  !has_lake_only_rows() && !partition.splits.contains(-1) &&
                                   partition.lake_bucket_count <= partition.bucket_count &&
                                   std::ranges::all_of(partition.buckets, is_tiered);
       partition.looked_up = !partition.buckets.empty() && (partition.splits.empty() || state_suffices);

@@ -106,6 +106,8 @@ class CutFixer {
 
   Status fix_bucket(SourceBucket& bucket) {
     const std::string id = subject_of(bucket.id);
+    std::atomic<int64_t>& listed_ns = cut_.use_of(table_.path).first_listed_ns;
+    listed_ns = std::min(listed_ns.load(), parts_.source().runtime.clock().monotonic_ns());
     // An earlier release returns no loss epoch, and a listing during a failover may miss it.
     constexpr int64_t kUnknownEpoch = INT64_MIN;
     const int64_t epoch = bucket.loss_epoch ? bucket.loss_epoch->value : kUnknownEpoch;

@@ -106,7 +106,8 @@ std::string LogUploader::new_id() const {
 Task<Status> LogUploader::run(bool remove_orphans) {
   base_ = STROM_CO_TRY(co_await log_.remote());
   if (base_->rebuilt) co_return Status();  // Only a repair commits it.
-  remove_orphans = remove_orphans && !log_.audit().has_damage();
+  const bool keeps_orphans = remove_orphans && log_.audit().has_damage();
+  remove_orphans = remove_orphans && !keeps_orphans;
   std::vector<log::SegmentInfo> pending = pending_segments(log_, round_.retention, round_.high_watermark);
   pending.resize(std::min(pending.size(), round_.max_segments));
   const size_t expired = round_.retention.expired_count(base_->manifest);
@@ -120,6 +121,10 @@ Task<Status> LogUploader::run(bool remove_orphans) {
   // upload.
   if (!has_work || (!cleaned.ok() && base_->committed_path == loaded_path)) co_return cleaned;
 
+  if (keeps_orphans) {
+    Listing orphans = STROM_CO_TRY(co_await list_orphans());
+    STROM_CO_TRY(co_await leave_forked_series(std::move(orphans.manifests)));
+  }
   // A successor can disprove only a manifest of a series that it knows.
   if (base_->manifest.generation == 0) STROM_CO_TRY(co_await commit(base_->manifest, {}));
 
@@ -221,19 +226,23 @@ Task<Result<LogUploader::Listing>> LogUploader::list_orphans() {
   co_return orphans;
 }
 
-// Whether a restore has forked the series. What the other branch has left must not disprove this one's
-// manifests.
-Task<Result<bool>> LogUploader::has_later_generation(std::vector<std::string> manifests) {
+// Starts a new series if a restore has forked this one. What the other branch has left must not disprove this
+// one's manifests.
+Task<Status> LogUploader::leave_forked_series(std::vector<std::string> manifests) {
   const int64_t own = base_->manifest.generation;
   for (const std::string& name : manifests) {
     const auto text =
         STROM_CO_TRY(co_await store_.files().read(store_.loop(), manifest_dir_of(*base_) + "/" + name));
     const auto other = RemoteLogManifest::parse_json(text ? as_text(*text) : "");
     if (other.ok() && other->generation > own + 1 &&
-        other->generation >> RemoteLogManifest::kSeriesShift == own >> RemoteLogManifest::kSeriesShift)
-      co_return true;
+        other->generation >> RemoteLogManifest::kSeriesShift == own >> RemoteLogManifest::kSeriesShift) {
+      RemoteLogManifest first = base_->manifest;
+      first.generation = 0;
+      STROM_CO_TRY(co_await commit(std::move(first), {}));
+      break;
+    }
   }
-  co_return false;
+  co_return Status();
 }
 
 // Commits the same segments again. That fences earlier attempts, and shows that the store and the coordinator
@@ -250,11 +259,7 @@ Task<Status> LogUploader::clean_up(bool has_work) {
         base_->directory, orphans.segments.size());
   }
   if (!has_work && orphans.segments.empty() && orphans.manifests.empty()) co_return Status();
-  if (STROM_CO_TRY(co_await has_later_generation(orphans.manifests))) {
-    RemoteLogManifest forked = base_->manifest;
-    forked.generation = 0;
-    STROM_CO_TRY(co_await commit(std::move(forked), {}));
-  }
+  STROM_CO_TRY(co_await leave_forked_series(orphans.manifests));
   // A fenced attempt has the generation of the first commit, so only a second one disproves it.
   if (!orphans.segments.empty()) STROM_CO_TRY(co_await commit(base_->manifest, {}));
   const auto permit = STROM_CO_TRY(co_await commit(base_->manifest, {}));

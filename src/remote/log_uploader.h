@@ -92,7 +92,7 @@ class LogUploader {
   };
   std::string new_id() const;
   async::Task<Result<Listing>> list_orphans();
-  async::Task<Result<bool>> has_later_generation(std::vector<std::string> manifests);
+  async::Task<Status> leave_forked_series(std::vector<std::string> manifests);
   async::Task<Status> clean_up(bool has_work);
   async::Task<Result<std::optional<model::SchemaId>>> check_segment(log::SegmentInfo segment);
   async::Task<Status> upload_file(const model::RemoteSegment& segment, std::string path,
