@@ -7,6 +7,7 @@ import shutil
 
 import pytest
 
+import cli
 import sql
 import wire
 from counting_relay import CountingRelay
@@ -133,8 +134,10 @@ def test_a_count_reads_no_row(shop, name):
 )
 def test_results_equal_a_model_with_the_index_in_any_state(make_server, tmp_path, lake_format, options):
     server = make_server(listeners() | ONE_WORKER | lake_options(lake_format, tmp_path / "lake")).start()
-    write(
+    cli.strom(  # Some of the options get a warning.
         server,
+        "sql",
+        "--write",
         f"CREATE TABLE t (k VARCHAR PRIMARY KEY, a BIGINT, b BIGINT) DISTRIBUTED BY (k) INTO 2 BUCKETS WITH ({LAKE}{options})",
     )
     rng, model, indexed = random.Random(os.environ.get("STROM_SEED", "1")), {}, False
