@@ -51,7 +51,8 @@ class Column:
 def lake_schema(lake_format, location):
     """The current schema: {name: field}, in order, and the column map."""
     if lake_format == "paimon":
-        newest = max(pathlib.Path(location).glob("schema/schema-*"), key=lambda file: int(file.name[7:]))
+        complete = (file for file in pathlib.Path(location).glob("schema/schema-*") if file.suffix != ".tmp")
+        newest = max(complete, key=lambda file: int(file.name[7:]))
         schema = json.loads(newest.read_text())
         properties = schema["options"]
     else:
