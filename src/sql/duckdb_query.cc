@@ -288,8 +288,14 @@ Result<SqlResult> QueryRunner::run_parsed(const DuckdbStatement& statement, cons
   if (type != DUCKDB_V2_STATEMENT_TYPE_SET && access_.intervals + kept_intervals_ > 1)
     STROM_TRY(merging_.suspend(session_.connection()));
   if ((type == DUCKDB_V2_STATEMENT_TYPE_SELECT || access_.explained) && bound.ok()) {
-    if (auto shape = shape_of(without_explain(text, tokens), tokens, parameters); shape.ok())
+    if (auto shape = shape_of(without_explain(text, tokens), tokens, parameters); shape.ok()) {
+      // DuckDB cannot see that two scans of one table have different filters, and would merge their joins.
+      const auto is_repeated = [](const JoinLink& link) {
+        return link.target.of.count > 1 || link.source.of.count > 1;
+      };
+      if (std::ranges::any_of(shape->links, is_repeated)) STROM_TRY(merging_.suspend(session_.connection()));
       access_.derived.set_shape(*std::move(shape));
+    }
   }
   const bool is_kept = type == DUCKDB_V2_STATEMENT_TYPE_CREATE || type == DUCKDB_V2_STATEMENT_TYPE_PREPARE;
   if (is_kept && !scans_at_once(type, tokens)) kept_intervals_ += access_.intervals;

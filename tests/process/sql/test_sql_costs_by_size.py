@@ -100,6 +100,23 @@ def test_a_join_by_key_or_index_scans_nothing(shop, name):
         assert query in OTHER_JOINS or not shop.relay.take()[wire.SCAN_KV], query
 
 
+def test_two_equal_joins_keep_their_own_filters(shop):
+    write(
+        shop.target,
+        """
+        CREATE TABLE staff (id INT PRIMARY KEY, team INT);
+        CREATE TABLE teams (id INT PRIMARY KEY, floor INT);
+        CREATE TABLE pairs (id INT PRIMARY KEY, x INT, y INT);
+        INSERT INTO staff SELECT range, range % 20 FROM range(1000);
+        INSERT INTO teams SELECT range, range + 100 FROM range(20);
+        INSERT INTO pairs VALUES (1, 1, 2)""",
+    )
+    query = """SELECT ta.floor::BIGINT, tb.floor::BIGINT FROM pairs p
+               LEFT JOIN (staff a JOIN teams ta ON a.team = ta.id) ON a.id = p.x
+               LEFT JOIN (staff b JOIN teams tb ON b.team = tb.id) ON b.id = p.y"""
+    assert shop.shell(query) == shop.port(query) == [(101, 102)]
+
+
 @pytest.mark.parametrize("name", ["shell", "v1", "v2", "flight", "port"])
 def test_a_count_reads_no_row(shop, name):
     for query in [
