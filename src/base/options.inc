@@ -450,7 +450,7 @@ STROM_OPTION(kSqlQueueTimeout, "strom.sql.queue.timeout", Duration, "1 min", kSe
              "Time after which a SQL statement that waits for a query worker fails.")
 STROM_OPTION(kSqlSpillSize, "strom.sql.spill-size", MemorySize, "16gb", kServer, {},
              "Maximum temporary disk space of one SQL statement whose sorts, joins or groups exceed its "
-             "memory; 0 makes such a statement fail.")
+             "memory; 0 makes such a statement fail. A nearly full disk lowers it.")
 STROM_OPTION(kSqlSpoolSize, "strom.sql.spool-size", MemorySize, "1gb", kServer, {},
              "Maximum total size of the temporary files that hold the unread SQL results of slow clients, so "
              "that their query workers can serve other statements.")

@@ -53,6 +53,11 @@ SpillDirectory::SpillDirectory() {
   }
 }
 
+bool SpillDirectory::is_empty() const {
+  std::error_code error;
+  return std::filesystem::is_empty(path_, error) || error;
+}
+
 void SpillDirectory::remove_abandoned() {
   std::error_code error;
   const std::filesystem::path parent = std::filesystem::temp_directory_path(error);

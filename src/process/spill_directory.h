@@ -19,6 +19,7 @@ class SpillDirectory {
   // Removes the directories of processes that have ended.
   static void remove_abandoned();
 
+  bool is_empty() const;
   // Empty if the temporary directory is not writable.
   const std::string& path() const { return path_; }
 

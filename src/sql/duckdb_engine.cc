@@ -4,6 +4,7 @@
 
 #include <arrow/type.h>
 
+#include "process/spare_disk.h"
 #include "process/spill_directory.h"
 #include "sql/corrections/json_on_bytes.h"
 #include "sql/duckdb_catalog.h"
@@ -29,6 +30,12 @@ std::unique_ptr<DuckdbSession>& preloaded_session() {
   return *session;
 }
 
+// Several workers may spill at once.
+int64_t spill_quota(const SqlOptions& options, const process::SpillDirectory* directory) {
+  if (directory == nullptr) return 0;
+  return std::min(options.spill_bytes, process::spare_disk_bytes(directory->path()) / 4);
+}
+
 class DuckdbEngine final : public SqlEngine, private StatementContext {
  public:
   DuckdbEngine(const query::Source& source, const SqlOptions& options, std::unique_ptr<DuckdbSession> session)
@@ -41,7 +48,7 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
                 {.locked = options.sandbox,
                  .memory_bytes = options.memory_bytes,
                  .spill_directory = spill_ ? spill_->path() : "",
-                 .spill_bytes = options.spill_bytes}) {}
+                 .spill_bytes = spill_quota(options, spill_.get())}) {}
 
   Status start() {
     hook_ = make_view_hook(*this, *session_, make_write_hook(*this));
@@ -66,7 +73,8 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
     parameters_ = nullptr;
     STROM_TRY(session_->reconnect());
     STROM_TRY(runner_.attach());
-    if (!STROM_TRY(session_->has_external_resources())) return {};
+    if (!STROM_TRY(session_->has_external_resources()) && (spill_ == nullptr || spill_->is_empty()))
+      return {};
     return Error{kQueryFailed, "a query has changed the instance"};
   }
 

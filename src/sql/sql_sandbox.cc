@@ -22,6 +22,15 @@ size_t explain_prefix(DuckdbSession& session, std::string_view text, std::span<c
   return has_options ? next : opening;
 }
 
+// DuckDB takes such a statement for a query, and lets it write to the directory for spilled rows.
+bool has_copy_in_with(std::span<const SqlToken> tokens) {
+  for (; !tokens.empty(); tokens = tokens.subspan(1)) {
+    if (starts_with(tokens, {"AS", "(", "COPY"}) || starts_with(tokens, {"MATERIALIZED", "(", "COPY"}))
+      return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 Status require_query(DuckdbSession& session, const std::string& text, std::span<const SqlToken> tokens) {
@@ -32,6 +41,8 @@ Status require_query(DuckdbSession& session, const std::string& text, std::span<
   if (tokens.empty()) return make_error(kQueryInvalid, "expected a query, found none");
   const std::string query(tokens.front().text.begin(), std::string_view(text).end());
   const DUCKDB_V2_STATEMENT_TYPE type = STROM_TRY(DuckdbSession::type_of(STROM_TRY(session.parse(query))));
+  if (has_copy_in_with(tokens))
+    return make_error(kQueryInvalid, "only queries are allowed here, found COPY in WITH");
   const std::string& first = tokens.front().word;
   // PIVOT expands into several statements.
   const bool pivots = type == DUCKDB_V2_STATEMENT_TYPE_MULTI &&

@@ -106,6 +106,12 @@ def test_requests_share_no_session_state_and_stay_in_the_sandbox(make_server, tm
                  "FROM enable_logging()", "FROM enable_profiling()", "FROM query('SET TimeZone = ''Asia/Tokyo''')"]:
         status, message = refusal(api, text)
         assert status == 400 and "hunter2" not in message, text
+    [[spill]] = rows(api, "SELECT current_setting('temp_directory')")
+    for form in ("AS", "AS MATERIALIZED", "AS NOT MATERIALIZED"):
+        writing = f"WITH c {form} (COPY (SELECT 1) TO '{spill}/out.csv') SELECT * FROM c"
+        for text in (writing, f"EXPLAIN ANALYZE {writing}", f"FROM query($${writing}$$)", f"FROM ({writing})"):
+            assert refusal(api, text)[0] == 400, text
+    assert not os.listdir(spill)
     assert rows(api, state) == before
     assert workers(server.process.pid) == {worker}
     rows(api, "FROM register_external_resource_type('x', kind := 'catalog', create_function := 'f')")
