@@ -21,12 +21,25 @@ void merge_positions(std::vector<uint32_t>& into, std::span<const uint32_t> more
   into = std::move(merged);
 }
 
+// Another engine may have removed a data file, or added it again after its deletes.
+std::set<std::string_view> files_covered_by(const ContentFile& deletes, const BucketFiles& files) {
+  std::set<std::string_view> paths;
+  for (const FilePtr& file : files.data) {
+    if (file->sequence <= deletes.sequence) paths.insert(file->path);
+  }
+  return paths;
+}
+
 }  // namespace
 
 Status BucketDeletes::count() {
   for (const FilePtr& deletes : files_.shared_deletes) {
     const auto positions = STROM_TRY(reader_.round_deletes(*deletes));
-    for (const auto& [path, own] : *positions) files_.other_deletes[path] += std::ssize(own);
+    const auto covered = files_covered_by(*deletes, files_);
+    for (const auto& [path, own] : *positions) {
+      if (covered.contains(path)) files_.other_deletes[path] += std::ssize(own);
+      has_forgotten_ = has_forgotten_ || !covered.contains(path);
+    }
   }
   return {};
 }
@@ -100,8 +113,10 @@ Status BucketDeletes::merge_rounds(size_t first) {
   const auto merged = std::make_shared<Positions>(std::exchange(unwritten_, {}));
   for (const FilePtr& deletes : std::span(files_.shared_deletes).subspan(first)) {
     const auto positions = STROM_TRY(reader_.round_deletes(*deletes));
+    const auto covered = files_covered_by(*deletes, files_);
     for (const auto& [path, own] : *positions) {
-      if (files_.other_deletes.contains(path)) merge_positions((*merged)[path], own);
+      if (files_.other_deletes.contains(path) && covered.contains(path))
+        merge_positions((*merged)[path], own);
     }
   }
   files_.shared_deletes.resize(first);
@@ -137,7 +152,10 @@ Status BucketDeletes::flush() {
   std::vector<FilePtr> outdated;
   for (const FilePtr& deletes : std::exchange(rounds, {})) {
     const auto positions = STROM_TRY(reader_.round_deletes(*deletes));
-    const auto is_live = [&](const auto& entry) { return paths.contains(entry.first); };
+    const auto covered = files_covered_by(*deletes, files_);
+    const auto is_live = [&](const auto& entry) {
+      return paths.contains(entry.first) && covered.contains(entry.first);
+    };
     (std::ranges::all_of(*positions, is_live) ? rounds : outdated).push_back(deletes);
   }
   int64_t rows = other_rows;

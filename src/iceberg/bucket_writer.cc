@@ -17,6 +17,7 @@ namespace {
 
 using format::ChangeType;
 
+constexpr int64_t kRowsPerUpdate = 64;  // With fewer updates, a file is laid out for inserts.
 // Changed keys wait until they take this much memory, so that data files span batches.
 constexpr size_t kMaxWaitingKeyBytes = size_t{16} << 20;
 constexpr size_t kSoughtKeyBytes = 64;
@@ -44,7 +45,8 @@ class ChangeWriter final : public columnar::BucketWriter {
     for (const auto& editor : target_.editors) STROM_TRY(editor->normalize());
     const columnar::Batch keys = STROM_TRY(columnar::conform(changes, file_schema(layout_.key)));
     NetChanges net = STROM_TRY(net_changes(*changes, *keys));
-    columnar::ParquetWriter& writer = output(contains(net.has_row, true));
+    columnar::ParquetWriter& writer =
+        output(std::ranges::count(net.has_row, true) * kRowsPerUpdate >= changes->num_rows());
     if (!net.sought.empty()) {
       // The rows of a backfill have distinct keys, so they override none of its own.
       const int64_t before = target_.mode == columnar::WriteMode::kChanges ? written_rows_ : 0;

@@ -129,6 +129,34 @@ TEST(IcebergRounds, AnInsertReplacesARowOnceAnythingElseHasWritten) {
   }
 }
 
+TEST(IcebergRounds, DeletesDoNotCoverAFileThatAnotherEngineHasAddedAgain) {
+  Fixture fixture(table_of_small_files("2", "4000"));
+  fixture.round(inserts(0, 3000, "first"), WriteMode::kChanges, 100);
+  const auto whole = fixture.model;
+  Changes deletes;
+  for (int64_t id = 0; id < 3000; id += 50) deletes.push_back({ChangeType::kDelete, id, ""});
+  fixture.round(deletes);
+  iceberg::Changes removal;
+  iceberg::Changes addition;
+  for (const auto& [key, bucket] : fixture.buckets()) {
+    ASSERT_FALSE(bucket.shared_deletes.empty());
+    for (const FilePtr& file : bucket.data) {
+      ContentFile again = *removal.removed.emplace_back(file);
+      again.sequence = again.file_sequence = kUncommitted;
+      addition.added.push_back(std::make_shared<const ContentFile>(again));
+    }
+  }
+  commit_foreign(fixture, removal);
+  commit_foreign(fixture, addition);
+  fixture.model = whole;
+  for (int round = 1; round <= 3; ++round) {
+    fixture.round(inserts(50 * round + 1, 50 * round + 40, "second"));
+    EXPECT_EQ(fixture.read(), fixture.model);
+    fixture.table->refresh().value();
+    EXPECT_EQ(fixture.table->row_count(), std::ssize(fixture.model));
+  }
+}
+
 TEST(IcebergRounds, AWarmRoundReadsNoFileAndUploadsOnlyItsOwnDeletes) {
   constexpr int kRounds = 100;
   constexpr size_t kUpdates = 400;

@@ -43,8 +43,9 @@ bool follows_whole_changelog(const model::TableInfo& table, const model::LakeRec
   const auto is_rounded = [&](const std::string& name) {
     using enum model::TypeRoot;
     const model::DataType& type = table.schema.find(name)->type;
-    return type.root == kTime ||
-           ((type.root == kTimestamp || type.root == kTimestampLtz) && type.precision > 6);
+    // Only Arrow batches are cut to the declared precision.
+    const bool may_be_finer = type.precision > 6 || table.options.log_format != model::LogFormat::kArrow;
+    return type.root == kTime || ((type.root == kTimestamp || type.root == kTimestampLtz) && may_be_finer);
   };
   return std::ranges::none_of(table.schema.primary_key(), is_rounded) && table.has_primary_key() &&
          table.options.changelog_image == model::ChangelogImage::kFull && !table.options.kv_ttl &&
@@ -289,7 +290,9 @@ Task<Result<bool>> LakeTiering::compact() {
     const std::optional<lake::TieringSnapshot> base = lake_->head().tiering;
     if (!table_.options.lake_auto_compaction || compacted_ == base) return false;
     const std::unique_lock all_threads(resources_.compaction_threads(), std::try_to_lock);
-    lake_->set_threads(all_threads ? resources_.limits().threads : 1);
+    constexpr size_t kThreadBytes = size_t{96} << 20;
+    const size_t fitting = std::max<size_t>(resources_.limits().memory_bytes / kThreadBytes, 1);
+    lake_->set_threads(all_threads ? std::min<size_t>(resources_.limits().threads, fitting) : 1);
     transaction_ = STROM_TRY(lake_->compact(timer()));
     if (transaction_ == nullptr) compacted_ = base;
     return transaction_ != nullptr;

@@ -37,15 +37,18 @@ async::Task<Status> PageReader::write(Worker& worker, Source& source, Mirror& mi
   if (rows > 0 && !page.last && !mirror.is_log())
     next.emplace(worker.loop(), read_source_page(worker, source, table, page.last_key));
   const Status written = co_await mirror.copy(state.count, table, std::move(page.rows));
+  Status connected;
   if (next) {
     Result<CopyPage> read = co_await next->join();
-    if (written.ok()) ahead_.emplace(Ahead{table, state_of_page(state, page.last_key), std::move(read)});
+    if (!read.ok() && read.code() != kTableBroken) connected = read.error();
+    if (written.ok() && connected.ok())
+      ahead_.emplace(Ahead{table, state_of_page(state, page.last_key), std::move(read)});
   }
   STROM_CO_TRY(Status(written));
   if (rows > 0) state.last_key = std::move(page.last_key);
   state.copied_rows += rows;
   if (mirror.is_log()) state.count = state.count + rows;
-  co_return Status();
+  co_return connected;
 }
 
 }  // namespace strom::ingest::database

@@ -131,6 +131,8 @@ async::Task<Status> TablePlanner::plan_new_target(const SourceTable& table, mode
   const model::Schema schema = STROM_CO_TRY(target_schema(table, worker_.rules()));
   model::TableDescriptor target = STROM_CO_TRY(new_target(worker_, schema, table.estimated_rows));
   describe(table, target, plan);
+  if (worker_.pipeline().auto_buckets && table.estimated_rows == 0 && target.has_primary_key())
+    plan.notes.emplace_back("its size is unknown, so ANALYZE it first if it needs more buckets");
   if (const auto count = buckets_for_size(worker_, table.estimated_rows); count && target.has_primary_key()) {
     if (target.bucket_count()) {
       plan.notes.push_back(fmt::format(
