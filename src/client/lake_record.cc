@@ -66,6 +66,17 @@ Task<Result<LakeRecord>> LakeClient::readable_record(model::TableInfo table, Dea
   co_return lake_record_of(table, STROM_CO_TRY(co_await tiered_snapshot(table.path, deadline)));
 }
 
+Task<Result<model::LakeTableNode>> read_lake_node(Connection& connection, model::TableInfo table,
+                                                  Deadline deadline) {
+  proto::LakeRecordRequest request;
+  set_path(request.mutable_table_path(), table.path);
+  request.set_node_only(true);
+  const auto response = co_await ask_any<ApiKey::kLakeRecord>(connection, std::move(request), deadline);
+  if (response.code() == ErrorCode::kUnsupportedVersion) co_return model::LakeTableNode();
+  if (!response.ok()) co_return response.error();
+  co_return STROM_CO_TRY(lake_record_of(table, *response)).node;
+}
+
 Task<Status> LakeClient::verify(model::TablePath path, model::TableId table, Deadline deadline) {
   proto::LakeVerifyRequest request;
   set_path(request.mutable_table_path(), path);

@@ -13,6 +13,11 @@ namespace strom::client {
 Result<model::LakeRecord> lake_record_of(const model::TableInfo& table,
                                          const proto::LakeRecordResponse& from);
 
+// Reads the registration without its offsets. It is empty for Fluss and earlier Strom servers. Lives on: the
+// connection's loop.
+async::Task<Result<model::LakeTableNode>> read_lake_node(Connection& connection, model::TableInfo table,
+                                                         async::Deadline deadline);
+
 // Records that no other cluster uses the lake table: see LakeTableNode::is_shared. Like LakeClient::pause(),
 // it keeps workers away for `pause`. Lives on: the connection's loop.
 async::Task<Status> take_over_lake(Connection& connection, model::TablePath path, model::TableId table,

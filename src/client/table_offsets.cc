@@ -35,6 +35,7 @@ Task<Status> ask_table_offsets(Channel channel, model::TableId table, std::vecto
   for (const proto::PbBucketOffsetRange& entry : response.buckets()) {
     const model::TableBucket bucket = bucket_named_by(table, entry);
     offsets[bucket] = {model::Offset(entry.start_offset()), model::Offset(entry.high_watermark())};
+    if (how.row_counts != nullptr) how.row_counts->erase(bucket);  // An earlier leader may have told one.
     if (how.row_counts != nullptr && entry.has_row_count())
       (*how.row_counts)[bucket] = {entry.row_count(), model::Offset(entry.row_count_offset())};
     if (how.loss_epochs != nullptr && entry.has_loss_epoch())

@@ -23,6 +23,8 @@ LakeTableNode rebased_lake_node(const LakeTableNode& node, std::string_view remo
   rebased.snapshots.clear();
   rebased.inline_offsets.clear();
   rebased.prepared.clear();
+  rebased.harmless_losses = 0;
+  if (node.may_outlive_state()) rebased.prepared.push_back({.losses = 1});
   rebased.holds_writes = false;
   rebased.is_shared = false;
   rebased.is_foreign = false;

@@ -84,6 +84,7 @@ Status parse_own_lake_members(const JsonObject& own, LakeTableNode& node) {
   if (const auto time = STROM_TRY(own.optional_int64("commit_time"))) node.commit_time = Timestamp(*time);
   node.prepared_count = STROM_TRY(own.optional_int64("prepared_count")).value_or(0);
   node.lake_only_since = STROM_TRY(own.optional_int64("lake_only_since")).value_or(0);
+  node.harmless_losses = STROM_TRY(own.optional_int64("harmless_losses")).value_or(0);
   node.holds_writes = own.find("holds_writes") != nullptr;
   node.is_foreign = own.find("foreign") != nullptr;
   node.is_shared = own.find("shared") != nullptr;
@@ -108,6 +109,7 @@ Json own_lake_members(const LakeTableNode& node) {
   if (node.commit_time) own["commit_time"] = node.commit_time->value;
   if (node.prepared_count != 0) own["prepared_count"] = node.prepared_count;
   if (node.lake_only_since != 0) own["lake_only_since"] = node.lake_only_since;
+  if (node.harmless_losses != 0) own["harmless_losses"] = node.harmless_losses;
   if (node.holds_writes) own["holds_writes"] = true;
   if (node.is_foreign) own["foreign"] = true;
   if (node.is_shared) own["shared"] = true;
@@ -153,6 +155,13 @@ void LakeTableNode::complete_removal(std::string_view name) {
   file->completes_removal = true;
   removal =
       PreparedRemoval{file->removal_id, file->removed_rows, offsets_file_number(name), removal->time, true};
+}
+
+void LakeTableNode::add_loss(bool state_has_lake_changes) {
+  const bool harmless = latest() == nullptr || (state_has_lake_changes && !may_outlive_state());
+  prepared.push_back({.losses = losses() + 1});
+  if (prepared.size() > kMaxPrepared) prepared.erase(prepared.begin());
+  if (harmless) harmless_losses = losses();
 }
 
 void LakeTableNode::add_prepared(PreparedOffsets file) {

@@ -56,6 +56,8 @@ struct LakeTableNode {
   std::vector<PreparedOffsets> prepared = {};  // the latest ones, oldest first
   // Snapshots from this number on have all rows that only the lake holds; 0 if there are none.
   int64_t lake_only_since = 0;
+  // The KV stores still had all changes of the lake after this many losses.
+  int64_t harmless_losses = 0;
   bool holds_writes = false;  // the lake may cover offsets that the logs would use next
   // The cluster is a restored copy, and the original may use the same lake table, under the same owner stamp.
   bool is_shared = false;
@@ -73,7 +75,13 @@ struct LakeTableNode {
   // The count of a recent removal whose snapshot has been registered.
   std::optional<int64_t> removed_rows(int64_t removal_id) const;
 
+  int64_t losses() const { return prepared.empty() ? 0 : prepared.back().losses; }
+  // Whether the lake may have a later version of a row than the KV store, or a row that the store has lost.
+  bool may_outlive_state() const { return losses() > harmless_losses; }
+
   void add_prepared(PreparedOffsets file);
+  // No file that was prepared before can be registered afterwards.
+  void add_loss(bool state_has_lake_changes);
   // Completes the removal that the offsets file was prepared for, if any.
   void complete_removal(std::string_view name);
 

@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "model/lake_lineage.h"
+#include "model/lake_rebase.h"
 
 namespace strom::model {
 namespace {
@@ -23,6 +24,33 @@ TEST(LakeTableNode, ReadsAndWritesTheLayoutOfFluss) {
   EXPECT_THAT(node.files_dropped_by(node.with({5, "c", "c"}, std::nullopt, Timestamp(1))),
               ElementsAre("a", "b"));
   EXPECT_FALSE(LakeTableNode::parse_json(R"({"version":2,"lake_snapshots":[{"snapshot_id":9}]})").ok());
+}
+
+TEST(LakeTableNode, RemembersWhetherAnyLossLeftChangesOnlyInTheLake) {
+  std::mt19937 random(1);
+  for (int run = 0; run < 100; ++run) {
+    LakeTableNode node;
+    bool outlived = false;
+    int64_t losses = 0;
+    for (int step = 0; step < 40; ++step) {
+      if (random() % 4 == 0) {
+        node.add_prepared({.name = "f", .losses = losses});
+        node = node.with({step, "f", "f"}, std::nullopt, Timestamp(1));
+      } else {
+        const bool intact = random() % 30 != 0;
+        outlived = outlived || (!intact && node.latest() != nullptr);
+        node.add_loss(intact);
+        ++losses;
+      }
+      node = LakeTableNode::parse_json(node.to_json()).value();
+      ASSERT_EQ(node.losses(), losses);
+      ASSERT_EQ(node.may_outlive_state(), outlived);
+      if (random() % 10 != 0) continue;
+      node = rebased_lake_node(node, "remote", {"db", "t"}, TableId(1));
+      losses = node.losses();
+      ASSERT_EQ(node.may_outlive_state(), outlived);
+    }
+  }
 }
 
 TEST(LakeTableNode, ARemovalHasTheCountOfItsRegisteredRound) {

@@ -59,7 +59,12 @@ class BucketTail {
     const std::optional<TailView> none;
     const bool with_rows = choose_columns(parts);
     const Status read = extend(parts, bucket, keyed, with_rows);
-    if (read.code() == ErrorCode::kLogOffsetOutOfRange) return none;
+    if (parts.is_past_retention(read.code())) return none;
+    // The value may be in a column that only an earlier statement has named.
+    if (read.code() == ErrorCode::kCorruptRecord && with_rows) {
+      drop_rows();
+      return none;
+    }
     STROM_TRY(Status(read));
     if (keys_end() < bucket.end || !STROM_TRY(search(parts, keyed, wanted))) return none;
     const auto cut = static_cast<uint32_t>(bucket.end - from_);

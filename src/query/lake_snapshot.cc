@@ -58,8 +58,7 @@ class SnapshotOpener {
     if (model::has_lake_only_rows(record_.node, table_.is_partitioned()) || parts_.keeps_expired_rows())
       return false;
     // After an accepted loss, a KV store may have gone on without the lake's rows.
-    const auto& prepared = record_.node.prepared;
-    const int64_t losses = record_.losses.value_or(prepared.empty() ? 0 : prepared.back().losses);
+    const int64_t losses = record_.losses.value_or(record_.node.losses());
     if (losses > 0 && (table_.has_primary_key() || !record_.offsets_error.empty())) return false;
     if (table_.is_partitioned() && (!record_.has_names || !record_.offsets_error.empty())) return false;
     // The scan's own listing leaves out the partitions that it does not need.

@@ -100,7 +100,7 @@ Part ScanParts::count(const tier::SourceBucket& bucket, Part fallback) const {
     BatchStream changes =
         first < end ? without_loss(bucket, STROM_TRY(reader_.read_log(bucket, first, end))) : no_batches();
     for (Result<Batch> batch = changes(); !batch.ok() || *batch != nullptr; batch = changes()) {
-      if (!batch.ok()) return batch.code() == ErrorCode::kLogOffsetOutOfRange ? fallback() : batch.error();
+      if (!batch.ok()) return is_past_retention(batch.code()) ? fallback() : batch.error();
       STROM_TRY(check_running());
       const std::span types(
           (*batch)->column_data((*batch)->num_columns() - 1)->GetValues<format::ChangeType>(1),
@@ -156,7 +156,7 @@ Result<std::shared_ptr<const ChangelogTail>> ScanParts::load_tail(const tier::So
   while (true) {
     STROM_TRY(check_running());
     Result<Batch> batch = changes();
-    if (batch.code() == ErrorCode::kLogOffsetOutOfRange && may_be_gone) return none;
+    if (is_past_retention(batch.code()) && may_be_gone) return none;
     if (!batch.ok()) return batch.error();
     if (*batch == nullptr) return std::shared_ptr<const ChangelogTail>(std::move(tail));
     STROM_TRY(tail->add(*std::move(batch)));

@@ -237,12 +237,7 @@ BatchStream ScanParts::projected(BatchStream stream, int32_t bucket) const {
                      [this, bucket](const Batch& batch) { return project(batch, bucket); });
 }
 
-// A small query does not ask, since no log is lost, elected and written again in so short a time.
 Status ScanParts::check_no_loss(const tier::SourceBucket& bucket) const {
-  constexpr int64_t kQuickestLossNs = 50'000'000;
-  if (request_.cut == nullptr) return {};
-  const int64_t listed_ns = request_.cut->use_of(request_.table.path).first_listed_ns;
-  if (source_.runtime.clock().monotonic_ns() - kQuickestLossNs < listed_ns) return {};
   const auto ends = reader_.ends({bucket});
   if (ends.code() == ErrorCode::kFencedLeaderEpoch)
     return request_.cut->lose(request_.table.path, "its log has lost records since");
@@ -254,11 +249,22 @@ Status ScanParts::check_no_loss(const tier::SourceBucket& bucket) const {
 }
 
 BatchStream ScanParts::without_loss(const tier::SourceBucket& bucket, BatchStream records) const {
-  return [this, bucket, records = std::move(records)]() mutable -> Result<Batch> {
+  // No log is lost, elected and written again in so short a time, so a small query does not ask.
+  constexpr int64_t kQuickestLossNs = 50'000'000;
+  if (request_.cut == nullptr) return records;
+  int64_t checked_ns = request_.cut->use_of(request_.table.path).first_listed_ns;
+  return [this, bucket, checked_ns, records = std::move(records)]() mutable -> Result<Batch> {
     Batch batch = STROM_TRY(records());
-    if (batch == nullptr) STROM_TRY(check_no_loss(bucket));
+    const int64_t now_ns = source_.runtime.clock().monotonic_ns();
+    if (now_ns - kQuickestLossNs < checked_ns) return batch;
+    STROM_TRY(check_no_loss(bucket));
+    checked_ns = now_ns;
     return batch;
   };
+}
+
+bool ScanParts::is_past_retention(ErrorCode code) const {
+  return code == ErrorCode::kLogOffsetOutOfRange && (request_.cut == nullptr || !request_.cut->is_lost());
 }
 
 Result<BatchStream> ScanParts::read_changes(const tier::SourceBucket& bucket, Offset from) const {

@@ -87,14 +87,15 @@ class ScanParts {
   Part count(const tier::SourceBucket& bucket, Part fallback) const;
   // `keys` are rows of the primary key's columns, and only `buckets` can have them.
   Part lookup(std::vector<format::RowValue> keys, std::vector<tier::SourceBucket> buckets) const;
-  // The rows of these buckets that match.
-  // Loses the cut if the bucket has accepted a loss since it was listed. Call it after reading its records.
-  Status check_no_loss(const tier::SourceBucket& bucket) const;
-  // Returns the stream with that check at its end.
+  // The stream loses the cut rather than return records from after a loss that the bucket accepts meanwhile.
   columnar::BatchStream without_loss(const tier::SourceBucket& bucket, columnar::BatchStream records) const;
+  // Whether a read of a log has failed because its records are gone, and not because the cut is lost.
+  bool is_past_retention(ErrorCode code) const;
+  // The rows of these buckets that match.
   Part index_lookup(const IndexMatch& match, const std::vector<tier::SourceBucket>& buckets) const;
 
  private:
+  Status check_no_loss(const tier::SourceBucket& bucket) const;
   // The keys whose hash is `index` modulo `count`.
   struct KeyShare {
     size_t index = 0;

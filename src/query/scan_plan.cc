@@ -167,7 +167,10 @@ class Planner {
     const size_t limit =
         std::max({kMaxLookups / static_cast<size_t>(buckets),
                   std::min(kMaxJoinedKeys, kMaxJoinedLookups / static_cast<size_t>(buckets)), size_t{1}});
-    auto keys = candidate_keys(table_, request_.filter, table_.schema.primary_key(), limit, true);
+    // Without before images, only the lake gives the rows of a range as they were at a cut.
+    const bool short_ranges =
+        table_.options.changelog_image == model::ChangelogImage::kFull || !table_.options.lake_enabled;
+    auto keys = candidate_keys(table_, request_.filter, table_.schema.primary_key(), limit, short_ranges);
     const auto encoder = client::TableKeys::whole(table_);
     if (!keys || !encoder.ok()) return std::nullopt;
     const auto valid = [&](const format::RowValue& key) {
@@ -188,9 +191,10 @@ class Planner {
       // Another engine's commit removes the mark of the changelog.
       const bool state_suffices = plan_->snapshot && plan_->lake->changelog() == snapshot_->owner &&
                                   !has_lake_only_rows() && !partition.splits.contains(-1) &&
-                                  partition.lake_bucket_count <= partition.bucket_count &&
+                                  has_same_buckets(partition) &&
                                   std::ranges::all_of(partition.buckets, is_tiered);
-      partition.looked_up = !partition.buckets.empty() && (partition.splits.empty() || state_suffices);
+      partition.looked_up =
+          !partition.buckets.empty() && !may_outlive_state() && (partition.splits.empty() || state_suffices);
       if (partition.looked_up)
         buckets.insert(buckets.end(), partition.buckets.begin(), partition.buckets.end());
     }
@@ -205,7 +209,17 @@ class Planner {
 
   bool has_lake_only_rows() const {
     if (!snapshot_) return false;
-    return model::has_lake_only_rows(snapshot_->node, table_.is_partitioned());
+    return model::has_lake_only_rows(snapshot_->node, table_.is_partitioned()) || may_outlive_state();
+  }
+
+  // A KV store may then have rows that the lake has deleted, so it does not suffice even without splits.
+  bool may_outlive_state() const {
+    return snapshot_ && table_.has_primary_key() && snapshot_->node.may_outlive_state();
+  }
+
+  static bool has_same_buckets(const PartitionContent& partition) {
+    const int32_t in_lake = partition.lake_bucket_count;
+    return partition.bucket_count == 0 || in_lake == 0 || in_lake == partition.bucket_count;
   }
 
   // A log that ends before the lake does may have reused offsets. The listing is older than the snapshot.
@@ -249,13 +263,13 @@ class Planner {
 
   // Rows are merged bucket by bucket, but the lake may hold an earlier partition of this name.
   Status check_bucket_counts(const std::string& name, const PartitionContent& partition) const {
-    const int32_t in_lake = partition.lake_bucket_count;
-    if (partition.bucket_count == 0 || in_lake == 0 || in_lake == partition.bucket_count) return {};
+    if (has_same_buckets(partition)) return {};
     return make_error(
         ErrorCode::kInvalidTable,
         "partition {} of {} has {} bucket{}, but {} in the lake; replace it with INSERT OVERWRITE, or "
         "use --no-lake to read only what the servers hold",
-        name, table_.path, partition.bucket_count, partition.bucket_count == 1 ? "" : "s", in_lake);
+        name, table_.path, partition.bucket_count, partition.bucket_count == 1 ? "" : "s",
+        partition.lake_bucket_count);
   }
 
   // Whether the KV store's count answers the request. Other engines may have changed the rows of the lake,
@@ -280,7 +294,8 @@ class Planner {
       if (!tiered && parts_.keeps_expired_rows()) tiered = Offset(0);
       Offset* end = set_end(bucket, std::max(bucket.end, tiered.value_or(bucket.end)));
       const bool has_more = has_lake_only_rows() || !lake_end(bucket);
-      const bool state_suffices = !parts_.keeps_expired_rows() && (splits.empty() || !has_more);
+      const bool needs_lake = (!splits.empty() && has_more) || (may_outlive_state() && lake_end(bucket));
+      const bool state_suffices = !parts_.keeps_expired_rows() && !needs_lake;
       if (index_ && state_suffices && !partition.splits.contains(-1)) {
         if (bucket.end > Offset(0) || !splits.empty()) indexed_.push_back(bucket);
         splits.clear();
@@ -301,7 +316,7 @@ class Planner {
       }
       if (tiered && *tiered >= bucket.end) continue;
       if (!tiered || *tiered < bucket.start) {
-        if (!state_suffices && !splits.empty()) {
+        if (needs_lake || (!state_suffices && !splits.empty())) {
           return make_error(
               ErrorCode::kLogOffsetOutOfRange,
               "the changelog of {} of {} has a gap after the lake's rows; run `strom lake sync {}`, "

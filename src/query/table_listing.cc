@@ -106,8 +106,6 @@ class CutFixer {
 
   Status fix_bucket(SourceBucket& bucket) {
     const std::string id = subject_of(bucket.id);
-    std::atomic<int64_t>& listed_ns = cut_.use_of(table_.path).first_listed_ns;
-    listed_ns = std::min(listed_ns.load(), parts_.source().runtime.clock().monotonic_ns());
     // An earlier release returns no loss epoch, and a listing during a failover may miss it.
     constexpr int64_t kUnknownEpoch = INT64_MIN;
     const int64_t epoch = bucket.loss_epoch ? bucket.loss_epoch->value : kUnknownEpoch;
@@ -176,6 +174,7 @@ Result<TableListing> list_table(const ScanParts& parts, Selection& selection) {
   Cut::TableUse& use = request.cut->use_of(request.table.path);
   const std::scoped_lock lock(use.listing);
   if (use.unavailable) return *use.unavailable;
+  use.first_listed_ns = std::min(use.first_listed_ns.load(), parts.source().runtime.clock().monotonic_ns());
   Result<TableListing> first = list_buckets(parts, selection);
   if (!first.ok() && client::may_pass(first.code()) && first.code() != ErrorCode::kPartitionNotExists)
     use.unavailable = first.error();

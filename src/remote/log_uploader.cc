@@ -106,8 +106,7 @@ std::string LogUploader::new_id() const {
 Task<Status> LogUploader::run(bool remove_orphans) {
   base_ = STROM_CO_TRY(co_await log_.remote());
   if (base_->rebuilt) co_return Status();  // Only a repair commits it.
-  const bool keeps_orphans = remove_orphans && log_.audit().has_damage();
-  remove_orphans = remove_orphans && !keeps_orphans;
+  remove_orphans = remove_orphans && !log_.audit().has_damage();
   std::vector<log::SegmentInfo> pending = pending_segments(log_, round_.retention, round_.high_watermark);
   pending.resize(std::min(pending.size(), round_.max_segments));
   const size_t expired = round_.retention.expired_count(base_->manifest);
@@ -116,12 +115,13 @@ Task<Status> LogUploader::run(bool remove_orphans) {
   const std::string loaded_path = base_->committed_path;
   Status cleaned;
   // The node must exist before the first segment does: it tells the coordinator to clean up after a drop.
-  if (remove_orphans || base_->committed_path.empty()) cleaned = co_await clean_up(has_work);
+  const bool has_cleaned = remove_orphans || base_->committed_path.empty();
+  if (has_cleaned) cleaned = co_await clean_up(has_work);
   // Once the cleanup has committed, earlier attempts are fenced. Its failure then stops merges, but no
   // upload.
   if (!has_work || (!cleaned.ok() && base_->committed_path == loaded_path)) co_return cleaned;
 
-  if (keeps_orphans) {
+  if (round_.may_be_forked && !has_cleaned) {
     Listing orphans = STROM_CO_TRY(co_await list_orphans());
     STROM_CO_TRY(co_await leave_forked_series(std::move(orphans.manifests)));
   }

@@ -52,6 +52,7 @@ class LogUploader {
     std::function<async::Task<CommitResult>(ManifestCommit)> commit;
     bool keeps_writers = false;  // in the manifest, where they outlive expiry and compaction
     MergeConfig merge = {};
+    bool may_be_forked = false;  // No round of this leader epoch has uploaded or cleaned up yet.
   };
   // `log` has a store. All references outlive the uploader.
   LogUploader(async::Runtime& runtime, TieredLog& log, const UploadMetrics& metrics, Round round)

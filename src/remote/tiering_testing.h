@@ -70,7 +70,11 @@ class Tiering : public LogStore {
             .commit = [this](const ManifestCommit& one) { return async::ready(commit(one)); },
             .merge = merge};
   }
-  LogUploader uploader() { return {*site.runtime, *tiers, metrics_, leader_round()}; }
+  LogUploader uploader(bool may_be_forked = false) {
+    LogUploader::Round round = leader_round();
+    round.may_be_forked = may_be_forked;
+    return {*site.runtime, *tiers, metrics_, std::move(round)};
+  }
 
   Status upload() {
     return site.run(uploader().run(std::exchange(tiers->activity().may_have_orphans, false) || dirty_));

@@ -62,7 +62,8 @@ Task<Status> LogOpener::snapshot_at(LakeEnd lake, std::shared_ptr<kv::Table> tab
   auto mark = co_await request_.lake->checkpoint_rows(order_, table, lake, checkpoint,
                                                       async::join_path(work, "store"));
   const bool unreadable = mark.code() == ErrorCode::kLakeSnapshotNotExist;
-  if (unreadable && !request_.table->options.lake_enabled) {
+  // Only an election records that the KV store lacks the lake's rows, so a retry must not give them up.
+  if (unreadable && !request_.table->options.lake_enabled && order_.accept_loss) {
     log_warn("replica",
              "keeping the remaining KV rows, the disabled lake is unreadable bucket={} table={} reason={}",
              order_.bucket, order_.path, mark.error().message);

@@ -6,6 +6,7 @@
 #include "client/admin.h"
 #include "client/ingest.h"
 #include "client/lake.h"
+#include "client/lake_record.h"
 
 namespace strom::serve {
 
@@ -35,8 +36,7 @@ Task<Result<std::string>> find_lake_difference(client::Connection& connection, c
   if (record.node.latest() == nullptr) co_return std::string();
   if (!table.options.lake_enabled)
     co_return fmt::format("the lake of {} has rows, but is disabled", table.path);
-  const auto& prepared = record.node.prepared;
-  const int64_t losses = record.losses.value_or(prepared.empty() ? 0 : prepared.back().losses);
+  const int64_t losses = record.losses.value_or(record.node.losses());
   bool differs = model::has_lake_only_rows(record.node, table.is_partitioned()) || losses > 0 ||
                  record.node.holds_writes || !record.offsets_error.empty();
   if (!differs && table.is_partitioned()) {
@@ -91,6 +91,13 @@ Task<std::string> CachedTable::ingest_warning(Deadline deadline) {
   ingest_warning_ = has_pipeline ? **found : std::string();
   ingest_expiry_ = loop.now() + (has_pipeline || gave_up ? kIngestWarningLifetime : kNoPipelineLifetime);
   co_return ingest_warning_;
+}
+
+Task<Status> CachedTable::load_lake_node(Deadline deadline) {
+  const model::LakeTableNode node =
+      STROM_CO_TRY(co_await client::read_lake_node(connection_, info_, deadline));
+  lake_may_be_newer_ = node.may_outlive_state();
+  co_return Status();
 }
 
 Task<Result<std::string>> CachedTable::lake_difference(Deadline deadline) {

@@ -35,6 +35,10 @@ class CachedTable {
   async::Task<std::string> ingest_warning(async::Deadline deadline);
   // Returns why SQL may see rows that the KV stores lack, or an empty string.
   async::Task<Result<std::string>> lake_difference(async::Deadline deadline);
+  // Whether the lake may have a later version of a stored row; nullopt until load_lake_node() has succeeded.
+  // That arises only while the lake is disabled or the servers are down, so it holds for this version.
+  std::optional<bool> lake_may_be_newer() const { return lake_may_be_newer_; }
+  async::Task<Status> load_lake_node(async::Deadline deadline);
   // Makes the next lake_difference() ask the cluster.
   void forget_lake() {
     lake_difference_.reset();
@@ -51,6 +55,7 @@ class CachedTable {
   std::string ingest_warning_;
   async::Instant ingest_expiry_{0};
   std::optional<std::string> lake_difference_;
+  std::optional<bool> lake_may_be_newer_;
   uint64_t lake_epoch_ = 0;
 };
 

@@ -311,7 +311,10 @@ Task<Status> LakeRegistry::commit(TableId table, model::LakeSnapshotEntry entry,
   const model::PreparedOffsets* prepared = before.find_prepared(model::offsets_file_name(entry.tiered_file));
   STROM_CHECK(after.latest() != nullptr, "a commit leaves table {} without a lake snapshot", table);
   after.is_foreign = false;
-  if (prepared != nullptr && prepared->is_repair) after.holds_writes = false;
+  if (prepared != nullptr && prepared->is_repair) {
+    after.holds_writes = false;
+    after.harmless_losses = prepared->losses;
+  }
   if (prepared != nullptr) after.complete_removal(prepared->name);
   STROM_CO_TRY(co_await coordinator_.submit(CommitLakeSnapshot{
       table, before, after, prepared != nullptr ? std::optional(prepared->losses) : std::nullopt}));

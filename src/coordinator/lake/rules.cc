@@ -83,16 +83,14 @@ bool has_deletion_vectors(const TableState& table) {
   return model::has_paimon_vectors(table.registration.custom_properties);
 }
 
-int64_t lake_losses(const TableState& table) {
-  return table.lake && !table.lake->prepared.empty() ? table.lake->prepared.back().losses : 0;
-}
+int64_t lake_losses(const TableState& table) { return table.lake ? table.lake->losses() : 0; }
 
 model::LakeTableNode lake_node_after_loss(const TableState& table) {
   model::LakeTableNode node = table.lake.value_or(model::LakeTableNode());
-  node.prepared.push_back({.losses = lake_losses(table) + 1});
-  if (node.prepared.size() > model::LakeTableNode::kMaxPrepared) node.prepared.erase(node.prepared.begin());
   // A KV store that cannot load a disabled lake goes on without its rows.
-  if (!is_lake_table(table) && !table.schema.primary_key().empty()) model::note_lake_only_rows(node);
+  const bool loses_lake_rows = !is_lake_table(table) && !table.schema.primary_key().empty();
+  node.add_loss(!loses_lake_rows);
+  if (loses_lake_rows) model::note_lake_only_rows(node);
   return node;
 }
 

@@ -102,7 +102,7 @@ TEST(BucketFiles, ALostSegmentIsDamageAlsoBesideUncommittedManifests) {
 }
 
 // A restore has adopted an earlier generation, and the other branch's last manifest cannot be deleted.
-TEST(BucketFiles, ALostSegmentIsDamageAlsoBesideAnotherBranch) {
+void lose_a_segment_beside_another_branch(bool cleans_up) {
   Tiering tiering(1);
   append(tiering, 80);
   tiering.round().value();
@@ -113,11 +113,16 @@ TEST(BucketFiles, ALostSegmentIsDamageAlsoBesideAnotherBranch) {
                 Buffer(json.begin(), json.end()));
   use_faulty_store(tiering).keeps = [](const std::string& path) { return path.ends_with("other.manifest"); };
   append(tiering, 80);
-  (void)tiering.site.run(tiering.uploader().run(true));
+  (void)tiering.site.run(tiering.uploader(true).run(cleans_up));
   ASSERT_GT(tiering.committed()->manifest.copied_end, other.copied_end);
   tiering.remove(tiering.records_of(tiering.committed()->manifest.segments.back()));
   EXPECT_THAT(search(tiering).damage, ::testing::ElementsAre(::testing::HasSubstr("is missing")));
 }
+
+TEST(BucketFiles, ALostSegmentIsDamageAlsoBesideAnotherBranch) { lose_a_segment_beside_another_branch(true); }
+
+// The leader of a damaged log removes no orphans.
+TEST(BucketFiles, ALeaderLeavesAForkedSeriesWithoutACleanup) { lose_a_segment_beside_another_branch(false); }
 
 TEST(BucketFiles, GenerationsOfAnotherSeriesProveNothing) {
   const model::RemoteLogManifest further{

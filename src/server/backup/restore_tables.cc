@@ -53,8 +53,7 @@ bool disown_unfinished_round(model::LakeTableNode& node) {
   const int64_t registered =
       node.latest() == nullptr ? 0 : model::offsets_file_number(node.latest()->tiered_file);
   if (model::offsets_file_number(node.prepared.back().name) <= registered) return false;
-  node.prepared.push_back({.losses = node.prepared.back().losses + 1});
-  if (node.prepared.size() > model::LakeTableNode::kMaxPrepared) node.prepared.erase(node.prepared.begin());
+  node.add_loss(true);
   return true;
 }
 
@@ -283,6 +282,7 @@ Status TableRestore::note_salvaged_state(const BucketQuery& query) {
   const auto stored = nodes_.find(node_paths::lake_table(query.bucket.table));
   if (stored == nodes_.end() || stored->second.empty()) return {};
   auto node = STROM_TRY(model::LakeTableNode::parse_json(stored->second));
+  if (!node.may_outlive_state()) node.add_loss(false);
   model::note_lake_only_rows(node);
   stored->second = node.to_json();
   return {};

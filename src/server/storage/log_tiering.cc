@@ -314,11 +314,14 @@ Task<Status> LogTiering::upload(std::shared_ptr<replica::Replica> replica, Bucke
   // What looks like an orphan may be needed for a repair.
   const bool may_clean =
       audited.ok() && retry != FailedDeletions::Retry::kWait && !replica->tiers().audit().has_damage();
-  remote::LogUploader uploader(services_.runtime(), replica->tiers(), metrics_.upload, round_of(*replica));
+  remote::LogUploader::Round round = round_of(*replica);
+  round.may_be_forked = bucket.unforked_in != epoch;
+  remote::LogUploader uploader(services_.runtime(), replica->tiers(), metrics_.upload, std::move(round));
   const Status done = co_await uploader.run(may_clean && bucket.clean_in != epoch);
   // A round that has committed has wasted no upload, even if its deletions have failed.
   backoff.record(uploader.changed() ? Status() : done, replica->loop().now(), interval_);
   bucket.clean_in = done.ok() && may_clean ? std::optional(epoch) : std::nullopt;
+  if (uploader.changed() || bucket.clean_in) bucket.unforked_in = epoch;
   bucket.has_more = done.ok() && uploader.changed();
   co_return audited.ok() ? done : audited;
 }

@@ -109,6 +109,7 @@ class LogTiering {
     model::TableBucket id;
     // The leader epoch in which orphans were removed, unless something has failed since.
     std::optional<model::LeaderEpoch> clean_in;
+    std::optional<model::LeaderEpoch> unforked_in;
     bool is_audit_due = false;
     size_t listing_pages = 0;  // 0 unless this server leads it
     uint64_t backlog_bytes = 0;

@@ -5,7 +5,7 @@
 
 #include "base/contains.h"
 #include "base/display_text.h"
-#include "client/lake.h"
+#include "client/lake_record.h"
 #include "client/writer_options.h"
 #include "model/lake_lineage.h"
 #include "sql/query_errors.h"
@@ -210,12 +210,20 @@ class ChangeRun {
 
 Result<bool> lake_may_have_more(const query::Source& source, const model::TableInfo& table) {
   if (!source.use_lake || !table.options.lake_enabled) return false;
-  if (table.is_partitioned() || table.options.kv_ttl) return true;
-  client::LakeClient lake(source.connection);
-  const auto record =
-      source.ask([&](client::Admin&, async::Deadline until) { return lake.readable_record(table, until); });
-  if (!record.ok()) return write_failure(record.error());
-  return model::has_lake_only_rows(record->node, false);
+  const auto node = source.ask([&](client::Admin&, async::Deadline until) {
+    return client::read_lake_node(source.connection, table, until);
+  });
+  if (!node.ok()) return write_failure(node.error());
+  if (table.has_primary_key() && node->may_outlive_state()) {
+    if (source.warn) {
+      source.warn(
+          fmt::format("since an accepted loss, the lake of {} may have later rows than the servers, "
+                      "whose rows this statement changes; {}",
+                      table.path, model::lake_repair_advice(table.path)));
+    }
+    return true;
+  }
+  return table.is_partitioned() || table.options.kv_ttl || model::has_lake_only_rows(*node, false);
 }
 
 Result<WriteOutcome> change_rows(StatementContext& context, const ClusterStatement& statement,

@@ -177,7 +177,9 @@ class KeyedComparison {
       return false;
     }
     unordered_ += is_undated(key) && !key.is_as_registered ? 1 : 0;
-    found_.overdue += is_untiered(key) || registered_ == Offset(0) ? 0 : 1;
+    const bool is_overdue = !is_untiered(key) && registered_ > Offset(0);
+    found_.overdue += is_overdue ? 1 : 0;
+    outlived_ += is_overdue && how_.record.node.may_outlive_state() && partition_.is_sound() ? 1 : 0;
     return true;
   }
 
@@ -270,6 +272,12 @@ class KeyedComparison {
           fmt::format("the lake's values of {} keys of {} that both sides have changed in an unknown order",
                       unordered_, place));
     }
+    if (outlived_ > 0) {
+      found_.losses.push_back(fmt::format(
+          "the lake's versions of {} keys of {}, which may be later than the servers'; to keep them, write "
+          "the rows of a scan again first",
+          outlived_, place));
+    }
     if (unexplained_ > 0)
       found_.losses.push_back(fmt::format("{} rows of {} that only the lake has", unexplained_, place));
     if (!knows_registered_rows() && !is_ahead() && registered_ > Offset(0) && lake_end_ < registered_) {
@@ -305,6 +313,7 @@ class KeyedComparison {
   Offset lake_end_{0};
   bool needs_lake_state_ = false;
   bool keeps_lake_rows_ = false;
+  int64_t outlived_ = 0;
   int64_t unordered_ = 0;    // undated lake rows that the servers' rows replace
   int64_t unexplained_ = 0;  // rows that match_servers deletes
 };

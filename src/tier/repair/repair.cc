@@ -153,6 +153,8 @@ Result<RepairPlan> LakeRepair::plan() {
       .rebuilds = rebuild_,
       .holds_writes = record_.node.holds_writes};
   if (plan.problem.empty()) plan.problem = record_.offsets_error;
+  if (plan.problem.empty() && table_.has_primary_key() && record_.node.may_outlive_state())
+    plan.problem = "an accepted loss may have left changes only in the lake";
   plan.lacks_later_columns = plan.restores_columns && lineage_ == LakeLineage::kAhead;
   if (plan.restores_columns) return plan;
   // Probing writes every missing row once more, so it is left to tables whose rounds fail.

@@ -1,6 +1,8 @@
 """A leader whose log ends before the registered lake snapshot continues at the lake's end, with the lake's rows."""
 
+import itertools
 import json
+import re
 import shutil
 
 import pytest
@@ -12,7 +14,9 @@ import wire
 from cli import run, scan, strom, write
 from cluster import SAFE
 from harness import poll
+from http_api import ANY_PORT, Api
 from lost_logs import KEYED, SMALL_SEGMENTS, data_of, fill, keys, log_of, refusal, replace, segments
+from server import command as offline_command
 from status_api import health_status, wait_for_health
 
 COLUMNS = ["k INT", "v STRING"]
@@ -179,6 +183,66 @@ def test_an_unreadable_lake_keeps_a_keyed_bucket_offline(start, tmp_path):
     set_lake(server, "disabled", True)
     assert keys(server, "disabled") == list(range(9))
     assert sql.values(server, "SELECT k FROM disabled WHERE k IN (4, 8, 9) ORDER BY k") == [(4,), (8,)]
+
+
+def forget_what_release_4_did_not_record(server, export):
+    server.stop()
+    assert offline_command("metadata", "export", data_of(server), export)[0] == 0
+    text, removed = re.subn(r',\\"(lake_only_since|harmless_losses)\\":\d+', "", export.read_text())
+    assert removed == 2
+    export.write_text(text)
+    shutil.rmtree(data_of(server) / "metadata.store")
+    assert offline_command("metadata", "import", data_of(server), export)[0] == 0
+    server.start()
+
+
+@pytest.mark.parametrize(("lake_format", "accepted_by"), [("paimon", "this release"), ("iceberg", "release 0.4")])
+def test_queries_by_key_return_what_the_lake_kept_through_a_loss(start, tmp_path, lake_format, accepted_by):
+    server = start(lake_format, ANY_PORT)
+    lake.create_lake_table(server, "t", COLUMNS, *KEYED)
+    write(server, "upsert", "t", [{"k": k, "v": "old"} for k in (1, 2, 3, 9)])
+    shutil.copytree(log_of(data_of(server)), tmp_path / "old")
+    write(server, "upsert", "t", [{"k": k, "v": "new"} for k in (2, 4)])
+    write(server, "delete", "t", [{"k": 9}])
+    lake.sync(server, "t")
+    server.stop()
+    replace(log_of(data_of(server)), tmp_path / "old")
+    files = list((tmp_path / "lake").glob("**/*.parquet"))
+    for file in files:
+        file.rename(file.with_suffix(".hidden"))
+    await_refused_election(server.start(), "t", "table.datalake.enabled=false")
+    set_lake(server, "t", False)
+    server.stop()
+    server.start()  # A retry gives up no row without another election.
+    poll(lambda: "and elect again" in run(server, "scan", "t", "--timeout", "1s").stderr, "the bucket is not refused", 60)
+    accept_loss(server, "t")
+    assert keys(server, "t") == [1, 2, 3, 9]
+    for file in files:
+        file.with_suffix(".hidden").rename(file)
+    set_lake(server, "t", True)
+    write(server, "upsert", "t", [{"k": 3, "v": "later"}])
+    if accepted_by == "release 0.4":
+        forget_what_release_4_did_not_record(server, tmp_path / "export")
+
+    def check(expected):
+        assert {row["k"]: row["v"] for row in scan(server, "t")} == expected
+        for key, more in itertools.product((1, 2, 3, 4, 9), ("", " AND v = 'old'")):
+            query = f"SELECT v FROM t WHERE k = {key}{more}"
+            found = [expected[key]] if key in expected and (not more or expected[key] == "old") else []
+            assert [v for (v,) in sql.values(server, query)] == found, query
+            assert [v for [v] in Api(server).sql(query)[1]["rows"]] == found, query
+
+    assert lookup(server, "t", [2]) == [{"k": 2, "v": "old"}]
+    check({1: "old", 2: "new", 3: "later", 4: "new"})
+    change = ("sql", "--write", "UPDATE t SET v = 'set' WHERE k = 1")
+    assert "may have later rows than the servers" in run(server, *change).stderr
+
+    refused = run(server, "lake", "repair", "t", "--yes")
+    assert refused.returncode == 1 and "the lake's versions of 2 keys" in refused.stdout + refused.stderr
+    write(server, "upsert", "t", scan(server, "t"))
+    strom(server, "lake", "repair", "t", "--yes", "--accept-loss")
+    check({1: "set", 2: "new", 3: "later", 4: "new", 9: "old"})
+    assert "may have later rows" not in run(server, *change).stderr
 
 
 @pytest.mark.full
