@@ -21,7 +21,8 @@ Result<std::shared_ptr<const LogPositions>> LogPositions::load(
     const auto share = static_cast<int64_t>(capacity / buckets.size());
     const model::Offset from(std::max(bucket.start.value, bucket.end.value - share));
     if (from >= bucket.end) continue;
-    columnar::BatchStream records = STROM_TRY(scan.inner().log(bucket, from)());
+    columnar::BatchStream records =
+        scan.outer().without_loss(bucket, STROM_TRY(scan.inner().log(bucket, from)()));
     while (const columnar::Batch batch = STROM_TRY(records())) {
       STROM_TRY(scan.outer().check_running());
       const auto hashes = STROM_TRY(tier::content_hashes(scan.outer().request().table, *batch));

@@ -250,15 +250,19 @@ Status ScanParts::check_no_loss(const tier::SourceBucket& bucket) const {
 
 BatchStream ScanParts::without_loss(const tier::SourceBucket& bucket, BatchStream records) const {
   // No log is lost, elected and written again in so short a time, so a small query does not ask.
-  constexpr int64_t kQuickestLossNs = 50'000'000;
+  static constexpr int64_t kQuickestLossNs = 50'000'000;
+  constexpr int64_t kPausePerCheck = 10;  // A distant reader spends a tenth of its time on checks.
   if (request_.cut == nullptr) return records;
   int64_t checked_ns = request_.cut->use_of(request_.table.path).first_listed_ns;
-  return [this, bucket, checked_ns, records = std::move(records)]() mutable -> Result<Batch> {
+  return [this, bucket, checked_ns, pause_ns = kQuickestLossNs,
+          records = std::move(records)]() mutable -> Result<Batch> {
     Batch batch = STROM_TRY(records());
-    const int64_t now_ns = source_.runtime.clock().monotonic_ns();
-    if (now_ns - kQuickestLossNs < checked_ns) return batch;
+    const Clock& clock = source_.runtime.clock();
+    const int64_t now_ns = clock.monotonic_ns();
+    if (now_ns - (batch == nullptr ? kQuickestLossNs : pause_ns) < checked_ns) return batch;
     STROM_TRY(check_no_loss(bucket));
     checked_ns = now_ns;
+    pause_ns = std::max(kQuickestLossNs, kPausePerCheck * (clock.monotonic_ns() - now_ns));
     return batch;
   };
 }

@@ -45,7 +45,8 @@ class Replayer : public std::enable_shared_from_this<Replayer> {
     Offset to = replay_.to;
     if (replay_.from_state) {
       // The store is opened first, because its offset ends the changes to undo.
-      auto rows = std::make_shared<BatchStream>(STROM_TRY(scan_->inner().state(replay_.bucket, &to)()));
+      auto rows = std::make_shared<BatchStream>(scan_->outer().without_loss(
+          replay_.bucket, STROM_TRY(scan_->inner().state(replay_.bucket, &to)())));
       parts.emplace_back([rows]() -> Result<BatchStream> { return std::move(*rows); });
       if (to < replay_.cut) return failure("its KV store is behind its changelog; run the query again");
     }
@@ -78,7 +79,8 @@ class Replayer : public std::enable_shared_from_this<Replayer> {
     if (range.first >= range.second) return true;
     tier::SourceBucket bucket = replay_.bucket;
     bucket.end = range.second;
-    BatchStream changes = STROM_TRY(scan_->inner().log(bucket, range.first)());
+    BatchStream changes =
+        scan_->outer().without_loss(bucket, STROM_TRY(scan_->inner().log(bucket, range.first)()));
     while (const Batch batch = STROM_TRY(changes())) {
       STROM_TRY(scan_->outer().check_running());
       if (batch->num_rows() == 0) continue;

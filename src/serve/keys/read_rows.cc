@@ -79,7 +79,7 @@ Task<Result<std::vector<RowValue>>> read_rows(CachedTable& table, const KeyPlan&
     STROM_CO_TRY(co_await require_all_rows_on_servers(table, deadline));
   if (has_lake && !table.lake_may_be_newer().has_value())
     STROM_CO_TRY(co_await table.load_lake_node(deadline));
-  if (has_lake && *table.lake_may_be_newer())
+  if (has_lake && table.lake_may_be_newer().value_or(true))
     co_return make_error(kDeclined, "the lake of {} may have changes that the servers have lost", info.path);
   if (keys.empty()) co_return std::vector<RowValue>();
   if (plan.access == KeyPlan::Access::kIndex)

@@ -238,7 +238,10 @@ Task<LogTiering::Bucket> LogTiering::tier(TabletShard& shard, Bucket bucket,
   const auto found = shard.replicas.find(bucket.id);
   if (!found.ok() || stopping_) co_return Bucket{.id = bucket.id};
   const std::shared_ptr<replica::Replica>& replica = *found;
-  bucket = {.id = bucket.id, .clean_in = bucket.clean_in, .is_audit_due = bucket.is_audit_due};
+  bucket = {.id = bucket.id,
+            .clean_in = bucket.clean_in,
+            .unforked_in = bucket.unforked_in,
+            .is_audit_due = bucket.is_audit_due};
   Status done = co_await check_root_of(replica->tiers(), *roots);
   const bool usable = done.ok() && replica->tiers().uploads();
   if (usable && replica->tiers().kind() != remote::TieredLog::Kind::kTable)

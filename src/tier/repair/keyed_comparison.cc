@@ -165,6 +165,9 @@ class KeyedComparison {
 
   bool is_untiered(const KeyHistory& key) const { return key.last_offset >= registered_.value; }
 
+  // The servers overrule a registered change, which they may have lost.
+  void note_outlived() { outlived_ += how_.record.node.may_outlive_state() ? 1 : 0; }
+
   // Decides a key for which the servers have this row.
   bool wants_server_row(const KeyedRow& row) {
     KeyHistory& key = row.key;
@@ -179,7 +182,7 @@ class KeyedComparison {
     unordered_ += is_undated(key) && !key.is_as_registered ? 1 : 0;
     const bool is_overdue = !is_untiered(key) && registered_ > Offset(0);
     found_.overdue += is_overdue ? 1 : 0;
-    outlived_ += is_overdue && how_.record.node.may_outlive_state() && partition_.is_sound() ? 1 : 0;
+    if (is_overdue && (key.in_lake || knows_registered_rows())) note_outlived();
     return true;
   }
 
@@ -210,6 +213,7 @@ class KeyedComparison {
     if (!key.in_lake || key.lake_wins) return false;
     ++found_.deleted;
     found_.overdue += is_untiered(key) ? 0 : 1;
+    if (!is_untiered(key)) note_outlived();
     return !how_.rebuild;
   }
 
