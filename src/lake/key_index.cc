@@ -15,6 +15,7 @@ namespace {
 constexpr std::string_view kSegmentSuffix = ".keys";
 // A segment is merged with all smaller ones unless it has more than this many times their rows.
 constexpr int64_t kSegmentRatio = 4;
+constexpr int64_t kLargeSegmentRows = int64_t{1} << 20;
 
 }  // namespace
 
@@ -188,7 +189,10 @@ Status KeyIndex::tidy(const KeepGoing& keep_going) {
     const bool joins = kept == own.size() || kept >= kMaxKeySegments || next <= kSegmentRatio * rows;
     if (!joins || rows + next > kMaxSegmentRows) break;
   }
-  if (kept + 1 == own.size()) ++kept;
+  // A first copy adds large segments only, and merging those would spare its later probes little.
+  const bool is_bulk =
+      own.size() <= kMaxKeySegments && !own.empty() && own.back()->live_rows >= kLargeSegmentRows;
+  if (kept + 1 == own.size() || is_bulk) kept = own.size();
   for (const Segments::iterator& segment : std::span(own).first(kept)) {
     const bool is_due =
         segment->live_rows * 2 < segment->rows ||

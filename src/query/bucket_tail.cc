@@ -71,9 +71,11 @@ class BucketTail {
     TailView view{.is_current = std::vector<bool>(cut)};
     for (uint32_t record = 0; record < cut; ++record) view.is_current[record] = superseded_at_[record] >= cut;
     for (const lake::IndexedFile& file : wanted) {
+      std::vector<uint32_t> hidden;
       for (const auto [record, position] : files_[file.path].hidden) {
-        if (record < cut) view.hidden[file.path].push_back(position);
+        if (record < cut) hidden.push_back(position);
       }
+      if (!hidden.empty()) view.hidden.emplace(file.path, std::move(hidden));
     }
     if (with_rows && rows_end_ >= bucket.end) view.rows = rows_;
     return std::optional(std::move(view));
@@ -308,7 +310,7 @@ Result<std::optional<PlainSplits>> hide_by_position(const ScanParts& parts,
         columnar::SplitFiles{.store = stored.store, .lake_field = stored.lake_field, .keyed = stored.keyed}));
     plain->files =
         stored.flatten ? STROM_TRY(stored.flatten([&parts] { return parts.check_running(); })) : stored.files;
-    if (plain->files.empty()) return none;
+    if (stored.flatten && plain->files.empty()) return none;
     for (const columnar::PlainFile& file : plain->files) wanted.push_back({file.path, file.bytes, file.rows});
     split.files = plain;
     split.open = nullptr;  // It would return the hidden rows.

@@ -91,6 +91,7 @@ class DirectPlanner {
     if (!any_direct) {
       plan_.rest.push_back(std::move(step));
     } else if (step.changes) {
+      if (plain && left.empty()) left.push_back(without_rows(step.splits.front()));
       plan_.rest.push_back(query::merge_step(*step.changes, std::move(left), step.from, nullptr, false));
     } else {
       for (Split& split : left)
@@ -103,6 +104,18 @@ class DirectPlanner {
   }
 
  private:
+  // Beside such a split, the rows of the tail come from the cache of its bucket.
+  static Split without_rows(const Split& split) {
+    const columnar::SplitFiles& files = *split.files;
+    return {.partition = split.partition,
+            .bucket = split.bucket,
+            .open = [](const columnar::SchemaPtr&) -> Result<columnar::BatchStream> {
+              return query::no_batches();
+            },
+            .files = std::make_shared<const columnar::SplitFiles>(columnar::SplitFiles{
+                .store = files.store, .lake_field = files.lake_field, .keyed = files.keyed})};
+  }
+
   // Estimates the memory of one change in a tail, which holds whole rows, from the size of the stored ones.
   static int64_t bytes_per_change(const Split& split) {
     int64_t bytes = 0;

@@ -211,6 +211,13 @@ def test_a_repeated_statement_reads_no_key_and_only_new_records(make_server, tmp
             assert bytes_read(server) - before < rows * 4 and relay.bytes < 3000 * 16
             assert port.execute("SELECT sum(n) FROM t").fetchall() == [(8000,)]
 
+        def fetches_of_the_shell(statements):
+            relay.take()
+            assert cli.strom(server, "sql", "SELECT sum(n) FROM t;" * statements).count("8030") == statements
+            return relay.take()[wire.FETCH_LOG]
+
+        assert fetches_of_the_shell(10) <= fetches_of_the_shell(1) + 2
+
 
 OTHER_ORDERS = [
     "SELECT n % 7 AS seen, n FROM {} t ORDER BY seen, n LIMIT 3",
