@@ -6,7 +6,7 @@ import subprocess
 from installs import report_use
 from server import ROOT
 
-RELEASE, FORMAT3_RELEASE = "1d96b60", "bb38b5ef"
+RELEASE, FORMAT3_RELEASE, FORMAT4_RELEASE = "1d96b60", "bb38b5ef", "f35fdb89"
 
 
 def _unpack(commit, source):
@@ -30,14 +30,24 @@ def released_binary():
     return str(binary)
 
 
-def format3_binary():
-    """$STROM_FORMAT3_BIN, or else a build of the first release with pipelines. Its strom-lake is beside it."""
-    if given := os.environ.get("STROM_FORMAT3_BIN"):
+def _product_of(commit, variable):
+    """The binary in this variable, or else a build of the commit. Its strom-lake is beside it."""
+    if given := os.environ.get(variable):
         return given
-    report_use(f"strom-{FORMAT3_RELEASE}")
-    source = ROOT / f"build/strom-{FORMAT3_RELEASE}"
+    report_use(f"strom-{commit}")
+    source = ROOT / f"build/strom-{commit}"
     if not (source / "ready").exists():
-        _unpack(FORMAT3_RELEASE, source)
+        _unpack(commit, source)
         subprocess.run(["./dev", "run", "--help"], cwd=source, check=True)  # It builds the product, without the tests.
         (source / "ready").touch()
     return str(source / "build/release/strom")
+
+
+def format3_binary():
+    """The first release with pipelines."""
+    return _product_of(FORMAT3_RELEASE, "STROM_FORMAT3_BIN")
+
+
+def format4_binary():
+    """The first release with transactions and indexes."""
+    return _product_of(FORMAT4_RELEASE, "STROM_FORMAT4_BIN")
