@@ -136,17 +136,6 @@ Result<Batch> take(const Batch& batch, const std::vector<int32_t>& rows) {
   return arrow::RecordBatch::Make(batch->schema(), count, std::move(columns));
 }
 
-Result<Batch> filter_rows(const Batch& batch, std::vector<uint8_t> kept) {
-  const auto mask =
-      std::make_shared<arrow::BooleanArray>(batch->num_rows(), arrow::Buffer::FromVector(std::move(kept)));
-  const int64_t rows = mask->true_count();
-  if (rows == batch->num_rows()) return batch;
-  arrow::ArrayVector columns;
-  for (const auto& column : batch->columns())
-    columns.push_back(STROM_TRY(from_arrow(arrow::compute::Filter(column, mask))).make_array());
-  return arrow::RecordBatch::Make(batch->schema(), rows, std::move(columns));
-}
-
 size_t memory_of(const arrow::RecordBatch& batch) {
   constexpr size_t kColumnOverhead =
       512;  // array objects and allocation padding, which small batches consist of
