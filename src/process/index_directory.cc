@@ -88,7 +88,7 @@ bool IndexDirectory::reserve(const Place& place, int64_t bytes, int64_t growth) 
   std::error_code error;
   const auto free_bytes = static_cast<int64_t>(std::filesystem::space(place.path, error).available);
   if (error || free_bytes / 2 < bytes + kUnmeasuredIndexBytes) return false;
-  if (growth > 0 && bytes > spare_disk_bytes(place.path)) return false;
+  if (bytes > spare_disk_bytes(place.path)) return false;
   const std::scoped_lock lock(mutex_);
   const auto fits = [&] {
     const int64_t used = measured_bytes_ + added_bytes_;

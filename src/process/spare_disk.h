@@ -9,9 +9,8 @@
 
 namespace strom::process {
 
-// By default a server refuses writes once its disk is 85 % full. A fuller disk has no such server.
+// By default a server refuses writes once its disk is 85 % full.
 constexpr int64_t spare_disk_bytes(int64_t capacity, int64_t available) {
-  if (available < capacity / 100 * 15) return available / 2;
   return std::max<int64_t>(available - (capacity / 100 * 17), 0);
 }
 

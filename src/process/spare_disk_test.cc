@@ -10,7 +10,7 @@ TEST(SpareDisk, NeverTakesADiskPastTheLimitForWrites) {
   for (int64_t available = 0; available <= kCapacity; available += 250) {
     const int64_t left = available - spare_disk_bytes(kCapacity, available);
     EXPECT_LE(left, available);
-    EXPECT_GE(left, available >= 15'000 ? 15'000 : available / 2);
+    EXPECT_GE(left, std::min<int64_t>(available, 15'000));
   }
   EXPECT_EQ(spare_disk_bytes(kCapacity, 50'000), 33'000);
   EXPECT_EQ(spare_disk_bytes("/no/such/directory"), 0);

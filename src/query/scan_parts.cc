@@ -262,7 +262,8 @@ BatchStream ScanParts::without_loss(const tier::SourceBucket& bucket, BatchStrea
     if (now_ns - (batch == nullptr ? kQuickestLossNs : pause_ns) < checked_ns) return batch;
     STROM_TRY(check_no_loss(bucket));
     checked_ns = now_ns;
-    pause_ns = std::max(kQuickestLossNs, kPausePerCheck * (clock.monotonic_ns() - now_ns));
+    pause_ns =
+        std::clamp(kPausePerCheck * (clock.monotonic_ns() - now_ns), kQuickestLossNs, 10 * kQuickestLossNs);
     return batch;
   };
 }

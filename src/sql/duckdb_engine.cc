@@ -30,10 +30,10 @@ std::unique_ptr<DuckdbSession>& preloaded_session() {
   return *session;
 }
 
-// Several workers may spill at once.
+// Up to eight workers may spill at once.
 int64_t spill_quota(const SqlOptions& options, const process::SpillDirectory* directory) {
   if (directory == nullptr) return 0;
-  return std::min(options.spill_bytes, process::spare_disk_bytes(directory->path()) / 4);
+  return std::min(options.spill_bytes, process::spare_disk_bytes(directory->path()) / 8);
 }
 
 class DuckdbEngine final : public SqlEngine, private StatementContext {
@@ -42,13 +42,14 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
       : options_(options),
         spill_(options.sandbox && options.spill_bytes == 0 ? nullptr
                                                            : std::make_unique<process::SpillDirectory>()),
+        spill_bytes_(spill_quota(options, spill_.get())),
         catalog_(source, options.database),
         session_(std::move(session)),
         runner_(*session_, catalog_,
                 {.locked = options.sandbox,
                  .memory_bytes = options.memory_bytes,
                  .spill_directory = spill_ ? spill_->path() : "",
-                 .spill_bytes = spill_quota(options, spill_.get())}) {}
+                 .spill_bytes = spill_bytes_}) {}
 
   Status start() {
     hook_ = make_view_hook(*this, *session_, make_write_hook(*this));
@@ -73,6 +74,9 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
     parameters_ = nullptr;
     STROM_TRY(session_->reconnect());
     STROM_TRY(runner_.attach());
+    // A locked instance keeps its quota, so another one must follow the disk.
+    if (std::abs(spill_quota(options_, spill_.get()) - spill_bytes_) > spill_bytes_ / 4)
+      return Error{kQueryFailed, "the free disk space has changed"};
     if (!STROM_TRY(session_->has_external_resources()) && (spill_ == nullptr || spill_->is_empty()))
       return {};
     return Error{kQueryFailed, "a query has changed the instance"};
@@ -243,6 +247,7 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
 
   SqlOptions options_;
   const std::unique_ptr<process::SpillDirectory> spill_;  // It must outlive the DuckDB instance.
+  const int64_t spill_bytes_;
   SqlCatalog catalog_;
   const std::unique_ptr<DuckdbSession> session_;
   SqlNameScope names_{*session_, catalog_};

@@ -40,7 +40,9 @@ async::Task<Status> PageReader::write(Worker& worker, Source& source, Mirror& mi
   Status connected;
   if (next) {
     Result<CopyPage> read = co_await next->join();
-    if (!read.ok() && read.code() != kTableBroken) connected = read.error();
+    // The connection may be unusable, so nothing else must try it first.
+    if (read.code() == ErrorCode::kNetwork || read.code() == ErrorCode::kRequestTimeOut)
+      connected = read.error();
     if (written.ok() && connected.ok())
       ahead_.emplace(Ahead{table, state_of_page(state, page.last_key), std::move(read)});
   }
