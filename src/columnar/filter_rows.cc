@@ -33,18 +33,10 @@ size_t plain_width(const arrow::Array& column) {
   return static_cast<size_t>(std::max(column.type()->byte_width(), 0));
 }
 
-// Returns null if all kept values are valid.
-Result<std::shared_ptr<arrow::Buffer>> copy_validity(const arrow::ArrayData& column, const KeptRuns& runs,
-                                                     int64_t rows) {
-  if (!column.MayHaveNulls()) return std::shared_ptr<arrow::Buffer>();
-  std::shared_ptr<arrow::Buffer> valid = STROM_TRY(from_arrow(arrow::AllocateEmptyBitmap(rows)));
-  int64_t row = 0;
-  for (const auto& run : runs) {
-    arrow::internal::CopyBitmap(column.buffers[0]->data(), column.offset + run.position, run.length,
-                                valid->mutable_data(), row);
-    row += run.length;
-  }
-  return arrow::internal::CountSetBits(valid->data(), 0, rows) == rows ? nullptr : valid;
+bool keeps_nulls(const arrow::Array& column, const arrow::BooleanArray& mask, int64_t rows) {
+  return column.null_count() > 0 &&
+         arrow::internal::CountAndSetBits(column.null_bitmap_data(), column.offset(), mask.values()->data(),
+                                          0, mask.length()) < rows;
 }
 
 Result<std::shared_ptr<arrow::Array>> copy_runs(const arrow::ArrayData& column, size_t width,
@@ -58,8 +50,7 @@ Result<std::shared_ptr<arrow::Array>> copy_runs(const arrow::ArrayData& column, 
     std::memcpy(to, from + (static_cast<size_t>(run.position) * width), bytes);
     to += bytes;
   }
-  auto valid = STROM_TRY(copy_validity(column, runs, rows));
-  const auto kept = arrow::ArrayData::Make(column.type, rows, {std::move(valid), std::move(values)});
+  const auto kept = arrow::ArrayData::Make(column.type, rows, {nullptr, std::move(values)}, 0);
   kept->dictionary = column.dictionary;
   return arrow::MakeArray(kept);
 }
@@ -75,8 +66,9 @@ Result<Batch> filter_rows(const Batch& batch, std::vector<uint8_t> kept) {
   arrow::ArrayVector columns;
   for (const auto& column : batch->columns()) {
     const size_t width = runs.empty() ? 0 : plain_width(*column);
-    columns.push_back(width > 0 ? STROM_TRY(copy_runs(*column->data(), width, runs, rows))
-                                : STROM_TRY(from_arrow(arrow::compute::Filter(column, mask))).make_array());
+    const bool is_plain = width > 0 && !keeps_nulls(*column, *mask, rows);
+    columns.push_back(is_plain ? STROM_TRY(copy_runs(*column->data(), width, runs, rows))
+                               : STROM_TRY(from_arrow(arrow::compute::Filter(column, mask))).make_array());
   }
   return arrow::RecordBatch::Make(batch->schema(), rows, std::move(columns));
 }

@@ -15,7 +15,7 @@ Batch rows_of_every_width(std::mt19937& random, int64_t rows) {
   arrow::Int32Builder with_nulls;
   for (int64_t row = 0; row < rows; ++row) {
     EXPECT_TRUE(numbers.Append(static_cast<int32_t>(random() % 100)).ok());
-    EXPECT_TRUE((random() % 9 == 0 ? with_nulls.AppendNull() : with_nulls.Append(7)).ok());
+    EXPECT_TRUE((random() % 40 == 0 ? with_nulls.AppendNull() : with_nulls.Append(7)).ok());
   }
   arrow::ArrayVector columns{numbers.Finish().ValueOrDie(), with_nulls.Finish().ValueOrDie()};
   for (const auto& type :
@@ -37,7 +37,7 @@ TEST(FilterRows, EqualsTake) {
     std::vector<uint8_t> kept(64);
     std::vector<int32_t> rows;
     for (int32_t row = 0; row < batch->num_rows(); ++row) {
-      if (random() % 100 < dropped_percent) continue;
+      if (random() % 100 < dropped_percent || (run % 2 == 0 && batch->column(1)->IsNull(row))) continue;
       arrow::bit_util::SetBit(kept.data(), row);
       rows.push_back(row);
     }
