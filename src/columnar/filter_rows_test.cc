@@ -32,7 +32,8 @@ Batch rows_of_every_width(std::mt19937& random, int64_t rows) {
 TEST(FilterRows, EqualsTake) {
   std::mt19937 random(1);
   for (int run = 0; run < 200; ++run) {
-    const Batch batch = rows_of_every_width(random, 500)->Slice(random() % 70, random() % 400);
+    const auto first = static_cast<int64_t>(random() % 70);
+    const Batch batch = rows_of_every_width(random, 500)->Slice(first, static_cast<int64_t>(random() % 400));
     const uint32_t dropped_percent = std::array{0U, 1U, 5U, 50U, 99U, 100U}[random() % 6];
     std::vector<uint8_t> kept(64);
     std::vector<int32_t> rows;
