@@ -117,10 +117,9 @@ def test_only_files_whose_key_range_has_a_change_are_filtered(site, model, kind)
         twins.write(upsert(list(range(first, first + 100)), "if(range = 150, 'NaN'::DOUBLE, 200 - range)"))
         sync(site, table)
     queries = [f"FROM {table} ORDER BY n", f"SELECT count(*), max(v) FROM {table}", f"FROM {table} ORDER BY v DESC, n LIMIT 4"]
-    has_bounds = not kind.startswith("DECIMAL")
     assert twins.filtered_rows(table) == 0
     twins.write(upsert([100], "'NaN'::DOUBLE"))
-    assert twins.filtered_rows(table) == (100 if has_bounds else 200)
+    assert twins.filtered_rows(table) == 100
     twins.compare(*queries, setup=["SET threads = 1"])
     twins.write(f"DELETE FROM {table} WHERE n IN (99, 199)", upsert(generator.sample(range(101, 199), 5), 2))
     assert twins.filtered_rows(table) == 200
