@@ -275,19 +275,20 @@ def test_rest_catalog(make_server, tmp_path, readers, java):
     server = make_server({**options, "datalake.iceberg.credential": "strom:hunter2"}).start()
     create_lake_table(server, "t", KEY_VALUE, "--primary-key", "id", "--buckets", 2,
                       properties={**SHORT_HISTORY, "iceberg.history.expire.min-snapshots-to-keep": "3"})
-    model, generator = {}, random.Random(4)
+
+    def current_file():
+        return pathlib.Path(java.ask(command="metadata_file", name="fluss.t").removeprefix("file:"))
+
+    model, generator, history = {}, random.Random(4), set()
     for round_number in range(10):
         java.ask(command="lose_responses", count=round_number % 3)
         change_at_random(server, "t", model, generator)
+        history.add(current_file())
     cli.strom(server, "table", "alter", "t", "--add-column", "note STRING", "--set", "iceberg.owner=shop")
     for rename in ("v=w", "w=v"):  # back to a schema that the catalog knows
         cli.strom(server, "table", "alter", "t", "--rename-column", rename)
     cli.write(server, "upsert", "t", [{"id": 1000, "v": "a", "note": "b"}])
     sync(server, "t")
-
-    def current_file():
-        return pathlib.Path(java.ask(command="metadata_file", name="fluss.t").removeprefix("file:"))
-
     expected = [{**row, "note": None} for row in rows_of(model)] + [{"id": 1000, "v": "a", "note": "b"}]
     for reader in readers:
         assert in_order(reader.ask(name="fluss.t", metadata=current_file())) == in_order(expected), reader.name
@@ -296,7 +297,10 @@ def test_rest_catalog(make_server, tmp_path, readers, java):
     assert table["properties"]["owner"] == "shop"
     assert table["refs"]["strom-registered"] == {"snapshot-id": table["current-snapshot-id"], "type": "tag",
                                                  "max-ref-age-ms": 2**63 - 1}
-    assert len(find(tmp_path / "lake", "**/*.metadata.json")) <= 5
+    # The catalog itself leaves the files of commits that lost a race, so only those that were current are counted.
+    assert len(table["metadata-log"]) == 3
+    assert len(history) == 10
+    assert not history.intersection(find(tmp_path / "lake", "**/*.metadata.json"))
 
 
 @pytest.mark.full

@@ -22,7 +22,7 @@ EXAMPLE_LIMIT_S = 120
 FENCED = r"^(?P<indent> *)```(?P<language>[^\n]*)\n(?P<code>.*?)^ *```$(?:\n\n *```text\n(?P<shown>.*?)^ *```$)?"
 INDENTED = r"(?<=\n\n)(?: {4}[^\n]*\n)+"
 SETTINGS = r"(?:[\w.-]+: .*\n)+"
-TIMESTAMP = r"\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d\.\d+Z"
+TIMESTAMP = r"\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(?:\.\d+)?Z"  # A whole second has no fraction.
 
 
 class Block(NamedTuple):

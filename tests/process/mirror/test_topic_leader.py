@@ -320,6 +320,7 @@ def test_a_lake_gets_the_records_between_the_holes(old_site, make_site, name, tm
     sync(server, table)
     server.kill()
     server.start()
+    mirror.sync()  # Until its pipeline runs again, a query of the table warns.
     sync(server, table)
     assert sql.values(server, f"SELECT __bucket, __offset FROM {table} ORDER BY 1") == [(0, 6), (1, 4)]
     await_green(server)

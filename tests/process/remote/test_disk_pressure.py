@@ -132,14 +132,14 @@ def test_segments_stay_until_the_store_has_them(make_diskless):
     site = small_server(make_diskless, {"remote.log.task-interval-duration": "1s", "server.data-disk.check-interval": "200ms"})
     server = site.coordinator
     strom(site, "table", "create", "t", *COLUMNS, "--buckets", 4, "--bucket-by", "k")
-    rows = append_rounds(site, 16)
     with site.cloud.answering(
         lambda call: (403, "<Error><Code>AccessDenied</Code></Error>") if call.operation == "PUT" else None
     ):
+        rows = append_rounds(site, 8)  # The eviction of uploaded segments would unlock the disk.
         (disk_of(server) / "other").write_bytes(bytes(int((0.9 - usage(server)) * DISK_MB * 2**20)))
         poll(lambda: "writes_rejected=true" in server.text(), "the disk is not locked")
         expect(failure(site, "append", "t", "--format", "json", "--timeout", "3s", stdin='{"k": -1}'), "is nearly full")
         assert "or set remote.data.dir" not in run(site, "doctor").stdout
         assert stored(site) == rows
-    write(site, "append", "t", half_megabyte(16))
-    assert stored(site) == rows + half_megabyte(16)
+    write(site, "append", "t", half_megabyte(8))
+    assert stored(site) == rows + half_megabyte(8)
