@@ -1,14 +1,27 @@
 #include "paimon/compaction.h"
 
 #include <algorithm>
+#include <ranges>
+
+#include <arrow/api.h>
 
 #include "columnar/column_resolution.h"
 #include "columnar/parallel.h"
 #include "paimon/data_reader.h"
+#include "paimon/statistics.h"
 #include "paimon/vectors.h"
 
 namespace strom::paimon {
 namespace {
+
+// A full merge of more than two such ranges, in files of the target size, proceeds range by range.
+constexpr int64_t kFilesPerRange = 8;
+
+int64_t bytes_of(const DataFiles& files) {
+  int64_t bytes = 0;
+  for (const DataFilePtr& file : files) bytes += file->bytes;
+  return bytes;
+}
 
 bool is_mostly_deleted(const DataFile& file) { return deleted_row_count(file) > file.rows / 2; }
 
@@ -41,7 +54,9 @@ class BucketCompaction {
     return {};
   }
 
-  Status merge(const LevelCompaction& picked) {
+  // Each of the ascending `cuts` starts a new output file.
+  Status merge(const LevelCompaction& picked, std::span<const Values> cuts = {}) {
+    cuts_ = cuts;
     target_.level = picked.level;
     target_.single_file = picked.level == 0;  // where each file is a run
     DataWriter writer(context_, target_);
@@ -83,7 +98,29 @@ class BucketCompaction {
   Status merge_section(DataWriter& writer, Section& section, Tombstones tombstones) {
     for (const SortedRun& run : section) rewrite_.record(run, {});
     while (section.size() > kMaxFanIn) STROM_TRY(merge_smallest_runs(section));
-    return merge_into(writer, section, tombstones);
+    return merge_into(section, tombstones, [&](const columnar::Batch& rows) { return write(writer, rows); });
+  }
+
+  Status write(DataWriter& writer, columnar::Batch rows) {
+    for (; !cuts_.empty(); cuts_ = cuts_.subspan(1)) {
+      const int64_t before = rows_before(*rows, cuts_.front());
+      if (before == rows->num_rows()) break;
+      STROM_TRY(writer.write(rows->Slice(0, before)));
+      rewrite_.record({}, STROM_TRY(writer.finish()));
+      rows = rows->Slice(before);
+    }
+    return writer.write(rows);
+  }
+
+  int64_t rows_before(const arrow::RecordBatch& rows, const Values& cut) const {
+    const auto positions = std::views::iota(0, static_cast<int32_t>(rows.num_rows()));
+    const auto is_before = [&](int32_t row) {
+      Values key;
+      for (const std::string& name : context_.layout.keys)
+        key.push_back(columnar::value_at(*rows.GetColumnByName(name), row));
+      return key_less(key, cut);
+    };
+    return std::ranges::partition_point(positions, is_before) - positions.begin();
   }
 
   void move_to_level(const DataFilePtr& file, int32_t level) {
@@ -95,18 +132,15 @@ class BucketCompaction {
 
   // Replaces them with one temporary run.
   Status merge_smallest_runs(Section& section) {
-    std::ranges::sort(section, std::greater(), [](const SortedRun& run) {
-      int64_t bytes = 0;
-      for (const DataFilePtr& file : run) bytes += file->bytes;
-      return bytes;
-    });
+    std::ranges::sort(section, std::greater(), bytes_of);
     const size_t count = std::min(kMaxFanIn, section.size() - kMaxFanIn + 1);
     const Section smallest(section.end() - static_cast<ptrdiff_t>(count), section.end());
     section.resize(section.size() - count);
     DataTarget temporary = target_;
     temporary.is_temporary = true;
     DataWriter writer(context_, std::move(temporary));
-    STROM_TRY(merge_into(writer, smallest, Tombstones::kKeep));
+    STROM_TRY(merge_into(smallest, Tombstones::kKeep,
+                         [&](const columnar::Batch& rows) { return writer.write(rows); }));
     SortedRun merged = STROM_TRY(writer.finish());
     if (!merged.empty()) section.push_back(std::move(merged));
     return {};
@@ -114,11 +148,12 @@ class BucketCompaction {
 
   // Deletes the temporary runs among the inputs. Only a merge that drops tombstones is sure to see current
   // rows, so no other is filtered.
-  Status merge_into(DataWriter& writer, const Section& runs, Tombstones tombstones) {
+  Status merge_into(const Section& runs, Tombstones tombstones,
+                    const std::function<Status(const columnar::Batch&)>& output) {
     columnar::BatchStream rows = STROM_TRY(
         read_merged(directory_, schema_, runs, context_.layout.records, tombstones, ReadPurpose::kRewrite));
     if (tombstones == Tombstones::kDrop) rows = filtered(std::move(rows));
-    STROM_TRY(writer.write_all(std::move(rows)));
+    while (const columnar::Batch batch = STROM_TRY(rows())) STROM_TRY(output(batch));
     for (const SortedRun& run : runs) {
       for (const DataFilePtr& file : run)
         context_.files.discard(fmt::format("{}/{}", target_.directory, file->name));
@@ -132,10 +167,12 @@ class BucketCompaction {
   const TableDirectory& directory_;
   const TableSchema& schema_;
   DataTarget target_;
+  std::span<const Values> cuts_;  // that the output has not reached
 };
 
-// Strom's own files fit their schema, so only their first batch is read.
+// Strom's own files fit their schema, so only the first batch of those with an earlier schema is read.
 Status try_rewrite(const WriteContext& context, const DataFilePtr& file) {
+  if (is_strom_file(file->name) && file->schema_id == context.base.schema->id) return {};
   auto rows = STROM_TRY(read_files(*context.base.directory, *context.base.schema, {file},
                                    context.layout.records, ReadPurpose::kRewrite));
   columnar::Batch batch = STROM_TRY(rows());
@@ -143,15 +180,76 @@ Status try_rewrite(const WriteContext& context, const DataFilePtr& file) {
   return {};
 }
 
+DataFiles files_at(DataFiles files, int32_t level) {
+  std::erase_if(files, [&](const DataFilePtr& file) { return file->level != level; });
+  return files;
+}
+
+// Only a merge in ranges gives the oldest run records that are newer than some of the next level. Until it
+// has ended, that level must take no others, or scans could not tell by the sequence numbers which file is
+// newer.
+bool is_merging_ranges(const DataFiles& files, int32_t top) {
+  const DataFiles rest = files_at(files, top - 1);
+  return top > 1 && !rest.empty() &&
+         std::ranges::max(files_at(files, top), {}, &DataFile::max_sequence)->max_sequence >
+             std::ranges::min(rest, {}, &DataFile::min_sequence)->min_sequence;
+}
+
+// Merges the two highest levels, one group of overlapping files at a time, until `stop`.
+Status merge_ranges(WriteContext& context, const DataTarget& target, int32_t top,
+                    const std::function<bool()>& stop, DataFiles& files) {
+  DataFiles both = files;
+  std::erase_if(both, [&](const DataFilePtr& file) { return file->level < top - 1; });
+  for (const Section& section : STROM_TRY(key_sections(*context.base.schema, both))) {
+    LevelCompaction range{.level = top, .is_full = true};
+    for (const SortedRun& run : section) range.inputs.insert(range.inputs.end(), run.begin(), run.end());
+    if (files_at(range.inputs, top - 1).empty() || STROM_TRY(first_to_keep(context, range.inputs))) continue;
+    Rewrite step;
+    STROM_TRY(merge_runs(context, target, range, step));
+    files = step.applied_to(std::move(files));
+    if (stop()) break;
+  }
+  return {};
+}
+
+// A large full merge becomes that of the newer runs alone. Returns the keys at which its files must end.
+Result<std::vector<Values>> cut_into_ranges(const TableVersion& base, LevelCompaction& picked) {
+  if (!picked.is_full || picked.level < 2 || base.options.key_vectors) return std::vector<Values>();
+  const DataFiles oldest = files_at(picked.inputs, picked.level);
+  const DataFiles newer = files_except(picked.inputs, oldest);
+  const int64_t rewritten = bytes_of(STROM_TRY(overlapping_files(*base.schema, oldest, newer)));
+  // The newer rows are written twice, so they must be few.
+  if (rewritten / (2 * kFilesPerRange) <= base.options.target_file_bytes || bytes_of(newer) > rewritten / 2)
+    return std::vector<Values>();
+  std::vector<Values> cuts =
+      STROM_TRY(range_starts(*base.schema, oldest, kFilesPerRange * base.options.target_file_bytes));
+  if (!cuts.empty()) picked = {newer, picked.level - 1};
+  return cuts;
+}
+
 Status compact_runs(WriteContext& context, const BucketKey& bucket, const DataFiles& files,
                     const std::function<bool()>& stop, Rewrite& rewrite) {
-  std::optional<LevelCompaction> picked = pick_sorted_runs(files, context.base.options);
-  if (!picked || stop()) return {};
+  const TableOptions& options = context.base.options;
+  const int32_t top = files.empty() ? 0 : std::ranges::max(files, {}, &DataFile::level)->level;
+  bool has_ranges = !options.key_vectors && is_merging_ranges(files, top);
+  std::optional<LevelCompaction> picked = has_ranges
+                                              ? pick_runs_above(files, *files_at(files, top - 1)[0], options)
+                                              : pick_sorted_runs(files, options);
+  if ((!picked && !has_ranges) || stop()) return {};
   // The inputs are listed newest first, so all runs above the first such file can be rewritten.
-  if (const DataFilePtr kept = STROM_TRY(first_to_keep(context, picked->inputs)))
-    picked = pick_runs_above(files, *kept, context.base.options);
-  if (!picked) return {};
-  return merge_runs(context, STROM_TRY(data_target(context, bucket)), *picked, rewrite);
+  if (const DataFilePtr kept = STROM_TRY(first_to_keep(context, picked ? picked->inputs : DataFiles())))
+    picked = pick_runs_above(files, *kept, options);
+  const DataTarget target = STROM_TRY(data_target(context, bucket));
+  Rewrite first;
+  if (picked) {
+    const std::vector<Values> cuts = STROM_TRY(cut_into_ranges(context.base, *picked));
+    STROM_TRY(BucketCompaction(context, target, first).merge(*picked, cuts));
+    has_ranges = has_ranges || !cuts.empty();
+  }
+  DataFiles after = first.applied_to(files);
+  if (has_ranges) STROM_TRY(merge_ranges(context, target, top, stop, after));
+  rewrite.record(files_except(files, after), files_except(after, files));
+  return {};
 }
 
 // `files` are in offset order.

@@ -88,6 +88,16 @@ Result<DataFiles> overlapping_files(const TableSchema& schema, const DataFiles& 
   return overlapping;
 }
 
+Result<std::vector<Values>> range_starts(const TableSchema& schema, const DataFiles& run, int64_t bytes) {
+  std::vector<Values> starts;
+  int64_t filled = 0;
+  for (const KeyedFile& next : STROM_TRY(keyed_files(schema, run))) {
+    if (filled >= bytes) starts.push_back(next.min);
+    filled = (filled >= bytes ? 0 : filled) + next.file->bytes;
+  }
+  return starts;
+}
+
 Result<std::vector<Section>> key_sections(const TableSchema& schema, const DataFiles& files) {
   const std::vector<KeyedFile> keyed = STROM_TRY(keyed_files(schema, files));
   std::vector<Section> sections;

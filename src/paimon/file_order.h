@@ -19,6 +19,9 @@ Result<std::vector<SortedRun>> sorted_runs(const TableSchema& schema, const Data
 Result<DataFiles> overlapping_files(const TableSchema& schema, const DataFiles& files,
                                     const DataFiles& others);
 
+// Returns the ascending keys that divide a sorted run, between its files, into ranges of about `bytes`.
+Result<std::vector<Values>> range_starts(const TableSchema& schema, const DataFiles& run, int64_t bytes);
+
 // The files of a section, divided so that most of them can be read without a merge.
 struct Layers {
   DataFiles base;  // without tombstones, and older than every file that they overlap
