@@ -144,15 +144,19 @@ void FileReader::remember(const ContentFile& deletes, std::shared_ptr<Positions>
     bytes += sizeof(Positions::value_type) + path.size() + (own.size() * sizeof(uint32_t));
   }
   scope_.keep(deletes_key(deletes), positions, bytes);
+  const std::scoped_lock lock(mutex_);
   if (rounds_.size() == kCachedRounds) rounds_.pop_back();
   rounds_.emplace_front(deletes.path, std::move(positions));
 }
 
 Result<std::shared_ptr<const Positions>> FileReader::round_deletes(const ContentFile& deletes) {
-  // Held while loading, as in load().
-  const std::scoped_lock lock(mutex_);
-  for (const auto& [path, positions] : rounds_) {
-    if (path == deletes.path) return positions;
+  // The splits of a bucket would all load the same file, while other buckets need not wait.
+  const std::scoped_lock loading(loading_[std::hash<std::string>()(deletes.path) % loading_.size()]);
+  {
+    const std::scoped_lock lock(mutex_);
+    for (const auto& [path, positions] : rounds_) {
+      if (path == deletes.path) return positions;
+    }
   }
   if (auto kept = scope_.find<Positions>(deletes_key(deletes))) return std::shared_ptr<const Positions>(kept);
   const auto positions = std::make_shared<Positions>();

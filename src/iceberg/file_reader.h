@@ -3,6 +3,7 @@
 // delete files. Any thread.
 #pragma once
 
+#include <array>
 #include <list>
 #include <map>
 #include <memory>
@@ -61,6 +62,7 @@ class FileReader {
   const bool has_row_lineage_;
   const std::string file_prefix_;
   const lake::RowScope scope_;
+  std::array<std::mutex, 32> loading_;                        // by the hash of a round's delete file
   std::mutex mutex_;                                          // guards the caches
   std::list<std::pair<Chunk, KeysPtr>> chunks_;               // the most recently loaded first
   std::map<std::string, std::set<size_t>> referenced_files_;  // by delete file: hashes of the paths in it
