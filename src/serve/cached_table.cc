@@ -97,6 +97,7 @@ Task<Status> CachedTable::load_lake_node(Deadline deadline) {
   const model::LakeTableNode node =
       STROM_CO_TRY(co_await client::read_lake_node(connection_, info_, deadline));
   lake_may_be_newer_ = node.may_outlive_state();
+  lake_node_expiry_ = connection_.loop().now() + std::chrono::minutes(1);
   co_return Status();
 }
 

@@ -36,13 +36,16 @@ class CachedTable {
   // Returns why SQL may see rows that the KV stores lack, or an empty string.
   async::Task<Result<std::string>> lake_difference(async::Deadline deadline);
   // Whether the lake may have a later version of a stored row; nullopt until load_lake_node() has succeeded.
-  // That arises only while the lake is disabled or the servers are down, so `false` holds for this version.
+  // That arises while the lake is disabled or the servers are down, or in an upgrade, so `false` is kept
+  // long.
   std::optional<bool> lake_may_be_newer() const { return lake_may_be_newer_; }
   async::Task<Status> load_lake_node(async::Deadline deadline);
   // Makes the next lake_difference() ask the cluster.
   void forget_lake() {
     lake_difference_.reset();
-    if (lake_may_be_newer_ == true) lake_may_be_newer_.reset();  // A repair may have ended that.
+    // A repair ends `true`.
+    if (lake_may_be_newer_ == true || connection_.loop().now() >= lake_node_expiry_)
+      lake_may_be_newer_.reset();
     ++lake_epoch_;
   }
 
@@ -57,6 +60,7 @@ class CachedTable {
   async::Instant ingest_expiry_{0};
   std::optional<std::string> lake_difference_;
   std::optional<bool> lake_may_be_newer_;
+  async::Instant lake_node_expiry_{0};
   uint64_t lake_epoch_ = 0;
 };
 

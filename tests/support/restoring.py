@@ -3,6 +3,7 @@
 import contextlib
 import hashlib
 import json
+import re
 import subprocess
 
 from cli import failure, scan, strom, write
@@ -78,6 +79,13 @@ def refused_restore(server, *arguments):
     done = try_restore(server.options, *arguments, directory=server.directory)
     assert done.returncode == 1, done.stdout + done.stderr
     return done.stderr
+
+
+def object_of(vault, pattern):
+    """Returns the object that holds a file of the newest checkpoint."""
+    checkpoint = max(find(vault, "checkpoints/*")).read_bytes().decode(errors="replace")
+    entries = [json.loads(entry) for entry in re.findall(r'\{[^{}]*"object":[^{}]*\}', checkpoint)]
+    return vault / next(entry["object"] for entry in entries if re.search(pattern, entry["path"]))
 
 
 def backup_status(target):

@@ -11,6 +11,7 @@
 #include "rpc/typed.h"
 #include "server/backup/copy_destination.h"
 #include "server/backup/deferred_deletions.h"
+#include "server/backup/old_salvage.h"
 #include "server/convert/names.h"
 #include "server/core/status_messages.h"
 #include "vault/bucket_files.h"
@@ -75,6 +76,7 @@ void Backup::start_descriptors() {
 }
 
 void Backup::start(std::string own_address) {
+  scope_.spawn(mark_old_salvages(direct_files(home_.facts()), coordinator_, scope_));
   if (!checkpoints_) return;
   checkpoints_->start();
   hold_->start();

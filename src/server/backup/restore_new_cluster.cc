@@ -83,9 +83,9 @@ Task<Result<std::optional<RestoreAttempt>>> find_attempt(fs::FileSystem& files, 
   const auto nodes =
       STROM_CO_TRY(co_await read_archive(files, loop, async::join_path(files.root(), kAttemptFile)));
   if (!nodes) co_return std::optional<RestoreAttempt>();
-  co_return std::optional(RestoreAttempt{std::string(data_of(*nodes, "/cluster")),
-                                         std::string(data_of(*nodes, "/original")),
-                                         model::Timestamp(STROM_CO_TRY(counter_of(*nodes, "/checkpoint")))});
+  co_return std::optional(RestoreAttempt{
+      std::string(data_of(*nodes, "/cluster")), std::string(data_of(*nodes, "/original")),
+      model::Timestamp(STROM_CO_TRY(counter_of(*nodes, "/checkpoint"))), nodes->contains("/marks_losses")});
 }
 
 Task<Status> check_no_unfinished_attempt(fs::FileSystem& files, async::EventLoop& loop) {
@@ -129,7 +129,7 @@ Task<Status> check_target(fs::FileSystem& files, async::EventLoop& loop, const R
 
 Task<Status> claim_target(fs::FileSystem& files, async::EventLoop& loop, const RestoreRequest& request,
                           RestoreAttempt attempt) {
-  Nodes record{{"/cluster", attempt.cluster}, {"/original", attempt.original}};
+  Nodes record{{"/cluster", attempt.cluster}, {"/original", attempt.original}, {"/marks_losses", ""}};
   set_counter(record, "/checkpoint", attempt.checkpoint.value);
   STROM_CO_TRY(
       co_await files.write(loop, async::join_path(files.root(), kAttemptFile), encode_archive(record)));

@@ -13,6 +13,7 @@ struct RestoreAttempt {
   std::string cluster;  // the new one
   std::string original;
   model::Timestamp checkpoint;
+  bool marks_losses = true;  // Release 0.4 does not record a salvage in the lake nodes.
 };
 
 async::Task<Result<std::optional<RestoreAttempt>>> find_attempt(fs::FileSystem& files,

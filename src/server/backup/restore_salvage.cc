@@ -17,8 +17,6 @@ using model::RemoteSegment;
 
 namespace {
 
-// The IDs of the manifest and the segments that a salvage writes start with this.
-constexpr std::string_view kSalvagedPrefix = "00000000-0000-4000-8000-";
 constexpr int64_t kOffsetsPerFiller = 1 << 18;
 
 std::string salvaged_id(Offset offset) { return fmt::format("{}{:012x}", kSalvagedPrefix, offset.value); }

@@ -6,7 +6,7 @@ import subprocess
 import threading
 
 from cli import failure, scan, strom, write
-from harness import contents, find
+from harness import contents
 from lake import FORMATS, create_lake_table, sync
 from restoring import BUSY, COLUMNS, ON_DEMAND, by_key, rows
 from s3_relay import RejectingConnection, RejectingRelay
@@ -113,13 +113,6 @@ def refused_table(target, table, vault, *arguments):
 def files_naming(text, *directories):
     """Avro files are compressed, so other readers have to show that theirs name nothing that is gone."""
     return [path for directory in directories for path, content in contents(directory).items() if str(text).encode() in content]
-
-
-def object_of(vault, pattern):
-    """Returns the object that holds a file of the newest checkpoint."""
-    checkpoint = max(find(vault, "checkpoints/*")).read_bytes().decode(errors="replace")
-    entries = [json.loads(entry) for entry in re.findall(r'\{[^{}]*"object":[^{}]*\}', checkpoint)]
-    return vault / next(entry["object"] for entry in entries if re.search(pattern, entry["path"]))
 
 
 class InterruptedConnection(RejectingConnection):

@@ -11,13 +11,25 @@ import paimon_readers
 import secured
 import sql
 from cli import strom, write
-from copy_restores import KINDS, SITE, Interrupter, Table, config_of, files_naming, lake_format, object_of, on_store, take_copy
+from copy_restores import KINDS, SITE, Interrupter, Table, config_of, files_naming, lake_format, on_store, take_copy
 from harness import expect, find, poll
 from kafka_clients import Clients
 from kafka_fixtures import with_kafka_listener
 from lake import sync, table_location
 from registry_api import REGISTRY, Registry, record
-from restoring import COLUMNS, by_key, fingerprint, keys, refused_restore, restore, rows, storage, try_restore, wait_until_green
+from restoring import (
+    COLUMNS,
+    by_key,
+    fingerprint,
+    keys,
+    object_of,
+    refused_restore,
+    restore,
+    rows,
+    storage,
+    try_restore,
+    wait_until_green,
+)
 from role_cluster import RoleCluster
 from server import command
 from sql_engines import SqlEngine

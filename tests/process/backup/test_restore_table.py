@@ -15,7 +15,6 @@ from copy_restores import (
     Table,
     config_of,
     files_naming,
-    object_of,
     on_store,
     refused_table,
     restore_table,
@@ -25,7 +24,7 @@ from harness import expect, find, poll
 from kafka_clients import Clients
 from kafka_fixtures import with_kafka_listener
 from registry_api import REGISTRY, Registry, record
-from restoring import COLUMNS, fingerprint, restore, rows, storage, wait_until_green
+from restoring import COLUMNS, fingerprint, object_of, restore, rows, storage, wait_until_green
 from short_writers import DAY_MS, set_clock
 
 full = pytest.mark.full

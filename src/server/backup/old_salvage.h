@@ -1,0 +1,14 @@
+// Release 0.4 restores a damaged copy without noting that a lake may have the changes which the KV store has
+// lost. This migration adds that note to the lake nodes. Lives on: the home shard, for one term.
+#pragma once
+
+#include "coordinator/coordinator.h"
+#include "fs/file_system.h"
+
+namespace strom::server::backup {
+
+// Retries until it has succeeded or `scope` stops.
+async::Task<void> mark_old_salvages(fs::FileSystem& files, coordinator::Coordinator& coordinator,
+                                    async::TaskScope& scope);
+
+}  // namespace strom::server::backup
