@@ -63,8 +63,9 @@ class BucketCompaction {
     std::vector<Section> sections = STROM_TRY(key_sections(schema_, picked.inputs));
     for (Section& section : sections) {
       const DataFilePtr first = section[0][0];
-      const bool is_worth_keeping = (picked.inputs.size() == 1 || is_large(*first, context_.base.options)) &&
-                                    !is_mostly_deleted(*first);
+      const bool is_worth_keeping =
+          (picked.inputs.size() == 1 ? cuts.empty() : is_large(*first, context_.base.options)) &&
+          !is_mostly_deleted(*first);
       if (picked.level > 0 && section.size() == 1 && is_worth_keeping &&
           (!picked.is_full || first->deleted_rows == 0)) {
         // No output file may span this one's keys.
@@ -200,12 +201,19 @@ Status merge_ranges(WriteContext& context, const DataTarget& target, int32_t top
                     const std::function<bool()>& stop, DataFiles& files) {
   DataFiles both = files;
   std::erase_if(both, [&](const DataFilePtr& file) { return file->level < top - 1; });
-  for (const Section& section : STROM_TRY(key_sections(*context.base.schema, both))) {
+  std::vector<Section> sections = STROM_TRY(key_sections(*context.base.schema, both));
+  if (sections.empty()) return {};
+  // A merge of nothing but deletes leaves no trace, so the next one must not begin at the same range.
+  std::ranges::rotate(
+      sections,
+      sections.begin() + static_cast<ptrdiff_t>(context.base.directory->store().random() % sections.size()));
+  for (const Section& section : sections) {
     LevelCompaction range{.level = top, .is_full = true};
     for (const SortedRun& run : section) range.inputs.insert(range.inputs.end(), run.begin(), run.end());
-    if (files_at(range.inputs, top - 1).empty() || STROM_TRY(first_to_keep(context, range.inputs))) continue;
+    if (files_at(range.inputs, top - 1).empty()) continue;
     Rewrite step;
-    STROM_TRY(merge_runs(context, target, range, step));
+    if (STROM_TRY(first_to_keep(context, range.inputs)) == nullptr)
+      STROM_TRY(merge_runs(context, target, range, step));
     files = step.applied_to(std::move(files));
     if (stop()) break;
   }
