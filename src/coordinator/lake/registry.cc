@@ -314,6 +314,7 @@ Task<Status> LakeRegistry::commit(TableId table, model::LakeSnapshotEntry entry,
   if (prepared != nullptr && prepared->is_repair) {
     after.holds_writes = false;
     after.harmless_losses = prepared->losses;
+    after.may_lack_losses = false;
   }
   if (prepared != nullptr) after.complete_removal(prepared->name);
   STROM_CO_TRY(co_await coordinator_.submit(CommitLakeSnapshot{

@@ -38,42 +38,55 @@ Task<Result<bool>> may_be_salvaged(fs::FileSystem& files, async::EventLoop& loop
                                 [](const auto& segment) { return segment.id.starts_with(kSalvagedPrefix); });
 }
 
-// A table with a counted loss is marked already, or has been repaired.
-bool needs_check(const coordinator::TableState* table) {
-  return table != nullptr && !table->schema.primary_key().empty() && table->lake &&
-         table->lake->latest() != nullptr && table->lake->losses() == 0;
+Task<Status> check_table(fs::FileSystem& files, async::TaskScope& scope,
+                         coordinator::Coordinator& coordinator, std::vector<model::TableBucket> restored,
+                         bool is_old_restore) {
+  const model::TableId id = restored.front().table;
+  bool is_salvaged = false;
+  for (size_t i = 0; i < restored.size() && !is_salvaged; ++i) {
+    if (scope.stopping()) co_return Status();
+    const auto place = coordinator.state().find_bucket(restored[i]);
+    if (!place) continue;
+    const auto options = STROM_CO_TRY(model::TableOptions::parse(place->table->registration.properties));
+    // Other tables never have a count, so they are marked only if release 0.4 has made this cluster.
+    const bool counts_rows = !options.kv_ttl && options.changelog_image != model::ChangelogImage::kWal;
+    is_salvaged = STROM_CO_TRY(
+        co_await may_be_salvaged(files, scope.loop(), *place->bucket, counts_rows || is_old_restore));
+  }
+  const coordinator::TableState* table = coordinator.state().find_table(id);
+  if (table == nullptr || !table->lake || !table->lake->may_lack_losses) co_return Status();
+  const model::TablePath path = table->path;
+  coordinator::CommitLakeSnapshot event{id, *table->lake, *table->lake};
+  event.next.may_lack_losses = false;
+  if (is_salvaged) {
+    // A further loss would keep a round that is prepared from being registered.
+    event.next.harmless_losses = -1;
+    model::note_lake_only_rows(event.next);
+  }
+  STROM_CO_TRY(co_await coordinator.submit(std::move(event)));
+  if (is_salvaged) {
+    log_warn("coordinator", "a restore may have left changes only in the lake, {} table={}",
+             model::lake_repair_advice(path), path);
+  }
+  co_return Status();
 }
 
 Task<Status> mark_tables(fs::FileSystem& files, async::TaskScope& scope,
                          coordinator::Coordinator& coordinator) {
-  std::vector<model::TableBucket> restored;
+  std::map<model::TableId, std::vector<model::TableBucket>> restored;
   coordinator.state().each_bucket([&](const coordinator::BucketPlace& place, const model::TableBucket& id) {
-    if (needs_check(place.table) && place.bucket->leadership.loss_epoch.value >= 0) restored.push_back(id);
+    const coordinator::TableState& table = *place.table;
+    if (!table.schema.primary_key().empty() && table.lake && table.lake->may_lack_losses &&
+        place.bucket->leadership.loss_epoch.value >= 0)
+      restored[id.table].push_back(id);
   });
   if (restored.empty()) co_return Status();
   const std::optional<RestoreAttempt> attempt = STROM_CO_TRY(co_await find_attempt(files, scope.loop()));
   Status outcome;
-  for (const model::TableBucket& id : restored) {
-    if (scope.stopping()) co_return Status();
-    const auto place = coordinator.state().find_bucket(id);
-    if (!place || !needs_check(place->table)) continue;
-    const auto options = STROM_CO_TRY(model::TableOptions::parse(place->table->registration.properties));
-    // Other tables never have a count, so they are marked only if that release has made this cluster.
-    const bool counts_rows = !options.kv_ttl && options.changelog_image != model::ChangelogImage::kWal;
-    const Result<bool> salvaged = co_await may_be_salvaged(
-        files, scope.loop(), *place->bucket, counts_rows || (attempt && !attempt->marks_losses));
-    if (!salvaged.ok()) outcome = salvaged.error();
-    const coordinator::TableState* table = coordinator.state().find_table(id.table);
-    if (!salvaged.ok() || !*salvaged || !needs_check(table)) continue;
-    const model::TablePath path = table->path;
-    coordinator::CommitLakeSnapshot event{id.table, *table->lake, *table->lake};
-    // The loss precedes the rounds that are prepared, so they can still be registered.
-    if (event.next.prepared.empty()) event.next.prepared.emplace_back();
-    for (model::PreparedOffsets& file : event.next.prepared) file.losses = 1;
-    model::note_lake_only_rows(event.next);
-    STROM_CO_TRY(co_await coordinator.submit(std::move(event)));
-    log_warn("coordinator", "a restore may have left changes only in the lake, {} table={}",
-             model::lake_repair_advice(path), path);
+  for (const auto& [id, buckets] : restored) {
+    Status checked =
+        co_await check_table(files, scope, coordinator, buckets, attempt && !attempt->marks_losses);
+    if (!checked.ok()) outcome = std::move(checked);
   }
   co_return outcome;
 }
