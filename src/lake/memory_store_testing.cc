@@ -32,6 +32,7 @@ Result<Buffer> MemoryStore::read_range(const std::string& path, uint64_t offset,
   const ByteView content = found->second.content;
   if (offset >= content.size()) return Buffer();
   const ByteView range = content.subspan(offset, std::min<uint64_t>(length, content.size() - offset));
+  range_bytes += range.size();
   return Buffer(range.begin(), range.end());
 }
 

@@ -17,7 +17,8 @@ class MemoryStore final : public Store {
   // Called without the lock before each write, create, upload and remove; it may use the store.
   std::function<Fault(const std::string& path)> on_change;
   int64_t clock_ms = 1'700'000'000'000;
-  std::atomic<int64_t> requests = 0;  // counts every call that would reach a real store
+  std::atomic<int64_t> requests = 0;    // counts every call that would reach a real store
+  std::atomic<size_t> range_bytes = 0;  // that read_range() has returned
 
   Result<std::optional<Buffer>> read(const std::string& path) override;
   Result<Buffer> read_range(const std::string& path, uint64_t offset, uint64_t length) override;

@@ -86,5 +86,21 @@ TEST_P(PaimonCompaction, AFullMergeEndsWithARangeOfKeysOnceItsTimeIsUp) {
   expect_no_orphans();
 }
 
+// Random keys must be sorted, which takes a second pass over the runs beyond the fan-in.
+TEST_F(PaimonTable, AFirstCopyReadsNothingAndItsMergeReadsEachFileOnce) {
+  create(Kind::kPrimaryKey, {}, 1);
+  for (int round = 0; round < 5; ++round) {
+    const std::vector<Change> changes = random_changes(100'000, INT64_MAX);
+    ASSERT_DONE(prepare(*table, changes, WriteMode::kChanges, changes.size()).value()->commit("o"));
+  }
+  EXPECT_EQ(store.range_bytes, 0U);
+  size_t bytes = 0;
+  for (const std::string& path : store.paths())
+    bytes += path.contains("/data-") ? store.read(path).value()->size() : 0;
+  ASSERT_DONE(maintain());
+  EXPECT_GT(store.range_bytes, bytes / 2);
+  EXPECT_LT(store.range_bytes, bytes * 5 / 4);
+}
+
 }  // namespace
 }  // namespace strom::paimon::table_tests
