@@ -80,16 +80,12 @@ Result<PreparedRemoval> parse_prepared_removal(const JsonObject& object) {
   return removal;
 }
 
-bool was_tiered_by_strom(const LakeTableNode& node) {
-  return node.prepared_count != 0 && node.latest() != nullptr;
-}
-
 Status parse_own_lake_members(const JsonObject& own, LakeTableNode& node) {
   if (const auto time = STROM_TRY(own.optional_int64("commit_time"))) node.commit_time = Timestamp(*time);
   node.prepared_count = STROM_TRY(own.optional_int64("prepared_count")).value_or(0);
   node.lake_only_since = STROM_TRY(own.optional_int64("lake_only_since")).value_or(0);
   node.harmless_losses = STROM_TRY(own.optional_int64("harmless_losses")).value_or(0);
-  node.may_lack_losses = was_tiered_by_strom(node) && own.find("all_losses") == nullptr;
+  if (own.find("all_losses") != nullptr) node.may_lack_losses = false;
   node.holds_writes = own.find("holds_writes") != nullptr;
   node.is_foreign = own.find("foreign") != nullptr;
   node.is_shared = own.find("shared") != nullptr;
@@ -115,7 +111,7 @@ Json own_lake_members(const LakeTableNode& node) {
   if (node.prepared_count != 0) own["prepared_count"] = node.prepared_count;
   if (node.lake_only_since != 0) own["lake_only_since"] = node.lake_only_since;
   if (node.harmless_losses != 0) own["harmless_losses"] = node.harmless_losses;
-  if (was_tiered_by_strom(node) && !node.may_lack_losses) own["all_losses"] = true;
+  if (node.latest() != nullptr && !node.may_lack_losses) own["all_losses"] = true;
   if (node.holds_writes) own["holds_writes"] = true;
   if (node.is_foreign) own["foreign"] = true;
   if (node.is_shared) own["shared"] = true;
@@ -238,6 +234,7 @@ Result<LakeTableNode> LakeTableNode::parse_json(std::string_view text) {
   const bool is_inline = STROM_TRY(object.int32("version")) == 1;
   LakeTableNode node =
       STROM_TRY(is_inline ? parse_inline_lake_node(object) : parse_listing_lake_node(object));
+  node.may_lack_losses = node.latest() != nullptr;
   if (const Json* own = object.find(kOwnMember))
     STROM_TRY(parse_own_lake_members(JsonObject(*own, kLakeNodeError, kLakeNodeName), node));
   return node;

@@ -58,7 +58,7 @@ struct LakeTableNode {
   int64_t lake_only_since = 0;
   // The KV stores still had all changes of the lake after this many losses.
   int64_t harmless_losses = 0;
-  // Release 0.4 has written this node, and does not count the losses of a damaged copy. See old_salvage.h.
+  // Fluss or release 0.4 has written this node, which then omits a damaged copy's losses. See old_salvage.h.
   bool may_lack_losses = false;
   bool holds_writes = false;  // the lake may cover offsets that the logs would use next
   // The cluster is a restored copy, and the original may use the same lake table, under the same owner stamp.

@@ -81,7 +81,9 @@ TEST(LakeTableNode, ACommitReplacesTheInlineOffsetsOfVersion1) {
   EXPECT_EQ(node.latest_readable()->id, 3);
   EXPECT_EQ(node.inline_offsets, (LakeOffsets{{{TableId(7), PartitionId(2), BucketId(1)}, Offset(5)}}));
   const LakeTableNode next = node.with({4, "a", "a"}, -1, Timestamp(1));
-  EXPECT_EQ(next, (LakeTableNode{{{4, "a", "a"}}, {}, Timestamp(1)}));
+  EXPECT_EQ(next, (LakeTableNode{
+                      .snapshots = {{4, "a", "a"}}, .commit_time = Timestamp(1), .may_lack_losses = true}));
+  EXPECT_EQ(LakeTableNode::parse_json(next.to_json()).value(), next);
   EXPECT_TRUE(node.files_dropped_by(next).empty());
 }
 

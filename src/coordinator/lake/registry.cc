@@ -173,10 +173,12 @@ Task<Status> LakeRegistry::flush_logs(LakeOffsets offsets) {
 Task<Result<model::LakeRecord>> LakeRegistry::record(TableId table) {
   if (cluster_id_.empty()) cluster_id_ = STROM_CO_TRY(co_await read_cluster_id(coordinator_.store()));
   const TableState& found = *STROM_CO_TRY(find(table));
+  model::LakeTableNode node = found.lake.value_or(model::LakeTableNode());
+  if (awaits_salvage_check(found)) node = after_salvage_check(std::move(node), true);
   co_return model::LakeRecord{.path = found.path,
                               .table = table,
                               .owner = model::lake_owner(cluster_id_, table, found.registration.created),
-                              .node = found.lake.value_or(model::LakeTableNode()),
+                              .node = std::move(node),
                               .losses = lake_losses(found)};
 }
 

@@ -85,6 +85,26 @@ bool has_deletion_vectors(const TableState& table) {
 
 int64_t lake_losses(const TableState& table) { return table.lake ? table.lake->losses() : 0; }
 
+bool awaits_salvage_check(const TableState& table) {
+  if (!table.lake || !table.lake->may_lack_losses || table.schema.primary_key().empty()) return false;
+  const auto was_restored = [](const Buckets& buckets) {
+    return std::ranges::any_of(buckets,
+                               [](const auto& one) { return one.second.leadership.loss_epoch.value >= 0; });
+  };
+  return was_restored(table.buckets) || std::ranges::any_of(table.partitions, [&](const auto& one) {
+           return was_restored(one.second.buckets);
+         });
+}
+
+model::LakeTableNode after_salvage_check(model::LakeTableNode node, bool is_salvaged) {
+  node.may_lack_losses = false;
+  if (!is_salvaged) return node;
+  // A further loss would keep a round that is prepared from being registered.
+  node.harmless_losses = -1;
+  model::note_lake_only_rows(node);
+  return node;
+}
+
 model::LakeTableNode lake_node_after_loss(const TableState& table) {
   model::LakeTableNode node = table.lake.value_or(model::LakeTableNode());
   // A KV store that cannot load a disabled lake goes on without its rows.

@@ -18,7 +18,11 @@ bool owns_lake(const model::Properties& properties, const std::optional<model::L
 bool has_deletion_vectors(const TableState& table);
 // Changes whenever a bucket of the table accepts a loss or has an unclean election.
 int64_t lake_losses(const TableState& table);
-// Returns the table's lake node with one more of those, which makes every round that has begun fail.
+// Whether release 0.4 may have restored the table from a damaged copy, and no check has told yet.
+bool awaits_salvage_check(const TableState& table);
+// Returns the node after that check. Until then, readers and repairs get that of a salvaged table.
+model::LakeTableNode after_salvage_check(model::LakeTableNode node, bool is_salvaged);
+// Returns the table's lake node with one more loss, which makes every round that has begun fail.
 model::LakeTableNode lake_node_after_loss(const TableState& table);
 
 // For a new table that enables the lake: checks that it may, and adds its format and defaults.

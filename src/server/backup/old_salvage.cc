@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "async/backoff.h"
 #include "base/logging.h"
+#include "coordinator/lake/rules.h"
 #include "model/kv_snapshot.h"
 #include "model/lake_lineage.h"
 #include "server/backup/restore_new_cluster.h"
@@ -15,6 +17,8 @@ using async::Task;
 namespace {
 
 constexpr async::Duration kFirstPause = std::chrono::milliseconds(100);
+// An undrop or an attach can add a table at any time.
+constexpr async::Duration kCheckInterval = std::chrono::seconds(10);
 constexpr async::Duration kLongestPause = std::chrono::minutes(10);
 
 Task<Result<Buffer>> read_named_file(fs::FileSystem& files, async::EventLoop& loop, std::string uri) {
@@ -43,26 +47,24 @@ Task<Status> check_table(fs::FileSystem& files, async::TaskScope& scope,
                          bool is_old_restore) {
   const model::TableId id = restored.front().table;
   bool is_salvaged = false;
+  Status unread;
   for (size_t i = 0; i < restored.size() && !is_salvaged; ++i) {
     if (scope.stopping()) co_return Status();
     const auto place = coordinator.state().find_bucket(restored[i]);
     if (!place) continue;
     const auto options = STROM_CO_TRY(model::TableOptions::parse(place->table->registration.properties));
     // Other tables never have a count, so they are marked only if release 0.4 has made this cluster.
-    const bool counts_rows = !options.kv_ttl && options.changelog_image != model::ChangelogImage::kWal;
-    is_salvaged = STROM_CO_TRY(
-        co_await may_be_salvaged(files, scope.loop(), *place->bucket, counts_rows || is_old_restore));
+    const Result<bool> found =
+        co_await may_be_salvaged(files, scope.loop(), *place->bucket, counts_rows(options) || is_old_restore);
+    if (!found.ok()) unread = found.error();
+    is_salvaged = found.ok() && *found;
   }
+  if (!is_salvaged) STROM_CO_TRY(unread);
   const coordinator::TableState* table = coordinator.state().find_table(id);
   if (table == nullptr || !table->lake || !table->lake->may_lack_losses) co_return Status();
   const model::TablePath path = table->path;
-  coordinator::CommitLakeSnapshot event{id, *table->lake, *table->lake};
-  event.next.may_lack_losses = false;
-  if (is_salvaged) {
-    // A further loss would keep a round that is prepared from being registered.
-    event.next.harmless_losses = -1;
-    model::note_lake_only_rows(event.next);
-  }
+  coordinator::CommitLakeSnapshot event{id, *table->lake,
+                                        coordinator::after_salvage_check(*table->lake, is_salvaged)};
   STROM_CO_TRY(co_await coordinator.submit(std::move(event)));
   if (is_salvaged) {
     log_warn("coordinator", "a restore may have left changes only in the lake, {} table={}",
@@ -74,13 +76,14 @@ Task<Status> check_table(fs::FileSystem& files, async::TaskScope& scope,
 Task<Status> mark_tables(fs::FileSystem& files, async::TaskScope& scope,
                          coordinator::Coordinator& coordinator) {
   std::map<model::TableId, std::vector<model::TableBucket>> restored;
+  for (const auto& [path, table] : coordinator.state().tables) {
+    if (coordinator::awaits_salvage_check(table)) restored[table.id()];
+  }
+  if (restored.empty()) co_return Status();
   coordinator.state().each_bucket([&](const coordinator::BucketPlace& place, const model::TableBucket& id) {
-    const coordinator::TableState& table = *place.table;
-    if (!table.schema.primary_key().empty() && table.lake && table.lake->may_lack_losses &&
-        place.bucket->leadership.loss_epoch.value >= 0)
+    if (restored.contains(id.table) && place.bucket->leadership.loss_epoch.value >= 0)
       restored[id.table].push_back(id);
   });
-  if (restored.empty()) co_return Status();
   const std::optional<RestoreAttempt> attempt = STROM_CO_TRY(co_await find_attempt(files, scope.loop()));
   Status outcome;
   for (const auto& [id, buckets] : restored) {
@@ -93,13 +96,21 @@ Task<Status> mark_tables(fs::FileSystem& files, async::TaskScope& scope,
 
 }  // namespace
 
+bool counts_rows(const model::TableOptions& options) {
+  return !options.kv_ttl && options.changelog_image != model::ChangelogImage::kWal;
+}
+
 Task<void> mark_old_salvages(fs::FileSystem& files, coordinator::Coordinator& coordinator,
                              async::TaskScope& scope) {
-  for (async::Duration pause = kFirstPause; !scope.stopping(); pause = std::min(2 * pause, kLongestPause)) {
+  for (async::Backoff backoff({.first = kFirstPause, .longest = kLongestPause}); !scope.stopping();) {
     const Status marked = co_await mark_tables(files, scope, coordinator);
-    if (marked.ok()) break;
-    log_warn("coordinator", "failed to check restored lake tables, retrying reason={}",
-             marked.error().message);
+    if (marked.ok()) {
+      backoff.reset();
+    } else {
+      log_warn("coordinator", "failed to check restored lake tables, retrying reason={}",
+               marked.error().message);
+    }
+    const async::Duration pause = marked.ok() ? kCheckInterval : backoff.next(0);
     co_await async::sleep_for(scope.loop(), pause, &scope.stop_source());
   }
 }

@@ -7,7 +7,9 @@
 
 namespace strom::server::backup {
 
-// Retries until it has succeeded or `scope` stops.
+// Whether the table's KV snapshots have a row count, unless it was salvaged.
+bool counts_rows(const model::TableOptions& options);
+// Runs until `scope` stops.
 async::Task<void> mark_old_salvages(fs::FileSystem& files, coordinator::Coordinator& coordinator,
                                     async::TaskScope& scope);
 

@@ -13,6 +13,7 @@
 #include "model/partition.h"
 #include "model/table_info.h"
 #include "server/backup/bucket_files.h"
+#include "server/backup/old_salvage.h"
 #include "server/backup/restore_salvage.h"
 
 namespace strom::server::backup {
@@ -75,7 +76,8 @@ class TableRestore {
   Status raise_auto_increment(const model::TableInfo& table, int64_t buckets);
   Status adopt(const TableBucket& bucket, BucketFiles found);
   Status raise_restored_end(const TableBucket& bucket, model::Offset end);
-  Status note_salvaged_state(const BucketQuery& query);
+  enum class Salvage : uint8_t { kNow, kUnchecked };
+  Status note_salvaged_state(const BucketQuery& query, Salvage salvage);
   Status adopt_tail(const BucketQuery& query, const BucketFiles& found);
 
   fs::FileSystem& files_;
@@ -170,6 +172,10 @@ Status TableRestore::add_buckets(const model::TableInfo& table, const model::Phy
       return make_error(ErrorCode::kCorruptRecord, "the epochs of bucket {} of {} would overflow", id, path);
     nodes_[node] = restored_state(old, replicas, epoch).to_json();
     if (table.is_diskless()) diskless_[query.bucket] = old;
+    // The new cluster could not tell whether release 0.4 has salvaged such a table before.
+    if (request_.is_new_cluster && query.has_kv_store && old.loss_epoch.value >= 0 &&
+        !counts_rows(table.options))
+      STROM_TRY(note_salvaged_state(query, Salvage::kUnchecked));
     const auto tiered = lake.find(query.bucket);
     if (table.options.lake_enabled) query.lake_end = tiered != lake.end() ? tiered->second : model::Offset(0);
     // A leader continues after the rows of the lake, and after deleted records.
@@ -278,10 +284,11 @@ Status TableRestore::adopt_tail(const BucketQuery& query, const BucketFiles& fou
 }
 
 // The lake may have the changes that the KV store has lost.
-Status TableRestore::note_salvaged_state(const BucketQuery& query) {
+Status TableRestore::note_salvaged_state(const BucketQuery& query, Salvage salvage) {
   const auto stored = nodes_.find(node_paths::lake_table(query.bucket.table));
   if (stored == nodes_.end() || stored->second.empty()) return {};
   auto node = STROM_TRY(model::LakeTableNode::parse_json(stored->second));
+  if (salvage == Salvage::kUnchecked && !node.may_lack_losses) return {};
   if (!node.may_outlive_state()) node.add_loss(false);
   model::note_lake_only_rows(node);
   stored->second = node.to_json();
@@ -302,7 +309,8 @@ Task<Result<std::vector<RestoredTable>>> TableRestore::run() {
     if (request_.is_new_cluster && (!files.damage.empty() || files.log != queries_[i].named_log)) {
       files = STROM_CO_TRY(co_await salvage_bucket(files_, loop_, request_.remote_roots, queries_[i],
                                                    request_.now.value_or(model::Timestamp(0))));
-      if (queries_[i].has_kv_store && !files.damage.empty()) STROM_CO_TRY(note_salvaged_state(queries_[i]));
+      if (queries_[i].has_kv_store && !files.damage.empty())
+        STROM_CO_TRY(note_salvaged_state(queries_[i], Salvage::kNow));
     }
     if (diskless_.contains(queries_[i].bucket)) STROM_CO_TRY(adopt_tail(queries_[i], files));
     STROM_CO_TRY(adopt(queries_[i].bucket, std::move(files)));

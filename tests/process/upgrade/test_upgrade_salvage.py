@@ -45,8 +45,8 @@ def expire_salvaged_segments(server, remote):
     poll(lambda: not find(remote, "**/00000000-0000-4000-8000-*"), "the salvaged segments did not expire")
 
 
-@pytest.mark.parametrize("expires", [False, True])
-def test_queries_by_key_find_what_the_lake_has_kept(make_server, tmp_path, expires):
+@pytest.mark.parametrize(("expires", "dropped"), [(False, False), (True, False), (False, True)])
+def test_queries_by_key_find_what_the_lake_has_kept(make_server, tmp_path, expires, dropped):
     vault = tmp_path / "vault"
     original = make_server(OPTIONS | NO_SNAPSHOTS | storage(tmp_path / "prod"))
     server = make_server(OPTIONS | ({} if expires else NO_SNAPSHOTS) | storage(tmp_path / "new", backup=False))
@@ -58,10 +58,16 @@ def test_queries_by_key_find_what_the_lake_has_kept(make_server, tmp_path, expir
     wait_until_green(server.start())
     if expires:
         expire_salvaged_segments(server, tmp_path / "new/remote")
+    if dropped:
+        strom(server, "table", "drop", "damaged", binary=server.binary)
     server.stop()
 
     server.binary = BINARY
     server.start()
+    if dropped:
+        strom(server, "table", "undrop", "damaged")
+        wait_until_green(server)
+        assert sql.values(server, "SELECT k FROM damaged WHERE k IN (1, 2, 7) ORDER BY k") == [(1,), (2,)]
     poll(lambda: MARKED in server.text(), "no table was marked")
     wait_until_green(server)
     assert [line.split("table=")[1] for line in server.text().splitlines() if MARKED in line] == ["fluss.damaged"]
