@@ -287,8 +287,11 @@ Plan plan_undrop_table(const State& state, const Settings& settings, const Undro
     put_document(node_paths::database(path.database), dropped.database.to_json(), plan);
     plan.changes.emplace_back(PutDatabase{path.database, dropped.database});
   }
-  if (risk && table->lake) {
-    table->lake = lake_node_after_loss(*table);
+  // A query may precede the check for a damaged copy, so the table counts as salvaged.
+  const bool is_unchecked = awaits_salvage_check(dropped.table);
+  if ((risk || is_unchecked) && table->lake) {
+    if (risk) table->lake = lake_node_after_loss(*table);
+    if (is_unchecked) table->lake = after_salvage_check(*table->lake, true);
     put_document(node_paths::lake_table(event.table), table->lake->to_json(), plan);
   }
   for (const auto& [name, data] : event.nodes) put_document(node_paths::table(path) + name, data, plan);
@@ -310,7 +313,10 @@ Plan plan_attach_table(const State& state, const Settings& settings, const Attac
   if (!valid.ok()) return refuse_attachment(valid.error());
   Plan plan;
   for (const auto& [path, data] : event.nodes) put_document(path, data, plan);
-  if (table.lake) put_document(node_paths::lake_table(table.id()), table.lake->to_json(), plan);
+  if (table.lake) {
+    table.lake = after_salvage_check(*table.lake, awaits_salvage_check(event.table));
+    put_document(node_paths::lake_table(table.id()), table.lake->to_json(), plan);
+  }
   each_bucket_of(table, [&](const TableBucket& name, BucketState& bucket) {
     depose_leader(bucket.leadership, state.epoch);
     bucket.leadership.strays.clear();

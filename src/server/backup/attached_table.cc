@@ -39,6 +39,7 @@ struct AttachedNodes {
     coordinator::BucketState bucket;
     bucket.leadership.leader_epoch = old.leader_epoch;
     bucket.leadership.bucket_epoch = old.bucket_epoch;
+    bucket.leadership.loss_epoch = std::min(old.loss_epoch, old.leader_epoch);
     if (const std::string_view log = data_of(nodes, node_paths::remote_logs(name)); !log.empty()) {
       bucket.remote_log = STROM_TRY(model::RemoteLogNode::parse_json(log));
       STROM_TRY(check_file(bucket.remote_log->manifest_path));

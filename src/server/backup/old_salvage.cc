@@ -17,7 +17,7 @@ using async::Task;
 namespace {
 
 constexpr async::Duration kFirstPause = std::chrono::milliseconds(100);
-// An undrop or an attach can add a table at any time.
+// An election that accepts a loss can make a table suspect at any time.
 constexpr async::Duration kCheckInterval = std::chrono::seconds(10);
 constexpr async::Duration kLongestPause = std::chrono::minutes(10);
 

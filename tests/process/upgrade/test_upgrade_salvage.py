@@ -67,10 +67,10 @@ def test_queries_by_key_find_what_the_lake_has_kept(make_server, tmp_path, expir
     if dropped:
         strom(server, "table", "undrop", "damaged")
         wait_until_green(server)
-        assert sql.values(server, "SELECT k FROM damaged WHERE k IN (1, 2, 7) ORDER BY k") == [(1,), (2,)]
-    poll(lambda: MARKED in server.text(), "no table was marked")
-    wait_until_green(server)
-    assert [line.split("table=")[1] for line in server.text().splitlines() if MARKED in line] == ["fluss.damaged"]
+    else:
+        poll(lambda: MARKED in server.text(), "no table was marked")
+        wait_until_green(server)
+        assert [line.split("table=")[1] for line in server.text().splitlines() if MARKED in line] == ["fluss.damaged"]
     queries = [f"SELECT k FROM {name} WHERE k IN (1, 2, 7) ORDER BY k" for name in ("damaged", "intact")]
     assert [sql.values(server, query) for query in queries] == [[(1,), (2,)]] * 2
     assert "accepted loss" in run(server, "lake", "repair", "fluss.damaged").stdout
