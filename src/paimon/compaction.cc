@@ -171,9 +171,8 @@ class BucketCompaction {
   std::span<const Values> cuts_;  // that the output has not reached
 };
 
-// Strom's own files fit their schema, so only the first batch of those with an earlier schema is read.
+// Strom's own files fit their schema, so only their first batch is read.
 Status try_rewrite(const WriteContext& context, const DataFilePtr& file) {
-  if (is_strom_file(file->name) && file->schema_id == context.base.schema->id) return {};
   auto rows = STROM_TRY(read_files(*context.base.directory, *context.base.schema, {file},
                                    context.layout.records, ReadPurpose::kRewrite));
   columnar::Batch batch = STROM_TRY(rows());

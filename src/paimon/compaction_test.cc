@@ -87,7 +87,7 @@ TEST_P(PaimonCompaction, AFullMergeEndsWithARangeOfKeysOnceItsTimeIsUp) {
 }
 
 // Random keys must be sorted, which takes a second pass over the runs beyond the fan-in.
-TEST_F(PaimonTable, AFirstCopyReadsNothingAndItsMergeReadsEachFileOnce) {
+TEST_F(PaimonTable, AFirstCopyReadsNothingAndItsMergeChecksAndMergesEachFileOnce) {
   create(Kind::kPrimaryKey, {}, 1);
   for (int round = 0; round < 5; ++round) {
     const std::vector<Change> changes = random_changes(100'000, INT64_MAX);
@@ -99,7 +99,7 @@ TEST_F(PaimonTable, AFirstCopyReadsNothingAndItsMergeReadsEachFileOnce) {
     bytes += path.contains("/data-") ? store.read(path).value()->size() : 0;
   ASSERT_DONE(maintain());
   EXPECT_GT(store.range_bytes, bytes / 2);
-  EXPECT_LT(store.range_bytes, bytes * 5 / 4);
+  EXPECT_LT(store.range_bytes, bytes * 9 / 4);
 }
 
 }  // namespace
