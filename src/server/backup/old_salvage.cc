@@ -21,25 +21,20 @@ constexpr async::Duration kFirstPause = std::chrono::milliseconds(100);
 constexpr async::Duration kCheckInterval = std::chrono::seconds(10);
 constexpr async::Duration kLongestPause = std::chrono::minutes(10);
 
-Task<Result<Buffer>> read_named_file(fs::FileSystem& files, async::EventLoop& loop, std::string uri) {
-  std::optional<Buffer> content = STROM_CO_TRY(co_await files.read(loop, uri));
-  if (!content) co_return make_error(ErrorCode::kUnknownServerError, "{} is missing", uri);
-  co_return *std::move(content);
-}
-
 // A salvage's segments stay until a snapshot covers them, and all snapshots from then on lack the row count.
+// A file that is missing or damaged rules nothing out.
 Task<Result<bool>> may_be_salvaged(fs::FileSystem& files, async::EventLoop& loop,
                                    coordinator::BucketState bucket, bool checks_snapshot) {
   if (checks_snapshot && !bucket.snapshots.empty()) {
-    const Buffer text =
-        STROM_CO_TRY(co_await read_named_file(files, loop, bucket.snapshots.back().metadata_path));
-    if (!STROM_CO_TRY(model::KvSnapshot::parse_json(as_text(text))).row_count) co_return true;
+    const auto text = STROM_CO_TRY(co_await files.read(loop, bucket.snapshots.back().metadata_path));
+    const auto snapshot = model::KvSnapshot::parse_json(text ? as_text(*text) : "");
+    if (!snapshot.ok() || !snapshot->row_count) co_return true;
   }
   if (!bucket.remote_log) co_return false;
-  const Buffer text = STROM_CO_TRY(co_await read_named_file(files, loop, bucket.remote_log->manifest_path));
-  const auto manifest = STROM_CO_TRY(model::RemoteLogManifest::parse_json(as_text(text)));
-  co_return std::ranges::any_of(manifest.segments,
-                                [](const auto& segment) { return segment.id.starts_with(kSalvagedPrefix); });
+  const auto text = STROM_CO_TRY(co_await files.read(loop, bucket.remote_log->manifest_path));
+  const auto manifest = model::RemoteLogManifest::parse_json(text ? as_text(*text) : "");
+  const auto is_salvaged = [](const auto& segment) { return segment.id.starts_with(kSalvagedPrefix); };
+  co_return !manifest.ok() || std::ranges::any_of(manifest->segments, is_salvaged);
 }
 
 Task<Status> check_table(fs::FileSystem& files, async::TaskScope& scope,
@@ -54,8 +49,13 @@ Task<Status> check_table(fs::FileSystem& files, async::TaskScope& scope,
     if (!place) continue;
     const auto options = STROM_CO_TRY(model::TableOptions::parse(place->table->registration.properties));
     // Other tables never have a count, so they are marked only if release 0.4 has made this cluster.
-    const Result<bool> found =
-        co_await may_be_salvaged(files, scope.loop(), *place->bucket, counts_rows(options) || is_old_restore);
+    const coordinator::BucketState before = *place->bucket;
+    Result<bool> found =
+        co_await may_be_salvaged(files, scope.loop(), before, counts_rows(options) || is_old_restore);
+    // A newer snapshot or manifest may have replaced the file that was missing.
+    const auto after = coordinator.state().find_bucket(restored[i]);
+    if (found.ok() && *found && after && *after->bucket != before)
+      found = make_error(ErrorCode::kUnknownServerError, "a bucket has changed during its check");
     if (!found.ok()) unread = found.error();
     is_salvaged = found.ok() && *found;
   }

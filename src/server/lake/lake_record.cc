@@ -20,9 +20,12 @@ Task<Result<proto::LakeRecordResponse>> read_lake_record(Home& home, fs::FileSys
   const auto table = STROM_CO_TRY(co_await read_table(home.metastore, table_path(request.table_path())));
   proto::LakeRecordResponse response;
   // First, so that a loss during the reads below counts as a later one.
+  bool is_unchecked = false;
   if (home.coordinator != nullptr && home.coordinator->leads()) {
-    if (const coordinator::TableState* state = home.coordinator->state().find_table(table->table_id))
+    if (const coordinator::TableState* state = home.coordinator->state().find_table(table->table_id)) {
       response.set_losses(coordinator::lake_losses(*state));
+      is_unchecked = coordinator::awaits_salvage_check(*state);
+    }
   }
   const std::string cluster = STROM_CO_TRY(co_await coordinator::read_cluster_id(home.metastore));
   const coordinator::LakeOffsetsFiles files(home.loop, remote, table->path, table->table_id);
@@ -31,7 +34,7 @@ Task<Result<proto::LakeRecordResponse>> read_lake_record(Home& home, fs::FileSys
   const auto read = STROM_CO_TRY(co_await files.read_registration(home.metastore, query));
   response.set_table_id(table->table_id.value);
   response.set_owner(model::lake_owner(cluster, table->table_id, table->created));
-  response.set_node(read.node.to_json());
+  response.set_node((is_unchecked ? coordinator::after_salvage_check(read.node, true) : read.node).to_json());
   if (!read.offsets.ok()) {
     response.set_offsets_error(read.offsets.error().message);
     co_return response;

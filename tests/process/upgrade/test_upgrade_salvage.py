@@ -45,8 +45,7 @@ def expire_salvaged_segments(server, remote):
     poll(lambda: not find(remote, "**/00000000-0000-4000-8000-*"), "the salvaged segments did not expire")
 
 
-@pytest.mark.parametrize(("expires", "dropped"), [(False, False), (True, False), (False, True)])
-def test_queries_by_key_find_what_the_lake_has_kept(make_server, tmp_path, expires, dropped):
+def restore_with_release_4(make_server, tmp_path, expires):
     vault = tmp_path / "vault"
     original = make_server(OPTIONS | NO_SNAPSHOTS | storage(tmp_path / "prod"))
     server = make_server(OPTIONS | ({} if expires else NO_SNAPSHOTS) | storage(tmp_path / "new", backup=False))
@@ -58,6 +57,25 @@ def test_queries_by_key_find_what_the_lake_has_kept(make_server, tmp_path, expir
     wait_until_green(server.start())
     if expires:
         expire_salvaged_segments(server, tmp_path / "new/remote")
+    return server
+
+
+def test_a_table_whose_snapshot_is_damaged_is_marked(make_server, tmp_path):
+    server = restore_with_release_4(make_server, tmp_path, expires=True)
+    server.stop()
+    snapshots = find(tmp_path / "new/remote", "**/damaged-*/**/_METADATA")
+    assert snapshots
+    for snapshot in snapshots:
+        snapshot.write_text("{")
+    server.binary = BINARY
+    server.start()
+    poll(lambda: MARKED in server.text(), "no table was marked")
+    assert [line.split("table=")[1] for line in server.text().splitlines() if MARKED in line] == ["fluss.damaged"]
+
+
+@pytest.mark.parametrize(("expires", "dropped"), [(False, False), (True, False), (False, True)])
+def test_queries_by_key_find_what_the_lake_has_kept(make_server, tmp_path, expires, dropped):
+    server = restore_with_release_4(make_server, tmp_path, expires)
     if dropped:
         strom(server, "table", "drop", "damaged", binary=server.binary)
     server.stop()
