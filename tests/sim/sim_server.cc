@@ -67,6 +67,7 @@ SimServer::SimServer(async::SimWorld& world, const ServerSettings& settings,
       roles_(settings.roles),
       object_store_(settings.object_store),
       lake_(settings.lake),
+      ingest_(settings.ingest),
       writes_descriptors_(settings.writes_descriptors),
       checks_transaction_numbers_(settings.checks_transaction_numbers),
       machine_(world.add_machine(settings.machine, settings.shards)),
@@ -95,6 +96,7 @@ Task<SimServer::Started> SimServer::begin() {
                                     },
                                 .lake = lake_,
                                 .writes_descriptors = writes_descriptors_,
+                                .ingest = ingest_,
                                 .checks_transaction_numbers = checks_transaction_numbers_},
                                roles_);
 }

@@ -33,6 +33,7 @@ struct ServerSettings {
   bool fast_failover = true;
   std::string preferred_leader_delay = "0 s";  // tests find leaders where they left them
   coordinator::LakePort* lake = nullptr;       // if set, tables can enable the lake
+  coordinator::IngestPort* ingest = nullptr;   // if set, pipelines run
   bool kafka = false;                          // Kafka clients connect to port 9092
   bool writes_descriptors = false;
   bool checks_transaction_numbers = true;
@@ -89,6 +90,7 @@ class SimServer {
   server::Roles roles_;
   SimObjectStore* object_store_;
   coordinator::LakePort* lake_;
+  coordinator::IngestPort* ingest_;
   bool writes_descriptors_;
   bool checks_transaction_numbers_;
   async::SimMachine& machine_;
