@@ -110,8 +110,9 @@ class Admin {
   explicit Admin(Connection& connection) : connection_(connection) {}
   // For the pipeline with this model::mirror_number(). It may alter the tables that it mirrors, and create
   // and drop their partitions. Those calls fail with kInvalidProducerId on any other table, such as a
-  // promoted one.
-  Admin(Connection& connection, uint64_t mirror) : connection_(connection), mirror_(mirror) {}
+  // promoted one. With the name of an ingest `worker`, alters fail once the coordinator has replaced that.
+  Admin(Connection& connection, uint64_t mirror, std::string worker = {})
+      : connection_(connection), mirror_(mirror), worker_(std::move(worker)) {}
 
   async::Task<Result<std::vector<std::string>>> list_databases(async::Deadline deadline);
   async::Task<Result<DatabaseInfo>> database(std::string name, async::Deadline deadline);
@@ -237,6 +238,7 @@ class Admin {
  private:
   Connection& connection_;
   uint64_t mirror_ = 0;
+  std::string worker_;
 };
 
 }  // namespace strom::client

@@ -145,6 +145,7 @@ Task<Status> Admin::alter_table(model::TablePath path, std::vector<PropertyChang
   set_path(request.mutable_table_path(), path);
   request.set_ignore_if_not_exists(false);
   if (mirror_ != 0) request.set_strom_mirror(mirror_);
+  if (!worker_.empty()) request.set_strom_worker(worker_);
   add_changes(request, changes);
   co_return co_await order<ApiKey::kAlterTable>(connection_, std::move(request), Repeat::kAlways, deadline);
 }
@@ -161,6 +162,7 @@ Task<Status> Admin::alter_columns(model::TablePath path, model::ColumnChanges ch
   set_path(request.mutable_table_path(), path);
   request.set_ignore_if_not_exists(false);
   if (mirror_ != 0) request.set_strom_mirror(mirror_);
+  if (!worker_.empty()) request.set_strom_worker(worker_);
   for (const model::RenameColumn& change : changes.rename) {
     auto* renamed = request.add_rename_columns();
     renamed->set_old_column_name(change.from);

@@ -84,10 +84,12 @@ async::Task<Result<model::PipelineSync>> sync_pipeline(Connection& connection, s
   request.set_pipeline_id(std::move(sync.pipeline_id));
   request.set_coordinator_epoch(sync.epoch.value);
   request.set_number(sync.number);
+  request.mutable_targets()->Assign(sync.targets.begin(), sync.targets.end());
+  request.mutable_groups()->Assign(sync.groups.begin(), sync.groups.end());
   const auto response = STROM_CO_TRY(co_await ask_coordinator<rpc::ApiKey::kSyncPipeline>(
       connection, std::move(request), Repeat::kAlways, deadline));
   co_return model::PipelineSync{response.pipeline_id(), model::CoordinatorEpoch(response.coordinator_epoch()),
-                                response.number(), response.reached()};
+                                response.number(), response.reached(), std::move(sync.targets), std::move(sync.groups)};
 }
 
 async::Task<Result<std::optional<std::string>>> ingest_warning(Connection& connection, model::TablePath table,

@@ -2,6 +2,7 @@
 
 #include "ingest/cluster/driver.h"
 #include "ingest/database/driver.h"
+#include "ingest/database/state.h"
 #include "ingest/database/table_plan.h"
 #include "ingest/mirror/topics.h"
 #include "ingest/mysql/source.h"
@@ -106,14 +107,13 @@ async::Task<Result<model::IngestJobResult>> tend_paused_pipeline(Worker& worker)
 }
 
 async::Task<Status> run_pipeline(Worker& worker) {
-  if (mirrors_topics(worker.pipeline())) co_return co_await mirror::run_topics(worker);
+  if (mirrors_topics(worker.pipeline())) co_return co_await mirror::run_topics(worker, mirror::kafka_clients(worker));
   if (worker.pipeline().reads_topics()) co_return co_await topic::run_topics(worker);
   if (worker.pipeline().mirrors()) co_return co_await cluster::run_tables(worker);
   ExcludedTables excluded = STROM_CO_TRY(database::load_excluded(worker.pipeline(), worker.checkpoint()));
   auto opened = co_await worker.blocking([&worker, &excluded] { return open_database(worker, excluded); });
   if (!opened.ok()) co_return opened.error();
-  database::Driver driver(worker, **opened, excluded);
-  Status ended = co_await driver.run();
+  Status ended = co_await database::run_tables(worker, **opened, excluded);
   // Closing a connection may block.
   (void)co_await worker.blocking([&opened] {
     opened->reset();

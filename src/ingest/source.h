@@ -262,8 +262,8 @@ class Source {
   // the first. Only committed changes appear, and a table's upserts and deletes are the same in every replay.
   // The driver ignores the events of unknown tables, and those before a table's own position.
   virtual Result<std::vector<SourceEvent>> next_events(Millis wait, size_t max_bytes) = 0;
-  // Waits until queries see the transactions that the stream has delivered. Otherwise a repair
-  // would write an older row over a newer one.
+  // Waits until queries see the transactions that the stream has delivered, also to an earlier Source.
+  // Otherwise a repair would write an older row over a newer one.
   virtual Status await_visible() { return {}; }
   // Returns a position after every commit so far. A boundary must reach it even if the source stays idle.
   virtual Result<LogPosition> current_position() = 0;

@@ -102,7 +102,7 @@ async::Task<Result<model::TableInfo>> create_target(Worker& worker, std::string 
 async::Task<Result<model::TableInfo>> alter_target(Worker& worker, model::TableInfo table,
                                                    model::ColumnChanges changes) {
   if (changes.empty()) co_return table;
-  client::Admin admin(worker.connection());
+  client::Admin admin = worker.admin();
   // An explicit `false` is the user's decision, and makes the change fail.
   if (changes.drop.size() + changes.modify.size() > 0 &&
       !table.custom_properties.contains(model::kLayoutChangesKey)) {

@@ -66,7 +66,7 @@ async::Task<Result<bool>> drop_indexes_on(Worker& worker, model::TableInfo table
     if (std::ranges::any_of(index.columns, is_dropped)) changes.push_back({index.key(), std::nullopt});
   }
   if (changes.empty()) co_return false;
-  client::Admin admin(worker.connection());
+  client::Admin admin = worker.admin();
   STROM_CO_TRY(co_await admin.alter_table(table.path, changes, worker.deadline()));
   for (const client::PropertyChange& change : changes)
     warn_of_index_change(worker, table, change, "one of its columns is dropped");
@@ -80,7 +80,7 @@ async::Task<void> move_indexes_to_successors(Worker& worker, model::TableInfo ta
   };
   if (!table.has_primary_key() || std::ranges::none_of(table.schema.columns(), is_replaced)) co_return;
   // A writer does not learn of new indexes.
-  client::Admin admin(worker.connection());
+  client::Admin admin = worker.admin();
   const Result<model::TableInfo> now = co_await admin.table(table.path, worker.deadline());
   if (now.ok() && now->table_id != table.table_id) co_return;
   std::vector<client::PropertyChange> changes;

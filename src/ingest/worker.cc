@@ -46,6 +46,7 @@ async::Task<void> Worker::run(Driver driver) {
                  printable(ended.error().message));
       }
       report_.error = ended.error().message;
+      report_.only_targets_fail = false;
       report_.needs_user =
           ended.code() == ErrorCode::kInvalidConfig || ended.code() == ErrorCode::kAuthenticate;
     }
@@ -64,20 +65,36 @@ void Worker::recovered() {
   if (report_.error.empty()) return;
   log_info("ingest", "pipeline recovered pipeline={}", pipeline().name);
   report_.error.clear();
-  report_.needs_user = false;
+  report_.needs_user = report_.only_targets_fail = false;
 }
 
-void Worker::arrived_up_to(int64_t wall_ms) {
-  arrived_ms_ = std::max(arrived_ms_.value_or(0), std::min(wall_ms, this->wall_ms()));
-}
-
-std::optional<int64_t> Worker::pending_sync() const {
-  return sync_requested_ > sync_reached_ ? std::optional(sync_requested_) : std::nullopt;
+Millis Worker::lag_since(int64_t wall_ms) const {
+  const Millis lag(this->wall_ms() - wall_ms);
+  return lag < kLagResolution ? Millis(0) : lag;
 }
 
 void Worker::reach_sync(int64_t number) {
-  sync_reached_ = std::max(sync_reached_, number);
+  if (number <= sync_reached_) return;
+  sync_reached_ = number;
   news_.notify_all();
+}
+
+async::Task<Status> Worker::store(std::function<model::PipelineCheckpoint()> render, GiveUp give_up) {
+  const auto turn = co_await stores_.next();
+  for (ForeignTables foreign;;) {
+    model::PipelineCheckpoint next = render();
+    for (const model::PipelineTable& table : next.tables) {
+      if (foreign.contains(table.table))
+        co_return make_error(ErrorCode::kNetwork, "failed to store a checkpoint: pipeline {} owns table {}", foreign.at(table.table), table.table);
+    }
+    const model::PipelineCheckpoint& stored = job_.checkpoint;
+    if (next.state == stored.state && next.tables == stored.tables && next.topic_offsets == stored.topic_offsets) co_return Status();
+    foreign = STROM_CO_TRY(co_await store(std::move(next)));
+    if (foreign.empty()) co_return Status();
+    for (const auto& [table, owner] : foreign) {
+      if (give_up) give_up(table, owner);
+    }
+  }
 }
 
 async::Task<Result<Worker::ForeignTables>> Worker::store(model::PipelineCheckpoint checkpoint) {
@@ -116,10 +133,7 @@ async::Task<void> Worker::send_heartbeats() {
 async::Task<Result<model::IngestOrders>> Worker::heartbeat(
     std::optional<model::PipelineCheckpoint> checkpoint) {
   const auto turn = co_await heartbeats_.next();
-  if (arrived_ms_) {
-    const Millis lag(wall_ms() - *arrived_ms_);
-    report_.lag = lag < kLagResolution ? Millis(0) : lag;
-  }
+  if (arrived_ms_) report_.lag = lag_since(*arrived_ms_);
   model::IngestHeartbeat request{.pipeline = pipeline().name,
                                  .worker = job_.worker,
                                  .checkpoint = std::move(checkpoint),

@@ -9,7 +9,7 @@
 #include "async/scope.h"
 #include "async/turns.h"
 #include "base/options.h"
-#include "client/connection.h"
+#include "client/admin.h"
 #include "client/source_writer.h"
 #include "ingest/lake_access.h"
 #include "model/pipeline_rules.h"
@@ -24,6 +24,7 @@ class Worker {
   using Driver = std::function<async::Task<Status>(Worker&)>;
   // The owning pipeline, by target table.
   using ForeignTables = std::map<std::string, std::string>;
+  using GiveUp = std::function<void(const std::string& table, const std::string& owner)>;
 
   Worker(client::Connection& connection, model::IngestJob job, Options options, LakeAccess& lake);
 
@@ -38,6 +39,8 @@ class Worker {
   bool can_repair() const { return job_.can_repair; }
   const Options& options() const { return options_; }  // strom.ingest.* and strom.registry.*
   client::Connection& connection() const { return connection_; }
+  // Its alters fail once this worker is replaced. `mirror` is as in client::Admin.
+  client::Admin admin(uint64_t mirror = 0) const { return {connection_, mirror, job_.worker}; }
   LakeAccess& lake() const { return lake_; }
   async::EventLoop& loop() const { return connection_.loop(); }
   int64_t wall_ms() const { return connection_.runtime().clock().wall_ms(); }
@@ -63,17 +66,22 @@ class Worker {
   void recovered();
   // Says that the source's changes up to this wall-clock time have arrived. From then on heartbeats compute
   // report().lag, so that it grows while the driver waits or fails.
-  void arrived_up_to(int64_t wall_ms);
+  void arrived_up_to(int64_t wall_ms) { set_arrived(std::max(arrived_ms_.value_or(0), wall_ms)); }
+  void set_arrived(int64_t wall_ms) { arrived_ms_ = std::min(wall_ms, this->wall_ms()); }
+  // Returns the lag of what has arrived up to this time.
+  Millis lag_since(int64_t wall_ms) const;
 
   // The stored checkpoint.
   const model::PipelineCheckpoint& checkpoint() const { return job_.checkpoint; }
-  // Stores a checkpoint under the next version, retrying until the outcome is known. If tables are returned,
-  // nothing was stored.
+  // Stores what `render` returns unless it is stored already, and retries until the outcome is known. Calls
+  // take turns. If another pipeline owns a listed table, `give_up` must make `render` leave that table out.
+  async::Task<Status> store(std::function<model::PipelineCheckpoint()> render, GiveUp give_up = nullptr);
+  // Stores this checkpoint even if it is unchanged. If tables are returned, nothing was stored.
   async::Task<Result<ForeignTables>> store(model::PipelineCheckpoint checkpoint);
 
-  // Returns the number of a sync that is not reached yet. See IngestHeartbeat::sync_reached for the
-  // condition.
-  std::optional<int64_t> pending_sync() const;
+  // Returns the number of the last sync, or 0. IngestHeartbeat::sync_reached says when it is reached.
+  int64_t requested_sync() const { return sync_requested_; }
+  bool has_open_sync() const { return sync_requested_ > sync_reached_; }
   // Update report() first.
   void reach_sync(int64_t number);
 
@@ -106,6 +114,7 @@ class Worker {
   int64_t sync_reached_ = 0;
   async::StopSource stop_;
   async::Turns heartbeats_;
+  async::Turns stores_{connection_.loop()};
   async::WaitList news_;
   async::TaskScope scope_;
 };

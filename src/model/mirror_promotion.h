@@ -83,6 +83,7 @@ struct MirrorOrders {
 
   std::string to_json() const;
   static Result<MirrorOrders> parse_json(std::string_view text);
+  std::vector<std::string> groups = {};  // the consumer groups that recent syncs have named
   friend bool operator==(const MirrorOrders&, const MirrorOrders&) = default;
 };
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "model/mirror_promotion.h"
+#include "model/pipeline.h"
 #include "model/properties.h"
 
 namespace strom::model {
@@ -85,9 +86,10 @@ struct MirrorReport {
   std::optional<MirroredGroups> groups = {};    // with --groups
   std::optional<MirroredSchemas> schemas = {};  // with --registry
   std::string sync_waits_for = {};              // A sync that times out prints it.
-  // The syncs up to this number fail with `sync_error`, although the pipeline goes on. Call reach_sync() too.
+  // The syncs up to this number fail with `sync_error`, although the pipeline goes on.
   int64_t failed_sync = 0;
   std::string sync_error = {};
+  std::map<std::string, SyncResult> group_syncs = {};  // of MirrorOrders::groups
   friend bool operator==(const MirrorReport&, const MirrorReport&) = default;
 };
 

@@ -172,6 +172,13 @@ enum class IngestTableState : uint8_t {
 };
 std::string_view to_string(IngestTableState state);
 
+// The last sync that a target or a consumer group has reached. See IngestHeartbeat::sync_reached.
+struct SyncResult {
+  int64_t number = 0;
+  std::string error = {};  // why that sync has failed for it, although it goes on
+  friend bool operator==(const SyncResult&, const SyncResult&) = default;
+};
+
 struct IngestTableReport {
   std::string source;
   std::string table;
@@ -194,6 +201,10 @@ struct IngestTableReport {
   std::vector<std::string> notes = {};  // lasting facts, such as children that are left out
   SharedDocument<MirrorProgress> mirror = {};
 
+  std::string retrying = {};       // why it does not advance, although it is not stopped
+  std::optional<Millis> lag = {};  // of a typed topic; see PipelineReport::lag
+  SyncResult sync = {};
+
   // Returns whether the last pass left differences in a table that still follows its source.
   bool differs() const;
   friend bool operator==(const IngestTableReport&, const IngestTableReport&) = default;
@@ -215,11 +226,17 @@ struct PipelineReport {
   std::optional<int64_t> lag_records = {};     // of topics
   std::optional<int64_t> retained_bytes = {};  // of log that the source keeps for this pipeline
   std::string position = {};                   // in the source's notation, for display
-  std::string error = {};                      // why the whole pipeline does not advance, with the remedy
+  std::string error = {};                      // why the pipeline does not advance, with the remedy
   bool needs_user = false;                     // retrying cannot end `error`, so `sync` fails at once
   std::vector<SourceWarning> warnings = {};
   SharedDocument<MirrorReport> mirror = {};
+  bool only_targets_fail = false;  // `error` repeats the first IngestTableReport::retrying. Other targets go on.
+  int64_t listed_sync = 0;         // `tables` has all that the source had when this sync was requested.
 
+  // Returns `error` if it holds up all targets, and otherwise an empty string.
+  std::string_view common_error() const { return only_targets_fail ? "" : std::string_view(error); }
+  // Returns why this target does not advance although it is not stopped, or an empty string.
+  std::string_view error_of(const IngestTableReport& table) const { return only_targets_fail ? table.retrying : error; }
   std::string to_json() const;
   static Result<PipelineReport> parse_json(std::string_view text);
   friend bool operator==(const PipelineReport&, const PipelineReport&) = default;

@@ -68,12 +68,17 @@ struct PipelineStatus {
   friend bool operator==(const PipelineStatus&, const PipelineStatus&) = default;
 };
 
+inline constexpr size_t kMaxSyncGroups = 100;
+
 // A wait for the state that a pipeline's source had when the wait began.
 struct PipelineSync {
   std::string pipeline_id = {};  // empty for a new wait
   CoordinatorEpoch epoch = {};
   int64_t number = 0;
   bool reached = false;
+  // If there are any of these, the wait concerns only them. Targets have their source's name or their own.
+  std::vector<std::string> targets = {};
+  std::vector<std::string> groups = {};  // of a mirror of topics
 };
 
 }  // namespace strom::model

@@ -91,6 +91,7 @@ Json pipeline_document(const PipelineStatus& status) {
                       {"dead_letters", table.dead_letters},
                       {"nulled_values", table.nulled_values},
                       {"error", text_or_null(table.error)},
+                      {"retrying", text_or_null(table.retrying)},
                       {"unverified", text_or_null(table.unverified)},
                       {"pass", pass_json(table.pass)},
                       {"last_pass", pass_findings_json(table.last_pass)},
@@ -215,10 +216,13 @@ Status print_pipeline(const PipelineStatus& status, Output output) {
   if (!status.pipeline.pause_reason.empty())
     fmt::print("\npaused because {}\n", printable(status.pipeline.pause_reason));
   if (!status.report.error.empty()) fmt::print("\nerror: {}\n", printable(status.report.error, "\n"));
+  int retrying = 0;
   for (const IngestTableReport& table : status.report.tables) {
-    if (!table.error.empty())
-      fmt::print("\nerror in {}: {}\n", printable(table.table.empty() ? table.source : table.table),
-                 printable(table.error, "\n"));
+    // The pipeline's error has named the first that is retrying.
+    const bool retries = status.report.only_targets_fail && !table.retrying.empty() && ++retrying > 1;
+    const std::string& error = retries ? table.retrying : table.error;
+    if (!error.empty())
+      fmt::print("\nerror in {}: {}\n", printable(table.table.empty() ? table.source : table.table), printable(error, "\n"));
   }
   if (!status.report.warnings.empty()) fmt::print("\n");
   print_warnings(stdout, status.report.warnings);

@@ -1,5 +1,6 @@
 #include "cli/ingest/pipeline_sync.h"
 
+#include "base/contains.h"
 #include "base/quantity.h"
 #include "cli/transaction_notice.h"
 #include "client/ingest.h"
@@ -61,6 +62,22 @@ void warn_of_held_topics(Session& session, const model::PipelineStatus& status) 
   });
 }
 
+// Returns the status as far as it concerns the targets that a wait names, or all of it if that names none.
+model::PipelineStatus narrowed(model::PipelineStatus status, const std::vector<std::string>& targets) {
+  if (targets.empty()) return status;
+  model::PipelineReport& report = status.report;
+  std::erase_if(report.tables, [&](const IngestTableReport& table) {
+    const model::TablePath path = status.pipeline.target_path(table.table);
+    return !contains(targets, table.source) && !contains(targets, path.table) && !contains(targets, path.to_string());
+  });
+  if (!report.only_targets_fail) return status;
+  report.error.clear();
+  for (const IngestTableReport& table : report.tables) {
+    if (report.error.empty() && !table.retrying.empty()) report.error = fmt::format("{}: {}", table.source, table.retrying);
+  }
+  return status;
+}
+
 }  // namespace
 
 // A worker that fails repeatedly looks healthy after each start, so new rows end a run of failures.
@@ -77,19 +94,20 @@ Status PipelineWait::check(const model::PipelineStatus& status, int64_t rows) {
   return {};
 }
 
-Result<model::PipelineStatus> await_pipeline(Session& session, const std::string& name, SyncLimits limits) {
+Result<model::PipelineStatus> await_pipeline(Session& session, const std::string& name, model::PipelineSync wait, SyncLimits limits) {
   PipelineWait limited(session, limits);
   text::Progress progress("ingested");
   bool has_warned = false;
-  for (model::PipelineSync wait;;) {
+  while (true) {
     auto next = session.run([&](async::Deadline until) {
       return client::sync_pipeline(session.connection(), name, wait, until);
     });
     if (!next.ok() && next.code() != ErrorCode::kInvalidConfig) return next.error();
     auto status = STROM_TRY(session.run(
         [&](async::Deadline until) { return client::pipeline_status(session.connection(), name, until); }));
-    if (!next.ok() && status.state() == model::PipelineState::kStopped)
-      return Error{next.code(), stop_message(status)};
+    const model::PipelineStatus part = narrowed(status, wait.targets);
+    if (!next.ok() && part.state() == model::PipelineState::kStopped && wait.groups.empty())
+      return Error{next.code(), stop_message(part)};
     wait = STROM_TRY(std::move(next));
     // The report names the topics once the worker runs.
     if (!has_warned && (wait.reached || status.reported)) {
@@ -98,9 +116,9 @@ Result<model::PipelineStatus> await_pipeline(Session& session, const std::string
     }
     if (wait.reached) return status;
     const int64_t rows =
-        status.total(&IngestTableReport::copied_rows) + status.total(&IngestTableReport::changes);
-    progress.show(static_cast<uint64_t>(rows), copied_share(status));
-    STROM_TRY(limited.check(status, rows));
+        part.total(&IngestTableReport::copied_rows) + part.total(&IngestTableReport::changes);
+    progress.show(static_cast<uint64_t>(rows), copied_share(part));
+    STROM_TRY(limited.check(wait.groups.empty() ? part : status, rows));
   }
 }
 

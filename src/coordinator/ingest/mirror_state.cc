@@ -30,7 +30,7 @@ bool merge_late_range(model::ShardRange seen, model::Promotion& promotion) {
 // Returns why no target is ready, whatever the last report says.
 std::string pipeline_obstacle(const model::PipelineStatus& status) {
   if (status.pipeline.paused) return "the pipeline is paused";
-  if (!status.report.error.empty()) return "the pipeline is failing";
+  if (!status.report.common_error().empty()) return "the pipeline is failing";
   return status.reported ? "" : "the worker has not reported yet";
 }
 
@@ -71,8 +71,16 @@ void MirrorState::expire_requests(async::Instant now) {
   if (!pinned_ && std::erase_if(requests_, has_expired) > 0) ++version_;
 }
 
+void MirrorState::watch_groups(const std::vector<std::string>& groups) {
+  for (const std::string& group : groups) {
+    if (std::erase(groups_, group) == 0) ++version_;
+    groups_.push_back(group);
+    if (groups_.size() > 10 * model::kMaxSyncGroups) groups_.erase(groups_.begin());
+  }
+}
+
 model::SharedDocument<model::MirrorOrders> MirrorState::orders() const {
-  model::MirrorOrders orders{.version = version_, .promoted = promotions_};
+  model::MirrorOrders orders{.version = version_, .promoted = promotions_, .groups = groups_};
   for (auto& [table, promotion] : orders.promoted) promotion.late.clear();
   for (const auto& [table, request] : requests_) orders.requests[table] = request.number;
   model::SharedDocument<model::MirrorOrders> shared;
@@ -87,7 +95,7 @@ void MirrorState::take_report(const model::PipelineReport& report, model::Timest
       for (const model::ShardRange& range : progress.late) {
         if (merge_late_range(range, promoted->second)) unsaved_.insert(table.table);
       }
-    } else if (progress.lag_records && !progress.failing && report.error.empty() &&
+    } else if (progress.lag_records && !progress.failing && report.error_of(table).empty() &&
                table.state != model::IngestTableState::kStopped) {
       lags_.targets[table.table] = {*progress.lag_records, now};
     }
@@ -116,7 +124,8 @@ void MirrorState::complete_target(const model::PipelineStatus& status,
         {.lag_records = 0, .lag = Millis(0), .gaps = table.mirror->gaps, .promotion = promoted->second});
     return;
   }
-  const std::string obstacle = stopped ? "it is stopped" : pipeline_obstacle(status);
+  std::string obstacle = stopped ? "it is stopped" : pipeline_obstacle(status);
+  if (obstacle.empty() && table.mirror->ready) obstacle = table.retrying;
   const std::string failure = table.mirror->ready ? copier_failure(*status.report.mirror) : "";
   if (obstacle.empty() && failure.empty() && table.mirror && table.mirror->lag_records) return;
   model::MirrorProgress progress = *table.mirror;

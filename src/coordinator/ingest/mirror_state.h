@@ -32,6 +32,9 @@ class MirrorState {
   // Pins the requests while a commit that relies on them is in flight.
   void pin(bool pinned) { pinned_ = pinned; }
 
+  // Has the worker report the syncs of these consumer groups, in place of those that were named longest ago.
+  void watch_groups(const std::vector<std::string>& groups);
+
   int64_t version() const { return version_; }
   model::SharedDocument<model::MirrorOrders> orders() const;
 
@@ -55,6 +58,7 @@ class MirrorState {
   Promotions promotions_;
   model::MirrorLags lags_;
   std::map<std::string, Request> requests_;
+  std::vector<std::string> groups_;
   int64_t version_ = 1;
   bool pinned_ = false;
   std::set<std::string> unsaved_;

@@ -95,6 +95,10 @@ Task<Result<model::PipelineSync>> Pipelines::sync(std::string name, model::Pipel
   co_return co_await runner->sync(std::move(wait));
 }
 
+bool Pipelines::has_worker(const std::string& name) const {
+  return std::ranges::any_of(runners_, [&](const auto& entry) { return entry.second->has_worker(name); });
+}
+
 std::optional<std::string> Pipelines::reader_warning(const TablePath& table) const {
   for (const auto& [name, runner] : runners_) {
     const std::vector<model::PipelineTable>& owned = runner->checkpoint().tables;

@@ -28,6 +28,7 @@ class Pipelines {
   Result<std::vector<model::PipelineStatus>> list(const std::optional<std::string>& name) const;
   async::Task<Result<model::PipelineSync>> sync(std::string name, model::PipelineSync wait);
   async::Task<Result<model::IngestOrders>> heartbeat(model::IngestHeartbeat heartbeat);
+  bool has_worker(const std::string& name) const;
   // Keeps new pipelines from the source IDs of another cluster's first `count`, which a restored log may
   // have.
   async::Task<Status> skip_source_ids(int64_t count);

@@ -1,6 +1,8 @@
 #include "coordinator/ingest/runner.h"
 
 #include "base/quantity.h"
+#include "coordinator/ingest/mirror_rules.h"
+#include "coordinator/ingest/rules.h"
 #include "coordinator/lake/rules.h"
 #include "coordinator/registrations.h"
 #include "model/mirror_report.h"
@@ -11,6 +13,7 @@ using async::Task;
 
 namespace {
 
+constexpr size_t kMaxGroupIdBytes = 1000;
 constexpr async::Duration kRunnerTick = std::chrono::milliseconds(500);
 constexpr async::Duration kSyncPoll = std::chrono::seconds(1);
 constexpr async::Duration kPausedJobInterval = std::chrono::seconds(5);
@@ -96,7 +99,7 @@ void PipelineRunner::set_pipeline(model::Pipeline pipeline) {
   paused_warnings_.clear();
   // The next worker retries whatever has failed.
   report_.error.clear();
-  report_.needs_user = false;
+  report_.needs_user = report_.only_targets_fail = false;
   for (model::IngestTableReport& table : report_.tables) {
     table.pass.reset();
     if (table.state == model::IngestTableState::kStopped && stored_.pipeline.paused) continue;
@@ -185,7 +188,7 @@ void PipelineRunner::take_heartbeat(std::optional<model::PipelineReport> report,
   }
   if (!reported_) return;
   if (pipeline().mirrors()) mirror_.take_report(report_, context_.now());
-  if (report_.lag && report_.error.empty())
+  if (report_.lag && report_.common_error().empty())
     arrived_ = context_.now() - std::max<int64_t>(report_.lag->count(), 0);
   sync_reached_ = std::max(sync_reached_, std::min(sync_reached, sync_requested_));
   changed_.notify_all();
@@ -199,8 +202,9 @@ model::PipelineStatus PipelineRunner::status() const {
   model::PipelineReport& report = status.report;
   std::ranges::copy(paused_warnings_, std::back_inserter(report.warnings));
   if (checkpoint().version > 0) status.checkpointed = checkpoint().time;
+  report.only_targets_fail = report.only_targets_fail && reported_;
   if (report.error.empty()) report.error = supervisor_.error();
-  if (!reported_ || !report.error.empty())
+  if (!reported_ || !report.common_error().empty())
     report.lag = Millis(std::max<int64_t>(context_.now() - arrived_, 0));
   status.lagging = report.lag > context_.options().get(option::kIngestMaxLag) &&
                    (status.state() != model::PipelineState::kCopying ||
@@ -215,19 +219,46 @@ model::PipelineStatus PipelineRunner::status() const {
   return status;
 }
 
+// Returns whether the targets and groups that a wait names have reached it, or why one of them cannot.
+Result<bool> PipelineRunner::has_reached_part(const model::PipelineSync& wait) const {
+  if (!reported_ || report_.listed_sync < wait.number) return false;
+  const model::PipelineStatus shown = status();
+  std::vector<model::PipelineTable> known;
+  for (const model::IngestTableReport& table : shown.report.tables) known.push_back({table.source, table.table});
+  std::vector<model::SyncResult> results;
+  for (const std::string& name : wait.targets) {
+    const model::PipelineTable named = STROM_TRY((pipeline().mirrors() ? named_target : named_table)(pipeline(), known, name));
+    const model::IngestTableReport& table = shown.report.tables[std::ranges::find(known, named) - known.begin()];
+    results.push_back(table.sync);
+    // The table's error may quote a row.
+    if (table.state == model::IngestTableState::kStopped)
+      results.back().error = fmt::format("{} is stopped; see `strom ingest status {}`", table.source, pipeline().name);
+  }
+  for (const std::string& group : wait.groups) {
+    const auto found = report_.mirror->group_syncs.find(group);
+    results.push_back(found == report_.mirror->group_syncs.end() ? model::SyncResult() : found->second);
+  }
+  if (std::ranges::min(results, {}, &model::SyncResult::number).number < wait.number) return false;
+  for (const model::SyncResult& result : results) {
+    if (!result.error.empty()) return Error{ErrorCode::kInvalidConfig, result.error};
+  }
+  return true;
+}
+
 // A stopped table fails the wait only at its end, so that the other tables have arrived by then.
 Status PipelineRunner::check_can_sync(const model::PipelineSync& wait) const {
   // The client asks again, and learns whether the pipeline was dropped or has another coordinator.
   if (scope_.stopping())
     return make_error(ErrorCode::kNotCoordinatorLeader, "the pipeline is stopping; retry");
+  const bool is_whole = wait.targets.empty() && wait.groups.empty();
   for (const model::PipelineIssue& issue : status().issues()) {
     if (issue.code == "ingest_paused")
       return make_error(ErrorCode::kInvalidConfig, "{}. {}", issue.message, issue.remedy);
     if ((issue.code == "ingest_failing" && report_.needs_user) ||
-        (issue.code == "ingest_table_stopped" && wait.reached))
+        (issue.code == "ingest_table_stopped" && wait.reached && is_whole))
       return Error{ErrorCode::kInvalidConfig, issue.message};
   }
-  if (reported_ && report_.mirror->failed_sync >= wait.number)
+  if (is_whole && reported_ && report_.mirror->failed_sync >= wait.number)
     return Error{ErrorCode::kInvalidConfig, report_.mirror->sync_error};
   return {};
 }
@@ -237,10 +268,19 @@ Task<Result<model::PipelineSync>> PipelineRunner::sync(model::PipelineSync wait)
     co_return make_error(ErrorCode::kInvalidConfig, "pipeline {} was dropped during the sync",
                          pipeline().name);
   const CoordinatorEpoch epoch = context_.coordinator.state().epoch;
-  if (wait.pipeline_id.empty() || wait.epoch != epoch) wait = {pipeline().id, epoch, ++sync_requested_};
+  const auto is_long = [](const std::string& group) { return group.size() > kMaxGroupIdBytes; };
+  if (wait.targets.size() > model::kMaxPipelineTables || wait.groups.size() > model::kMaxSyncGroups || std::ranges::any_of(wait.groups, is_long)) {
+    co_return make_error(ErrorCode::kInvalidConfig, "a sync takes at most {} targets, and {} groups of {} bytes",
+                         model::kMaxPipelineTables, model::kMaxSyncGroups, kMaxGroupIdBytes);
+  }
+  if (!wait.groups.empty() && pipeline().setting(model::pipeline_setting::kGroups).empty())
+    co_return make_error(ErrorCode::kInvalidConfig, "pipeline {} copies no consumer groups, since it lacks --groups", pipeline().name);
+  mirror_.watch_groups(wait.groups);
+  if (wait.pipeline_id.empty() || wait.epoch != epoch)
+    wait = {pipeline().id, epoch, ++sync_requested_, false, std::move(wait.targets), std::move(wait.groups)};
   const async::Deadline deadline = scope_.deadline_after(kSyncPoll);
   while (true) {
-    wait.reached = sync_reached_ >= wait.number;
+    wait.reached = wait.targets.empty() && wait.groups.empty() ? sync_reached_ >= wait.number : STROM_CO_TRY(has_reached_part(wait));
     STROM_CO_TRY(check_can_sync(wait));
     if (wait.reached || deadline.passed(context_.loop)) co_return wait;
     co_await changed_.wait(deadline);

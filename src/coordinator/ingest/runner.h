@@ -69,6 +69,7 @@ class PipelineRunner {
   async::Task<void> watch();
   async::Task<void> watch_paused();
   void take_paused_result(model::IngestJobResult result);
+  Result<bool> has_reached_part(const model::PipelineSync& wait) const;
   Status check_can_sync(const model::PipelineSync& wait) const;
 
   const IngestContext& context_;

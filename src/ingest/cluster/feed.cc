@@ -55,11 +55,11 @@ Error Feed::broken(std::string_view cause) {
   return needs_resync(cause);
 }
 
-Task<void> Feed::run() {
+Task<bool> Feed::run() {
   async::Backoff backoff({.first = Millis(50), .longest = Millis(2000)});
   while (!stopping() && !abandoned_) {
     follow_orders();
-    const int64_t sync = context_.sync;
+    const int64_t sync = context_.supervisor.sync();
     if (gate_.promoted()) {
       failure_.clear();
       refusals_ = 0;
@@ -70,7 +70,7 @@ Task<void> Feed::run() {
     }
     if (refused_row_ || !gate_.may_write() || !source_.connected()) {
       if (refused_row_) synced_ = sync;
-      const std::string& why = source_.connected() ? failure_ : context_.unreachable;
+      const std::string why = source_.connected() ? failure_ : context_.supervisor.source_error();
       if (!why.empty()) gate_.take_failure(why);
       co_await worker_.pause(kFeedTick);
       continue;
@@ -84,13 +84,14 @@ Task<void> Feed::run() {
     const bool idle = refusals_ > 1 || (outcome.ok() && !had_session);
     co_await rest(idle ? kStoppedRetryInterval : backoff.next(worker_.connection().random()), sync);
   }
+  co_return !abandoned_;
 }
 
 // A sync or a promotion ends the rest.
 Task<void> Feed::rest(async::Duration duration, int64_t sync) {
   const async::Instant until = now() + duration;
   const int64_t orders = worker_.mirror_orders()->version;
-  while (!stopping() && !abandoned_ && now() < until && context_.sync == sync &&
+  while (!stopping() && !abandoned_ && now() < until && context_.supervisor.sync() == sync &&
          worker_.mirror_orders()->version == orders)
     co_await worker_.pause(std::min<async::Duration>(kFeedTick, until - now()));
 }
@@ -150,7 +151,7 @@ Task<Status> Feed::run_session() {
 // Reads the source's ends when they are due, and does what a sync or a promotion asks for.
 Task<Status> Feed::tend() {
   Session& session = *session_;
-  const int64_t sync = context_.sync;
+  const int64_t sync = context_.supervisor.sync();
   const bool begins_sync = sync > session.sync && sync > synced_;
   const bool surveys =
       begins_sync || now() >= session.next_survey || gate_.wants_ends(mirror::gate_time(worker_));
@@ -274,7 +275,6 @@ Task<void> Feed::end_session() {
   }
   context_.copies.leave(this);
   context_.checkpoints.put(name_, state_);
-  // The driver repeats a store that fails.
   if (!state_.broken.empty()) (void)co_await context_.checkpoints.store();
 }
 

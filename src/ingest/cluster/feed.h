@@ -14,41 +14,35 @@
 #include "client/log_scanner.h"
 #include "client/row_router.h"
 #include "ingest/cluster/bucket_copy.h"
-#include "ingest/cluster/checkpoints.h"
 #include "ingest/cluster/history.h"
 #include "ingest/cluster/slots.h"
+#include "ingest/cluster/state.h"
 #include "ingest/cluster/target_options.h"
 #include "ingest/mirror/promotion.h"
+#include "ingest/supervisor.h"
 
 namespace strom::ingest::cluster {
 
+using Checkpoints = StoredStates<TableState>;
+
 // What the feeds of one pipeline share.
 struct FeedContext {
+  Supervisor& supervisor;
   SourceCluster& source;
   Checkpoints& checkpoints;
   Slots copies{2};
   Slots backlogs{8};
-  std::string unreachable = {};  // why the source is not connected
-  int64_t sync = 0;              // The source's tables were listed after this sync was requested.
-  size_t feeds = 0;              // that were ever started
-  bool stopping = false;
+  size_t feeds = 0;  // that were ever started
 };
 
-class Feed {
+class Feed final : public Target {
  public:
   // The stored checkpoint must have the table.
   Feed(FeedContext& context, const std::string& source);
 
-  // Returns when the context is stopping, or abandoned().
-  async::Task<void> run();
-  // There is no target, and nothing to create one from.
-  bool abandoned() const { return abandoned_; }
-
-  model::IngestTableReport report() const;
-  // Why it does not advance, unless it has stopped or failed only just now.
-  std::string retrying() const;
-  // Whether it has all that its source had at this sync, or cannot get it without a user.
-  bool synced(int64_t sync) const { return synced_ >= sync; }
+  // The pipeline may forget a table without a target, and with nothing to create one from.
+  async::Task<bool> run() override;
+  TargetStatus status() const override;
 
  private:
   struct Bucket {
@@ -88,7 +82,7 @@ class Feed {
   };
 
   // --- feed.cc
-  bool stopping() const { return context_.stopping || worker_.stopping(); }
+  bool stopping() const { return context_.supervisor.stopping(); }
   async::Instant now() const { return worker_.loop().now(); }
   void follow_orders();
   bool must_resync() const { return worker_.pipeline().resync_revision(state_.target) > state_.resync; }
@@ -173,7 +167,7 @@ class Feed {
   bool lacks_lake_ = false;
   std::vector<std::string> released_;
   std::optional<std::map<std::string, int64_t>> promoted_offsets_;  // by model::shard_name()
-  int64_t synced_ = 0;
+  int64_t synced_ = 0;  // It has all that its source had at this sync, or cannot get it without a user.
   int64_t changes_ = 0;
   std::optional<int64_t> lag_records_;
   int64_t arrived_ms_ = 0;  // The target has what the source had at this time.

@@ -9,8 +9,6 @@ namespace strom::ingest::cluster {
 
 namespace {
 
-// An idle feed confirms more often than this that nothing is missing.
-constexpr Millis kFeedLagResolution{250};
 constexpr std::chrono::seconds kUnreportedFailure{1};
 
 }  // namespace
@@ -66,11 +64,7 @@ void Feed::report_ends(Millis asked) {
   gate_.take_ends(std::move(ends), mirror::gate_time(worker_));
 }
 
-std::string Feed::retrying() const {
-  return refusals_ < 2 && now() - failing_since_ >= kUnreportedFailure ? failure_ : "";
-}
-
-model::IngestTableReport Feed::report() const {
+TargetStatus Feed::status() const {
   using State = model::IngestTableState;
   model::IngestTableReport report{.source = name_, .table = state_.target, .state = State::kStreaming};
   report.copied_rows = state_.copied_rows + (session_ && session_->copy ? session_->copy->count : 0);
@@ -90,8 +84,8 @@ model::IngestTableReport Feed::report() const {
     report.estimated_rows = std::max(state_.estimated_rows, report.copied_rows);
   }
   if (!gate_.promoted() && !gone_) {
-    const Millis lag(worker_.wall_ms() - arrived_ms_);
-    progress.lag = lag < kFeedLagResolution ? Millis(0) : lag;
+    if (refusals_ < 2 && now() - failing_since_ >= kUnreportedFailure) report.retrying = failure_;
+    progress.lag = worker_.lag_since(arrived_ms_);
     progress.lag_records = lag_records_;
   }
   if (!released_.empty() && !gate_.promoted()) {
@@ -103,8 +97,9 @@ model::IngestTableReport Feed::report() const {
         fmt::format("the source has a lake; `strom table alter {} --set {}=true` gives the target one",
                     state_.target, model::kLakeEnabledKey));
   }
+  report.sync.number = synced_;
   report.mirror.set(std::move(progress));
-  return report;
+  return {std::move(report), gate_.promoted() || gone_ ? std::nullopt : std::optional(arrived_ms_), lag_records_};
 }
 
 }  // namespace strom::ingest::cluster

@@ -59,7 +59,7 @@ std::vector<client::PropertyChange> properties_in_the_way(const model::TableInfo
 }  // namespace
 
 client::Admin Feed::admin() const {
-  return {worker_.connection(), model::mirror_number(worker_.pipeline().id)};
+  return worker_.admin(model::mirror_number(worker_.pipeline().id));
 }
 
 // Returns false if there is nothing to follow. Otherwise the target has the source's columns.

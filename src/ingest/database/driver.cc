@@ -1,6 +1,9 @@
 #include "ingest/database/driver.h"
 
-#include "base/logging.h"
+#include "ingest/database/history.h"
+#include "ingest/database/initial_copy.h"
+#include "ingest/database/pass_schedule.h"
+#include "ingest/syncs.h"
 
 namespace strom::ingest::database {
 
@@ -11,25 +14,75 @@ constexpr Millis kProbeInterval{5000};
 constexpr Millis kReportInterval{100};
 constexpr Millis kStartInterval{200};
 constexpr Millis kIdleWait{100};
+// After a small batch the driver lets events accumulate, which saves system calls and thread switches.
+constexpr size_t kSmallBatchEvents = 500;
+constexpr Millis kAccumulationPause{10};
 
-}  // namespace
+class Driver {
+ public:
+  Driver(Worker& worker, Source& source, ExcludedTables& excluded) : worker_(worker), tables_(worker, source, excluded) {}
+
+  async::Task<Status> run();
+
+ private:
+  // The end of the source's log at some time. The stream has no lag once it has reached that.
+  struct Probe {
+    LogPosition position = 0;
+    int64_t wall_ms = 0;
+    int64_t sync = 0;
+    std::vector<const Table*> tables = {};  // that take it as their goal for that sync
+  };
+  struct SyncGoal {
+    int64_t sync = 0;     // whose end of the log the table has passed
+    int64_t repairs = 0;  // Lifecycle::repairs_to_settle() at that position
+    int64_t reached = 0;  // the last sync whose repairs have ended too
+  };
+
+  bool due(async::Instant& next, async::Duration interval) const;
+  bool has_reached_probe() const { return probe_ && tables_.reached >= probe_->position; }
+  async::Task<Status> step();
+  async::Task<Status> read_stream(Millis wait);
+  bool awaits_probe(const Table& table);
+  async::Task<Status> send_probe();
+  Status pass_probe();
+  bool pass_goals();
+  async::Task<Status> report();
+  std::vector<model::IngestTableReport> collect();
+
+  Worker& worker_;
+  TableSet tables_;
+  Checkpointer checkpointer_{tables_};
+  ColumnFollower columns_{tables_, checkpointer_};
+  Catalog catalog_{tables_, columns_};
+  Stream stream_{tables_, checkpointer_, columns_, catalog_};
+  InitialCopy copy_{tables_, checkpointer_, columns_, catalog_};
+  PassSchedule passes_{{tables_, catalog_, stream_}, columns_};
+  std::optional<Probe> probe_;
+  Syncs syncs_{worker_};
+  std::unordered_map<const Table*, SyncGoal> goals_;
+  size_t listed_tables_ = 0;  // that the catalog had for the last sync
+  bool sync_waits_ = false;   // for repairs
+  async::Instant next_probe_;
+  async::Instant next_report_;
+};
 
 async::Task<Status> Driver::run() {
-  Status status = co_await load();
+  Status status = co_await load_tables(tables_, checkpointer_);
   const bool loaded = status.ok();
-  for (size_t i = 0; status.ok() && i < tables_.size(); ++i) status = co_await erase_excluded(tables_[i]);
+  for (size_t i = 0; status.ok() && i < tables_.size(); ++i) status = co_await columns_.erase_excluded(tables_[i]);
   while (status.ok() && !worker_.stopping()) status = co_await step();
-  if (status.code() == kHistoryLost) lose_history(status.error());
+  if (status.code() == kHistoryLost) lose_history(tables_, status.error());
   if (loaded) {
     // After a failure of the source this records how far its history went, which exposes a rollback.
-    const Status stored = co_await checkpoint();
+    const Status stored = co_await checkpointer_.store();
     if (status.ok() || status.code() == kHistoryLost) status = stored;
-    publish();
+    syncs_.publish(collect());
   }
   for (Table& table : tables_) co_await table.mirror.close();
   co_return status;
 }
 
+// Returns true, and moves `next`, once per interval.
 bool Driver::due(async::Instant& next, async::Duration interval) const {
   const async::Instant now = worker_.loop().now();
   if (now < next) return false;
@@ -38,130 +91,159 @@ bool Driver::due(async::Instant& next, async::Duration interval) const {
 }
 
 async::Task<Status> Driver::step() {
-  if (due(next_catalog_, kCatalogInterval)) {
-    STROM_CO_TRY(co_await read_catalog());
+  Agenda& agenda = tables_.agenda;
+  if (due(agenda.catalog, kCatalogInterval)) {
+    STROM_CO_TRY(co_await catalog_.read());
     // A slow reading must leave time for other work, unless it has itself asked for the next one.
-    if (next_catalog_ != async::Instant{}) next_catalog_ = worker_.loop().now() + kCatalogInterval;
+    if (agenda.catalog != async::Instant{}) agenda.catalog = worker_.loop().now() + kCatalogInterval;
   }
-  if (due(next_start_, kStartInterval)) STROM_CO_TRY(co_await start_tables());
-  if (Table* table = next_to_copy()) STROM_CO_TRY(co_await copy_some(*table));
-  STROM_CO_TRY(co_await release_snapshot());
-  const bool copying = next_to_copy() != nullptr;
-  if (must_start_stream(copying)) STROM_CO_TRY(co_await start_stream());
-  STROM_CO_TRY(co_await compare_some());
+  if (due(agenda.starts, kStartInterval)) {
+    if (!tables_.has_history) syncs_.publish(collect());
+    STROM_CO_TRY(co_await copy_.start_tables());
+  }
+  STROM_CO_TRY(co_await copy_.copy_some());
+  STROM_CO_TRY(co_await tables_.release_snapshot());
+  const bool copying = copy_.next_table() != nullptr;
+  if (stream_.must_start(copying)) {
+    const int64_t now_ms = worker_.wall_ms();
+    probe_ = Probe{STROM_CO_TRY(co_await stream_.start()), now_ms};
+  }
+  STROM_CO_TRY(co_await passes_.compare_some(sync_waits_));
   STROM_CO_TRY(co_await send_probe());
-  const Millis wait = copying ? Millis(0) : std::min(kIdleWait, time_to_pass_step());
-  if (streaming_) {
-    STROM_CO_TRY(co_await stream_some(probe_ && reached_ >= probe_->position ? Millis(0) : wait));
+  const Millis wait = copying ? Millis(0) : std::min(kIdleWait, passes_.time_to_step());
+  if (stream_.started()) {
+    STROM_CO_TRY(co_await read_stream(has_reached_probe() ? Millis(0) : wait));
   } else if (wait > Millis(0)) {
     co_await worker_.pause(wait);
   }
-  STROM_CO_TRY(co_await end_drains());
-  if (probe_ && reached_ >= probe_->position) STROM_CO_TRY(co_await pass_probe());
-  if (sync_) STROM_CO_TRY(co_await finish_sync());
-  STROM_CO_TRY(co_await checkpoint_in_background());
-  if (due(next_report_, kReportInterval)) {
-    for (Table& table : tables_) {
-      if (table.mirror.is_open() && !table.stopped() && table.mirror.writer().failure())
-        STROM_CO_TRY(absorb(table, *table.mirror.writer().failure()));
-    }
-    release_positions();
-    publish();
-  }
-  co_return Status();
+  STROM_CO_TRY(co_await catalog_.end_drains());
+  if (has_reached_probe()) STROM_CO_TRY(pass_probe());
+  sync_waits_ = pass_goals();
+  STROM_CO_TRY(co_await checkpointer_.tend(stream_.started()));
+  co_return due(next_report_, kReportInterval) ? co_await report() : Status();
+}
+
+async::Task<Status> Driver::read_stream(Millis wait) {
+  const size_t events = STROM_CO_TRY(co_await stream_.read(wait));
+  if (events == 0 && !probe_) worker_.arrived_up_to(worker_.wall_ms());
+  if (wait > Millis(0) && !probe_ && passes_.time_to_step() >= kAccumulationPause && events > 0 && events < kSmallBatchEvents)
+    co_await worker_.pause(kAccumulationPause);
+  co_return co_await columns_.settle();
+}
+
+// Whether the table follows, and has yet to learn the end of the log for the last sync.
+bool Driver::awaits_probe(const Table& table) {
+  const SyncGoal& goal = goals_[&table];
+  return table.following() && goal.reached == goal.sync && goal.sync < worker_.requested_sync();
 }
 
 async::Task<Status> Driver::send_probe() {
   if (probe_) co_return Status();
-  const auto all_follow = [this] {
-    return std::ranges::all_of(tables_,
-                               [](const Table& table) { return table.following || !table.active(); });
-  };
-  Probe probe{.wall_ms = worker_.wall_ms(), .sync = sync_ ? std::nullopt : worker_.pending_sync()};
-  if (probe.sync && all_follow()) STROM_CO_TRY(co_await read_catalog());
-  if (probe.sync && !all_follow()) probe.sync.reset();
-  if (!probe.sync && !due(next_probe_, kProbeInterval)) co_return Status();
-  if (streaming_) probe.position = STROM_CO_TRY(co_await ask(&Source::current_position));
-  probe_ = probe;
-  co_return Status();
-}
-
-async::Task<Status> Driver::pass_probe() {
-  const Probe probe = *std::exchange(probe_, std::nullopt);
-  if (streaming_) worker_.arrived_up_to(probe.wall_ms);
-  for (const Table& table : tables_) {
-    if (table.following && table.state.count < table.mirror.initial_count()) {
-      co_return make_error(kHistoryLost,
-                           "the source was rolled back: its log lacks changes that table {} has",
-                           table.state.target);
+  Probe probe{.wall_ms = worker_.wall_ms(), .sync = worker_.requested_sync()};
+  const bool syncs = probe.sync > syncs_.listed() || std::ranges::any_of(tables_, std::bind_front(&Driver::awaits_probe, this));
+  if (!syncs && !due(next_probe_, kProbeInterval)) co_return Status();
+  if (syncs) {
+    STROM_CO_TRY(co_await catalog_.read());
+    if (probe.sync > syncs_.listed()) listed_tables_ = tables_.size();
+    syncs_.set_listed(probe.sync);
+    for (const Table& table : tables_) {
+      if (awaits_probe(table)) probe.tables.push_back(&table);
     }
   }
-  if (probe.sync) {
-    sync_ = probe.sync;
-    for (Table& table : tables_) table.sync_passes = table.passes_to_settle();
+  if (stream_.started()) probe.position = STROM_CO_TRY(co_await tables_.ask(&Source::current_position));
+  probe_ = std::move(probe);
+  co_return Status();
+}
+
+Status Driver::pass_probe() {
+  const Probe probe = std::exchange(probe_, std::nullopt).value();
+  if (stream_.started()) worker_.arrived_up_to(probe.wall_ms);
+  for (const Table& table : tables_) {
+    if (table.following() && table.state.count < table.mirror.initial_count())
+      return make_error(kHistoryLost, "the source was rolled back: its log lacks changes that table {} has", table.state.target);
   }
+  for (const Table* table : probe.tables) goals_[table] = {probe.sync, table->repairs_to_settle(), goals_[table].reached};
   worker_.recovered();
-  co_return Status();
-}
-
-async::Task<Status> Driver::finish_sync() {
-  const auto waits = [this](const Table& table) {
-    return table.active() && table.sync_passes &&
-           !(has_reached(table, table.state.consistent_at) && table.has_settled(*table.sync_passes));
-  };
-  if (std::ranges::any_of(tables_, waits)) co_return Status();
-  STROM_CO_TRY(co_await checkpoint());
-  STROM_CO_TRY(co_await confirm());
-  publish();
-  worker_.reach_sync(*std::exchange(sync_, std::nullopt));
-  co_return Status();
-}
-
-bool Driver::has_reached(const Table& table, LogPosition position) const {
-  return table.following && std::max(reached_, table.state.position) >= position;
-}
-
-void Driver::leave_stream(Table& table) const {
-  if (std::exchange(table.following, false)) table.state.position = std::max(table.state.position, reached_);
-  table.open_changes = 0;
-}
-
-void Driver::stop_until_resume(Table& table, std::string error) {
-  if (table.stopped()) return;
-  leave_stream(table);
-  table.error = std::move(error);
-  if (!table.error.contains("`strom ingest "))
-    table.error += fmt::format(" (to retry, run `strom ingest resume {}`)", worker_.pipeline().name);
-  // The error may quote a row, which only the readers of the table may see.
-  log_warn("ingest", "table stopped, see `strom ingest status` pipeline={} table={}", worker_.pipeline().name,
-           table.state.target);
-}
-
-void Driver::stop_until_resync(Table& table, const std::string& reason, Cause cause) {
-  if (!table.state.broken.empty()) return;
-  const model::Pipeline& pipeline = worker_.pipeline();
-  const std::string command =
-      has_history_ ? resync_command(pipeline, table.state.target)
-                   : fmt::format("`strom ingest resync {}`, which deletes the rows that the source lacks",
-                                 pipeline.name);
-  std::string error = fmt::format("{}; run {}", reason, command);
-  stop_until_resume(table, error);
-  table.state.broken = std::move(error);
-  table.state.other_reader = cause == Cause::kOtherReader;
-  next_checkpoint_ = {};
-}
-
-Status Driver::absorb(Table& table, Status status) {
-  const ErrorCode code = status.code();
-  if (status.ok() || !stops_table(code)) return status;
-  if (code == ErrorCode::kTableNotExist || code == ErrorCode::kDatabaseNotExist) {
-    stop_until_resync(table, "the target table was dropped");
-  } else if (code == client::kSourceTargetLost || code == client::kSourceFenced) {
-    stop_until_resync(table, status.error().message);
-  } else {
-    stop_until_resume(table, status.error().message);
-  }
   return {};
+}
+
+// Returns whether a table still waits for its repairs.
+bool Driver::pass_goals() {
+  bool waits = false;
+  for (size_t i = 0; i < tables_.size(); ++i) {
+    const Table& table = tables_[i];
+    SyncGoal& goal = goals_[&table];
+    const int64_t before = goal.reached;
+    // A sync does not wait for a table that cannot advance, or that has appeared after it.
+    if (!table.active() || i >= listed_tables_) {
+      goal.sync = goal.reached = syncs_.listed();
+    } else if (tables_.has_reached(table, table.state.consistent_at) && table.has_settled(goal.repairs)) {
+      goal.reached = goal.sync;
+    }
+    if (goal.reached != before) next_report_ = {};
+    waits = waits || goal.reached < goal.sync;
+  }
+  return waits;
+}
+
+async::Task<Status> Driver::report() {
+  for (Table& table : tables_) {
+    if (table.mirror.is_open() && !table.stopped() && table.mirror.writer().failure())
+      STROM_CO_TRY(tables_.absorb(table, *table.mirror.writer().failure()));
+  }
+  if (stream_.started()) catalog_.release_positions();
+  std::vector<model::IngestTableReport> rows = collect();
+  if (syncs_.needs_checkpoint(rows)) {
+    STROM_CO_TRY(co_await checkpointer_.store());
+    if (stream_.started()) STROM_CO_TRY(co_await checkpointer_.confirm());
+    syncs_.confirm();
+    rows = collect();
+  }
+  syncs_.publish(std::move(rows));
+  co_return Status();
+}
+
+std::vector<model::IngestTableReport> Driver::collect() {
+  using enum model::IngestTableState;
+  if (stream_.started()) worker_.report().position = tables_.source.position_text(tables_.reached);
+  std::vector<model::IngestTableReport> rows;
+  const auto is_suspicion = [](const model::SourceWarning& warning) {
+    return warning.code == "withheld_column" && warning.urgent;
+  };
+  const Table* copying = copy_.next_table();
+  for (const Table& table : tables_) {
+    if (table.stage == Stage::kForgotten) continue;
+    const TableState& state = table.state;
+    model::IngestTableReport row = stored_report(state);
+    row.changes = table.changes;
+    row.nulled_values = table.mirror.nulled_values();
+    if (std::ranges::any_of(table.columns.warnings, is_suspicion))
+      row.notes.emplace_back("withheld_column: columns that may be excluded ones are null or absent");
+    row.pass = passes_.progress(table);
+    if (state.phase == Phase::kCopied) row.state = tables_.has_reached(table, state.consistent_at) ? kStreaming : kCatchingUp;
+    if (&table == copying) row.state = kCopying;
+    if ((state.phase != Phase::kCopied || row.pass) && table.described.estimated_rows > 0)
+      row.estimated_rows = std::max(table.described.estimated_rows, row.pass ? row.pass->rows : state.copied_rows);
+    row.error = table.error;
+    if (table.stage == Stage::kDeferred) {
+      const auto wait = std::chrono::ceil<std::chrono::hours>(Millis(state.lost_log_repair_ms - worker_.wall_ms()));
+      row.error = fmt::format(
+          "the source lost its log twice within a day, so the next repair waits {} h; let the source retain "
+          "more log, and to repair now, run {}",
+          wait.count(), resync_command(worker_.pipeline(), state.target));
+    }
+    if (!row.error.empty()) row.state = kStopped;
+    row.sync.number = goals_[&table].reached;
+    rows.push_back(std::move(row));
+  }
+  return rows;
+}
+
+}  // namespace
+
+async::Task<Status> run_tables(Worker& worker, Source& source, ExcludedTables& excluded) {
+  Driver driver(worker, source, excluded);
+  co_return co_await driver.run();
 }
 
 }  // namespace strom::ingest::database

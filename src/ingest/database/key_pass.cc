@@ -1,4 +1,5 @@
-// The steps of a pass. It looks up the source's rows in the target, and the target's keys in the source.
+// The pass over a primary-key table. It looks up the source's rows in the target, and the target's keys in the
+// source.
 //
 //   counting    finds how many keys the source lacks, and stops the table if they are too many
 //   comparing   writes missing and different rows
@@ -9,7 +10,7 @@
 //
 // The table keeps following the stream, and the source may be ahead of it. A batch is therefore settled only
 // when the stream has reached the position after its query, without the values that changes have overwritten.
-#include "ingest/database/driver.h"
+#include "ingest/database/pass.h"
 
 namespace strom::ingest::database {
 
@@ -19,263 +20,247 @@ namespace {
 constexpr size_t kBusyPageBytes = 512 << 10;
 constexpr Millis kBusyPeriod{5000};
 
-}  // namespace
+class KeyPass final : public Pass {
+ public:
+  KeyPass(Context& context, Table& table, bool full_speed) : Pass(context, table, full_speed) {
+    if (kind_ != Kind::kRepair) return;
+    last_key_ = state_.last_key;
+    counted_ = table.admitted;
+  }
 
-async::Task<Status> Driver::advance_pass(Table& table) {
-  Pass& pass = *table.pass;
-  if (table.following && table.columns.settles_at) {
-    repeat_batch(table);
-    pass.position = std::max(pass.position, *table.columns.settles_at);
+ private:
+  // Rows or keys that were compared, and whose differences may still be open.
+  struct Batch {
+    int64_t size = 0;
+    int64_t found = 0;  // rows whose key the target had
+    std::vector<std::string> last_key = {};
+    bool last = false;
+  };
+
+  async::Task<Status> advance() override;
+  bool has_batch() const override { return batch_.has_value(); }
+  bool columns_changed() const { return (table_.pass && table_.pass->redefined) || schema_ != mirror_.writer().table().schema_id; }
+  void repeat_batch();
+  async::Task<Status> compare_page();
+  async::Task<Status> settle_page();
+  async::Task<Result<bool>> resolve_differences();
+  async::Task<Status> compare_keys();
+  async::Task<Result<std::optional<KeyValues>>> absent_keys(KeyValues keys);
+  async::Task<Status> settle_keys();
+  async::Task<Status> end_key_step();
+
+  std::optional<model::SchemaId> schema_;  // of the target, while `batch_` and `prefetched_` are valid
+  std::optional<Batch> batch_;
+  std::vector<std::string> last_key_;  // of the last settled page
+  std::optional<CopyPage> prefetched_;
+  std::vector<SourceColumn> prefetched_columns_;
+  bool compared_all_ = false;
+  int64_t shared_keys_ = 0;  // that both sides were seen to have
+  const int64_t earlier_removals_ = mirror_.removals();
+  KeyValues keys_;                   // of the target, yet to be settled
+  std::optional<KeyCount> counted_;  // the result of Step::kCounting
+};
+
+async::Task<Status> KeyPass::advance() {
+  if (table_.following() && table_.columns.settles_at) {
+    repeat_batch();
+    position_ = std::max(position_, *table_.columns.settles_at);
     co_return Status();
   }
-  const model::SchemaId schema = table.mirror.writer().table().schema_id;
-  if (std::exchange(pass.schema, schema) != schema) repeat_batch(table);
-  if (!pass.batch) {
-    if (pass.kind == Pass::Kind::kRepair && may_write(table) && !std::exchange(pass.claimed, true)) {
-      const Status claimed = co_await table.mirror.begin_repair(table.state.count);
-      if (!claimed.ok()) co_return absorb(table, claimed);
-    }
-    if (table.following) STROM_CO_TRY(co_await ask_paced(pass, &Source::await_visible));
-    STROM_CO_TRY(co_await (pass.step == Pass::Step::kComparing ? compare_page(table) : compare_keys(table)));
-    if (!pass.batch || !table.in_pass()) co_return Status();
-    if (table.following && !table.mirror.differences().empty()) {
-      pass.position = STROM_CO_TRY(co_await ask_paced(pass, &Source::current_position));
+  if (columns_changed()) repeat_batch();
+  schema_ = mirror_.writer().table().schema_id;
+  table_.pass.value().redefined = false;
+  if (!batch_) {
+    if (kind_ == Kind::kRepair && may_write() && !std::exchange(claimed_, true))
+      STROM_CO_TRY(from_target(co_await mirror_.begin_repair(state_.count)));
+    if (table_.following()) STROM_CO_TRY(co_await ask_paced(&Source::await_visible));
+    STROM_CO_TRY(co_await (step_ == Step::kComparing ? compare_page() : compare_keys()));
+    if (!batch_) co_return Status();
+    if (kind_ != Kind::kAdmission && !mirror_.differences().empty()) {
+      position_ = STROM_CO_TRY(co_await ask_paced(&Source::current_position));
       co_return Status();
     }
   }
-  co_return co_await (pass.step == Pass::Step::kComparing ? settle_page(table) : settle_keys(table));
+  co_return co_await (step_ == Step::kComparing ? settle_page() : settle_keys());
 }
 
-bool Driver::may_write(const Table& table) const {
-  return table.pass->kind != Pass::Kind::kVerification && worker_.can_repair() &&
-         table.state.doubts().allow_writes(worker_.rules());
+void KeyPass::repeat_batch() {
+  batch_.reset();
+  prefetched_.reset();
+  mirror_.differences() = {};
 }
 
-bool Driver::limits_deletions(const Table& table) const {
-  return table.state.held || !table.state.doubts().lift_deletion_limit(worker_.rules());
-}
-
-void Driver::repeat_batch(Table& table) {
-  table.pass->batch.reset();
-  table.pass->prefetched.reset();
-  table.mirror.differences() = {};
-}
-
-async::Task<Status> Driver::compare_page(Table& table) {
-  Pass& pass = *table.pass;
-  SourceTable wanted = table.described;
-  if (pass.kind == Pass::Kind::kRepair) wanted.only_partitions = table.state.unverified.partitions;
-  const size_t bytes = worker_.loop().now() < last_change_ + kBusyPeriod ? kBusyPageBytes : kPageBytes;
+async::Task<Status> KeyPass::compare_page() {
+  SourceTable wanted = table_.described;
+  if (kind_ == Kind::kRepair) wanted.only_partitions = state_.unverified.partitions;
+  const size_t bytes = worker_.loop().now() < context_.stream.last_change() + kBusyPeriod ? kBusyPageBytes : kPageBytes;
   Result<CopyPage> read = CopyPage();
-  if (pass.prefetched && pass.prefetched_columns == wanted.columns &&
-      table.mirror.differences().is_recording()) {
-    read = *std::exchange(pass.prefetched, std::nullopt);
+  if (prefetched_ && prefetched_columns_ == wanted.columns && mirror_.differences().is_recording()) {
+    read = *std::exchange(prefetched_, std::nullopt);
   } else {
-    repeat_batch(table);
-    read = co_await ask_paced(pass, &Source::copy_page, wanted, pass.last_key, bytes);
+    repeat_batch();
+    read = co_await ask_paced(&Source::copy_page, wanted, last_key_, bytes);
   }
-  const async::Instant read_end = worker_.loop().now();
-  std::optional<CopyPage> page = STROM_CO_TRY(co_await accept_page(table, std::move(read)));
-  if (!pass.full_speed) charge_query(read_end);  // That may have read the catalog.
-  if (!page || !table.in_pass()) co_return Status();
+  std::optional<CopyPage> page = STROM_CO_TRY(co_await accept_page(std::move(read)));
+  if (!page) co_return Status();
   if (page->rows.empty() && !page->last) {
-    retry_read(table);
+    retry_read();
     co_return Status();
   }
-  pass.blocked_reads = 0;
-  Pass::Batch batch{
-      .size = std::ssize(page->rows), .last_key = std::move(page->last_key), .last = page->last};
+  blocked_reads_ = 0;
+  Batch batch{.size = std::ssize(page->rows), .last_key = std::move(page->last_key), .last = page->last};
   std::optional<async::Started<Result<CopyPage>>> next;
-  if (pass.full_speed && !batch.last)
-    next = async::start(worker_.loop(), ask(&Source::copy_page, wanted, batch.last_key, bytes));
-  const Result<int64_t> found = co_await table.mirror.compare(wanted, std::move(page->rows));
+  if (full_speed_ && !batch.last)
+    next = async::start(worker_.loop(), context_.tables.ask(&Source::copy_page, wanted, batch.last_key, bytes));
+  Result<int64_t> found = co_await mirror_.compare(wanted, std::move(page->rows));
   if (next) {
     read = co_await next->join();
     if (!read.ok() && read.code() != kTableBroken) co_return read.error();
-    if (read.ok()) pass.prefetched = *std::move(read);
-    pass.prefetched_columns = std::move(wanted.columns);
-    table.mirror.differences().start_recording();
+    if (read.ok()) prefetched_ = *std::move(read);
+    prefetched_columns_ = std::move(wanted.columns);
+    mirror_.differences().start_recording();
   }
-  if (!found.ok()) co_return absorb(table, found.error());
-  batch.found = *found;
-  pass.batch = std::move(batch);
+  batch.found = STROM_CO_TRY(from_target(std::move(found)));
+  batch_ = std::move(batch);
   co_return Status();
 }
 
-async::Task<Status> Driver::settle_page(Table& table) {
-  Pass& pass = *table.pass;
-  const int64_t missing = table.mirror.differences().count(Differences::Kind::kMissing);
-  const int64_t different = table.mirror.differences().count(Differences::Kind::kDifferent);
-  const bool repairs = pass.kind == Pass::Kind::kRepair;
-  const bool ignores_keys = repairs && (table.state.keeps_rows || !table.state.unverified.partitions.empty());
+async::Task<Status> KeyPass::settle_page() {
+  const int64_t missing = mirror_.differences().count(Differences::Kind::kMissing);
+  const int64_t different = mirror_.differences().count(Differences::Kind::kDifferent);
+  const bool repairs = kind_ == Kind::kRepair;
+  const bool ignores_keys = repairs && (state_.keeps_rows || !state_.unverified.partitions.empty());
   if (missing + different > 0) {
-    if (may_write(table) && !pass.counted && !ignores_keys && limits_deletions(table)) {
-      repeat_batch(table);
-      pass.step = Pass::Step::kCounting;
+    if (may_write() && !counted_ && !ignores_keys && limits_deletions()) {
+      repeat_batch();
+      step_ = Step::kCounting;
       co_return Status();
     }
-    if (!STROM_CO_TRY(co_await resolve_differences(table))) co_return Status();
+    if (!STROM_CO_TRY(co_await resolve_differences())) co_return Status();
   }
-  Pass::Batch batch = *std::exchange(pass.batch, std::nullopt);
-  pass.findings.compared += batch.size;
-  pass.findings.missing += missing;
-  pass.findings.different += different;
-  pass.shared_keys += batch.found + (repairs ? missing : 0);
-  if (batch.size > 0) pass.last_key = std::move(batch.last_key);
-  if (repairs) table.state.last_key = pass.last_key;
+  Batch batch = std::exchange(batch_, std::nullopt).value();
+  findings_.compared += batch.size;
+  findings_.missing += missing;
+  findings_.different += different;
+  shared_keys_ += batch.found + (repairs ? missing : 0);
+  if (batch.size > 0) last_key_ = std::move(batch.last_key);
+  if (repairs) state_.last_key = last_key_;
   if (!batch.last) co_return Status();
-  pass.compared_all = true;
-  bool complete = ignores_keys || (pass.counted && pass.counted->absent == 0);
+  compared_all_ = true;
+  if (ignores_keys || (counted_ && counted_->absent == 0)) co_return finish();
   // A key that the user has named may be repeated in the source, and was then met more than once.
-  if (!complete && table.described.key_origin != KeyOrigin::kNamed) {
-    const std::optional<int64_t> rows = co_await table.mirror.row_count();
-    complete = rows == pass.shared_keys - (table.mirror.removals() - pass.earlier_removals);
+  if (table_.described.key_origin != KeyOrigin::kNamed) {
+    const std::optional<int64_t> rows = co_await mirror_.row_count();
+    if (rows == shared_keys_ - (mirror_.removals() - earlier_removals_)) co_return finish();
   }
-  if (complete) finish_pass(table);
-  const bool deletes = may_write(table) && (pass.counted || !limits_deletions(table));
-  pass.step = deletes ? Pass::Step::kDeleting : Pass::Step::kCounting;
+  step_ = may_write() && (counted_ || !limits_deletions()) ? Step::kDeleting : Step::kCounting;
   co_return Status();
 }
 
-async::Task<Result<bool>> Driver::resolve_differences(Table& table) {
-  Pass& pass = *table.pass;
-  Differences& differences = table.mirror.differences();
-  if (pass.kind == Pass::Kind::kVerification) {
-    if (pass.findings.request == 0 && worker_.rules().auto_repair)
-      raise_doubt(table, {Doubt::Kind::kUnlogged, "a scheduled verification found differences"});
+// Writes the differences or drops them. Returns whether the batch is settled.
+async::Task<Result<bool>> KeyPass::resolve_differences() {
+  Differences& differences = mirror_.differences();
+  if (kind_ == Kind::kVerification) {
     differences.clear();
-    co_return table.in_pass();
+    if (findings_.request != 0 || !worker_.rules().auto_repair) co_return true;
+    co_return end(event::Doubted{{Doubt::Kind::kUnlogged, "a scheduled verification found differences"}});
   }
-  if (!may_write(table)) {
-    const std::string first = differences.describe_first(table.mirror.schema());
+  if (!may_write()) {
+    const std::string first = differences.describe_first(mirror_.schema());
     // A further change of the table restarts the pass, or gives a better reason.
     STROM_CO_TRY(co_await read_catalog());
-    if (table.in_pass() && !may_write(table))
-      stop_until_resync(table, fmt::format("{}, which changed {}", table.state.doubts().reason, first));
-    co_return false;
+    if (may_write()) co_return false;
+    co_return end(event::Broke{fmt::format("{}, which changed {}", state_.doubts().reason, first)});
   }
-  if (differences.count(Differences::Kind::kMissing) > 0 && table.state.doubts().forbid_new_rows() &&
-      !table.mirror.writer().table().options.kv_ttl) {
-    stop_until_resync(table, kExcludedRowsReason);
-    co_return false;
-  }
-  if (pass.claimed) {
+  if (differences.count(Differences::Kind::kMissing) > 0 && state_.doubts().forbid_new_rows() &&
+      !mirror_.writer().table().options.kv_ttl)
+    co_return end(event::Broke{kExcludedRowsReason});
+  if (claimed_) {
+    STROM_CHECK(kind_ == Kind::kRepair && !state_.held, "only a repair of an admitted table writes");
     const int64_t rows = differences.size();
-    const Result<bool> written = co_await table.mirror.repair(table.state.count);
-    if (!written.ok()) STROM_CO_TRY(absorb(table, written.error()));
-    pass.claimed = written.ok() && *written;
-    if (pass.claimed) table.state.repaired_rows += rows;
+    claimed_ = STROM_CO_TRY(from_target(co_await mirror_.repair(state_.count)));
+    if (claimed_) state_.repaired_rows += rows;
   }
-  if (!pass.claimed) repeat_batch(table);
-  co_return pass.claimed;
+  if (!claimed_) repeat_batch();
+  co_return claimed_;
 }
 
-async::Task<Status> Driver::compare_keys(Table& table) {
-  Pass& pass = *table.pass;
-  if (pass.keys.empty()) {
+async::Task<Status> KeyPass::compare_keys() {
+  if (keys_.empty()) {
     // Rows that were kept on purpose cannot be told from others that the source lacks.
-    if (table.state.keeps_rows && pass.kind != Pass::Kind::kVerification)
-      co_return co_await end_key_step(table);
-    Result<std::optional<KeyValues>> next = co_await table.mirror.next_keys();
-    if (!next.ok()) co_return absorb(table, next.error());
-    if (!next->has_value()) co_return co_await end_key_step(table);
-    pass.keys = std::move(**next);
-    if (pass.keys.empty()) co_return Status();
+    if (state_.keeps_rows && kind_ != Kind::kVerification) co_return co_await end_key_step();
+    std::optional<KeyValues> next = STROM_CO_TRY(from_target(co_await mirror_.next_keys()));
+    if (!next) co_return co_await end_key_step();
+    keys_ = *std::move(next);
+    if (keys_.empty()) co_return Status();
   }
-  Result<std::optional<KeyValues>> absent = co_await absent_keys(table, pass.keys);
+  Result<std::optional<KeyValues>> absent = co_await absent_keys(keys_);
   if (absent.code() == kTableBroken) {
-    const std::string marker = table.described.marker;
+    const std::string marker = table_.described.marker;
     STROM_CO_TRY(co_await read_catalog());
-    if (table.in_pass() && table.described.marker == marker)
-      stop_until_resync(table, "failed to compare the table's keys: " + absent.error().message);
+    if (table_.described.marker != marker) co_return Status();
+    co_return end(event::Broke{"failed to compare the table's keys: " + absent.error().message});
+  }
+  std::optional<KeyValues> keys = STROM_CO_TRY(std::move(absent));
+  if (!keys) {
+    retry_read();
     co_return Status();
   }
-  if (!absent.ok()) co_return absent.error();
-  if (!absent->has_value()) {
-    retry_read(table);
-    co_return Status();
-  }
-  pass.blocked_reads = 0;
-  pass.batch = Pass::Batch{.size = std::ssize(pass.keys)};
-  co_return absorb(table, co_await table.mirror.expect_absent(std::move(**absent)));
+  blocked_reads_ = 0;
+  batch_ = Batch{.size = std::ssize(keys_)};
+  co_return from_target(co_await mirror_.expect_absent(*std::move(keys)));
 }
 
-async::Task<Result<std::optional<KeyValues>>> Driver::absent_keys(Table& table, KeyValues keys) {
-  const model::Schema& schema = table.mirror.schema();
-  const SourceTable wanted{table.state.name, table.state.id, source_key_columns(schema, table.described)};
+// Calls Source::missing_keys() with keys of the target's types.
+async::Task<Result<std::optional<KeyValues>>> KeyPass::absent_keys(KeyValues keys) {
+  const model::Schema& schema = mirror_.schema();
+  const SourceTable wanted{state_.name, state_.id, source_key_columns(schema, table_.described)};
   if (wanted.columns.size() != schema.primary_key().size())
     co_return make_error(kTableBroken, "the source lacks a column of the key");
   KeyValues unfit = convert_keys(keys, wanted.columns, schema, KeySide::kSource);
   if (keys.empty()) co_return std::optional(std::move(unfit));
-  std::optional<KeyValues> absent =
-      STROM_CO_TRY(co_await ask_paced(*table.pass, &Source::missing_keys, wanted, std::move(keys)));
+  std::optional<KeyValues> absent = STROM_CO_TRY(co_await ask_paced(&Source::missing_keys, wanted, std::move(keys)));
   if (!absent) co_return absent;
   convert_keys(*absent, wanted.columns, schema, KeySide::kTarget);
   std::ranges::move(unfit, std::back_inserter(*absent));
   co_return absent;
 }
 
-async::Task<Status> Driver::settle_keys(Table& table) {
-  Pass& pass = *table.pass;
-  const int64_t absent = table.mirror.differences().size();
-  const bool deletes = pass.step == Pass::Step::kDeleting;
-  if (absent > 0 && pass.kind != Pass::Kind::kVerification && (deletes || !may_write(table))) {
+async::Task<Status> KeyPass::settle_keys() {
+  const int64_t absent = mirror_.differences().size();
+  const bool deletes = step_ == Step::kDeleting;
+  if (absent > 0 && kind_ != Kind::kVerification && (deletes || !may_write())) {
     // A pass without a limit has not counted, and a pass that may not write stops in any case.
-    const KeyCount count{deletes && pass.counted ? pass.counted->keys : INT64_MAX,
-                         pass.scanned.absent + absent};
-    STROM_CO_TRY(co_await check_absent_keys(table, count));
-    if (!table.in_pass() || pass.schema != table.mirror.writer().table().schema_id) co_return Status();
+    STROM_CO_TRY(co_await check_absent_keys({deletes && counted_ ? counted_->keys : INT64_MAX, scanned_.absent + absent}));
+    if (columns_changed()) co_return Status();
   }
-  if (table.state.keeps_rows) {
-    pass.findings.kept += absent;
-  } else if (absent > 0 && (deletes || !may_write(table))) {
-    if (!STROM_CO_TRY(co_await resolve_differences(table))) co_return Status();
-    pass.findings.extra += absent;
+  if (state_.keeps_rows) {
+    findings_.kept += absent;
+  } else if (absent > 0 && (deletes || !may_write())) {
+    if (!STROM_CO_TRY(co_await resolve_differences())) co_return Status();
+    findings_.extra += absent;
   }
-  table.mirror.differences().clear();
-  pass.scanned.keys += std::exchange(pass.batch, std::nullopt)->size;
-  pass.scanned.absent += absent;
-  pass.keys.clear();
+  mirror_.differences().clear();
+  scanned_.keys += std::exchange(batch_, std::nullopt).value().size;
+  scanned_.absent += absent;
+  keys_.clear();
   co_return Status();
 }
 
-async::Task<Status> Driver::check_absent_keys(Table& table, KeyCount count) {
-  TableState& state = table.state;
-  if (count.absent == 0 || state.keeps_rows || state.unverified.resynced) co_return Status();
-  const model::OnTruncate on_truncate = worker_.rules().on_truncate;
-  const auto too_many = [&] { return limits_deletions(table) && count.exceeds_deletion_limit(); };
-  // Only the catalog may show that a partition was removed.
-  if (on_truncate != model::OnTruncate::kDelete || too_many()) STROM_CO_TRY(co_await read_catalog());
-  if (!table.in_pass() || state.keeps_rows) co_return Status();
-  const Doubts doubts = state.doubts();
-  if (doubts.truncated && on_truncate == model::OnTruncate::kKeep) {
-    state.keeps_rows = true;
-  } else if (doubts.truncated && on_truncate == model::OnTruncate::kStop) {
-    stop_until_resync(table, doubts.reason);
-  } else if (too_many()) {
-    state.last_pass = {.time = model::Timestamp(worker_.wall_ms()),
-                       .compared = table.pass->findings.compared,
-                       .extra = count.absent};
-    stop_until_resync(table, fmt::format("{}, and the source lacks {} of the target's {} rows. Check that it "
-                                         "is the right source, because a resync deletes them",
-                                         doubts.reason, count.absent, count.keys));
-  }
+async::Task<Status> KeyPass::end_key_step() {
+  if (step_ == Step::kDeleting || kind_ == Kind::kVerification) co_return finish();
+  const KeyCount counted = counted_.emplace(std::exchange(scanned_, {}));
+  STROM_CO_TRY(co_await check_absent_keys(counted));
+  if (kind_ == Kind::kAdmission) co_return end(event::Admitted{counted});
+  if (compared_all_ && counted.absent == 0) co_return finish();
+  step_ = compared_all_ ? Step::kDeleting : Step::kComparing;
   co_return Status();
 }
 
-async::Task<Status> Driver::end_key_step(Table& table) {
-  Pass& pass = *table.pass;
-  if (pass.step == Pass::Step::kDeleting || pass.kind == Pass::Kind::kVerification) {
-    finish_pass(table);
-    co_return Status();
-  }
-  pass.counted = std::exchange(pass.scanned, {});
-  STROM_CO_TRY(co_await check_absent_keys(table, *pass.counted));
-  if (!table.in_pass()) co_return Status();
-  if (pass.kind == Pass::Kind::kAdmission) co_return co_await admit(table);
-  if (pass.compared_all && pass.counted->absent == 0) finish_pass(table);
-  pass.step = pass.compared_all ? Pass::Step::kDeleting : Pass::Step::kComparing;
-  co_return Status();
+}  // namespace
+
+std::unique_ptr<Pass> Pass::of_keys(Context& context, Table& table, bool full_speed) {
+  return std::make_unique<KeyPass>(context, table, full_speed);
 }
 
 }  // namespace strom::ingest::database

@@ -1,4 +1,4 @@
-// LogComparison: one comparison of a log table with a snapshot of its source; see driver_log.cc. Lives on:
+// LogComparison: one comparison of a log table with a snapshot of its source; see log_pass.cc. Lives on:
 // the worker's loop. Fluss has no counterpart.
 #pragma once
 

@@ -1,52 +1,93 @@
-// Pass: the progress of one comparison of a table with its source; see driver_compare.cc. Values only; any
-// thread.
+// Pass: one comparison of a table with its source. It writes differences as far as the table's doubts allow,
+// and returns how it has ended as an event, which its caller applies. Lives on: the worker's loop. Rationale:
+// docs/decisions/0084-ingest-repairs-in-place.md.
 #pragma once
 
-#include "async/event_loop.h"
-#include "ingest/database/doubts.h"
+#include "ingest/database/stream.h"
 
 namespace strom::ingest::database {
 
-struct Pass {
-  // A pipeline runs one pass of each kind at a time, and they take turns.
-  enum class Kind : uint8_t {
-    kAdmission,     // It counts the absent keys of a held table, which then joins the stream.
-    kVerification,  // It only compares.
-    kRepair,        // It settles TableState::unverified.
+class Pass {
+ public:
+  // What the passes of a pipeline share.
+  struct Context {
+    TableSet& tables;
+    Catalog& catalog;
+    const Stream& stream;
+    async::Instant next_query = {};  // The source rests until then, as --repair-load demands.
   };
-  static constexpr size_t kKinds = 3;
+
+  // The table must have a RunningPass. The first is for a primary-key table, and the second for a log table.
+  static std::unique_ptr<Pass> of_keys(Context& context, Table& table, bool full_speed);
+  static std::unique_ptr<Pass> of_log(Context& context, Table& table, bool full_speed);
+  virtual ~Pass() = default;
+
+  Table& table() const { return table_; }
+  bool full_speed() const { return full_speed_; }
+  // Whether an event has ended the pass. The calls below require that none has.
+  bool ended() const { return !table_.pass; }
+  // Returns the time for which the next step must wait, or Millis::max() if it waits for the stream.
+  Millis time_to_step() const;
+  // Compares one batch. Returns the outcome if the pass ends by itself.
+  async::Task<Result<std::optional<Event>>> step();
+  // Whether the source has kept the table locked for so long that another may have the turn.
+  bool take_stuck() { return std::exchange(stuck_, false); }
+  model::PassProgress progress() const;
+
+ protected:
+  using Kind = RunningPass::Kind;
   enum class Step : uint8_t { kCounting, kComparing, kDeleting };
-  // Rows or keys that were compared, and whose differences may still be open.
-  struct Batch {
-    int64_t size = 0;
-    int64_t found = 0;  // rows whose key the target had
-    std::vector<std::string> last_key = {};
-    bool last = false;
-  };
 
-  Kind kind = Kind::kRepair;
-  Step step = Step::kComparing;
-  bool full_speed = false;
-  bool ended = false;
-  bool outdated = false;     // A doubt has arisen since its start.
-  bool claimed = false;      // See SourceWriter::begin_repair().
-  LogPosition position = 0;  // The next step waits until the stream has reached it.
-  int blocked_reads = 0;     // in a row, as by a lock
-  async::Instant retry_at = {};
-  std::optional<model::SchemaId> schema = {};  // of the target, while `batch` and `prefetched` are valid
-  std::optional<Batch> batch = {};
+  Pass(Context& context, Table& table, bool full_speed);
+  virtual async::Task<Status> advance() = 0;
+  // Whether the next step only settles what an earlier one has read.
+  virtual bool has_batch() const { return false; }
 
-  std::vector<std::string> last_key = {};  // of the last settled page
-  std::optional<CopyPage> prefetched = {};
-  std::vector<SourceColumn> prefetched_columns = {};
-  bool compared_all = false;
-  int64_t shared_keys = 0;       // that both sides were seen to have
-  int64_t earlier_removals = 0;  // Mirror::removals() at the start
+  // The errors of these calls may be the end of the pass, which callers return like any other error.
+  Error end(std::optional<Event> outcome);
+  Error finish();
+  async::Task<Status> read_catalog();
+  // Returns nothing if the table has changed, so that the page must be read again.
+  async::Task<Result<std::optional<CopyPage>>> accept_page(Result<CopyPage> page);
+  // Applies --on-truncate and the deletion limit.
+  async::Task<Status> check_absent_keys(KeyCount count);
+  template <class T>
+  Result<T> from_target(Result<T> result) {
+    if (std::optional<Event> stop = result.ok() ? std::nullopt : stop_event(result.error())) return end(std::move(stop));
+    return result;
+  }
 
-  KeyValues keys = {};                   // of the target, yet to be settled
-  KeyCount scanned = {};                 // in this step
-  std::optional<KeyCount> counted = {};  // the result of kCounting
-  model::PassFindings findings = {};
+  // Calls the source, whose next query then waits as --repair-load demands.
+  template <class R, class... Parameters, class... Arguments>
+  async::Task<R> ask_paced(R (Source::*member)(Parameters...), Arguments... arguments) {
+    const async::Instant start = worker_.loop().now();
+    R result = co_await context_.tables.ask(member, std::move(arguments)...);
+    charge_query(start);
+    co_return result;
+  }
+  void charge_query(async::Instant start);
+  void retry_read();
+  bool may_write() const;
+  bool limits_deletions() const;
+
+  Context& context_;
+  Worker& worker_;
+  Table& table_;
+  TableState& state_;
+  Mirror& mirror_;
+  const Kind kind_;
+  const bool full_speed_;
+  Step step_;
+  LogPosition position_;              // The next step waits until the stream has reached it.
+  bool claimed_ = false;              // See SourceWriter::begin_repair().
+  int blocked_reads_ = 0;             // in a row, as by a lock
+  KeyCount scanned_;                  // of the target, in this step
+  model::PassFindings findings_;
+
+ private:
+  async::Instant retry_at_;
+  bool stuck_ = false;
+  std::optional<Event> outcome_;
 };
 
 }  // namespace strom::ingest::database

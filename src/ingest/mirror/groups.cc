@@ -101,6 +101,21 @@ class SelectedGroups final : public GroupMirror {
     return obstacles_->of(request, topic);
   }
 
+  std::optional<GroupObstacle> obstacle_of_group(int64_t request, const std::string& group) const override {
+    if (!obstacles_) obstacles_.emplace(ledger_);
+    std::optional<GroupObstacle> found = obstacles_->of_group(request, group);
+    if (found || (ledger_.groups().contains(group) && ledger_.groups().at(group).is_listed)) return found;
+    return GroupObstacle{fmt::format("the source has no group {} that --groups selects", shown_group(group)), true};
+  }
+
+  std::vector<std::string> topics_of(const std::string& group) const override {
+    std::vector<std::string> topics;
+    if (const auto known = ledger_.groups().find(group); known != ledger_.groups().end()) {
+      for (const auto& [topic, state] : known->second.topics) topics.push_back(topic);
+    }
+    return topics;
+  }
+
   void report(model::PipelineReport& report) const override {
     if (!summary_) summary_ = summarize_groups(ledger_, worker_.checkpoint().tables, now());
     model::MirrorReport mirror = *report.mirror;

@@ -19,10 +19,10 @@ GroupObstacles::GroupObstacles(const GroupLedger& ledger) : last_request_(ledger
   const std::string reason = failure ? "failed to list the consumer groups: " + failure->message
                                      : "the source's consumer groups are being listed";
   if (failure && failure->code == ErrorCode::kAuthorization) {
-    add("", false, ledger.listing_tried(), reason);
-    add("", true, ledger.listed_request(), reason + ". " + remedy_of_group_failure(*failure));
+    add(listing_, "", false, ledger.listing_tried(), reason);
+    add(listing_, "", true, ledger.listed_request(), reason + ". " + remedy_of_group_failure(*failure));
   } else {
-    add("", false, ledger.listed_request(), reason);
+    add(listing_, "", false, ledger.listed_request(), reason);
   }
   for (const auto& [id, group] : ledger.groups()) {
     if (group.served < last_request_) add_group(id, group);
@@ -37,14 +37,14 @@ void GroupObstacles::add_group(const std::string& id, const KnownGroup& group) {
   const std::string reason =
       group.failure ? fmt::format("group {} is not copied: {}", shown_group(id), group.failure->message)
                     : fmt::format("the offsets of group {} are being read", shown_group(id));
-  add("", false, group.needs_user() ? group.tried : group.served, reason);
+  add(by_group_[id], "", false, group.needs_user() ? group.tried : group.served, reason);
   if (group.needs_user())
-    add("", true, group.served, reason + ". " + remedy_of_group_failure(*group.failure));
+    add(by_group_[id], "", true, group.served, reason + ". " + remedy_of_group_failure(*group.failure));
 }
 
 void GroupObstacles::add_topic(const std::string& id, const std::string& name, const GroupInTopic& state) {
   if (state.served < last_request_) {
-    add(name, false, state.served,
+    add(by_group_[id], name, false, state.served,
         state.held_since
             ? fmt::format("an offset of group {} was reset or deleted, so topic {} is being checked for a "
                           "recreation or truncation",
@@ -54,24 +54,24 @@ void GroupObstacles::add_topic(const std::string& id, const std::string& name, c
   for (const auto& [partition, wait] : state.waits) {
     if (wait.served >= last_request_) continue;
     if (wait.hangs) {
-      add(name, true, wait.served,
+      add(by_group_[id], name, true, wait.served,
           fmt::format(
               "an open transaction in the source may still change the offset of group {} in topic {}, "
               "partition {}. Repeat this once it has ended or timed out",
               shown_group(id), name, partition));
     } else if (wait.unstable_since) {
-      add(name, false, wait.served,
+      add(by_group_[id], name, false, wait.served,
           fmt::format("group {} has offsets in an open transaction in the source", shown_group(id)));
     } else {
-      add(name, false, wait.served,
+      add(by_group_[id], name, false, wait.served,
           fmt::format("group {} is at offset {} of topic {}, partition {}, which the mirror has not reached",
                       shown_group(id), wait.offset, name, partition));
     }
   }
 }
 
-void GroupObstacles::add(const std::string& topic, bool lasts, int64_t served, const std::string& reason) {
-  for (Scope* scope : {&all_, &by_topic_[topic]}) {
+void GroupObstacles::add(Scope& owner, const std::string& topic, bool lasts, int64_t served, const std::string& reason) {
+  for (Scope* scope : {&all_, &owner, &by_topic_[topic]}) {
     Earliest& earliest = lasts ? scope->lasting : scope->passing;
     if (served < earliest.served) earliest = {served, reason};
   }
@@ -86,6 +86,15 @@ std::optional<GroupObstacle> GroupObstacles::of(int64_t request, std::string_vie
       if (const auto found = by_topic_.find(name); found != by_topic_.end()) scopes.push_back(&found->second);
     }
   }
+  return first(scopes, request);
+}
+
+std::optional<GroupObstacle> GroupObstacles::of_group(int64_t request, const std::string& group) const {
+  const auto found = by_group_.find(group);
+  return first({&listing_, found == by_group_.end() ? &listing_ : &found->second}, request);
+}
+
+std::optional<GroupObstacle> GroupObstacles::first(const std::vector<const Scope*>& scopes, int64_t request) {
   for (const Scope* scope : scopes) {
     if (scope->passing.served < request) return GroupObstacle{scope->passing.reason};
   }

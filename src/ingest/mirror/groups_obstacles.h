@@ -19,6 +19,7 @@ class GroupObstacles {
   // See GroupMirror::obstacle(). One that needs a user is returned only when no other is left, so that the
   // remaining groups are copied by then.
   std::optional<GroupObstacle> of(int64_t request, std::string_view topic) const;
+  std::optional<GroupObstacle> of_group(int64_t request, const std::string& group) const;
 
  private:
   // The obstacle that holds up the earliest request.
@@ -33,10 +34,13 @@ class GroupObstacles {
 
   void add_group(const std::string& id, const KnownGroup& group);
   void add_topic(const std::string& id, const std::string& name, const GroupInTopic& state);
-  void add(const std::string& topic, bool lasts, int64_t served, const std::string& reason);
+  void add(Scope& owner, const std::string& topic, bool lasts, int64_t served, const std::string& reason);
+  static std::optional<GroupObstacle> first(const std::vector<const Scope*>& scopes, int64_t request);
 
   int64_t last_request_ = 0;
   Scope all_;
+  Scope listing_;
+  std::map<std::string, Scope> by_group_;
   std::map<std::string, Scope, std::less<>> by_topic_;  // The empty name has those that concern every topic.
 };
 

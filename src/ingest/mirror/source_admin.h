@@ -15,13 +15,14 @@ class SourceAdmin {
  public:
   // Connects. Fails with kInvalidConfig, kAuthenticate or kNetwork.
   static Result<std::unique_ptr<SourceAdmin>> open(topic::KafkaProperties properties);
+  virtual ~SourceAdmin() = default;
 
   // Returns the topics that the login may describe.
-  Result<std::vector<std::string>> list();
+  virtual Result<std::vector<std::string>> list();
   Result<std::string> cluster_id() { return client_->cluster_id(); }
   // Completes the surveys, whose names must be distinct and sorted. It fails only if the cluster does not
   // respond at all.
-  Status survey(std::span<TopicSurvey> topics, bool with_permissions = false);
+  virtual Status survey(std::span<TopicSurvey> topics, bool with_permissions = false);
   // Returns 0 also if the login may not describe them, which librdkafka does not report.
   size_t count_acls();
 

@@ -33,23 +33,23 @@ class SourceFetcher {
   // Any thread. Fails with kInvalidConfig. The destructor blocks, so it does not belong on the loop.
   static Result<std::unique_ptr<SourceFetcher>> open(topic::KafkaProperties properties, Pace pace,
                                                      size_t memory);
-  ~SourceFetcher();
+  virtual ~SourceFetcher();
 
   // Blocks; any thread. Without it, a topic's new partitions are found only within half a minute.
-  void refresh(const std::string& topic) const;
+  virtual void refresh(const std::string& topic) const;
 
-  void start(const std::string& topic, int32_t partition, int64_t offset);
+  virtual void start(const std::string& topic, int32_t partition, int64_t offset);
   // Discards what is queued for a started partition, but not what take() has returned.
-  void stop(const std::string& topic, int32_t partition);
-  size_t started() const { return started_; }
+  virtual void stop(const std::string& topic, int32_t partition);
+  virtual size_t started() const { return started_; }
 
   // Returns the next part of the queue without waiting. It is valid until the next call.
-  std::span<const FetchedRun> take();
+  virtual std::span<const FetchedRun> take();
   // Counts the calls of take().
-  uint64_t takes() const { return takes_; }
+  virtual uint64_t takes() const { return takes_; }
 
   // Grows before any record is fetched that may belong to another history of the partition.
-  uint64_t interruptions(std::string_view topic, int32_t partition) {
+  virtual uint64_t interruptions(std::string_view topic, int32_t partition) {
     return client_->closed_connections() + log_.interruptions(topic, partition);
   }
   // Returns the codec with which the source stores this record, or one near it.

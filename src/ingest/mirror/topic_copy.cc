@@ -11,7 +11,7 @@ namespace strom::ingest::mirror {
 
 TopicCopy::TopicCopy(CopyContext& context, std::string name, std::optional<MirroredTopic> state)
     : context_(context),
-      worker_(context.worker),
+      worker_(context.supervisor.worker()),
       name_(std::move(name)),
       path_(topic_target(worker_, name_)),
       table_(path_.to_string()),
@@ -52,7 +52,7 @@ void TopicCopy::lose_history(std::string cause) {
   log_warn("ingest", "mirrored topic stopped pipeline={} topic={} reason={}", worker_.pipeline().name, name_,
            cause);
   state_.lost = std::move(cause);
-  context_.wants_round = true;  // It may find a recreated topic, which is the clearer cause.
+  context_.supervisor.hurry_listing();  // It may find a recreated topic, which is the clearer cause.
 }
 
 const std::string& TopicCopy::trouble() const {
@@ -69,7 +69,7 @@ std::vector<model::Offset> TopicCopy::holds() const {
 
 void TopicCopy::refresh() {
   fresh_round_ = context_.rounds + 1;
-  context_.wants_round = true;
+  context_.supervisor.hurry_listing();
 }
 
 TopicSurvey TopicCopy::question(const SurveyRound& round) const {
@@ -290,7 +290,7 @@ bool TopicCopy::is_current() const {
 void TopicCopy::tick() {
   const Millis now = gate_time(worker_);
   if (!settling_) gate_.follow(*worker_.mirror_orders(), now);
-  if (gate_.wants_ends(now)) context_.wants_round = true;
+  if (gate_.wants_ends(now)) context_.supervisor.hurry_listing();
   if (!open_ || must_close()) return stop_fetching();
   note_progress();
   for (int32_t i = 0; i < std::ssize(state_.partitions) && !stopped(); ++i) resume(i);
@@ -309,7 +309,7 @@ void TopicCopy::note_progress() {
     const int64_t committed = mirrored(i);
     if (std::exchange(partition.committed, committed) != committed || committed == state_.partitions[i].next)
       partition.committed_at = now;
-    if (now - partition.committed_at > kLongestStall && context_.topics > 1 && writer_->full())
+    if (now - partition.committed_at > kLongestStall && context_.supervisor.target_count() > 1 && writer_->full())
       stalled_ = true;
     has_goal = has_goal && committed >= partition.goal;
     has_all = has_all && committed >= partition.stable;
@@ -328,10 +328,8 @@ void TopicCopy::note_progress() {
 
 // --- Reports.
 
-model::IngestTableReport TopicCopy::report() const {
+TargetStatus TopicCopy::status() const {
   using enum model::IngestTableState;
-  // A topic that is up to date confirms that more often.
-  constexpr Millis kShortestLag{250};
   model::IngestTableReport report{
       .source = name_, .table = table_, .copied_rows = copied_records_, .changes = later_records_};
   report.state = stopped()                                     ? kStopped
@@ -354,8 +352,7 @@ model::IngestTableReport TopicCopy::report() const {
       report.estimated_rows = offsets;
     }
     progress.lag_records = missing;
-    const Millis lag(worker_.wall_ms() - arrived_ms_);
-    progress.lag = lag < kShortestLag ? Millis(0) : lag;
+    progress.lag = worker_.lag_since(arrived_ms_);
   }
   if (purged_offsets_ > 0)
     report.notes.push_back(
@@ -365,8 +362,11 @@ model::IngestTableReport TopicCopy::report() const {
     progress.ready = false;
     progress.not_ready = report.error;
   }
+  if (!stopped() && !promoted()) report.retrying = trouble();
+  report.sync = synced_;
+  const std::optional<int64_t> lag_records = progress.lag_records;
   report.mirror.set(std::move(progress));
-  return report;
+  return {std::move(report), promoted() ? std::nullopt : std::optional(arrived_ms_), lag_records};
 }
 
 void TopicCopy::add_warnings(std::vector<model::SourceWarning>& warnings) const {

@@ -13,29 +13,22 @@
 #include "ingest/mirror/source_fetcher.h"
 #include "ingest/mirror/topic_settings.h"
 #include "ingest/mirror/topic_state.h"
+#include "ingest/supervisor.h"
 
 namespace strom::ingest::mirror {
 
 // What the topics of a mirror share.
 struct CopyContext {
-  Worker& worker;
+  Supervisor& supervisor;
   GroupMirror& groups;
   SchemaMirror& schemas;
   std::shared_ptr<client::SourceMemory> memory;
-  // Returns when a checkpoint with the present state of all topics is stored.
-  std::function<async::Task<Status>()> store = nullptr;
-  int64_t checkpoints_begun = 0;
-  int64_t checkpoints_stored = 0;
-  bool wants_checkpoint = false;  // The next one should begin soon.
   // Partitions with a backlog have a consumer of their own, so they cannot crowd out the others. Both are
   // null while the source is unreachable.
   std::unique_ptr<SourceFetcher> live = nullptr;
   std::unique_ptr<SourceFetcher> backlog = nullptr;
   int64_t rounds = 0;        // the surveys that have begun
-  bool wants_round = false;  // The next one should begin soon.
   Millis round_interval{1000};
-  size_t topics = 0;
-  bool stopping = false;
 };
 
 // One survey of all topics. The times are those of its beginning.
@@ -48,7 +41,7 @@ struct SurveyRound {
   bool reads_settings = false;  // of all topics
 };
 
-class TopicCopy {
+class TopicCopy final : public Target {
  public:
   // `state` is absent for a topic that no worker has begun.
   TopicCopy(CopyContext& context, std::string name, std::optional<MirroredTopic> state);
@@ -89,12 +82,11 @@ class TopicCopy {
   async::Task<void> close();
 
   // --- Reports.
-  model::IngestTableReport report() const;
+  TargetStatus status() const override;
+  const model::SyncResult& synced() const { return synced_; }
+  void set_synced(model::SyncResult result) { synced_ = std::move(result); }
   void add_warnings(std::vector<model::SourceWarning>& warnings) const;
   void tell_groups() const;
-  // Returns why a topic that is not stopped does not advance, or an empty string.
-  const std::string& trouble() const;
-  int64_t arrived_ms() const { return arrived_ms_; }
 
  private:
   struct Partition {
@@ -131,6 +123,8 @@ class TopicCopy {
 
   // In topic_copy.cc.
   bool resyncs() const;
+  // Returns why a topic that is not stopped does not advance, or an empty string.
+  const std::string& trouble() const;
   std::string stop_reason() const;
   std::string resync_remedy() const;
   void lose_history(std::string cause);
@@ -179,6 +173,7 @@ class TopicCopy {
   PromotionGate gate_;
   std::vector<Partition> partitions_;  // of the source; the target has those of `state_`
   std::vector<model::Offset> holds_;
+  model::SyncResult synced_;
 
   // The source.
   std::string topic_id_;

@@ -39,7 +39,7 @@ void TopicCopy::interrupt(int32_t index, bool needs_survey) {
   partitions_[index].needs_round = context_.rounds + 1;
   wants_marks_ = true;
   // An error that lasts is retried with the regular surveys.
-  context_.wants_round = context_.wants_round || partitions_[index].failures <= 2;
+  if (partitions_[index].failures <= 2) context_.supervisor.hurry_listing();
 }
 
 void TopicCopy::await_survey() {
@@ -82,7 +82,7 @@ bool TopicCopy::pass_expired(int32_t index) {
   // Kafka Streams deletes the records of such a topic as soon as it has processed them.
   const bool is_purged = state_.copied && name_.ends_with("-repartition");
   if (is_purged && !partition.consumed) {
-    if (!std::exchange(wants_consumed_, true)) context_.wants_round = true;
+    if (!std::exchange(wants_consumed_, true)) context_.supervisor.hurry_listing();
     return false;
   }
   wants_consumed_ = false;

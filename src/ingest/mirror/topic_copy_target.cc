@@ -73,7 +73,7 @@ bool TopicCopy::lacks_partitions() const { return state_.partitions.size() < par
 
 bool TopicCopy::needs_work() const {
   if (busy_ || must_close()) return !busy_;
-  if (promoted() || worker_.loop().now() < next_work_ || context_.checkpoints_stored < needs_checkpoint_)
+  if (promoted() || worker_.loop().now() < next_work_ || !context_.supervisor.has_stored(needs_checkpoint_))
     return false;
   if (gate_.wants_settling()) return true;
   if (!gate_.may_write()) return false;
@@ -149,8 +149,7 @@ Task<Status> TopicCopy::open() {
     const model::TableInfo made = STROM_CO_TRY(co_await make_target());
     state_.table_id = made.table_id.value;
     // The next call goes on. Meanwhile, other topics are created, and share that checkpoint.
-    needs_checkpoint_ = context_.checkpoints_begun + 1;
-    context_.wants_checkpoint = true;
+    needs_checkpoint_ = context_.supervisor.store_soon();
     co_return Status();
   }
   STROM_CO_TRY(co_await apply_settings());
@@ -262,7 +261,7 @@ Task<Status> TopicCopy::apply_settings() {
     const model::TableInfo target = STROM_CO_TRY(co_await find_own_target());
     std::vector<client::PropertyChange> changes = settings_changes(target, settings_->descriptor);
     if (!changes.empty()) {
-      client::Admin admin(worker_.connection());
+      client::Admin admin = worker_.admin();
       const size_t count = changes.size();
       STROM_CO_TRY(co_await admin.alter_table(path_, std::move(changes), worker_.deadline()));
       log_info("ingest", "altered a mirrored topic pipeline={} topic={} settings={}", worker_.pipeline().name,
@@ -338,7 +337,7 @@ Task<Status> TopicCopy::settle() {
   schemas_ticket_ = context_.schemas.request_sync({name_});
   const async::Instant deadline = worker_.loop().now() + kSettlingPatience;
   while (!is_current() || !copier_obstacle().empty()) {
-    if (!gate_.wants_settling() || context_.stopping || worker_.stopping()) co_return Status();
+    if (!gate_.wants_settling() || context_.supervisor.stopping()) co_return Status();
     for (size_t i = 0; i < partitions_.size(); ++i) {
       if (lacks_partitions() || partitions_[i].end > mirrored(i)) co_return Status();
     }
@@ -354,7 +353,7 @@ Task<Status> TopicCopy::settle() {
     co_await worker_.pause(kSettlingPoll);
   }
   STROM_CO_TRY(co_await writer_->checkpoint(worker_.deadline()));
-  STROM_CO_TRY(co_await context_.store());
+  STROM_CO_TRY(co_await context_.supervisor.store());
   gate_.settled(gate_time(worker_));
   co_return Status();
 }

@@ -1,290 +1,305 @@
-#include "ingest/mirror/topic_driver.h"
-
+// TopicMirror: the supervisor of a mirror of topics. Each of its listings surveys all topics at once.
 #include <algorithm>
 
+#include "base/logging.h"
 #include "ingest/mirror/topic_admission.h"
+#include "ingest/mirror/topic_syncs.h"
 #include "ingest/mirror/topics.h"
-#include "model/pipeline_registry.h"
+#include "ingest/topic/topic_source.h"
 
 namespace strom::ingest::mirror {
 
 using async::Task;
 
-TopicMirror::TopicMirror(Worker& worker, GroupMirror& groups, SchemaMirror& schemas,
-                         topic::TopicFilter filter, MirroredTopics stored)
-    : worker_(worker),
-      filter_(std::move(filter)),
-      context_{worker, groups, schemas,
-               client::make_source_memory(
-                   worker.loop(), static_cast<size_t>(worker.options().get(option::kIngestMemory).bytes) / 4),
-               [this] { return store(); }},
-      checkpoints_(worker.loop()),
-      scope_(worker.loop()) {
-  for (const model::PipelineTable& table : worker.checkpoint().tables) {
-    if (!mirrors_topic(worker.pipeline(), filter_, table.source) &&
-        !worker.mirror_orders()->promoted.contains(table.table))
-      continue;
-    auto state = stored.extract(table.source);
-    copies_.try_emplace(table.source, context_, table.source,
-                        state ? std::optional(std::move(state.mapped())) : std::nullopt);
-  }
-}
+namespace {
 
-Task<Status> TopicMirror::run() {
-  scope_.spawn(context_.groups.run());
-  scope_.spawn(keep_surveying());
-  scope_.spawn(pump());
-  const Status status = co_await supervise();
-  context_.stopping = true;
-  context_.groups.stop();
-  const Status stored = co_await store();
-  co_await scope_.stop();
-  for (auto& [name, copy] : copies_) co_await copy.close();
+class TopicMirror final : public Supervisor {
+ public:
+  TopicMirror(Worker& worker, GroupMirror& groups, SchemaMirror& schemas, topic::TopicFilter filter,
+              MirroredTopics stored, SourceClients clients)
+      : Supervisor(worker, "topic"),
+        filter_(std::move(filter)),
+        clients_(std::move(clients)),
+        stored_(std::move(stored)),
+        context_{*this, groups, schemas, client::make_source_memory(worker.loop(), topic::memory_budget(worker) / 4)},
+        tasks_(worker.loop()) {}
+
+  Task<Status> run_with_tasks();
+
+ private:
+  Pace pace() const override;
+  Task<Result<Listing>> list(int64_t sync) override;
+  bool needs_restart(const Error& /*error*/) const override { return false; }
+  model::PipelineCheckpoint checkpoint() override;
+  void forget(const std::string& topic) override;
+  std::unique_ptr<Target> open(const model::PipelineTable& table) override;
+  void complete(model::PipelineReport& report) override;
+  void interrupt() override { context_.groups.stop(); }
+
+  Task<void> keep_ticking();
+  Task<Status> connect();
+  Task<void> disconnect(bool with_fetchers);
+  Task<Result<Listing>> survey(bool syncs);
+  Status read_source(std::vector<TopicSurvey>& surveys);
+  Task<Result<Listing>> admit(std::vector<TopicSurvey> found, SurveyRound round);
+
+  const topic::TopicFilter filter_;
+  const SourceClients clients_;
+  MirroredTopics stored_;  // the states of the topics that have no copy yet
+  CopyContext context_;
+  std::unique_ptr<SourceAdmin> admin_;  // It belongs to the worker's thread for blocking calls.
+  TopicCopies copies_;
+  std::map<std::string, TopicSurvey> admitted_;  // new topics, until a checkpoint has claimed their targets
+  SurveyRound admitted_in_;
+  std::map<std::string, model::MirrorFinding> left_out_;  // the selected topics that have no copy
+  std::set<std::string> refused_;                         // those that are reported as stopped
+  async::Instant next_listing_{};
+  async::Instant next_settings_{};
+  async::TaskScope tasks_;
+  TopicPump pump_{context_, copies_, tasks_};
+  TopicSyncs syncs_{context_, copies_};
+};
+
+Task<Status> TopicMirror::run_with_tasks() {
+  tasks_.spawn(context_.groups.run());
+  tasks_.spawn(pump_.pump());
+  tasks_.spawn(keep_ticking());
+  Status status = co_await run();
+  co_await tasks_.stop();
+  for (const auto& [name, copy] : copies_) co_await copy->close();
   co_await disconnect(true);
-  co_return status.ok() ? stored : status;
+  co_return status;
 }
 
-Task<Status> TopicMirror::supervise() {
-  async::Instant last_report{};
-  while (!stopping()) {
-    STROM_CO_TRY(context_.schemas.failure());
-    context_.topics = copies_.size();
-    // The passes over all topics take a small share of the time, however many there are.
-    const Millis tick = std::max(Millis(20), Millis(std::ssize(copies_) / 10));
-    take_turns();
-    for (auto& [name, copy] : copies_) copy.tick();
-    start_work();
-    STROM_CO_TRY(co_await pass_sync());
-    const async::Instant now = worker_.loop().now();
-    const Millis large_step(2 * std::ssize(copies_));
-    if (now - last_report >=
-        std::max(5 * tick, worker_.mirror_orders()->requests.empty() ? large_step : tick)) {
-      report();
-      last_report = now;
-    }
-    const Millis interval =
-        context_.wants_checkpoint ? Millis(0) : worker_.options().get(option::kIngestCheckpointInterval);
-    if (now - last_checkpoint_ >= std::max(interval, large_step)) scope_.spawn(store_in_background());
-    if (checkpoint_failure_) co_return *checkpoint_failure_;
-    co_await worker_.pause(tick);
-  }
-  co_return Status();
-}
-
-void TopicMirror::start_work() {
-  constexpr size_t kMaxOpening = 32;
-  for (auto& [name, copy] : copies_) {
-    if (copy.needs_work() && (copy.has_writer() || opening_ < kMaxOpening)) scope_.spawn(work_on(&copy));
+// The passes over all topics take a small share of the time, however many there are.
+Task<void> TopicMirror::keep_ticking() {
+  for (; !stopping(); co_await worker_.pause(std::max(Millis(20), Millis(std::ssize(copies_) / 10)))) {
+    if (const Status schemas = context_.schemas.failure(); !schemas.ok()) co_return fail(schemas.error());
+    pump_.tick();
+    syncs_.tick(refused_);
   }
 }
 
-Task<void> TopicMirror::work_on(TopicCopy* copy) {
-  const size_t opens = copy->has_writer() ? 0 : 1;
-  opening_ += opens;
-  co_await copy->work();
-  opening_ -= opens;
+Supervisor::Pace TopicMirror::pace() const {
+  const Millis round = context_.round_interval;
+  return {round, round > Millis(1000) ? round / 2 : Millis(100),
+          std::max(worker_.options().get(option::kIngestCheckpointInterval), Millis(2 * std::ssize(copies_)))};
 }
 
-Task<Status> TopicMirror::pass_sync() {
-  syncs_.sync_waits_for.clear();
-  if (!sync_) co_return Status();
-  for (const auto& [name, copy] : copies_) {
-    if (copy.stopped() || copy.promoted() || copy.is_current()) continue;
-    syncs_.sync_waits_for = "the records of topic " + name;
-    co_return Status();
-  }
-  if (!sync_->groups_request) {
-    for (const auto& [name, copy] : copies_) copy.tell_groups();
-    sync_->groups_request = context_.groups.request();
-  }
-  if (!context_.schemas.synced(sync_->schemas_ticket)) {
-    const std::string error = context_.schemas.error();
-    syncs_.sync_waits_for = error.empty() ? "the schemas" : error;
-    co_return Status();
-  }
-  if (const auto obstacle = context_.groups.obstacle(*sync_->groups_request)) {
-    if (!obstacle->needs_user) {
-      syncs_.sync_waits_for = "the consumer groups: " + obstacle->reason;
-      co_return Status();
-    }
-    syncs_.failed_sync = sync_->number;
-    syncs_.sync_error = obstacle->reason;
-  }
-  const int64_t number = std::exchange(sync_, std::nullopt)->number;
-  STROM_CO_TRY(co_await store());
-  report();
-  worker_.reach_sync(number);
-  co_return Status();
+Task<Result<Supervisor::Listing>> TopicMirror::list(int64_t sync) {
+  Result<Listing> listing = co_await survey(sync > this->sync());
+  if (listing.ok() || stopping()) co_return listing;
+  for (const auto& [name, copy] : copies_) copy->miss_survey(listing.error().message);
+  // One failure may be that of one broker.
+  co_await disconnect(!source_error().empty() || listing.code() != ErrorCode::kNetwork);
+  co_return listing;
 }
 
-// --- Records.
-
-Task<void> TopicMirror::pump() {
-  constexpr std::chrono::microseconds kYield{100};
-  while (!stopping()) {
-    // All writers share their memory.
-    if (last_written_ != nullptr && last_written_->has_full_writer()) {
-      co_await worker_.pause(Millis(2));
-      continue;
-    }
-    draining_ = true;
-    const bool had_live = co_await drain(context_.live.get());
-    const bool had_backlog = co_await drain(context_.backlog.get());
-    draining_ = false;
-    if (had_backlog) backlog_served_ = worker_.loop().now();
-    const bool has_backlog = context_.backlog != nullptr && context_.backlog->started() > 0;
-    co_await worker_.pause(had_live || had_backlog ? async::Duration(kYield) : Millis(has_backlog ? 2 : 10));
+Task<Status> TopicMirror::connect() {
+  std::unique_ptr<SourceFetcher> live;
+  std::unique_ptr<SourceFetcher> backlog;
+  const bool has_fetchers = context_.live != nullptr;
+  const Status connected = co_await worker_.blocking([&]() -> Status {
+    admin_ = STROM_TRY(clients_.open_admin());
+    if (has_fetchers) return {};
+    auto first = STROM_TRY(clients_.open_fetcher(SourceFetcher::Pace::kLive));
+    backlog = STROM_TRY(clients_.open_fetcher(SourceFetcher::Pace::kBacklog));
+    live = std::move(first);
+    return {};
+  });
+  if (live != nullptr) {
+    context_.live = std::move(live);
+    context_.backlog = std::move(backlog);
   }
+  next_listing_ = {};
+  co_return connected;
 }
 
-Task<bool> TopicMirror::drain(SourceFetcher* fetcher) {
-  if (fetcher == nullptr) co_return false;
-  const std::span<const FetchedRun> runs = fetcher->take();
-  if (!runs.empty() && !worker_.pipeline().setting(model::pipeline_setting::kRegistry).empty()) {
-    SchemaIds ids;
-    for (const FetchedRun& run : runs) {
-      for (const kafka::Record& record : run.records) {
-        if (record.key) ids.add(as_text(*record.key));
-        if (record.value) ids.add(as_text(*record.value));
-      }
-    }
-    co_await context_.schemas.fetch(std::move(ids));
-    if (!context_.schemas.failure().ok()) context_.stopping = true;
+// New clients begin with the addresses in --from, so they also find brokers that have all moved.
+Task<void> TopicMirror::disconnect(bool with_fetchers) {
+  std::unique_ptr<SourceFetcher> live;
+  std::unique_ptr<SourceFetcher> backlog;
+  if (with_fetchers) {
+    while (pump_.draining()) co_await async::sleep_for(worker_.loop(), Millis(10));
+    for (auto& [name, copy] : copies_) copy->await_survey();
+    live = std::move(context_.live);
+    backlog = std::move(context_.backlog);
   }
-  for (const FetchedRun& run : runs) {
-    const auto copy = copies_.find(run.topic);
-    if (copy == copies_.end() || stopping()) continue;
-    copy->second.receive(*fetcher, run);
-    if (copy->second.has_full_writer()) last_written_ = &copy->second;
-  }
-  co_return !runs.empty();
+  (void)co_await worker_.blocking([&] {
+    live.reset();
+    backlog.reset();
+    admin_.reset();
+    return Status();
+  });
 }
 
-// The partitions that were served sit out until the others have had a turn, or get nothing even alone.
-void TopicMirror::take_turns() {
-  constexpr std::chrono::seconds kTurn{2};
-  constexpr Millis kIdleTurn{500};
-  if (context_.backlog == nullptr) return;
+Task<Result<Supervisor::Listing>> TopicMirror::survey(bool syncs) {
+  constexpr Millis kListingInterval{5000};
+  if (admin_ == nullptr) STROM_CO_TRY(co_await connect());
+  if (syncs) {
+    for (auto& [name, copy] : copies_) copy->refresh();
+  }
   const async::Instant now = worker_.loop().now();
-  bool all_again = context_.backlog->started() == 0 || now - backlog_served_ > kIdleTurn;
-  if (!all_again && now >= turn_end_) {
-    all_again = std::ranges::none_of(copies_, [](const auto& one) { return one.second.starves(); });
-    for (auto& [name, copy] : copies_) copy.end_turn(!all_again);
-    backlog_served_ = now;
+  const SurveyRound round{
+      ++context_.rounds,    now, gate_time(worker_), worker_.wall_ms(), syncs || now >= next_listing_,
+      now >= next_settings_};
+  std::vector<TopicSurvey> surveys;
+  surveys.reserve(copies_.size());
+  for (const auto& [name, copy] : copies_) surveys.push_back(copy->question(round));
+  if (round.lists) {
+    const auto names = STROM_CO_TRY(co_await worker_.blocking([this] { return admin_->list(); }));
+    for (const std::string& name : names) {
+      if (!copies_.contains(name) && mirrors_topic(worker_.pipeline(), filter_, name))
+        surveys.push_back({.name = name, .wants_settings = !left_out_.contains(name)});
+    }
+    std::ranges::sort(surveys, {}, &TopicSurvey::name);
   }
-  if (now >= turn_end_ || context_.backlog->started() == 0) turn_end_ = now + kTurn;
-  if (!all_again) return;
-  for (auto& [name, copy] : copies_) copy.begin_turn();
-}
-
-// --- Checkpoints and reports.
-
-Task<void> TopicMirror::store_in_background() {
-  if (std::exchange(stores_in_background_, true)) co_return;
-  (void)co_await store();  // It notes its failure.
-  stores_in_background_ = false;
-}
-
-// The callers that wait for the same turn share one checkpoint.
-Task<Status> TopicMirror::store() {
-  const int64_t needed = context_.checkpoints_begun + 1;
-  const auto turn = co_await checkpoints_.next();
-  if (context_.checkpoints_stored >= needed) co_return Status();
-  const int64_t number = ++context_.checkpoints_begun;
-  context_.wants_checkpoint = false;
-  const auto foreign = co_await send_checkpoint({});
-  last_checkpoint_ = worker_.loop().now();
-  if (foreign.ok() && foreign->empty()) {
-    context_.checkpoints_stored = number;
-    co_return Status();
+  STROM_CO_TRY(co_await worker_.blocking([&] { return read_source(surveys); }));
+  std::vector<TopicSurvey> found;
+  int64_t partitions = 0;
+  for (TopicSurvey& one : surveys) {
+    partitions += std::ssize(one.partitions);
+    if (const auto copy = copies_.find(one.name); copy != copies_.end()) {
+      copy->second->observe(one, round);
+    } else if (!one.missing) {
+      found.push_back(std::move(one));
+    }
   }
-  checkpoint_failure_ = foreign.ok() ? make_error(ErrorCode::kNetwork, "another pipeline owns table {}",
-                                                  foreign->begin()->first)
-                                     : in_context(foreign.error(), "failed to store a checkpoint");
-  co_return Error{ErrorCode::kNetwork, checkpoint_failure_->message};
+  // The surveys take a small share of the time, however large the source is.
+  context_.round_interval = std::clamp(Millis(2 * partitions), Millis(1000), kListingInterval);
+  if (round.reads_settings)
+    next_settings_ = now + std::max(kListingInterval, Millis(30 * std::ssize(copies_)));
+  if (!round.lists) co_return Listing();
+  next_listing_ = now + kListingInterval;
+  co_return co_await admit(std::move(found), round);
 }
 
-Task<Result<Worker::ForeignTables>> TopicMirror::send_checkpoint(std::vector<std::string> added) {
+// Blocks.
+Status TopicMirror::read_source(std::vector<TopicSurvey>& surveys) {
+  std::vector<size_t> known;
+  known.reserve(surveys.size());
+  for (const TopicSurvey& one : surveys) known.push_back(one.partitions.size());
+  STROM_TRY(admin_->survey(surveys));
+  for (size_t i = 0; i < surveys.size(); ++i) {
+    if (known[i] == 0 || surveys[i].partitions.size() <= known[i]) continue;
+    context_.live->refresh(surveys[i].name);
+    context_.backlog->refresh(surveys[i].name);
+  }
+  return {};
+}
+
+Task<Result<Supervisor::Listing>> TopicMirror::admit(std::vector<TopicSurvey> found, SurveyRound round) {
+  std::map<std::string, model::MirrorFinding> left_out;
+  std::map<std::string, std::string> owners;
+  if (!found.empty()) {
+    for (const auto& [name, copy] : copies_) owners[copy->table()] = name;
+  }
+  std::map<std::string, TopicSurvey> admitted;
+  for (const TopicSurvey& one : found) {
+    const size_t partitions = one.partitions.empty() ? SIZE_MAX : one.partitions.size();
+    const CandidateTopic source{one.name, partitions, one.settings && one.settings->is_mirror};
+    const auto admission = co_await admit_new_topic(worker_, source, owners);
+    if (!admission.ok())
+      co_return make_error(ErrorCode::kNetwork, "failed to look up topic {}: {}", one.name,
+                           admission.error().message);
+    if (admission->finding) {
+      left_out.emplace(one.name, *admission->finding);
+    } else {
+      admitted.emplace(one.name, one);
+    }
+  }
+  admitted_ = std::move(admitted);
+  admitted_in_ = round;
+  left_out_ = std::move(left_out);
+  refused_.clear();
+  std::vector<model::IngestTableReport> refusals;
+  for (const auto& [name, finding] : left_out_) {
+    if (!finding.blocks || copies_.size() + admitted_.size() + refusals.size() >= model::kMaxPipelineTables) continue;
+    refused_.insert(name);
+    refusals.push_back(refusal({name, topic_target(worker_, name).to_string()}, fmt::format("{}. {}", finding.message, finding.remedy)));
+  }
+  co_return Listing{!admitted_.empty(), std::move(refusals)};
+}
+
+void TopicMirror::forget(const std::string& topic) {
+  admitted_.erase(topic);
+  refused_.insert(topic);
+}
+
+std::unique_ptr<Target> TopicMirror::open(const model::PipelineTable& table) {
+  const std::string& name = table.source;
+  if (!mirrors_topic(worker_.pipeline(), filter_, name) && !worker_.mirror_orders()->promoted.contains(table.table))
+    return nullptr;
+  auto state = stored_.extract(name);
+  auto copy = std::make_unique<TopicCopy>(context_, name, state ? std::optional(std::move(state.mapped())) : std::nullopt);
+  copies_[name] = copy.get();
+  if (const auto survey = admitted_.extract(name)) {
+    log_info("ingest", "mirroring a new topic pipeline={} topic={}", worker_.pipeline().name, name);
+    copy->observe(survey.mapped(), admitted_in_);
+  }
+  return copy;
+}
+
+model::PipelineCheckpoint TopicMirror::checkpoint() {
   model::PipelineCheckpoint checkpoint;
   MirroredTopics states;
   for (const auto& [name, copy] : copies_) {
-    checkpoint.tables.push_back({name, copy.table()});
-    states.emplace(name, copy.state());
-    if (auto holds = copy.holds(); !holds.empty())
-      checkpoint.topic_offsets[model::TableId(copy.state().table_id)] = std::move(holds);
+    checkpoint.tables.push_back({name, copy->table()});
+    states.emplace(name, copy->state());
+    if (auto holds = copy->holds(); !holds.empty())
+      checkpoint.topic_offsets[model::TableId(copy->state().table_id)] = std::move(holds);
   }
-  for (const std::string& name : added)
-    checkpoint.tables.push_back({name, topic_target(worker_, name).to_string()});
+  for (const auto& [name, survey] : admitted_) checkpoint.tables.push_back({name, topic_target(worker_, name).to_string()});
   checkpoint.state = mirrored_topics_to_json(states);
-  const model::PipelineCheckpoint& stored = worker_.checkpoint();
   // The coordinator adds the lag of each topic.
   const size_t limit = model::kMaxPipelineCheckpointBytes - 128 * (checkpoint.tables.size() + 1);
-  if (checkpoint.state != stored.state && checkpoint.to_json().size() > limit)
+  if (checkpoint.state != worker_.checkpoint().state && checkpoint.to_json().size() > limit)
     checkpoint.state = mirrored_topics_to_json(states, false);
-  if (checkpoint.state == stored.state && checkpoint.topic_offsets == stored.topic_offsets &&
-      checkpoint.tables == stored.tables)
-    co_return Worker::ForeignTables();
-  co_return co_await worker_.store(std::move(checkpoint));
+  return checkpoint;
 }
 
-void TopicMirror::report() {
+void TopicMirror::complete(model::PipelineReport& report) {
   constexpr size_t kMaxTopicWarnings = 20;
-  model::PipelineReport& report = worker_.report();
-  report.tables.clear();
-  report.warnings.clear();
-  report.lag_records.reset();
-  std::string error = source_failure_ ? source_failure_->message : "";
-  int64_t arrived_ms = worker_.wall_ms();
   for (const auto& [name, copy] : copies_) {
-    report.tables.push_back(copy.report());
-    copy.add_warnings(report.warnings);
-    copy.tell_groups();
-    if (copy.stopped() || copy.promoted()) continue;
-    if (error.empty() && !copy.trouble().empty()) error = fmt::format("topic {}: {}", name, copy.trouble());
-    if (const auto missing = report.tables.back().mirror->lag_records)
-      report.lag_records = report.lag_records.value_or(0) + *missing;
-    arrived_ms = std::min(arrived_ms, copy.arrived_ms());
+    copy->add_warnings(report.warnings);
+    copy->tell_groups();
   }
   for (const auto& [name, finding] : left_out_) {
-    if (finding.blocks && report.tables.size() < model::kMaxPipelineTables) {
-      report.tables.push_back({.source = name,
-                               .table = topic_target(worker_, name).to_string(),
-                               .state = model::IngestTableState::kStopped,
-                               .error = fmt::format("{}. {}", finding.message, finding.remedy)});
-    } else {
-      report.warnings.push_back({finding.code, fmt::format("{}: {}", finding.subject, finding.message),
-                                 finding.remedy, finding.blocks});
-    }
+    if (refused_.contains(name)) continue;
+    report.warnings.push_back({finding.code, fmt::format("{}: {}", finding.subject, finding.message), finding.remedy, finding.blocks});
   }
   std::ranges::sort(report.warnings, [](const model::SourceWarning& a, const model::SourceWarning& b) {
     return a.urgent != b.urgent ? a.urgent : a.message < b.message;
   });
   if (report.warnings.size() > kMaxTopicWarnings) report.warnings.resize(kMaxTopicWarnings);
-  if (listed_ && report.tables.empty())
-    report.warnings.push_back(
-        {"no_topics", "no topic matches yet", "Check that --topics matches whole names."});
-  if (!error.empty()) {
-    report.error = std::move(error);
-    report.needs_user = source_failure_ && source_failure_->code != ErrorCode::kNetwork;
-  } else if (listed_) {
-    worker_.recovered();
-  }
-  report.mirror.set(syncs_);
+  if (has_listed() && report.tables.empty())
+    report.warnings.push_back({"no_topics", "no topic matches yet", "Check that --topics matches whole names."});
+  model::MirrorReport mirror;
+  syncs_.describe(mirror);
+  report.mirror.set(std::move(mirror));
   context_.groups.report(report);
   context_.schemas.report(report);
-  worker_.arrived_up_to(arrived_ms);
-  if (!worker_.mirror_orders()->requests.empty()) worker_.report_now();
 }
 
-Task<Status> run_topics(Worker& worker) {
+}  // namespace
+
+SourceClients kafka_clients(const Worker& worker) {
+  const auto properties = [&worker] { return topic::read_kafka_properties(worker.pipeline(), worker.options()); };
+  return {[properties]() -> Result<std::unique_ptr<SourceAdmin>> { return SourceAdmin::open(STROM_TRY(properties())); },
+          [properties, &worker](SourceFetcher::Pace pace) -> Result<std::unique_ptr<SourceFetcher>> {
+            return SourceFetcher::open(STROM_TRY(properties()), pace, topic::memory_budget(worker));
+          }};
+}
+
+Task<Status> run_topics(Worker& worker, SourceClients clients) {
   topic::TopicFilter filter = STROM_CO_TRY(topic::TopicFilter::make(worker.pipeline()));
   MirroredTopics stored = STROM_CO_TRY(parse_mirrored_topics(worker.checkpoint().state));
   const std::unique_ptr<GroupMirror> groups = STROM_CO_TRY(GroupMirror::open(worker));
   SchemaMirror schemas(worker);
   Status status = co_await schemas.start();
   if (status.ok()) {
-    TopicMirror mirror(worker, *groups, schemas, std::move(filter), std::move(stored));
-    status = co_await mirror.run();
+    TopicMirror mirror(worker, *groups, schemas, std::move(filter), std::move(stored), std::move(clients));
+    status = co_await mirror.run_with_tasks();
   }
   if (status.ok()) status = schemas.failure();
   co_await schemas.stop();

@@ -234,6 +234,9 @@ Status PostgresSource::resume(const std::string& state) {
   }
   move_ = stored.move_to(server);
   adopt(std::move(stored));
+  // An earlier worker may have streamed a commit that still waits for its standby, and that no query sees.
+  if (!STROM_TRY(session_.query_one("SELECT current_setting('synchronous_standby_names') AS names")).text("names").empty())
+    history_->notes().altered_before = STROM_TRY(next_transaction());
   return publications_.unpublish_unselected();
 }
 
@@ -339,7 +342,7 @@ Result<std::optional<TableStart>> PostgresSource::start_table(const SourceTable&
 }
 
 // The stream may lack a part of a transaction that was open while the publication was altered, so a
-// comparison must see that transaction.
+// comparison must see that transaction. It must also see those that were open when this worker began.
 Result<bool> PostgresSource::awaits_writers(const Relation& relation) {
   const uint64_t altered = history_->notes().altered_before;
   if (altered == 0) return false;

@@ -1,8 +1,10 @@
 #include "ingest/topic/driver.h"
 
+#include "ingest/names.h"
 #include "ingest/secrets.h"
 #include "ingest/target.h"
 #include "ingest/topic/feed.h"
+#include "ingest/topic/topic_filter.h"
 #include "model/pipeline_registry.h"
 
 namespace strom::ingest::topic {
@@ -10,6 +12,8 @@ namespace strom::ingest::topic {
 using async::Task;
 
 namespace {
+
+constexpr size_t kMaxTopics = model::kMaxPipelineTables / 2;
 
 MapperOptions mapping_of(const model::Pipeline& pipeline) {
   namespace setting = model::pipeline_setting;
@@ -56,11 +60,12 @@ struct Inputs {
   std::unique_ptr<TopicSource> source;
   std::unique_ptr<registry::SchemaSource> schemas;
 
-  static Result<Inputs> open(Worker& worker, BlockingCalls& calls) {
+  static Result<Inputs> open(Worker& worker, BlockingCalls& calls, std::unique_ptr<TopicSource> source = nullptr) {
     Inputs inputs;
     inputs.filter = STROM_TRY(TopicFilter::make(worker.pipeline()));
     const bool own = worker.pipeline().source() == model::PipelineSource::kOwnTopics;
-    inputs.source = STROM_TRY(own ? open_own_topics(worker) : open_kafka_topics(worker, calls));
+    if (source == nullptr) source = STROM_TRY(own ? open_own_topics(worker) : open_kafka_topics(worker, calls));
+    inputs.source = std::move(source);
     const registry::SchemaSourceOptions schemas = STROM_TRY(registry_of(worker.pipeline(), worker.options()));
     inputs.schemas = STROM_TRY(registry::open_schema_source(schemas, worker.connection()));
     return inputs;
@@ -100,92 +105,114 @@ std::optional<model::SourceWarning> keyless_warning(const TopicStates& states, c
       "with a second pipeline in --mode append."};
 }
 
-// Starts a feed for each topic, and reports for all of them.
-class TopicDriver {
- public:
-  TopicDriver(FeedContext context, const Inputs& inputs)
-      : context_(std::move(context)), worker_(context_.worker), inputs_(inputs), scope_(worker_.loop()) {}
+std::vector<model::PipelineTable> owned_tables(const TopicStates& states) {
+  std::vector<model::PipelineTable> tables;
+  for (const auto& [topic, state] : states) {
+    tables.push_back({topic, state.table});
+    tables.push_back({topic, state.letter_table});
+  }
+  return tables;
+}
 
-  Task<Status> run() {
-    const Status status = co_await supervise();
-    context_.stopping = true;
-    co_await scope_.stop();
-    const Status stored = co_await context_.checkpoints.store();
-    co_return status.ok() ? stored : status;
+// Adds a state with two table names for each topic that has none. Fails if it leaves some out because of
+// kMaxTopics.
+Status name_tables(const std::vector<std::string>& topics, TopicStates& states) {
+  std::vector<model::PipelineTable> taken = owned_tables(states);
+  const auto take = [&](const std::string& wanted) {
+    taken.push_back({.table = target_name(wanted, taken)});
+    return taken.back().table;
+  };
+  Status status;
+  for (const std::string& topic : topics) {
+    if (states.contains(topic)) continue;
+    if (states.size() < kMaxTopics) {
+      states[topic].table = take(topic);
+    } else {
+      status = make_error(ErrorCode::kInvalidConfig,
+                          "a pipeline can have {} topics; split --topics among several", kMaxTopics);
+    }
+  }
+  for (auto& [topic, state] : states) {
+    if (state.letter_table.empty()) state.letter_table = take(state.table + "_dlq");
+  }
+  return status;
+}
+
+// Runs a feed for each topic. The states of topics that are no longer selected stay in the checkpoint.
+class TypedTopics final : public Supervisor {
+ public:
+  TypedTopics(Worker& worker, BlockingCalls& calls, const Inputs& inputs, TopicStates stored)
+      : Supervisor(worker, "topic"),
+        inputs_(inputs),
+        checkpoints_(*this, std::move(stored)),
+        context_{*this, calls, *inputs.source, *inputs.schemas, checkpoints_, mapping_of(worker.pipeline())} {
+    const std::string on_bad_record = worker.pipeline().setting(model::pipeline_setting::kOnBadRecord);
+    context_.keeps_dead_letters = on_bad_record.empty() ? context_.mapping.mode == Mode::kAppend : on_bad_record == "dead-letter";
   }
 
  private:
-  Task<Status> supervise() {
-    const async::Duration interval =
-        std::min<async::Duration>(kRefreshInterval, worker_.options().get(option::kIngestCheckpointInterval));
-    async::Instant next_round{};
-    bool syncing = false;
-    while (!worker_.stopping()) {
-      const std::optional<int64_t> sync = syncing ? std::nullopt : worker_.pending_sync();
-      if (sync || worker_.loop().now() >= next_round) {
-        STROM_CO_TRY(co_await discover());
-        next_round = worker_.loop().now() + interval;
-        context_.sync = sync.value_or(context_.sync);
-        syncing = syncing || sync;
-      }
-      if (report() && syncing) {
-        STROM_CO_TRY(co_await context_.checkpoints.store());
-        worker_.reach_sync(context_.sync);
-        syncing = false;
-      }
-      co_await worker_.pause(kPollWait / 2);
-    }
-    co_return Status();
+  Pace pace() const override {
+    const Millis interval = std::min<Millis>(kRefreshInterval, worker_.options().get(option::kIngestCheckpointInterval));
+    return {interval, Millis(0), interval};
   }
 
-  // This also stores a checkpoint. A topic that was deleted gets a feed too, which says so.
-  Task<Status> discover() {
-    std::vector<std::string> topics = STROM_CO_TRY(co_await inputs_.topics());
-    refused_ = STROM_CO_TRY(co_await context_.checkpoints.claim(std::move(topics)));
-    for (const auto& [topic, state] : context_.checkpoints.states()) {
-      if (!feeds_.contains(topic) && inputs_.filter.selects(topic))
-        scope_.spawn(feeds_.try_emplace(topic, context_, topic).first->second.run());
+  Task<Result<Listing>> list(int64_t /*sync*/) override {
+    const std::vector<std::string> topics = STROM_CO_TRY(co_await inputs_.topics());
+    TopicStates states = checkpoints_.states();
+    Listing listing{.refusals = std::vector<model::IngestTableReport>()};
+    if (const Status named = name_tables(topics, states); !named.ok()) {
+      const auto first = std::ranges::find_if(topics, [&](const std::string& topic) { return !states.contains(topic); });
+      listing.refusals->push_back(refusal({*first, *first}, named.error().message));
     }
-    worker_.recovered();
-    co_return Status();
+    listing.has_added = states.size() > checkpoints_.states().size();
+    for (const auto& [topic, state] : states) checkpoints_.put(topic, state);
+    co_return listing;
   }
 
-  // Returns whether every table that is not stopped has reached the last sync.
-  bool report() {
-    model::PipelineReport& report = worker_.report();
-    report.tables = refused_;
-    report.lag_records = 0;
-    report.error.clear();
-    int64_t arrived_ms = worker_.wall_ms();
-    bool synced = true;
-    for (const auto& [topic, feed] : feeds_) {
-      const FeedProgress& progress = feed.progress();
-      report.tables.push_back(progress.report);
-      if (progress.report.state == model::IngestTableState::kStopped) continue;
-      if (!progress.retrying.empty()) report.error = fmt::format("topic {}: {}", topic, progress.retrying);
-      *report.lag_records += progress.lag_records;
-      arrived_ms = std::min(arrived_ms, progress.arrived_ms);
-      synced = synced && progress.synced >= context_.sync;
+  bool needs_restart(const Error& /*error*/) const override { return true; }
+
+  model::PipelineCheckpoint checkpoint() override {
+    const TopicStates& states = checkpoints_.states();
+    model::PipelineCheckpoint checkpoint{.tables = owned_tables(states), .state = states_to_json(states)};
+    for (const auto& [topic, state] : states) {
+      if (state.own_table < 0 || !inputs_.filter.selects(topic)) continue;
+      for (const PartitionState& partition : state.partitions)
+        checkpoint.topic_offsets[model::TableId(state.own_table)].emplace_back(partition.next);
     }
+    // The coordinator still adds the version and the time.
+    constexpr size_t kMaxBytes = model::kMaxPipelineCheckpointBytes - 64;
+    size_t samples = kMaxSamples;
+    while (samples > 0 && checkpoint.to_json().size() > kMaxBytes) {
+      samples /= 2;
+      checkpoint.state = states_to_json(states, samples);
+    }
+    lacks_samples_ = samples == 0;
+    return checkpoint;
+  }
+
+  void forget(const std::string& topic) override { checkpoints_.forget(topic); }
+
+  // A topic that was deleted gets a feed too, which says so.
+  std::unique_ptr<Target> open(const model::PipelineTable& table) override {
+    if (!checkpoints_.states().contains(table.source) || !inputs_.filter.selects(table.source)) return nullptr;
+    return std::make_unique<Feed>(context_, table.source);
+  }
+
+  void complete(model::PipelineReport& report) override {
     report.warnings = warnings_of(report.tables.size());
-    if (auto keyless = keyless_warning(context_.checkpoints.states(), inputs_.filter))
-      report.warnings.push_back(*std::move(keyless));
-    if (context_.checkpoints.lacks_samples() && !worker_.pipeline().from.empty()) {
+    if (auto keyless = keyless_warning(checkpoints_.states(), inputs_.filter)) report.warnings.push_back(*std::move(keyless));
+    if (lacks_samples_ && !worker_.pipeline().from.empty()) {
       report.warnings.push_back(
           {"checkpoint_full",
            "the checkpoint has no room for samples of records, so a restart may overlook a recreated topic",
            "Split --topics among several pipelines.", true});
     }
-    worker_.arrived_up_to(arrived_ms);
-    return synced;
   }
 
-  FeedContext context_;
-  Worker& worker_;
   const Inputs& inputs_;
-  std::map<std::string, Feed> feeds_;
-  std::vector<model::IngestTableReport> refused_;
-  async::TaskScope scope_;
+  Checkpoints checkpoints_;
+  FeedContext context_;
+  bool lacks_samples_ = false;
 };
 
 }  // namespace
@@ -212,18 +239,12 @@ Task<Result<model::IngestJobResult>> check_topics(Worker& worker) {
   co_return result;
 }
 
-Task<Status> run_topics(Worker& worker) {
+Task<Status> run_topics(Worker& worker, std::unique_ptr<TopicSource> source) {
   BlockingCalls calls(worker);
-  const Inputs inputs = STROM_CO_TRY(Inputs::open(worker, calls));
+  const Inputs inputs = STROM_CO_TRY(Inputs::open(worker, calls, std::move(source)));
   TopicStates states = STROM_CO_TRY(parse_states(worker.checkpoint().state));
-  Checkpoints checkpoints(worker, inputs.filter, std::move(states));
-  const MapperOptions mapping = mapping_of(worker.pipeline());
-  const std::string on_bad_record = worker.pipeline().setting(model::pipeline_setting::kOnBadRecord);
-  const bool keeps_dead_letters =
-      on_bad_record.empty() ? mapping.mode == Mode::kAppend : on_bad_record == "dead-letter";
-  TopicDriver driver(
-      {worker, calls, *inputs.source, *inputs.schemas, checkpoints, mapping, keeps_dead_letters}, inputs);
-  co_return co_await driver.run();
+  TypedTopics topics(worker, calls, inputs, std::move(states));
+  co_return co_await topics.run();
 }
 
 }  // namespace strom::ingest::topic

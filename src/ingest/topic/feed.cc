@@ -14,35 +14,43 @@ using model::IngestTableState;
 
 Feed::Feed(FeedContext& context, const std::string& topic)
     : context_(context),
-      worker_(context.worker),
-      progress_{.report = {topic, context.checkpoints.states().at(topic).table},
-                .arrived_ms = worker_.wall_ms()},
+      worker_(context.supervisor.worker()),
+      report_{topic, context.checkpoints.states().at(topic).table},
+      arrived_ms_(worker_.wall_ms()),
       mapper_(context.mapping) {}
 
-Task<void> Feed::run() {
-  constexpr Millis kFirstPause{100};
-  constexpr Millis kLongestPause{3000};
-  const std::string& topic = progress_.report.source;
-  for (Millis pause = kFirstPause; !context_.stopping;) {
+Task<bool> Feed::run() {
+  const std::string& topic = report_.source;
+  for (async::Backoff backoff({.first = Millis(100), .longest = Millis(3000)}); !context_.supervisor.stopping();) {
     reader_ = context_.source.reader(topic);
     sink_ = std::make_unique<Sink>(worker_, context_.checkpoints, topic, context_.mapping.mode);
     const Status status = co_await follow();
     co_await reader_->close();
     co_await sink_->close();
-    if (status.ok() || worker_.stopping()) co_return;
-    if (status.code() == kBadRecord || stops_table(status.code())) co_return stop(status.error());
-    pause = progress_.retrying.empty() ? kFirstPause : std::min(2 * pause, kLongestPause);
+    if (status.ok() || context_.supervisor.stopping()) break;
+    if (status.code() == kBadRecord || stops_table(status.code())) {
+      stop(status.error());
+      break;
+    }
+    if (report_.retrying.empty()) backoff.reset();
     const std::string reason = excerpt(status.error().message, 1000);
-    if (reason != progress_.retrying)
-      log_warn("ingest", "topic failed, retrying topic={} reason={}", topic, reason);
-    progress_.retrying = reason;
-    co_await worker_.pause(pause);
+    if (reason != report_.retrying) log_warn("ingest", "topic failed, retrying topic={} reason={}", topic, reason);
+    report_.retrying = reason;
+    co_await worker_.pause(backoff.next(worker_.connection().random()));
   }
+  co_return true;
+}
+
+TargetStatus Feed::status() const {
+  TargetStatus status{report_, arrived_ms_, lag_records_};
+  status.report.lag = worker_.lag_since(arrived_ms_);
+  if (report_.state == IngestTableState::kStopped) status.report.sync.number = context_.supervisor.sync();
+  return status;
 }
 
 void Feed::stop(const Error& error) {
   const std::string& pipeline = worker_.pipeline().name;
-  model::IngestTableReport& report = progress_.report;
+  model::IngestTableReport& report = report_;
   std::string remedy = fmt::format("then run `strom ingest resume {}`", pipeline);
   if (error.code == kBadRecord && !context_.keeps_dead_letters) {
     remedy = fmt::format("to set such records aside, run `strom ingest alter {} --on-bad-record dead-letter`",
@@ -55,7 +63,7 @@ void Feed::stop(const Error& error) {
   }
   report.state = IngestTableState::kStopped;
   report.error = fmt::format("{}; {}", excerpt(error.message, 1000), remedy);
-  progress_.retrying.clear();
+  report_.retrying.clear();
   log_warn("ingest", "table stopped pipeline={} table={} reason={}", pipeline, report.table, report.error);
 }
 
@@ -67,13 +75,13 @@ Task<Status> Feed::follow() {
   STROM_CO_TRY(co_await sink_->open(*reader_));
   for (const auto& [partition, lsn] : sink_->state().key_changes) context_.old_rows.note_forgotten(lsn);
   STROM_CO_TRY(co_await reader_->start(sink_->state().partitions));
-  while (!context_.stopping && !worker_.stopping()) {
-    if (context_.sync > refreshed_sync_ || worker_.loop().now() >= next_refresh_)
+  while (!context_.supervisor.stopping()) {
+    if (context_.supervisor.sync() > refreshed_sync_ || worker_.loop().now() >= next_refresh_)
       STROM_CO_TRY(co_await refresh());
     const int64_t synced = pass_goals();
-    if (synced > progress_.synced || worker_.loop().now() >= next_checkpoint_)
+    if (synced > report_.sync.number || worker_.loop().now() >= next_checkpoint_)
       STROM_CO_TRY(co_await checkpoint());
-    progress_.synced = synced;
+    report_.sync.number = synced;
     Fetched fetched = STROM_CO_TRY(co_await reader_->poll());
     if (fetched.interrupted) {
       STROM_CO_TRY(co_await refresh());
@@ -87,15 +95,15 @@ Task<Status> Feed::follow() {
       STROM_CO_TRY(co_await checkpoint());
       co_return taken;
     }
-    if (idle && !waits && goals_.empty()) progress_.arrived_ms = worker_.wall_ms();
-    if (!idle) progress_.retrying.clear();
+    if (idle && !waits && goals_.empty()) arrived_ms_ = worker_.wall_ms();
+    if (!idle) report_.retrying.clear();
   }
   co_return co_await sink_->checkpoint();
 }
 
 Task<Status> Feed::refresh() {
   constexpr size_t kMaxGoals = 64;
-  Goal goal{.time_ms = worker_.wall_ms(), .sync = context_.sync};
+  Goal goal{.time_ms = worker_.wall_ms(), .sync = context_.supervisor.sync()};
   TopicState& state = sink_->state();
   const size_t known = state.partitions.size();
   TopicStatus status = STROM_CO_TRY(co_await reader_->describe(state.partitions));
@@ -165,17 +173,17 @@ int64_t Feed::pass_goals() {
       records += std::max<int64_t>(goal.partitions[i].end - sink_->state().partitions[i].next, 0);
     return records;
   };
-  int64_t synced = progress_.synced;
-  bool caught_up = goals_.empty() || progress_.report.state == IngestTableState::kStreaming;
+  int64_t synced = report_.sync.number;
+  bool caught_up = goals_.empty() || report_.state == IngestTableState::kStreaming;
   for (; !goals_.empty() && missing(goals_.front()) == 0; goals_.pop_front()) {
     synced = std::max(synced, goals_.front().sync);
-    progress_.arrived_ms = std::max(progress_.arrived_ms, goals_.front().time_ms);
-    progress_.retrying.clear();
+    arrived_ms_ = std::max(arrived_ms_, goals_.front().time_ms);
+    report_.retrying.clear();
     caught_up = true;
   }
-  progress_.lag_records = goals_.empty() ? 0 : missing(goals_.back());
+  lag_records_ = goals_.empty() ? 0 : missing(goals_.back());
   if (sink_->columns().size() > 0)
-    progress_.report.state = caught_up ? IngestTableState::kStreaming : IngestTableState::kCatchingUp;
+    report_.state = caught_up ? IngestTableState::kStreaming : IngestTableState::kCatchingUp;
   return synced;
 }
 
@@ -233,8 +241,8 @@ bool Feed::add_if_ready(const Message& message) {
 }
 
 void Feed::add(const Message& message, Change change) {
-  ++progress_.report.changes;
-  progress_.report.nulled_values += change.nulled_values;
+  ++report_.changes;
+  report_.nulled_values += change.nulled_values;
   sink_->add(message, std::move(change));
 }
 
@@ -275,7 +283,7 @@ Task<Status> Feed::add_first(std::span<const Message> messages) {
     } else if (!change.ok()) {
       if (change.code() != kBadRecord || !context_.keeps_dead_letters) co_return change.error();
       STROM_CO_TRY(co_await sink_->add_letter(message, change.error()));
-      ++progress_.report.dead_letters;
+      ++report_.dead_letters;
       co_return Status();
     } else {
       const bool uses_old_row = change->uses_old_row;

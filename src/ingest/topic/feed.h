@@ -15,33 +15,22 @@ inline constexpr std::chrono::seconds kRefreshInterval{5};
 
 // What the feeds of a pipeline share.
 struct FeedContext {
-  Worker& worker;
+  Supervisor& supervisor;
   BlockingCalls& calls;
   TopicSource& source;
   registry::SchemaSource& schemas;
   Checkpoints& checkpoints;
   MapperOptions mapping;
   bool keeps_dead_letters = false;
-  int64_t sync = 0;  // the number of the last requested sync
-  bool stopping = false;
-  OldRows old_rows{memory_budget(worker) / 4};
+  OldRows old_rows{memory_budget(supervisor.worker()) / 4};
 };
 
-struct FeedProgress {
-  model::IngestTableReport report;
-  std::string retrying = {};  // the error after which it has not advanced yet
-  int64_t arrived_ms = 0;     // It has every record that the topic had at this time.
-  int64_t lag_records = 0;
-  int64_t synced = 0;  // the last FeedContext::sync that it has reached and put into a checkpoint
-};
-
-class Feed {
+class Feed final : public Target {
  public:
   Feed(FeedContext& context, const std::string& topic);
 
-  const FeedProgress& progress() const { return progress_; }
-  // Returns when the table has stopped, or the context is stopping.
-  async::Task<void> run();
+  async::Task<bool> run() override;
+  TargetStatus status() const override;
 
  private:
   // The ends of the partitions at some time.
@@ -73,7 +62,9 @@ class Feed {
 
   FeedContext& context_;
   Worker& worker_;
-  FeedProgress progress_;
+  model::IngestTableReport report_;  // Its sync is the last that was reached and put into the checkpoint.
+  int64_t arrived_ms_;               // The table has every record that the topic had at this time.
+  int64_t lag_records_ = 0;
   Mapper mapper_;
   std::unique_ptr<TopicReader> reader_;
   std::unique_ptr<Sink> sink_;

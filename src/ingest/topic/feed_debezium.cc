@@ -30,7 +30,7 @@ bool Feed::skips_keyless(const Message& message) {
 }
 
 Task<Status> Feed::keep_old_row(const Message& message, const DebeziumEvent& deletion) {
-  const std::string id = *key_change_id(progress_.report.source, deletion);
+  const std::string id = *key_change_id(report_.source, deletion);
   const bool seen = context_.old_rows.find(id) != nullptr;
   // Debezium repeats events after a restart. Without an LSN, this may also be another change of the same
   // keys.
@@ -47,7 +47,7 @@ Task<Result<Change>> Feed::map_key_change(const Message& message) {
   const Columns& columns = sink_->columns();
   const std::optional<DebeziumEvent> event = mapper_.event(message, columns);
   if (!event) co_return mapper_.map(message, columns);
-  const std::optional<std::string> id = key_change_id(progress_.report.source, *event);
+  const std::optional<std::string> id = key_change_id(report_.source, *event);
   if (id && event->operation == "d") STROM_CO_TRY(co_await keep_old_row(message, *event));
   if (event->operation != "c" || event->omitted.empty()) co_return mapper_.map(message, columns);
   if (sink_->replays(message)) {

@@ -6,12 +6,14 @@
 #pragma once
 
 #include "client/lookuper.h"
-#include "ingest/topic/checkpoints.h"
+#include "ingest/supervisor.h"
 #include "ingest/topic/dead_letters.h"
 #include "ingest/topic/positions.h"
 #include "ingest/topic/stored_rows.h"
 
 namespace strom::ingest::topic {
+
+using Checkpoints = StoredStates<TopicState>;
 
 // Fails with kTableStops if an existing table does not suit the mode.
 Status check_target(const model::TableInfo& table, Mode mode);

@@ -108,6 +108,12 @@ void members(Is<MirrorOrders> auto& value, auto visit) {
   visit("version", value.version);
   visit("requests", value.requests);
   visit("promoted", value.promoted);
+  visit_if_set(visit, "groups", value.groups);
+}
+
+void members(Is<SyncResult> auto& value, auto visit) {
+  visit("number", value.number);
+  visit_if_set(visit, "error", value.error);
 }
 
 void members(Is<MirrorProgress> auto& value, auto visit) {
@@ -158,6 +164,7 @@ void members(Is<MirrorReport> auto& value, auto visit) {
   visit_if_set(visit, "sync_waits_for", value.sync_waits_for);
   visit_if_set(visit, "failed_sync", value.failed_sync);
   visit_if_set(visit, "sync_error", value.sync_error);
+  visit_if_set(visit, "group_syncs", value.group_syncs);
 }
 
 void members(Is<PlannedGroup> auto& value, auto visit) {
@@ -274,6 +281,9 @@ void members(Is<IngestTableReport> auto& value, auto visit) {
   visit_if_set(visit, "repaired_rows", value.repaired_rows);
   visit_if_set(visit, "source_gone", value.source_gone);
   visit_if_set(visit, "notes", value.notes);
+  visit_if_set(visit, "retrying", value.retrying);
+  visit_if_set(visit, "lag_ms", value.lag);
+  visit_if_set(visit, "sync", value.sync);
   visit_if_set(visit, "mirror", value.mirror);
 }
 
@@ -292,6 +302,8 @@ void members(Is<PipelineReport> auto& value, auto visit) {
   visit("position", value.position);
   visit("error", value.error);
   visit("needs_user", value.needs_user);
+  visit_if_set(visit, "only_targets_fail", value.only_targets_fail);
+  visit_if_set(visit, "listed_sync", value.listed_sync);
   visit("warnings", value.warnings);
   visit_if_set(visit, "mirror", value.mirror);
 }

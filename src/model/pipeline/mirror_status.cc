@@ -62,7 +62,7 @@ const std::vector<ShardRange>& late_ranges_of(const IngestTableReport& target) {
 
 std::optional<Millis> lag_of(const PipelineStatus& status, const IngestTableReport& target) {
   if (target.mirror->promotion) return Millis(0);
-  const bool is_current = status.reported && status.report.error.empty();
+  const bool is_current = status.reported && status.report.common_error().empty();
   return is_current ? target.mirror->lag : std::max(target.mirror->lag, status.report.lag);
 }
 
@@ -112,7 +112,7 @@ std::vector<PipelineIssue> mirror_issues(const PipelineStatus& status) {
   if (auto gone = gone_source_issue(status)) found.push_back(*std::move(gone));
   // A failing pipeline has one cause, and shutting the source down is the last step of a move.
   const MirrorTotals totals = MirrorTotals::of(status);
-  if (!status.reported || !status.report.error.empty() ||
+  if (!status.reported || !status.report.common_error().empty() ||
       (totals.targets > 0 && totals.promoted == totals.targets))
     return found;
   const auto add = [&](const char* code, std::string_view what, const auto& part) {

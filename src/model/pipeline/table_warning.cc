@@ -13,7 +13,7 @@ std::string table_trouble(const PipelineStatus& status, const IngestTableReport&
   if (table.state == kStopped) return "may be stale or incomplete: its pipeline has stopped it";
   if (table.source_gone) return "no longer changes: its source table was dropped or renamed";
   if (status.pipeline.paused) return "may be stale or incomplete: its pipeline is paused";
-  if (!status.report.error.empty()) return "may be stale or incomplete: its pipeline is failing";
+  if (!status.report.error_of(table).empty()) return "may be stale or incomplete: its pipeline is failing";
   if (!table.unverified.empty())
     return "is unverified: it may differ from its source until a comparison ends";
   if (table.state == kCopying || table.state == kCatchingUp)
@@ -26,9 +26,8 @@ std::string table_trouble(const PipelineStatus& status, const IngestTableReport&
     return status.lagging && seconds > 0 ? fmt::format("may be stale: it is {} s behind its source", seconds)
                                          : "";
   }
-  if (status.lagging)
-    return fmt::format("may be stale: its pipeline is {} s behind",
-                       status.report.lag.value_or(Millis(0)).count() / 1000);
+  const Millis lag = (status.reported && table.lag ? table.lag : status.report.lag).value_or(Millis(0));
+  if (status.lagging && lag > Millis(0)) return fmt::format("may be stale: its pipeline is {} s behind", lag.count() / 1000);
   for (const std::string& note : table.notes) {
     if (note.starts_with("withheld_column:"))
       return "is incomplete: columns that may be excluded ones are null or absent";

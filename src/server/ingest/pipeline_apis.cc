@@ -91,7 +91,7 @@ void hide_table_errors(const auth::AccessControl* access, const auth::Session& s
                        model::PipelineStatus& status) {
   if (access == nullptr || access->is_unrestricted(session)) return;
   for (model::IngestTableReport& table : status.report.tables) {
-    for (std::string* text : {&table.error, &table.unverified}) {
+    for (std::string* text : {&table.error, &table.unverified, &table.retrying}) {
       if (!text->empty() && !access->allows(session, auth::Operation::kRead,
                                             auth::Resource::table(status.pipeline.target_path(table.table))))
         *text = "details need READ on the table";
@@ -129,6 +129,8 @@ Task<Result<proto::SyncPipelineResponse>> sync_pipeline(Home& home, proto::SyncP
   const auto pipelines = STROM_CO_TRY(co_await loaded_pipelines(home));
   model::PipelineSync wait{request.pipeline_id(), model::CoordinatorEpoch(request.coordinator_epoch()),
                            request.number()};
+  wait.targets.assign(request.targets().begin(), request.targets().end());
+  wait.groups.assign(request.groups().begin(), request.groups().end());
   wait = STROM_CO_TRY(co_await pipelines->sync(request.name(), wait));
   proto::SyncPipelineResponse response;
   response.set_reached(wait.reached);

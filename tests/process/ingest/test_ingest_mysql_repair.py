@@ -6,7 +6,7 @@ import signal
 
 import pytest
 
-from harness import expect
+from harness import expect, poll
 from mirrored import MYSQL, on, repeating
 from mysql_servers import PARTITIONS
 
@@ -322,3 +322,13 @@ def test_a_copy_does_not_skip_a_null_in_a_named_key(mirror, order):
     mirror.execute(f"CREATE TABLE t (id INT, UNIQUE (id {order}))", "INSERT INTO t SELECT NULLIF(seq, 50) FROM seq_1_to_50")
     mirror.create(*mirror.arguments, "--key", "t=id")
     assert "have NULL or duplicate values" in mirror.failure("sync")
+
+
+@on(*MYSQL)
+def test_a_repair_reads_a_column_that_was_added_just_before_its_statement(mirror):
+    """A sync would read the catalog, and so hide a repair that does not."""
+    mirror.add_table("t")
+    mirror.start(*FULL_LOAD)
+    mirror.execute("ALTER TABLE t ADD w INT", "SET binlog_format = STATEMENT", "UPDATE t SET w = 5")
+    poll(lambda: mirror.tables()["t"].get("last_pass"), "no repair has ended")
+    mirror.assert_equal()

@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from harness import expect
+from harness import expect, poll
 from postgres import Postgres
 from postgres_site import LARGE, Site, shared_postgres, site, table  # noqa: F401
 
@@ -134,3 +134,25 @@ def test_another_monetary_locale_stops_the_tables_with_money(site: Site, shared_
     site.execute("INSERT INTO prices VALUES (2, 6)")
     site.sync()
     site.assert_mirrors("prices")
+
+
+def test_a_new_worker_awaits_a_mirrored_commit_that_waits_for_its_standby(ingest_server) -> None:
+    """The commit is in the WAL, but no query sees it. A comparison would take the older row for the right one."""
+    settings = {"synchronous_standby_names": "absent", "synchronous_commit": "local"}
+    waits = "SELECT 1 FROM pg_stat_activity WHERE query = 'SELECT pg_sleep(0.05)'"
+    with Postgres(**settings) as server, Site(ingest_server, server.start()) as site:
+        site.execute(table("t"), table("other"), "INSERT INTO t VALUES (1, 1)")
+        site.start()
+        with concurrent.futures.ThreadPoolExecutor(2) as pool:
+            try:
+                update = pool.submit(site.execute, "SET synchronous_commit = on", "UPDATE t SET v = 2")
+                poll(lambda: site.rows("t") == [{"id": 1, "v": 2}], "the commit was not mirrored")
+                site.execute("INSERT INTO other VALUES (1, 1)")
+                site.sync()
+                site.run("resume")
+                verified = pool.submit(site.run, "verify", "t")
+                poll(lambda: verified.done() or site.administer(waits), "the comparison neither ends nor waits")
+            finally:
+                site.administer("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'")
+            update.result()
+        assert verified.result()["equal"]

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "ingest/database/driver.h"
+#include "ingest/database/state.h"
 #include "ingest/database/table_plan.h"
 #include "tests/sim/pipelines/database_workload.h"
 #include "tests/sim/pipelines/model_source.h"
@@ -63,8 +64,7 @@ class DatabaseScenario {
   Task<Status> drive(ingest::Worker& worker) {
     auto excluded = ingest::database::load_excluded(worker.pipeline(), worker.checkpoint()).value();
     ModelSource source(database_, static_cast<async::SimRuntime&>(worker.connection().runtime()), observer_);
-    ingest::database::Driver driver(worker, source, excluded);
-    co_return co_await driver.run();
+    co_return co_await ingest::database::run_tables(worker, source, excluded);
   }
 
   void create_pipeline() {
@@ -187,7 +187,7 @@ class DatabaseScenario {
 
   void check_changelog(const std::string& name) {
     const DatabaseWorkload::Past& past = workload_.past(name);
-    for (const auto& [type, row] : pipes_.log({"mirror", name})) {
+    for (const auto& [type, row, bucket, offset] : pipes_.log({"mirror", name})) {
       const int64_t key = row.at("id").get<int64_t>();
       if (type == format::ChangeType::kDelete) {
         pipes_.expect(key < DatabaseWorkload::kFirstAnchor || past.lost_anchors || past.wiped,

@@ -1,5 +1,7 @@
 #include "tests/sim/pipelines/database_workload.h"
 
+#include "base/logging.h"
+
 namespace strom::sim {
 
 using ingest::Doubt;
@@ -136,6 +138,7 @@ void DatabaseWorkload::change_table() {
   if (table == nullptr) return;
   const std::string name = table->definition->name.table;
   const uint64_t kind = world_.random(0, table->definition->append_only ? 6 : 9);
+  log_info("source", "changing table={} kind={} position={}", name, kind, database_.end);
   if (kind < 3) return change_unlogged(*table);
   if (kind < 6) return alter_columns(*table);
   if (kind == 6) {
@@ -160,6 +163,7 @@ void DatabaseWorkload::disturb_server() {
   ++database_.restarts;
   for (auto& [name, table] : database_.tables) table.visible_rows.reset();
   const uint64_t kind = world_.random(0, 5);
+  log_info("source", "restarting kind={} position={}", kind, database_.end);
   database_.is_down = kind == 0;
   if (kind == 1) {
     database_.lose_log();

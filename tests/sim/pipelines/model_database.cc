@@ -1,5 +1,9 @@
 #include "tests/sim/pipelines/model_database.h"
 
+#include <fmt/ranges.h>
+
+#include "base/logging.h"
+
 namespace strom::sim {
 
 using ingest::SourceEvent;
@@ -26,10 +30,12 @@ ModelTable& ModelDatabase::create(const std::string& name, bool append_only) {
 
 void ModelDatabase::write(ModelTable& table, std::vector<SourceEvent> events, bool visible) {
   table.visible_rows = visible ? std::nullopt : std::optional(table.rows);
+  std::vector<int64_t> keys;
   for (SourceEvent& event : events) {
     event.table = table.definition;
     if (event.before) table.rows.erase(event.before->values.fields[0].get<int64_t>());
     const int64_t key = event.row.values.fields[0].get<int64_t>();
+    keys.push_back(key);
     if (event.kind == SourceEvent::Kind::kDelete) {
       table.rows.erase(key);
     } else {
@@ -37,12 +43,15 @@ void ModelDatabase::write(ModelTable& table, std::vector<SourceEvent> events, bo
     }
     for (const size_t column : event.row.unchanged) event.row.values.fields[column] = {};
   }
+  log_info("source", "commit table={} position={} keys={} visible={}", table.definition->name.table, end,
+           fmt::join(keys, ","), visible);
   log.push_back({table.last_commit = end, std::move(events)});
   end += 2;
 }
 
 void ModelDatabase::log_doubt(ModelTable& table, ingest::Doubt doubt, std::vector<ingest::ColumnRename> renames) {
   table.visible_rows.reset();
+  log_info("source", "logged doubt table={} position={} reason={}", table.definition->name.table, end, doubt.reason);
   log.push_back({end,
                  {{.kind = SourceEvent::Kind::kDoubt,
                    .table = table.definition,
@@ -55,6 +64,7 @@ void ModelDatabase::log_doubt(ModelTable& table, ingest::Doubt doubt, std::vecto
 void ModelDatabase::reveal(ModelTable& table, ingest::Doubt doubt, std::vector<ingest::ColumnRename> renames) {
   if (!is_postgres()) return log_doubt(table, std::move(doubt), std::move(renames));
   table.visible_rows.reset();
+  log_info("source", "catalog doubt table={} position={} reason={}", table.definition->name.table, end, doubt.reason);
   table.footprint.push_back(std::move(doubt));
   end += 2;
 }

@@ -159,6 +159,7 @@ Status ModelSource::start_stream(LogPosition from) {
               "the stream starts at another server's position; seed {}", database_.world.seed());
   pending_.clear();
   streamed_ = from - offset();
+  delivered_ = std::max(delivered_, *streamed_);
   if (*streamed_ >= database_.retained_from) return {};
   if (database_.is_postgres()) return make_error(kHistoryLost, "the slot was advanced");
   streamed_ = database_.retained_from;

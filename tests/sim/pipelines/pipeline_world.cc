@@ -2,6 +2,7 @@
 
 #include <sstream>
 
+#include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
 #include "async/sim_net.h"
@@ -17,15 +18,17 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// A pipeline creates its targets here. The sources that share the cluster are in other databases.
+// A pipeline creates its targets here.
 constexpr const char* kTargetDatabase = "mirror";
 
 // Only checkpoints fsync the logs, so a power loss takes whatever a pipeline has not made durable.
 ServerSettings pipeline_servers(async::SimWorld& world, IngestChildren& children) {
   return {.flush_interval = "1 h",
           .ingest = &children,
+          .kafka = true,
           .options = {{"strom.ingest.checkpoint-interval", fmt::format("{} ms", world.random(200, 3000))},
                       {"strom.ingest.worker-timeout", "3 s"},
+                      {"kafka.database", kTargetDatabase},
                       {"strom.scrub.interval", "1 h"},
                       {"server.data-disk.check-interval", "1 h"},
                       {"log.replica.high-watermark.checkpoint-interval", "5 s"},
@@ -42,22 +45,24 @@ NamedRow with_names(format::RowValue row, const std::vector<model::Column>& colu
   return named;
 }
 
-Task<Result<std::vector<NamedChange>>> scan_log(PipelineWorld* world, model::TablePath path) {
-  auto scanner = STROM_CO_TRY(co_await client::LogScanner::open(world->connection(), path, {}, world->until()));
+Task<Result<std::vector<NamedChange>>> scan_log(PipelineWorld* world, client::Connection* cluster, model::TablePath path) {
+  auto scanner = STROM_CO_TRY(co_await client::LogScanner::open(*cluster, path, {}, world->until()));
   std::vector<NamedChange> changes;
   while (!scanner->finished()) {
     const std::vector<client::LogRows> batches = (co_await scanner->poll(world->until())).value();
     for (const client::LogRows& batch : batches) {
       std::vector<client::ChangedRow> decoded = batch.decode_changes().value();
-      for (auto& [type, row] : decoded) changes.push_back({type, with_names(std::move(row), scanner->columns())});
+      int64_t offset = batch.first_offset().value;
+      for (auto& [type, row] : decoded)
+        changes.push_back({type, with_names(std::move(row), scanner->columns()), batch.bucket().bucket.value, offset++});
     }
   }
   co_await scanner->close();
   co_return changes;
 }
 
-Task<Result<std::vector<NamedRow>>> scan_rows(PipelineWorld* world, model::TablePath path) {
-  auto scanner = STROM_CO_TRY(co_await client::KvScanner::open(world->connection(), path, {}, world->until()));
+Task<Result<std::vector<NamedRow>>> scan_rows(PipelineWorld* world, client::Connection* cluster, model::TablePath path) {
+  auto scanner = STROM_CO_TRY(co_await client::KvScanner::open(*cluster, path, {}, world->until()));
   std::vector<NamedRow> rows;
   while (!scanner->finished()) {
     const std::vector<client::KvRows> pages = (co_await scanner->poll(world->until())).value();
@@ -85,9 +90,13 @@ PipelineWorld::PipelineWorld(async::SimWorld& world, IngestChildren::Jobs jobs)
       runtime_(world.add_machine("user").boot()) {
   set_up_logging();
   cluster_.start().value();
+  connection_ = connect("coordinator");
+}
+
+std::unique_ptr<client::Connection> PipelineWorld::connect(const std::string& machine) {
   async::EventLoop& loop = runtime_->loop(0);
-  connection_ = sim::run(world, loop,
-                         client::Connection::open(*runtime_, loop, {.servers = {{"coordinator", 9123}}},
+  return sim::run(world_, loop,
+                         client::Connection::open(*runtime_, loop, {.servers = {{machine, 9123}}},
                                                   async::Deadline::after(loop, 1min)))
                     .value();
 }
@@ -102,26 +111,32 @@ PipelineWorld::~PipelineWorld() {
 void PipelineWorld::wait(async::Duration duration) {
   const async::Instant end = world_.now() + duration;
   world_.schedule(end, [] {});
+  (void)take_new_tables();  // The checkpoint may have forgotten one of these since.
   world_.run_until(
       [&] {
-        check_ownership();
+        for (const std::string& name : take_new_tables()) check_ownership(name);
         return world_.now() >= end;
       },
       duration);
   while (!repairs_.empty() && repairs_.begin()->first <= world_.now()) repairs_.extract(repairs_.begin()).mapped()();
 }
 
-void PipelineWorld::check_ownership() {
+std::vector<std::string> PipelineWorld::take_new_tables() {
   static const std::string path = model::node_paths::tables(kTargetDatabase);
   const metastore::Tree::Entry* tables = cluster_.metadata().tree().find(path);
-  if (tables == nullptr || tables->children.size() == checked_tables_.size()) return;
+  std::vector<std::string> added;
+  if (tables == nullptr || tables->children.size() == known_tables_.size()) return added;
   for (const std::string& name : tables->children) {
-    const auto names_it = [&](const model::PipelineTable& table) {
-      return table.table == name || table.table == fmt::format("{}.{}", kTargetDatabase, name);
-    };
-    if (checked_tables_.insert(name).second)
-      expect(std::ranges::any_of(checkpoint().tables, names_it), name + " was created before a checkpoint listed it");
+    if (known_tables_.insert(name).second) added.push_back(name);
   }
+  return added;
+}
+
+void PipelineWorld::check_ownership(const std::string& name) {
+  const auto names_it = [&](const model::PipelineTable& table) {
+    return table.table == name || table.table == fmt::format("{}.{}", kTargetDatabase, name);
+  };
+  expect(std::ranges::any_of(checkpoint().tables, names_it), name + " was created before a checkpoint listed it");
 }
 
 void PipelineWorld::later(std::function<void()> repair) {
@@ -203,16 +218,24 @@ bool PipelineWorld::has_table(const model::TablePath& path) {
   return cluster_.metadata().tree().find(model::node_paths::table(path)) != nullptr;
 }
 
-std::vector<NamedRow> PipelineWorld::rows(const model::TablePath& path) {
-  Result<std::vector<NamedRow>> found = run(scan_rows(this, path));
+std::vector<NamedRow> PipelineWorld::rows(const model::TablePath& path, client::Connection* other) {
+  Result<std::vector<NamedRow>> found = run(scan_rows(this, other != nullptr ? other : connection_.get(), path));
   if (found.code() != ErrorCode::kNonPrimaryKeyTable) return std::move(found).value();
   std::vector<NamedRow> appended;
-  for (NamedChange& change : log(path)) appended.push_back(std::move(change.row));
+  for (NamedChange& change : log(path, other)) appended.push_back(std::move(change.row));
   return appended;
 }
 
-std::vector<NamedChange> PipelineWorld::log(const model::TablePath& path) {
-  return run(scan_log(this, path)).value();
+std::vector<NamedChange> PipelineWorld::log(const model::TablePath& path, client::Connection* other) {
+  return run(scan_log(this, other != nullptr ? other : connection_.get(), path)).value();
+}
+
+void PipelineWorld::expect_equal(const std::string& table, const std::multiset<std::string>& found, const std::multiset<std::string>& expected) {
+  std::vector<std::string> missing;
+  std::vector<std::string> extra;
+  std::ranges::set_difference(expected, found, std::back_inserter(missing));
+  std::ranges::set_difference(found, expected, std::back_inserter(extra));
+  expect(found == expected, fmt::format("{} lacks {}, and has the extra rows {}", table, missing, extra));
 }
 
 void PipelineWorld::expect(bool holds, const std::string& violation) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 
 #include "client/admin.h"
 #include "client/log_scanner.h"
@@ -21,6 +22,8 @@ std::string to_string(const NamedRow& row);
 struct NamedChange {
   format::ChangeType type;
   NamedRow row;
+  int32_t bucket;
+  int64_t offset;
 };
 
 class PipelineWorld {
@@ -29,6 +32,8 @@ class PipelineWorld {
   ~PipelineWorld();
 
   client::Connection& connection() { return *connection_; }
+  // Opens another connection of the same user, which the caller closes.
+  std::unique_ptr<client::Connection> connect(const std::string& machine);
   async::Deadline until() { return async::Deadline::after(connection_->loop(), std::chrono::minutes(5)); }
   template <class T>
   T run(async::Task<T> task) {
@@ -51,18 +56,20 @@ class PipelineWorld {
   bool has_table(const model::TablePath& path);
 
   // Returns the rows of a primary-key table or a log table, in no order.
-  std::vector<NamedRow> rows(const model::TablePath& path);
-  std::vector<NamedChange> log(const model::TablePath& path);
+  std::vector<NamedRow> rows(const model::TablePath& path, client::Connection* other = nullptr);
+  std::vector<NamedChange> log(const model::TablePath& path, client::Connection* other = nullptr);
 
   // Keeps the first broken promise.
   void expect(bool holds, const std::string& violation);
+  void expect_equal(const std::string& table, const std::multiset<std::string>& found, const std::multiset<std::string>& expected);
   const std::string& violation() const { return violation_; }
   IngestChildren& children() { return children_; }
 
  private:
   void later(std::function<void()> repair);
   void restart(SimServer& server, async::Crash kind);
-  void check_ownership();
+  std::vector<std::string> take_new_tables();
+  void check_ownership(const std::string& name);
 
   async::SimWorld& world_;
   IngestChildren children_;
@@ -72,7 +79,7 @@ class PipelineWorld {
   std::multimap<async::Instant, std::function<void()>> repairs_;
   Buffer stored_checkpoint_;
   model::PipelineCheckpoint checkpoint_;
-  std::set<std::string> checked_tables_;
+  std::set<std::string> known_tables_;
   std::string violation_;
 };
 
