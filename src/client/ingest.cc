@@ -88,8 +88,10 @@ async::Task<Result<model::PipelineSync>> sync_pipeline(Connection& connection, s
   request.mutable_groups()->Assign(sync.groups.begin(), sync.groups.end());
   const auto response = STROM_CO_TRY(co_await ask_coordinator<rpc::ApiKey::kSyncPipeline>(
       connection, std::move(request), Repeat::kAlways, deadline));
-  co_return model::PipelineSync{response.pipeline_id(), model::CoordinatorEpoch(response.coordinator_epoch()),
-                                response.number(), response.reached(), std::move(sync.targets), std::move(sync.groups)};
+  co_return model::PipelineSync{
+      response.pipeline_id(),  model::CoordinatorEpoch(response.coordinator_epoch()),
+      response.number(),       response.reached(),
+      std::move(sync.targets), std::move(sync.groups)};
 }
 
 async::Task<Result<std::optional<std::string>>> ingest_warning(Connection& connection, model::TablePath table,

@@ -107,7 +107,8 @@ async::Task<Result<model::IngestJobResult>> tend_paused_pipeline(Worker& worker)
 }
 
 async::Task<Status> run_pipeline(Worker& worker) {
-  if (mirrors_topics(worker.pipeline())) co_return co_await mirror::run_topics(worker, mirror::kafka_clients(worker));
+  if (mirrors_topics(worker.pipeline()))
+    co_return co_await mirror::run_topics(worker, mirror::kafka_clients(worker));
   if (worker.pipeline().reads_topics()) co_return co_await topic::run_topics(worker);
   if (worker.pipeline().mirrors()) co_return co_await cluster::run_tables(worker);
   ExcludedTables excluded = STROM_CO_TRY(database::load_excluded(worker.pipeline(), worker.checkpoint()));

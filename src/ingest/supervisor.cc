@@ -13,7 +13,8 @@ namespace {
 constexpr Millis kSupervisorTick{20};
 
 bool needs_user(ErrorCode code) {
-  return code == ErrorCode::kInvalidConfig || code == ErrorCode::kAuthenticate || code == ErrorCode::kAuthorization;
+  return code == ErrorCode::kInvalidConfig || code == ErrorCode::kAuthenticate ||
+         code == ErrorCode::kAuthorization;
 }
 
 }  // namespace
@@ -80,7 +81,7 @@ Task<void> Supervisor::keep_listing() {
 Task<Status> Supervisor::list_and_claim(int64_t sync) {
   Listing listing = STROM_CO_TRY(co_await list(sync));
   if (listing.has_added) STROM_CO_TRY(co_await store());
-  if (!listing.refusals) co_return Status();
+  if (!listing.refusals || stopping()) co_return Status();
   refusals_ = *std::move(listing.refusals);
   std::ranges::move(std::exchange(foreign_, {}), std::back_inserter(refusals_));
   start_targets();
@@ -111,40 +112,48 @@ Task<Status> Supervisor::store() {
   const auto turn = co_await stores_.next();
   if (has_stored(needed)) co_return Status();
   const int64_t number = ++begun_;
-  next_checkpoint_ = worker_.loop().now() + pace().checkpoint;
-  const Status stored = co_await worker_.store([this] { return checkpoint(); }, std::bind_front(&Supervisor::give_up, this));
+  last_checkpoint_ = worker_.loop().now();
+  next_checkpoint_ = last_checkpoint_ + pace().checkpoint;
+  const Status stored =
+      co_await worker_.store([this] { return checkpoint(); }, std::bind_front(&Supervisor::give_up, this));
+  // A checkpoint that is too large stays so in a new run, so the targets go on without it.
+  checkpoint_error_ = stored.code() == ErrorCode::kInvalidConfig ? stored.error().message : "";
   if (stored.ok()) {
     stored_ = number;
     co_return Status();
   }
-  fail(stored.error());
-  // This code stops no target.
+  if (checkpoint_error_.empty()) fail(stored.error());
+  // The targets retry after kNetwork, while other codes could stop them.
   co_return Error{ErrorCode::kNetwork, stored.error().message};
 }
 
 int64_t Supervisor::store_soon() {
-  next_checkpoint_ = {};
+  next_checkpoint_ = std::min(next_checkpoint_, last_checkpoint_ + Millis(2) * std::ssize(targets_));
   return next_ticket();
 }
 
-// Until the first listing, the stored checkpoint may have tables of the check that have no state yet.
+// A new pipeline's checkpoint claims tables that have no state yet, so only a listing may replace it.
 Task<void> Supervisor::store_in_background() {
-  if ((!has_listed_ && targets_.empty()) || (std::exchange(stores_in_background_, true) && !ended_)) co_return;
+  if ((!has_listed_ && targets_.empty()) || (std::exchange(stores_in_background_, true) && !ended_))
+    co_return;
   (void)co_await store();  // Its failure ends the run.
   stores_in_background_ = false;
 }
 
-void Supervisor::give_up(const std::string& table, const std::string& owner) {
+void Supervisor::give_up(const Worker::ForeignTables& owners) {
   for (const model::PipelineTable& listed : checkpoint().tables) {
-    if (listed.table != table || targets_.contains(listed.source)) continue;
+    if (!owners.contains(listed.table) || targets_.contains(listed.source)) continue;
     forget(listed.source);
     foreign_.push_back(refusal(
-        listed, fmt::format("its target belongs to pipeline {}; leave it out of one of them with --exclude", owner)));
+        listed, fmt::format("its target belongs to pipeline {}; leave it out of one of them with --exclude",
+                            owners.at(listed.table))));
   }
 }
 
 model::IngestTableReport Supervisor::refusal(model::PipelineTable table, std::string reason) {
-  return {.source = std::move(table.source), .table = std::move(table.table), .state = model::IngestTableState::kStopped,
+  return {.source = std::move(table.source),
+          .table = std::move(table.table),
+          .state = model::IngestTableState::kStopped,
           .error = std::move(reason)};
 }
 
@@ -152,7 +161,7 @@ model::IngestTableReport Supervisor::refusal(model::PipelineTable table, std::st
 std::vector<model::IngestTableReport> Supervisor::collect() {
   model::PipelineReport& report = worker_.report();
   std::vector<model::IngestTableReport> rows;
-  std::string error = source_error();
+  std::string error = checkpoint_error_.empty() ? source_error() : checkpoint_error_;
   int64_t arrived_ms = worker_.wall_ms();
   report.lag_records = 0;
   for (const auto& [source, target] : targets_) {
@@ -167,14 +176,15 @@ std::vector<model::IngestTableReport> Supervisor::collect() {
       report.lag_records.reset();
     }
   }
-  for (const model::IngestTableReport& refused : refusals_) rows.emplace_back(refused).sync.number = sync();
-  worker_.set_arrived(arrived_ms);
+  rows.insert(rows.end(), refusals_.begin(), refusals_.end());
+  // A typed topic knows its lag only once it has reached its source.
+  if (has_listed_ || worker_.pipeline().mirrors()) worker_.set_arrived(arrived_ms);
   if (error.empty()) {
     if (has_listed_) worker_.recovered();
   } else {
     report.error = std::move(error);
-    report.needs_user = needs_user(listing_.code());
-    report.only_targets_fail = listing_.ok() && has_listed_;
+    report.needs_user = needs_user(listing_.code()) || !checkpoint_error_.empty();
+    report.only_targets_fail = listing_.ok() && has_listed_ && checkpoint_error_.empty();
   }
   return rows;
 }
@@ -183,30 +193,38 @@ Task<void> Supervisor::report() {
   // Until then, the worker reports the tables that the check has found.
   if (!has_listed_ && listing_.ok() && targets_.empty()) co_return;
   std::vector<model::IngestTableReport> rows = collect();
-  if (syncs_.needs_checkpoint(rows) && (co_await store()).ok()) {
+  if (checkpoint_error_.empty() && syncs_.needs_checkpoint(rows) && (co_await store()).ok()) {
     syncs_.confirm();
     rows = collect();
   }
   model::PipelineReport& report = worker_.report();
   if (!worker_.mirror_orders()->requests.empty() && rows != report.tables) worker_.report_now();
-  if (has_listed_ || !rows.empty()) syncs_.publish(std::move(rows));
+  model::SyncResult all = common_sync();
+  all.number = has_listed_ || !rows.empty() ? syncs_.publish(std::move(rows), all.number) : 0;
   report.warnings.clear();
   complete(report);
   if (!worker_.pipeline().mirrors()) co_return;
   model::MirrorReport mirror = *report.mirror;
-  const auto waits = [this](const model::IngestTableReport& row) { return row.sync.number < worker_.requested_sync(); };
-  if (const auto row = std::ranges::find_if(report.tables, waits); !worker_.has_open_sync()) {
+  describe_sync(all, mirror);
+  report.mirror.set(std::move(mirror));
+}
+
+// The error of one target fails a sync of the whole pipeline only once all targets have reached that sync.
+void Supervisor::describe_sync(const model::SyncResult& all, model::MirrorReport& mirror) const {
+  std::string awaited;
+  mirror.sync_error = all.error;
+  for (const model::IngestTableReport& row : worker_.report().tables) {
+    if (mirror.sync_error.empty()) mirror.sync_error = row.sync.error;
+    if (awaited.empty() && row.state != model::IngestTableState::kStopped &&
+        row.sync.number < worker_.requested_sync())
+      awaited = noun_ == "topic" ? "the records of topic " + row.source : "table " + row.table;
+  }
+  if (!mirror.sync_error.empty()) mirror.failed_sync = all.number;
+  if (!worker_.has_open_sync()) {
     mirror.sync_waits_for.clear();
   } else if (mirror.sync_waits_for.empty()) {
-    mirror.sync_waits_for = row == report.tables.end() || !listing_.ok() ? "the source" : fmt::format("{} {}", noun_, row->source);
+    mirror.sync_waits_for = awaited.empty() || !listing_.ok() ? "the source" : awaited;
   }
-  const auto has_failed = [](const model::IngestTableReport& row) { return !row.sync.error.empty(); };
-  if (const auto row = std::ranges::find_if(report.tables, has_failed); row != report.tables.end()) {
-    // The other targets arrive first.
-    mirror.failed_sync = std::ranges::min(report.tables, {}, [](const auto& one) { return one.sync.number; }).sync.number;
-    mirror.sync_error = row->sync.error;
-  }
-  report.mirror.set(std::move(mirror));
 }
 
 }  // namespace strom::ingest

@@ -1,6 +1,7 @@
 // Supervisor: one run of a pipeline whose targets advance independently: typed topics, mirrored topics or
 // mirrored tables. It lists the source, claims new targets, stores checkpoints, answers syncs and reports. A
-// subclass knows the source and the checkpoint's format. Lives on: the worker's loop. Fluss has no counterpart.
+// subclass knows the source and the checkpoint's format. Lives on: the worker's loop. Fluss has no
+// counterpart.
 #pragma once
 
 #include "ingest/syncs.h"
@@ -39,14 +40,15 @@ class Supervisor {
   void hurry_listing() { hurries_ = true; }
   // Returns when the present state of all targets is stored. Concurrent calls share a checkpoint.
   async::Task<Status> store();
-  // Returns the ticket of the next checkpoint, for has_stored(). The second call also has it begin soon.
+  // Returns the ticket of the next checkpoint, for has_stored().
   int64_t next_ticket() const { return begun_ + 1; }
+  // Returns that ticket too, and has the checkpoint begin soon.
   int64_t store_soon();
   bool has_stored(int64_t ticket) const { return stored_ >= ticket; }
 
  protected:
   struct Pace {
-    Millis listing;         // between the beginnings of two listings
+    Millis listing;          // between the beginnings of two listings
     Millis hurried_listing;  // between the end of one and an urgent next one
     Millis checkpoint;
   };
@@ -75,6 +77,8 @@ class Supervisor {
   virtual std::unique_ptr<Target> open(const model::PipelineTable& table) = 0;
   // Adds the warnings and the member `mirror`, whose `sync_waits_for` may stay empty.
   virtual void complete(model::PipelineReport& report) = 0;
+  // Returns the sync that the pipeline has reached with what belongs to no target.
+  virtual model::SyncResult common_sync() const { return {sync()}; }
   // Ends the waits of list() and of the targets.
   virtual void interrupt() {}
 
@@ -86,21 +90,25 @@ class Supervisor {
   void start_targets();
   async::Task<void> run_target(std::string source);
   async::Task<void> store_in_background();
-  void give_up(const std::string& table, const std::string& owner);
+  void give_up(const Worker::ForeignTables& owners);
   std::vector<model::IngestTableReport> collect();
   async::Task<void> report();
+  void describe_sync(const model::SyncResult& all, model::MirrorReport& mirror) const;
 
   const std::string_view noun_;
   std::map<std::string, std::unique_ptr<Target>> targets_;  // by source
   std::vector<model::IngestTableReport> refusals_;
-  std::vector<model::IngestTableReport> foreign_;  // sources that other pipelines have, since the last listing
+  // The sources that other pipelines were found to have since the last listing.
+  std::vector<model::IngestTableReport> foreign_;
   Syncs syncs_;
   Status listing_;
   bool has_listed_ = false;
   bool hurries_ = false;
   int64_t begun_ = 0;  // Checkpoints are numbered from 1.
   int64_t stored_ = 0;
+  async::Instant last_checkpoint_;
   async::Instant next_checkpoint_;
+  std::string checkpoint_error_;  // while it is too large
   bool stores_in_background_ = false;
   async::Turns stores_;
   bool ended_ = false;
@@ -122,7 +130,9 @@ class StoredStates {
   }
   void forget(const std::string& source) { states_.erase(source); }
   // Returns when all that was put is stored.
-  async::Task<Status> store() { co_return supervisor_.has_stored(needed_) ? Status() : co_await supervisor_.store(); }
+  async::Task<Status> store() {
+    co_return supervisor_.has_stored(needed_) ? Status() : co_await supervisor_.store();
+  }
 
  private:
   Supervisor& supervisor_;

@@ -1,5 +1,6 @@
 // Syncs: tells the coordinator which syncs the targets of a pipeline have reached. A sync counts for a target
-// only once a checkpoint has stored that progress. Lives on: the worker's loop.
+// only once a checkpoint has stored that progress. The pipeline reaches it without the targets that are
+// stopped at that moment, and the coordinator then fails it. Lives on: the worker's loop.
 #pragma once
 
 #include "ingest/worker.h"
@@ -18,13 +19,14 @@ class Syncs {
   // checkpoint, and then calls confirm().
   bool needs_checkpoint(const std::vector<model::IngestTableReport>& targets);
   void confirm();
-  // Makes these the targets of the worker's report, with the syncs that were confirmed.
-  void publish(std::vector<model::IngestTableReport> targets);
+  // Makes these the targets of the worker's report, with the syncs that were confirmed. Returns the sync that
+  // the pipeline has reached, which is at most `limit`.
+  int64_t publish(std::vector<model::IngestTableReport> targets, int64_t limit = INT64_MAX);
 
  private:
   struct Progress {
-    int64_t all = 0;
-    std::map<std::string, model::SyncResult> by_source = {};
+    int64_t all = 0;  // of the targets that are not stopped
+    std::map<std::string, model::SyncResult> by_table = {};
   };
 
   Worker& worker_;

@@ -85,15 +85,16 @@ async::Task<Status> Worker::store(std::function<model::PipelineCheckpoint()> ren
     model::PipelineCheckpoint next = render();
     for (const model::PipelineTable& table : next.tables) {
       if (foreign.contains(table.table))
-        co_return make_error(ErrorCode::kNetwork, "failed to store a checkpoint: pipeline {} owns table {}", foreign.at(table.table), table.table);
+        co_return make_error(ErrorCode::kNetwork, "failed to store a checkpoint: pipeline {} owns table {}",
+                             foreign.at(table.table), table.table);
     }
     const model::PipelineCheckpoint& stored = job_.checkpoint;
-    if (next.state == stored.state && next.tables == stored.tables && next.topic_offsets == stored.topic_offsets) co_return Status();
+    if (next.state == stored.state && next.tables == stored.tables &&
+        next.topic_offsets == stored.topic_offsets)
+      co_return Status();
     foreign = STROM_CO_TRY(co_await store(std::move(next)));
     if (foreign.empty()) co_return Status();
-    for (const auto& [table, owner] : foreign) {
-      if (give_up) give_up(table, owner);
-    }
+    if (give_up) give_up(foreign);
   }
 }
 

@@ -24,7 +24,7 @@ class Worker {
   using Driver = std::function<async::Task<Status>(Worker&)>;
   // The owning pipeline, by target table.
   using ForeignTables = std::map<std::string, std::string>;
-  using GiveUp = std::function<void(const std::string& table, const std::string& owner)>;
+  using GiveUp = std::function<void(const ForeignTables&)>;
 
   Worker(client::Connection& connection, model::IngestJob job, Options options, LakeAccess& lake);
 
@@ -74,7 +74,7 @@ class Worker {
   // The stored checkpoint.
   const model::PipelineCheckpoint& checkpoint() const { return job_.checkpoint; }
   // Stores what `render` returns unless it is stored already, and retries until the outcome is known. Calls
-  // take turns. If another pipeline owns a listed table, `give_up` must make `render` leave that table out.
+  // take turns. If other pipelines own listed tables, `give_up` must make `render` leave those out.
   async::Task<Status> store(std::function<model::PipelineCheckpoint()> render, GiveUp give_up = nullptr);
   // Stores this checkpoint even if it is unchanged. If tables are returned, nothing was stored.
   async::Task<Result<ForeignTables>> store(model::PipelineCheckpoint checkpoint);

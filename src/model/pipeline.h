@@ -230,13 +230,16 @@ struct PipelineReport {
   bool needs_user = false;                     // retrying cannot end `error`, so `sync` fails at once
   std::vector<SourceWarning> warnings = {};
   SharedDocument<MirrorReport> mirror = {};
-  bool only_targets_fail = false;  // `error` repeats the first IngestTableReport::retrying. Other targets go on.
-  int64_t listed_sync = 0;         // `tables` has all that the source had when this sync was requested.
+  bool only_targets_fail =
+      false;                // `error` repeats the first IngestTableReport::retrying. Other targets go on.
+  int64_t listed_sync = 0;  // `tables` has all that the source had when this sync was requested.
 
   // Returns `error` if it holds up all targets, and otherwise an empty string.
   std::string_view common_error() const { return only_targets_fail ? "" : std::string_view(error); }
   // Returns why this target does not advance although it is not stopped, or an empty string.
-  std::string_view error_of(const IngestTableReport& table) const { return only_targets_fail ? table.retrying : error; }
+  std::string_view error_of(const IngestTableReport& table) const {
+    return only_targets_fail ? table.retrying : error;
+  }
   std::string to_json() const;
   static Result<PipelineReport> parse_json(std::string_view text);
   friend bool operator==(const PipelineReport&, const PipelineReport&) = default;

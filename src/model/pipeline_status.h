@@ -68,7 +68,7 @@ struct PipelineStatus {
   friend bool operator==(const PipelineStatus&, const PipelineStatus&) = default;
 };
 
-inline constexpr size_t kMaxSyncGroups = 100;
+inline constexpr size_t kMaxSyncNames = 100;
 
 // A wait for the state that a pipeline's source had when the wait began.
 struct PipelineSync {

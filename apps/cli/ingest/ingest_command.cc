@@ -151,15 +151,18 @@ Status verify_tables(const IngestArguments& arguments, Session& session) {
 
 Status wait_for_pipeline(const IngestArguments& arguments, Session& session) {
   const SyncLimits limits = STROM_TRY(wait_limits(arguments));
-  const model::PipelineStatus status = STROM_TRY(await_pipeline(session, arguments.name, {.targets = arguments.tables, .groups = arguments.groups}, limits));
+  const model::PipelineStatus status = STROM_TRY(await_pipeline(
+      session, arguments.name, {.targets = arguments.tables, .groups = arguments.groups}, limits));
   if (arguments.output == Output::kJson) return print_pipeline(status, arguments.output);
   const size_t tables = status.report.tables.size();
   const model::Pipeline& pipeline = status.pipeline;
   std::vector<std::string> named = arguments.tables;
   for (const std::string& group : arguments.groups) named.push_back("group " + group);
-  const std::string all = fmt::format("{} {}{}{}", tables, pipeline.mirrors() && pipeline.reads_topics() ? "topic" : "table", tables == 1 ? "" : "s",
-             pipeline.database.empty() ? "" : " in database " + pipeline.database);
-  fmt::print("pipeline {} is in sync: {}\n", arguments.name, named.empty() ? all : printable(fmt::format("{}", fmt::join(named, ", "))));
+  const std::string all = fmt::format(
+      "{} {}{}{}", tables, pipeline.mirrors() && pipeline.reads_topics() ? "topic" : "table",
+      tables == 1 ? "" : "s", pipeline.database.empty() ? "" : " in database " + pipeline.database);
+  fmt::print("pipeline {} is in sync: {}\n", arguments.name,
+             named.empty() ? all : printable(fmt::format("{}", fmt::join(named, ", "))));
   for (const model::SourceWarning& warning : status.report.warnings) {
     if ((warning.urgent && (warning.code == "withheld_column" || pipeline.mirrors())) ||
         warning.code.starts_with("group_") || warning.code == "schema_skipped" ||
@@ -236,8 +239,11 @@ Command add_ingest_command(CLI::App& app) {
   commands.push_back(with_session(add("status", "Show a pipeline's tables, progress and errors."), arguments,
                                   show_pipeline));
   CLI::App* sync = add("sync", "Wait until the source's present state has arrived.");
-  sync->add_option("TARGET", arguments->tables, "Topics or tables to wait for. Default: all, unless --group is given.");
-  sync->add_option("--group", arguments->groups, "A consumer group to wait for, with its topics. May be repeated.")->allow_extra_args(false);
+  sync->add_option("TARGET", arguments->tables,
+                   "Topics or tables to wait for. Default: all, unless --group is given.");
+  sync->add_option("--group", arguments->groups,
+                   "A consumer group to wait for, with its topics. May be repeated.")
+      ->allow_extra_args(false);
   CLI::App* verify = add("verify", "Compare tables with their source database, and fail if they differ.");
   verify->add_option("TABLE", arguments->tables, "Source or target tables. Default: all tables.");
   verify->add_flag("--full-speed", arguments->full_speed,

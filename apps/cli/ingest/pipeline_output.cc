@@ -222,7 +222,8 @@ Status print_pipeline(const PipelineStatus& status, Output output) {
     const bool retries = status.report.only_targets_fail && !table.retrying.empty() && ++retrying > 1;
     const std::string& error = retries ? table.retrying : table.error;
     if (!error.empty())
-      fmt::print("\nerror in {}: {}\n", printable(table.table.empty() ? table.source : table.table), printable(error, "\n"));
+      fmt::print("\nerror in {}: {}\n", printable(table.table.empty() ? table.source : table.table),
+                 printable(error, "\n"));
   }
   if (!status.report.warnings.empty()) fmt::print("\n");
   print_warnings(stdout, status.report.warnings);

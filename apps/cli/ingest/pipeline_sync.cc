@@ -62,18 +62,25 @@ void warn_of_held_topics(Session& session, const model::PipelineStatus& status) 
   });
 }
 
-// Returns the status as far as it concerns the targets that a wait names, or all of it if that names none.
-model::PipelineStatus narrowed(model::PipelineStatus status, const std::vector<std::string>& targets) {
-  if (targets.empty()) return status;
+// Returns the status as far as it concerns the targets and groups that a wait names, or all of it if that
+// names none.
+model::PipelineStatus narrowed(model::PipelineStatus status, const model::PipelineSync& wait) {
+  const std::vector<std::string>& targets = wait.targets;
+  if (targets.empty() && wait.groups.empty()) return status;
   model::PipelineReport& report = status.report;
   std::erase_if(report.tables, [&](const IngestTableReport& table) {
     const model::TablePath path = status.pipeline.target_path(table.table);
-    return !contains(targets, table.source) && !contains(targets, path.table) && !contains(targets, path.to_string());
+    return !contains(targets, table.source) && !contains(targets, path.table) &&
+           !contains(targets, path.to_string());
   });
   if (!report.only_targets_fail) return status;
   report.error.clear();
   for (const IngestTableReport& table : report.tables) {
-    if (report.error.empty() && !table.retrying.empty()) report.error = fmt::format("{}: {}", table.source, table.retrying);
+    if (report.error.empty() && !table.retrying.empty())
+      report.error = fmt::format("{}: {}", table.source, table.retrying);
+  }
+  for (const auto& [group, result] : report.mirror->group_syncs) {
+    if (report.error.empty() && contains(wait.groups, group)) report.error = result.error;
   }
   return status;
 }
@@ -94,7 +101,8 @@ Status PipelineWait::check(const model::PipelineStatus& status, int64_t rows) {
   return {};
 }
 
-Result<model::PipelineStatus> await_pipeline(Session& session, const std::string& name, model::PipelineSync wait, SyncLimits limits) {
+Result<model::PipelineStatus> await_pipeline(Session& session, const std::string& name,
+                                             model::PipelineSync wait, SyncLimits limits) {
   PipelineWait limited(session, limits);
   text::Progress progress("ingested");
   bool has_warned = false;
@@ -105,7 +113,7 @@ Result<model::PipelineStatus> await_pipeline(Session& session, const std::string
     if (!next.ok() && next.code() != ErrorCode::kInvalidConfig) return next.error();
     auto status = STROM_TRY(session.run(
         [&](async::Deadline until) { return client::pipeline_status(session.connection(), name, until); }));
-    const model::PipelineStatus part = narrowed(status, wait.targets);
+    const model::PipelineStatus part = narrowed(status, wait);
     if (!next.ok() && part.state() == model::PipelineState::kStopped && wait.groups.empty())
       return Error{next.code(), stop_message(part)};
     wait = STROM_TRY(std::move(next));
@@ -118,7 +126,7 @@ Result<model::PipelineStatus> await_pipeline(Session& session, const std::string
     const int64_t rows =
         part.total(&IngestTableReport::copied_rows) + part.total(&IngestTableReport::changes);
     progress.show(static_cast<uint64_t>(rows), copied_share(part));
-    STROM_TRY(limited.check(wait.groups.empty() ? part : status, rows));
+    STROM_TRY(limited.check(part, rows));
   }
 }
 

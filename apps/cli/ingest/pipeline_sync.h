@@ -31,6 +31,7 @@ class PipelineWait {
 };
 
 // Shows the progress on a terminal. Returns the status at the end, or why the state cannot arrive.
-Result<model::PipelineStatus> await_pipeline(Session& session, const std::string& name, model::PipelineSync wait, SyncLimits limits);
+Result<model::PipelineStatus> await_pipeline(Session& session, const std::string& name,
+                                             model::PipelineSync wait, SyncLimits limits);
 
 }  // namespace strom::app

@@ -75,7 +75,7 @@ void MirrorState::watch_groups(const std::vector<std::string>& groups) {
   for (const std::string& group : groups) {
     if (std::erase(groups_, group) == 0) ++version_;
     groups_.push_back(group);
-    if (groups_.size() > 10 * model::kMaxSyncGroups) groups_.erase(groups_.begin());
+    if (groups_.size() > 10 * model::kMaxSyncNames) groups_.erase(groups_.begin());
   }
 }
 

@@ -97,7 +97,9 @@ TargetOutcome Promoter::assess(const model::PipelineTable& target, const model::
   }
   const int64_t number = mirror().request(target.table, context_.loop.now());
   const model::IngestTableReport* report = report_of(status.report, target.table);
-  if (const std::string error(report != nullptr ? status.report.error_of(*report) : status.report.common_error()); !error.empty())
+  if (const std::string error(report != nullptr ? status.report.error_of(*report)
+                                                : status.report.common_error());
+      !error.empty())
     return outcome(status.report.needs_user ? promotion_state::kRefused : promotion_state::kFailing, error);
   if (status.reported && report != nullptr && report->state == model::IngestTableState::kStopped)
     return outcome(promotion_state::kRefused, "it is stopped: " + report->error);

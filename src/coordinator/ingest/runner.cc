@@ -224,15 +224,20 @@ Result<bool> PipelineRunner::has_reached_part(const model::PipelineSync& wait) c
   if (!reported_ || report_.listed_sync < wait.number) return false;
   const model::PipelineStatus shown = status();
   std::vector<model::PipelineTable> known;
-  for (const model::IngestTableReport& table : shown.report.tables) known.push_back({table.source, table.table});
+  for (const model::IngestTableReport& table : shown.report.tables)
+    known.push_back({table.source, table.table});
   std::vector<model::SyncResult> results;
   for (const std::string& name : wait.targets) {
-    const model::PipelineTable named = STROM_TRY((pipeline().mirrors() ? named_target : named_table)(pipeline(), known, name));
-    const model::IngestTableReport& table = shown.report.tables[std::ranges::find(known, named) - known.begin()];
+    const model::PipelineTable named =
+        STROM_TRY((pipeline().mirrors() ? named_target : named_table)(pipeline(), known, name));
+    const model::IngestTableReport& table =
+        shown.report.tables[std::ranges::find(known, named) - known.begin()];
     results.push_back(table.sync);
     // The table's error may quote a row.
-    if (table.state == model::IngestTableState::kStopped)
-      results.back().error = fmt::format("{} is stopped; see `strom ingest status {}`", table.source, pipeline().name);
+    if (table.state == model::IngestTableState::kStopped) {
+      results.back() = {wait.number, fmt::format("{} is stopped; see `strom ingest status {}`", table.source,
+                                                 pipeline().name)};
+    }
   }
   for (const std::string& group : wait.groups) {
     const auto found = report_.mirror->group_syncs.find(group);
@@ -269,18 +274,22 @@ Task<Result<model::PipelineSync>> PipelineRunner::sync(model::PipelineSync wait)
                          pipeline().name);
   const CoordinatorEpoch epoch = context_.coordinator.state().epoch;
   const auto is_long = [](const std::string& group) { return group.size() > kMaxGroupIdBytes; };
-  if (wait.targets.size() > model::kMaxPipelineTables || wait.groups.size() > model::kMaxSyncGroups || std::ranges::any_of(wait.groups, is_long)) {
-    co_return make_error(ErrorCode::kInvalidConfig, "a sync takes at most {} targets, and {} groups of {} bytes",
-                         model::kMaxPipelineTables, model::kMaxSyncGroups, kMaxGroupIdBytes);
+  if (std::max(wait.targets.size(), wait.groups.size()) > model::kMaxSyncNames ||
+      std::ranges::any_of(wait.groups, is_long)) {
+    co_return make_error(ErrorCode::kInvalidConfig,
+                         "a sync takes at most {0} targets, and {0} groups of {1} bytes",
+                         model::kMaxSyncNames, kMaxGroupIdBytes);
   }
   if (!wait.groups.empty() && pipeline().setting(model::pipeline_setting::kGroups).empty())
-    co_return make_error(ErrorCode::kInvalidConfig, "pipeline {} copies no consumer groups, since it lacks --groups", pipeline().name);
+    co_return make_error(ErrorCode::kInvalidConfig,
+                         "pipeline {} copies no consumer groups, since it lacks --groups", pipeline().name);
   mirror_.watch_groups(wait.groups);
   if (wait.pipeline_id.empty() || wait.epoch != epoch)
     wait = {pipeline().id, epoch, ++sync_requested_, false, std::move(wait.targets), std::move(wait.groups)};
   const async::Deadline deadline = scope_.deadline_after(kSyncPoll);
   while (true) {
-    wait.reached = wait.targets.empty() && wait.groups.empty() ? sync_reached_ >= wait.number : STROM_CO_TRY(has_reached_part(wait));
+    wait.reached = wait.targets.empty() && wait.groups.empty() ? sync_reached_ >= wait.number
+                                                               : STROM_CO_TRY(has_reached_part(wait));
     STROM_CO_TRY(check_can_sync(wait));
     if (wait.reached || deadline.passed(context_.loop)) co_return wait;
     co_await changed_.wait(deadline);

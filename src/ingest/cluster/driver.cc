@@ -20,12 +20,15 @@ constexpr std::chrono::minutes kIgnoredTablesLifetime{10};
 class TableMirror final : public Supervisor {
  public:
   TableMirror(SourceCluster& source, TableStates stored)
-      : Supervisor(source.worker(), "table"), source_(source), checkpoints_(*this, std::move(stored)), context_{*this, source, checkpoints_} {}
+      : Supervisor(source.worker(), "table"),
+        source_(source),
+        checkpoints_(*this, std::move(stored)),
+        context_{*this, source, checkpoints_} {}
 
  private:
   Pace pace() const override {
     const Millis interval = worker_.options().get(option::kIngestCheckpointInterval);
-    return {std::min<Millis>(kTablesListingInterval, interval), Millis(0), interval};
+    return {std::min<Millis>(kTablesListingInterval, interval), Millis(50), interval};
   }
 
   Task<Result<Listing>> list(int64_t /*sync*/) override {
@@ -73,16 +76,19 @@ class TableMirror final : public Supervisor {
     return tables;
   }
 
-  model::PipelineCheckpoint checkpoint() override { return {.tables = listed_tables(), .state = states_to_json(checkpoints_.states())}; }
+  model::PipelineCheckpoint checkpoint() override {
+    return {.tables = listed_tables(), .state = states_to_json(checkpoints_.states())};
+  }
 
   void forget(const std::string& source) override { checkpoints_.forget(source); }
 
   std::unique_ptr<Target> open(const model::PipelineTable& table) override {
-    return checkpoints_.states().contains(table.source) ? std::make_unique<Feed>(context_, table.source) : nullptr;
+    return checkpoints_.states().contains(table.source) ? std::make_unique<Feed>(context_, table.source)
+                                                        : nullptr;
   }
 
   void complete(model::PipelineReport& report) override {
-    if (has_listed() && report.tables.empty())
+    if (has_listed() && source_error().empty() && report.tables.empty())
       report.warnings.push_back({"no_tables", "no table matches yet", "Create a table, or check --tables."});
     report.mirror.set({});
   }

@@ -1,12 +1,12 @@
-// The sessions of a feed, with their checkpoints and syncs, and the steps of a promotion.
 #include "ingest/cluster/feed.h"
 
 #include <utility>
 
-#include "async/join.h"
 #include "base/display_text.h"
 #include "base/logging.h"
+#include "ingest/cluster/plan.h"
 #include "ingest/mirror/targets.h"
+#include "ingest/names.h"
 #include "ingest/target.h"
 
 namespace strom::ingest::cluster {
@@ -18,67 +18,47 @@ namespace {
 constexpr Millis kFeedTick{50};
 constexpr std::chrono::seconds kStoppedRetryInterval{5};
 constexpr std::chrono::seconds kHealthySessionAge{15};
-constexpr size_t kCheckpointsAtOnce = 8;
 
 }  // namespace
 
 Feed::Feed(FeedContext& context, const std::string& source)
     : context_(context),
-      worker_(context.source.worker()),
+      worker_(context.supervisor.worker()),
       source_(context.source),
-      number_(context.feeds++),
-      name_(source),
-      path_(model::TablePath::parse(source).value()),
-      state_(context.checkpoints.states().at(source)),
-      target_path_(model::TablePath::parse(state_.target).value()),
-      gate_(mirror::make_gate(worker_, state_.target)),
-      arrived_ms_(worker_.wall_ms()) {
-  if (const int64_t stored = worker_.checkpoint().time.value; state_.listed && stored > 0)
+      table_(context, source) {
+  if (const int64_t stored = worker_.checkpoint().time.value; table_.state.listed && stored > 0)
     arrived_ms_ = stored;
-  if (state_.broken.empty() || must_resync()) return;
-  failure_ = needs_resync(state_.broken).message;
+  if (table_.state.broken.empty() || must_resync()) return;
+  failure_ = table_.needs_resync(table_.state.broken).message;
   refusals_ = 2;
 }
 
-void Feed::follow_orders() { gate_.follow(*worker_.mirror_orders(), mirror::gate_time(worker_)); }
-
-Error Feed::needs_resync(std::string_view cause) const {
-  return make_error(ErrorCode::kInvalidTable,
-                    "{}. To copy the table again, run {}; to keep the target as it is, run `strom ingest "
-                    "promote {} {} --force`",
-                    cause, resync_command(worker_.pipeline(), state_.target), worker_.pipeline().name,
-                    state_.target);
-}
-
-Error Feed::broken(std::string_view cause) {
-  state_.broken = cause;
-  return needs_resync(cause);
-}
+void Feed::follow_orders() { table_.gate.follow(*worker_.mirror_orders(), mirror::gate_time(worker_)); }
 
 Task<bool> Feed::run() {
   async::Backoff backoff({.first = Millis(50), .longest = Millis(2000)});
-  while (!stopping() && !abandoned_) {
+  while (!table_.stopping() && !abandoned_) {
     follow_orders();
     const int64_t sync = context_.supervisor.sync();
-    if (gate_.promoted()) {
+    if (table_.gate.promoted()) {
       failure_.clear();
       refusals_ = 0;
       synced_ = sync;
-      if (const Status watched = co_await watch(); !watched.ok()) gate_.take_failure(watched.error().message);
+      if (const Status watched = co_await watch(); !watched.ok())
+        table_.gate.take_failure(watched.error().message);
       co_await rest(kStoppedRetryInterval / 5 + Millis(20) * std::ssize(context_.checkpoints.states()), sync);
       continue;
     }
-    if (refused_row_ || !gate_.may_write() || !source_.connected()) {
-      if (refused_row_) synced_ = sync;
+    if (refused_row_ || !table_.gate.may_write() || !source_.connected()) {
       const std::string why = source_.connected() ? failure_ : context_.supervisor.source_error();
-      if (!why.empty()) gate_.take_failure(why);
+      if (!why.empty()) table_.gate.take_failure(why);
       co_await worker_.pause(kFeedTick);
       continue;
     }
     const Status outcome = co_await run_session();
-    const bool had_session = session_.has_value();
+    const bool had_session = table_.session.has_value();
     co_await end_session();
-    if (stopping() || gate_.promoted()) continue;
+    if (table_.stopping() || table_.gate.promoted()) continue;
     if (failure_.empty()) backoff.reset();
     take_outcome(outcome, sync);
     const bool idle = refusals_ > 1 || (outcome.ok() && !had_session);
@@ -89,11 +69,11 @@ Task<bool> Feed::run() {
 
 // A sync or a promotion ends the rest.
 Task<void> Feed::rest(async::Duration duration, int64_t sync) {
-  const async::Instant until = now() + duration;
+  const async::Instant until = table_.now() + duration;
   const int64_t orders = worker_.mirror_orders()->version;
-  while (!stopping() && !abandoned_ && now() < until && context_.supervisor.sync() == sync &&
+  while (!table_.stopping() && !abandoned_ && table_.now() < until && context_.supervisor.sync() == sync &&
          worker_.mirror_orders()->version == orders)
-    co_await worker_.pause(std::min<async::Duration>(kFeedTick, until - now()));
+    co_await worker_.pause(std::min<async::Duration>(kFeedTick, until - table_.now()));
 }
 
 void Feed::take_outcome(const Status& outcome, int64_t sync) {
@@ -104,29 +84,29 @@ void Feed::take_outcome(const Status& outcome, int64_t sync) {
     return;
   }
   const ErrorCode code = outcome.code();
-  if (code == kColumnsChanged && gate_.may_write() && now() - failing_since_ > kStoppedRetryInterval) {
-    failing_since_ = now();
+  if (code == kColumnsChanged && table_.gate.may_write() &&
+      table_.now() - failing_since_ > kStoppedRetryInterval) {
+    failing_since_ = table_.now();
     return;
   }
   std::string message = outcome.error().message;
   if (code == client::kSourceTargetLost || code == ErrorCode::kPartitionNotExists)
-    message = needs_resync(message).message;
+    message = table_.needs_resync(message).message;
   // Stale metadata can cause a single refusal. A fenced writer only waits for the news of its promotion.
   const bool refusal = code == ErrorCode::kPartitionNotExists || code == ErrorCode::kPartitionMaxNum ||
                        (stops_table(code) && code != client::kSourceFenced);
   refused_row_ = code == ErrorCode::kRecordTooLarge || code == ErrorCode::kCorruptRecord;
   const bool was_stopped = refusals_ > 1;
   refusals_ = refusal ? std::min(refusals_ + 1, 2) : 0;
-  if (refused_row_ || (refusal && !state_.broken.empty())) refusals_ = 2;
-  if (refusals_ > 1) synced_ = std::max(synced_, sync);
+  if (refused_row_ || (refusal && !table_.state.broken.empty())) refusals_ = 2;
   if (failure_ != message || was_stopped != (refusals_ > 1)) {
     log_warn("ingest", "{} pipeline={} table={} reason={}",
              refusals_ > 1 ? "table stopped" : "table mirror failed, retrying", worker_.pipeline().name,
-             state_.target, printable(message));
+             table_.state.target, printable(message));
   }
-  if (failure_.empty()) failing_since_ = now();
+  if (failure_.empty()) failing_since_ = table_.now();
   failure_ = std::move(message);
-  gate_.take_failure(failure_);
+  table_.gate.take_failure(failure_);
 }
 
 // Returns without a session if the table has nothing to follow.
@@ -139,9 +119,9 @@ Task<Status> Feed::run_session() {
   STROM_CO_TRY(co_await verify_history());
   STROM_CO_TRY(co_await admit_partitions());
   if (std::exchange(refusals_, 0) > 0) failure_.clear();
-  while (!stopping()) {
+  while (!table_.stopping()) {
     follow_orders();
-    if (gate_.promoted()) break;
+    if (table_.gate.promoted()) break;
     STROM_CO_TRY(co_await tend());
     STROM_CO_TRY(co_await step());
   }
@@ -150,11 +130,11 @@ Task<Status> Feed::run_session() {
 
 // Reads the source's ends when they are due, and does what a sync or a promotion asks for.
 Task<Status> Feed::tend() {
-  Session& session = *session_;
+  Session& session = *table_.session;
   const int64_t sync = context_.supervisor.sync();
   const bool begins_sync = sync > session.sync && sync > synced_;
-  const bool surveys =
-      begins_sync || now() >= session.next_survey || gate_.wants_ends(mirror::gate_time(worker_));
+  const bool surveys = begins_sync || table_.now() >= session.next_survey ||
+                       table_.gate.wants_ends(mirror::gate_time(worker_));
   if (surveys) STROM_CO_TRY(co_await survey());
   if (begins_sync) {
     STROM_CO_TRY(co_await verify_history());
@@ -164,27 +144,27 @@ Task<Status> Feed::tend() {
         partition.buckets[i].goal = partition.source.offsets[i].end.value;
     }
   }
-  if (gate_.wants_settling()) {
+  if (table_.gate.wants_settling()) {
     STROM_CO_TRY(co_await survey());
     STROM_CO_TRY(co_await verify_history());
-    STROM_CO_TRY(co_await store());
-    gate_.settled(mirror::gate_time(worker_));
+    STROM_CO_TRY(co_await table_.store());
+    table_.gate.settled(mirror::gate_time(worker_));
   }
   co_return Status();
 }
 
 Task<Status> Feed::step() {
-  Session& session = *session_;
-  const int64_t changes = changes_;
-  if (gate_.may_write()) {
+  Session& session = *table_.session;
+  const int64_t changes = rows_.changes();
+  if (table_.gate.may_write()) {
     STROM_CO_TRY(co_await admit_partitions());
-    STROM_CO_TRY(co_await copy_some());
-    STROM_CO_TRY(co_await follow_some());
+    STROM_CO_TRY(co_await rows_.copy_some());
+    STROM_CO_TRY(co_await rows_.follow_some());
   } else {
     co_await worker_.pause(kFeedTick);
   }
   STROM_CO_TRY(co_await acknowledge());
-  bool verified = !has_pending_partitions() && !needs_copy();
+  bool verified = !table_.has_pending_partitions() && !table_.needs_copy();
   bool at_goal = is_consistent();
   for (const auto& [name, partition] : session.partitions) {
     for (const Bucket& bucket : partition.buckets) {
@@ -192,26 +172,27 @@ Task<Status> Feed::step() {
       at_goal = at_goal && bucket.acknowledged >= bucket.goal;
     }
   }
-  if ((verified && lag_records_ == 0) || changes_ > changes || now() - session.opened > kHealthySessionAge)
+  if ((verified && lag_records_ == 0) || rows_.changes() > changes ||
+      table_.now() - session.opened > kHealthySessionAge)
     failure_.clear();
   if (session.sync > synced_ && verified && at_goal) {
-    STROM_CO_TRY(co_await checkpoint());
+    STROM_CO_TRY(co_await table_.checkpoint());
     // The status that follows a sync must not give the readiness from before it.
     STROM_CO_TRY(co_await survey());
     synced_ = session.sync;
-  } else if (now() >= session.next_checkpoint) {
-    STROM_CO_TRY(co_await checkpoint());
+  } else if (table_.now() >= session.next_checkpoint) {
+    STROM_CO_TRY(co_await table_.checkpoint());
   }
   co_return Status();
 }
 
 Task<Status> Feed::acknowledge() {
   // Of a bucket that is behind, the target has what the source had at the last batch's commit time.
-  int64_t arrived_ms = has_pending_partitions() || needs_copy() ? 0 : worker_.wall_ms();
-  for (auto& [name, partition] : session_->partitions) {
+  int64_t arrived_ms = table_.has_pending_partitions() || table_.needs_copy() ? 0 : worker_.wall_ms();
+  for (auto& [name, partition] : table_.session->partitions) {
     if (partition.dirty) STROM_CO_TRY(co_await partition.writer->flush(worker_.deadline()));
-    const auto known = state_.partitions.find(name);
-    for (size_t i = 0; known != state_.partitions.end() && i < partition.buckets.size(); ++i) {
+    const auto known = table_.state.partitions.find(name);
+    for (size_t i = 0; known != table_.state.partitions.end() && i < partition.buckets.size(); ++i) {
       const BucketState& bucket = known->second.buckets[i];
       partition.buckets[i].acknowledged = bucket.needs_copy ? 0 : bucket.next;
       if (bucket.next < partition.source.offsets[i].end.value)
@@ -219,63 +200,92 @@ Task<Status> Feed::acknowledge() {
     }
   }
   arrived_ms_ = std::max(arrived_ms_, arrived_ms);
-  lag_records_ = records_behind(true);
+  lag_records_ = table_.records_behind(true);
   co_return Status();
-}
-
-// Has the target fsynced, and hands the state to the next store. It closes the writers of idle partitions.
-Task<Status> Feed::checkpoint() {
-  std::vector<Partition*> dirty;
-  for (auto& [name, partition] : session_->partitions) {
-    if (partition.dirty) dirty.push_back(&partition);
-    if (!partition.dirty) co_await close_writer(partition);
-  }
-  const auto fsync = [this](Partition* partition) {
-    return partition->writer->checkpoint(worker_.deadline());
-  };
-  auto positions = co_await async::for_each(worker_.loop(), dirty, kCheckpointsAtOnce, fsync);
-  for (size_t i = 0; i < dirty.size(); ++i) {
-    state_.partitions.at(dirty[i]->source.name()).positions =
-        STROM_CO_TRY(std::move(positions[i])).to_compact_text();
-    dirty[i]->dirty = false;
-  }
-  context_.checkpoints.put(name_, state_);
-  session_->copied = false;
-  session_->next_checkpoint = now() + worker_.options().get(option::kIngestCheckpointInterval);
-  co_return Status();
-}
-
-Task<Status> Feed::store() {
-  if (session_) STROM_CO_TRY(co_await checkpoint());
-  context_.checkpoints.put(name_, state_);
-  co_return co_await context_.checkpoints.store();
 }
 
 // Keeps the session's progress if the target confirms it, and otherwise returns to the last checkpoint.
 Task<void> Feed::end_session() {
-  if (session_) {
-    if (session_->copy) co_await session_->copy->rows->close();
-    session_->copy.reset();
-    co_await stop_following();
-    if (const Status kept = co_await checkpoint(); !kept.ok()) {
-      TableState earlier = context_.checkpoints.states().at(name_);
-      earlier.broken = state_.broken;
+  if (table_.session) {
+    if (table_.session->copy) co_await table_.session->copy->rows->close();
+    table_.session->copy.reset();
+    co_await rows_.stop_following();
+    if (const Status kept = co_await table_.checkpoint(); !kept.ok()) {
+      TableState earlier = context_.checkpoints.states().at(table_.name);
+      earlier.broken = table_.state.broken;
       for (auto& [name, partition] : earlier.partitions) {
-        const auto later = state_.partitions.find(name);
-        if (later == state_.partitions.end() || later->second.id != partition.id) continue;
+        const auto later = table_.state.partitions.find(name);
+        if (later == table_.state.partitions.end() || later->second.id != partition.id) continue;
         for (size_t i = 0; i < std::min(partition.buckets.size(), later->second.buckets.size()); ++i) {
           partition.buckets[i].seen = later->second.buckets[i].seen;
           partition.buckets[i].seen_time = later->second.buckets[i].seen_time;
         }
       }
-      state_ = std::move(earlier);
+      table_.state = std::move(earlier);
     }
-    for (auto& [name, partition] : session_->partitions) co_await close_writer(partition);
-    session_.reset();
+    for (auto& [name, partition] : table_.session->partitions) co_await table_.close_writer(partition);
+    table_.session.reset();
   }
-  context_.copies.leave(this);
-  context_.checkpoints.put(name_, state_);
-  if (!state_.broken.empty()) (void)co_await context_.checkpoints.store();
+  context_.copies.leave(&table_);
+  context_.checkpoints.put(table_.name, table_.state);
+  if (!table_.state.broken.empty()) (void)co_await context_.checkpoints.store();
+}
+
+// Returns false if there is nothing to follow. Otherwise the target has the source's columns.
+Task<Result<bool>> Feed::open() {
+  std::optional<model::TableInfo> target =
+      STROM_CO_TRY(co_await mirror::find_mirror_target(worker_, table_.target_path));
+  const bool owned = target && model::mirror_of(target->properties) == mirror::own_mark(worker_);
+  const bool selected = selects_table(worker_.pipeline(), {table_.path.database, table_.path.table});
+  if (selected && !table_.state.broken.empty() && !must_resync())
+    co_return table_.needs_resync(table_.state.broken);
+  std::optional<model::TableInfo> source;
+  if (selected) source = STROM_CO_TRY(co_await source_.find(table_.path));
+  gone_ = selected && !source;
+  if (!source) {
+    abandoned_ = !owned && !(target && target->table_id.value == table_.state.target_id);
+    lag_records_.reset();
+    table_.gate.take_failure(selected
+                                 ? "the source table was dropped; use --force to keep the target as it is"
+                                 : "the pipeline no longer selects it; use --force to keep it as it is");
+    co_return false;
+  }
+  if (must_resync()) {
+    STROM_CO_TRY(co_await begin_resync(*source, target));
+    target.reset();
+  }
+  if (table_.state.target_id < 0) {
+    if (!owned || !target || table_.state.source_id < 0)
+      target = STROM_CO_TRY(co_await target_.create(*source));
+    table_.state.target_id = target->table_id.value;
+  }
+  STROM_CO_TRY(target_.check_source(*source));
+  STROM_CO_TRY(target_.check_target(target));
+  const TargetSite site = STROM_CO_TRY(co_await target_site(source_, *source));
+  table_.session.emplace(Session{.source = *std::move(source), .site = site, .opened = table_.now()});
+  if (table_.session->source.has_primary_key())
+    table_.session->router = STROM_CO_TRY(client::RowRouter::make(table_.session->source));
+  STROM_CO_TRY(co_await target_.follow_columns(*std::move(target)));
+  co_return true;
+}
+
+// The old target goes only once a new one can be planned, and can be undropped.
+Task<Status> Feed::begin_resync(const model::TableInfo& source,
+                                const std::optional<model::TableInfo>& target) {
+  const TablePlan plan = STROM_CO_TRY(co_await plan_table(source_, source, {}, true));
+  if (!plan.refusal().empty()) co_return Error{ErrorCode::kInvalidTable, plan.refusal()};
+  if (target && model::mirror_of(target->properties) == mirror::own_mark(worker_)) {
+    STROM_CO_TRY(co_await mirror::drop_mirror_target(worker_, table_.target_path, target->table_id));
+    log_info("ingest", "dropped target for a resync pipeline={} table={}", worker_.pipeline().name,
+             table_.target_path);
+  } else if (target && target->table_id.value == table_.state.target_id) {
+    co_return target_.check_target(target);
+  }
+  table_.state = {.target = table_.state.target,
+                  .resync = worker_.pipeline().resync_revision(table_.state.target)};
+  released_.clear();
+  arrived_ms_ = worker_.wall_ms();
+  co_return co_await table_.store();
 }
 
 }  // namespace strom::ingest::cluster

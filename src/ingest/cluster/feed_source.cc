@@ -40,24 +40,26 @@ bool is_past_retention(const model::TableInfo& table, const model::ResolvedParti
 
 // Reads both descriptors and the source's offsets.
 Task<Status> Feed::survey() {
-  Session& session = *session_;
-  const async::Instant began = now();
+  Session& session = *table_.session;
+  const async::Instant began = table_.now();
   const Millis asked = mirror::gate_time(worker_);
-  const auto target = STROM_CO_TRY(co_await mirror::find_mirror_target(worker_, target_path_));
-  STROM_CO_TRY(check_target(target));
-  std::optional<model::TableInfo> source = STROM_CO_TRY(co_await source_.find(path_));
+  const auto target = STROM_CO_TRY(co_await mirror::find_mirror_target(worker_, table_.target_path));
+  STROM_CO_TRY(target_.check_target(target));
+  std::optional<model::TableInfo> source = STROM_CO_TRY(co_await source_.find(table_.path));
   if (!source) co_return make_error(ErrorCode::kNetwork, "the source table was dropped");
-  STROM_CO_TRY(check_source(*source));
+  STROM_CO_TRY(target_.check_source(*source));
   if (source->schema_id != session.source.schema_id) co_return columns_changed();
   session.source = *std::move(source);
-  if (gate_.may_write() || gate_.wants_settling()) STROM_CO_TRY(co_await follow_options(*target));
+  if (table_.gate.may_write() || table_.gate.wants_settling())
+    STROM_CO_TRY(co_await target_.follow_options(*target));
   std::vector<SourcePartition> listed = STROM_CO_TRY(co_await source_.partitions(session.source));
   STROM_CO_TRY(co_await release_partitions(listed, *target));
   for (SourcePartition& found : listed) {
     Partition& partition = session.partitions[found.name()];
-    const auto known = state_.partitions.find(found.name());
-    if (known != state_.partitions.end() && known->second.buckets.size() != found.offsets.size()) {
-      const Error error = broken(fmt::format("{} has another number of buckets than before", found.path));
+    const auto known = table_.state.partitions.find(found.name());
+    if (known != table_.state.partitions.end() && known->second.buckets.size() != found.offsets.size()) {
+      const Error error =
+          table_.broken(fmt::format("{} has another number of buckets than before", found.path));
       session.partitions.erase(found.name());
       co_return error;
     }
@@ -66,12 +68,13 @@ Task<Status> Feed::survey() {
   }
   session.surveyed = began;
   STROM_CO_TRY(co_await acknowledge());
-  if (!gate_.wants_settling()) report_ends(asked);
+  if (!table_.gate.wants_settling()) report_ends(asked);
   // Many tables or partitions make the surveys rarer, so that their share of the time stays small.
   const async::Duration shortest =
       std::max(Millis(500), Millis(10) * std::ssize(context_.checkpoints.states()));
   session.next_survey =
-      now() + std::min<async::Duration>(std::max(shortest, 10 * (now() - began)), std::chrono::seconds(10));
+      table_.now() +
+      std::min<async::Duration>(std::max(shortest, 10 * (table_.now() - began)), std::chrono::seconds(10));
   co_return Status();
 }
 
@@ -84,25 +87,25 @@ Task<Status> Feed::release_partitions(const std::vector<SourcePartition>& listed
   const auto has = [&](const std::string& name, int64_t id) {
     return ids.contains(name) && ids.at(name) == id;
   };
-  for (const auto& [name, partition] : session_->partitions) {
+  for (const auto& [name, partition] : table_.session->partitions) {
     if (!has(name, partition_number(partition.source)))
       co_return make_error(ErrorCode::kNetwork, "the source has dropped partition {}", name);
   }
   std::vector<std::string> released;
-  for (const auto& [name, partition] : state_.partitions) {
+  for (const auto& [name, partition] : table_.state.partitions) {
     if (!has(name, partition.id)) released.push_back(name);
   }
   std::vector<std::string> present;
   if (!released.empty()) {
     const model::Timestamp time(worker_.wall_ms());
     for (const auto& info :
-         STROM_CO_TRY(co_await admin().list_partitions(target_path_, {}, worker_.deadline()))) {
+         STROM_CO_TRY(co_await table_.admin().list_partitions(table_.target_path, {}, worker_.deadline()))) {
       const std::string name = info.partition.name();
-      if (!ids.contains(name) && state_.partitions.contains(name) && !target.options.lake_enabled &&
-          gate_.may_write() && is_past_retention(session_->source, info.partition, time) &&
+      if (!ids.contains(name) && table_.state.partitions.contains(name) && !target.options.lake_enabled &&
+          table_.gate.may_write() && is_past_retention(table_.session->source, info.partition, time) &&
           is_past_retention(target, info.partition, time)) {
-        STROM_CO_TRY(co_await admin().drop_partition(target_path_, info.partition.spec(),
-                                                     client::IfMissing::kIgnore, worker_.deadline()));
+        STROM_CO_TRY(co_await table_.admin().drop_partition(table_.target_path, info.partition.spec(),
+                                                            client::IfMissing::kIgnore, worker_.deadline()));
       } else {
         present.push_back(name);
       }
@@ -114,29 +117,29 @@ Task<Status> Feed::release_partitions(const std::vector<SourcePartition>& listed
     bool needed = strom::contains(present, name);
     if (needed && ids.contains(name)) {
       needed = !has_no_batches(STROM_CO_TRY(co_await client::read_partition_positions(
-          worker_.connection(), {target_path_, name}, model::TableId(state_.target_id),
+          worker_.connection(), {table_.target_path, name}, model::TableId(table_.state.target_id),
           client::PositionDurability::kReplicated, worker_.deadline())));
       if (needed) recreated = name;
     }
     if (needed) released_.push_back(name);
-    if (!needed) state_.partitions.erase(name);
+    if (!needed) table_.state.partitions.erase(name);
   }
   if (!recreated) co_return Status();
   const auto again = std::ranges::find(listed, *recreated, &SourcePartition::name);
   std::vector<std::string> values;
   values.reserve(again->spec.entries.size());
   for (const auto& [key, value] : again->spec.entries) values.push_back(fmt::format("{}={}", key, value));
-  co_return needs_resync(fmt::format(
+  co_return table_.needs_resync(fmt::format(
       "the source has replaced partition {}, and the target still has its earlier rows. To copy only that "
       "partition again, run `strom partition drop {} {}`",
-      *recreated, target_path_, fmt::join(values, " ")));
+      *recreated, table_.target_path, fmt::join(values, " ")));
 }
 
 // Follows a survey, before any further row is read.
 Task<Status> Feed::verify_history() {
-  STROM_CO_TRY(co_await checkpoint());
-  for (auto& [name, partition] : session_->partitions) {
-    if (state_.partitions.contains(name)) STROM_CO_TRY(co_await verify_partition(partition));
+  STROM_CO_TRY(co_await table_.checkpoint());
+  for (auto& [name, partition] : table_.session->partitions) {
+    if (table_.state.partitions.contains(name)) STROM_CO_TRY(co_await verify_partition(partition));
   }
   shorter_since_.reset();
   co_return Status();
@@ -144,19 +147,19 @@ Task<Status> Feed::verify_history() {
 
 Task<Status> Feed::verify_partition(Partition& partition) {
   // Opening a writer compares the target with its checkpoint.
-  co_await close_writer(partition);
-  STROM_CO_TRY(co_await open_writer(partition));
+  co_await table_.close_writer(partition);
+  STROM_CO_TRY(co_await table_.open_writer(partition));
   const client::TablePositions target = partition.writer->initial_positions();
-  co_await close_writer(partition);
+  co_await table_.close_writer(partition);
   using client::PositionDurability;
-  const model::TableId table = session_->source.table_id;
+  const model::TableId table = table_.session->source.table_id;
   auto exact =
       STROM_CO_TRY(co_await source_.positions(table, partition.source, PositionDurability::kReplicated));
-  PartitionState& state = state_.partitions.at(partition.source.name());
+  PartitionState& state = table_.state.partitions.at(partition.source.name());
   for (size_t i = 0; i < state.buckets.size(); ++i) {
     BucketState& bucket = state.buckets[i];
     const auto [start, end] = partition.source.offsets[i];
-    BucketFacts facts{start.value, end.value, kUnknownLossEpoch, target.highest(source_id(i)).value};
+    BucketFacts facts{start.value, end.value, kUnknownLossEpoch, target.highest(table_.source_id(i)).value};
     // A leader that was replaced has an old end, so only its whole ISR can confirm a loss.
     if (exact && exact->buckets[i].log_end.value < reached_offset(bucket, facts))
       exact = STROM_CO_TRY(co_await source_.positions(table, partition.source, PositionDurability::kFsynced));
@@ -165,26 +168,28 @@ Task<Status> Feed::verify_partition(Partition& partition) {
                facts.written};
     const BucketHistory history = judge_history(bucket, facts);
     if (history == BucketHistory::kLossEpoch) {
-      co_return broken(fmt::format("bucket {} of the source's {} was recovered with a possible loss of rows",
-                                   i, partition.source.path));
+      co_return table_.broken(
+          fmt::format("bucket {} of the source's {} was recovered with a possible loss of rows", i,
+                      partition.source.path));
     }
     if (history == BucketHistory::kShorter) {
       const std::string cause = fmt::format(
           "the source's log was truncated: bucket {} of {} ends at offset {}, expected {} or later", i,
           partition.source.path, facts.end, reached_offset(bucket, facts));
-      if (!shorter_since_) shorter_since_ = now();
-      co_return exact || now() - *shorter_since_ > kShorterLogPatience ? broken(cause)
-                                                                       : Error{ErrorCode::kNetwork, cause};
+      if (!shorter_since_) shorter_since_ = table_.now();
+      co_return exact || table_.now() - *shorter_since_ > kShorterLogPatience
+          ? table_.broken(cause)
+          : Error{ErrorCode::kNetwork, cause};
     }
     if (exact) bucket.loss_epoch = facts.loss_epoch;
     // A running scan may have fetched what has expired since.
     if (history != BucketHistory::kExpired || partition.following) continue;
-    if (session_->source.has_primary_key() && has_no_batches(target) && !session_->copy) {
-      state_.partitions.erase(partition.source.name());
+    if (table_.session->source.has_primary_key() && has_no_batches(target) && !table_.session->copy) {
+      table_.state.partitions.erase(partition.source.name());
       break;
     }
-    if (!shorter_since_) shorter_since_ = now();
-    if (!source_.is_strom() && now() - *shorter_since_ <= kShorterLogPatience) {
+    if (!shorter_since_) shorter_since_ = table_.now();
+    if (!source_.is_strom() && table_.now() - *shorter_since_ <= kShorterLogPatience) {
       co_return make_error(ErrorCode::kNetwork,
                            "bucket {} of the source's {} starts at offset {}, expected {} or earlier", i,
                            partition.source.path, facts.start, bucket.next);
@@ -196,16 +201,16 @@ Task<Status> Feed::verify_partition(Partition& partition) {
 
 // A log may lose its oldest rows before the first of them is copied.
 Status Feed::take_expiry(Partition& partition, size_t bucket, const BucketFacts& facts) {
-  const model::TableInfo& source = session_->source;
-  BucketState& state = state_.partitions.at(partition.source.name()).buckets[bucket];
+  const model::TableInfo& source = table_.session->source;
+  BucketState& state = table_.state.partitions.at(partition.source.name()).buckets[bucket];
   if (source.has_primary_key() || facts.written > 0 ||
       (source.options.lake_enabled && !leaves_out_history(worker_.pipeline()))) {
-    return broken(
+    return table_.broken(
         fmt::format("offsets {} to {} of bucket {} of {} expired in the source before they were mirrored",
                     state.next, facts.start - 1, bucket, partition.source.path));
   }
-  if (state_.gaps.size() < kMaxReportedGaps) {
-    state_.gaps.push_back(
+  if (table_.state.gaps.size() < kMaxReportedGaps) {
+    table_.state.gaps.push_back(
         {model::shard_name(static_cast<int32_t>(bucket), partition.source.name()), state.next, facts.start});
   }
   state.next = facts.start;
@@ -214,23 +219,23 @@ Status Feed::take_expiry(Partition& partition, size_t bucket, const BucketFacts&
 
 Task<Status> Feed::admit_partitions() {
   size_t admitted = 0;
-  for (auto& [name, partition] : session_->partitions) {
+  for (auto& [name, partition] : table_.session->partitions) {
     if (admitted == kAdmissionsPerStep) break;
-    if (!state_.partitions.contains(name) && STROM_CO_TRY(co_await admit(partition))) ++admitted;
+    if (!table_.state.partitions.contains(name) && STROM_CO_TRY(co_await admit(partition))) ++admitted;
   }
-  state_.listed = state_.listed || !has_pending_partitions();
-  co_return admitted > 0 ? co_await store() : Status();
+  table_.state.listed = table_.state.listed || !table_.has_pending_partitions();
+  co_return admitted > 0 ? co_await table_.store() : Status();
 }
 
 // Chooses where each bucket begins, and creates the target's partition. Returns false if a copy must wait.
 Task<Result<bool>> Feed::admit(Partition& partition) {
-  const model::TableInfo& source = session_->source;
+  const model::TableInfo& source = table_.session->source;
   client::PartitionOffsets& offsets = partition.source.offsets;
   // A Fluss server that has just started leaves out its remote segments, whose rows would be skipped.
   const auto starts_late = [](const auto& bucket) { return bucket.start.value > 0; };
-  if (!source_.is_strom() && !source.has_primary_key() && !state_.listed &&
+  if (!source_.is_strom() && !source.has_primary_key() && !table_.state.listed &&
       std::ranges::any_of(offsets, starts_late) &&
-      session_->surveyed - session_->opened < kShorterLogPatience)
+      table_.session->surveyed - table_.session->opened < kShorterLogPatience)
     co_return false;
   PartitionState state{.id = partition_number(partition.source),
                        .buckets = std::vector<BucketState>(offsets.size())};
@@ -238,15 +243,15 @@ Task<Result<bool>> Feed::admit(Partition& partition) {
     const auto [start, end] = offsets[i];
     // The changelog of a new partition is short, but would bring back expired rows.
     const bool replays =
-        start.value == 0 && (!source_.can_scan() || (state_.listed && !source.options.kv_ttl));
+        start.value == 0 && (!source_.can_scan() || (table_.state.listed && !source.options.kv_ttl));
     BucketState& bucket = state.buckets[i];
     bucket.needs_copy = source.has_primary_key() && end.value > 0 && !replays;
     bucket.next = bucket.needs_copy ? end.value : start.value;
-    if (!state_.listed || bucket.needs_copy) bucket.consistent = end.value;
-    if (state_.listed && !source.has_primary_key()) bucket.next = 0;  // What has expired is a gap.
+    if (!table_.state.listed || bucket.needs_copy) bucket.consistent = end.value;
+    if (table_.state.listed && !source.has_primary_key()) bucket.next = 0;  // What has expired is a gap.
   }
   const bool copies = std::ranges::any_of(state.buckets, &BucketState::needs_copy);
-  if (copies && !context_.copies.enter(this)) co_return false;
+  if (copies && !context_.copies.enter(&table_)) co_return false;
   if (copies && !source_.can_scan()) {
     const auto snapshots = STROM_CO_TRY(co_await snapshot_offsets(source_, source, partition.source));
     for (size_t i = 0; i < offsets.size(); ++i) {
@@ -254,34 +259,35 @@ Task<Result<bool>> Feed::admit(Partition& partition) {
       offsets[i].end = std::max(offsets[i].end, snapshots[i]);
     }
   }
-  STROM_CO_TRY(co_await open_writer(partition));
+  STROM_CO_TRY(co_await table_.open_writer(partition));
   const client::TablePositions& target = partition.writer->initial_positions();
   if (copies && !has_no_batches(target))
-    co_return broken(
+    co_return table_.broken(
         fmt::format("the checkpoint lacks rows that the target has of {}", partition.source.path));
   state.positions = target.to_compact_text();
-  state_.partitions[partition.source.name()] = std::move(state);
+  table_.state.partitions[partition.source.name()] = std::move(state);
   STROM_CO_TRY(co_await verify_partition(partition));
   co_return true;
 }
 
 // After the promotion, only the source's ends matter.
 Task<Status> Feed::watch() {
-  if (!source_.connected() || !selects_table(worker_.pipeline(), {path_.database, path_.table}))
+  if (!source_.connected() || !selects_table(worker_.pipeline(), {table_.path.database, table_.path.table}))
     co_return Status();
   if (!promoted_offsets_) {
     std::map<std::string, int64_t> offsets;
-    for (const auto& [name, partition] : state_.partitions) {
+    for (const auto& [name, partition] : table_.state.partitions) {
       // A forced promotion may have cut the mirror off past its checkpoint.
       Result<client::TablePositions> target = Error{ErrorCode::kTableNotExist, ""};
-      if (gate_.promotion().forced) {
+      if (table_.gate.promotion().forced) {
         target = co_await client::read_partition_positions(
-            worker_.connection(), {target_path_, name.empty() ? std::nullopt : std::optional(name)},
-            model::TableId(state_.target_id), client::PositionDurability::kReplicated, worker_.deadline());
+            worker_.connection(), {table_.target_path, name.empty() ? std::nullopt : std::optional(name)},
+            model::TableId(table_.state.target_id), client::PositionDurability::kReplicated,
+            worker_.deadline());
       }
       if (!target.ok() && client::may_pass(target.code())) co_return target.error();
       for (size_t i = 0; i < partition.buckets.size(); ++i) {
-        const int64_t written = target.ok() ? target->highest(source_id(i)).value : 0;
+        const int64_t written = target.ok() ? target->highest(table_.source_id(i)).value : 0;
         offsets[model::shard_name(static_cast<int32_t>(i), name)] =
             partition.buckets[i].needs_copy ? 0 : std::max(partition.buckets[i].next, written);
       }
@@ -289,8 +295,8 @@ Task<Status> Feed::watch() {
     promoted_offsets_ = std::move(offsets);
   }
   mirror::SourceEnds ends{.asked = mirror::gate_time(worker_)};
-  const std::optional<model::TableInfo> source = STROM_CO_TRY(co_await source_.find(path_));
-  gone_ = !source || (state_.source_id >= 0 && source->table_id.value != state_.source_id);
+  const std::optional<model::TableInfo> source = STROM_CO_TRY(co_await source_.find(table_.path));
+  gone_ = !source || (table_.state.source_id >= 0 && source->table_id.value != table_.state.source_id);
   if (gone_) co_return Status();
   for (const SourcePartition& partition : STROM_CO_TRY(co_await source_.partitions(*source))) {
     for (size_t i = 0; i < partition.offsets.size(); ++i) {
@@ -301,7 +307,7 @@ Task<Status> Feed::watch() {
                              .mirrored = known == promoted_offsets_->end() ? 0 : known->second});
     }
   }
-  gate_.take_ends(std::move(ends), mirror::gate_time(worker_));
+  table_.gate.take_ends(std::move(ends), mirror::gate_time(worker_));
   co_return Status();
 }
 

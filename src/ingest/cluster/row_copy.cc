@@ -1,10 +1,8 @@
-// How a feed copies the rows of primary-key buckets, and follows the logs. The change at offset N of a source
-// bucket has the position N + 1, and copied rows have the position 0.
+#include "ingest/cluster/row_copy.h"
+
 #include <algorithm>
 
 #include "format/log_batch.h"
-#include "ingest/cluster/feed.h"
-#include "model/mirror_guard.h"
 
 namespace strom::ingest::cluster {
 
@@ -25,40 +23,14 @@ bool awaits_copy(const PartitionState& partition) {
 
 }  // namespace
 
-model::SourceId Feed::source_id(size_t bucket) const {
-  return model::SourceId(worker_.pipeline().first_source_id + static_cast<int32_t>(bucket));
-}
-
-Task<Status> Feed::open_writer(Partition& partition) {
-  if (partition.writer != nullptr) co_return Status();
-  client::SourceWriterOptions options{
-      .memory = worker_.memory(),
-      .partition = partition.source.path.partition,
-      .mirror = client::SourceMirror{model::mirror_number(worker_.pipeline().id), source_id(0),
-                                     static_cast<int32_t>(partition.buckets.size())}};
-  if (const auto known = state_.partitions.find(partition.source.name()); known != state_.partitions.end())
-    options.checkpoint = STROM_CO_TRY(client::TablePositions::parse(known->second.positions));
-  partition.writer = STROM_CO_TRY(co_await client::SourceWriter::open(
-      worker_.connection(), target_path_, std::move(options), worker_.deadline()));
-  const model::TableInfo& target = partition.writer->table();
-  if (target.table_id.value == state_.target_id && target.schema_id.value == state_.target_schema)
-    co_return Status();
-  co_return make_error(client::kSourceMustReplay, "table {} was altered concurrently", target_path_);
-}
-
-Task<void> Feed::close_writer(Partition& partition) {
-  if (partition.writer != nullptr) co_await partition.writer->close();
-  partition.writer.reset();
-}
-
 // Nothing orders the changes of a key that is in two buckets.
-Status Feed::check_bucket(const Partition& partition, size_t bucket, const format::RowValue& row) {
-  const std::optional<client::RowRouter>& router = session_->router;
+Status RowCopy::check_bucket(const Partition& partition, size_t bucket, const format::RowValue& row) {
+  const std::optional<client::RowRouter>& router = table_.session->router;
   if (!router || !router->by_key() || partition.buckets.size() == 1) return {};
   const model::BucketId right =
       STROM_TRY(router->bucket(row, static_cast<int32_t>(partition.buckets.size())));
   if (std::cmp_equal(right.value, bucket)) return {};
-  return broken(
+  return table_.broken(
       fmt::format("bucket {} of the source's {} has a key of bucket {}, so a client has misrouted it. Delete "
                   "such keys with "
                   "that client, and write them again with Java, Flink or `strom`",
@@ -66,33 +38,33 @@ Status Feed::check_bucket(const Partition& partition, size_t bucket, const forma
 }
 
 // A power loss of this cluster could otherwise take rows from the source that the target keeps.
-Task<Status> Feed::fsync_source(Partition& partition) {
-  const auto fsynced = STROM_CO_TRY(co_await source_.positions(session_->source.table_id, partition.source,
-                                                               client::PositionDurability::kFsynced));
+Task<Status> RowCopy::fsync_source(Partition& partition) {
+  const auto fsynced = STROM_CO_TRY(co_await source_.positions(
+      table_.session->source.table_id, partition.source, client::PositionDurability::kFsynced));
   for (size_t i = 0; i < partition.buckets.size(); ++i)
     partition.buckets[i].fsynced = fsynced ? fsynced->buckets[i].log_end.value : INT64_MAX;
   co_return Status();
 }
 
-Task<Status> Feed::copy_some() {
-  Session& session = *session_;
-  for (const async::Instant until = now() + kFeedStep; now() < until;) {
+Task<Status> RowCopy::copy_some() {
+  Session& session = *table_.session;
+  for (const async::Instant until = table_.now() + kFeedStep; table_.now() < until;) {
     if (session.copy) {
       STROM_CO_TRY(co_await copy_page());
       continue;
     }
     const auto next = std::ranges::find_if(session.partitions, [&](const auto& partition) {
-      const auto known = state_.partitions.find(partition.first);
-      return known != state_.partitions.end() && awaits_copy(known->second);
+      const auto known = table_.state.partitions.find(partition.first);
+      return known != table_.state.partitions.end() && awaits_copy(known->second);
     });
     if (next == session.partitions.end()) {
-      if (!has_pending_partitions()) context_.copies.leave(this);
-      co_return session.copied ? co_await checkpoint() : Status();
+      if (!table_.has_pending_partitions()) context_.copies.leave(&table_);
+      co_return session.copied ? co_await table_.checkpoint() : Status();
     }
-    if (!context_.copies.enter(this)) break;
+    if (!context_.copies.enter(&table_)) break;
     // The stored checkpoint has the offset from which the changelog corrects whatever this copy writes.
     STROM_CO_TRY(co_await context_.checkpoints.store());
-    const std::vector<BucketState>& buckets = state_.partitions.at(next->first).buckets;
+    const std::vector<BucketState>& buckets = table_.state.partitions.at(next->first).buckets;
     const auto bucket =
         static_cast<size_t>(std::ranges::find_if(buckets, &BucketState::needs_copy) - buckets.begin());
     auto rows = STROM_CO_TRY(co_await BucketCopy::open(source_, session.source, next->second.source, bucket));
@@ -101,22 +73,22 @@ Task<Status> Feed::copy_some() {
   co_return Status();
 }
 
-Task<Status> Feed::copy_page() {
-  Copy& copy = *session_->copy;
-  Partition& partition = session_->partitions.at(copy.partition);
-  STROM_CO_TRY(co_await open_writer(partition));
+Task<Status> RowCopy::copy_page() {
+  Copy& copy = *table_.session->copy;
+  Partition& partition = table_.session->partitions.at(copy.partition);
+  STROM_CO_TRY(co_await table_.open_writer(partition));
   STROM_CO_TRY(co_await partition.writer->wait_for_room(worker_.deadline()));
   const std::vector<format::RowValue> rows = STROM_CO_TRY(co_await copy.rows->next());
-  if (session_->site.same_cluster && copy.count == 0 && !rows.empty())
+  if (table_.session->site.same_cluster && copy.count == 0 && !rows.empty())
     STROM_CO_TRY(co_await fsync_source(partition));
   for (const format::RowValue& row : rows) {
     STROM_CO_TRY(check_bucket(partition, copy.bucket, row));
     partition.dirty = true;
-    STROM_CO_TRY(partition.writer->copy({source_id(copy.bucket), model::SourcePosition(0)}, row));
+    STROM_CO_TRY(partition.writer->copy({table_.source_id(copy.bucket), model::SourcePosition(0)}, row));
   }
   copy.count += std::ssize(rows);
   if (!copy.rows->finished()) co_return Status();
-  BucketState& bucket = state_.partitions.at(copy.partition).buckets[copy.bucket];
+  BucketState& bucket = table_.state.partitions.at(copy.partition).buckets[copy.bucket];
   if (copy.rows->log_end().value < bucket.next) {
     co_return make_error(ErrorCode::kNetwork,
                          "the source has the rows of bucket {} of {} at offset {}, expected {}", copy.bucket,
@@ -124,29 +96,29 @@ Task<Status> Feed::copy_page() {
   }
   bucket.needs_copy = false;
   bucket.consistent = std::max(bucket.consistent, copy.rows->log_end().value);
-  state_.copied_rows += copy.count;
-  session_->copied = true;
+  table_.state.copied_rows += copy.count;
+  table_.session->copied = true;
   co_await copy.rows->close();
-  session_->copy.reset();
+  table_.session->copy.reset();
   co_return Status();
 }
 
 // Adds the partitions whose start and copy are in the checkpoint to the scan.
-Task<Status> Feed::start_following() {
-  Session& session = *session_;
-  const TableState& saved = context_.checkpoints.states().at(name_);
+Task<Status> RowCopy::start_following() {
+  Session& session = *table_.session;
+  const TableState& saved = context_.checkpoints.states().at(table_.name);
   for (auto& [name, partition] : session.partitions) {
     const auto known = saved.partitions.find(name);
     if (partition.following || known == saved.partitions.end() || awaits_copy(known->second) ||
-        !state_.partitions.contains(name) || awaits_copy(state_.partitions.at(name)))
+        !table_.state.partitions.contains(name) || awaits_copy(table_.state.partitions.at(name)))
       continue;
     STROM_CO_TRY(co_await context_.checkpoints.store());
     client::Connection& connection = *STROM_CO_TRY(co_await source_.scan_connection(number_));
     if (session.scanner == nullptr) {
-      const bool has_backlog = records_behind(false) > kBacklogRecords;
-      if (has_backlog && !context_.backlogs.enter(this)) co_return Status();
-      if (has_backlog) session.backlog_since = now();
-      if (!has_backlog) context_.backlogs.leave(this);
+      const bool has_backlog = table_.records_behind(false) > kBacklogRecords;
+      if (has_backlog && !context_.backlogs.enter(&table_)) co_return Status();
+      if (has_backlog) session.backlog_since = table_.now();
+      if (!has_backlog) context_.backlogs.leave(&table_);
       const size_t tables = context_.checkpoints.states().size();
       const auto bytes = static_cast<int32_t>(
           std::clamp(topic::memory_budget(worker_) / (2 * tables), kMinFetchBytes, kMaxFetchBytes));
@@ -161,7 +133,7 @@ Task<Status> Feed::start_following() {
     }
     connection.metadata().forget(partition.source.path);
     for (size_t i = 0; i < partition.buckets.size(); ++i) {
-      const model::Offset from(partition.buckets[i].cursor.begin(state_.partitions.at(name).buckets[i],
+      const model::Offset from(partition.buckets[i].cursor.begin(table_.state.partitions.at(name).buckets[i],
                                                                  partition.source.offsets[i].start.value));
       client::BucketRange range{partition.source.bucket(session.source.table_id, i),
                                 partition.source.path.partition, from, model::Offset(INT64_MAX)};
@@ -172,16 +144,16 @@ Task<Status> Feed::start_following() {
   co_return Status();
 }
 
-Task<void> Feed::stop_following() {
-  if (session_->scanner != nullptr) co_await session_->scanner->close();
-  session_->scanner.reset();
-  session_->backlog_since.reset();
-  context_.backlogs.leave(this);
-  for (auto& [name, partition] : session_->partitions) partition.following = false;
+Task<void> RowCopy::stop_following() {
+  if (table_.session->scanner != nullptr) co_await table_.session->scanner->close();
+  table_.session->scanner.reset();
+  table_.session->backlog_since.reset();
+  context_.backlogs.leave(&table_);
+  for (auto& [name, partition] : table_.session->partitions) partition.following = false;
 }
 
-Task<Status> Feed::follow_some() {
-  Session& session = *session_;
+Task<Status> RowCopy::follow_some() {
+  Session& session = *table_.session;
   STROM_CO_TRY(co_await start_following());
   if (session.scanner == nullptr) {
     if (!session.copy) co_await worker_.pause(kFeedStep / 2);
@@ -204,48 +176,49 @@ Task<Status> Feed::follow_some() {
       const model::TableBucket id = partition.source.bucket(session.source.table_id, i);
       model::Offset& end = partition.source.offsets[i].end;
       if (ends.contains(id)) end = std::max(end, ends.at(id));
-      if (positions.contains(id) &&
-          !partition.buckets[i].cursor.advance(state_.partitions.at(name).buckets[i], positions.at(id).value))
+      if (positions.contains(id) && !partition.buckets[i].cursor.advance(
+                                        table_.state.partitions.at(name).buckets[i], positions.at(id).value))
         co_return diverged(partition, i);
     }
   }
-  if (session.backlog_since && records_behind(false) <= kBacklogRecords) {
+  if (session.backlog_since && table_.records_behind(false) <= kBacklogRecords) {
     session.backlog_since.reset();
-    context_.backlogs.leave(this);
+    context_.backlogs.leave(&table_);
   }
-  if (session.backlog_since && now() - *session.backlog_since > kBacklogTurn && context_.backlogs.contended())
+  if (session.backlog_since && table_.now() - *session.backlog_since > kBacklogTurn &&
+      context_.backlogs.contended())
     co_await stop_following();
   co_return Status();
 }
 
-Error Feed::diverged(const Partition& partition, size_t bucket) {
-  return broken(fmt::format(
+Error RowCopy::diverged(const Partition& partition, size_t bucket) {
+  return table_.broken(fmt::format(
       "the source's log was truncated: bucket {} of {} has other rows than before below offset {}", bucket,
-      partition.source.path, state_.partitions.at(partition.source.name()).buckets[bucket].seen));
+      partition.source.path, table_.state.partitions.at(partition.source.name()).buckets[bucket].seen));
 }
 
-Task<Status> Feed::write(const client::LogRows& batch) {
+Task<Status> RowCopy::write(const client::LogRows& batch) {
   const std::string name = batch.partition() != nullptr ? *batch.partition() : "";
-  Partition& partition = session_->partitions.at(name);
+  Partition& partition = table_.session->partitions.at(name);
   const auto index = static_cast<size_t>(batch.bucket().bucket.value);
-  BucketState& state = state_.partitions.at(name).buckets[index];
+  BucketState& state = table_.state.partitions.at(name).buckets[index];
   Bucket& bucket = partition.buckets[index];
   const auto view = STROM_CO_TRY(from_source(format::LogBatchView::parse(batch.batch().view())));
   // The scanner would leave out the new columns.
-  if (view.schema() > session_->source.schema_id) co_return columns_changed();
+  if (view.schema() > table_.session->source.schema_id) co_return columns_changed();
   const int64_t end = batch.first_offset().value + batch.row_count();
-  if (session_->site.same_cluster && end > std::max(bucket.fsynced, state.next))
+  if (table_.session->site.same_cluster && end > std::max(bucket.fsynced, state.next))
     STROM_CO_TRY(co_await fsync_source(partition));
   if (!bucket.cursor.take(
           state, {view.base_offset().value, batch.first_offset().value, end, view.commit_timestamp().value}))
     co_return diverged(partition, index);
   if (end <= state.next) co_return Status();
-  STROM_CO_TRY(co_await open_writer(partition));
+  STROM_CO_TRY(co_await table_.open_writer(partition));
   client::SourceWriter& writer = *partition.writer;
   // Waiting before the batch is decoded leaves only one decoded batch in memory, for all tables.
   if (writer.full()) STROM_CO_TRY(co_await writer.wait_for_room(worker_.deadline()));
   const std::vector<client::ChangedRow> rows = STROM_CO_TRY(from_source(batch.decode_changes()));
-  model::SourcePoint at{source_id(index), model::SourcePosition(batch.first_offset().value)};
+  model::SourcePoint at{table_.source_id(index), model::SourcePosition(batch.first_offset().value)};
   for (const auto& [change, row] : rows) {
     at.position = at.position.next();
     if (at.position.value <= state.next || change == format::ChangeType::kUpdateBefore) continue;
@@ -254,7 +227,7 @@ Task<Status> Feed::write(const client::LogRows& batch) {
     STROM_CO_TRY(change == format::ChangeType::kDelete ? writer.remove(at, row) : writer.write(at, row));
     const bool is_copied = at.position.value <= state.consistent;
     if (!is_copied) ++changes_;
-    if (is_copied && (!session_->router || !source_.can_scan())) ++state_.copied_rows;
+    if (is_copied && (!table_.session->router || !source_.can_scan())) ++table_.state.copied_rows;
   }
   state.next = end;
   co_return Status();

@@ -125,17 +125,20 @@ void Catalog::stop_if_all_are_lost(const std::vector<SourceTable>& described) {
   if (lost < (described.empty() ? 1 : 2)) return;
   for (Table& table : tables_) {
     if (!table.listed() || !table.state.needs_history()) continue;
-    tables_.apply(table, event::Broke{
-        .reason = "the source has lost all its tables: each was dropped or renamed, or replaced by another",
-        .remedy = fmt::format("if it is the right source, run `strom ingest resync {}`, which deletes the rows that it lacks",
-                              worker_.pipeline().name)});
+    tables_.apply(
+        table,
+        event::Broke{
+            .reason =
+                "the source has lost all its tables: each was dropped or renamed, or replaced by another",
+            .remedy = fmt::format("if it is the right source, run `strom ingest resync {}`, which deletes "
+                                  "the rows that it lacks",
+                                  worker_.pipeline().name)});
   }
 }
 
 // At the limit, the pipeline forgets a table that the source no longer has. Its target stays.
 bool Catalog::make_room_for_table() {
-  if (std::cmp_less(std::ranges::count_if(tables_, &Table::listed), model::kMaxPipelineTables))
-    return true;
+  if (std::cmp_less(std::ranges::count_if(tables_, &Table::listed), model::kMaxPipelineTables)) return true;
   const auto gone = std::ranges::find(tables_, Stage::kGone, &Table::stage);
   if (gone != tables_.end()) tables_.apply(*gone, event::Evicted{});
   return gone != tables_.end();
@@ -173,7 +176,8 @@ async::Task<Status> Catalog::follow_table(Table& table) {
   if (!table.state.needs_log()) co_return Status();
   const SourceTable& now = table.described;
   if (now.id != table.state.id) {
-    tables_.doubt(table, {Doubt::Kind::kSwapped, "the source table was replaced by another of the same name"});
+    tables_.doubt(table,
+                  {Doubt::Kind::kSwapped, "the source table was replaced by another of the same name"});
   } else if (!now.published && worker_.rules().auto_repair) {
     tables_.doubt(table, {Doubt::Kind::kLogGap, "the source table had left the publication"});
   } else if (!now.published && !now.problem.empty()) {
@@ -201,7 +205,8 @@ async::Task<Status> Catalog::follow_table(Table& table) {
 async::Task<Result<bool>> Catalog::must_drain(Table& table) {
   const TableState& state = table.state;
   // Only the catalog can tell whether an excluded column was renamed.
-  if (!table.drains_to && worker_.rules().auto_repair && (table.stage == Stage::kJoining || table.following()) && state.columns.exclusions.empty()) {
+  if (!table.drains_to && worker_.rules().auto_repair &&
+      (table.stage == Stage::kJoining || table.following()) && state.columns.exclusions.empty()) {
     const LogPosition log_end = STROM_CO_TRY(co_await tables_.ask(&Source::current_position));
     tables_.apply(table, event::Drains{log_end});
   }

@@ -12,7 +12,8 @@ namespace strom::ingest::database {
 
 class Catalog {
  public:
-  Catalog(TableSet& tables, ColumnFollower& columns) : tables_(tables), worker_(tables.worker), columns_(columns) {}
+  Catalog(TableSet& tables, ColumnFollower& columns)
+      : tables_(tables), worker_(tables.worker), columns_(columns) {}
 
   // It may add tables, and change the stage of any.
   async::Task<Status> read();

@@ -72,9 +72,9 @@ async::Task<Status> Checkpointer::write(std::string renewed) {
     if (next.to_json().size() > kMaxPlainCheckpointBytes) next.state = state.to_compressed_json();
     return next;
   };
-  const auto give_up = [&](const std::string& target, const std::string& owner) {
+  const auto give_up = [&](const Worker::ForeignTables& owners) {
     for (const auto& [table, taken] : snapshot) {
-      if (taken.target == target) tables_.apply(*table, event::Refused{owner});
+      if (owners.contains(taken.target)) tables_.apply(*table, event::Refused{owners.at(taken.target)});
     }
   };
   STROM_CO_TRY(co_await worker_.store(render, give_up));

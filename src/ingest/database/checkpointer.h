@@ -11,7 +11,8 @@ class Checkpointer {
  public:
   explicit Checkpointer(TableSet& tables) : tables_(tables), worker_(tables.worker) {}
 
-  // Returns when the present state is stored. `renewed` is the state of a history that is about to be renewed.
+  // Returns when the present state is stored. `renewed` is the state of a history that is about to be
+  // renewed.
   async::Task<Status> store(std::string renewed = {});
   // Begins a checkpoint when one is due, and confirms the last one once it is stored.
   async::Task<Status> tend(bool streaming);

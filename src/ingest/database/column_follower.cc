@@ -60,8 +60,8 @@ async::Task<Status> ColumnFollower::erase_excluded(Table& table) {
     links.bind(*target, false);
   }
   if (!table.mirror.is_open()) co_return Status();
-  co_return tables_.absorb(table,
-                   co_await table.mirror.writer().refresh_schema(target->schema_id, worker_.deadline()));
+  co_return tables_.absorb(
+      table, co_await table.mirror.writer().refresh_schema(target->schema_id, worker_.deadline()));
 }
 
 void ColumnFollower::set_described(Table& table, SourceTable described) {
@@ -147,7 +147,8 @@ async::Task<Status> ColumnFollower::alter(Table& table) {
 
 async::Task<Status> ColumnFollower::settle() {
   for (Table& table : tables_) {
-    if (!table.following() || !table.columns.settles_at || tables_.reached < *table.columns.settles_at) continue;
+    if (!table.following() || !table.columns.settles_at || tables_.reached < *table.columns.settles_at)
+      continue;
     table.columns.settles_at.reset();
     if (table.columns.awaits_renames) STROM_CO_TRY(co_await alter(table));
     table.state.columns.settle(table.columns.catalog);
@@ -160,7 +161,8 @@ bool ColumnFollower::check_key(Table& table) {
   const Status same =
       (worker_.rules().auto_repair ? check_same_key : check_key_fits)(table.mirror.schema(), table.described);
   if (!same.ok())
-    tables_.apply(table, event::Broke{fmt::format("{}; {}", same.error().message, replacement_steps(table.mirror.writer().table()))});
+    tables_.apply(table, event::Broke{fmt::format("{}; {}", same.error().message,
+                                                  replacement_steps(table.mirror.writer().table()))});
   return same.ok();
 }
 
@@ -170,9 +172,11 @@ void ColumnFollower::adopt(Table& table, std::shared_ptr<const SourceTable> defi
   const SourceTable& catalog = table.drains_to ? *definition : table.columns.catalog;
   std::vector<ColumnRoute> routes = columns.links.routes(*definition, catalog, schema, worker_.rules());
   if (table.drains_to) {
-    const bool fits = definition->name == table.state.name && columns.exclusions.empty() &&
+    const bool fits =
+        definition->name == table.state.name && columns.exclusions.empty() &&
         std::ranges::all_of(routes, [](const ColumnRoute& route) { return route.target.has_value(); });
-    if (!fits || !table.mirror.adopt(std::move(definition), std::move(routes)).ok()) tables_.apply(table, event::Drains{0});
+    if (!fits || !table.mirror.adopt(std::move(definition), std::move(routes)).ok())
+      tables_.apply(table, event::Drains{0});
     return;
   }
   const std::string doubt = guard_routes(routes, *definition, catalog, columns.exclusions, schema);

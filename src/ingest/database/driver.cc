@@ -20,7 +20,8 @@ constexpr Millis kAccumulationPause{10};
 
 class Driver {
  public:
-  Driver(Worker& worker, Source& source, ExcludedTables& excluded) : worker_(worker), tables_(worker, source, excluded) {}
+  Driver(Worker& worker, Source& source, ExcludedTables& excluded)
+      : worker_(worker), tables_(worker, source, excluded) {}
 
   async::Task<Status> run();
 
@@ -30,12 +31,14 @@ class Driver {
     LogPosition position = 0;
     int64_t wall_ms = 0;
     int64_t sync = 0;
-    std::vector<const Table*> tables = {};  // that take it as their goal for that sync
+    std::vector<const Table*> tables = {};  // These wait for it because of `sync`.
   };
+  // A table reaches a sync when the stream has passed that sync's probe, and the repairs that were due there
+  // have ended.
   struct SyncGoal {
-    int64_t sync = 0;     // whose end of the log the table has passed
-    int64_t repairs = 0;  // Lifecycle::repairs_to_settle() at that position
-    int64_t reached = 0;  // the last sync whose repairs have ended too
+    int64_t sync = 0;     // the last sync whose probe the table has passed
+    int64_t repairs = 0;  // Lifecycle::repairs_to_settle() at that probe
+    int64_t reached = 0;  // the last sync that it has reached
   };
 
   bool due(async::Instant& next, async::Duration interval) const;
@@ -60,8 +63,8 @@ class Driver {
   std::optional<Probe> probe_;
   Syncs syncs_{worker_};
   std::unordered_map<const Table*, SyncGoal> goals_;
-  size_t listed_tables_ = 0;  // that the catalog had for the last sync
-  bool sync_waits_ = false;   // for repairs
+  size_t listed_tables_ = 0;  // how many tables the catalog had for the last sync
+  bool sync_waits_ = false;   // An open sync waits for repairs.
   async::Instant next_probe_;
   async::Instant next_report_;
 };
@@ -69,7 +72,8 @@ class Driver {
 async::Task<Status> Driver::run() {
   Status status = co_await load_tables(tables_, checkpointer_);
   const bool loaded = status.ok();
-  for (size_t i = 0; status.ok() && i < tables_.size(); ++i) status = co_await columns_.erase_excluded(tables_[i]);
+  for (size_t i = 0; status.ok() && i < tables_.size(); ++i)
+    status = co_await columns_.erase_excluded(tables_[i]);
   while (status.ok() && !worker_.stopping()) status = co_await step();
   if (status.code() == kHistoryLost) lose_history(tables_, status.error());
   if (loaded) {
@@ -104,7 +108,7 @@ async::Task<Status> Driver::step() {
   STROM_CO_TRY(co_await copy_.copy_some());
   STROM_CO_TRY(co_await tables_.release_snapshot());
   const bool copying = copy_.next_table() != nullptr;
-  if (stream_.must_start(copying)) {
+  if (stream_.must_start(copying, worker_.has_open_sync())) {
     const int64_t now_ms = worker_.wall_ms();
     probe_ = Probe{STROM_CO_TRY(co_await stream_.start()), now_ms};
   }
@@ -118,7 +122,7 @@ async::Task<Status> Driver::step() {
   }
   STROM_CO_TRY(co_await catalog_.end_drains());
   if (has_reached_probe()) STROM_CO_TRY(pass_probe());
-  sync_waits_ = pass_goals();
+  sync_waits_ = pass_goals() && worker_.has_open_sync();
   STROM_CO_TRY(co_await checkpointer_.tend(stream_.started()));
   co_return due(next_report_, kReportInterval) ? co_await report() : Status();
 }
@@ -126,7 +130,8 @@ async::Task<Status> Driver::step() {
 async::Task<Status> Driver::read_stream(Millis wait) {
   const size_t events = STROM_CO_TRY(co_await stream_.read(wait));
   if (events == 0 && !probe_) worker_.arrived_up_to(worker_.wall_ms());
-  if (wait > Millis(0) && !probe_ && passes_.time_to_step() >= kAccumulationPause && events > 0 && events < kSmallBatchEvents)
+  if (wait > Millis(0) && !probe_ && passes_.time_to_step() >= kAccumulationPause && events > 0 &&
+      events < kSmallBatchEvents)
     co_await worker_.pause(kAccumulationPause);
   co_return co_await columns_.settle();
 }
@@ -140,15 +145,16 @@ bool Driver::awaits_probe(const Table& table) {
 async::Task<Status> Driver::send_probe() {
   if (probe_) co_return Status();
   Probe probe{.wall_ms = worker_.wall_ms(), .sync = worker_.requested_sync()};
-  const bool syncs = probe.sync > syncs_.listed() || std::ranges::any_of(tables_, std::bind_front(&Driver::awaits_probe, this));
+  const bool syncs = probe.sync > syncs_.listed() ||
+                     std::ranges::any_of(tables_, std::bind_front(&Driver::awaits_probe, this));
   if (!syncs && !due(next_probe_, kProbeInterval)) co_return Status();
-  if (syncs) {
+  if (probe.sync > syncs_.listed()) {
     STROM_CO_TRY(co_await catalog_.read());
-    if (probe.sync > syncs_.listed()) listed_tables_ = tables_.size();
+    listed_tables_ = tables_.size();
     syncs_.set_listed(probe.sync);
-    for (const Table& table : tables_) {
-      if (awaits_probe(table)) probe.tables.push_back(&table);
-    }
+  }
+  for (const Table& table : tables_) {
+    if (syncs && awaits_probe(table)) probe.tables.push_back(&table);
   }
   if (stream_.started()) probe.position = STROM_CO_TRY(co_await tables_.ask(&Source::current_position));
   probe_ = std::move(probe);
@@ -160,9 +166,11 @@ Status Driver::pass_probe() {
   if (stream_.started()) worker_.arrived_up_to(probe.wall_ms);
   for (const Table& table : tables_) {
     if (table.following() && table.state.count < table.mirror.initial_count())
-      return make_error(kHistoryLost, "the source was rolled back: its log lacks changes that table {} has", table.state.target);
+      return make_error(kHistoryLost, "the source was rolled back: its log lacks changes that table {} has",
+                        table.state.target);
   }
-  for (const Table* table : probe.tables) goals_[table] = {probe.sync, table->repairs_to_settle(), goals_[table].reached};
+  for (const Table* table : probe.tables)
+    goals_[table] = {probe.sync, table->repairs_to_settle(), goals_[table].reached};
   worker_.recovered();
   return {};
 }
@@ -174,9 +182,11 @@ bool Driver::pass_goals() {
     const Table& table = tables_[i];
     SyncGoal& goal = goals_[&table];
     const int64_t before = goal.reached;
-    // A sync does not wait for a table that cannot advance, or that has appeared after it.
-    if (!table.active() || i >= listed_tables_) {
+    if (i >= listed_tables_ || table.stage == Stage::kGone) {
+      // A sync needs nothing of a table that has appeared after it, or that has its last changes.
       goal.sync = goal.reached = syncs_.listed();
+    } else if (!table.following()) {
+      goal = {};
     } else if (tables_.has_reached(table, table.state.consistent_at) && table.has_settled(goal.repairs)) {
       goal.reached = goal.sync;
     }
@@ -220,13 +230,16 @@ std::vector<model::IngestTableReport> Driver::collect() {
     if (std::ranges::any_of(table.columns.warnings, is_suspicion))
       row.notes.emplace_back("withheld_column: columns that may be excluded ones are null or absent");
     row.pass = passes_.progress(table);
-    if (state.phase == Phase::kCopied) row.state = tables_.has_reached(table, state.consistent_at) ? kStreaming : kCatchingUp;
+    if (state.phase == Phase::kCopied)
+      row.state = tables_.has_reached(table, state.consistent_at) ? kStreaming : kCatchingUp;
     if (&table == copying) row.state = kCopying;
     if ((state.phase != Phase::kCopied || row.pass) && table.described.estimated_rows > 0)
-      row.estimated_rows = std::max(table.described.estimated_rows, row.pass ? row.pass->rows : state.copied_rows);
+      row.estimated_rows =
+          std::max(table.described.estimated_rows, row.pass ? row.pass->rows : state.copied_rows);
     row.error = table.error;
     if (table.stage == Stage::kDeferred) {
-      const auto wait = std::chrono::ceil<std::chrono::hours>(Millis(state.lost_log_repair_ms - worker_.wall_ms()));
+      const auto wait =
+          std::chrono::ceil<std::chrono::hours>(Millis(state.lost_log_repair_ms - worker_.wall_ms()));
       row.error = fmt::format(
           "the source lost its log twice within a day, so the next repair waits {} h; let the source retain "
           "more log, and to repair now, run {}",

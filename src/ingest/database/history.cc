@@ -15,7 +15,8 @@ async::Task<Status> resume_history(TableSet& tables, Checkpointer& checkpointer,
     log_warn("ingest", "source lost its log, repairing pipeline={} reason={}", tables.worker.pipeline().name,
              printable(resumed.error().message));
     for (Table& table : tables) {
-      if (table.state.needs_log()) tables.apply(table, event::LostLog{"the source no longer had the log that the table needed"});
+      if (table.state.needs_log())
+        tables.apply(table, event::LostLog{"the source no longer had the log that the table needed"});
     }
   }
   // Without this checkpoint, the next worker would take the new slot for one that another reader has
@@ -39,7 +40,8 @@ async::Task<Status> translate_positions(TableSet& tables, Checkpointer& checkpoi
       if (const Result<model::SourcePosition> era = table->mirror.next_era(state.count); !era.ok()) {
         tables.apply(*table, event::Broke{era.error().message});
       } else if (!position) {
-        tables.apply(*table, event::LostLog{"the source failed over to a server without the log that the table needs"});
+        tables.apply(*table, event::LostLog{
+                                 "the source failed over to a server without the log that the table needs"});
       } else if (tables.worker.rules().append_only(in_rules(state.name)) &&
                  (!table->mirror.is_open() || state.count < table->mirror.initial_count())) {
         // A replay under new numbers would append the rows since the checkpoint again.
@@ -70,7 +72,8 @@ async::Task<Status> load_tables(TableSet& tables, Checkpointer& checkpointer) {
   for (const TableState& state : stored.tables) {
     if (!selects_table(tables.worker.pipeline(), state.name)) continue;
     TableState present = state;
-    if (const int64_t revision = tables.worker.pipeline().resync_revision(state.target); revision > state.resync) {
+    if (const int64_t revision = tables.worker.pipeline().resync_revision(state.target);
+        revision > state.resync) {
       present = state.restarted();
       present.resync = revision;
       resyncs = true;
@@ -102,7 +105,7 @@ async::Task<Status> load_tables(TableSet& tables, Checkpointer& checkpointer) {
     // The source has vouched only for the checkpoint, and the target may have later changes.
     if (may_have_lost_rows && (!table.mirror.is_open() || state.count < table.mirror.initial_count()))
       tables.doubt(table,
-                  {Doubt::Kind::kUnlogged, "the source restarted or failed over after the last checkpoint"});
+                   {Doubt::Kind::kUnlogged, "the source restarted or failed over after the last checkpoint"});
   }
   if (moved) STROM_CO_TRY(co_await translate_positions(tables, checkpointer));
   co_return Status();
@@ -123,7 +126,8 @@ void lose_history(TableSet& tables, const Error& error) {
   for (Table& table : tables) {
     // A consent from before this run did not concern another history.
     const bool restarts = table.state.replace && table.state.resync == table.saved.resync;
-    if (table.state.needs_history() || restarts) tables.apply(table, event::Broke{error.message, error.cause});
+    if (table.state.needs_history() || restarts)
+      tables.apply(table, event::Broke{error.message, error.cause});
   }
 }
 

@@ -33,7 +33,8 @@ async::Task<Status> InitialCopy::start_tables() {
   // A start may read the catalog, which adds tables.
   for (size_t i = 0; i < tables_.size() && !worker_.stopping(); ++i) {
     Table& table = tables_[i];
-    if (table.stage == Stage::kWaiting || table.stage == Stage::kDeferred) tables_.apply(table, event::Waited{});
+    if (table.stage == Stage::kWaiting || table.stage == Stage::kDeferred)
+      tables_.apply(table, event::Waited{});
     // A renamed table keeps its ID, and each ID has only one follower.
     const auto has_its_id = [&](const Table& other) {
       return other.drains_to && other.state.id == table.described.id;
@@ -57,8 +58,10 @@ async::Task<Result<bool>> InitialCopy::ensure_history(Table& table) {
   if (std::ranges::any_of(tables_, [](const Table& other) { return !other.state.broken.empty(); }) &&
       std::ranges::none_of(tables_,
                            [](const Table& other) { return other.active() && other.state.replace; })) {
-    tables_.apply(table, event::Failed{fmt::format("the pipeline has lost its place in the source's log; run `strom ingest resync {}`",
-                    worker_.pipeline().name)});
+    tables_.apply(table,
+                  event::Failed{fmt::format(
+                      "the pipeline has lost its place in the source's log; run `strom ingest resync {}`",
+                      worker_.pipeline().name)});
     co_return false;
   }
   STROM_CO_TRY(co_await tables_.ask(&Source::create));
@@ -108,8 +111,9 @@ async::Task<Status> InitialCopy::start_target(Table& table, LogPosition position
   }
   tables_.apply(table, event::Started{table.described, position, era, has_rows});
   tables_.excluded.add_mirrored(state.name, state.id);
-  log_info("ingest", "{} started pipeline={} table={} position={}", state.phase == Phase::kCopied ? "repair" : "copy",
-           worker_.pipeline().name, state.target, tables_.source.position_text(position));
+  log_info("ingest", "{} started pipeline={} table={} position={}",
+           state.phase == Phase::kCopied ? "repair" : "copy", worker_.pipeline().name, state.target,
+           tables_.source.position_text(position));
   co_return Status();
 }
 
@@ -144,7 +148,8 @@ async::Task<Status> InitialCopy::copy_some() {
   Table* next = next_table();
   if (next == nullptr) co_return Status();
   Table& table = *next;
-  STROM_CHECK(model::era_of(table.saved.count) == model::era_of(table.state.count), "a start is stored before the first row");
+  STROM_CHECK(model::era_of(table.saved.count) == model::era_of(table.state.count),
+              "a start is stored before the first row");
   if (table.mirror.is_log() && tables_.snapshot_table() != &table) {
     tables_.apply(table, event::Interrupted{"the copy was interrupted", true});
     co_return Status();
@@ -162,12 +167,13 @@ async::Task<Status> InitialCopy::copy_some() {
     tables_.apply(table, event::Interrupted{"the table was altered during its copy", true});
   if (!page) co_return Status();
   STROM_CHECK(table.state.phase == Phase::kCopying, "copied rows precede all changes");
-  if (const Status written = co_await write_page(table, *page); !written.ok()) co_return tables_.absorb(table, written);
+  if (const Status written = co_await write_page(table, *page); !written.ok())
+    co_return tables_.absorb(table, written);
   if (!page->last) co_return Status();
   const LogPosition log_end = STROM_CO_TRY(co_await tables_.ask(&Source::current_position));
   tables_.apply(table, event::Copied{log_end});
-  log_info("ingest", "copy finished pipeline={} table={} rows={}", worker_.pipeline().name, table.state.target,
-           table.state.copied_rows);
+  log_info("ingest", "copy finished pipeline={} table={} rows={}", worker_.pipeline().name,
+           table.state.target, table.state.copied_rows);
   co_return Status();
 }
 
@@ -193,8 +199,10 @@ async::Task<Status> InitialCopy::write_page(Table& table, CopyPage& page) {
   if (next) {
     Result<CopyPage> read = co_await next->join();
     // The connection may be unusable, so nothing else must try it first.
-    if (read.code() == ErrorCode::kNetwork || read.code() == ErrorCode::kRequestTimeOut) connected = read.error();
-    if (written.ok() && connected.ok()) ahead_.emplace(Ahead{table.described, state_of_page(state, page.last_key), std::move(read)});
+    if (read.code() == ErrorCode::kNetwork || read.code() == ErrorCode::kRequestTimeOut)
+      connected = read.error();
+    if (written.ok() && connected.ok())
+      ahead_.emplace(Ahead{table.described, state_of_page(state, page.last_key), std::move(read)});
   }
   STROM_CO_TRY(written);
   if (rows > 0) state.last_key = std::move(page.last_key);

@@ -12,7 +12,11 @@ namespace strom::ingest::database {
 class InitialCopy {
  public:
   InitialCopy(TableSet& tables, Checkpointer& checkpointer, ColumnFollower& columns, Catalog& catalog)
-      : tables_(tables), worker_(tables.worker), checkpointer_(checkpointer), columns_(columns), catalog_(catalog) {}
+      : tables_(tables),
+        worker_(tables.worker),
+        checkpointer_(checkpointer),
+        columns_(columns),
+        catalog_(catalog) {}
 
   async::Task<Status> start_tables();
   // Returns the table that copy_some() works on, or null if there is none.

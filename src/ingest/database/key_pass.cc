@@ -1,5 +1,5 @@
-// The pass over a primary-key table. It looks up the source's rows in the target, and the target's keys in the
-// source.
+// The pass over a primary-key table. It looks up the source's rows in the target, and the target's keys in
+// the source.
 //
 //   counting    finds how many keys the source lacks, and stops the table if they are too many
 //   comparing   writes missing and different rows
@@ -39,7 +39,9 @@ class KeyPass final : public Pass {
 
   async::Task<Status> advance() override;
   bool has_batch() const override { return batch_.has_value(); }
-  bool columns_changed() const { return (table_.pass && table_.pass->redefined) || schema_ != mirror_.writer().table().schema_id; }
+  bool columns_changed() const {
+    return (table_.pass && table_.pass->redefined) || schema_ != mirror_.writer().table().schema_id;
+  }
   void repeat_batch();
   async::Task<Status> compare_page();
   async::Task<Status> settle_page();
@@ -93,7 +95,8 @@ void KeyPass::repeat_batch() {
 async::Task<Status> KeyPass::compare_page() {
   SourceTable wanted = table_.described;
   if (kind_ == Kind::kRepair) wanted.only_partitions = state_.unverified.partitions;
-  const size_t bytes = worker_.loop().now() < context_.stream.last_change() + kBusyPeriod ? kBusyPageBytes : kPageBytes;
+  const size_t bytes =
+      worker_.loop().now() < context_.stream.last_change() + kBusyPeriod ? kBusyPageBytes : kPageBytes;
   Result<CopyPage> read = CopyPage();
   if (prefetched_ && prefetched_columns_ == wanted.columns && mirror_.differences().is_recording()) {
     read = *std::exchange(prefetched_, std::nullopt);
@@ -111,7 +114,8 @@ async::Task<Status> KeyPass::compare_page() {
   Batch batch{.size = std::ssize(page->rows), .last_key = std::move(page->last_key), .last = page->last};
   std::optional<async::Started<Result<CopyPage>>> next;
   if (full_speed_ && !batch.last)
-    next = async::start(worker_.loop(), context_.tables.ask(&Source::copy_page, wanted, batch.last_key, bytes));
+    next =
+        async::start(worker_.loop(), context_.tables.ask(&Source::copy_page, wanted, batch.last_key, bytes));
   Result<int64_t> found = co_await mirror_.compare(wanted, std::move(page->rows));
   if (next) {
     read = co_await next->join();
@@ -219,7 +223,8 @@ async::Task<Result<std::optional<KeyValues>>> KeyPass::absent_keys(KeyValues key
     co_return make_error(kTableBroken, "the source lacks a column of the key");
   KeyValues unfit = convert_keys(keys, wanted.columns, schema, KeySide::kSource);
   if (keys.empty()) co_return std::optional(std::move(unfit));
-  std::optional<KeyValues> absent = STROM_CO_TRY(co_await ask_paced(&Source::missing_keys, wanted, std::move(keys)));
+  std::optional<KeyValues> absent =
+      STROM_CO_TRY(co_await ask_paced(&Source::missing_keys, wanted, std::move(keys)));
   if (!absent) co_return absent;
   convert_keys(*absent, wanted.columns, schema, KeySide::kTarget);
   std::ranges::move(unfit, std::back_inserter(*absent));
@@ -231,7 +236,8 @@ async::Task<Status> KeyPass::settle_keys() {
   const bool deletes = step_ == Step::kDeleting;
   if (absent > 0 && kind_ != Kind::kVerification && (deletes || !may_write())) {
     // A pass without a limit has not counted, and a pass that may not write stops in any case.
-    STROM_CO_TRY(co_await check_absent_keys({deletes && counted_ ? counted_->keys : INT64_MAX, scanned_.absent + absent}));
+    STROM_CO_TRY(co_await check_absent_keys(
+        {deletes && counted_ ? counted_->keys : INT64_MAX, scanned_.absent + absent}));
     if (columns_changed()) co_return Status();
   }
   if (state_.keeps_rows) {

@@ -24,7 +24,9 @@ bool is_valid(const Lifecycle& table) {
   if (table.open_changes != 0 && !table.following()) return false;
   if (table.stage == Stage::kBlocked || table.stage == Stage::kStopped)
     return !table.error.empty() && table.state.broken.empty();
-  const Stage stored = table.following() ? Stage::kJoining : table.stage == Stage::kDeferred ? Stage::kWaiting : table.stage;
+  const Stage stored = table.following()                 ? Stage::kJoining
+                       : table.stage == Stage::kDeferred ? Stage::kWaiting
+                                                         : table.stage;
   return !table.listed() || stored == stored_stage(table.state);
 }
 
@@ -147,9 +149,13 @@ class Transition {
   }
 
   void operator()(const event::PassBegan& began) {
-    STROM_CHECK(!table_.pass && !table_.drains_to, "a table has one pass at a time, and none while it drains");
-    STROM_CHECK(table_.stage == (began.pass.kind == RunningPass::Kind::kAdmission ? Stage::kHeld : Stage::kFollowing),
-                "a held table is admitted, and only a following one is compared");
+    STROM_CHECK(!table_.pass && !table_.drains_to,
+                "a table has one pass at a time, and none while it drains");
+    STROM_CHECK(
+        table_.stage == (began.pass.kind == RunningPass::Kind::kAdmission ? Stage::kHeld : Stage::kFollowing),
+        "a held table is admitted, and only a following one is compared");
+    STROM_CHECK(began.pass.kind != RunningPass::Kind::kRepair || !state_.unverified.empty(),
+                "a repair needs a doubt");
     table_.pass = began.pass;
   }
 
@@ -186,10 +192,12 @@ class Transition {
   void operator()(const event::Broke& broke) {
     if (!state_.broken.empty() || !table_.listed()) return;
     const std::string command =
-        facts_.has_history ? resync_command(facts_.pipeline, state_.target)
-                           : fmt::format("`strom ingest resync {}`, which deletes the rows that the source lacks",
-                                         facts_.pipeline.name);
-    state_.broken = fmt::format("{}; {}", broke.reason, broke.remedy.empty() ? "run " + command : broke.remedy);
+        facts_.has_history
+            ? resync_command(facts_.pipeline, state_.target)
+            : fmt::format("`strom ingest resync {}`, which deletes the rows that the source lacks",
+                          facts_.pipeline.name);
+    state_.broken =
+        fmt::format("{}; {}", broke.reason, broke.remedy.empty() ? "run " + command : broke.remedy);
     state_.other_reader = broke.cause == Cause::kOtherReader;
     enter(Stage::kBroken, state_.broken);
   }
@@ -254,7 +262,8 @@ class Transition {
     // A truncation also shows as a rewrite, and frequent ones must not keep their pass from ending.
     const bool repeats = doubt.kind == kDefinition && !(pass && state_.unverified.truncated);
     // A repair takes the place of a scheduled verification.
-    if (pass && (repeats || (pass->kind == RunningPass::Kind::kVerification && pass->request == 0))) pass.reset();
+    if (pass && (repeats || (pass->kind == RunningPass::Kind::kVerification && pass->request == 0)))
+      pass.reset();
     if (pass) {
       pass->outdated = true;
       pass->redefined = pass->redefined || doubt.kind == kDefinition;
@@ -287,7 +296,8 @@ bool advance(Lifecycle& table, const Event& event, const Facts& facts) {
   const model::SourcePosition count = table.state.count;
   Transition transition(table, facts);
   std::visit(transition, event);
-  STROM_CHECK(is_valid(table), "event {} left table {} in an invalid stage", event.index(), table.state.target);
+  STROM_CHECK(is_valid(table), "event {} left table {} in an invalid stage", event.index(),
+              table.state.target);
   STROM_CHECK(table.state.count >= count, "the count of table {} never falls", table.state.target);
   return transition.restarts();
 }

@@ -95,11 +95,11 @@ struct Refused { std::string owner; };
 }  // namespace event
 // clang-format on
 
-using Event = std::variant<event::Listed, event::Missing, event::Drains, event::Evicted, event::Waited,
-                           event::Restarted, event::Started, event::Emptied, event::Copied, event::Joined,
-                           event::Left, event::Doubted, event::LostLog, event::Interrupted, event::PassBegan,
-                           event::PassAbandoned, event::Admitted, event::PassFinished, event::Failed,
-                           event::Broke, event::Refused>;
+using Event =
+    std::variant<event::Listed, event::Missing, event::Drains, event::Evicted, event::Waited,
+                 event::Restarted, event::Started, event::Emptied, event::Copied, event::Joined, event::Left,
+                 event::Doubted, event::LostLog, event::Interrupted, event::PassBegan, event::PassAbandoned,
+                 event::Admitted, event::PassFinished, event::Failed, event::Broke, event::Refused>;
 
 // What a transition needs to know besides the table.
 struct Facts {

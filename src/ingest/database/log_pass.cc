@@ -41,7 +41,8 @@ async::Task<Status> LogPass::advance() {
   const auto total = [this] { return log_->tally.finish(kMaxAppendedRows); };
   RowTally::Totals found = STROM_CO_TRY(from_target(co_await worker_.blocking(total)));
   co_await mirror_.end_comparison();
-  if (found.missing == 0 && !state_.held && !state_.earlier_form) state_.first_new_column = mirror_.next_column_id();
+  if (found.missing == 0 && !state_.held && !state_.earlier_form)
+    state_.first_new_column = mirror_.next_column_id();
   // Only the catalog may show that a partition was removed, or that the table was replaced.
   if (found.missing + found.extra > 0) STROM_CO_TRY(co_await read_catalog());
   co_return kind_ == Kind::kAdmission ? co_await admit(std::move(found)) : settle(std::move(found));
@@ -50,7 +51,8 @@ async::Task<Status> LogPass::advance() {
 // After a gap in the log, purged rows do not suggest a wrong source as long as others remain.
 async::Task<Status> LogPass::admit(RowTally::Totals found) {
   const Doubts doubts = state_.doubts();
-  const bool purged = may_be_rotated(doubts, worker_.rules()) || (!doubts.redefined && found.extra < found.target_rows);
+  const bool purged =
+      may_be_rotated(doubts, worker_.rules()) || (!doubts.redefined && found.extra < found.target_rows);
   const KeyCount counted{found.target_rows, purged ? 0 : found.extra};
   STROM_CO_TRY(co_await check_absent_keys(counted));
   co_return end(event::Admitted{counted});
@@ -85,7 +87,8 @@ async::Task<Status> LogPass::take_snapshot() {
 }
 
 async::Task<Status> LogPass::read_snapshot() {
-  Result<CopyPage> read = co_await ask_paced(&Source::copy_page, log_->table, std::vector<std::string>(), kPageBytes / 4);
+  Result<CopyPage> read =
+      co_await ask_paced(&Source::copy_page, log_->table, std::vector<std::string>(), kPageBytes / 4);
   std::optional<CopyPage> page = STROM_CO_TRY(co_await accept_page(std::move(read)));
   // A snapshot cannot repeat a page.
   if (!page) co_return end(event::PassAbandoned{});
@@ -115,10 +118,11 @@ Status LogPass::settle(RowTally::Totals found) {
     if (findings_.request != 0 || !rules.auto_repair || found.missing == 0) return finish();
     return end(event::Doubted{{Doubt::Kind::kUnlogged, "a scheduled verification found differences"}});
   }
-  if (found.missing > 0 && doubts.forbid_new_rows() && !state_.ignored_changes) return end(event::Broke{kExcludedRowsReason});
+  if (found.missing > 0 && doubts.forbid_new_rows() && !state_.ignored_changes)
+    return end(event::Broke{kExcludedRowsReason});
   log_ = std::make_unique<LogComparison>();
-  if (!state_.earlier_form && state_.first_new_column < mirror_.next_column_id() && doubts.allow_writes(rules) &&
-      must_keep_earlier_form(found, doubts, state_.keeps_rows)) {
+  if (!state_.earlier_form && state_.first_new_column < mirror_.next_column_id() &&
+      doubts.allow_writes(rules) && must_keep_earlier_form(found, doubts, state_.keeps_rows)) {
     state_.earlier_form = true;
     return {};
   }
@@ -135,10 +139,11 @@ Status LogPass::settle(RowTally::Totals found) {
       doubts.reason, found.missing, found.extra);
   if (!doubts.redefined) return end(event::Broke{reason});
   // The table keeps its position, so it can continue without the column.
-  return end(event::Failed{fmt::format("{}; run {}, or keep them and erase the changed column with `strom "
-                                       "ingest alter {} --exclude-columns {}`",
-                                       reason, resync_command(worker_.pipeline(), state_.target),
-                                       worker_.pipeline().name, column_argument(state_.name, "COLUMN"))});
+  return end(
+      event::Failed{fmt::format("{}; run {}, or keep them and erase the changed column with `strom "
+                                "ingest alter {} --exclude-columns {}`",
+                                reason, resync_command(worker_.pipeline(), state_.target),
+                                worker_.pipeline().name, column_argument(state_.name, "COLUMN"))});
 }
 
 }  // namespace

@@ -27,7 +27,8 @@ Pass::Pass(Context& context, Table& table, bool full_speed)
 
 Millis Pass::time_to_step() const {
   if (table_.following() && !context_.tables.has_reached(table_, position_)) return Millis::max();
-  const async::Instant next = full_speed_ || has_batch() ? retry_at_ : std::max(retry_at_, context_.next_query);
+  const async::Instant next =
+      full_speed_ || has_batch() ? retry_at_ : std::max(retry_at_, context_.next_query);
   return std::max(Millis(0), std::chrono::ceil<Millis>(next - worker_.loop().now()));
 }
 
@@ -42,7 +43,8 @@ async::Task<Result<std::optional<Event>>> Pass::step() {
 model::PassProgress Pass::progress() const {
   namespace name = model::pass_step;
   if (step_ == Step::kComparing) return {std::string(name::kComparing), may_write(), findings_.compared};
-  return {std::string(step_ == Step::kCounting ? name::kCounting : name::kDeleting), may_write(), scanned_.keys};
+  return {std::string(step_ == Step::kCounting ? name::kCounting : name::kDeleting), may_write(),
+          scanned_.keys};
 }
 
 Error Pass::end(std::optional<Event> outcome) {
@@ -63,7 +65,8 @@ async::Task<Status> Pass::read_catalog() {
 
 async::Task<Result<std::optional<CopyPage>>> Pass::accept_page(Result<CopyPage> page) {
   const async::Instant start = worker_.loop().now();
-  std::optional<CopyPage> accepted = STROM_CO_TRY(co_await context_.catalog.accept_page(table_, std::move(page)));
+  std::optional<CopyPage> accepted =
+      STROM_CO_TRY(co_await context_.catalog.accept_page(table_, std::move(page)));
   charge_query(start);
   if (ended()) co_return end(std::nullopt);
   co_return accepted;
@@ -80,15 +83,20 @@ async::Task<Status> Pass::check_absent_keys(KeyCount count) {
   if (state_.keeps_rows) co_return Status();
   if (doubts.truncated && on_truncate == model::OnTruncate::kStop) co_return end(event::Broke{doubts.reason});
   if (!too_many()) co_return Status();
-  state_.last_pass = {.time = model::Timestamp(worker_.wall_ms()), .compared = findings_.compared, .extra = count.absent};
-  co_return end(event::Broke{fmt::format("{}, and the source lacks {} of the target's {} rows. Check that it is the right "
-                                         "source, because a resync deletes them", doubts.reason, count.absent, count.keys)});
+  state_.last_pass = {
+      .time = model::Timestamp(worker_.wall_ms()), .compared = findings_.compared, .extra = count.absent};
+  co_return end(event::Broke{
+      fmt::format("{}, and the source lacks {} of the target's {} rows. Check that it is the right "
+                  "source, because a resync deletes them",
+                  doubts.reason, count.absent, count.keys)});
 }
 
 void Pass::charge_query(async::Instant start) {
   if (full_speed_) return;
-  const auto share = std::chrono::duration_cast<async::Duration>((worker_.loop().now() - start) / worker_.rules().repair_load);
-  context_.next_query = std::max(context_.next_query, async::Instant{start.ns - async::Duration(kLoadWindow).count()}) + share;
+  const auto share = std::chrono::duration_cast<async::Duration>((worker_.loop().now() - start) /
+                                                                 worker_.rules().repair_load);
+  context_.next_query =
+      std::max(context_.next_query, async::Instant{start.ns - async::Duration(kLoadWindow).count()}) + share;
 }
 
 void Pass::retry_read() {
@@ -97,9 +105,12 @@ void Pass::retry_read() {
 }
 
 bool Pass::may_write() const {
-  return kind_ != Kind::kVerification && worker_.can_repair() && state_.doubts().allow_writes(worker_.rules());
+  return kind_ != Kind::kVerification && worker_.can_repair() &&
+         state_.doubts().allow_writes(worker_.rules());
 }
 
-bool Pass::limits_deletions() const { return state_.held || !state_.doubts().lift_deletion_limit(worker_.rules()); }
+bool Pass::limits_deletions() const {
+  return state_.held || !state_.doubts().lift_deletion_limit(worker_.rules());
+}
 
 }  // namespace strom::ingest::database

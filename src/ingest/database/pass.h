@@ -53,7 +53,8 @@ class Pass {
   async::Task<Status> check_absent_keys(KeyCount count);
   template <class T>
   Result<T> from_target(Result<T> result) {
-    if (std::optional<Event> stop = result.ok() ? std::nullopt : stop_event(result.error())) return end(std::move(stop));
+    if (std::optional<Event> stop = result.ok() ? std::nullopt : stop_event(result.error()))
+      return end(std::move(stop));
     return result;
   }
 
@@ -78,10 +79,10 @@ class Pass {
   const Kind kind_;
   const bool full_speed_;
   Step step_;
-  LogPosition position_;              // The next step waits until the stream has reached it.
-  bool claimed_ = false;              // See SourceWriter::begin_repair().
-  int blocked_reads_ = 0;             // in a row, as by a lock
-  KeyCount scanned_;                  // of the target, in this step
+  LogPosition position_;   // The next step waits until the stream has reached it.
+  bool claimed_ = false;   // See SourceWriter::begin_repair().
+  int blocked_reads_ = 0;  // in a row, as by a lock
+  KeyCount scanned_;       // of the target, in this step
   model::PassFindings findings_;
 
  private:

@@ -24,7 +24,8 @@ async::Task<Status> PassSchedule::take_verify_requests() {
       requests.emplace_back(&table, request);
     if (waits && !pending->second.after_repairs && tables_.has_reached(table, pending->second.position))
       pending->second.after_repairs = table.repairs_to_settle();
-    if (worker_.rules().verify_every && table.state.verified_ms == 0) table.state.verified_ms = worker_.wall_ms();
+    if (worker_.rules().verify_every && table.state.verified_ms == 0)
+      table.state.verified_ms = worker_.wall_ms();
   }
   if (requests.empty()) co_return Status();
   STROM_CO_TRY(co_await context_.catalog.read());
@@ -48,7 +49,8 @@ bool PassSchedule::wants_pass(const Table& table, Kind kind) const {
   if (kind == Kind::kAdmission) return true;
   if (kind == Kind::kRepair) {
     const auto next = next_repairs_.find(&table);
-    return !state.unverified.empty() && (syncing_ || next == next_repairs_.end() || worker_.loop().now() >= next->second);
+    return !state.unverified.empty() &&
+           (syncing_ || next == next_repairs_.end() || worker_.loop().now() >= next->second);
   }
   if (const auto pending = verifies_.find(&table); pending != verifies_.end()) {
     const std::optional<int64_t> after = pending->second.after_repairs;
@@ -73,10 +75,12 @@ async::Task<Status> PassSchedule::start_pass(Table& table, Kind kind) {
   const bool full_speed = worker_.rules().repair_load >= 1 || request.full_speed ||
                           (kind == Kind::kRepair && table.state.unverified.resynced);
   tables_.apply(table, event::PassBegan{{kind, request.number}});
-  passes_[static_cast<size_t>(kind)] = (table.mirror.is_log() ? Pass::of_log : Pass::of_keys)(context_, table, full_speed);
+  passes_[static_cast<size_t>(kind)] =
+      (table.mirror.is_log() ? Pass::of_log : Pass::of_keys)(context_, table, full_speed);
   if (kind == Kind::kRepair) table.admitted.reset();
   if (kind != Kind::kAdmission && !table.state.unverified.cascaded)
-    log_info("ingest", "comparison started pipeline={} table={}", worker_.pipeline().name, table.state.target);
+    log_info("ingest", "comparison started pipeline={} table={}", worker_.pipeline().name,
+             table.state.target);
   co_return Status();
 }
 
@@ -130,12 +134,16 @@ async::Task<Status> PassSchedule::conclude(Table& table, Event outcome) {
     const model::PassFindings& found = finished->findings;
     // Cascades can cause a pass every second.
     if (!table.state.unverified.cascaded) {
-      log_info("ingest", "comparison finished pipeline={} table={} rows={} missing={} different={} extra={} repaired={}",
-               worker_.pipeline().name, table.state.target, found.compared, found.missing, found.different, found.extra,
-               found.repaired);
+      log_info(
+          "ingest",
+          "comparison finished pipeline={} table={} rows={} missing={} different={} extra={} repaired={}",
+          worker_.pipeline().name, table.state.target, found.compared, found.missing, found.different,
+          found.extra, found.repaired);
     }
-    if (verifies_.contains(&table) && verifies_.at(&table).request.number == found.request) verifies_.erase(&table);
-    if (table.pass.value().kind == Kind::kRepair) next_repairs_[&table] = worker_.loop().now() + kPassInterval;
+    if (verifies_.contains(&table) && verifies_.at(&table).request.number == found.request)
+      verifies_.erase(&table);
+    if (table.pass.value().kind == Kind::kRepair)
+      next_repairs_[&table] = worker_.loop().now() + kPassInterval;
   }
   tables_.apply(table, outcome);
   co_return std::holds_alternative<event::Admitted>(outcome) ? co_await columns_.follow(table) : Status();
@@ -145,7 +153,8 @@ std::optional<model::PassProgress> PassSchedule::progress(const Table& table) co
   if (table.pass) return passes_[static_cast<size_t>(table.pass->kind)]->progress();
   const Doubts& doubts = table.state.unverified;
   if (!table.following() || (doubts.empty() && !verifies_.contains(&table))) return std::nullopt;
-  return model::PassProgress{std::string(model::pass_step::kQueued), !doubts.empty() && doubts.allow_writes(worker_.rules())};
+  return model::PassProgress{std::string(model::pass_step::kQueued),
+                             !doubts.empty() && doubts.allow_writes(worker_.rules())};
 }
 
 }  // namespace strom::ingest::database

@@ -1,5 +1,5 @@
-// PassSchedule: decides which tables are compared, and whose turn it is. A pipeline runs one pass of each kind
-// at a time. Lives on: the worker's loop.
+// PassSchedule: decides which tables are compared, and whose turn it is. A pipeline runs one pass of each
+// kind at a time. Lives on: the worker's loop.
 #pragma once
 
 #include <array>

@@ -10,12 +10,16 @@ constexpr Millis kJoinInterval{10'000};
 }  // namespace
 
 // Tables that are copied or admitted together join together, so that the log is replayed once.
-bool Stream::must_start(bool copying) const {
+bool Stream::must_start(bool copying, bool is_awaited) const {
   const auto any = [this](auto condition) { return std::ranges::any_of(tables_, condition); };
   if (!tables_.has_history) return false;
-  if (!started_) return !copying || any([](const Table& table) { return table.active() && table.state.is_consistent(); });
-  if (worker_.loop().now() < *started_ + kJoinInterval && any([](const Table& table) { return table.stage == Stage::kHeld; }))
-    return false;
+  const bool is_recent = started_ && worker_.loop().now() < *started_ + kJoinInterval;
+  // A sync may name a table that is copied already.
+  if (is_awaited && !is_recent && any([](const Table& table) { return table.stage == Stage::kJoining; }))
+    return true;
+  if (!started_)
+    return !copying || any([](const Table& table) { return table.active() && table.state.is_consistent(); });
+  if (is_recent && any([](const Table& table) { return table.stage == Stage::kHeld; })) return false;
   // A table that has had readers does not wait for the copy of another.
   return any([copying](const Table& table) {
     return table.stage == Stage::kJoining && (!copying || table.admitted || table.state.unverified.resynced);
@@ -45,7 +49,8 @@ async::Task<Result<LogPosition>> Stream::start() {
   if (started.code() == kHistoryLost && std::ranges::any_of(followers_, is_later)) {
     // The source may still have the log of the other tables, which the next run finds out.
     for (const auto& entry : followers_) {
-      if (!is_later(entry)) tables_.apply(*entry.second, event::Broke{started.error().message, started.cause()});
+      if (!is_later(entry))
+        tables_.apply(*entry.second, event::Broke{started.error().message, started.cause()});
     }
     co_return Error{client::kSourceMustReplay, started.error().message};
   }
@@ -55,7 +60,8 @@ async::Task<Result<LogPosition>> Stream::start() {
 }
 
 async::Task<Result<size_t>> Stream::read(Millis wait) {
-  std::vector<SourceEvent> events = STROM_CO_TRY(co_await tables_.ask(&Source::next_events, wait, kBatchBytes));
+  std::vector<SourceEvent> events =
+      STROM_CO_TRY(co_await tables_.ask(&Source::next_events, wait, kBatchBytes));
   catalog_is_fresh_ = false;
   for (SourceEvent& event : events) {
     if (!event.renames.empty() && event.table) STROM_CO_TRY(co_await follow_renames(event));
@@ -67,7 +73,8 @@ async::Task<Result<size_t>> Stream::read(Millis wait) {
       if (event.partition != 0) STROM_CO_TRY(co_await check_partition(*table, event.partition));
       if (!table->mirror.has_adopted(*event.table)) STROM_CO_TRY(co_await adopt(*table, event.table));
       if (table->mirror.writer().full())
-        STROM_CO_TRY(tables_.absorb(*table, co_await table->mirror.writer().wait_for_room(worker_.deadline())));
+        STROM_CO_TRY(
+            tables_.absorb(*table, co_await table->mirror.writer().wait_for_room(worker_.deadline())));
       if (table->following()) STROM_CO_TRY(write(*table, event));
     }
   }
@@ -101,7 +108,8 @@ void Stream::raise_logged_doubt(Table& table, const Doubt& doubt) {
   if (doubt.kind == Doubt::Kind::kTruncated && worker_.rules().on_truncate == model::OnTruncate::kStop)
     return tables_.apply(table, event::Broke{doubt.reason});
   // The pass must read the new columns.
-  tables_.agenda.catalog_before_repair = tables_.agenda.catalog_before_repair || doubt.kind != Doubt::Kind::kCascade;
+  tables_.agenda.catalog_before_repair =
+      tables_.agenda.catalog_before_repair || doubt.kind != Doubt::Kind::kCascade;
   if (doubt.kind == Doubt::Kind::kDefinition) tables_.agenda.catalog = {};
   tables_.doubt(table, doubt);
 }
@@ -170,7 +178,8 @@ async::Task<Status> Stream::adopt(Table& table, std::shared_ptr<const SourceTabl
     tables_.excluded.columns().learn(catalog.name, catalog.id, columns.exclusions);
     STROM_CO_TRY(co_await catalog_.read());
   }
-  if (table.following() && !table.drains_to && table.columns.awaits_renames && same_columns(*definition, catalog))
+  if (table.following() && !table.drains_to && table.columns.awaits_renames &&
+      same_columns(*definition, catalog))
     STROM_CO_TRY(co_await columns_.alter(table));
   if (table.following()) columns_.adopt(table, std::move(definition));
   co_return Status();

@@ -18,11 +18,16 @@ namespace strom::ingest::database {
 class Stream {
  public:
   Stream(TableSet& tables, Checkpointer& checkpointer, ColumnFollower& columns, Catalog& catalog)
-      : tables_(tables), worker_(tables.worker), checkpointer_(checkpointer), columns_(columns), catalog_(catalog) {}
+      : tables_(tables),
+        worker_(tables.worker),
+        checkpointer_(checkpointer),
+        columns_(columns),
+        catalog_(catalog) {}
 
   bool started() const { return started_.has_value(); }
-  // Whether start() is due. `copying` says that a table is still being copied.
-  bool must_start(bool copying) const;
+  // Whether start() is due. `copying` says that a table is still being copied, and `is_awaited` that a sync
+  // is open.
+  bool must_start(bool copying, bool is_awaited) const;
   // Lets all tables in Stage::kJoining follow. Returns the end of the source's log.
   async::Task<Result<LogPosition>> start();
   // Applies one batch of events, for which it waits up to `wait`. Returns their number.

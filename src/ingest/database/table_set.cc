@@ -8,7 +8,8 @@ std::optional<Event> stop_event(const Error& error) {
   if (!stops_table(error.code)) return std::nullopt;
   if (error.code == ErrorCode::kTableNotExist || error.code == ErrorCode::kDatabaseNotExist)
     return event::Broke{"the target table was dropped"};
-  if (error.code == client::kSourceTargetLost || error.code == client::kSourceFenced) return event::Broke{error.message};
+  if (error.code == client::kSourceTargetLost || error.code == client::kSourceFenced)
+    return event::Broke{error.message};
   return event::Failed{error.message};
 }
 
@@ -23,9 +24,11 @@ void TableSet::apply(Table& table, const Event& event) {
   if (table.stage == Stage::kBroken) agenda.checkpoint = {};
   // The error may quote a row, which only the readers of the table may see.
   if (table.stopped() && !was_stopped)
-    log_warn("ingest", "table stopped, see `strom ingest status` pipeline={} table={}", worker.pipeline().name, table.state.target);
+    log_warn("ingest", "table stopped, see `strom ingest status` pipeline={} table={}",
+             worker.pipeline().name, table.state.target);
   if (table.stage == Stage::kGone)
-    log_warn("ingest", "source table is gone, keeping its target pipeline={} table={}", worker.pipeline().name, table.state.target);
+    log_warn("ingest", "source table is gone, keeping its target pipeline={} table={}",
+             worker.pipeline().name, table.state.target);
 }
 
 Status TableSet::absorb(Table& table, Status status) {

@@ -1,5 +1,5 @@
-// TableSet: the tables of one run of a database pipeline, and the source that they come from. All parts of the
-// driver change a table's stage through apply(). Lives on: the worker's loop.
+// TableSet: the tables of one run of a database pipeline, and the source that they come from. All parts of
+// the driver change a table's stage through apply(). Lives on: the worker's loop.
 #pragma once
 
 #include <deque>
@@ -36,7 +36,7 @@ struct Agenda {
   async::Instant catalog = {};
   async::Instant starts = {};
   async::Instant checkpoint = {};
-  // The log has raised a doubt since the catalog was read, whose rows may have columns that were added since.
+  // The log has raised a doubt since the catalog was read, so the repair may need columns that are newer.
   bool catalog_before_repair = false;
 };
 
@@ -50,21 +50,26 @@ class TableSet {
       : worker(worker), source(source), excluded(excluded) {}
 
   // The set only grows, so references stay valid. Iterators do not outlast a reading of the catalog.
-  Table& add(TableState present, TableState stored) { return tables_.emplace_back(worker, std::move(present), std::move(stored)); }
+  Table& add(TableState present, TableState stored) {
+    return tables_.emplace_back(worker, std::move(present), std::move(stored));
+  }
   auto begin() { return tables_.begin(); }
   auto end() { return tables_.end(); }
   size_t size() const { return tables_.size(); }
   Table& operator[](size_t index) { return tables_[index]; }
 
   void apply(Table& table, const Event& event);
-  void doubt(Table& table, Doubt doubt) { apply(table, event::Doubted{std::move(doubt), table.described.append_only}); }
+  void doubt(Table& table, Doubt doubt) {
+    apply(table, event::Doubted{std::move(doubt), table.described.append_only});
+  }
   // Stops the table if an error of its target concerns only that table, and returns any other.
   Status absorb(Table& table, Status status);
 
   // Calls a member of the source on its thread.
   template <class Member, class... Arguments>
   auto ask(Member member, Arguments... arguments) {
-    return worker.blocking([this, member, ... arguments = std::move(arguments)] { return (source.*member)(arguments...); });
+    return worker.blocking(
+        [this, member, ... arguments = std::move(arguments)] { return (source.*member)(arguments...); });
   }
   bool has_reached(const Table& table, LogPosition position) const {
     return table.following() && std::max(reached, table.state.position) >= position;

@@ -54,8 +54,12 @@ class GroupMirror {
   virtual std::optional<GroupObstacle> obstacle(int64_t request, std::string_view topic = {}) const = 0;
 
   // The same for one group, in all topics. A group that the source lacks is an obstacle that needs a user.
-  virtual std::optional<GroupObstacle> obstacle_of_group(int64_t /*request*/, const std::string& /*group*/) const { return std::nullopt; }
-  // Returns the topics in which the last reading found offsets of the group, also those that are not mirrored.
+  virtual std::optional<GroupObstacle> obstacle_of_group(int64_t /*request*/,
+                                                         const std::string& /*group*/) const {
+    return std::nullopt;
+  }
+  // Returns the topics in which the last reading found offsets of the group, also those that are not
+  // mirrored.
   virtual std::vector<std::string> topics_of(const std::string& /*group*/) const { return {}; }
 
   // Sets the report's groups, and appends to its warnings. It only copies what the last round found.

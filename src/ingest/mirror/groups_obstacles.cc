@@ -25,21 +25,28 @@ GroupObstacles::GroupObstacles(const GroupLedger& ledger) : last_request_(ledger
     add(listing_, "", false, ledger.listed_request(), reason);
   }
   for (const auto& [id, group] : ledger.groups()) {
-    if (group.served < last_request_) add_group(id, group);
-    if (group.failure) continue;
+    int64_t served = group.served;
     for (const auto& [name, state] : group.topics) {
-      if (ledger.topics().contains(name)) add_topic(id, name, state);
+      if (!ledger.topics().contains(name)) continue;
+      if (!group.failure) {
+        add_topic(id, name, state);
+        continue;
+      }
+      // The failure is the reason for all that the group still lacks.
+      served = std::min(served, state.served);
+      for (const auto& [partition, wait] : state.waits) served = std::min(served, wait.served);
     }
+    if (served < last_request_) add_group(id, group, served);
   }
 }
 
-void GroupObstacles::add_group(const std::string& id, const KnownGroup& group) {
+void GroupObstacles::add_group(const std::string& id, const KnownGroup& group, int64_t served) {
   const std::string reason =
       group.failure ? fmt::format("group {} is not copied: {}", shown_group(id), group.failure->message)
                     : fmt::format("the offsets of group {} are being read", shown_group(id));
-  add(by_group_[id], "", false, group.needs_user() ? group.tried : group.served, reason);
+  add(by_group_[id], "", false, group.needs_user() ? group.tried : served, reason);
   if (group.needs_user())
-    add(by_group_[id], "", true, group.served, reason + ". " + remedy_of_group_failure(*group.failure));
+    add(by_group_[id], "", true, served, reason + ". " + remedy_of_group_failure(*group.failure));
 }
 
 void GroupObstacles::add_topic(const std::string& id, const std::string& name, const GroupInTopic& state) {
@@ -70,7 +77,8 @@ void GroupObstacles::add_topic(const std::string& id, const std::string& name, c
   }
 }
 
-void GroupObstacles::add(Scope& owner, const std::string& topic, bool lasts, int64_t served, const std::string& reason) {
+void GroupObstacles::add(Scope& owner, const std::string& topic, bool lasts, int64_t served,
+                         const std::string& reason) {
   for (Scope* scope : {&all_, &owner, &by_topic_[topic]}) {
     Earliest& earliest = lasts ? scope->lasting : scope->passing;
     if (served < earliest.served) earliest = {served, reason};

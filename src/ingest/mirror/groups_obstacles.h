@@ -32,7 +32,7 @@ class GroupObstacles {
     Earliest lasting;
   };
 
-  void add_group(const std::string& id, const KnownGroup& group);
+  void add_group(const std::string& id, const KnownGroup& group, int64_t served);
   void add_topic(const std::string& id, const std::string& name, const GroupInTopic& state);
   void add(Scope& owner, const std::string& topic, bool lasts, int64_t served, const std::string& reason);
   static std::optional<GroupObstacle> first(const std::vector<const Scope*>& scopes, int64_t request);

@@ -21,7 +21,8 @@ class TopicMirror final : public Supervisor {
         filter_(std::move(filter)),
         clients_(std::move(clients)),
         stored_(std::move(stored)),
-        context_{*this, groups, schemas, client::make_source_memory(worker.loop(), topic::memory_budget(worker) / 4)},
+        context_{*this, groups, schemas,
+                 client::make_source_memory(worker.loop(), topic::memory_budget(worker) / 4)},
         tasks_(worker.loop()) {}
 
   Task<Status> run_with_tasks();
@@ -34,12 +35,13 @@ class TopicMirror final : public Supervisor {
   void forget(const std::string& topic) override;
   std::unique_ptr<Target> open(const model::PipelineTable& table) override;
   void complete(model::PipelineReport& report) override;
+  model::SyncResult common_sync() const override { return syncs_.common(); }
   void interrupt() override { context_.groups.stop(); }
 
   Task<void> keep_ticking();
   Task<Status> connect();
   Task<void> disconnect(bool with_fetchers);
-  Task<Result<Listing>> survey(bool syncs);
+  Task<Result<Listing>> survey(int64_t sync);
   Status read_source(std::vector<TopicSurvey>& surveys);
   Task<Result<Listing>> admit(std::vector<TopicSurvey> found, SurveyRound round);
 
@@ -53,11 +55,15 @@ class TopicMirror final : public Supervisor {
   SurveyRound admitted_in_;
   std::map<std::string, model::MirrorFinding> left_out_;  // the selected topics that have no copy
   std::set<std::string> refused_;                         // those that are reported as stopped
+  std::set<std::string> foreign_;  // the selected topics whose targets belong to other pipelines
+  bool is_admitting_ = false;
   async::Instant next_listing_{};
   async::Instant next_settings_{};
   async::TaskScope tasks_;
   TopicPump pump_{context_, copies_, tasks_};
-  TopicSyncs syncs_{context_, copies_};
+  TopicSyncs syncs_{context_, copies_, [this](const std::string& topic) {
+                      return left_out_.contains(topic) || foreign_.contains(topic);
+                    }};
 };
 
 Task<Status> TopicMirror::run_with_tasks() {
@@ -76,19 +82,21 @@ Task<void> TopicMirror::keep_ticking() {
   for (; !stopping(); co_await worker_.pause(std::max(Millis(20), Millis(std::ssize(copies_) / 10)))) {
     if (const Status schemas = context_.schemas.failure(); !schemas.ok()) co_return fail(schemas.error());
     pump_.tick();
-    syncs_.tick(refused_);
+    syncs_.tick();
   }
 }
 
 Supervisor::Pace TopicMirror::pace() const {
   const Millis round = context_.round_interval;
-  return {round, round > Millis(1000) ? round / 2 : Millis(100),
-          std::max(worker_.options().get(option::kIngestCheckpointInterval), Millis(2 * std::ssize(copies_)))};
+  return {
+      round, round > Millis(1000) ? round / 2 : Millis(100),
+      std::max(worker_.options().get(option::kIngestCheckpointInterval), Millis(2 * std::ssize(copies_)))};
 }
 
 Task<Result<Supervisor::Listing>> TopicMirror::list(int64_t sync) {
-  Result<Listing> listing = co_await survey(sync > this->sync());
-  if (listing.ok() || stopping()) co_return listing;
+  Result<Listing> listing = co_await survey(sync);
+  // An admission asks only this cluster, so its failure says nothing about the source.
+  if (std::exchange(is_admitting_, false) || listing.ok() || stopping()) co_return listing;
   for (const auto& [name, copy] : copies_) copy->miss_survey(listing.error().message);
   // One failure may be that of one broker.
   co_await disconnect(!source_error().empty() || listing.code() != ErrorCode::kNetwork);
@@ -133,12 +141,11 @@ Task<void> TopicMirror::disconnect(bool with_fetchers) {
   });
 }
 
-Task<Result<Supervisor::Listing>> TopicMirror::survey(bool syncs) {
+Task<Result<Supervisor::Listing>> TopicMirror::survey(int64_t sync) {
   constexpr Millis kListingInterval{5000};
   if (admin_ == nullptr) STROM_CO_TRY(co_await connect());
-  if (syncs) {
-    for (auto& [name, copy] : copies_) copy->refresh();
-  }
+  const bool syncs = sync > this->sync();
+  if (syncs) syncs_.seek_records(sync);
   const async::Instant now = worker_.loop().now();
   const SurveyRound round{
       ++context_.rounds,    now, gate_time(worker_), worker_.wall_ms(), syncs || now >= next_listing_,
@@ -171,6 +178,7 @@ Task<Result<Supervisor::Listing>> TopicMirror::survey(bool syncs) {
     next_settings_ = now + std::max(kListingInterval, Millis(30 * std::ssize(copies_)));
   if (!round.lists) co_return Listing();
   next_listing_ = now + kListingInterval;
+  is_admitting_ = true;
   co_return co_await admit(std::move(found), round);
 }
 
@@ -214,25 +222,30 @@ Task<Result<Supervisor::Listing>> TopicMirror::admit(std::vector<TopicSurvey> fo
   refused_.clear();
   std::vector<model::IngestTableReport> refusals;
   for (const auto& [name, finding] : left_out_) {
-    if (!finding.blocks || copies_.size() + admitted_.size() + refusals.size() >= model::kMaxPipelineTables) continue;
+    if (!finding.blocks || copies_.size() + admitted_.size() + refusals.size() >= model::kMaxPipelineTables)
+      continue;
     refused_.insert(name);
-    refusals.push_back(refusal({name, topic_target(worker_, name).to_string()}, fmt::format("{}. {}", finding.message, finding.remedy)));
+    refusals.push_back(refusal({name, topic_target(worker_, name).to_string()},
+                               fmt::format("{}. {}", finding.message, finding.remedy)));
   }
   co_return Listing{!admitted_.empty(), std::move(refusals)};
 }
 
 void TopicMirror::forget(const std::string& topic) {
   admitted_.erase(topic);
-  refused_.insert(topic);
+  foreign_.insert(topic);
 }
 
 std::unique_ptr<Target> TopicMirror::open(const model::PipelineTable& table) {
   const std::string& name = table.source;
-  if (!mirrors_topic(worker_.pipeline(), filter_, name) && !worker_.mirror_orders()->promoted.contains(table.table))
+  if (!mirrors_topic(worker_.pipeline(), filter_, name) &&
+      !worker_.mirror_orders()->promoted.contains(table.table))
     return nullptr;
   auto state = stored_.extract(name);
-  auto copy = std::make_unique<TopicCopy>(context_, name, state ? std::optional(std::move(state.mapped())) : std::nullopt);
+  auto copy = std::make_unique<TopicCopy>(context_, name,
+                                          state ? std::optional(std::move(state.mapped())) : std::nullopt);
   copies_[name] = copy.get();
+  foreign_.erase(name);
   if (const auto survey = admitted_.extract(name)) {
     log_info("ingest", "mirroring a new topic pipeline={} topic={}", worker_.pipeline().name, name);
     copy->observe(survey.mapped(), admitted_in_);
@@ -249,7 +262,8 @@ model::PipelineCheckpoint TopicMirror::checkpoint() {
     if (auto holds = copy->holds(); !holds.empty())
       checkpoint.topic_offsets[model::TableId(copy->state().table_id)] = std::move(holds);
   }
-  for (const auto& [name, survey] : admitted_) checkpoint.tables.push_back({name, topic_target(worker_, name).to_string()});
+  for (const auto& [name, survey] : admitted_)
+    checkpoint.tables.push_back({name, topic_target(worker_, name).to_string()});
   checkpoint.state = mirrored_topics_to_json(states);
   // The coordinator adds the lag of each topic.
   const size_t limit = model::kMaxPipelineCheckpointBytes - 128 * (checkpoint.tables.size() + 1);
@@ -264,16 +278,24 @@ void TopicMirror::complete(model::PipelineReport& report) {
     copy->add_warnings(report.warnings);
     copy->tell_groups();
   }
+  // A topic that was never surveyed does not hide the backlog of the others.
+  report.lag_records.reset();
+  for (const model::IngestTableReport& row : report.tables) {
+    if (row.state != model::IngestTableState::kStopped && row.mirror->lag_records)
+      report.lag_records = report.lag_records.value_or(0) + *row.mirror->lag_records;
+  }
   for (const auto& [name, finding] : left_out_) {
     if (refused_.contains(name)) continue;
-    report.warnings.push_back({finding.code, fmt::format("{}: {}", finding.subject, finding.message), finding.remedy, finding.blocks});
+    report.warnings.push_back({finding.code, fmt::format("{}: {}", finding.subject, finding.message),
+                               finding.remedy, finding.blocks});
   }
   std::ranges::sort(report.warnings, [](const model::SourceWarning& a, const model::SourceWarning& b) {
     return a.urgent != b.urgent ? a.urgent : a.message < b.message;
   });
   if (report.warnings.size() > kMaxTopicWarnings) report.warnings.resize(kMaxTopicWarnings);
   if (has_listed() && report.tables.empty())
-    report.warnings.push_back({"no_topics", "no topic matches yet", "Check that --topics matches whole names."});
+    report.warnings.push_back(
+        {"no_topics", "no topic matches yet", "Check that --topics matches whole names."});
   model::MirrorReport mirror;
   syncs_.describe(mirror);
   report.mirror.set(std::move(mirror));
@@ -284,8 +306,12 @@ void TopicMirror::complete(model::PipelineReport& report) {
 }  // namespace
 
 SourceClients kafka_clients(const Worker& worker) {
-  const auto properties = [&worker] { return topic::read_kafka_properties(worker.pipeline(), worker.options()); };
-  return {[properties]() -> Result<std::unique_ptr<SourceAdmin>> { return SourceAdmin::open(STROM_TRY(properties())); },
+  const auto properties = [&worker] {
+    return topic::read_kafka_properties(worker.pipeline(), worker.options());
+  };
+  return {[properties]() -> Result<std::unique_ptr<SourceAdmin>> {
+            return SourceAdmin::open(STROM_TRY(properties()));
+          },
           [properties, &worker](SourceFetcher::Pace pace) -> Result<std::unique_ptr<SourceFetcher>> {
             return SourceFetcher::open(STROM_TRY(properties()), pace, topic::memory_budget(worker));
           }};

@@ -56,7 +56,7 @@ Task<bool> TopicPump::drain(SourceFetcher* fetcher) {
   for (const FetchedRun& run : runs) {
     const auto copy = copies_.find(run.topic);
     if (copy == copies_.end() || stopping()) continue;
-    copy->second->receive(*fetcher, run);
+    copy->second->records().receive(*fetcher, run);
     if (copy->second->has_full_writer()) last_written_ = copy->second;
   }
   co_return !runs.empty();
@@ -70,13 +70,14 @@ void TopicPump::take_turns() {
   const async::Instant now = worker_.loop().now();
   bool all_again = context_.backlog->started() == 0 || now - backlog_served_ > kIdleTurn;
   if (!all_again && now >= turn_end_) {
-    all_again = std::ranges::none_of(copies_, [](const auto& one) { return one.second->starves(); });
-    for (auto& [name, copy] : copies_) copy->end_turn(!all_again);
+    all_again =
+        std::ranges::none_of(copies_, [](const auto& one) { return one.second->records().starves(); });
+    for (auto& [name, copy] : copies_) copy->records().end_turn(!all_again);
     backlog_served_ = now;
   }
   if (now >= turn_end_ || context_.backlog->started() == 0) turn_end_ = now + kTurn;
   if (!all_again) return;
-  for (auto& [name, copy] : copies_) copy->begin_turn();
+  for (auto& [name, copy] : copies_) copy->records().begin_turn();
 }
 
 }  // namespace strom::ingest::mirror

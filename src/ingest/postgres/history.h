@@ -36,7 +36,8 @@ struct CatalogNotes {
   // The publication of append-only tables, and the position from which the stream names it. Both may be 0.
   uint32_t insert_publication = 0;
   LogPosition inserts_from = 0;
-  // Transactions with a lower ID ran while the publication was altered or a worker began, and may not have ended.
+  // Transactions with a lower ID ran while the publication was altered or a worker began, and may not have
+  // ended.
   uint64_t altered_before = 0;
   // The lowest OID of the partitions that were found lately, and the end of the WAL when the last was found.
   uint32_t first_new_partition = 0;

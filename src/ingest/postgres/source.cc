@@ -105,6 +105,7 @@ class PostgresSource final : public Source {
   Publications publications_{session_, options_, catalog_};
   TableReader reader_{session_};
   std::optional<History> history_;
+  std::string awaited_writer_;  // the last one that was logged
   History::Move move_;
   uint64_t inserts_created_before_ = 0;  // a transaction ID
   std::optional<Snapshot> snapshot_;
@@ -235,7 +236,9 @@ Status PostgresSource::resume(const std::string& state) {
   move_ = stored.move_to(server);
   adopt(std::move(stored));
   // An earlier worker may have streamed a commit that still waits for its standby, and that no query sees.
-  if (!STROM_TRY(session_.query_one("SELECT current_setting('synchronous_standby_names') AS names")).text("names").empty())
+  if (!STROM_TRY(session_.query_one("SELECT current_setting('synchronous_standby_names') AS names"))
+           .text("names")
+           .empty())
     history_->notes().altered_before = STROM_TRY(next_transaction());
   return publications_.unpublish_unselected();
 }
@@ -347,11 +350,15 @@ Result<bool> PostgresSource::awaits_writers(const Relation& relation) {
   const uint64_t altered = history_->notes().altered_before;
   if (altered == 0) return false;
   const std::set<std::string> writers = STROM_TRY(writers_of(relation));
-  const bool waits = std::ranges::any_of(writers, [&](const std::string& xid) {
+  const auto old = std::ranges::find_if(writers, [&](const std::string& xid) {
     return static_cast<int32_t>(number_of<uint32_t>(xid) - static_cast<uint32_t>(altered)) < 0;
   });
-  if (waits) STROM_TRY(session_.query("SELECT pg_sleep(0.05)"));
-  return waits;
+  if (old == writers.end()) return false;
+  if (std::exchange(awaited_writer_, *old) != *old)
+    log_info("ingest", "waiting for a transaction in the source pipeline={} xid={}", options_.pipeline.name,
+             *old);
+  STROM_TRY(session_.query("SELECT pg_sleep(0.05)"));
+  return true;
 }
 
 Result<CopyPage> PostgresSource::copy_page(const SourceTable& table, const std::vector<std::string>& after,

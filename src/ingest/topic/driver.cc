@@ -60,11 +60,13 @@ struct Inputs {
   std::unique_ptr<TopicSource> source;
   std::unique_ptr<registry::SchemaSource> schemas;
 
-  static Result<Inputs> open(Worker& worker, BlockingCalls& calls, std::unique_ptr<TopicSource> source = nullptr) {
+  static Result<Inputs> open(Worker& worker, BlockingCalls& calls,
+                             std::unique_ptr<TopicSource> source = nullptr) {
     Inputs inputs;
     inputs.filter = STROM_TRY(TopicFilter::make(worker.pipeline()));
     const bool own = worker.pipeline().source() == model::PipelineSource::kOwnTopics;
-    if (source == nullptr) source = STROM_TRY(own ? open_own_topics(worker) : open_kafka_topics(worker, calls));
+    if (source == nullptr)
+      source = STROM_TRY(own ? open_own_topics(worker) : open_kafka_topics(worker, calls));
     inputs.source = std::move(source);
     const registry::SchemaSourceOptions schemas = STROM_TRY(registry_of(worker.pipeline(), worker.options()));
     inputs.schemas = STROM_TRY(registry::open_schema_source(schemas, worker.connection()));
@@ -147,13 +149,15 @@ class TypedTopics final : public Supervisor {
         checkpoints_(*this, std::move(stored)),
         context_{*this, calls, *inputs.source, *inputs.schemas, checkpoints_, mapping_of(worker.pipeline())} {
     const std::string on_bad_record = worker.pipeline().setting(model::pipeline_setting::kOnBadRecord);
-    context_.keeps_dead_letters = on_bad_record.empty() ? context_.mapping.mode == Mode::kAppend : on_bad_record == "dead-letter";
+    context_.keeps_dead_letters =
+        on_bad_record.empty() ? context_.mapping.mode == Mode::kAppend : on_bad_record == "dead-letter";
   }
 
  private:
   Pace pace() const override {
-    const Millis interval = std::min<Millis>(kRefreshInterval, worker_.options().get(option::kIngestCheckpointInterval));
-    return {interval, Millis(0), interval};
+    const Millis interval =
+        std::min<Millis>(kRefreshInterval, worker_.options().get(option::kIngestCheckpointInterval));
+    return {interval, Millis(50), interval};
   }
 
   Task<Result<Listing>> list(int64_t /*sync*/) override {
@@ -161,7 +165,8 @@ class TypedTopics final : public Supervisor {
     TopicStates states = checkpoints_.states();
     Listing listing{.refusals = std::vector<model::IngestTableReport>()};
     if (const Status named = name_tables(topics, states); !named.ok()) {
-      const auto first = std::ranges::find_if(topics, [&](const std::string& topic) { return !states.contains(topic); });
+      const auto first =
+          std::ranges::find_if(topics, [&](const std::string& topic) { return !states.contains(topic); });
       listing.refusals->push_back(refusal({*first, *first}, named.error().message));
     }
     listing.has_added = states.size() > checkpoints_.states().size();
@@ -194,13 +199,15 @@ class TypedTopics final : public Supervisor {
 
   // A topic that was deleted gets a feed too, which says so.
   std::unique_ptr<Target> open(const model::PipelineTable& table) override {
-    if (!checkpoints_.states().contains(table.source) || !inputs_.filter.selects(table.source)) return nullptr;
+    if (!checkpoints_.states().contains(table.source) || !inputs_.filter.selects(table.source))
+      return nullptr;
     return std::make_unique<Feed>(context_, table.source);
   }
 
   void complete(model::PipelineReport& report) override {
     report.warnings = warnings_of(report.tables.size());
-    if (auto keyless = keyless_warning(checkpoints_.states(), inputs_.filter)) report.warnings.push_back(*std::move(keyless));
+    if (auto keyless = keyless_warning(checkpoints_.states(), inputs_.filter))
+      report.warnings.push_back(*std::move(keyless));
     if (lacks_samples_ && !worker_.pipeline().from.empty()) {
       report.warnings.push_back(
           {"checkpoint_full",

@@ -21,7 +21,8 @@ Feed::Feed(FeedContext& context, const std::string& topic)
 
 Task<bool> Feed::run() {
   const std::string& topic = report_.source;
-  for (async::Backoff backoff({.first = Millis(100), .longest = Millis(3000)}); !context_.supervisor.stopping();) {
+  for (async::Backoff backoff({.first = Millis(100), .longest = Millis(3000)});
+       !context_.supervisor.stopping();) {
     reader_ = context_.source.reader(topic);
     sink_ = std::make_unique<Sink>(worker_, context_.checkpoints, topic, context_.mapping.mode);
     const Status status = co_await follow();
@@ -34,7 +35,8 @@ Task<bool> Feed::run() {
     }
     if (report_.retrying.empty()) backoff.reset();
     const std::string reason = excerpt(status.error().message, 1000);
-    if (reason != report_.retrying) log_warn("ingest", "topic failed, retrying topic={} reason={}", topic, reason);
+    if (reason != report_.retrying)
+      log_warn("ingest", "topic failed, retrying topic={} reason={}", topic, reason);
     report_.retrying = reason;
     co_await worker_.pause(backoff.next(worker_.connection().random()));
   }
@@ -44,7 +46,6 @@ Task<bool> Feed::run() {
 TargetStatus Feed::status() const {
   TargetStatus status{report_, arrived_ms_, lag_records_};
   status.report.lag = worker_.lag_since(arrived_ms_);
-  if (report_.state == IngestTableState::kStopped) status.report.sync.number = context_.supervisor.sync();
   return status;
 }
 

@@ -27,7 +27,10 @@ std::string table_trouble(const PipelineStatus& status, const IngestTableReport&
                                          : "";
   }
   const Millis lag = (status.reported && table.lag ? table.lag : status.report.lag).value_or(Millis(0));
-  if (status.lagging && lag > Millis(0)) return fmt::format("may be stale: its pipeline is {} s behind", lag.count() / 1000);
+  // A table that keeps up learns of that only every few seconds.
+  const Millis notable = std::min(status.report.lag.value_or(Millis(0)) / 2, Millis(10'000));
+  if (status.lagging && lag > notable)
+    return fmt::format("may be stale: its pipeline is {} s behind", lag.count() / 1000);
   for (const std::string& note : table.notes) {
     if (note.starts_with("withheld_column:"))
       return "is incomplete: columns that may be excluded ones are null or absent";

@@ -49,19 +49,21 @@ Result<coordinator::AlterTable> alteration(const proto::AlterTableRequest& reque
   return event;
 }
 
-// A worker that was paused could otherwise drop a column that its successor has added.
+// A worker whose process was suspended could otherwise drop a column that its successor has added.
 Task<Status> check_ingest_worker(Home& home, std::string worker) {
   const auto pipelines = home.pipelines;
   if (pipelines == nullptr) co_return no_coordinator();
   if (pipelines->has_worker(worker)) co_return Status();
-  co_return make_error(ErrorCode::kInvalidUpdateVersion, "the coordinator has replaced worker {:.200}", worker);
+  co_return make_error(ErrorCode::kInvalidUpdateVersion, "the coordinator has replaced worker {:.200}",
+                       worker);
 }
 
 Task<Result<proto::AlterTableResponse>> alter(Services& services, std::string client,
                                               proto::AlterTableRequest request) {
   auto event = STROM_CO_TRY(alteration(request));
   if (request.has_strom_worker())
-    STROM_CO_TRY(co_await services.home([name = request.strom_worker()](Home& home) { return check_ingest_worker(home, name); }));
+    STROM_CO_TRY(co_await services.home(
+        [name = request.strom_worker()](Home& home) { return check_ingest_worker(home, name); }));
   if (!event.set.empty() || !event.reset.empty() || !event.columns.empty() || event.rescale) {
     STROM_CO_TRY(co_await submit(services, std::move(event), std::move(client)));
     ++*services.facts().table_changes;  // The response may overtake UPDATE_METADATA.

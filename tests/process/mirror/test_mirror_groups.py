@@ -396,3 +396,26 @@ def test_thousands_of_groups_are_synced_and_leave_the_status_small(make_site, to
     assert (groups["copied"], len(groups["groups"])) == (count, 100)
     lags = {name: group["lag"] for name, group in group_list(new.server).items()}
     assert lags == {f"{topic}-{number}": 100 - number % 100 for number in range(count)}
+
+
+def test_a_sync_of_some_topics_or_groups_ignores_a_topic_that_has_stopped(old, new, mirror, topic):
+    kept, lost = f"{topic}-kept", f"{topic}-lost"
+    for name in (kept, lost):
+        fill(old, name)
+        set_offset(old, name, name, 10)
+    start(mirror, old, topic).sync()
+    result(old.admin.delete_topics([lost]))
+    fill(old, lost, 5)
+    set_offset(old, lost, lost, 3)
+    assert "recreated" in mirror.failure("sync")
+    old.produce(kept, numbered(100, 120))
+    set_offset(old, kept, kept, 115)
+    assert cli.strom(new.server, "ingest", "sync", mirror.name, "--group", kept).endswith(f"in sync: group {kept}\n")
+    assert committed(new, kept) == committed(old, kept)
+    set_offset(old, kept, kept, 120)
+    mirror.run("sync", kept)
+    assert committed(new, kept) == committed(old, kept)
+    expect(mirror.failure("sync", kept, lost), "recreated", "resync")
+    expect(mirror.failure("sync", "--group", lost), f"has offsets in topic {lost}, which is stopped")
+    expect(mirror.failure("sync", "--group", f"{topic}-absent"), "the source has no group")
+    expect(mirror.failure("sync", "absent"), "has no topic 'absent'")

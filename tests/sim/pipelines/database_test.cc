@@ -27,7 +27,8 @@ class DatabaseScenario {
   explicit DatabaseScenario(uint64_t seed, PlantedFault planted = PlantedFault::kNone)
       : planted_(planted),
         world_(seed),
-        database_{world_, world_.chance(0.5) ? ModelDatabase::Dialect::kPostgres : ModelDatabase::Dialect::kMySql},
+        database_{world_,
+                  world_.chance(0.5) ? ModelDatabase::Dialect::kPostgres : ModelDatabase::Dialect::kMySql},
         observer_{[this](const ingest::SourceTable& table) { check_start_is_stored(table); },
                   [this](ingest::LogPosition position) { check_log_is_unneeded(position); },
                   planted == PlantedFault::kNoAwaitVisible},
@@ -56,8 +57,8 @@ class DatabaseScenario {
   Task<Result<model::IngestJobResult>> check(ingest::Worker& worker) {
     auto excluded = ingest::database::load_excluded(worker.pipeline(), worker.checkpoint()).value();
     ModelSource source(database_, static_cast<async::SimRuntime&>(worker.connection().runtime()), observer_);
-    auto checked = STROM_CO_TRY(
-        ingest::database::check_source(source, worker.pipeline(), worker.checkpoint(), {}, excluded.columns()));
+    auto checked = STROM_CO_TRY(ingest::database::check_source(source, worker.pipeline(), worker.checkpoint(),
+                                                               {}, excluded.columns()));
     co_return co_await ingest::database::plan_tables(worker, std::move(checked));
   }
 
@@ -68,9 +69,10 @@ class DatabaseScenario {
   }
 
   void create_pipeline() {
-    model::Pipeline pipeline{.name = kPipeline,
-                             .from = database_.is_postgres() ? "postgres://app@source/shop" : "mysql://app@source/shop",
-                             .database = "mirror"};
+    model::Pipeline pipeline{
+        .name = kPipeline,
+        .from = database_.is_postgres() ? "postgres://app@source/shop" : "mysql://app@source/shop",
+        .database = "mirror"};
     if (database_.tables.contains(DatabaseWorkload::kAppendOnlyTable))
       pipeline.settings.set("append-only", DatabaseWorkload::kAppendOnlyTable);
     is_strict_ = world_.chance(0.15);
@@ -110,6 +112,8 @@ class DatabaseScenario {
   void end_round() {
     workload_.settle();
     pipes_.heal();
+    if (world_.chance(0.3) && pipes_.sync({.targets = {"orders"}}).ok())
+      check_rows("orders", database_.tables.at("orders"));
     Status synced = pipes_.sync();
     check_tables();
     if (workload_.past("orders").wiped) {
@@ -132,7 +136,8 @@ class DatabaseScenario {
     std::vector<std::string> tables;
     bool resyncs_all = false;
     for (const model::IngestTableReport& table : pipes_.status().report.tables) {
-      if (table.error.contains(fmt::format("resync {} {}`", kPipeline, table.table))) tables.push_back(table.table);
+      if (table.error.contains(fmt::format("resync {} {}`", kPipeline, table.table)))
+        tables.push_back(table.table);
       resyncs_all = resyncs_all || table.error.contains(fmt::format("resync {}`", kPipeline));
     }
     if (resyncs_all) tables.clear();
@@ -175,7 +180,8 @@ class DatabaseScenario {
       for (size_t i = 0; i < row.fields.size(); ++i) {
         const format::Value& value = row.fields[i];
         if (value.is_null()) continue;
-        expected[source.definition->columns[i].name] = value.is<int32_t>() ? int64_t{value.get<int32_t>()} : value;
+        expected[source.definition->columns[i].name] =
+            value.is<int32_t>() ? int64_t{value.get<int32_t>()} : value;
       }
       const size_t copies = found.erase(to_string(expected));
       pipes_.expect(copies == 1, fmt::format("{} has {} copies of {}", name, copies, to_string(expected)));
@@ -208,8 +214,9 @@ class DatabaseScenario {
         const model::PipelineReport report = pipes_.status().report;
         found = std::ranges::find(report.tables, name, &model::IngestTableReport::table)->last_verify;
       }
-      pipes_.expect(found && found->request >= request && found->equal() && found->compared == std::ssize(source.rows),
-                    fmt::format("the verification of {} says: {}", name, found ? to_string(*found) : "nothing"));
+      pipes_.expect(
+          found && found->request >= request && found->equal() && found->compared == std::ssize(source.rows),
+          fmt::format("the verification of {} says: {}", name, found ? to_string(*found) : "nothing"));
     }
   }
 
@@ -247,7 +254,7 @@ class DatabaseScenario {
   PipelineWorld pipes_;
 };
 
-TEST(DatabaseMirrorSimulation, EachTableEqualsItsSourceOrHasStoppedWithARemedy) {
+TEST(DatabaseMirrorSimulation, ManySeeds) {
   int64_t stopped_tables = 0;
   int64_t repaired_rows = 0;
   for (const uint64_t seed : seeds(60, 20'000)) {

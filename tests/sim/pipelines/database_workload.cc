@@ -89,7 +89,8 @@ void DatabaseWorkload::change_unlogged(ModelTable& table) {
       table.rows[key] = new_row(table, key);
     }
   }
-  database_.reveal(table, {cascades ? Doubt::Kind::kCascade : Doubt::Kind::kUnlogged, "rows were not logged"});
+  database_.reveal(table,
+                   {cascades ? Doubt::Kind::kCascade : Doubt::Kind::kUnlogged, "rows were not logged"});
 }
 
 void DatabaseWorkload::alter_columns(ModelTable& table) {
@@ -100,8 +101,10 @@ void DatabaseWorkload::alter_columns(ModelTable& table) {
   std::vector<ingest::ColumnRename> renames;
   if (chosen == altered.columns.size() || altered.append_only) {
     const bool fills = !altered.append_only && world_.chance(0.5);
-    altered.columns.push_back({name, model::DataType::integer(), fills, database_.is_postgres() ? next_column_ : 0});
-    for (auto& [key, row] : table.rows) row.fields.push_back(fills ? format::Value(int32_t{7}) : format::Value());
+    altered.columns.push_back(
+        {name, model::DataType::integer(), fills, database_.is_postgres() ? next_column_ : 0});
+    for (auto& [key, row] : table.rows)
+      row.fields.push_back(fills ? format::Value(int32_t{7}) : format::Value());
     if (!fills || database_.is_postgres()) doubt.reset();
   } else if (world_.chance(0.3)) {
     altered.columns.erase(altered.columns.begin() + static_cast<ptrdiff_t>(chosen));

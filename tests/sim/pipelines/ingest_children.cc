@@ -71,23 +71,21 @@ Task<model::IngestJobResult> IngestChildren::run_ingest_job(std::string subcomma
   if (subcommand != "ingest-check") co_return model::IngestJobResult();
   async::EventLoop& loop = *world_.current();
   Child& child = spawn(std::move(job), false);
-  while (!child.ended() && !deadline.passed(loop)) co_await async::sleep_for(loop, kChildPoll);
+  while (!child.ended() && !deadline.passed(loop))
+    co_await async::sleep_until(loop, async::Deadline::after(loop, kChildPoll));
   co_return child.result.value_or(model::IngestJobResult{.error = "the check has not ended"});
 }
 
 Task<std::string> IngestChildren::run_ingest_worker(model::IngestJob job, async::StopSource& stop) {
   async::EventLoop& loop = *world_.current();
   Child& child = spawn(std::move(job), true);
-  ++started_workers_;
-  while (!child.ended() && !stop.stop_requested()) co_await async::sleep_for(loop, kChildPoll, &stop);
+  while (!child.ended() && !stop.stop_requested())
+    co_await async::sleep_until(loop, async::Deadline::after(loop, kChildPoll, &stop));
   if (child.ended()) co_return "the worker has ended";
-  if (world_.chance(0.3)) {
-    child.orphaned = true;
-    co_return "";
-  }
+  if (world_.chance(0.3)) co_return "";
   request_stop(child);
   for (const async::Instant end = loop.now() + 3s; !child.ended() && loop.now() < end;)
-    co_await async::sleep_for(loop, kChildPoll);
+    co_await async::sleep_until(loop, async::Deadline::after(loop, kChildPoll));
   kill(child);
   co_return "";
 }
@@ -113,17 +111,11 @@ void IngestChildren::kill_newest_worker() {
   if (newest_worker() != nullptr) kill(children_.back());
 }
 
-void IngestChildren::kill_orphans() {
-  for (Child& child : children_) {
-    if (child.orphaned) kill(child);
-  }
-}
-
 void IngestChildren::stop() {
   for (Child& child : children_) kill(child);
   const auto have_ended = [this] {
-    return std::ranges::all_of(children_,
-                               [](const Child& child) { return child.result && child.scope->running() == 0; });
+    return std::ranges::all_of(
+        children_, [](const Child& child) { return child.result && child.scope->running() == 0; });
   };
   STROM_CHECK(world_.run_until(have_ended, 1h), "a worker does not end; seed {}", world_.seed());
   world_.run_for(1s);

@@ -28,11 +28,12 @@ class IngestChildren final : public coordinator::IngestPort {
   // Returns the machine of the newest worker, or null if that has ended.
   async::SimMachine* newest_worker();
   void kill_newest_worker();
-  // Kills the workers that have outlived their coordinator's interest in them.
-  void kill_orphans();
   // Kills all, and runs the world until their tasks have ended.
   void stop();
-  int64_t started_workers() const { return started_workers_; }
+  // Returns an Admin on another connection that alters tables in the name of the newest worker.
+  client::Admin admin_of_newest_worker(client::Connection& connection) const {
+    return {connection, 0, children_.back().worker->name()};
+  }
 
  private:
   struct Child {
@@ -42,7 +43,6 @@ class IngestChildren final : public coordinator::IngestPort {
     std::unique_ptr<client::Connection> connection = nullptr;
     std::unique_ptr<ingest::Worker> worker = nullptr;
     bool is_worker = false;
-    bool orphaned = false;
     std::optional<model::IngestJobResult> result = {};
 
     bool ended() const { return result || runtime->crashed(); }
@@ -56,7 +56,6 @@ class IngestChildren final : public coordinator::IngestPort {
   async::SimWorld& world_;
   const Jobs jobs_;
   std::deque<Child> children_;
-  int64_t started_workers_ = 0;
 };
 
 }  // namespace strom::sim

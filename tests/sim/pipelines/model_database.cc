@@ -49,9 +49,11 @@ void ModelDatabase::write(ModelTable& table, std::vector<SourceEvent> events, bo
   end += 2;
 }
 
-void ModelDatabase::log_doubt(ModelTable& table, ingest::Doubt doubt, std::vector<ingest::ColumnRename> renames) {
+void ModelDatabase::log_doubt(ModelTable& table, ingest::Doubt doubt,
+                              std::vector<ingest::ColumnRename> renames) {
   table.visible_rows.reset();
-  log_info("source", "logged doubt table={} position={} reason={}", table.definition->name.table, end, doubt.reason);
+  log_info("source", "logged doubt table={} position={} reason={}", table.definition->name.table, end,
+           doubt.reason);
   log.push_back({end,
                  {{.kind = SourceEvent::Kind::kDoubt,
                    .table = table.definition,
@@ -61,10 +63,12 @@ void ModelDatabase::log_doubt(ModelTable& table, ingest::Doubt doubt, std::vecto
   end += 2;
 }
 
-void ModelDatabase::reveal(ModelTable& table, ingest::Doubt doubt, std::vector<ingest::ColumnRename> renames) {
+void ModelDatabase::reveal(ModelTable& table, ingest::Doubt doubt,
+                           std::vector<ingest::ColumnRename> renames) {
   if (!is_postgres()) return log_doubt(table, std::move(doubt), std::move(renames));
   table.visible_rows.reset();
-  log_info("source", "catalog doubt table={} position={} reason={}", table.definition->name.table, end, doubt.reason);
+  log_info("source", "catalog doubt table={} position={} reason={}", table.definition->name.table, end,
+           doubt.reason);
   table.footprint.push_back(std::move(doubt));
   end += 2;
 }

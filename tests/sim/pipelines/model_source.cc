@@ -109,13 +109,15 @@ Result<std::optional<LogPosition>> ModelSource::translate(LogPosition stored) {
 
 Result<std::optional<TableStart>> ModelSource::start_table(const SourceTable& table) {
   const Result<ModelTable*> found = find(table);
-  if (found.code() == kTableBroken || (found.ok() && (*found)->visible_rows)) return std::optional<TableStart>();
+  if (found.code() == kTableBroken || (found.ok() && (*found)->visible_rows))
+    return std::optional<TableStart>();
   if (!found.ok()) return found.error();
   if (table.append_only) snapshot_ = **found;
   return std::optional(TableStart{catalog_entry(**found), database_.end + offset()});
 }
 
-Result<CopyPage> ModelSource::copy_page(const SourceTable& table, const std::vector<std::string>& after, size_t) {
+Result<CopyPage> ModelSource::copy_page(const SourceTable& table, const std::vector<std::string>& after,
+                                        size_t) {
   STROM_TRY(check_connection());
   observer_.on_page(table);
   CopyPage page;
@@ -149,7 +151,8 @@ Result<std::optional<KeyValues>> ModelSource::missing_keys(const SourceTable& ta
   const ModelTable::Rows& rows = STROM_TRY(find(table))->query();
   if (database_.world.chance(0.05)) return std::optional<KeyValues>();
   KeyValues missing = keys;
-  std::erase_if(missing, [&](const format::RowValue& key) { return rows.contains(key.fields[0].get<int64_t>()); });
+  std::erase_if(missing,
+                [&](const format::RowValue& key) { return rows.contains(key.fields[0].get<int64_t>()); });
   return std::optional(std::move(missing));
 }
 
@@ -173,12 +176,15 @@ Status ModelSource::start_stream(LogPosition from) {
 
 Result<std::vector<SourceEvent>> ModelSource::next_events(Millis, size_t) {
   STROM_TRY(check_connection());
-  auto next = std::ranges::lower_bound(database_.log, streamed_.value(), {}, &ModelDatabase::Transaction::commit);
+  auto next =
+      std::ranges::lower_bound(database_.log, streamed_.value(), {}, &ModelDatabase::Transaction::commit);
   for (; next != database_.log.end(); ++next) {
-    for (const SourceEvent& event : next->events) pending_.emplace_back(event).position = next->commit + offset();
+    for (const SourceEvent& event : next->events)
+      pending_.emplace_back(event).position = next->commit + offset();
     pending_.push_back({.position = (streamed_ = next->commit + 2).value() + offset()});
   }
-  if (*streamed_ < database_.end) pending_.push_back({.position = (streamed_ = database_.end).value() + offset()});
+  if (*streamed_ < database_.end)
+    pending_.push_back({.position = (streamed_ = database_.end).value() + offset()});
   std::vector<SourceEvent> events;
   for (uint64_t room = database_.world.random(0, 24); room > 0 && !pending_.empty(); --room) {
     events.push_back(std::move(pending_.front()));

@@ -26,7 +26,8 @@ class ModelSource final : public ingest::Source {
   Result<ingest::SourceFindings> check() override { return ingest::SourceFindings(); }
   Result<std::vector<SourceTable>> describe() override;
   Result<std::optional<SourceTable>> peek(const SourceTable& table) override;
-  Result<std::vector<ingest::Doubt>> verify(const SourceTable& table, const std::string& earlier_marker) override;
+  Result<std::vector<ingest::Doubt>> verify(const SourceTable& table,
+                                            const std::string& earlier_marker) override;
   Status check_resumable(const std::string& /*state*/) override { return {}; }
   Status create() override;
   Status resume(const std::string& state) override;
@@ -52,7 +53,9 @@ class ModelSource final : public ingest::Source {
   Status check_connection() const;
   Status take_slot();
   Result<ModelTable*> find(const SourceTable& table);
-  LogPosition offset() const { return static_cast<LogPosition>(server_) * ModelDatabase::kPositionsPerServer; }
+  LogPosition offset() const {
+    return static_cast<LogPosition>(server_) * ModelDatabase::kPositionsPerServer;
+  }
 
   ModelDatabase& database_;
   const async::SimRuntime& process_;

@@ -34,9 +34,11 @@ class ModelReader final : public TopicReader {
 
   Task<Result<Fetched>> poll() override {
     const ModelTopic& topic = *STROM_CO_TRY(co_await ask());
-    Fetched fetched{.interrupted = std::exchange(interruptions_, cluster_.interruptions) != cluster_.interruptions};
+    Fetched fetched{.interrupted =
+                        std::exchange(interruptions_, cluster_.interruptions) != cluster_.interruptions};
     for (size_t i = 0; !fetched.interrupted && i < std::min(next_.size(), topic.partitions.size()); ++i) {
-      const int64_t end = std::min<int64_t>(std::ssize(topic.partitions[i]), next_[i] + cluster_.world.random(1, 6));
+      const int64_t end =
+          std::min<int64_t>(std::ssize(topic.partitions[i]), next_[i] + cluster_.world.random(1, 6));
       for (; next_[i] < end; ++next_[i]) fetched.messages.push_back(topic.partitions[i][next_[i]]);
       fetched.reached[static_cast<int32_t>(i)] = next_[i];
     }
@@ -123,7 +125,8 @@ class ModelFetcher final : public SourceFetcher {
 
   void refresh(const std::string&) const override {}
   void start(const std::string& topic, int32_t partition, int64_t offset) override {
-    STROM_CHECK(places_.emplace(std::pair(topic, partition), Place{offset}).second, "a partition is started once");
+    STROM_CHECK(places_.emplace(std::pair(topic, partition), Place{offset}).second,
+                "a partition is started once");
   }
   void stop(const std::string& topic, int32_t partition) override { places_.erase({topic, partition}); }
   size_t started() const override { return places_.size(); }
@@ -167,7 +170,8 @@ class ModelFetcher final : public SourceFetcher {
   std::span<const kafka::Record> keep(std::span<const Message> messages) {
     Taken& taken = taken_.emplace_back(Taken{{messages.begin(), messages.end()}});
     for (const Message& message : taken.messages) {
-      taken.records.push_back({model::Offset(message.offset), message.timestamp_ms, ByteView(message.key.value()),
+      taken.records.push_back({model::Offset(message.offset), message.timestamp_ms,
+                               ByteView(message.key.value()),
                                message.value ? std::optional<ByteView>(*message.value) : std::nullopt});
     }
     return taken.records;
@@ -185,7 +189,8 @@ class ModelFetcher final : public SourceFetcher {
 void ModelTopics::produce(const std::string& topic, size_t partition, std::string_view key,
                           std::optional<std::string> value) {
   std::vector<Message>& log = topics.at(topic).partitions.at(partition);
-  log.push_back({static_cast<int32_t>(partition), std::ssize(log), world.clock().wall_ms(), Buffer(key.begin(), key.end()),
+  log.push_back({static_cast<int32_t>(partition), std::ssize(log), world.clock().wall_ms(),
+                 Buffer(key.begin(), key.end()),
                  value ? std::optional(Buffer(value->begin(), value->end())) : std::nullopt});
 }
 

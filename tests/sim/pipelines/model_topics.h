@@ -20,7 +20,8 @@ struct ModelTopics {
   bool is_down = false;
   uint64_t interruptions = 0;  // of all connections
 
-  void produce(const std::string& topic, size_t partition, std::string_view key, std::optional<std::string> value);
+  void produce(const std::string& topic, size_t partition, std::string_view key,
+               std::optional<std::string> value);
   std::unique_ptr<ingest::topic::TopicSource> open_source(ingest::Worker& worker);
   ingest::mirror::SourceClients mirror_clients();
 };

@@ -45,7 +45,8 @@ NamedRow with_names(format::RowValue row, const std::vector<model::Column>& colu
   return named;
 }
 
-Task<Result<std::vector<NamedChange>>> scan_log(PipelineWorld* world, client::Connection* cluster, model::TablePath path) {
+Task<Result<std::vector<NamedChange>>> scan_log(PipelineWorld* world, client::Connection* cluster,
+                                                model::TablePath path) {
   auto scanner = STROM_CO_TRY(co_await client::LogScanner::open(*cluster, path, {}, world->until()));
   std::vector<NamedChange> changes;
   while (!scanner->finished()) {
@@ -54,14 +55,16 @@ Task<Result<std::vector<NamedChange>>> scan_log(PipelineWorld* world, client::Co
       std::vector<client::ChangedRow> decoded = batch.decode_changes().value();
       int64_t offset = batch.first_offset().value;
       for (auto& [type, row] : decoded)
-        changes.push_back({type, with_names(std::move(row), scanner->columns()), batch.bucket().bucket.value, offset++});
+        changes.push_back(
+            {type, with_names(std::move(row), scanner->columns()), batch.bucket().bucket.value, offset++});
     }
   }
   co_await scanner->close();
   co_return changes;
 }
 
-Task<Result<std::vector<NamedRow>>> scan_rows(PipelineWorld* world, client::Connection* cluster, model::TablePath path) {
+Task<Result<std::vector<NamedRow>>> scan_rows(PipelineWorld* world, client::Connection* cluster,
+                                              model::TablePath path) {
   auto scanner = STROM_CO_TRY(co_await client::KvScanner::open(*cluster, path, {}, world->until()));
   std::vector<NamedRow> rows;
   while (!scanner->finished()) {
@@ -96,9 +99,9 @@ PipelineWorld::PipelineWorld(async::SimWorld& world, IngestChildren::Jobs jobs)
 std::unique_ptr<client::Connection> PipelineWorld::connect(const std::string& machine) {
   async::EventLoop& loop = runtime_->loop(0);
   return sim::run(world_, loop,
-                         client::Connection::open(*runtime_, loop, {.servers = {{machine, 9123}}},
-                                                  async::Deadline::after(loop, 1min)))
-                    .value();
+                  client::Connection::open(*runtime_, loop, {.servers = {{machine, 9123}}},
+                                           async::Deadline::after(loop, 1min)))
+      .value();
 }
 
 PipelineWorld::~PipelineWorld() {
@@ -118,7 +121,8 @@ void PipelineWorld::wait(async::Duration duration) {
         return world_.now() >= end;
       },
       duration);
-  while (!repairs_.empty() && repairs_.begin()->first <= world_.now()) repairs_.extract(repairs_.begin()).mapped()();
+  while (!repairs_.empty() && repairs_.begin()->first <= world_.now())
+    repairs_.extract(repairs_.begin()).mapped()();
 }
 
 std::vector<std::string> PipelineWorld::take_new_tables() {
@@ -136,7 +140,8 @@ void PipelineWorld::check_ownership(const std::string& name) {
   const auto names_it = [&](const model::PipelineTable& table) {
     return table.table == name || table.table == fmt::format("{}.{}", kTargetDatabase, name);
   };
-  expect(std::ranges::any_of(checkpoint().tables, names_it), name + " was created before a checkpoint listed it");
+  expect(std::ranges::any_of(checkpoint().tables, names_it),
+         name + " was created before a checkpoint listed it");
 }
 
 void PipelineWorld::later(std::function<void()> repair) {
@@ -188,13 +193,15 @@ Result<model::IngestJobResult> PipelineWorld::change(model::PipelineChange chang
   return run(client::alter_pipeline(*connection_, std::move(change), until()));
 }
 
-Result<model::IngestJobResult> PipelineWorld::order(model::PipelineAction action, std::vector<std::string> tables) {
+Result<model::IngestJobResult> PipelineWorld::order(model::PipelineAction action,
+                                                    std::vector<std::string> tables) {
   return change({.action = action, .pipeline = {}, .tables = std::move(tables)});
 }
 
 Status PipelineWorld::sync(model::PipelineSync wait) {
   for (const async::Instant end = world_.now() + 10min; !wait.reached;) {
-    if (world_.now() > end) return make_error(ErrorCode::kRequestTimeOut, "sync timed out: {}", status().to_json());
+    if (world_.now() > end)
+      return make_error(ErrorCode::kRequestTimeOut, "sync timed out: {}", status().to_json());
     wait = STROM_TRY(run(client::sync_pipeline(*connection_, kPipeline, wait, until())));
   }
   return {};
@@ -219,7 +226,8 @@ bool PipelineWorld::has_table(const model::TablePath& path) {
 }
 
 std::vector<NamedRow> PipelineWorld::rows(const model::TablePath& path, client::Connection* other) {
-  Result<std::vector<NamedRow>> found = run(scan_rows(this, other != nullptr ? other : connection_.get(), path));
+  Result<std::vector<NamedRow>> found =
+      run(scan_rows(this, other != nullptr ? other : connection_.get(), path));
   if (found.code() != ErrorCode::kNonPrimaryKeyTable) return std::move(found).value();
   std::vector<NamedRow> appended;
   for (NamedChange& change : log(path, other)) appended.push_back(std::move(change.row));
@@ -230,7 +238,8 @@ std::vector<NamedChange> PipelineWorld::log(const model::TablePath& path, client
   return run(scan_log(this, other != nullptr ? other : connection_.get(), path)).value();
 }
 
-void PipelineWorld::expect_equal(const std::string& table, const std::multiset<std::string>& found, const std::multiset<std::string>& expected) {
+void PipelineWorld::expect_equal(const std::string& table, const std::multiset<std::string>& found,
+                                 const std::multiset<std::string>& expected) {
   std::vector<std::string> missing;
   std::vector<std::string> extra;
   std::ranges::set_difference(expected, found, std::back_inserter(missing));

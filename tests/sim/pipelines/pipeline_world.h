@@ -61,7 +61,8 @@ class PipelineWorld {
 
   // Keeps the first broken promise.
   void expect(bool holds, const std::string& violation);
-  void expect_equal(const std::string& table, const std::multiset<std::string>& found, const std::multiset<std::string>& expected);
+  void expect_equal(const std::string& table, const std::multiset<std::string>& found,
+                    const std::multiset<std::string>& expected);
   const std::string& violation() const { return violation_; }
   IngestChildren& children() { return children_; }
 

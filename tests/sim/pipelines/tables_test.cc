@@ -19,8 +19,9 @@ class TableScenario {
  public:
   explicit TableScenario(uint64_t seed)
       : world_(seed),
-        source_(world_, {.machine = "source",
-                         .options = {{"strom.scrub.interval", "1 h"}, {"server.data-disk.check-interval", "1 h"}}}),
+        source_(world_,
+                {.machine = "source",
+                 .options = {{"strom.scrub.interval", "1 h"}, {"server.data-disk.check-interval", "1 h"}}}),
         pipes_(world_, {ingest::check_pipeline, ingest::run_pipeline}) {
     source_.start().value();
     connection_ = pipes_.connect("source");
@@ -44,10 +45,16 @@ class TableScenario {
     for (int round = 0; round < 2 && pipes_.violation().empty(); ++round) {
       for (uint64_t steps = world_.random(20, 60); steps > 0; --steps) step();
       pipes_.heal();
+      if (world_.chance(0.3)) {
+        pipes_.expect(pipes_.sync({.targets = {"keyed"}}).ok(), "the sync of one table has failed");
+        pipes_.expect_equal("keyed", rows_of(pipes_.connection(), "keyed"), rows_of(*connection_, "keyed"));
+      }
       const Status synced = pipes_.sync();
-      pipes_.expect(synced.ok(), synced.ok() ? "" : synced.error().message + ": " + pipes_.status().first_error());
+      pipes_.expect(synced.ok(),
+                    synced.ok() ? "" : synced.error().message + ": " + pipes_.status().first_error());
       for (const auto& [name, columns] : tables_) {
-        if (synced.ok()) pipes_.expect_equal(name, rows_of(pipes_.connection(), name), rows_of(*connection_, name));
+        if (synced.ok())
+          pipes_.expect_equal(name, rows_of(pipes_.connection(), name), rows_of(*connection_, name));
       }
     }
     return pipes_.violation();
@@ -61,7 +68,8 @@ class TableScenario {
     const model::TableDescriptor table{
         .schema = schema.build().value(),
         .distribution = model::Distribution{static_cast<int32_t>(world_.random(1, 3)), {"id"}}};
-    pipes_.run(admin_->create_table({"mirror", name}, table, client::IfExists::kFail, pipes_.until())).value();
+    pipes_.run(admin_->create_table({"mirror", name}, table, client::IfExists::kFail, pipes_.until()))
+        .value();
     tables_[name] = 2;
     pipes_.run(write(name, world_.random(0, 30))).value();
   }
@@ -75,20 +83,22 @@ class TableScenario {
   Task<Status> write(std::string name, uint64_t rows) {
     const async::Deadline deadline = pipes_.until();
     if (name == "log") {
-      auto writer = STROM_CO_TRY(co_await client::AppendWriter::open(*connection_, {"mirror", name}, {}, deadline));
+      auto writer =
+          STROM_CO_TRY(co_await client::AppendWriter::open(*connection_, {"mirror", name}, {}, deadline));
       for (; rows > 0; --rows) (co_await writer->append(new_row(name), deadline)).value();
       const Status flushed = co_await writer->flush(deadline);
- co_await writer->close();
- co_return flushed;
+      co_await writer->close();
+      co_return flushed;
     }
-    auto writer = STROM_CO_TRY(co_await client::UpsertWriter::open(*connection_, {"mirror", name}, {}, deadline));
+    auto writer =
+        STROM_CO_TRY(co_await client::UpsertWriter::open(*connection_, {"mirror", name}, {}, deadline));
     for (; rows > 0; --rows) {
       format::RowValue row = new_row(name);
       (co_await (world_.chance(0.2) ? writer->remove(row, deadline) : writer->upsert(row, deadline))).value();
     }
     const Status flushed = co_await writer->flush(deadline);
- co_await writer->close();
- co_return flushed;
+    co_await writer->close();
+    co_return flushed;
   }
 
   void step() {
@@ -97,7 +107,8 @@ class TableScenario {
     if (kind < 78) {
       pipes_.run(write(name, world_.random(1, 5))).value();
     } else if (kind < 82) {
-      const model::ColumnChanges changes{.add = {{{fmt::format("c{}", columns++), model::DataType::big_int()}}}};
+      const model::ColumnChanges changes{
+          .add = {{{fmt::format("c{}", columns++), model::DataType::big_int()}}}};
       pipes_.run(admin_->alter_columns({"mirror", name}, changes, pipes_.until())).value();
     } else if (kind < 84) {
       if (!tables_.contains("later")) create_table("later");
@@ -129,7 +140,7 @@ class TableScenario {
   int64_t next_value_ = 0;
 };
 
-TEST(TableMirrorSimulation, EachTargetEqualsItsSource) {
+TEST(TableMirrorSimulation, ManySeeds) {
   for (const uint64_t seed : seeds(20, 5000)) ASSERT_EQ(TableScenario(seed).run(), "") << run_again(seed);
 }
 

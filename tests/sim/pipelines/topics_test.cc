@@ -1,9 +1,12 @@
 // Runs the real drivers of typed topics and of topic mirrors against model topics, while the source, the
 // worker and the cluster fail. After each round of faults, a target has each record exactly once. Only a
 // recreated topic may stop it, and then a resync continues it.
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "client/ingest.h"
 #include "ingest/topic/driver.h"
+#include "model/mirror_status.h"
 #include "tests/sim/pipelines/model_topics.h"
 #include "tests/sim/pipelines/pipeline_world.h"
 #include "tests/sim/seeds.h"
@@ -51,6 +54,8 @@ class TopicScenario {
 
   ModelTopics& source() { return source_; }
   PipelineWorld& pipes() { return pipes_; }
+
+  void check_target(const std::string& name) { check_target(name, source_.topics.at(name)); }
 
   void produce(const std::string& name) {
     const ModelTopic& topic = source_.topics.at(name);
@@ -102,11 +107,13 @@ class TopicScenario {
     Status synced = pipes_.sync();
     if (was_recreated) {
       const std::string error = pipes_.status().first_error();
-      pipes_.expect(!synced.ok() && error.contains("resync"), "a recreated topic has not stopped its target: " + error);
+      pipes_.expect(!synced.ok() && error.contains("resync"),
+                    "a recreated topic has not stopped its target: " + error);
       pipes_.order(model::PipelineAction::kResync, {"a"}).value();
       synced = pipes_.sync();
     }
-    pipes_.expect(synced.ok(), synced.ok() ? "" : synced.error().message + ": " + pipes_.status().first_error());
+    pipes_.expect(synced.ok(),
+                  synced.ok() ? "" : synced.error().message + ": " + pipes_.status().first_error());
     for (const auto& [name, topic] : source_.topics) {
       if (pipes_.violation().empty()) check_target(name, topic);
     }
@@ -131,7 +138,8 @@ class TopicScenario {
         } else if (mode_ == "upsert") {
           latest[key] = number_in(message);
         } else {
-          rows.insert(as_text(*message.value).starts_with("bad") ? std::string(as_text(*message.value)) : number_in(message));
+          rows.insert(as_text(*message.value).starts_with("bad") ? std::string(as_text(*message.value))
+                                                                 : number_in(message));
         }
       }
     }
@@ -146,9 +154,11 @@ class TopicScenario {
     std::multiset<std::string> found;
     if (mirrors()) {
       for (const NamedChange& change : pipes_.log({"mirror", name}))
-        found.insert(fmt::format("{}@{} {} {}", change.bucket, change.offset, text(change.row, "key"), text(change.row, "value")));
+        found.insert(fmt::format("{}@{} {} {}", change.bucket, change.offset, text(change.row, "key"),
+                                 text(change.row, "value")));
     } else if (pipes_.has_table({"mirror", name})) {
-      for (const NamedRow& row : pipes_.rows({"mirror", name})) found.insert(std::to_string(row.at("v").get<int64_t>()));
+      for (const NamedRow& row : pipes_.rows({"mirror", name}))
+        found.insert(std::to_string(row.at("v").get<int64_t>()));
     }
     if (pipes_.has_table({"mirror", name + "_dlq"})) {
       for (const NamedRow& row : pipes_.rows({"mirror", name + "_dlq"})) found.insert(text(row, "value"));
@@ -164,13 +174,94 @@ class TopicScenario {
   PipelineWorld pipes_;
 };
 
-TEST(TypedTopicSimulation, EachRecordIsOneRowOrOneDeadLetter) {
+TEST(TypedTopicSimulation, ManySeeds) {
   for (const uint64_t seed : seeds(30, 10'000))
     ASSERT_EQ(TopicScenario(seed, seed % 2 == 0 ? "append" : "upsert").run(), "") << run_again(seed);
 }
 
-TEST(TopicMirrorSimulation, EachRecordKeepsItsOffset) {
-  for (const uint64_t seed : seeds(20, 5000)) ASSERT_EQ(TopicScenario(seed, "mirror").run(), "") << run_again(seed);
+TEST(TopicMirrorSimulation, ManySeeds) {
+  for (const uint64_t seed : seeds(20, 5000))
+    ASSERT_EQ(TopicScenario(seed, "mirror").run(), "") << run_again(seed);
+}
+
+class OfflineTopicSimulation : public ::testing::TestWithParam<std::string> {};
+
+TEST_P(OfflineTopicSimulation, HoldsUpNoOtherTopic) {
+  TopicScenario scenario(1, GetParam());
+  PipelineWorld& pipes = scenario.pipes();
+  ASSERT_TRUE(pipes.sync().ok());
+  scenario.source().topics.at("a").is_offline = true;
+  for (int records = 0; records < 20; ++records) scenario.produce("b");
+  pipes.wait(30s);
+  scenario.produce("b");
+  ASSERT_TRUE(pipes.sync({.targets = {"b"}}).ok());
+  scenario.check_target("b");
+  EXPECT_EQ(pipes.violation(), "");
+  pipes.wait(20s);
+
+  const model::PipelineStatus status = pipes.status();
+  const model::IngestTableReport& offline = status.report.tables.at(0);
+  const model::IngestTableReport& current = status.report.tables.at(1);
+  EXPECT_EQ(status.first_error(), "topic a: partition 0 has no leader");
+  EXPECT_EQ(offline.retrying, "partition 0 has no leader");
+  EXPECT_THAT(status.reader_warning(offline), ::testing::HasSubstr("may be stale"));
+  EXPECT_EQ(status.reader_warning(current), "");
+  if (GetParam() == "mirror") {
+    EXPECT_GT(model::lag_of(status, offline), Millis(40s));
+    EXPECT_EQ(model::lag_of(status, current), Millis(0));
+    EXPECT_FALSE(offline.mirror->ready);
+    EXPECT_TRUE(current.mirror->ready) << current.mirror->not_ready;
+  }
+  EXPECT_THAT(pipes.sync({.targets = {"b", "c"}}).error().message, ::testing::HasSubstr("'c'"));
+  EXPECT_EQ(pipes.sync({.targets = {"a"}}).code(), ErrorCode::kRequestTimeOut);
+  scenario.source().topics.at("a").is_offline = false;
+  EXPECT_TRUE(pipes.sync().ok());
+}
+
+INSTANTIATE_TEST_SUITE_P(Modes, OfflineTopicSimulation, ::testing::Values("append", "mirror"));
+
+TEST(TopicMirrorSimulation, ATopicThatWasStoppedMustStillReachAnOpenSync) {
+  TopicScenario scenario(1, "mirror");
+  PipelineWorld& pipes = scenario.pipes();
+  ModelTopic& slow = scenario.source().topics.at("a");
+  ModelTopic& stopped = scenario.source().topics.at("b");
+  ASSERT_TRUE(pipes.sync().ok());
+  slow.is_offline = true;
+  stopped.id = -stopped.id;
+  pipes.wait(10s);
+  ASSERT_EQ(pipes.status().report.tables.at(1).state, model::IngestTableState::kStopped);
+  const auto poll = [&pipes](const model::PipelineSync& wait) {
+    return pipes.run(client::sync_pipeline(pipes.connection(), kPipeline, wait, pipes.until())).value();
+  };
+  const model::PipelineSync wait = poll({});
+  pipes.wait(10s);
+
+  stopped.id = -stopped.id;
+  for (int records = 0; records < 20; ++records) scenario.produce("b");
+  stopped.is_offline = true;
+  pipes.wait(10s);
+  slow.is_offline = false;
+  pipes.wait(30s);
+  ASSERT_NE(pipes.status().report.tables.at(1).state, model::IngestTableState::kStopped);
+  EXPECT_FALSE(poll(wait).reached);
+
+  stopped.is_offline = false;
+  ASSERT_TRUE(pipes.sync(wait).ok());
+  scenario.check_target("b");
+  EXPECT_EQ(pipes.violation(), "");
+}
+
+TEST(TypedTopicSimulation, AReplacedWorkerCannotAlterItsTable) {
+  TopicScenario scenario(1, "append");
+  PipelineWorld& pipes = scenario.pipes();
+  ASSERT_TRUE(pipes.sync().ok());
+  client::Admin old = pipes.children().admin_of_newest_worker(pipes.connection());
+  const auto add = [&](const char* column) {
+    return pipes.run(old.add_columns({"mirror", "a"}, {{column, model::DataType::integer()}}, pipes.until()));
+  };
+  EXPECT_TRUE(add("early").ok());
+  pipes.order(model::PipelineAction::kResume).value();
+  EXPECT_EQ(add("late").code(), ErrorCode::kInvalidUpdateVersion);
 }
 
 }  // namespace
