@@ -1,10 +1,6 @@
 #include "text/condition.h"
 
-#include <array>
-#include <utility>
-
-#include "base/strings.h"
-#include "base/text_cursor.h"
+#include "text/condition_syntax.h"
 #include "text/value_text.h"
 
 namespace strom::text {
@@ -16,20 +12,6 @@ using model::Column;
 using model::TypeRoot;
 
 namespace {
-
-// Of parentheses and NOT. Each may be two levels of the predicate, and servers read 50.
-constexpr int kMaxDepth = 20;
-constexpr std::string_view kMarks = "(),<>=!'\"`";
-
-// The longer ones first.
-constexpr auto kComparisons =
-    std::to_array<std::pair<std::string_view, Operator>>({{"<=", Operator::kLessOrEqual},
-                                                          {">=", Operator::kGreaterOrEqual},
-                                                          {"<>", Operator::kNotEqual},
-                                                          {"!=", Operator::kNotEqual},
-                                                          {"<", Operator::kLess},
-                                                          {">", Operator::kGreater},
-                                                          {"=", Operator::kEqual}});
 
 bool is_text(const Column& column) {
   return column.type.root == TypeRoot::kChar || column.type.root == TypeRoot::kString;
@@ -53,67 +35,38 @@ std::optional<std::pair<Operator, std::string>> read_pattern(std::string_view pa
   return std::pair(before ? (after ? Operator::kContains : Operator::kEndsWith) : open, std::move(text));
 }
 
-class Parser {
+class RowConditionParser final : public ConditionSyntaxParser {
  public:
-  Parser(std::string_view text, const model::Schema& schema) : in_(text), schema_(schema) {}
+  RowConditionParser(std::string_view text, const model::Schema& schema)
+      : ConditionSyntaxParser(text), schema_(schema) {}
 
-  Result<Predicate> whole() {
-    Predicate condition = STROM_TRY(any(0));
-    if (!in_.at_end()) return expected("AND, OR or the end");
-    return condition;
+  Result<Predicate> to_predicate(const ConditionSyntax& node) const {
+    using enum ConditionSyntax::Kind;
+    if (node.kind == kIsNull) return Predicate::compare(schema_, node.column, Operator::kIsNull);
+    if (node.kind == kLike) {
+      auto [op, text] = read_pattern(node.literals[0].text).value();
+      return Predicate::compare(schema_, node.column, op, {Value(std::move(text))});
+    }
+    if (node.kind == kCompare) {
+      std::vector<Value> values;
+      for (const ConditionLiteral& literal : node.literals) {
+        auto value = parse_value(literal.text, schema_.columns()[node.column].type.with_nullable(true));
+        if (!value.ok()) return wrong(literal.position, value.error().message);
+        values.push_back(*std::move(value));
+      }
+      return Predicate::compare(schema_, node.column, node.op, std::move(values));
+    }
+    std::vector<Predicate> parts;
+    for (const ConditionSyntax& part : node.parts) parts.push_back(STROM_TRY(to_predicate(part)));
+    if (node.kind != kNot)
+      return (node.kind == kAny ? Predicate::any_of : Predicate::all_of)(std::move(parts));
+    auto opposite = parts[0].negated();
+    if (!opposite) return wrong(node.position, "NOT can't be applied to LIKE with a %");
+    return *std::move(opposite);
   }
 
  private:
-  Result<Predicate> any(int depth) {
-    std::vector<Predicate> parts;
-    do {
-      parts.push_back(STROM_TRY(all(depth)));
-    } while (in_.take_word("OR"));
-    return parts.size() == 1 ? parts[0] : Predicate::any_of(std::move(parts));
-  }
-
-  Result<Predicate> all(int depth) {
-    std::vector<Predicate> parts;
-    do {
-      parts.push_back(STROM_TRY(one(depth)));
-    } while (in_.take_word("AND"));
-    return parts.size() == 1 ? parts[0] : Predicate::all_of(std::move(parts));
-  }
-
-  // NOT and what it is about, a condition in parentheses, or a test.
-  Result<Predicate> one(int depth) {
-    if (depth > kMaxDepth) return expected("fewer nested parentheses");
-    const size_t begin = in_.position();
-    if (in_.take_word("NOT")) return negated(begin, STROM_TRY(one(depth + 1)));
-    if (!in_.take('(')) return test();
-    Predicate inner = STROM_TRY(any(depth + 1));
-    if (!in_.take(')')) return expected("AND, OR or ')'");
-    return inner;
-  }
-
-  Result<Predicate> test() {
-    const size_t column = STROM_TRY(this->column());
-    if (in_.take_word("IS")) {
-      const bool no = in_.take_word("NOT");
-      if (!in_.take_word("NULL")) return expected(no ? "NULL" : "NULL or NOT NULL");
-      return Predicate::compare(schema_, column, no ? Operator::kIsNotNull : Operator::kIsNull);
-    }
-    const size_t begin = in_.position();
-    const bool no = in_.take_word("NOT");
-    if (in_.take_word("IN")) {
-      return Predicate::compare(schema_, column, no ? Operator::kNotIn : Operator::kIn,
-                                STROM_TRY(list(column)));
-    }
-    if (in_.take_word("LIKE")) {
-      Predicate like = STROM_TRY(this->like(column));
-      return no ? negated(begin, like) : like;
-    }
-    if (no) return expected("IN or LIKE");
-    const Operator op = STROM_TRY(comparison());
-    return Predicate::compare(schema_, column, op, {STROM_TRY(value(column))});
-  }
-
-  Result<size_t> column() {
+  Result<ConditionSyntax> operand() override {
     const size_t begin = in_.position();
     const bool in_quotes = in_.next_is('`') || in_.next_is('"');
     const std::string name = in_quotes ? STROM_TRY(quoted()) : std::string(in_.word());
@@ -121,101 +74,37 @@ class Parser {
     if (!index) {
       std::vector<std::string_view> names;
       for (const Column& column : schema_.columns()) names.push_back(column.name);
-      in_.go_back(begin);
-      return expected(fmt::format("one of the columns {}", fmt::join(names, ", ")));
+      return expected(begin, fmt::format("one of the columns {}", fmt::join(names, ", ")));
     }
     const Column& found = schema_.columns()[*index];
-    if (found.type.is_nested()) {
+    if (found.type.is_nested())
       return wrong(begin, fmt::format("column {} can't be compared: it is {}", found.name, found.type));
+    return ConditionSyntax{.column = *index};
+  }
+
+  Status check(const ConditionSyntax& test, ConditionLiteral& literal) override {
+    const Column& column = schema_.columns()[test.column];
+    if (!literal.quoted && (literal.text.empty() || is_text(column)))
+      return expected(literal.position, is_text(column) ? "a string in 'quotes'" : "a value");
+    if (test.kind != ConditionSyntax::Kind::kLike) return {};
+    if (test.ignores_case) return wrong(literal.position, "ILIKE requires SQL; use LIKE");
+    if (!is_text(column)) {
+      return wrong(literal.position,
+                   fmt::format("LIKE requires a string, but column {} is {}", column.name, column.type));
     }
-    return *index;
+    if (read_pattern(literal.text)) return {};
+    return expected(literal.position,
+                    R"('text%', '%text' or '%text%', in which \% and \_ stand for % and _)");
   }
 
-  Result<Operator> comparison() {
-    for (const auto& [text, op] : kComparisons) {
-      if (!in_.rest().starts_with(text)) continue;
-      for (const char c : text) in_.take(c);
-      return op;
-    }
-    return expected("=, <>, <, <=, >, >=, IN, LIKE or IS");
-  }
-
-  Result<std::vector<Value>> list(size_t column) {
-    std::vector<Value> values;
-    if (!in_.take('(')) return expected("'('");
-    do {
-      values.push_back(STROM_TRY(value(column)));
-    } while (in_.take(','));
-    if (!in_.take(')')) return expected("',' or ')'");
-    return values;
-  }
-
-  Result<Value> value(size_t column) {
-    const Column& compared = schema_.columns()[column];
-    const size_t begin = in_.position();
-    std::string text;
-    if (in_.next_is('\'')) {
-      text = STROM_TRY(quoted());
-    } else {
-      text = in_.until(kMarks);
-      const bool null = same_word(text, "NULL");
-      if (null || text.empty() || is_text(compared)) {
-        in_.go_back(begin);
-        if (null) return expected("a value; IS NULL finds nulls");
-        return expected(is_text(compared) ? "a string in 'quotes'" : "a value");
-      }
-    }
-    auto value = parse_value(text, compared.type.with_nullable(true));
-    if (!value.ok()) return wrong(begin, value.error().message);
-    return value;
-  }
-
-  Result<Predicate> like(size_t column) {
-    const size_t begin = in_.position();
-    const Column& compared = schema_.columns()[column];
-    if (!is_text(compared)) {
-      return wrong(begin,
-                   fmt::format("LIKE requires a string, but column {} is {}", compared.name, compared.type));
-    }
-    if (!in_.next_is('\'')) return expected("a pattern in 'quotes'");
-    auto pattern = read_pattern(STROM_TRY(quoted()));
-    if (!pattern) {
-      in_.go_back(begin);
-      return expected(R"('text%', '%text' or '%text%', in which \% and \_ stand for % and _)");
-    }
-    return Predicate::compare(schema_, column, pattern->first, {Value(std::move(pattern->second))});
-  }
-
-  Result<Predicate> negated(size_t begin, const Predicate& condition) const {
-    auto opposite = condition.negated();
-    if (!opposite) return wrong(begin, "NOT can't be applied to LIKE with a %");
-    return *std::move(opposite);
-  }
-
-  Result<std::string> quoted() {
-    const size_t begin = in_.position();
-    auto text = in_.quoted();
-    if (!text) return wrong(begin, "unterminated quote");
-    return *std::move(text);
-  }
-
-  Error expected(std::string_view what) const {
-    const std::string found = in_.at_end() ? "the end" : fmt::format("'{}'", in_.rest());
-    return wrong(in_.position(), fmt::format("expected {}, found {}", what, found));
-  }
-  Error wrong(size_t position, std::string_view what) const {
-    const size_t characters = count_characters(in_.text().substr(0, position));
-    return make_error(ErrorCode::kInvalidConfig, "at character {}: {}", characters + 1, what);
-  }
-
-  TextCursor in_;
   const model::Schema& schema_;
 };
 
 }  // namespace
 
 Result<Predicate> parse_condition(std::string_view text, const model::Schema& schema) {
-  return Parser(text, schema).whole();
+  RowConditionParser parser(text, schema);
+  return parser.to_predicate(STROM_TRY(parser.parse()));
 }
 
 }  // namespace strom::text

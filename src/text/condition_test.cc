@@ -67,6 +67,15 @@ TEST(Condition, NullsAndLists) {
   EXPECT_EQ(matching("city NOT IN ('Bern')"), "145") << "null is neither in nor out";
 }
 
+TEST(Condition, Ranges) {
+  EXPECT_EQ(matching("id BETWEEN 2 AND 4"), "234");
+  EXPECT_EQ(matching("id not between 2 and 4 AND id <> 1"), "5");
+  EXPECT_EQ(matching("id BETWEEN 4 AND 2"), "");
+  EXPECT_EQ(matching("day BETWEEN 2024-01-02 AND '2024-01-03' OR id = 5"), "235");
+  EXPECT_EQ(matching("city NOT BETWEEN 'Berlin' AND 'Bern'"), "45") << "null is neither inside nor outside";
+  EXPECT_EQ(matching("id BETWEEN 2 OR 4"), "at character 14: expected AND, found 'OR 4'");
+}
+
 // OR binds weaker than AND, AND weaker than NOT.
 TEST(Condition, TreesOfConditions) {
   EXPECT_EQ(matching("id = 1 OR id = 2 AND id = 3"), "1");
@@ -99,7 +108,8 @@ TEST(Condition, SaysWhatIsWrongWhere) {
             "at character 12: expected " + columns + ", found 'town = 'x''");
   EXPECT_EQ(matching("id = 1 id = 2"), "at character 8: expected AND, OR or the end, found 'id = 2'");
   EXPECT_EQ(matching("(id = 1"), "at character 8: expected AND, OR or ')', found the end");
-  EXPECT_EQ(matching("id"), "at character 3: expected =, <>, <, <=, >, >=, IN, LIKE or IS, found the end");
+  EXPECT_EQ(matching("id"),
+            "at character 3: expected =, <>, <, <=, >, >=, IN, BETWEEN, LIKE or IS, found the end");
   EXPECT_EQ(matching("id = "), "at character 6: expected a value, found the end");
   EXPECT_EQ(matching("id = x"), "at character 6: expected INT, found 'x'");
   EXPECT_EQ(matching("city = Bern"), "at character 8: expected a string in 'quotes', found 'Bern'");

@@ -44,8 +44,8 @@ class RecordEvaluation {
  public:
   explicit RecordEvaluation(RecordText& record) : record_(record) {}
 
-  Truth evaluate(const RecordCondition& node) {
-    using enum RecordCondition::Kind;
+  Truth evaluate(const ConditionSyntax& node) {
+    using enum ConditionSyntax::Kind;
     if (node.kind == kNot) {
       const Truth inner = evaluate(node.parts[0]);
       return inner.has_value() ? Truth(!*inner) : inner;
@@ -53,7 +53,7 @@ class RecordEvaluation {
     if (node.kind != kAll && node.kind != kAny) return test(node);
     const bool decisive = node.kind == kAny;
     Truth result = !decisive;
-    for (const RecordCondition& part : node.parts) {
+    for (const ConditionSyntax& part : node.parts) {
       const Truth truth = evaluate(part);
       if (!truth.has_value()) result.reset();
       if (truth.has_value() && *truth == decisive) return decisive;
@@ -62,28 +62,42 @@ class RecordEvaluation {
   }
 
  private:
-  Truth test(const RecordCondition& node) {
+  Truth test(const ConditionSyntax& node) {
     const bool is_part = node.column == kRecordKey || node.column == kRecordValue;
     const PartText* part = is_part && record_.part(node.column) ? &*record_.part(node.column) : nullptr;
     // Whether bytes that could not be decoded have a field is unknown.
     if (part != nullptr && !part->problem.empty() && !node.path.empty()) return std::nullopt;
     const std::optional<std::string> text = operand(node, part);
-    if (node.kind == RecordCondition::Kind::kIsNull) return !text.has_value();
+    if (node.kind == ConditionSyntax::Kind::kIsNull) return !text.has_value();
     if (!text) return std::nullopt;
-    if (node.kind == RecordCondition::Kind::kLike)
-      return is_like(node.ignores_case ? to_lower(*text) : *text, node.text);
-    std::partial_ordering order = *text <=> node.text;
-    if (node.number) {
-      const std::optional<long double> number = parse_record_number(*text);
-      if (!number) return std::nullopt;
-      order = *number <=> *node.number;
-    } else if (part != nullptr && part->format == PartFormat::kBinary) {
-      order = *text <=> (node.text.starts_with("0x") ? "" : "0x") + to_lower(node.text);
+    if (node.kind == ConditionSyntax::Kind::kLike)
+      return is_like(node.ignores_case ? to_lower(*text) : *text, node.literals[0].text);
+    Truth result = false;
+    for (const ConditionLiteral& literal : node.literals) {
+      std::partial_ordering order = *text <=> literal.text;
+      if (literal.number) {
+        const std::optional<long double> number = parse_record_number(*text);
+        order = number ? *number <=> *literal.number : std::partial_ordering::unordered;
+      } else if (part != nullptr && part->format == PartFormat::kBinary) {
+        order = *text <=> (literal.text.starts_with("0x") ? "" : "0x") + to_lower(literal.text);
+      }
+      if (order == std::partial_ordering::unordered) {
+        result.reset();
+      } else if (satisfies(order, node.op)) {
+        return true;
+      }
     }
-    return order < 0 ? node.if_less : order > 0 ? node.if_greater : node.if_equal;
+    return result;
   }
 
-  std::optional<std::string> operand(const RecordCondition& node, const PartText* part) {
+  static bool satisfies(std::partial_ordering order, format::Operator op) {
+    using enum format::Operator;
+    if (order == 0) return op != kLess && op != kGreater && op != kNotEqual;
+    return op == kNotEqual ||
+           (order < 0 ? op == kLess || op == kLessOrEqual : op == kGreater || op == kGreaterOrEqual);
+  }
+
+  std::optional<std::string> operand(const ConditionSyntax& node, const PartText* part) {
     const format::Value& field = record_.fields()[node.column];
     if (node.column == kRecordTimestamp) {
       if (field.is_null()) return std::nullopt;
@@ -126,7 +140,7 @@ class RecordEvaluation {
 
 Result<RecordFilter> RecordFilter::parse(std::string_view text) {
   RecordFilter filter;
-  filter.root_ = std::make_shared<const RecordCondition>(STROM_TRY(parse_record_condition(text)));
+  filter.root_ = std::make_shared<const ConditionSyntax>(STROM_TRY(parse_record_condition(text)));
   return filter;
 }
 

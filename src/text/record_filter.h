@@ -10,7 +10,7 @@
 
 namespace strom::text {
 
-struct RecordCondition;
+struct ConditionSyntax;
 
 class RecordFilter {
  public:
@@ -22,7 +22,7 @@ class RecordFilter {
   bool matches(RecordText& record) const;
 
  private:
-  std::shared_ptr<const RecordCondition> root_;
+  std::shared_ptr<const ConditionSyntax> root_;
 };
 
 // What a reader tells the user about the records that it could not decode.

@@ -35,14 +35,16 @@ TEST(RecordFilter, ComparesTextAndJsonFields) {
   const format::Value value =
       record_bytes(R"({"url":"/é","n":9007199254740993,"cart":[{"sum":10.50}],"no":null})");
   for (const char* condition :
-       {"key = 'user1'", "key IN ('a', 'user1')", "value LIKE '%url%'", "value->>'url' LIKE '/_'",
-        "(value->>'url') = '/é'", "value->'cart'->0->>'sum' > 9", "value->>'$.cart[0].sum' = '10.50'",
-        "value->'cart'->-1->>'sum' = 10.5", "value->>'n' > 9007199254740992", "value->>'no' IS NULL",
-        "key ILIKE 'USER%'", "headers->>'from' = 'web'", "timestamp = '1970-01-02 00:00:00Z'",
-        "key->>'a' IS NULL", "value->>'x' = 1 OR key <> 'a'", "NOT (value->>'x' = 1 AND key = 'a')"})
+       {"key = 'user1'", "key BETWEEN 'u' AND 'user1'", "key IN ('a', 'user1')", "value LIKE '%url%'",
+        "value->>'url' LIKE '/_'", "(value->>'url') = '/é'", "value->'cart'->0->>'sum' > 9",
+        "value->>'$.cart[0].sum' = '10.50'", "value->'cart'->-1->>'sum' = 10.5",
+        "value->>'n' > 9007199254740992", "value->>'no' IS NULL", "key ILIKE 'USER%'",
+        "headers->>'from' = 'web'", "timestamp = '1970-01-02 00:00:00Z'", "key->>'a' IS NULL",
+        "value->>'x' = 1 OR key <> 'a'", "NOT (value->>'x' = 1 AND key = 'a')"})
     EXPECT_TRUE(record_matches(condition, record_bytes("user1"), value)) << condition;
-  for (const char* condition : {"key = '7573657231'", "value->>'x' <> 'a'", "NOT value->>'x' = 'a'",
-                                "value->>'url' NOT IN (1)", "key NOT LIKE 'u%1'", "key LIKE 'user\\_'"})
+  for (const char* condition :
+       {"key = '7573657231'", "value->>'x' <> 'a'", "NOT value->>'x' = 'a'", "value->>'url' NOT IN (1)",
+        "key NOT LIKE 'u%1'", "key NOT BETWEEN 'u' AND 'v'", "key LIKE 'user\\_'"})
     EXPECT_FALSE(record_matches(condition, record_bytes("user1"), value)) << condition;
   EXPECT_TRUE(
       record_matches("key = '0x01FF' AND key = '01ff' AND value IS NULL", record_bytes("\x01\xff"), {}));

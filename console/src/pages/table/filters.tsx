@@ -95,7 +95,7 @@ export function WhereFilter({ table, query }: TabProps) {
         aria-label="Filter"
         aria-keyshortcuts="/"
         placeholder={`Filter, such as ${exampleFilter(table)}`}
-        title="Compare columns with =, <>, <, >, IN, LIKE or IS NULL. Combine conditions with AND, OR and NOT."
+        title="Compare columns with =, <>, <, >, IN, BETWEEN, LIKE or IS NULL. Combine conditions with AND, OR and NOT."
         value={text}
         onInput={(event) => type(event.currentTarget.value)}
       />
