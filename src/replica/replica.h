@@ -285,7 +285,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // Until the high watermark reaches `end`. kNotLeaderOrFollower, kRequestTimeOut.
   async::Task<Status> wait_until_committed(model::Offset end, async::Instant deadline);
 
-  // --- of a topic's Kafka transactions (replica_transactions.cc). Codes in capitals are Kafka's.
+  // --- of a topic's Kafka transactions (topic_transactions.cc). Codes in capitals are Kafka's.
   // The last stable offset, on leaders and followers: every transaction before it has a committed marker. It
   // is the high watermark in a log without transactions, and always the first offset of a batch. It is 0
   // while lost writer snapshots are rebuilt, which catch_up() waits for. Watchers hear when it advances.
@@ -314,7 +314,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   std::vector<model::OpenTransaction> open_transactions() const;
   const TransactionRecovery& transaction_recovery() const { return transaction_recovery_; }
 
-  // --- of a topic that is or was mirrored (replica_mirror.cc)
+  // --- of a topic that is or was mirrored (mirror_target.cc)
   // Whether the mirror has left offsets without records, perhaps, from this one on.
   bool has_mirror_holes(model::Offset from) const;
 
@@ -364,7 +364,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
                                               async::Instant deadline, bool is_kafka,
                                               std::optional<model::SourceCondition> source, bool may_resume,
                                               const TransactionalAppend* transaction = nullptr);
-  // replica_transactions.cc
+  // topic_transactions.cc
   model::Offset last_stable_offset() const;
   Status admit_plain(ByteView stored) const;
   Status admit_in_transaction(int64_t producer_id) const;
@@ -375,7 +375,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   bool needs_transaction_repair() const;
   async::Task<void> repair_transactions();
   async::Task<Status> rebuild_transactions();
-  // replica_mirror.cc
+  // mirror_target.cc
   bool fills_start_offset(const model::LeaderAndIsr& role) const;
   void review_start_offset();
   async::Task<void> fill_start_offset();
