@@ -30,7 +30,7 @@ Task<Status> IsrDurability::prepare_term(const model::LeaderAndIsr& role, async:
 }
 
 Task<Result<model::Offset>> IsrDurability::find_loss(const model::LeaderAndIsr& role) {
-  return replica_.transaction_recovery().record_loss(role);
+  return replica_.transactions().recovery().record_loss(role);
 }
 
 void IsrDurability::lead(bool new_term) {
@@ -87,7 +87,7 @@ bool IsrDurability::can_serve_reads(model::ServerId follower) const {
 
 void IsrDurability::review_in_sync() {
   if (!replica_.is_leader() || awaits_order_ || isr_epoch_ == state_.leader_epoch) return;
-  if (!followers_->change(replica_.replicas(), state_, replica_.transaction_recovery().isr_floor(), now()))
+  if (!followers_->change(replica_.replicas(), state_, replica_.transactions().recovery().isr_floor(), now()))
     return;
   isr_epoch_ = state_.leader_epoch;
   scope_.spawn(change_in_sync());
@@ -159,7 +159,7 @@ Task<void> IsrDurability::change_in_sync() {
 std::optional<model::IsrChange> IsrDurability::next_isr_change() {
   followers_->settle();
   auto isr =
-      followers_->change(replica_.replicas(), state_, replica_.transaction_recovery().isr_floor(), now());
+      followers_->change(replica_.replicas(), state_, replica_.transactions().recovery().isr_floor(), now());
   if (!isr) return std::nullopt;
   followers_->ask(*isr);
   return model::IsrChange{.bucket = replica_.bucket(),

@@ -25,7 +25,6 @@ Replica::Replica(async::EventLoop& loop, Config config, model::PhysicalTablePath
       log_(std::move(log)),
       tiers_(loop, config_.remote_logs, path_, *log_),
       table_(std::move(table)),
-      mirror_(model::mirror_number(table_->properties)),
       schemas_(std::move(schemas)),
       copied_(loop),
       high_watermark_(std::clamp(high_watermark, log_->start_offset(), log_->end_offset())),
@@ -39,7 +38,7 @@ Replica::Replica(async::EventLoop& loop, Config config, model::PhysicalTablePath
   state_.leader_epoch = model::LeaderEpoch(-1);
   state_.bucket_epoch = model::BucketEpoch(-1);
   apply_topic_options();
-  review_transactions();
+  transactions_.review();
 }
 
 Replica::~Replica() { STROM_CHECK(closed_, "the replica of bucket {} was not closed", log_->bucket()); }
@@ -47,11 +46,11 @@ Replica::~Replica() { STROM_CHECK(closed_, "the replica of bucket {} was not clo
 void Replica::set_table(std::shared_ptr<const model::TableInfo> table) {
   const size_t previous_min_in_sync = min_in_sync();
   const auto previous = std::exchange(table_, model::table_as_stored(path_, std::move(table)));
-  mirror_ = model::mirror_number(table_->properties);
+  mirror_.read_table();
   if (standby_ != nullptr && previous->properties != table_->properties) standby_->refresh();
   apply_topic_options();
   if (min_in_sync() != previous_min_in_sync) set_min_in_sync(config_.in_sync.min_in_sync);
-  if (!changes_role_) review_start_offset();
+  if (!changes_role_) mirror_.review_start_offset();
 }
 
 Status Replica::check_order(const model::LeaderAndIsr& next) const {
@@ -82,7 +81,7 @@ Task<Status> Replica::lead_or_follow(Leadership leadership, async::StopSource& s
     tiers_.invalidate();
     if (leads) STROM_CO_TRY(co_await durability_->prepare_term(next, stop));
   }
-  STROM_CO_TRY(co_await transaction_recovery_.prepare(next));
+  STROM_CO_TRY(co_await transactions_.recovery().prepare(next));
   if (leads) STROM_CO_TRY(co_await open_state(next, stop));
   // A leader that opened its state again may have heard meanwhile who is in sync now.
   if (next.bucket_epoch < state_.bucket_epoch) leadership.state = state_;
@@ -101,22 +100,14 @@ Task<Status> Replica::lead_or_follow(Leadership leadership, async::StopSource& s
     advance_high_watermark();
     if (!state_.eligible.empty()) review_in_sync();
   }
-  review_transactions();
+  transactions_.review();
   wake();
   if (!leads) STROM_CO_TRY(co_await stop_leading());
   if (standby_ != nullptr && !is_standby()) standby_->retire();
   if (!leads && new_leader) begin_to_follow();
   changes_role_ = false;
-  review_start_offset();
+  mirror_.review_start_offset();
   co_return Status();
-}
-
-// INV-15: without data loss, a diskless bucket has every offset from 0 on in object storage. Other buckets
-// skip to their start offset when they get a leader, unless that learns of it only later.
-bool Replica::fills_start_offset(const model::LeaderAndIsr& role) const {
-  const int64_t missing = deleted_before_ - log_->next_offset();
-  if (!table_->is_topic() || missing <= 0 || missing > model::kMaxMirrorGap) return false;
-  return is_diskless() ? role.loss_epoch < model::LeaderEpoch(0) : mirror_ != 0;
 }
 
 void Replica::step_down(model::LeaderEpoch successor) {
@@ -139,13 +130,21 @@ Error Replica::not_leader() const {
                     "this server is not the leader of bucket {}; refresh the metadata", bucket());
 }
 
+// INV-15: without data loss, a diskless bucket has every offset from 0 on in object storage. Other buckets
+// skip to their start offset when they get a leader, unless that learns of it only later.
+bool Replica::fills_start_offset(const model::LeaderAndIsr& role) const {
+  const int64_t missing = deleted_before_ - log_->next_offset();
+  if (!table_->is_topic() || missing <= 0 || missing > model::kMaxMirrorGap) return false;
+  return is_diskless() ? role.loss_epoch < model::LeaderEpoch(0) : mirror_.number() != 0;
+}
+
 Status Replica::check_leads() const {
   if (is_leader()) return {};
   return not_leader();
 }
 
 Status Replica::admit_write(Acks acks, const std::optional<model::SourceCondition>& source) const {
-  if (const uint64_t writer = source ? source->mirror : 0; writer != mirror_)
+  if (const uint64_t writer = source ? source->mirror : 0; writer != mirror_.number())
     return model::check_mirror_writer(path_.path, table_->properties, writer);
   STROM_TRY(durability_->admit(acks));
   STROM_TRY(lake_.check_writable());
@@ -197,7 +196,7 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
                          "table {} is a primary-key table: use upserts (PUT_KV), not appends", path_);
   }
   const bool is_mirrored = table_->is_topic() && source && source->mirror != 0;
-  if (table_->is_topic() && !is_kafka && !is_mirrored && mirror_ == 0) {
+  if (table_->is_topic() && !is_kafka && !is_mirrored && mirror_.number() == 0) {
     co_return make_error(ErrorCode::kInvalidTable,
                          "table {} is the Kafka topic {}: write to it with a Kafka producer", path_,
                          table_->options.topic.name);
@@ -207,7 +206,8 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
   if (log_->next_offset() < deleted_before_) {
     co_return make_error(ErrorCode::kStorage,
                          "bucket {} ends at offset {}, but its records were deleted up to {}; {}", bucket(),
-                         log_->next_offset(), deleted_before_, fills_start_ ? "retry" : "restart its leader");
+                         log_->next_offset(), deleted_before_,
+                         mirror_.is_filling() ? "retry" : "restart its leader");
   }
   int64_t holes = 0;
   if (is_mirrored) {
@@ -219,9 +219,9 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
   }
   // Nothing waits between these checks and the append, so no marker can come between them.
   if (transaction != nullptr) {
-    STROM_CO_TRY(admit_transactional(records.view(), transaction->number));
+    STROM_CO_TRY(transactions_.admit_transactional(records.view(), transaction->number));
   } else if (!log_->transactions().open().empty()) {
-    STROM_CO_TRY(admit_plain(records.view()));
+    STROM_CO_TRY(transactions_.admit_plain(records.view()));
   }
   const LakeState::RunningWrite running(lake_);
   const WalRequest waiting(durability_->wal_load(), records.size());

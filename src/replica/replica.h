@@ -26,11 +26,12 @@
 #include "replica/leadership.h"
 #include "replica/log_ages.h"
 #include "replica/metrics.h"
+#include "replica/mirror_state.h"
 #include "replica/ports.h"
 #include "replica/rack_reader.h"
 #include "replica/table_schemas.h"
+#include "replica/topic_transactions.h"
 #include "replica/traffic.h"
-#include "replica/transaction_recovery.h"
 #include "rpc/payload.h"
 
 namespace strom::replica {
@@ -45,22 +46,6 @@ enum class StoreReadiness : uint8_t {
   kRemote,  // download a KV snapshot or a remote changelog
   kLocal,   // replay its local changelog
   kWarm,    // next to nothing; always so in a log table
-};
-
-struct AppendAnswer {
-  model::Offset base_offset;
-};
-
-// A transactional batch for a topic.
-struct TransactionalAppend {
-  Slice stored;
-  // What the coordinator gave when it confirmed that the transaction lists this bucket. Without it, the batch
-  // can only continue an open transaction.
-  std::optional<model::TransactionNumber> number = std::nullopt;
-  Acks acks = Acks::kAll;
-  async::Instant deadline;
-  bool may_resume = false;      // see log::AppendOptions
-  bool starts_at_zero = false;  // Version 2 of the protocol: an epoch without batches needs sequence 0.
 };
 
 // One bucket's part of a fetch.
@@ -182,8 +167,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   int32_t bucket_count() const { return bucket_count_ > 0 ? bucket_count_ : table_->bucket_count; }
   // The historical partition has no KV store: there, table() has no primary key.
   bool is_historical() const { return path_.partition == model::kHistoricalPartition; }
-  // The model::mirror_number() of the only pipeline that may write to the bucket, or 0 if clients may.
-  uint64_t mirror() const { return mirror_; }
+  const MirrorState& mirror() const { return mirror_; }
   // The state of a primary-key table learns of it by refresh_state().
   void set_table(std::shared_ptr<const model::TableInfo> table);
 
@@ -285,38 +269,16 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // Until the high watermark reaches `end`. kNotLeaderOrFollower, kRequestTimeOut.
   async::Task<Status> wait_until_committed(model::Offset end, async::Instant deadline);
 
-  // --- of a topic's Kafka transactions (topic_transactions.cc). Codes in capitals are Kafka's.
+  // --- of a topic's Kafka transactions
   // The last stable offset, on leaders and followers: every transaction before it has a committed marker. It
   // is the high watermark in a log without transactions, and always the first offset of a batch. It is 0
   // while lost writer snapshots are rebuilt, which catch_up() waits for. Watchers hear when it advances.
   model::Offset readable_end() const {
     const log::TransactionState& state = log_->transactions();
-    return state.is_used() || !state.is_known() ? last_stable_offset() : high_watermark_;
+    return state.is_used() || !state.is_known() ? transactions_.last_stable_offset() : high_watermark_;
   }
-  // Whether the log, with the appends in flight, has an open transaction of this producer in this epoch.
-  bool has_open_transaction(model::Producer producer) const;
-  // Like append_to_topic(), with these further errors:
-  // - INVALID_TXN_STATE: the transaction with that number has its marker, or there is neither a number nor an
-  //   open transaction.
-  // - kInvalidProducerId: the bucket has a newer epoch.
-  // - kNotEnoughReplicas, which clients retry: an earlier transaction of the producer has yet to be aborted,
-  //   or the transactions are not known yet.
-  async::Task<Result<AppendAnswer>> append_transactional(TransactionalAppend batch);
-  // Appends the marker, unless its number is not above the producer's last one, and returns once it or that
-  // last one is committed. A bucket that refuses other writes for its lake or a drop still takes markers. All
-  // errors but kInvalidTable (not a topic) call for a retry.
-  async::Task<Status> append_marker(model::TransactionMarker marker, async::Instant deadline);
-  // Aborts the transaction if it is still open at that offset, and returns whether it was. The marker uses no
-  // number and keeps the epoch. Errors: those of append_marker().
-  async::Task<Result<bool>> abort_transaction(model::OpenTransaction transaction, async::Instant deadline);
-  // Oldest first, with the appends in flight. Without any, this neither allocates nor searches. For all
-  // producers, see log().writers().producers().
-  std::vector<model::OpenTransaction> open_transactions() const;
-  const TransactionRecovery& transaction_recovery() const { return transaction_recovery_; }
-
-  // --- of a topic that is or was mirrored (mirror_target.cc)
-  // Whether the mirror has left offsets without records, perhaps, from this one on.
-  bool has_mirror_holes(model::Offset from) const;
+  TopicTransactions& transactions() { return transactions_; }
+  const TopicTransactions& transactions() const { return transactions_; }
 
   // --- of a diskless table
   bool is_diskless() const { return config_.wal != nullptr; }
@@ -341,6 +303,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   async::Task<Status> close(bool remove_data);
 
  private:
+  friend class MirrorState;
+  friend class TopicTransactions;
   // A Durability changes the replica only through this group of calls.
   friend class IsrDurability;
   friend class TransactionRecovery;
@@ -352,6 +316,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void advance_high_watermark();
   void wake_followers();
 
+  // Whether a leader in this role appends an empty batch up to the start offset, instead of skipping to it.
+  bool fills_start_offset(const model::LeaderAndIsr& role) const;
   Status check_order(const model::LeaderAndIsr& next) const;
   async::Worker* pool() const { return config_.states ? &config_.states->runtime.pool() : nullptr; }
   Error not_leader() const;
@@ -364,22 +330,6 @@ class Replica : public std::enable_shared_from_this<Replica> {
                                               async::Instant deadline, bool is_kafka,
                                               std::optional<model::SourceCondition> source, bool may_resume,
                                               const TransactionalAppend* transaction = nullptr);
-  // topic_transactions.cc
-  model::Offset last_stable_offset() const;
-  Status admit_plain(ByteView stored) const;
-  Status admit_in_transaction(int64_t producer_id) const;
-  Status admit_transactional(ByteView stored, std::optional<model::TransactionNumber> number);
-  async::Task<Status> write_marker(model::TransactionMarker marker, async::Instant deadline);
-  // Makes the transactions known, and ends those that data loss has left open.
-  void review_transactions();
-  bool needs_transaction_repair() const;
-  async::Task<void> repair_transactions();
-  async::Task<Status> rebuild_transactions();
-  // mirror_target.cc
-  bool fills_start_offset(const model::LeaderAndIsr& role) const;
-  void review_start_offset();
-  async::Task<void> fill_start_offset();
-  void apply_mirror_rules(remote::Retention& retention, model::Offset& size_bound) const;
   // replica_topic.cc
   async::Task<Result<log::ReadResult>> read_topic(log::ReadRequest request, ReadSchema target,
                                                   rpc::Payload& records);
@@ -431,7 +381,6 @@ class Replica : public std::enable_shared_from_this<Replica> {
   std::unique_ptr<log::Log> log_;
   remote::TieredLog tiers_;
   std::shared_ptr<const model::TableInfo> table_;
-  uint64_t mirror_ = 0;
   std::shared_ptr<TableSchemas> schemas_;
   std::vector<model::ServerId> replicas_;
   int32_t bucket_count_ = 0;
@@ -468,15 +417,13 @@ class Replica : public std::enable_shared_from_this<Replica> {
   std::shared_ptr<Standby> standby_;  // never together with kv_
   model::Offset min_retain_{0};       // of a primary-key table
   model::Offset deleted_before_{0};   // by DeleteRecords, or in the source of a mirror
-  bool fills_start_ = false;          // fill_start_offset() runs
   TopicSegmentAge active_age_;
-  model::Offset expirable_end_{0};        // The server's options let overdue rows expire up to here.
-  std::vector<model::Offset> overtaken_;  // the first offsets of those that are is_overtaken
-  bool repairs_transactions_ = false;     // repair_transactions() runs
+  model::Offset expirable_end_{0};  // The server's options let overdue rows expire up to here.
   std::unique_ptr<Durability> durability_;
   WriteTraffic writes_;
   LakeState lake_{*this};
-  TransactionRecovery transaction_recovery_{*this};
+  TopicTransactions transactions_{*this};
+  MirrorState mirror_{*this};
   async::TimerId ask_store_again_ = async::kNoTimer;
   async::TaskScope scope_;
 };

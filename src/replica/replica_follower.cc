@@ -137,7 +137,7 @@ Task<Status> Replica::cut(MatchStep step, std::string writers) {
               "INV-3: bucket {} would truncate at offset {}, below its high watermark {}", bucket(), step.at,
               high_watermark_);
   // A new replica of a mirrored topic loses nothing by beginning at the start offset.
-  if (mirror_ == 0 || log_->end_offset() > Offset(0)) {
+  if (mirror_.number() == 0 || log_->end_offset() > Offset(0)) {
     log_warn("replica", "truncating log to match the leader bucket={} table={} leader={} {}={} end={}",
              bucket(), path_, state_.leader, all ? "starts_anew_at" : "from", step.at, log_->end_offset());
   }
@@ -146,7 +146,7 @@ Task<Status> Replica::cut(MatchStep step, std::string writers) {
   if (!trusts_watermark()) STROM_CO_TRY(co_await close_state(false));
   STROM_CO_TRY(co_await discard_for_leader(*this, step, std::move(writers), config_.inventory));
   high_watermark_ = all ? step.at : std::min(high_watermark_, log_->end_offset());
-  review_transactions();
+  transactions_.review();
   co_return Status();
 }
 

@@ -73,7 +73,7 @@ Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
   // A segment with truncated rows stays for as long as its later rows do.
   if (!table_->is_topic()) start = std::max(start, deleted_before_);
   // A consumer that has left the source early waits for the mirror. An error would reset its position.
-  const bool awaits_mirror = mirror_ != 0 && table_->is_topic();
+  const bool awaits_mirror = mirror_.number() != 0 && table_->is_topic();
   if (spec.from < start || (spec.from > log_->end_offset() && !awaits_mirror)) {
     co_return co_await durability_->refusal(make_error(ErrorCode::kLogOffsetOutOfRange,
                                                        "bucket {} has offsets {} to {}; {} is out of range",

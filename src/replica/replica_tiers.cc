@@ -31,7 +31,7 @@ remote::Retention Replica::retention(model::Timestamp now) const {
     const Offset tail = remote::tail_start(log_->segments(), copy, log_->segment_bytes());
     retention.lake_end = std::max({tail, deleted_before_, expirable_end_});
   }
-  if (table_->is_topic()) apply_mirror_rules(retention, excess);
+  if (table_->is_topic()) mirror_.apply_to(retention, excess);
   retention.released = std::max(retention.released, excess);
   // A pipeline holds back a topic as the lake does, except for records that a user has deleted.
   if (table_->is_topic() && config_.ingest_holds != nullptr)
@@ -108,7 +108,7 @@ Task<Status> Replica::recover_from_remote_log(const model::LeaderAndIsr& role) {
 Task<Status> Replica::skip_deleted_offsets() {
   const Offset start = deleted_before_;
   if (start <= log_->next_offset()) co_return Status();
-  if (mirror_ == 0 || log_->next_offset() > Offset(0)) {
+  if (mirror_.number() == 0 || log_->next_offset() > Offset(0)) {
     log_warn("replica",
              "log ends before its deleted records, continuing after them bucket={} end={} start={}", bucket(),
              log_->next_offset(), start);

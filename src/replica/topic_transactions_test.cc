@@ -82,11 +82,11 @@ class BucketTransactions : public ::testing::Test {
                               .may_resume = true,
                               .starts_at_zero = starts_at_zero_};
     if (number) batch.number = model::TransactionNumber(*number);
-    return one_.site.run(replica(one_).append_transactional(std::move(batch))).code();
+    return one_.site.run(replica(one_).transactions().append(std::move(batch))).code();
   }
   static ErrorCode mark(ReplicaSite& site, Producer producer, int64_t number, bool commits = true) {
     const model::TransactionMarker marker{producer, model::TransactionNumber(number), commits};
-    return site.site.run(replica(site).append_marker(marker, site.in(1s))).code();
+    return site.site.run(replica(site).transactions().append_marker(marker, site.in(1s))).code();
   }
   static void replicate(ReplicaSite& leader, ReplicaSite& follower) {
     for (int i = 0; i < 6; ++i) {
@@ -103,7 +103,7 @@ class BucketTransactions : public ::testing::Test {
     return site.site.run(replica(site).tiers().aborted(Offset(0), replica(site).readable_end())).value();
   }
   bool can_commit(Producer producer, Millis age = 1h) {
-    return replica(one_).transaction_recovery().can_commit(producer, age).value();
+    return replica(one_).transactions().recovery().can_commit(producer, age).value();
   }
 
   void lose_marker_beside_unreadable_lake() {
@@ -113,7 +113,7 @@ class BucketTransactions : public ::testing::Test {
     one_.restart();
     elect(one_, 1, {0}, 0, 1);
     one_.site.world.run_for(2min);
-    ASSERT_TRUE(replica(one_).has_open_transaction({7, 0}));
+    ASSERT_TRUE(replica(one_).transactions().is_open({7, 0}));
   }
 
   OneRecordLake lake_;
@@ -126,7 +126,7 @@ TEST_F(BucketTransactions, OnlyAConfirmedAndUnendedTransactionOpens) {
   elect(one_, 0);
   EXPECT_EQ(send({7, 0}, 0), kTransactionEnded);
   ASSERT_EQ(send({7, 0}, 0, 5), ErrorCode::kNone);
-  EXPECT_TRUE(replica(one_).has_open_transaction({7, 0}));
+  EXPECT_TRUE(replica(one_).transactions().is_open({7, 0}));
   EXPECT_EQ(send({7, 0}, 1), ErrorCode::kNone);
   EXPECT_EQ(
       one_.site.run(replica(one_).append_to_topic(stored({7, 0}, 2, 0), Acks::kAll, one_.in(1s))).code(),
@@ -182,7 +182,7 @@ TEST_F(BucketTransactions, ATruncatedMarkerReopensItsTransaction) {
   elect(one_, 1, {0, 1}, 1);
   replicate(other_, one_);
   EXPECT_EQ(replica(one_).log().end_offset(), Offset(1));
-  EXPECT_TRUE(replica(one_).has_open_transaction({7, 0}));
+  EXPECT_TRUE(replica(one_).transactions().is_open({7, 0}));
   EXPECT_EQ(mark(other_, {7, 0}, 1, false), ErrorCode::kRequestTimeOut);
   replicate(other_, one_);
   for (ReplicaSite* site : {&one_, &other_})
@@ -193,12 +193,12 @@ TEST_F(BucketTransactions, ANewerEpochWaitsForTheAbortOfAHangingTransaction) {
   elect(one_, 0);
   ASSERT_EQ(send({7, 0}, 0, 1), ErrorCode::kNone);
   EXPECT_EQ(send({7, 1}, 0, 2), ErrorCode::kNotEnoughReplicas);
-  const std::vector<model::OpenTransaction> open = replica(one_).open_transactions();
+  const std::vector<model::OpenTransaction> open = replica(one_).transactions().open();
   ASSERT_EQ(open.size(), 1u);
   EXPECT_TRUE(open[0].is_overtaken);
-  EXPECT_TRUE(one_.site.run(replica(one_).abort_transaction(open[0], one_.in(1s))).value());
+  EXPECT_TRUE(one_.site.run(replica(one_).transactions().abort(open[0], one_.in(1s))).value());
   ASSERT_EQ(send({7, 1}, 0, 2), ErrorCode::kNone);
-  EXPECT_FALSE(one_.site.run(replica(one_).abort_transaction(open[0], one_.in(1s))).value());
+  EXPECT_FALSE(one_.site.run(replica(one_).transactions().abort(open[0], one_.in(1s))).value());
   EXPECT_EQ(replica(one_).readable_end(), Offset(2));
 }
 
@@ -214,7 +214,7 @@ TEST_F(BucketTransactions, DataLossAbortsAndFencesWhatWasOpen) {
   ASSERT_EQ(send({7, 1}, 0, 2), ErrorCode::kNone);
   elect(one_, 2, {0}, 0, 1);
   one_.site.world.run_for(1s);
-  EXPECT_TRUE(replica(one_).has_open_transaction({7, 1}));
+  EXPECT_TRUE(replica(one_).transactions().is_open({7, 1}));
 }
 
 TEST_F(BucketTransactions, AbortsAfterDataLossSurviveALeaderThatCannotCommitThem) {
@@ -253,15 +253,15 @@ TEST_F(BucketTransactions, AFollowerNeedsTheAbortsAndSparesLaterTransactions) {
   elect(one_, 2, {0, 1}, 0, 1);
   one_.site.world.run_for(1s);
   EXPECT_LT(replica(one_).high_watermark(), Offset(2));
-  EXPECT_EQ(replica(one_).transaction_recovery().isr_floor(), Offset(2));
+  EXPECT_EQ(replica(one_).transactions().recovery().isr_floor(), Offset(2));
   ASSERT_EQ(send({8, 0}, 0, 1), ErrorCode::kNone);
   elect(other_, 2, {0, 1}, 1, 1);
   replicate(one_, other_);
   other_.crash(async::Crash::kProcess);
   elect(other_, 3, {0}, 0, 1);
   other_.site.world.run_for(1s);
-  EXPECT_FALSE(replica(other_).has_open_transaction({7, 0}));
-  EXPECT_TRUE(replica(other_).has_open_transaction({8, 0}));
+  EXPECT_FALSE(replica(other_).transactions().is_open({7, 0}));
+  EXPECT_TRUE(replica(other_).transactions().is_open({8, 0}));
 }
 
 TEST_F(BucketTransactions, ALeaderThatSucceedsItselfVetoesButTakesADecidedCommit) {
@@ -297,8 +297,8 @@ TEST_F(BucketTransactions, LaterLeadersKnowThatAProducerLostItsFirstBatches) {
   replicate(one_, other_);
   for (const int32_t epoch : {2, 3}) {
     elect(other_, epoch, {0}, 0, 1);
-    EXPECT_FALSE(replica(other_).transaction_recovery().can_commit({8, 0}, 1h).value());
-    EXPECT_TRUE(replica(other_).transaction_recovery().can_commit({9, 0}, 1h).value());
+    EXPECT_FALSE(replica(other_).transactions().recovery().can_commit({8, 0}, 1h).value());
+    EXPECT_TRUE(replica(other_).transactions().recovery().can_commit({9, 0}, 1h).value());
     other_.site.run(replica(other_).log().roll()).value();
     other_.restart();
   }
@@ -366,7 +366,7 @@ TEST_P(SeededTransactionLoss, KeepsExactlyTheDecidedCommitsThroughCrashesAndOuta
   has_coordinators_ = true;
   elect(one_, 4, {0}, 0, 1);
   one_.site.world.run_for(5s);
-  EXPECT_TRUE(replica(one_).open_transactions().empty());
+  EXPECT_TRUE(replica(one_).transactions().open().empty());
   std::set<int64_t> found;
   for (const model::AbortedRange& range : aborted(one_)) found.insert(range.producer_id);
   EXPECT_EQ(found, must_abort_);

@@ -174,7 +174,7 @@ Task<Status> TransactionRecovery::end_cut_off() {
     const auto epoch = static_cast<int16_t>(std::min(open.producer.epoch + 1, INT16_MAX));
     const model::TransactionMarker marker{{open.producer.id, epoch}, kNoTransactionNumber, commits};
     // A marker may need followers to be committed, and they join only once all markers are appended.
-    const Status written = co_await replica_.write_marker(marker, replica_.loop().now());
+    const Status written = co_await replica_.transactions().write_marker(marker, replica_.loop().now());
     if (written.code() != ErrorCode::kRequestTimeOut || log.transactions().open().contains(open.first_offset))
       STROM_CO_TRY(written);
   }

@@ -32,7 +32,7 @@ model::Offset end_of_epoch(const replica::Replica& replica, model::LeaderEpoch e
   if (epoch == replica.leader_epoch()) end = replica.log().end_offset();
   if (epoch < replica.leader_epoch()) end = replica.epochs().end_of(epoch);
   if (!replica.table().is_topic()) return end;
-  if (replica.mirror() != 0) return model::Offset(INT64_MAX);
+  if (replica.mirror().number() != 0) return model::Offset(INT64_MAX);
   const model::Offset mirrored = replica::MirroredRange::of(replica.log().sources()).end;
   return mirrored > model::Offset(0) ? std::max(end, mirrored) : end;
 }

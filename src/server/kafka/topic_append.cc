@@ -21,7 +21,7 @@ struct OpenTransactionQuery {
 
 // The leader decides, because a promotion returns when the leaders know of it.
 Status check_not_mirrored(const replica::Replica& replica) {
-  if (replica.mirror() == 0 || !replica.is_leader()) return {};
+  if (replica.mirror().number() == 0 || !replica.is_leader()) return {};
   return check_topic_not_mirrored(replica.table());
 }
 
@@ -35,7 +35,7 @@ Result<std::shared_ptr<replica::Replica>> writable_replica(TabletShard& shard, c
 Result<bool> has_open_transaction(const TabletShard& shard, const OpenTransactionQuery& query) {
   const std::shared_ptr<replica::Replica> replica = STROM_TRY(shard.replicas.find_existing(query.bucket));
   STROM_TRY(check_not_mirrored(*replica));
-  if (replica->is_leader()) return replica->has_open_transaction(query.producer);
+  if (replica->is_leader()) return replica->transactions().is_open(query.producer);
   return make_error(ErrorCode::kNotLeaderOrFollower, "this server does not lead the partition");
 }
 
@@ -121,12 +121,12 @@ Task<Result<replica::AppendAnswer>> append_admitted(TabletShard& shard, Admitted
   if (!part.admission.ok()) return async::ready<Result<replica::AppendAnswer>>(part.admission.error());
   const auto replica = writable_replica(shard, part);
   if (!replica.ok()) return async::ready<Result<replica::AppendAnswer>>(replica.error());
-  return (*replica)->append_transactional({.stored = std::move(part.stored),
-                                           .number = part.number,
-                                           .acks = part.terms.acks,
-                                           .deadline = part.terms.deadline,
-                                           .may_resume = may_resume(part.rank, (*replica)->leader_epoch()),
-                                           .starts_at_zero = part.starts_at_zero});
+  return (*replica)->transactions().append({.stored = std::move(part.stored),
+                                            .number = part.number,
+                                            .acks = part.terms.acks,
+                                            .deadline = part.terms.deadline,
+                                            .may_resume = may_resume(part.rank, (*replica)->leader_epoch()),
+                                            .starts_at_zero = part.starts_at_zero});
 }
 
 }  // namespace strom::server

@@ -153,7 +153,7 @@ ReplicaSample sample_replica(replica::Replica& replica, model::Timestamp now) {
   if (start == model::Offset(0) || !sample.remote.enabled || replica.tiers().last_remote() != nullptr)
     sample.log_start = start;
   // Like markers, the holes of a mirror take offsets.
-  sample.has_transactions = sample.has_transactions || replica.has_mirror_holes(start);
+  sample.has_transactions = sample.has_transactions || replica.mirror().has_holes(start);
   if (const auto lag = sample.leader ? replica.lake().last_lag(now) : std::nullopt) {
     sample.lake_end = lag->lake_end;
     sample.lake_lag = lag->age;

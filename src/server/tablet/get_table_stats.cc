@@ -31,7 +31,7 @@ Task<Result<int64_t>> row_count(TabletShard& shard, model::TableBucket bucket) {
                          replica->path());
   }
   const model::Offset start = STROM_CO_TRY(co_await replica->readable_start());
-  if (replica->has_mirror_holes(start)) {
+  if (replica->mirror().has_holes(start)) {
     co_return make_error(ErrorCode::kInvalidTable,
                          "the rows of {} are not counted, because its mirror has left offsets without "
                          "records; scan it, or use count(*) in `strom sql`",
@@ -50,7 +50,7 @@ enum class StatsKind : uint8_t { kRowCount, kLogSizes, kTransactions };
 Task<Result<BucketStats>> transaction_stats(std::shared_ptr<replica::Replica> replica) {
   STROM_CO_TRY(co_await replica->catch_up());
   BucketStats stats;
-  if (!replica->log().transactions().is_used() && !replica->has_mirror_holes(model::Offset(0)))
+  if (!replica->log().transactions().is_used() && !replica->mirror().has_holes(model::Offset(0)))
     co_return stats;
   stats.set_has_transactions(true);
   // The state of the writers includes markers that are not committed yet, so the log is asked.

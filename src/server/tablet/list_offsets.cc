@@ -39,7 +39,7 @@ Task<Offset> offset_after_last_row(std::shared_ptr<replica::Replica> replica) {
   const Offset end = replica->readable_end();
   const model::TableInfo& table = replica->table();
   const bool has_gaps = table.options.topic.compacts || replica->log().transactions().is_used() ||
-                        replica->has_mirror_holes(end - 1);
+                        replica->mirror().has_holes(end - 1);
   if (!table.is_topic() || !has_gaps) co_return end;
   const Result<rpc::Payload> last = co_await replica->last_records(1);
   if (!last.ok()) co_return end;

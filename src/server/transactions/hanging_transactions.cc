@@ -131,7 +131,7 @@ Task<Result<proto::FenceTransactionResponse>> fence_listed(TransactionShard& sha
 Task<Status> abort_unlisted(TransactionShard& shard, std::shared_ptr<replica::Replica> replica,
                             model::OpenTransaction open) {
   const async::Instant deadline = shard.services.loop().now() + kHangingRequestTimeout;
-  if (!STROM_CO_TRY(co_await replica->abort_transaction(open, deadline))) co_return Status();
+  if (!STROM_CO_TRY(co_await replica->transactions().abort(open, deadline))) co_return Status();
   shard.counters.hanging_aborts.add();
   log_warn(
       "transactions", "aborted a hanging transaction topic={} partition={} producer_id={} first_offset={}",
@@ -146,7 +146,7 @@ Task<Status> search_buckets(TransactionShard& shard, model::Timestamp before) {
   std::set<int64_t> producer_ids;
   for (const std::shared_ptr<replica::Replica>& replica : index.of(replica::ReplicaKind::kTopic)) {
     if (!replica->is_leader()) continue;
-    for (const model::OpenTransaction& open : replica->open_transactions()) {
+    for (const model::OpenTransaction& open : replica->transactions().open()) {
       // A restore starts a new term, and a diskless log then has transactions that its coordinators have
       // lost.
       if (open.started > before && !open.is_overtaken && open.first_offset >= replica->leader_start())
@@ -231,7 +231,7 @@ Task<Status> abort_in_bucket(TransactionShard& shard, model::TableBucket bucket,
     co_return kafka::error(kafka::Code::kInvalidProducerEpoch, "producer {} has epoch {}, not {}",
                            producer.id, *epoch, producer.epoch);
   }
-  const std::vector<model::OpenTransaction> all = replica->open_transactions();
+  const std::vector<model::OpenTransaction> all = replica->transactions().open();
   const auto open = std::ranges::find(all, producer.id, [](const auto& each) { return each.producer.id; });
   if (open == all.end()) co_return Status();
   const Deadline deadline = shard.scope.deadline_after(kHangingRequestTimeout);

@@ -37,16 +37,16 @@ Task<Status> mark_own_bucket(TabletShard& shard, model::TableBucket bucket, Mark
   const std::shared_ptr<replica::Replica> replica = STROM_CO_TRY(shard.replicas.find(bucket));
   // After a restore, the ID of a lost topic may belong to another table.
   if (!replica->table().is_topic()) co_return as_vote(!order.vote_age);
-  if (!order.vote_age) co_return co_await replica->append_marker(order.marker, deadline);
+  if (!order.vote_age) co_return co_await replica->transactions().append_marker(order.marker, deadline);
   const Result<bool> vote =
-      replica->transaction_recovery().can_commit(order.marker.producer, *order.vote_age);
+      replica->transactions().recovery().can_commit(order.marker.producer, *order.vote_age);
   co_return vote.ok() ? as_vote(*vote) : vote.error();
 }
 
 Task<Status> vote_in_group(GroupCall call, std::string group, TransactionMarker marker, Millis age) {
   const auto is_suspect = [bucket = call.bucket, age](TabletShard& shard) -> Result<bool> {
     const std::shared_ptr<replica::Replica> replica = STROM_TRY(shard.replicas.find(bucket));
-    if (replica->is_leader()) return replica->transaction_recovery().may_have_lost_within(age);
+    if (replica->is_leader()) return replica->transactions().recovery().may_have_lost_within(age);
     return make_error(ErrorCode::kNotLeaderOrFollower, "this server does not coordinate the group; retry");
   };
   const Services& services = call.services;
