@@ -128,29 +128,6 @@ async::Task<Result<model::TableInfo>> alter_target(Worker& worker, model::TableI
   co_return co_await await_target(worker, table.path.table, table.schema_id);
 }
 
-Result<model::ColumnChanges> changes_to_hold(const model::Schema& schema,
-                                             const std::vector<model::Column>& columns) {
-  model::ColumnChanges changes;
-  for (const model::Column& wanted : columns) {
-    const model::Column* present = schema.find(wanted.name);
-    if (present == nullptr) {
-      changes.add.push_back({.column = {wanted.name, wanted.type.with_nullable(true), wanted.comment}});
-      continue;
-    }
-    if (model::same_value_type(present->type, wanted.type) || model::is_widening(wanted.type, present->type))
-      continue;
-    const bool in_key = std::ranges::count(schema.primary_key(), wanted.name) > 0;
-    if (in_key || !model::is_widening(present->type, wanted.type)) {
-      return make_error(ErrorCode::kInvalidTable, "{}column '{}' cannot change from {} to {}",
-                        in_key ? "key " : "", wanted.name, present->type.with_nullable(true),
-                        wanted.type.with_nullable(true));
-    }
-    changes.modify.push_back(
-        {.name = wanted.name, .type = wanted.type.with_nullable(present->type.nullable)});
-  }
-  return changes;
-}
-
 void widen(format::Value& value, const model::DataType& type) {
   using model::TypeRoot;
   if (value.is<int8_t>() && type.root != TypeRoot::kTinyInt)

@@ -33,10 +33,6 @@ inline async::Task<Result<model::TableInfo>> create_target(Worker& worker, std::
 // refresh_schema().
 async::Task<Result<model::TableInfo>> alter_target(Worker& worker, model::TableInfo table,
                                                    model::ColumnChanges changes);
-// Returns the additions and widenings after which `schema` holds every value of `columns`, matched by name.
-// A narrower or missing column needs none. kInvalidTable names a column that cannot be changed so.
-Result<model::ColumnChanges> changes_to_hold(const model::Schema& schema,
-                                             const std::vector<model::Column>& columns);
 
 // Converts a value to a type for which model::is_widening() holds.
 void widen(format::Value& value, const model::DataType& type);

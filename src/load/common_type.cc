@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "format/row/value.h"
+#include "model/schema_mapping.h"
 
 namespace strom::load {
 
@@ -12,34 +13,16 @@ using model::TypeRoot;
 
 namespace {
 
-// Returns the number of digits before the point, if the type holds exact numbers.
-std::optional<int32_t> whole_digits_of(const DataType& type) {
-  switch (type.root) {
-    case TypeRoot::kTinyInt:
-      return 3;
-    case TypeRoot::kSmallInt:
-      return 5;
-    case TypeRoot::kInteger:
-      return 10;
-    case TypeRoot::kBigInt:
-      return 19;
-    case TypeRoot::kDecimal:
-      return type.precision - type.scale;
-    default:
-      return std::nullopt;
-  }
-}
-
 bool widens_to_double(const DataType& type) {
   if (type.root == TypeRoot::kDecimal) return type.precision <= std::numeric_limits<double>::digits10;
-  return type.root == TypeRoot::kFloat || type.root == TypeRoot::kDouble || whole_digits_of(type).has_value();
+  return type.root == TypeRoot::kFloat || type.root == TypeRoot::kDouble || integer_digits(type).has_value();
 }
 
 DataType common_exact_number(const DataType& a, const DataType& b) {
-  const DataType& larger = whole_digits_of(a) < whole_digits_of(b) ? b : a;
+  const DataType& larger = integer_digits(a) < integer_digits(b) ? b : a;
   if (a.root != TypeRoot::kDecimal && b.root != TypeRoot::kDecimal) return larger;
   const int32_t scale = std::max(a.scale, b.scale);
-  return DataType::decimal(std::min(*whole_digits_of(larger) + scale, format::kMaxDecimalPrecision), scale);
+  return DataType::decimal(std::min(*integer_digits(larger) + scale, format::kMaxDecimalPrecision), scale);
 }
 
 DataType common_nested_type(DataType united, const DataType& other) {
@@ -74,7 +57,7 @@ DataType common_type(const DataType& a, const DataType& b) {
   if (a == b || b == unknown_type()) return a;
   if (a == unknown_type()) return b;
   if (a.root == b.root && a.is_nested()) return common_nested_type(a, b);
-  if (whole_digits_of(a) && whole_digits_of(b)) return common_exact_number(a, b);
+  if (integer_digits(a) && integer_digits(b)) return common_exact_number(a, b);
   if (widens_to_double(a) && widens_to_double(b)) return DataType::float64();
   if (both_among(TypeRoot::kBinary, TypeRoot::kBytes)) return DataType::bytes();
   const int32_t precision = std::max(a.precision, b.precision);

@@ -44,6 +44,23 @@ bool same_value_type(const DataType& a, const DataType& b) {
          std::ranges::equal(a.fields, b.fields, same_field);
 }
 
+std::optional<int32_t> integer_digits(const DataType& type) {
+  switch (type.root) {
+    case TypeRoot::kTinyInt:
+      return 3;
+    case TypeRoot::kSmallInt:
+      return 5;
+    case TypeRoot::kInteger:
+      return 10;
+    case TypeRoot::kBigInt:
+      return 19;
+    case TypeRoot::kDecimal:
+      return type.precision - type.scale;
+    default:
+      return std::nullopt;
+  }
+}
+
 bool is_widening(const DataType& from, const DataType& to) {
   switch (from.root) {
     case TypeRoot::kFloat:

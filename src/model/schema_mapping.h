@@ -21,6 +21,8 @@ bool same_value_type(const DataType& a, const DataType& b);
 // to DOUBLE, a higher DECIMAL precision at the same scale, CHAR to STRING, BINARY to BYTES. Ignores
 // nullability.
 bool is_widening(const DataType& from, const DataType& to);
+// Returns the number of digits before the point, if the type holds exact numbers.
+std::optional<int32_t> integer_digits(const DataType& type);
 
 // Where a column's values are in a row of another schema.
 struct ColumnSource {

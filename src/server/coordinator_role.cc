@@ -1,5 +1,6 @@
 #include "server/coordinator_role.h"
 
+#include "async/backoff.h"
 #include "async/join.h"
 #include "base/logging.h"
 #include "base/uuid.h"
@@ -210,18 +211,17 @@ Task<void> CoordinatorRole::stop() {
 }
 
 Task<void> CoordinatorRole::stand() {
-  async::Duration pause = kFirstPause;
+  async::Backoff backoff({kFirstPause, kLongestPause});
   while (!scope_.stopping()) {
     const Status ended = co_await take_part();
-    if (ended.ok()) pause = kFirstPause;
+    if (ended.ok()) backoff.reset();
     if (ended.ok() || scope_.stopping()) continue;
     if (!first_outcome_ && ended.code() != ErrorCode::kNotCoordinatorLeader) {
       settle(ended);  // the process does not start
       break;
     }
     log_warn("coordinator", "failed to become active coordinator, retrying reason={}", ended.error().message);
-    co_await async::sleep_for(scope_.loop(), pause, &scope_.stop_source());
-    pause = std::min(2 * pause, kLongestPause);
+    co_await async::sleep_for(scope_.loop(), backoff.next(0), &scope_.stop_source());
   }
 }
 

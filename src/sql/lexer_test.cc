@@ -1,11 +1,10 @@
-#include "sql/lexer.h"
-
 #include <cstdlib>
 #include <random>
 
 #include <gtest/gtest.h>
 
 #include "sql/duckdb_session.h"
+#include "text/sql_cursor.h"
 
 namespace strom::sql {
 namespace {
@@ -42,20 +41,22 @@ TEST(LexerTest, SplitsRandomTextAsDuckdbDoes) {
     std::vector<std::string_view> found;
     bool open = false;
     for (std::string_view rest = text; !rest.empty();) {
-      const Lexeme next = take_lexeme(rest);
+      const text::Lexeme next = text::take_lexeme(rest);
       open = next.open;
-      if (next.kind != Lexeme::Kind::kComment && next.kind != Lexeme::Kind::kEnd) found.push_back(next.text);
+      if (next.kind != text::Lexeme::Kind::kComment && next.kind != text::Lexeme::Kind::kEnd)
+        found.push_back(next.text);
     }
     ASSERT_EQ(found, expected) << text;
     ASSERT_EQ(open, unterminated) << text;
     for (const std::string& quoted : {string_literal(text), quoted_name(text)})
-      ASSERT_EQ(shell_lexemes(quoted).at(0).unquoted(), text);
+      ASSERT_EQ(text::shell_lexemes(quoted).at(0).unquoted(), text);
   }
 }
 
 TEST(LexerTest, ShellNamesMayStartWithDigitsOrBeUnfinished) {
   std::string parts;
-  for (const Lexeme& lexeme : shell_lexemes(R"(1.2024_q1 $a$b$a$ "x"")")) parts += lexeme.unquoted() + '|';
+  for (const text::Lexeme& lexeme : text::shell_lexemes(R"(1.2024_q1 $a$b$a$ "x"")"))
+    parts += lexeme.unquoted() + '|';
   EXPECT_EQ(parts, "1|.|2024_q1|b|x\"|");
 }
 

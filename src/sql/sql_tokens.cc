@@ -4,8 +4,8 @@
 #include <map>
 
 #include "base/display_text.h"
-#include "sql/lexer.h"
 #include "sql/query_errors.h"
+#include "text/sql_cursor.h"
 
 namespace strom::sql {
 
@@ -21,7 +21,7 @@ std::string enclose(std::string_view text, char quote) {
 
 std::string SqlToken::name() const {
   if (text.size() < 2 || !std::string_view("\"`'").contains(text.front())) return std::string(text);
-  return Lexeme{Lexeme::Kind::kQuotedName, text}.unquoted();
+  return text::Lexeme{text::Lexeme::Kind::kQuotedName, text}.unquoted();
 }
 
 bool starts_with(std::span<const SqlToken> tokens, std::initializer_list<std::string_view> words) {

@@ -13,7 +13,7 @@ namespace {
 void check_self_contained(std::string_view part) {
   if (part.empty()) return;
   const std::string enclosed = fmt::format("({})", part);
-  auto in = sql::SqlCursor::open(enclosed);
+  auto in = text::SqlCursor::open(enclosed);
   STROM_CHECK(in.has_value(), "a part of a statement is not balanced: {}", part);
   in->skip();
   STROM_CHECK(in->at_end(), "a part of a statement closes a parenthesis: {}", part);
@@ -23,7 +23,7 @@ void check_self_contained(std::string_view part) {
 
 void sql_writes(ByteView input) {
   if (const auto view = sql::parse_view_statement(as_text(input))) check_self_contained(view->query);
-  auto in = sql::SqlCursor::open(as_text(input));
+  auto in = text::SqlCursor::open(as_text(input));
   const auto head = in ? sql::parse_head(*in) : std::nullopt;
   if (!head) return;
   const auto body = sql::parse_body(*head, *in);

@@ -5,15 +5,15 @@
 
 #include "base/display_text.h"
 #include "base/strings.h"
-#include "sql/lexer.h"
 #include "sql/sql_tokens.h"
+#include "text/sql_cursor.h"
 
 namespace strom::app {
 
 namespace {
 
 using NameList = CompletionNames::List;
-using sql::Lexeme;
+using text::Lexeme;
 
 constexpr size_t kMaxCompletedTables = 16;
 constexpr std::string_view kBeforeTable =
@@ -70,7 +70,7 @@ std::vector<NamedTable> named_tables(std::span<const Lexeme> words) {
 // The words of the statement that has the cursor, without comments.
 std::vector<Lexeme> statement_words(std::string_view text, size_t cursor) {
   std::vector<Lexeme> words;
-  for (const Lexeme& word : sql::shell_lexemes(text)) {
+  for (const Lexeme& word : text::shell_lexemes(text)) {
     if (word.is_any_of(";") && word.text.data() >= text.data() + cursor) break;
     if (word.is_any_of(";")) {
       words.clear();
@@ -149,7 +149,7 @@ class Completer {
   }
 
   bool needs_quotes(const std::string& name) {
-    const std::vector<Lexeme> words = sql::shell_lexemes(name);
+    const std::vector<Lexeme> words = text::shell_lexemes(name);
     if (words.size() != 1 || words[0].kind != Lexeme::Kind::kWord || words[0].text != name) return true;
     if (reserved_.empty()) reserved_ = names_.reserved_words();
     return (name[0] >= '0' && name[0] <= '9') ||
@@ -171,7 +171,7 @@ void sort_candidates(NameList& candidates) {
 }  // namespace
 
 Completion complete_sql(std::string_view text, size_t cursor, const CompletionNames& names) {
-  const std::vector<Lexeme> typed_words = sql::shell_lexemes(text.substr(0, cursor));
+  const std::vector<Lexeme> typed_words = text::shell_lexemes(text.substr(0, cursor));
   Lexeme typed{.kind = Lexeme::Kind::kWord};
   if (!typed_words.empty() && typed_words.back().text.end() == text.begin() + cursor) {
     const Lexeme& last = typed_words.back();

@@ -11,10 +11,10 @@
 #include "catalog_names.h"
 #include "result_box.h"
 #include "script_runner.h"
-#include "sql/lexer.h"
 #include "sql/sql_tokens.h"
 #include "terminal_signals.h"
 #include "terminal_text.h"
+#include "text/sql_cursor.h"
 
 namespace strom::app {
 
@@ -58,7 +58,7 @@ Error invalid_argument(std::string_view command, const std::string& argument, co
 std::string command_argument(std::string_view rest) {
   rest = rest.substr(0, rest.find_last_not_of(" \t\r;") + 1);
   rest.remove_prefix(std::min(rest.find_first_not_of(" \t"), rest.size()));
-  const std::vector<sql::Lexeme> words = sql::shell_lexemes(rest);
+  const std::vector<text::Lexeme> words = text::shell_lexemes(rest);
   return words.size() == 1 && rest.starts_with('\'') ? words[0].unquoted() : std::string(rest);
 }
 
@@ -66,7 +66,7 @@ std::string command_argument(std::string_view rest) {
 std::optional<std::string> quoted_table_name(std::string_view argument) {
   std::vector<std::string> parts(1);
   const char* next = argument.data();
-  for (const sql::Lexeme& word : sql::shell_lexemes(argument)) {
+  for (const text::Lexeme& word : text::shell_lexemes(argument)) {
     if (word.text.begin() != std::exchange(next, word.text.end()) || word.open) return std::nullopt;
     if (word.is_any_of(".")) {
       parts.emplace_back();

@@ -11,9 +11,9 @@
 #include "base/check.h"
 #include "base/strings.h"
 #include "history_file.h"
-#include "sql/lexer.h"
 #include "terminal_signals.h"
 #include "terminal_text.h"
+#include "text/sql_cursor.h"
 
 namespace strom::app {
 
@@ -34,8 +34,8 @@ bool is_pasting() {
 int character_count(std::string_view text) { return static_cast<int>(count_characters(text)); }
 
 bool ends_in_quotes(std::string_view text) {
-  const std::vector<sql::Lexeme> words = sql::shell_lexemes(text);
-  return !words.empty() && words.back().open && words.back().kind != sql::Lexeme::Kind::kComment;
+  const std::vector<text::Lexeme> words = text::shell_lexemes(text);
+  return !words.empty() && words.back().open && words.back().kind != text::Lexeme::Kind::kComment;
 }
 
 // An upper bound of the screen rows that the text takes.

@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include "base/display_text.h"
-#include "sql/lexer.h"
 #include "terminal_signals.h"
 #include "terminal_text.h"
+#include "text/sql_cursor.h"
 
 namespace strom::app {
 
@@ -17,7 +17,7 @@ namespace {
 constexpr size_t kStatementHeadBytes = 4096;
 
 bool may_write_rows(std::string_view statement) {
-  const std::vector<sql::Lexeme> words = sql::shell_lexemes(statement.substr(0, kStatementHeadBytes));
+  const std::vector<text::Lexeme> words = text::shell_lexemes(statement.substr(0, kStatementHeadBytes));
   return !words.empty() && words.front().is_any_of("insert update delete truncate merge create copy with");
 }
 

@@ -1,5 +1,6 @@
 #include "coordinator/lake/supervisor.h"
 
+#include "async/backoff.h"
 #include "base/logging.h"
 
 namespace strom::coordinator {
@@ -44,7 +45,7 @@ void WorkerSupervisor::heard_from(const std::string& worker) {
 }
 
 Task<void> WorkerSupervisor::run(std::string name_prefix) {
-  async::Duration delay = kFirstRestartDelay;
+  async::Backoff backoff({kFirstRestartDelay, kLongestRestartDelay});
   for (int64_t starts = 0; !scope_.stopping();) {
     if (!wanted_) {
       co_await changed_.wait(scope_.until_stopped());
@@ -67,11 +68,11 @@ Task<void> WorkerSupervisor::run(std::string name_prefix) {
     error_ = reason;
     ++failures_;
     on_exit_(name_, reason);
-    if (scope_.loop().now() - began > kLongestRestartDelay) delay = kFirstRestartDelay;
+    if (scope_.loop().now() - began > kLongestRestartDelay) backoff.reset();
+    const async::Duration delay = backoff.next(0);
     log_warn("coordinator", "{} worker exited, restarting name={} delay_ms={} reason={}", kind_, name_,
              std::chrono::duration_cast<Millis>(delay).count(), reason);
     co_await changed_.wait(scope_.deadline_after(delay));
-    delay = std::min(2 * delay, kLongestRestartDelay);
   }
 }
 

@@ -16,23 +16,6 @@ using model::TypeRoot;
 namespace {
 
 // Returns the most digits before the point, or nothing unless the type is an integer or DECIMAL.
-std::optional<int> integer_digits(const DataType& type) {
-  switch (type.root) {
-    case TypeRoot::kTinyInt:
-      return 3;
-    case TypeRoot::kSmallInt:
-      return 5;
-    case TypeRoot::kInteger:
-      return 10;
-    case TypeRoot::kBigInt:
-      return 19;
-    case TypeRoot::kDecimal:
-      return type.precision - type.scale;
-    default:
-      return std::nullopt;
-  }
-}
-
 bool is_floating(const DataType& type) {
   return type.root == TypeRoot::kFloat || type.root == TypeRoot::kDouble;
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "async/backoff.h"
 #include "async/join.h"
 #include "base/logging.h"
 #include "coordinator/wal/rules.h"
@@ -122,12 +123,12 @@ Task<Status> Backup::check_not_outdated() {
 // A round with failed buckets keeps retrying those alone, since each new round rolls every segment.
 Task<void> Backup::run() {
   const async::Duration max_lag = coordinator_.settings().options.get(option::kBackupMaxLag);
-  async::Duration pause = kShortestPollPause;
+  async::Backoff backoff({kShortestPollPause, kLongestPollPause});
   while (!scope_.stopping()) {
     if (concluded_round_ == round_ &&
         (requested_round_ > round_ || scope_.loop().now() >= round_began_ + max_lag)) {
       begin_round();
-      pause = kShortestPollPause;
+      backoff.reset();
     }
     const size_t waiting = uploads_.size();
     co_await check_snapshots();
@@ -138,8 +139,7 @@ Task<void> Backup::run() {
     recovery_point_.set(static_cast<double>(now.recovery_point_ms()) / 1000);
     failing_.set(now.has_error() ? 1 : 0);
     if (concluded_round_ < round_) {
-      co_await async::sleep_for(scope_.loop(), pause, &scope_.stop_source());
-      pause = std::min(2 * pause, kLongestPollPause);
+      co_await async::sleep_for(scope_.loop(), backoff.next(0), &scope_.stop_source());
     } else if (requested_round_ <= round_) {
       const async::Duration idle = uploads_.empty() ? kLongestPollPause : kFailedPollPause;
       (void)co_await requested_.wait(scope_.deadline_after(std::min(idle, max_lag)));

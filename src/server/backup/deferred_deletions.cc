@@ -47,49 +47,49 @@ uint64_t DeferredDeletions::last_queued() {
 
 Task<Status> DeferredDeletions::remove(async::EventLoop& loop, std::string path, async::Deadline deadline) {
   if (is_named_by_checkpoints(path)) co_return enqueue(std::move(path), false);
-  co_return co_await files_->remove(loop, std::move(path), deadline);
+  co_return co_await inner_->remove(loop, std::move(path), deadline);
 }
 
 Task<Status> DeferredDeletions::remove_all(async::EventLoop& loop, std::string directory,
                                            async::Deadline deadline) {
   if (is_named_by_checkpoints(directory)) co_return enqueue(std::move(directory), true);
-  co_return co_await files_->remove_all(loop, std::move(directory), deadline);
+  co_return co_await inner_->remove_all(loop, std::move(directory), deadline);
 }
 
 Task<Status> DeferredDeletions::remove_known(async::EventLoop& loop, std::string directory,
                                              std::vector<std::string> names, async::Deadline deadline) {
   if (is_named_by_checkpoints(directory)) co_return enqueue(std::move(directory), true, std::move(names));
-  co_return co_await files_->remove_known(loop, std::move(directory), std::move(names), deadline);
+  co_return co_await inner_->remove_known(loop, std::move(directory), std::move(names), deadline);
 }
 
 Task<Status> DeferredDeletions::write(async::EventLoop& loop, std::string path, Buffer content,
                                       async::Deadline deadline) {
   cancel(path);
-  return files_->write(loop, std::move(path), std::move(content), deadline);
+  return inner_->write(loop, std::move(path), std::move(content), deadline);
 }
 
 Task<Status> DeferredDeletions::write_immutable(async::EventLoop& loop, std::string path, Buffer content,
                                                 async::Deadline deadline) {
   cancel(path);
-  return files_->write_immutable(loop, std::move(path), std::move(content), deadline);
+  return inner_->write_immutable(loop, std::move(path), std::move(content), deadline);
 }
 
 Task<Result<bool>> DeferredDeletions::create(async::EventLoop& loop, std::string path, Buffer content,
                                              async::Deadline deadline) {
   cancel(path);
-  return files_->create(loop, std::move(path), std::move(content), deadline);
+  return inner_->create(loop, std::move(path), std::move(content), deadline);
 }
 
 Task<Result<fs::Content>> DeferredDeletions::upload(async::EventLoop& loop, fs::Copy copy,
                                                     async::Deadline deadline) {
   cancel(copy.to);
-  return files_->upload(loop, std::move(copy), deadline);
+  return inner_->upload(loop, std::move(copy), deadline);
 }
 
 Task<Result<std::vector<fs::FileEntry>>> DeferredDeletions::list(async::EventLoop& loop,
                                                                  std::string directory,
                                                                  async::Deadline deadline) {
-  std::vector<fs::FileEntry> entries = STROM_CO_TRY(co_await files_->list(loop, directory, deadline));
+  std::vector<fs::FileEntry> entries = STROM_CO_TRY(co_await inner_->list(loop, directory, deadline));
   co_return without_queued(directory, std::move(entries));
 }
 
@@ -97,14 +97,14 @@ Task<Result<std::vector<fs::FileEntry>>> DeferredDeletions::list_after(async::Ev
                                                                        std::string directory,
                                                                        std::string name,
                                                                        async::Deadline deadline) {
-  auto entries = STROM_CO_TRY(co_await files_->list_after(loop, directory, std::move(name), deadline));
+  auto entries = STROM_CO_TRY(co_await inner_->list_after(loop, directory, std::move(name), deadline));
   co_return without_queued(directory, std::move(entries));
 }
 
 Task<Result<std::vector<fs::FileEntry>>> DeferredDeletions::list_tree(async::EventLoop& loop,
                                                                       std::string directory,
                                                                       async::Deadline deadline) {
-  auto entries = STROM_CO_TRY(co_await files_->list_tree(loop, directory, deadline));
+  auto entries = STROM_CO_TRY(co_await inner_->list_tree(loop, directory, deadline));
   co_return without_queued(directory, std::move(entries));
 }
 
@@ -197,9 +197,9 @@ Task<Status> DeferredDeletions::delete_now(std::string path, async::TaskScope& s
   // The retry finds the shared files of a KV snapshot only through its directory.
   if (is_directory && incomplete_.contains(async::parent_path(path) + "/shared")) co_return last_failure_;
   if (!names.empty())
-    co_return co_await files_->remove_known(scope.loop(), path, std::move(names), scope.until_stopped());
-  if (is_directory) co_return co_await files_->remove_all(scope.loop(), path, scope.until_stopped());
-  co_return co_await files_->remove(scope.loop(), path, scope.until_stopped());
+    co_return co_await inner_->remove_known(scope.loop(), path, std::move(names), scope.until_stopped());
+  if (is_directory) co_return co_await inner_->remove_all(scope.loop(), path, scope.until_stopped());
+  co_return co_await inner_->remove(scope.loop(), path, scope.until_stopped());
 }
 
 Task<Status> DeferredDeletions::until_deleted(async::Deadline deadline) {

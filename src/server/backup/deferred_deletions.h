@@ -11,18 +11,17 @@
 #include "async/scope.h"
 #include "fs/file_system.h"
 #include "metastore/metastore.h"
+#include "server/storage/forwarded_reads.h"
 
 namespace strom::server::backup {
 
-class DeferredDeletions final : public fs::FileSystem {
+class DeferredDeletions final : public ForwardedReads {
  public:
   DeferredDeletions(async::EventLoop& home, std::unique_ptr<fs::FileSystem> files)
-      : files_(std::move(files)), deleted_(home) {
-    FileSystem::use_budget(files_->budget());
-  }
+      : ForwardedReads(std::move(files)), deleted_(home) {}
 
   // The storage itself, for files that no checkpoint names.
-  fs::FileSystem& direct() const { return *files_; }
+  fs::FileSystem& direct() const { return *inner_; }
   // On the home loop: deletes what confirmed checkpoints release, until the scope stops.
   async::Task<void> run(metastore::Metastore& store, async::TaskScope& scope);
   // On the home loop: returns when all paths that are queued now are deleted. Fails if any deletion fails
@@ -52,44 +51,6 @@ class DeferredDeletions final : public fs::FileSystem {
   async::Task<Result<std::vector<fs::FileEntry>>> list_tree(async::EventLoop& loop, std::string directory,
                                                             async::Deadline deadline) override;
 
-  const std::string& root() const override { return files_->root(); }
-  Result<std::string> resolve_root(const std::string& uri) const override {
-    return files_->resolve_root(uri);
-  }
-  async::Task<Result<fs::Content>> download(async::EventLoop& loop, fs::Copy copy,
-                                            async::Deadline deadline) override {
-    return files_->download(loop, std::move(copy), deadline);
-  }
-  async::Task<Result<std::optional<Buffer>>> read(async::EventLoop& loop, std::string path,
-                                                  async::Deadline deadline) override {
-    return files_->read(loop, std::move(path), deadline);
-  }
-  async::Task<Result<Buffer>> read_range(async::EventLoop& loop, std::string path, uint64_t offset,
-                                         uint64_t length, async::Deadline deadline) override {
-    return files_->read_range(loop, std::move(path), offset, length, deadline);
-  }
-  async::Task<Result<Buffer>> prefetch_range(async::EventLoop& loop, std::string path, uint64_t offset,
-                                             uint64_t length, async::Deadline deadline) override {
-    return files_->prefetch_range(loop, std::move(path), offset, length, deadline);
-  }
-  async::Task<Result<Slice>> read_into(async::EventLoop& loop, std::string path, uint64_t offset,
-                                       SharedBuffer into, async::Deadline deadline) override {
-    return files_->read_into(loop, std::move(path), offset, std::move(into), deadline);
-  }
-  async::Task<Result<uint64_t>> free_bytes(async::EventLoop& loop, std::string directory) override {
-    return files_->free_bytes(loop, std::move(directory));
-  }
-  async::Task<Status> verify(async::EventLoop& loop) override { return files_->verify(loop); }
-  async::Task<Result<fs::AccessToken>> access_token(async::EventLoop& loop,
-                                                    std::vector<std::string> roots) override {
-    return files_->access_token(loop, std::move(roots));
-  }
-  bool can_scope(const fs::TokenScope& scope) const override { return files_->can_scope(scope); }
-  async::Task<Result<fs::AccessToken>> scoped_token(async::EventLoop& loop, fs::TokenScope scope) override {
-    return files_->scoped_token(loop, std::move(scope));
-  }
-  void shutdown() override { files_->shutdown(); }
-
  private:
   struct Deletion {
     uint64_t sequence = 0;
@@ -106,7 +67,6 @@ class DeferredDeletions final : public fs::FileSystem {
   async::Task<void> delete_released(uint64_t released, bool directories, async::TaskScope& scope);
   async::Task<Status> delete_now(std::string path, async::TaskScope& scope);
 
-  const std::unique_ptr<fs::FileSystem> files_;
   std::mutex mutex_;
   std::map<std::string, Deletion, std::less<>> queue_;
   uint64_t last_queued_ = 0;

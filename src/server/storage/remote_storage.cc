@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "async/backoff.h"
 #include "base/contains.h"
 #include "base/logging.h"
 #include "base/object_stores.h"
@@ -120,12 +121,11 @@ Task<Status> verify_s3(fs::FileSystem& files, const Options& options, metastore:
 }
 
 Task<void> watch_s3(s3::S3FileSystem& remote, async::TaskScope& scope) {
-  async::Duration pause = kShortestS3Recheck;
-  while (co_await async::sleep_for(scope.loop(), pause, &scope.stop_source()) ==
+  async::Backoff backoff({kShortestS3Recheck, kLongestS3Recheck});
+  while (co_await async::sleep_for(scope.loop(), backoff.next(0), &scope.stop_source()) ==
          async::WaitResult::kTimeout) {
     co_await remote.recheck(scope.loop(), scope.stop_source());
-    const bool healthy = remote.root_status().ok() && remote.token_status().ok();
-    pause = healthy ? kShortestS3Recheck : std::min(2 * pause, kLongestS3Recheck);
+    if (remote.root_status().ok() && remote.token_status().ok()) backoff.reset();
   }
 }
 

@@ -40,8 +40,7 @@ bool is_below_root(std::string_view path, std::string_view root) {
 }  // namespace
 
 VerifiedRemote::VerifiedRemote(std::unique_ptr<fs::FileSystem> inner, Identity& identity)
-    : inner_(std::move(inner)), identity_(identity) {
-  FileSystem::use_budget(inner_->budget());
+    : ForwardedReads(std::move(inner)), identity_(identity) {
   roots_[inner_->root()].configured = true;
 }
 

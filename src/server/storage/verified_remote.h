@@ -18,6 +18,7 @@
 #include "server/cluster/identity.h"
 #include "server/core/store_activity.h"
 #include "server/storage/failed_deletions.h"
+#include "server/storage/forwarded_reads.h"
 
 namespace strom::server {
 
@@ -25,7 +26,7 @@ namespace strom::server {
 // marker that this process saw there. read() and list() fail in another cluster's root as in an outage.
 // Markers themselves, and paths outside all roots, are not checked. In a restored copy, a write below
 // one of the original's roots fails with kStorage, and a deletion there succeeds without any effect.
-class VerifiedRemote final : public fs::FileSystem {
+class VerifiedRemote final : public ForwardedReads {
  public:
   // `identity` has the cluster ID, and outlives this object.
   VerifiedRemote(std::unique_ptr<fs::FileSystem> inner, Identity& identity);
@@ -42,10 +43,6 @@ class VerifiedRemote final : public fs::FileSystem {
   // Has the outcome of every deletion.
   FailedDeletions& failed_deletions() { return failed_deletions_; }
 
-  const std::string& root() const override { return inner_->root(); }
-  Result<std::string> resolve_root(const std::string& uri) const override {
-    return inner_->resolve_root(uri);
-  }
   async::Task<Status> write(async::EventLoop& loop, std::string path, Buffer content,
                             async::Deadline deadline) override;
   async::Task<Status> write_immutable(async::EventLoop& loop, std::string path, Buffer content,
@@ -57,6 +54,8 @@ class VerifiedRemote final : public fs::FileSystem {
   async::Task<Status> remove(async::EventLoop& loop, std::string path, async::Deadline deadline) override;
   async::Task<Status> remove_all(async::EventLoop& loop, std::string directory,
                                  async::Deadline deadline) override;
+  // The other reads need no check: data files have random names or checksums, which come from documents that
+  // this has returned.
   async::Task<Result<std::optional<Buffer>>> read(async::EventLoop& loop, std::string path,
                                                   async::Deadline deadline) override;
   async::Task<Result<std::vector<fs::FileEntry>>> list(async::EventLoop& loop, std::string directory,
@@ -69,36 +68,10 @@ class VerifiedRemote final : public fs::FileSystem {
   async::Task<Status> remove_known(async::EventLoop& loop, std::string directory,
                                    std::vector<std::string> names, async::Deadline deadline) override;
 
-  // Data files have random names or checksums, which come from documents that read() has returned.
-  async::Task<Result<fs::Content>> download(async::EventLoop& loop, fs::Copy copy,
-                                            async::Deadline deadline) override {
-    return inner_->download(loop, std::move(copy), deadline);
-  }
-  async::Task<Result<Buffer>> read_range(async::EventLoop& loop, std::string path, uint64_t offset,
-                                         uint64_t length, async::Deadline deadline) override {
-    return inner_->read_range(loop, std::move(path), offset, length, deadline);
-  }
-  async::Task<Result<Buffer>> prefetch_range(async::EventLoop& loop, std::string path, uint64_t offset,
-                                             uint64_t length, async::Deadline deadline) override {
-    return inner_->prefetch_range(loop, std::move(path), offset, length, deadline);
-  }
-  async::Task<Result<Slice>> read_into(async::EventLoop& loop, std::string path, uint64_t offset,
-                                       SharedBuffer into, async::Deadline deadline) override {
-    return inner_->read_into(loop, std::move(path), offset, std::move(into), deadline);
-  }
-  async::Task<Result<uint64_t>> free_bytes(async::EventLoop& loop, std::string directory) override {
-    return inner_->free_bytes(loop, std::move(directory));
-  }
-  async::Task<Status> verify(async::EventLoop& loop) override { return inner_->verify(loop); }
   // On S3, the token also reads the logs and snapshots in roots that are no longer configured but still have
   // the cluster's marker, as far as its policy has room for them.
   async::Task<Result<fs::AccessToken>> access_token(async::EventLoop& loop,
                                                     std::vector<std::string> directories) override;
-  bool can_scope(const fs::TokenScope& scope) const override { return inner_->can_scope(scope); }
-  async::Task<Result<fs::AccessToken>> scoped_token(async::EventLoop& loop, fs::TokenScope scope) override {
-    return inner_->scoped_token(loop, std::move(scope));
-  }
-  void shutdown() override { inner_->shutdown(); }
 
  private:
   struct Root {
@@ -132,7 +105,6 @@ class VerifiedRemote final : public fs::FileSystem {
   // Returns whether a configured root has a mismatch.
   async::Task<bool> inspect_configured(async::TaskScope& scope);
 
-  const std::unique_ptr<fs::FileSystem> inner_;
   Identity& identity_;
   StoreActivity activity_;
   std::string backup_root_;

@@ -7,8 +7,8 @@
 #include "sql/corrections/interval_operators.h"
 #include "sql/corrections/json_on_bytes.h"
 #include "sql/duckdb_scalar.h"
-#include "sql/lexer.h"
 #include "sql/query_errors.h"
+#include "text/sql_cursor.h"
 
 namespace strom::sql {
 
@@ -39,8 +39,8 @@ constexpr MeaningSetting kMeaningSettings[] = {
     {"Calendar", "gregorian", "select from"},
 };
 
-bool is_interval_string(const Lexeme& string) {
-  return string.kind == Lexeme::Kind::kString && !string.open && is_interval_text(string.unquoted());
+bool is_interval_string(const text::Lexeme& string) {
+  return string.kind == text::Lexeme::Kind::kString && !string.open && is_interval_text(string.unquoted());
 }
 
 Status set_disabled_optimizers(duckdb_v2_connection_handle connection, std::string_view names) {
@@ -72,10 +72,11 @@ size_t count_intervals(std::string_view sql) {
   // A string beside the word, as in INTERVAL '1 day' or '1 day'::INTERVAL, is the same constant.
   size_t words = 0;
   size_t strings = 0;
-  Lexeme last;
-  for (Lexeme next = take_lexeme(sql); next.kind != Lexeme::Kind::kEnd; next = take_lexeme(sql)) {
+  text::Lexeme last;
+  for (text::Lexeme next = text::take_lexeme(sql); next.kind != text::Lexeme::Kind::kEnd;
+       next = text::take_lexeme(sql)) {
     const bool is_word = next.is_any_of("interval") ||
-                         (next.kind == Lexeme::Kind::kWord && to_lower(next.text).starts_with("to_") &&
+                         (next.kind == text::Lexeme::Kind::kWord && to_lower(next.text).starts_with("to_") &&
                           ascii_lower(next.text.back()) == 's');
     if (is_word && !is_interval_string(last)) ++words;
     if (is_interval_string(next) && !last.is_any_of("interval")) ++strings;
@@ -102,7 +103,7 @@ Status check_view_settings(duckdb_v2_context_handle context, std::string_view qu
     const std::string value = STROM_TRY(setting_text(context, setting.name));
     if (equal_ignoring_case(value, setting.standard) || equal_ignoring_case(value, "ASCENDING")) continue;
     for (std::string_view rest = query; !rest.empty();) {
-      if (!take_lexeme(rest).is_any_of(setting.words)) continue;
+      if (!text::take_lexeme(rest).is_any_of(setting.words)) continue;
       return make_error(kQueryInvalid, "the setting {} of this session would change its result; run RESET {}",
                         setting.name, setting.name);
     }

@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "sql/lexer.h"
+#include "text/sql_cursor.h"
 
 namespace strom::sql {
 
@@ -20,12 +20,12 @@ void read_definition(std::string_view& text, PgDefinitions& all) {
   PgDefinition definition{.duckdb_name = {}, .number = all.size()};
   std::string own_name;
   const char* copied = text.data();
-  for (Lexeme next = take_lexeme(text); next.text != ";"; next = take_lexeme(text)) {
-    STROM_CHECK(next.kind != Lexeme::Kind::kEnd, "a definition of the catalog lacks its semicolon");
+  for (text::Lexeme next = text::take_lexeme(text); next.text != ";"; next = text::take_lexeme(text)) {
+    STROM_CHECK(next.kind != text::Lexeme::Kind::kEnd, "a definition of the catalog lacks its semicolon");
     if (own_name.empty() && (next.text == "VIEW" || next.text == "TABLE")) definition.is_relation = true;
     if ((next.text != "pg_catalog" && next.text != "information_schema") || !text.starts_with('.')) continue;
     text.remove_prefix(1);
-    const std::string name = fmt::format("{}.{}", next.text, take_lexeme(text).text);
+    const std::string name = fmt::format("{}.{}", next.text, text::take_lexeme(text).text);
     // NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage): the pointers are the ends of a range.
     definition.statement.append(copied, next.text.data()).append(quoted_name(name));
     copied = text.data();

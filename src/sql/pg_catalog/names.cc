@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <array>
 
-#include "sql/lexer.h"
 #include "sql/postgres/tokens.h"
+#include "text/sql_cursor.h"
 
 namespace strom::sql {
 
@@ -30,14 +30,15 @@ constexpr auto kTypeSynonyms = std::to_array<std::pair<std::string_view, std::st
 // Returns the words of a type's name in lower case, without its schema, modifiers and brackets.
 std::string bare_type_name(std::string_view text, bool& is_array) {
   std::string name;
-  for (Lexeme next = take_lexeme(text); next.kind != Lexeme::Kind::kEnd; next = take_lexeme(text)) {
+  for (text::Lexeme next = text::take_lexeme(text); next.kind != text::Lexeme::Kind::kEnd;
+       next = text::take_lexeme(text)) {
     if (next.text == "." && name == "pg_catalog") {
       name.clear();
     } else if (next.text == "[") {
       is_array = true;
-    } else if (next.kind == Lexeme::Kind::kQuotedName) {
+    } else if (next.kind == text::Lexeme::Kind::kQuotedName) {
       name += next.text == "\"char\"" ? std::string(next.text) : next.unquoted();
-    } else if (next.kind != Lexeme::Kind::kNumber && !next.is_any_of("( ) , ]")) {
+    } else if (next.kind != text::Lexeme::Kind::kNumber && !next.is_any_of("( ) , ]")) {
       name += (name.empty() ? "" : " ") + to_lower(next.text);
     }
   }
@@ -59,7 +60,7 @@ SqlName parse_pg_name(std::string_view text) {
   while (true) {
     text = trim(text);
     if (text.starts_with('"')) {
-      const Lexeme quoted = take_lexeme(text);
+      const text::Lexeme quoted = text::take_lexeme(text);
       if (quoted.open) return {};
       parts.push_back(quoted.unquoted());
     } else {

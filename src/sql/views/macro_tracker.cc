@@ -1,6 +1,6 @@
 #include "sql/views/macro_tracker.h"
 
-#include "sql/lexer.h"
+#include "text/sql_cursor.h"
 
 namespace strom::sql {
 
@@ -19,9 +19,9 @@ constexpr const char* kMacroQuery =
 
 // A script may define many macros in a row, and none of those statements reads a view's rows.
 bool defines_macro(std::string_view text) {
-  Lexeme next = take_lexeme(text);
-  while (next.kind == Lexeme::Kind::kComment || next.is_any_of("create or replace temp temporary"))
-    next = take_lexeme(text);
+  text::Lexeme next = text::take_lexeme(text);
+  while (next.kind == text::Lexeme::Kind::kComment || next.is_any_of("create or replace temp temporary"))
+    next = text::take_lexeme(text);
   return next.is_any_of("macro function");
 }
 
@@ -30,8 +30,8 @@ bool defines_macro(std::string_view text) {
 bool MacroTracker::may_change_macros(std::string_view text) {
   bool changes = false;
   for (int seen = 0; seen < kMacroHeadLexemes && !text.empty();) {
-    const Lexeme next = take_lexeme(text);
-    if (next.kind == Lexeme::Kind::kComment) continue;
+    const text::Lexeme next = text::take_lexeme(text);
+    if (next.kind == text::Lexeme::Kind::kComment) continue;
     if (seen++ == 0 && next.is_any_of("select from with insert update delete")) return false;
     attached_ = attached_ || next.is_any_of("attach");
     changes = changes || next.is_any_of("macro function import import_database") ||

@@ -9,7 +9,7 @@ std::vector<model::Column> columns_of_view(const model::StoredView& view) {
   std::vector<model::Column> columns;
   for (std::string& name : sql_column_names(view.visible_columns())) {
     model::Column column{.name = std::move(name), .type = model::DataType::string()};
-    if (std::optional<SqlCursor> in = SqlCursor::open(view.columns[columns.size()].type)) {
+    if (std::optional<text::SqlCursor> in = text::SqlCursor::open(view.columns[columns.size()].type)) {
       std::vector<std::string> warnings;
       if (auto type = parse_sql_type(*in, warnings); type.ok() && in->at_end())
         column.type = *std::move(type);

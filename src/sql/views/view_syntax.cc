@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "sql/lexer.h"
 #include "sql/sql_tokens.h"
+#include "text/sql_cursor.h"
 
 namespace strom::sql {
 
@@ -14,7 +14,7 @@ using ViewVerb = ViewStatement::Verb;
 constexpr size_t kViewHeadLexemes = 8;
 
 // Takes the words before IF or the name.
-std::optional<ViewStatement> take_view_verb(SqlCursor& in, bool& recursive) {
+std::optional<ViewStatement> take_view_verb(text::SqlCursor& in, bool& recursive) {
   ViewStatement statement;
   if (in.take("CREATE")) {
     statement.replace = in.take("OR REPLACE");
@@ -40,7 +40,7 @@ std::string column_list_of(const std::vector<std::string>& names) {
   return list.empty() ? list : list + ")";
 }
 
-bool take_view_query(SqlCursor& in, bool recursive, ViewStatement& statement) {
+bool take_view_query(text::SqlCursor& in, bool recursive, ViewStatement& statement) {
   if (in.next_is("(")) {
     auto aliases = in.name_list();
     if (!aliases.ok()) return false;
@@ -63,9 +63,9 @@ bool take_view_query(SqlCursor& in, bool recursive, ViewStatement& statement) {
 std::optional<ViewStatement> parse_view_statement(std::string_view text) {
   bool recursive = false;
   // Other statements may be very long, so their beginning decides.
-  std::optional<SqlCursor> in = SqlCursor::open(text, kViewHeadLexemes);
+  std::optional<text::SqlCursor> in = text::SqlCursor::open(text, kViewHeadLexemes);
   if (!in || !take_view_verb(*in, recursive)) return std::nullopt;
-  in = SqlCursor::open(text);
+  in = text::SqlCursor::open(text);
   if (!in) return std::nullopt;
   std::optional<ViewStatement> statement = take_view_verb(*in, recursive);
   if (!statement || statement->verb == ViewVerb::kMaterialized) return statement;

@@ -13,20 +13,20 @@ namespace strom::sql {
 namespace {
 
 // The lexemes of a statement's clauses, without comments. Each clause ends with one of kind kEnd.
-std::vector<Lexeme> lexemes_of_change(const ChangeStatement& change, std::string_view with = {}) {
+std::vector<text::Lexeme> lexemes_of_change(const ChangeStatement& change, std::string_view with = {}) {
   std::vector<std::string_view> clauses{with, change.from, change.condition};
   for (const SqlExpression& value : change.values) clauses.push_back(value.text);
-  std::vector<Lexeme> lexemes;
+  std::vector<text::Lexeme> lexemes;
   for (std::string_view clause : clauses) {
     do {
-      const Lexeme lexeme = take_lexeme(clause);
-      if (lexeme.kind != Lexeme::Kind::kComment) lexemes.push_back(lexeme);
-    } while (lexemes.empty() || lexemes.back().kind != Lexeme::Kind::kEnd);
+      const text::Lexeme lexeme = text::take_lexeme(clause);
+      if (lexeme.kind != text::Lexeme::Kind::kComment) lexemes.push_back(lexeme);
+    } while (lexemes.empty() || lexemes.back().kind != text::Lexeme::Kind::kEnd);
   }
   return lexemes;
 }
 
-bool names_metadata_column(const Lexeme& lexeme) {
+bool names_metadata_column(const text::Lexeme& lexeme) {
   return lexeme.is_name() && contains(kMetadataColumns, std::string_view(to_lower(lexeme.unquoted())));
 }
 
@@ -38,15 +38,15 @@ std::vector<size_t> columns_read_by(const ChangeStatement& change, const model::
   for (std::string& name : names) name = to_lower(name);
   const std::set<std::string> column_names(names.begin(), names.end());
   const std::string alias = to_lower(change.alias.value_or(table.path.table));
-  const std::vector<Lexeme> lexemes = lexemes_of_change(change);
+  const std::vector<text::Lexeme> lexemes = lexemes_of_change(change);
   std::set<std::string> mentioned;
   bool all = false;
   for (size_t i = 0; i < lexemes.size() && !all; ++i) {
-    const Lexeme& lexeme = lexemes[i];
+    const text::Lexeme& lexeme = lexemes[i];
     // These reach columns without naming them.
     all = lexeme.is_any_of("columns natural # query") || names_metadata_column(lexeme);
     // DuckDB takes a string as a name in some places, such as USING.
-    if (!lexeme.is_name() && lexeme.kind != Lexeme::Kind::kString) continue;
+    if (!lexeme.is_name() && lexeme.kind != text::Lexeme::Kind::kString) continue;
     std::string name = to_lower(lexeme.unquoted());
     // The alias stands for the whole row, unless a column's name follows it.
     if (lexeme.is_name() && name == alias) {
@@ -71,7 +71,7 @@ bool reads_metadata_columns(const ChangeStatement& change) {
 }
 
 bool reads_stream(const StatementHead& head, const ChangeStatement& change) {
-  return std::ranges::any_of(lexemes_of_change(change, head.with), [](const Lexeme& lexeme) {
+  return std::ranges::any_of(lexemes_of_change(change, head.with), [](const text::Lexeme& lexeme) {
     const std::string text = lexeme.unquoted();
     return text == "/dev/stdin" || text.starts_with("/dev/fd/") || text.starts_with("/proc/self/fd/");
   });

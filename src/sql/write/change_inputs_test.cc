@@ -10,7 +10,7 @@ std::string names_read_by(std::string_view statement) {
   model::SchemaBuilder schema;
   for (const char* name : {"k", "a", "b", "C"}) schema.column(name, model::DataType::integer());
   const model::TableInfo table{.path = {"db", "t"}, .schema = schema.primary_key({"k"}).build().value()};
-  SqlCursor in = SqlCursor::open(statement).value();
+  text::SqlCursor in = text::SqlCursor::open(statement).value();
   const StatementHead head = parse_head(in).value();
   const auto change = std::get<ChangeStatement>(parse_body(head, in).value());
   std::string names;

@@ -1,6 +1,6 @@
 #include "sql/write/export_database.h"
 
-#include "sql/lexer.h"
+#include "text/sql_cursor.h"
 
 namespace strom::sql {
 
@@ -8,7 +8,7 @@ Status check_export(std::string_view text, DuckdbSession& session, SqlCatalog& c
   constexpr size_t kHeadLexemes = 5;
   constexpr std::string_view kRemedy =
       "write each table with COPY (FROM table) TO 'file', or save the cluster with strom backup copy";
-  std::optional<SqlCursor> in = SqlCursor::open(text, kHeadLexemes);
+  std::optional<text::SqlCursor> in = text::SqlCursor::open(text, kHeadLexemes);
   if (!in || !in->take("EXPORT DATABASE")) return {};
   const bool is_named = in->peek(1).is_any_of("to");
   if (is_named ? STROM_TRY(session.has_schema(in->peek().unquoted())) : catalog.uses_duckdb()) return {};

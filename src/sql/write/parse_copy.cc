@@ -49,7 +49,7 @@ std::string_view format_of_file(std::string_view file) {
   return "csv";
 }
 
-Status take_copy_option(SqlCursor& in, CopyStatement& copy, std::string& format) {
+Status take_copy_option(text::SqlCursor& in, CopyStatement& copy, std::string& format) {
   if (in.take("FORMAT")) {
     format = STROM_TRY(in.name());
   } else if (in.take("CSV")) {
@@ -65,8 +65,8 @@ Status take_copy_option(SqlCursor& in, CopyStatement& copy, std::string& format)
           "MAX_LINE_SIZE (INSERT INTO … FROM read_csv(…) takes other options)");
     }
     in.take("AS");
-    const Lexeme value = in.peek();
-    if (value.kind != Lexeme::Kind::kString && value.kind != Lexeme::Kind::kNumber)
+    const text::Lexeme value = in.peek();
+    if (value.kind != text::Lexeme::Kind::kString && value.kind != text::Lexeme::Kind::kNumber)
       return in.unexpected("a string in single quotes or a number");
     copy.options.set(option->parameter, value.text);
     in.skip();
@@ -76,7 +76,7 @@ Status take_copy_option(SqlCursor& in, CopyStatement& copy, std::string& format)
 
 }  // namespace
 
-Result<CopyStatement> parse_copy(SqlCursor& in) {
+Result<CopyStatement> parse_copy(text::SqlCursor& in) {
   CopyStatement copy;
   if (in.next_is("(")) copy.columns = STROM_TRY(in.name_list());
   STROM_TRY(in.expect("FROM"));

@@ -14,7 +14,7 @@ Error expression_in_index() {
 }
 
 // An ordered index is read in both directions, so an order changes nothing.
-Result<std::string> parse_index_column(SqlCursor& in) {
+Result<std::string> parse_index_column(text::SqlCursor& in) {
   if (!in.peek().is_name()) return in.next_is(")") ? in.unexpected("a column") : expression_in_index();
   std::string name = STROM_TRY(in.name());
   if (!in.take("ASC")) in.take("DESC");
@@ -25,7 +25,7 @@ Result<std::string> parse_index_column(SqlCursor& in) {
 
 }  // namespace
 
-std::optional<StatementHead::Verb> take_index_name(SqlCursor& in, StatementHead& head, bool creates) {
+std::optional<StatementHead::Verb> take_index_name(text::SqlCursor& in, StatementHead& head, bool creates) {
   head.index.concurrently = in.take("CONCURRENTLY");
   head.index.conditional = in.take(creates ? "IF NOT EXISTS" : "IF EXISTS");
   if (!creates || !in.next_is("ON")) {
@@ -38,7 +38,7 @@ std::optional<StatementHead::Verb> take_index_name(SqlCursor& in, StatementHead&
   return creates ? StatementHead::Verb::kCreateIndex : StatementHead::Verb::kDropIndex;
 }
 
-Result<CreateIndexStatement> parse_create_index(const StatementHead& head, SqlCursor& in) {
+Result<CreateIndexStatement> parse_create_index(const StatementHead& head, text::SqlCursor& in) {
   if (head.replace)
     return make_error(kQueryInvalid, "OR REPLACE is not supported for an index; drop it first");
   if (head.index.name.size() > 1)

@@ -11,7 +11,7 @@ namespace strom::sql {
 namespace {
 
 // Looks past any opening parentheses.
-bool starts_query(SqlCursor& in) {
+bool starts_query(text::SqlCursor& in) {
   const size_t begin = in.position();
   while (in.next_is("(")) in.go_to(in.position() + 1);
   const bool is_query = in.next_is_any({"SELECT", "FROM", "WITH", "VALUES (", "TABLE", "PIVOT", "UNPIVOT",
@@ -20,23 +20,25 @@ bool starts_query(SqlCursor& in) {
   return is_query;
 }
 
-Result<SqlExpression> take_expression(SqlCursor& in, std::initializer_list<SqlCursor::Phrase> stops) {
+Result<SqlExpression> take_expression(text::SqlCursor& in,
+                                      std::initializer_list<text::SqlCursor::Phrase> stops) {
   using enum SqlExpression::Kind;
   const size_t begin = in.position();
   const bool null = in.next_is_any({"NULL", "DEFAULT"});
   const bool negative = in.next_is("-") && in.peek(1).text.data() == in.peek().text.data() + 1;
-  const Lexeme::Kind first = in.peek(negative ? 1 : 0).kind;
+  const text::Lexeme::Kind first = in.peek(negative ? 1 : 0).kind;
   const std::string_view text = in.take_until(stops);
   const size_t length = in.position() - begin;
   if (length == 0) return in.unexpected("an expression");
-  if (first == Lexeme::Kind::kNumber && length == (negative ? 2U : 1U)) return SqlExpression{kNumber, text};
+  if (first == text::Lexeme::Kind::kNumber && length == (negative ? 2U : 1U))
+    return SqlExpression{kNumber, text};
   if (length > 1) return SqlExpression{kOther, text};
   if (null) return SqlExpression{kNull, "NULL"};
-  if (first == Lexeme::Kind::kString) return SqlExpression{kString, text};
-  return SqlExpression{first == Lexeme::Kind::kParameter ? kParameter : kOther, text};
+  if (first == text::Lexeme::Kind::kString) return SqlExpression{kString, text};
+  return SqlExpression{first == text::Lexeme::Kind::kParameter ? kParameter : kOther, text};
 }
 
-Result<std::vector<SqlExpression>> take_tuple(SqlCursor& in) {
+Result<std::vector<SqlExpression>> take_tuple(text::SqlCursor& in) {
   STROM_TRY(in.expect("("));
   std::vector<SqlExpression> values;
   do {
@@ -47,7 +49,7 @@ Result<std::vector<SqlExpression>> take_tuple(SqlCursor& in) {
 }
 
 // Returns no rows unless the rest of the statement is a VALUES list.
-std::vector<std::vector<SqlExpression>> take_values(SqlCursor& in) {
+std::vector<std::vector<SqlExpression>> take_values(text::SqlCursor& in) {
   if (!in.take("VALUES")) return {};
   std::vector<std::vector<SqlExpression>> rows;
   do {
@@ -59,14 +61,14 @@ std::vector<std::vector<SqlExpression>> take_values(SqlCursor& in) {
   return rows;
 }
 
-Status take_alias(SqlCursor& in, ChangeStatement& change) {
+Status take_alias(text::SqlCursor& in, ChangeStatement& change) {
   if (in.at_end() || in.next_is_any({"SET", "USING", "WHERE", "RETURNING"})) return {};
   in.take("AS");
   // A clause must not pass as an alias, since the statement would change every row. A word that is not ASCII
   // may be several, with invisible characters between them.
-  const Lexeme& next = in.peek();
+  const text::Lexeme& next = in.peek();
   const bool ascii = std::ranges::all_of(next.text, [](unsigned char c) { return c < 0x80; });
-  if ((!ascii && next.kind == Lexeme::Kind::kWord) || next.kind == Lexeme::Kind::kString ||
+  if ((!ascii && next.kind == text::Lexeme::Kind::kWord) || next.kind == text::Lexeme::Kind::kString ||
       in.next_is_any({"SET", "USING", "WHERE", "RETURNING", "LIMIT", "ORDER", "FROM", "AND", "ON"}))
     return in.unexpected("an alias or a clause");
   change.alias = STROM_TRY(in.name());
@@ -75,13 +77,13 @@ Status take_alias(SqlCursor& in, ChangeStatement& change) {
 
 // The values of SET become a select list, where these functions would repeat or drop rows.
 Status check_single_value(const SqlExpression& value) {
-  for (std::optional<SqlCursor> in = SqlCursor::open(value.text); in && !in->at_end();) {
+  for (std::optional<text::SqlCursor> in = text::SqlCursor::open(value.text); in && !in->at_end();) {
     if (in->next_is_any({"( SELECT", "( FROM", "( WITH"})) {
       in->skip();
       continue;
     }
     std::string_view name = in->peek().text;
-    if (in->peek().kind == Lexeme::Kind::kQuotedName) name = name.substr(1, name.size() - 2);
+    if (in->peek().kind == text::Lexeme::Kind::kQuotedName) name = name.substr(1, name.size() - 2);
     in->go_to(in->position() + 1);
     if (!in->next_is("(")) continue;
     for (const std::string_view function :
@@ -94,7 +96,7 @@ Status check_single_value(const SqlExpression& value) {
   return {};
 }
 
-Status take_assignment(SqlCursor& in, ChangeStatement& change) {
+Status take_assignment(text::SqlCursor& in, ChangeStatement& change) {
   if (!in.next_is("(")) {
     change.columns.push_back(STROM_TRY(in.name()));
     if (in.next_is(".")) return in.unexpected("'=' after a column's name, without a table or a field");
@@ -112,7 +114,7 @@ Status take_assignment(SqlCursor& in, ChangeStatement& change) {
                     change.values.size());
 }
 
-Status take_selection(SqlCursor& in, SqlCursor::Phrase joining, ChangeStatement& change) {
+Status take_selection(text::SqlCursor& in, text::SqlCursor::Phrase joining, ChangeStatement& change) {
   if (in.take(joining)) {
     change.from = in.take_until({"WHERE", "RETURNING", "UNION", "EXCEPT", "INTERSECT"});
     if (change.from.empty()) return in.unexpected("a table");
@@ -126,12 +128,12 @@ Status take_selection(SqlCursor& in, SqlCursor::Phrase joining, ChangeStatement&
 
 // Removes PURGE from the end of a condition, unless it is an operand there.
 bool take_final_purge(std::string_view& condition) {
-  std::optional<SqlCursor> in = SqlCursor::open(condition);
+  std::optional<text::SqlCursor> in = text::SqlCursor::open(condition);
   if (!in) return false;
-  while (in->peek(2).kind != Lexeme::Kind::kEnd) in->go_to(in->position() + 1);
-  const Lexeme previous = in->peek();
+  while (in->peek(2).kind != text::Lexeme::Kind::kEnd) in->go_to(in->position() + 1);
+  const text::Lexeme previous = in->peek();
   const bool ends_operand =
-      previous.kind == Lexeme::Kind::kSymbol
+      previous.kind == text::Lexeme::Kind::kSymbol
           ? previous.is_any_of(") ] }")
           : !previous.is_any_of("and or not in like ilike glob to from escape zone collate");
   if (!ends_operand || !in->peek(1).is_any_of("purge")) return false;
@@ -141,7 +143,7 @@ bool take_final_purge(std::string_view& condition) {
 
 }  // namespace
 
-Result<std::string_view> parse_inner_query(SqlCursor& in) {
+Result<std::string_view> parse_inner_query(text::SqlCursor& in) {
   const size_t begin = in.position();
   const bool changes_rows = in.next_is("WITH") && parse_head(in).has_value();
   in.go_to(begin);
@@ -152,7 +154,7 @@ Result<std::string_view> parse_inner_query(SqlCursor& in) {
   return in.text_since(begin);
 }
 
-Result<InsertStatement> parse_insert(SqlCursor& in) {
+Result<InsertStatement> parse_insert(text::SqlCursor& in) {
   InsertStatement insert;
   if (in.take("AS")) STROM_TRY(in.name());
   if (in.next_is("PARTITION (") && in.take("PARTITION")) insert.partition = STROM_TRY(parse_partition(in));
@@ -172,7 +174,7 @@ Result<InsertStatement> parse_insert(SqlCursor& in) {
   return insert;
 }
 
-Result<ChangeStatement> parse_update(SqlCursor& in) {
+Result<ChangeStatement> parse_update(text::SqlCursor& in) {
   ChangeStatement update;
   STROM_TRY(take_alias(in, update));
   STROM_TRY(in.expect("SET"));
@@ -184,9 +186,9 @@ Result<ChangeStatement> parse_update(SqlCursor& in) {
   return update;
 }
 
-Result<ChangeStatement> parse_delete(SqlCursor& in) {
+Result<ChangeStatement> parse_delete(text::SqlCursor& in) {
   ChangeStatement removal;
-  const auto take_purge = [&] { return in.peek(1).kind == Lexeme::Kind::kEnd && in.take("PURGE"); };
+  const auto take_purge = [&] { return in.peek(1).kind == text::Lexeme::Kind::kEnd && in.take("PURGE"); };
   removal.purge = take_purge();
   const bool purge_is_early = in.next_is("PURGE WHERE");
   STROM_TRY(take_alias(in, removal));

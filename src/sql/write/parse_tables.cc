@@ -12,7 +12,7 @@ namespace strom::sql {
 
 namespace {
 
-Status refuse_constraint(const SqlCursor& in) {
+Status refuse_constraint(const text::SqlCursor& in) {
   if (in.next_is_any({"UNIQUE", "CHECK", "REFERENCES", "FOREIGN KEY"})) {
     return make_error(kQueryInvalid,
                       "{} constraints are not supported: Strom enforces only PRIMARY KEY and NOT NULL",
@@ -27,7 +27,7 @@ Status refuse_constraint(const SqlCursor& in) {
   return {};
 }
 
-Status set_primary_key(SqlCursor& in, std::vector<std::string> columns, CreateTableStatement& create) {
+Status set_primary_key(text::SqlCursor& in, std::vector<std::string> columns, CreateTableStatement& create) {
   if (!create.primary_key.empty()) {
     return make_error(kQueryInvalid,
                       "duplicate PRIMARY KEY; write PRIMARY KEY (a, b) for a key of several columns");
@@ -38,7 +38,7 @@ Status set_primary_key(SqlCursor& in, std::vector<std::string> columns, CreateTa
 }
 
 // Adds the column, and its keys, to `create`.
-Status take_column(SqlCursor& in, CreateTableStatement& create) {
+Status take_column(text::SqlCursor& in, CreateTableStatement& create) {
   model::Column column;
   column.name = STROM_TRY(in.name());
   STROM_TRY(refuse_constraint(in));
@@ -61,7 +61,7 @@ Status take_column(SqlCursor& in, CreateTableStatement& create) {
   return refuse_constraint(in);
 }
 
-Status take_table_element(SqlCursor& in, CreateTableStatement& create) {
+Status take_table_element(text::SqlCursor& in, CreateTableStatement& create) {
   if (create.columns.size() + create.names.size() == kMaxStatementColumns)
     return make_error(kQueryInvalid, "a table can have at most {} columns", kMaxStatementColumns);
   if (in.take("CONSTRAINT")) STROM_TRY(in.name());
@@ -75,7 +75,7 @@ Status take_table_element(SqlCursor& in, CreateTableStatement& create) {
   return {};
 }
 
-Status take_distribution(SqlCursor& in, model::Distribution& distribution) {
+Status take_distribution(text::SqlCursor& in, model::Distribution& distribution) {
   if (in.take("BY HASH") || in.take("BY")) {
     distribution.bucket_keys = STROM_TRY(in.name_list());
     if (!in.next_is("INTO")) return {};
@@ -86,7 +86,7 @@ Status take_distribution(SqlCursor& in, model::Distribution& distribution) {
 }
 
 // Takes the columns of PARTITIONED BY, and at most one transform such as day(ts), which it returns.
-Result<std::string> take_partitioning(SqlCursor& in, CreateTableStatement& create) {
+Result<std::string> take_partitioning(text::SqlCursor& in, CreateTableStatement& create) {
   std::string transform;
   STROM_TRY(in.expect("("));
   do {
@@ -132,7 +132,7 @@ Status partition_lake_by(const std::string& transform, CreateTableStatement& cre
 }
 
 // Each clause may appear once, in any order.
-Status take_table_clauses(SqlCursor& in, CreateTableStatement& create) {
+Status take_table_clauses(text::SqlCursor& in, CreateTableStatement& create) {
   std::string transform;
   while (true) {
     if (!create.comment && in.take("COMMENT")) {
@@ -149,15 +149,15 @@ Status take_table_clauses(SqlCursor& in, CreateTableStatement& create) {
   }
 }
 
-Result<std::string> take_option_key(SqlCursor& in) {
+Result<std::string> take_option_key(text::SqlCursor& in) {
   const std::vector<std::string> parts = STROM_TRY(in.dotted_name());
   return fmt::format("{}", fmt::join(parts, "."));
 }
 
-Result<std::string> take_option_value(SqlCursor& in) {
+Result<std::string> take_option_value(text::SqlCursor& in) {
   const std::string sign = in.take("-") ? "-" : "";
-  const Lexeme value = in.peek();
-  if (value.kind != Lexeme::Kind::kNumber) {
+  const text::Lexeme value = in.peek();
+  if (value.kind != text::Lexeme::Kind::kNumber) {
     if (!sign.empty() || in.next_is("NULL")) return in.unexpected("a string or a number");
     return in.name();
   }
@@ -166,7 +166,7 @@ Result<std::string> take_option_value(SqlCursor& in) {
 }
 
 // Takes a column as ADD and MODIFY define it.
-Result<model::AddColumn> take_placed_column(SqlCursor& in, AlterTableStatement& alter) {
+Result<model::AddColumn> take_placed_column(text::SqlCursor& in, AlterTableStatement& alter) {
   CreateTableStatement parsed;
   STROM_TRY(take_column(in, parsed));
   if (!parsed.primary_key.empty() || !parsed.auto_increment.empty())
@@ -178,7 +178,7 @@ Result<model::AddColumn> take_placed_column(SqlCursor& in, AlterTableStatement& 
   return placed;
 }
 
-Status take_column_change(SqlCursor& in, AlterTableStatement& alter) {
+Status take_column_change(text::SqlCursor& in, AlterTableStatement& alter) {
   model::ModifyColumn& column = alter.columns.modify.emplace_back();
   column.name = STROM_TRY(in.name());
   alter.drop_not_null = in.take("DROP NOT NULL");
@@ -190,7 +190,7 @@ Status take_column_change(SqlCursor& in, AlterTableStatement& alter) {
   return {};
 }
 
-Status take_column_action(SqlCursor& in, AlterTableStatement& alter) {
+Status take_column_action(text::SqlCursor& in, AlterTableStatement& alter) {
   if (in.next_is_any({"ADD PRIMARY KEY", "ADD CONSTRAINT", "ADD UNIQUE", "ADD CHECK", "ADD FOREIGN KEY",
                       "DROP PRIMARY KEY", "DROP CONSTRAINT", "RENAME TO"})) {
     return make_error(kQueryInvalid,
@@ -221,7 +221,7 @@ Status take_column_action(SqlCursor& in, AlterTableStatement& alter) {
 
 }  // namespace
 
-Result<model::Properties> parse_option_list(SqlCursor& in) {
+Result<model::Properties> parse_option_list(text::SqlCursor& in) {
   STROM_TRY(in.expect("("));
   model::Properties options;
   do {
@@ -236,15 +236,15 @@ Result<model::Properties> parse_option_list(SqlCursor& in) {
   return options;
 }
 
-Result<model::PartitionSpec> parse_partition(SqlCursor& in) {
+Result<model::PartitionSpec> parse_partition(text::SqlCursor& in) {
   const size_t begin = in.position();
   const model::Properties values = STROM_TRY(parse_option_list(in));
   const size_t end = in.position();
   // An option takes a word as its text, but here a word such as current_date would look like an expression.
   for (in.go_to(begin); in.position() < end; in.go_to(in.position() + 1)) {
-    const Lexeme::Kind next = in.peek(1).kind;
+    const text::Lexeme::Kind next = in.peek(1).kind;
     if (!in.next_is("=") || in.next_is_any({"= TRUE", "= FALSE"}) ||
-        (next != Lexeme::Kind::kWord && next != Lexeme::Kind::kQuotedName))
+        (next != text::Lexeme::Kind::kWord && next != text::Lexeme::Kind::kQuotedName))
       continue;
     in.skip();
     return in.unexpected("a string, a number, TRUE or FALSE as a partition's value");
@@ -252,7 +252,7 @@ Result<model::PartitionSpec> parse_partition(SqlCursor& in) {
   return model::PartitionSpec{{values.begin(), values.end()}};
 }
 
-Result<CreateTableStatement> parse_create_table(SqlCursor& in) {
+Result<CreateTableStatement> parse_create_table(text::SqlCursor& in) {
   CreateTableStatement create;
   if (in.take("(")) {
     do {
@@ -271,7 +271,7 @@ Result<CreateTableStatement> parse_create_table(SqlCursor& in) {
   return create;
 }
 
-Result<AlterTableStatement> parse_alter_table(SqlCursor& in) {
+Result<AlterTableStatement> parse_alter_table(text::SqlCursor& in) {
   AlterTableStatement alter;
   if (in.take("SET")) {
     alter.set = STROM_TRY(parse_option_list(in));

@@ -59,7 +59,7 @@ constexpr auto kTypeSpellings = std::to_array<TypeSpelling>({
     {"HUGEINT|INT128", "DECIMAL(38, 0)", {}, true},
 });
 
-bool take_one_of(SqlCursor& in, std::string_view words) {
+bool take_one_of(text::SqlCursor& in, std::string_view words) {
   while (true) {
     const size_t bar = words.find('|');
     if (in.take(words.substr(0, bar))) return true;
@@ -70,7 +70,7 @@ bool take_one_of(SqlCursor& in, std::string_view words) {
 
 class SqlTypeParser {
  public:
-  SqlTypeParser(SqlCursor& in, std::vector<std::string>& warnings) : in_(in), warnings_(warnings) {}
+  SqlTypeParser(text::SqlCursor& in, std::vector<std::string>& warnings) : in_(in), warnings_(warnings) {}
 
   Result<DataType> type(int depth) {
     if (depth > kMaxSqlTypeDepth) return too_deep();
@@ -156,20 +156,20 @@ class SqlTypeParser {
       model::DataField field;
       field.name = STROM_TRY(in_.name());
       field.type = STROM_TRY(member(depth));
-      if (in_.peek().kind == Lexeme::Kind::kString) field.description = STROM_TRY(in_.string());
+      if (in_.peek().kind == text::Lexeme::Kind::kString) field.description = STROM_TRY(in_.string());
       result.fields.push_back(std::move(field));
     }
     STROM_TRY(in_.expect(angled ? ">" : ")"));
     return result;
   }
 
-  SqlCursor& in_;
+  text::SqlCursor& in_;
   std::vector<std::string>& warnings_;
 };
 
 }  // namespace
 
-Result<DataType> parse_sql_type(SqlCursor& in, std::vector<std::string>& warnings) {
+Result<DataType> parse_sql_type(text::SqlCursor& in, std::vector<std::string>& warnings) {
   DataType type = STROM_TRY(SqlTypeParser(in, warnings).type(0));
   if (const Status valid = model::validate(type); !valid.ok())
     return Error{kQueryInvalid, valid.error().message};

@@ -5,8 +5,8 @@
 
 #include "base/display_text.h"
 #include "base/strings.h"
-#include "sql/lexer.h"
 #include "sql/query_errors.h"
+#include "text/sql_cursor.h"
 
 namespace strom::sql {
 
@@ -16,7 +16,7 @@ using format::Operator;
 using NodeKind = ConditionNode::Kind;
 
 struct ComparisonSymbol {
-  SqlCursor::Phrase phrase;
+  text::SqlCursor::Phrase phrase;
   Operator op;
   Operator mirrored;  // for the operands in the other order
 };
@@ -33,7 +33,7 @@ constexpr auto kComparisonSymbols = std::to_array<ComparisonSymbol>({
     {"=", Operator::kEqual, Operator::kEqual},
 });
 
-constexpr auto kTextFunctions = std::to_array<std::pair<SqlCursor::Phrase, Operator>>({
+constexpr auto kTextFunctions = std::to_array<std::pair<text::SqlCursor::Phrase, Operator>>({
     {"STARTS_WITH (", Operator::kStartsWith},
     {"ENDS_WITH (", Operator::kEndsWith},
     {"CONTAINS (", Operator::kContains},
@@ -46,9 +46,9 @@ Operator negated_if(bool negated, Operator op) {
 }
 
 // Outside brackets, a constant has only operators that bind more tightly than a comparison does.
-bool continues_constant(const Lexeme& next) {
-  if (next.kind == Lexeme::Kind::kSymbol) return next.is_any_of("( [ + - * / % : | .");
-  return next.kind != Lexeme::Kind::kEnd &&
+bool continues_constant(const text::Lexeme& next) {
+  if (next.kind == text::Lexeme::Kind::kSymbol) return next.is_any_of("( [ + - * / % : | .");
+  return next.kind != text::Lexeme::Kind::kEnd &&
          !next.is_any_of(
              "and or not is isnull notnull in like ilike glob similar between escape any all some case "
              "operator");
@@ -56,7 +56,7 @@ bool continues_constant(const Lexeme& next) {
 
 class ConditionParser {
  public:
-  ConditionParser(SqlCursor in, const std::vector<std::string>& columns, const std::string& alias)
+  ConditionParser(text::SqlCursor in, const std::vector<std::string>& columns, const std::string& alias)
       : in_(std::move(in)), columns_(columns), alias_(alias) {}
 
   Result<RowCondition> parse() {
@@ -113,7 +113,7 @@ class ConditionParser {
     return take_mirrored_comparison(negated);
   }
 
-  std::optional<size_t> find_column(const Lexeme& name) const {
+  std::optional<size_t> find_column(const text::Lexeme& name) const {
     if (!name.is_name() || name.is_any_of("true false null")) return std::nullopt;
     const std::string wanted = name.unquoted();
     const auto found =
@@ -122,13 +122,13 @@ class ConditionParser {
     return static_cast<size_t>(found - columns_.begin());
   }
 
-  bool is_alias(const Lexeme& name) const {
+  bool is_alias(const text::Lexeme& name) const {
     return name.is_name() && equal_ignoring_case(name.unquoted(), alias_);
   }
 
   // A name is a function or a type if a parenthesis or a string follows it.
   bool is_applied(size_t ahead) const {
-    return in_.peek(ahead + 1).text == "(" || in_.peek(ahead + 1).kind == Lexeme::Kind::kString;
+    return in_.peek(ahead + 1).text == "(" || in_.peek(ahead + 1).kind == text::Lexeme::Kind::kString;
   }
 
   std::optional<size_t> take_column() {
@@ -146,15 +146,15 @@ class ConditionParser {
   }
 
   // Checks the lexeme of a constant at the cursor. After a value, a name is a unit or a type.
-  Status check_constant_part(const Lexeme& previous) {
+  Status check_constant_part(const text::Lexeme& previous) {
     if (in_.next_is_any({"SELECT", "( FROM", "( WITH"}))
       return make_error(kQueryInvalid, "the condition has a subquery");
     if (in_.next_is("COLLATE")) return make_error(kQueryInvalid, "the condition has a collation");
-    const Lexeme& next = in_.peek();
+    const text::Lexeme& next = in_.peek();
     if (next.is_name() && in_.peek(1).text == "(") condition_.functions.push_back(to_lower(next.unquoted()));
-    const bool follows_value = previous.kind == Lexeme::Kind::kNumber ||
-                               previous.kind == Lexeme::Kind::kString ||
-                               previous.kind == Lexeme::Kind::kParameter || previous.is_any_of(") : as");
+    const bool follows_value =
+        previous.kind == text::Lexeme::Kind::kNumber || previous.kind == text::Lexeme::Kind::kString ||
+        previous.kind == text::Lexeme::Kind::kParameter || previous.is_any_of(") : as");
     if (follows_value || is_applied(0) || (!find_column(next) && !is_alias(next))) return {};
     return make_error(kQueryInvalid, "the condition has {} in an expression, or compares it with a column",
                       excerpt(next.text));
@@ -170,14 +170,14 @@ class ConditionParser {
   // `list` is the index of the first constant of the same list, if there is an earlier one.
   Result<size_t> take_constant(size_t column, std::optional<size_t> list = std::nullopt) {
     const size_t begin = in_.position();
-    const Lexeme first = in_.peek();
+    const text::Lexeme first = in_.peek();
     while (continues_constant(in_.peek())) in_.skip();
     const size_t end = in_.position();
     if (end == begin) return in_.unexpected("a column or a constant");
     const std::string_view whole = in_.text_since(begin);
     std::string text;
     const char* copied = whole.data();
-    Lexeme previous;
+    text::Lexeme previous;
     for (in_.go_to(begin); in_.position() < end; in_.go_to(in_.position() + 1)) {
       STROM_TRY(check_constant_part(previous));
       previous = in_.peek();
@@ -187,8 +187,8 @@ class ConditionParser {
       copied = previous.text.data() + 1;
     }
     text.append(copied, whole.data() + whole.size());
-    const bool is_untyped =
-        end == begin + 1 && (first.kind == Lexeme::Kind::kString || first.kind == Lexeme::Kind::kParameter);
+    const bool is_untyped = end == begin + 1 && (first.kind == text::Lexeme::Kind::kString ||
+                                                 first.kind == text::Lexeme::Kind::kParameter);
     return add_constant({std::move(text), column, is_untyped, list.value_or(condition_.constants.size())});
   }
 
@@ -261,7 +261,7 @@ class ConditionParser {
     return in_.unexpected("a comparison, IN, BETWEEN, LIKE or IS after the column");
   }
 
-  SqlCursor in_;
+  text::SqlCursor in_;
   const std::vector<std::string>& columns_;
   const std::string& alias_;
   RowCondition condition_;
@@ -272,7 +272,7 @@ class ConditionParser {
 
 Result<RowCondition> parse_row_condition(std::string_view text, const std::vector<std::string>& columns,
                                          const std::string& alias) {
-  std::optional<SqlCursor> in = SqlCursor::open(text);
+  std::optional<text::SqlCursor> in = text::SqlCursor::open(text);
   if (!in) return make_error(kQueryInvalid, "the condition's quotes or brackets are not closed");
   return ConditionParser(*std::move(in), columns, alias).parse();
 }

@@ -64,7 +64,7 @@ class RandomTables {
 };
 
 Result<model::TableDescriptor> described_by(const std::string& statement) {
-  std::optional<SqlCursor> in = SqlCursor::open(statement);
+  std::optional<text::SqlCursor> in = text::SqlCursor::open(statement);
   const std::optional<StatementHead> head = in ? parse_head(*in) : std::nullopt;
   if (!head) return Error{ErrorCode::kInvalidConfig, "no statement"};
   return table_descriptor(std::get<CreateTableStatement>(STROM_TRY(parse_body(*head, *in))));

@@ -126,7 +126,7 @@ class WriteHook final : public StatementHook {
     const SqlOptions& options = context_.options();
     const std::optional<ClusterStatement> none;
     const bool too_long = text.size() > kMaxWriteStatementBytes;
-    std::optional<SqlCursor> in = SqlCursor::open(text, too_long ? kMaxHeadLexemes : SIZE_MAX);
+    std::optional<text::SqlCursor> in = text::SqlCursor::open(text, too_long ? kMaxHeadLexemes : SIZE_MAX);
     std::optional<StatementHead> head = in ? parse_head(*in) : std::nullopt;
     if (!head || (options.sandbox && head->verb == HookVerb::kCopy)) return none;
     if (options.sandbox && !options.write && head->verb != HookVerb::kShowCreateTable) {

@@ -6,28 +6,28 @@
 namespace strom::sql {
 
 // parse_rows.cc
-Result<InsertStatement> parse_insert(SqlCursor& in);
-Result<ChangeStatement> parse_update(SqlCursor& in);
-Result<ChangeStatement> parse_delete(SqlCursor& in);
+Result<InsertStatement> parse_insert(text::SqlCursor& in);
+Result<ChangeStatement> parse_update(text::SqlCursor& in);
+Result<ChangeStatement> parse_delete(text::SqlCursor& in);
 // Takes a query, up to the end or a clause of the statement around it.
-Result<std::string_view> parse_inner_query(SqlCursor& in);
+Result<std::string_view> parse_inner_query(text::SqlCursor& in);
 
 // parse_copy.cc
-Result<CopyStatement> parse_copy(SqlCursor& in);
+Result<CopyStatement> parse_copy(text::SqlCursor& in);
 
 // parse_tables.cc
-Result<CreateTableStatement> parse_create_table(SqlCursor& in);
-Result<AlterTableStatement> parse_alter_table(SqlCursor& in);
+Result<CreateTableStatement> parse_create_table(text::SqlCursor& in);
+Result<AlterTableStatement> parse_alter_table(text::SqlCursor& in);
 // Takes `(key = value, …)`.
-Result<model::Properties> parse_option_list(SqlCursor& in);
+Result<model::Properties> parse_option_list(text::SqlCursor& in);
 // The same, with only strings, numbers and booleans as values.
-Result<model::PartitionSpec> parse_partition(SqlCursor& in);
+Result<model::PartitionSpec> parse_partition(text::SqlCursor& in);
 
 // parse_indexes.cc. Takes what follows the word INDEX, up to the name of the table.
-std::optional<StatementHead::Verb> take_index_name(SqlCursor& in, StatementHead& head, bool creates);
-Result<CreateIndexStatement> parse_create_index(const StatementHead& head, SqlCursor& in);
+std::optional<StatementHead::Verb> take_index_name(text::SqlCursor& in, StatementHead& head, bool creates);
+Result<CreateIndexStatement> parse_create_index(const StatementHead& head, text::SqlCursor& in);
 
 // parse_types.cc. Takes a type in DuckDB's or Flink's spelling, without a final NOT NULL.
-Result<model::DataType> parse_sql_type(SqlCursor& in, std::vector<std::string>& warnings);
+Result<model::DataType> parse_sql_type(text::SqlCursor& in, std::vector<std::string>& warnings);
 
 }  // namespace strom::sql

@@ -64,7 +64,7 @@ std::string expression_text(const SqlExpression& value, const model::DataType& t
 
 std::string with_common_tables(std::string_view with, std::string_view query) {
   if (with.empty()) return std::string(query);
-  const auto cursor = SqlCursor::open(query);
+  const auto cursor = text::SqlCursor::open(query);
   if (cursor && cursor->next_is_any({"SELECT", "FROM", "VALUES"})) return fmt::format("{} {}", with, query);
   return fmt::format("{} FROM ({})", with, query);
 }

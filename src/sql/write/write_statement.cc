@@ -11,7 +11,7 @@ namespace {
 using Verb = StatementHead::Verb;
 
 // Skips EXPLAIN or PREPARE with their options, and returns whether there was one.
-bool skip_wrapper(SqlCursor& in) {
+bool skip_wrapper(text::SqlCursor& in) {
   if (in.take("EXPLAIN")) {
     while (in.next_is_any({"ANALYZE", "ANALYSE", "VERBOSE", "("})) in.skip();
     return true;
@@ -22,7 +22,7 @@ bool skip_wrapper(SqlCursor& in) {
   return true;
 }
 
-std::string_view take_with_clause(SqlCursor& in) {
+std::string_view take_with_clause(text::SqlCursor& in) {
   const size_t begin = in.position();
   if (!in.take("WITH")) return {};
   do {
@@ -32,7 +32,7 @@ std::string_view take_with_clause(SqlCursor& in) {
   return in.text_since(begin);
 }
 
-std::optional<Verb> take_row_verb(SqlCursor& in, StatementHead& head) {
+std::optional<Verb> take_row_verb(text::SqlCursor& in, StatementHead& head) {
   if (in.take("UPDATE")) return Verb::kUpdate;
   if (in.take("DELETE FROM")) return Verb::kDelete;
   head.replace = in.take("INSERT OR REPLACE INTO");
@@ -49,7 +49,7 @@ std::optional<Verb> take_row_verb(SqlCursor& in, StatementHead& head) {
   return Verb::kUnsupported;
 }
 
-std::optional<Verb> take_create_verb(SqlCursor& in, StatementHead& head) {
+std::optional<Verb> take_create_verb(text::SqlCursor& in, StatementHead& head) {
   head.replace = in.take("OR REPLACE");
   in.take("PERSISTENT");
   if (in.take("TABLE")) return Verb::kCreateTable;
@@ -66,7 +66,7 @@ std::optional<Verb> take_create_verb(SqlCursor& in, StatementHead& head) {
   return Verb::kUnsupported;
 }
 
-std::optional<Verb> take_verb(SqlCursor& in, StatementHead& head) {
+std::optional<Verb> take_verb(text::SqlCursor& in, StatementHead& head) {
   if (const auto verb = take_row_verb(in, head); verb || !head.with.empty()) return verb;
   if (in.take("CREATE")) return take_create_verb(in, head);
   if (in.take("TRUNCATE TABLE") || in.take("TRUNCATE")) return Verb::kTruncate;
@@ -85,7 +85,7 @@ std::optional<Verb> take_verb(SqlCursor& in, StatementHead& head) {
   return Verb::kUnsupported;
 }
 
-bool copies_from_file(SqlCursor& in) {
+bool copies_from_file(text::SqlCursor& in) {
   const size_t begin = in.position();
   if (in.next_is("(")) in.skip();
   const bool from = in.next_is("FROM");
@@ -93,7 +93,7 @@ bool copies_from_file(SqlCursor& in) {
   return from;
 }
 
-Result<AlterTableStatement> parse_column_comment(const StatementHead& head, SqlCursor& in) {
+Result<AlterTableStatement> parse_column_comment(const StatementHead& head, text::SqlCursor& in) {
   STROM_TRY(in.expect("IS"));
   std::string comment;
   if (!in.take("NULL")) comment = STROM_TRY(in.string());
@@ -102,7 +102,7 @@ Result<AlterTableStatement> parse_column_comment(const StatementHead& head, SqlC
   return alter;
 }
 
-Result<CreateDatabaseStatement> parse_create_database(const StatementHead& head, SqlCursor& in) {
+Result<CreateDatabaseStatement> parse_create_database(const StatementHead& head, text::SqlCursor& in) {
   if (head.replace) return make_error(kQueryInvalid, "OR REPLACE is not supported for a database");
   CreateDatabaseStatement create;
   if (in.take("COMMENT")) create.comment = STROM_TRY(in.string());
@@ -110,9 +110,11 @@ Result<CreateDatabaseStatement> parse_create_database(const StatementHead& head,
   return create;
 }
 
-DropStatement parse_drop(SqlCursor& in) { return {.cascade = !in.take("RESTRICT") && in.take("CASCADE")}; }
+DropStatement parse_drop(text::SqlCursor& in) {
+  return {.cascade = !in.take("RESTRICT") && in.take("CASCADE")};
+}
 
-Result<DropStatement> parse_drop_with_purge(const StatementHead& head, SqlCursor& in) {
+Result<DropStatement> parse_drop_with_purge(const StatementHead& head, text::SqlCursor& in) {
   DropStatement drop = parse_drop(in);
   drop.purge = in.take("PURGE");
   if (drop.purge && !drop.cascade && head.verb == Verb::kDropDatabase)
@@ -120,7 +122,7 @@ Result<DropStatement> parse_drop_with_purge(const StatementHead& head, SqlCursor
   return drop;
 }
 
-Result<UndropStatement> parse_undrop(SqlCursor& in) {
+Result<UndropStatement> parse_undrop(text::SqlCursor& in) {
   UndropStatement undrop;
   if (in.take("ID")) {
     const auto id = parse_integer<int64_t>(in.peek().text, 0);
@@ -132,7 +134,7 @@ Result<UndropStatement> parse_undrop(SqlCursor& in) {
   return undrop;
 }
 
-Result<StatementBody> parse_clauses(const StatementHead& head, SqlCursor& in) {
+Result<StatementBody> parse_clauses(const StatementHead& head, text::SqlCursor& in) {
   switch (head.verb) {
     case Verb::kInsert:
       return StatementBody(STROM_TRY(parse_insert(in)));
@@ -171,7 +173,7 @@ Result<StatementBody> parse_clauses(const StatementHead& head, SqlCursor& in) {
 
 }  // namespace
 
-std::optional<StatementHead> parse_head(SqlCursor& in) {
+std::optional<StatementHead> parse_head(text::SqlCursor& in) {
   StatementHead head;
   if (skip_wrapper(in)) head.refusal = "EXPLAIN and PREPARE are not supported for writes";
   head.with = take_with_clause(in);
@@ -193,7 +195,7 @@ std::optional<StatementHead> parse_head(SqlCursor& in) {
   return head;
 }
 
-Result<StatementBody> parse_body(const StatementHead& head, SqlCursor& in) {
+Result<StatementBody> parse_body(const StatementHead& head, text::SqlCursor& in) {
   if (!head.refusal.empty()) return make_error(kQueryInvalid, "{}", head.refusal);
   StatementBody body = STROM_TRY(parse_clauses(head, in));
   if (in.next_is("RETURNING"))

@@ -12,7 +12,7 @@
 #include "model/column_changes.h"
 #include "model/partition.h"
 #include "model/table_descriptor.h"
-#include "sql/lexer.h"
+#include "text/sql_cursor.h"
 
 namespace strom::sql {
 
@@ -146,8 +146,8 @@ using StatementBody = std::variant<InsertStatement, ChangeStatement, CopyStateme
                                    DropStatement, UndropStatement, std::monostate>;
 
 // Nullopt for a query, a statement with TEMP, and anything else that only DuckDB knows.
-std::optional<StatementHead> parse_head(SqlCursor& in);
+std::optional<StatementHead> parse_head(text::SqlCursor& in);
 // Parses the rest of the statement, and refuses every clause that Strom would not honour.
-Result<StatementBody> parse_body(const StatementHead& head, SqlCursor& in);
+Result<StatementBody> parse_body(const StatementHead& head, text::SqlCursor& in);
 
 }  // namespace strom::sql

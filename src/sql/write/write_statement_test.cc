@@ -14,7 +14,7 @@ namespace strom::sql {
 namespace {
 
 Result<StatementBody> parsed(std::string_view text) {
-  std::optional<SqlCursor> in = SqlCursor::open(text);
+  std::optional<text::SqlCursor> in = text::SqlCursor::open(text);
   const std::optional<StatementHead> head = in ? parse_head(*in) : std::nullopt;
   if (!head) return Error{ErrorCode::kUnsupportedVersion, "left to DuckDB"};
   return parse_body(*head, *in);
@@ -133,8 +133,8 @@ TEST(WriteStatement, UnicodeSpacesSeparateWords) {
 }
 
 TEST(WriteStatement, TheHeadNeedsOnlyTheFirstLexemes) {
-  SqlCursor in = SqlCursor::open("INSERT INTO t VALUES (1, 2, 3)", 6).value();
-  EXPECT_EQ(in.peek(6).kind, Lexeme::Kind::kEnd);
+  text::SqlCursor in = text::SqlCursor::open("INSERT INTO t VALUES (1, 2, 3)", 6).value();
+  EXPECT_EQ(in.peek(6).kind, text::Lexeme::Kind::kEnd);
   EXPECT_EQ(parse_head(in).value().name, std::vector<std::string>{"t"});
 }
 
